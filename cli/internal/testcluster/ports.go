@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"sync"
 )
 
 // The range of FreePorts, unless it overlaps with the ephemeral ports of the system.
@@ -36,22 +37,35 @@ func portsBeside(dialed string) (lo, hi int) {
 // maxTries bounds the attempts for each port.
 const maxTries = 100
 
-// FreePorts returns ports of 127.0.0.1 that are free now. They are not reserved, but the system
-// does not assign them to other programs unless these ask for the port.
+// reservations keeps the sockets of reserve from being closed by the garbage collector.
+var reservations sync.Map
+
+// FreePorts returns TCP ports of 127.0.0.1 that are free now. The system does not assign them to
+// other programs, and FreePorts does not return them again, in any process, until this one ends.
 func FreePorts(n int) ([]int, error) {
 	var free []int
 	text, _ := os.ReadFile(dialed) // exists on Linux only
 	lo, hi := portsBeside(string(text))
 	for range maxTries * n {
-		port := lo + rand.IntN(hi-lo)
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			continue
+		if port := lo + rand.IntN(hi-lo); reserve(port) {
+			free = append(free, port)
 		}
-		defer l.Close() // held until all are found, so that they differ
-		if free = append(free, port); len(free) == n {
+		if len(free) == n {
 			return free, nil
 		}
 	}
 	return nil, fmt.Errorf("there are no %d free ports from %d to below %d", n, lo, hi)
+}
+
+// reserve reports whether a TCP port is free and was not reserved before. The reservation is the
+// UDP port of the same number, so it holds while a node is stopped, and ends with the process.
+func reserve(port int) bool {
+	address := fmt.Sprintf("127.0.0.1:%d", port)
+	reservation, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	reservations.Store(port, reservation)
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }

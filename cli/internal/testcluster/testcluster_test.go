@@ -105,9 +105,13 @@ func TestOneFailureFailsAll(t *testing.T) {
 
 // TestFreePortsAreNobodysAndDiffer requests so many ports that random ones would collide.
 func TestFreePortsAreNobodysAndDiffer(t *testing.T) {
-	ports, err := FreePorts(500)
-	if err != nil {
-		t.Fatal(err)
+	var ports []int
+	for range 250 {
+		two, err := FreePorts(2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ports = append(ports, two...)
 	}
 	text, _ := os.ReadFile(dialed)
 	lo, hi := portsBeside(string(text))
