@@ -19,6 +19,10 @@ const (
 	lastPause  = 128 * time.Millisecond
 )
 
+// attemptTime is the least time that must be left for a command that was refused in two rounds to
+// be repeated. An attempt that the deadline cuts off would make its outcome unknown.
+const attemptTime = 20 * time.Millisecond
+
 // task is a request with its attempts. There is a pause after each round, in which every endpoint
 // is tried once.
 type task struct {
@@ -79,6 +83,9 @@ func (t *task) isRecorded() bool {
 	return t.window != nil || t.op == wire.OpKeyed || t.isForeignSession
 }
 
+// isCertain reports whether the request changes the state, and was certainly not carried out yet.
+func (t *task) isCertain() bool { return (t.once() || t.isRecorded()) && t.unknown == nil }
+
 // needsNumber reports whether the task is a command that has no place in a session yet.
 func (t *task) needsNumber() bool {
 	return t.op == wire.OpSession && t.window == nil && !t.opens && !t.isForeignSession
@@ -137,7 +144,7 @@ func (c *Client) pause(ctx context.Context, t *task) error {
 		return c.unavailable(t, ctx.Err())
 	case wait > 0 && errors.Is(t.cause, core.ErrNoGroup):
 		return t.cause // all nodes agree
-	case left <= wait:
+	case left <= wait, t.rounds > 1 && t.isCertain() && left <= wait+attemptTime:
 		return c.unavailable(t, nil)
 	case wait == 0:
 		return nil

@@ -2,6 +2,7 @@ package native_test
 
 import (
 	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -30,15 +31,21 @@ func TestOutcomesBehindAGateway(t *testing.T) {
 func checkOutcomes(
 	t *testing.T, call func(context.Context, *client.Client, core.RequestKind) error,
 ) {
-	apitest.Errors(t, func(t *testing.T, s core.Service, kind core.RequestKind) error {
-		server := serve(t, native.Config{Grace: time.Millisecond}, s)
-		c, err := client.New(client.Config{Endpoints: []string{server.Addr()}, NoSession: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-		defer cancel()
-		return call(ctx, c, kind)
+	apitest.Errors(t, func(t *testing.T, s core.Service, kind core.RequestKind) (outcome error) {
+		config := native.Config{Grace: time.Millisecond}
+		inMemory(t, config, s, func(t *testing.T, p *pipes, _ *native.Server) {
+			c, err := client.New(client.Config{
+				Endpoints: []string{"node:1"}, NoSession: true,
+				Dial: func(context.Context, string) (net.Conn, error) { return p.dial(), nil },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+			defer cancel()
+			outcome = call(ctx, c, kind)
+		})
+		return outcome
 	})
 }
