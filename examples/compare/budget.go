@@ -1,38 +1,43 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
-	"runtime"
-	"runtime/pprof"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/pprof/profile"
 )
 
-// budget measures the processor time of a request by stage: it runs one lap in one process under
-// the profiler, and assigns the samples to stages.
+// topFunctions is the number of functions that are listed for a process.
+const topFunctions = 20
+
+// budget measures what a request costs in each process: it runs one lap under the profiler, and
+// assigns the samples to stages and functions.
 type budget struct {
 	*lap
 	Profile string
 
-	samples bytes.Buffer
-	objects uint64 // allocated during the measurement
-	count   uint64
-	cpu     float64 // µs per request, as measured by the system
+	own   profiler
+	dir   string   // has the usage of each process, under its name
+	names []string // of the processes: this one, then the replicas
+	err   error
+	count float64 // of requests
 }
 
 func budgetFlags(f *flag.FlagSet) *budget {
 	b := &budget{lap: lapFlags(f)}
-	b.Only, b.Duration = "1024 clients", 10*time.Second
-	f.StringVar(&b.Profile, "profile", "", "file that the profile goes to as well; none")
-	f.Lookup("layout").Usage = "not used"
+	b.Only, b.Layout, b.Duration = "1024 clients", apart, 10*time.Second
+	f.StringVar(&b.Profile, "profile", "", "file for the profile of this process; those of "+
+		"replicas get a suffix; none")
+	f.Lookup("layout").DefValue, f.Lookup("duration").DefValue = b.Layout, b.Duration.String()
 	f.Lookup("only").Usage = "the workload; " + b.Only
 	return b
 }
@@ -46,105 +51,131 @@ type stage struct {
 
 // stages are all stages. A sample belongs to the first one that matches.
 var stages = []stage{
-	{"waiting in fdatasync", []string{"syscall.Fdatasync"}},
-	{"logs: frames, checksums, index, pwrite", []string{"/persist/wal."}},
-	{"collecting garbage", []string{"runtime.gcBgMarkWorker", "runtime.gcAssist", "runtime.bgsweep"}},
+	{"log: syncs", []string{"syscall.Fdatasync"}},
+	{"log: frames, checksums, writes", []string{"/persist/wal.", "/barewal."}},
+	{"garbage collection", []string{"runtime.gcBgMarkWorker", "runtime.gcAssist", "runtime.bgsweep"}},
 	{"snapshots", []string{"/core/node.(*Handler).save", "/persist/snapfile."}},
-	{"telling results to who waits", []string{"/core/node.(*machine).reply"}},
-	{"machines: sessions, and Lua in its sandbox", []string{"/core/node.(*machine)"}},
-	{"handler, engine, raft", []string{"/core/node.(*Handler)", "/core/engine.", "/core/raft."}},
-	{"mailboxes, lanes, turns", []string{"/core/node."}},
-	{"peers: frames and sockets", []string{"/transport/"}},
-	{"clients: making requests, measuring", []string{"/compare/load.", "/compare/system."}},
-	{"choosing who runs next", []string{"runtime.mcall", "runtime.schedule", "runtime.sysmon", "runtime.mstart"}},
+	{"sockets", []string{"net.(*netFD)"}},
+	{"replies", []string{"/core/node.(*machine).reply"}},
+	{"state machine", []string{"/core/node.(*machine)", "/system.(*KV)"}},
+	{"raft and its loop", []string{"/core/node.", "go.etcd.io/raft", "/system.(*etcdNode)"}},
+	{"protocols", []string{"/transport/", "/compare/front.", "protobuf"}},
+	{"load", []string{"/compare/load."}},
+	{"scheduler", []string{"runtime.mcall", "runtime.schedule", "runtime.sysmon", "runtime.mstart"}},
 	{"other", []string{""}},
 }
 
-func (b *budget) run() error {
-	if strings.Contains(b.Only, ",") {
-		return errors.New("a budget is of one workload")
+func (b *budget) run() (err error) {
+	if b.dir, err = os.MkdirTemp("", "budget"); err != nil {
+		return err
 	}
-	b.Layout, b.watch = oneProcess, b.account
+	defer os.RemoveAll(b.dir)
+	b.watch = b.toggle
 	results, err := b.lap.run()
-	if err != nil {
+	if err := errors.Join(err, b.err); err != nil {
 		return err
 	}
 	if len(results) != 1 {
-		return fmt.Errorf("no workload is named %q", b.Only)
+		return fmt.Errorf("%q names %d workloads, want 1", b.Only, len(results))
 	}
-	b.count, b.cpu = results[0].Count, results[0].CPU
-	if b.Profile != "" {
-		if err := os.WriteFile(b.Profile, b.samples.Bytes(), 0o644); err != nil {
-			return err
+	b.count = float64(max(results[0].Count, 1))
+	fmt.Printf("\n%s, %s: %s requests a second.\n", b.System, b.Only, thousands(results[0].Rate))
+	var all []cost
+	for i := range b.names {
+		c, err := b.costOf(i)
+		if err != nil {
+			return fmt.Errorf("read the profile of %s: %w", b.names[i], err)
 		}
+		all = append(all, c)
 	}
-	p, err := profile.ParseData(b.samples.Bytes())
+	slices.SortFunc(all, func(a, b cost) int { return cmp.Compare(b.process, a.process) })
+	printCosts(all)
+	return nil
+}
+
+// toggle begins or ends the measurement in all processes at the same time.
+func (b *budget) toggle(c *cluster) {
+	b.names = slices.Repeat([]string{"load"}, 1+len(c.replicas))
+	errs := make([]error, len(b.names))
+	var all sync.WaitGroup
+	for i, p := range c.replicas {
+		all.Go(func() { // ends with the answers
+			name := fmt.Sprint("follower-", i+1)
+			if leads, _ := p.ask(askLeads); leads { // the next question reports an error
+				name = "leader"
+			}
+			b.names[i+1] = name
+			_, errs[i+1] = p.ask(askProfile, filepath.Join(b.dir, name))
+		})
+	}
+	errs[0] = b.own.toggle(filepath.Join(b.dir, b.names[0]))
+	all.Wait()
+	b.err = errors.Join(append(errs, b.err)...)
+}
+
+// cost is what one request costs in a process.
+type cost struct {
+	process   string
+	rows      []float64          // the counters, then µs of each stage
+	functions map[string]float64 // µs, without those of the functions that they call
+}
+
+func (b *budget) costOf(process int) (cost, error) {
+	c := cost{process: b.names[process], functions: map[string]float64{}}
+	u, err := readUsage(filepath.Join(b.dir, c.process))
+	if path := b.Profile; err == nil && path != "" {
+		if process > 0 {
+			path += "." + c.process
+		}
+		err = os.WriteFile(path, u.Profile, 0o644)
+	}
 	if err != nil {
-		return fmt.Errorf("read the profile: %w", err)
+		return c, err
 	}
-	_, err = fmt.Print(b.text(p))
-	return err
-}
-
-// account wraps a measure of processor time, which is called at the start and at the end of the
-// measurement. It runs the profiler in between.
-func (b *budget) account(cpu func() time.Duration) func() time.Duration {
-	var before runtime.MemStats
-	begun := false
-	return func() time.Duration {
-		if !begun {
-			begun = true
-			runtime.ReadMemStats(&before)
-			_ = pprof.StartCPUProfile(&b.samples) // ParseData reports an error
-			return cpu()
-		}
-		spent := cpu()
-		pprof.StopCPUProfile()
-		var after runtime.MemStats
-		runtime.ReadMemStats(&after)
-		b.objects = after.Mallocs - before.Mallocs
-		return spent
+	p, err := profile.ParseData(u.Profile)
+	if err != nil {
+		return c, err
 	}
-}
-
-// named is the time of a function.
-type named struct {
-	name string
-	ns   int64
-}
-
-func (b *budget) text(p *profile.Profile) string {
-	byStage, flat, whole := make([]int64, len(stages)), map[string]int64{}, int64(0)
+	c.rows = make([]float64, len(u.Counters)+len(stages))
+	for i, n := range u.Counters {
+		c.rows[i] = n / b.count
+	}
 	for _, s := range p.Sample {
-		ns := s.Value[len(s.Value)-1]
-		names := stack(s)
-		byStage[stageOf(names)] += ns
-		flat[names[0]] += ns
-		whole += ns
+		names, micros := stack(s), float64(s.Value[len(s.Value)-1])/1e3/b.count
+		c.rows[len(u.Counters)+stageOf(names)] += micros
+		c.functions[short(names[0])] += micros
 	}
-	var w strings.Builder
-	each := func(ns int64) float64 { return float64(ns) / 1e3 / float64(max(b.count, 1)) }
-	share := func(ns int64) float64 { return 100 * float64(ns) / float64(max(whole, 1)) }
-	fmt.Fprintf(&w, "\n%s, %s, GOMAXPROCS %s, everything in one process: %d requests in %v, %.1f µs of "+
-		"processor time and %.1f allocated objects for each. Sampled of these: %.1f µs.\n\n",
-		b.System, b.Only, b.Procs, b.count, b.Duration, b.cpu,
-		float64(b.objects)/float64(max(b.count, 1)), each(whole))
-	fmt.Fprintf(&w, "| stage | µs a request | share |\n|---|---|---|\n")
-	for i, ns := range byStage {
-		fmt.Fprintf(&w, "| %s | %.2f | %.0f %% |\n", stages[i].name, each(ns), share(ns))
+	return c, nil
+}
+
+func printCosts(all []cost) {
+	fmt.Print("\n| a request |")
+	for _, c := range all {
+		fmt.Printf(" %s |", c.process)
 	}
-	var functions []named
-	for name, ns := range flat {
-		functions = append(functions, named{name, ns})
+	fmt.Printf(" all |\n|%s\n", strings.Repeat("---|", len(all)+2))
+	labels := slices.Clone(counterNames[:])
+	for _, s := range stages {
+		labels = append(labels, "µs of "+s.name)
 	}
-	slices.SortFunc(functions, func(a, b named) int {
-		return cmp.Or(cmp.Compare(b.ns, a.ns), cmp.Compare(a.name, b.name))
-	})
-	fmt.Fprintf(&w, "\n| function, by its own time | µs a request | share |\n|---|---|---|\n")
-	for _, f := range functions[:min(20, len(functions))] {
-		fmt.Fprintf(&w, "| `%s` | %.2f | %.1f %% |\n", short(f.name), each(f.ns), share(f.ns))
+	for i, label := range labels {
+		fmt.Printf("| %s |", label)
+		sum := 0.0
+		for _, c := range all {
+			fmt.Printf(" %.3f |", c.rows[i])
+			sum += c.rows[i]
+		}
+		fmt.Printf(" %.3f |\n", sum)
 	}
-	return w.String()
+	for _, c := range all {
+		names := slices.SortedFunc(maps.Keys(c.functions), func(a, b string) int {
+			return cmp.Or(cmp.Compare(c.functions[b], c.functions[a]), cmp.Compare(a, b))
+		})
+		fmt.Printf("\n| %s: function | µs a request |\n|---|---|\n", c.process)
+		for _, name := range names[:min(topFunctions, len(names))] {
+			fmt.Printf("| `%s` | %.2f |\n", name, c.functions[name])
+		}
+	}
 }
 
 // stack returns the names of the functions of a sample, the innermost first.

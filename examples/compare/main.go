@@ -4,7 +4,7 @@
 //	compare run      rates and latencies of all systems: about ten minutes
 //	compare recover  failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis     HTTP, gRPC and the gateway beside etcd; TLS and access control
-//	compare budget   processor time of a request, by stage
+//	compare budget   processor time of a request in each process, by stage and by function
 //	compare lap      one system, once; prints JSON
 //	compare node     one replica, for laps with separate processes
 package main
@@ -15,6 +15,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -112,7 +113,7 @@ type lap struct {
 	Keys     int
 	Bytes    int
 
-	watch func(cpu func() time.Duration) func() time.Duration // nil: no profiler
+	watch func(*cluster) // called when the measurement begins and when it ends; may be nil
 }
 
 func lapFlags(f *flag.FlagSet) *lap {
@@ -148,9 +149,14 @@ func (l *lap) run() (results []load.Result, err error) {
 		WarmUp: l.WarmUp, Duration: l.Duration, Keys: l.Keys, ValueBytes: l.Bytes, CPU: c.cpu,
 	}
 	if l.watch != nil {
-		setting.CPU = l.watch(setting.CPU)
+		setting.CPU = func() time.Duration { l.watch(c); return c.cpu() }
 	}
-	if err := load.Fill(c, setting); err != nil {
+	workloads := l.workloads(s)
+	err = load.Fill(c, setting)
+	if err == nil && slices.ContainsFunc(workloads, func(w load.Workload) bool { return w.Logic }) {
+		err = load.OpenAccounts(c, setting)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("fill: %w", err)
 	}
 	for _, text := range strings.Split(l.Procs, ",") {
@@ -161,16 +167,18 @@ func (l *lap) run() (results []load.Result, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, w := range load.Workloads() {
-			if w.Logic && s.NoLogic {
-				continue
-			}
-			if l.Only == "" || strings.Contains(","+l.Only+",", ","+w.Name+",") {
-				r := load.Run(c, w, setting)
-				r.Procs = procs
-				results = append(results, r)
-			}
+		for _, w := range workloads {
+			r := load.Run(c, w, setting)
+			r.Procs = procs
+			results = append(results, r)
 		}
 	}
 	return results, nil
+}
+
+// workloads returns the workloads of the lap that a system can run.
+func (l *lap) workloads(s system.System) []load.Workload {
+	return slices.DeleteFunc(load.Workloads(), func(w load.Workload) bool {
+		return w.Logic && s.NoLogic || l.Only != "" && !strings.Contains(","+l.Only+",", ","+w.Name+",")
+	})
 }

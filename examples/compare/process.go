@@ -37,6 +37,7 @@ const (
 	askLeads    = "leads"    // whether it is the leader
 	askHolds    = "holds"    // and a key: whether its own state has the key
 	askSnapshot = "snapshot" // takes a snapshot
+	askProfile  = "profile"  // and a file: see profiler.toggle
 )
 
 // setup has the settings of replicas. The zero value means the defaults of the system.
@@ -126,9 +127,10 @@ func serveNode(s system.System, c system.Config) error {
 		return errors.Join(err, n.Close())
 	}
 	fmt.Println(server.Addr())
+	var p profiler
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		if answer, err := answer(n, lines.Text()); err != nil {
+		if answer, err := answer(n, &p, lines.Text()); err != nil {
 			fmt.Println(strings.ReplaceAll(err.Error(), "\n", "; "))
 		} else {
 			fmt.Println(answer)
@@ -139,7 +141,7 @@ func serveNode(s system.System, c system.Config) error {
 
 var errQuestion = errors.New("not a question that this replica can answer")
 
-func answer(n system.Node, line string) (bool, error) {
+func answer(n system.Node, p *profiler, line string) (bool, error) {
 	word, rest, _ := strings.Cut(line, " ")
 	switch word {
 	case askProcs:
@@ -148,6 +150,8 @@ func answer(n system.Node, line string) (bool, error) {
 			runtime.GOMAXPROCS(procs)
 		}
 		return err == nil, err
+	case askProfile:
+		return true, p.toggle(rest)
 	case askLeads:
 		return n.Leads(), nil
 	case askHolds:

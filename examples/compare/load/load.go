@@ -21,11 +21,14 @@ type Workload struct {
 	Window  int  // concurrent requests of each client: 1 is a closed loop
 	Read    bool // linearizable reads instead of writes
 	Batch   int  // puts in a write, counted separately; zero: one
-	Logic   bool // writes that swap the values of two keys, if both have one
+	Logic   bool // transfers instead of puts, totals of totalKeys accounts instead of gets
 }
 
 // BatchPuts is the number of puts in a batch. etcd allows 128.
 const BatchPuts = 64
+
+// totalKeys is the number of keys that a query with logic reads.
+const totalKeys = 20
 
 // Workloads returns all workloads in the order of the tables.
 func Workloads() []Workload {
@@ -37,7 +40,8 @@ func Workloads() []Workload {
 		Workload{Name: "8 × 512 in flight", Clients: 8, Window: 512},
 		Workload{Name: "8 × 16 in flight, 64 puts each", Clients: 8, Window: 16, Batch: BatchPuts},
 		Workload{Name: "with logic, 256 clients", Clients: 256, Window: 1, Logic: true},
-		Workload{Name: "reads, 256 clients", Clients: 256, Window: 1, Read: true})
+		Workload{Name: "reads, 256 clients", Clients: 256, Window: 1, Read: true},
+		Workload{Name: "queries of 20 keys, 256 clients", Clients: 256, Window: 1, Read: true, Logic: true})
 }
 
 // Setting has the times and the data of a run.
@@ -70,6 +74,13 @@ func Fill(t system.Target, s Setting) error {
 			b = system.AppendPut(b, key(i), value)
 		}
 		return t.PutAll(b)
+	})
+}
+
+// OpenAccounts makes a transfer with every account, so that all of them are in the state.
+func OpenAccounts(t system.Target, s Setting) error {
+	return pipeline(s.Keys/2, 2048, func(n int) system.Future {
+		return t.PutAll(system.Transfer(key(2*n), key(2*n+1)))
 	})
 }
 
@@ -165,10 +176,16 @@ func (r *run) client(number int) {
 		}
 		key := func() string { return r.keys[random.IntN(len(r.keys))] }
 		switch p.since = now; {
+		case r.Read && r.Logic:
+			var accounts [totalKeys]string
+			for i := range accounts {
+				accounts[i] = key()
+			}
+			p.future = r.target.Get(system.Total(accounts[:]...))
 		case r.Read:
 			p.future = r.target.Get(key())
 		case r.Logic:
-			p.future = r.target.PutAll(system.Swap(key(), key()))
+			p.future = r.target.PutAll(system.Transfer(key(), key()))
 		case r.Batch > 0:
 			p.future = r.target.PutAll(r.batch(key, value))
 		default:

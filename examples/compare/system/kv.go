@@ -53,6 +53,9 @@ func (b Batch) Next() (key, value []byte, rest Batch, ok bool) {
 type KV struct {
 	mu     sync.RWMutex
 	shards [shards]shard
+
+	events  [keptEvents]event // a ring; not in snapshots
+	emitted int
 }
 
 // shards is the number of maps. Each is small enough to copy without a noticeable delay.
@@ -108,8 +111,8 @@ func (s *KV) put(command []byte) error {
 	if len(command) == 0 {
 		return errCommand
 	}
-	if a, b, ok := Batch(command).Swaps(); ok {
-		return s.swap(a, b)
+	if from, to, ok := Batch(command).Transfers(); ok {
+		return s.transfer(from, to)
 	}
 	for rest := Batch(command); len(rest) > 0; {
 		key, value, behind, ok := rest.Next()
@@ -122,10 +125,13 @@ func (s *KV) put(command []byte) error {
 	return nil
 }
 
-// Get returns the value of a key, which must not be changed.
+// Get returns the value of a key, which must not be changed, or the answer to a Total.
 func (s *KV) Get(key string) ([]byte, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+	if accounts, ok := totals(key); ok {
+		return s.total(accounts), nil
+	}
 	shard := &s.shards[place(key)]
 	if number, ok := shard.numbers[key]; ok {
 		return shard.values[number], nil

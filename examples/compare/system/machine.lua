@@ -1,6 +1,9 @@
--- compare: a map from keys to values, with a command that has logic.
+-- compare: a map from keys to values, and a bank for requests with logic.
 
 local kv = state.map("kv")
+local balances = state.map("balances")
+
+local OPENING = 1000000 -- the balance of an account without transfers
 
 return {
   name = "compare",
@@ -18,19 +21,25 @@ return {
       return "OK"
     end,
 
-    -- swap exchanges the values of two keys, if both have one.
-    swap = function(a, b)
-      local x, y = kv:get(a), kv:get(b)
-      if x == nil or y == nil then fail("no_value", "swap needs two keys with values") end
-      if a ~= b then
-        kv:set(a, y)
-        kv:set(b, x)
-      end
+    transfer = function(from, to, amount)
+      local have = balances:get(from) or OPENING
+      if have < amount then fail("no_funds", "the balance is too low") end
+      balances:set(from, have - amount)
+      balances:set(to, (balances:get(to) or OPENING) + amount)
+      emit("transfer", { from = from, to = to, amount = amount })
       return "OK"
     end,
   },
 
   queries = {
     get = function(key) return kv:get(key) end,
+
+    total = function(accounts)
+      local sum = 0
+      for _, account in ipairs(accounts) do
+        sum = sum + (balances:get(account) or OPENING)
+      end
+      return sum
+    end,
   },
 }

@@ -24,19 +24,26 @@ var Redis = System{
 }
 
 const (
-	redisScript     = `redis.call("SET", KEYS[1], ARGV[1]) return "OK"`
-	redisSwapScript = `local x, y = redis.call("GET", KEYS[1]), redis.call("GET", KEYS[2])
-if not x or not y then return redis.error_reply("no value") end
-redis.call("SET", KEYS[1], y) redis.call("SET", KEYS[2], x) return "OK"`
+	redisScript         = `redis.call("SET", KEYS[1], ARGV[1]) return "OK"`
+	redisTransferScript = `local have = tonumber(redis.call("GET", KEYS[1]) or 1000000)
+if have < 1 then return redis.error_reply("the balance is too low") end
+redis.call("SET", KEYS[1], have - 1)
+redis.call("SET", KEYS[2], (redis.call("GET", KEYS[2]) or 1000000) + 1)
+redis.call("XADD", KEYS[3], "MAXLEN", "~", 4096, "*", "from", KEYS[1], "to", KEYS[2], "amount", 1)
+return "OK"`
+	redisTotalScript = `local sum = 0
+for _, balance in ipairs(redis.call("MGET", unpack(KEYS))) do sum = sum + (balance or 1000000) end
+return sum`
 	redisBatchScript = `for i = 1, #KEYS do redis.call("SET", KEYS[i], ARGV[i]) end return "OK"`
 )
 
 type redis struct {
 	rueidis.Client
-	server *exec.Cmd
-	put    *rueidis.Lua
-	putAll *rueidis.Lua
-	swap   *rueidis.Lua
+	server   *exec.Cmd
+	put      *rueidis.Lua
+	putAll   *rueidis.Lua
+	transfer *rueidis.Lua
+	total    *rueidis.Lua
 }
 
 func startRedis(dir string) (Target, []int, error) {
@@ -62,7 +69,8 @@ func startRedis(dir string) (Target, []int, error) {
 	}
 	r := &redis{
 		server: server, put: rueidis.NewLuaScript(redisScript),
-		putAll: rueidis.NewLuaScript(redisBatchScript), swap: rueidis.NewLuaScript(redisSwapScript),
+		putAll: rueidis.NewLuaScript(redisBatchScript), total: rueidis.NewLuaScript(redisTotalScript),
+		transfer: rueidis.NewLuaScript(redisTransferScript),
 	}
 	for range 3000 { // until it has loaded its data
 		r.Client, err = rueidis.NewClient(rueidis.ClientOption{
@@ -88,10 +96,10 @@ func (r *redis) Put(key string, value []byte) Future {
 
 // PutAll implements Target.
 func (r *redis) PutAll(b Batch) Future {
-	if key, other, ok := b.Swaps(); ok {
+	if from, to, ok := b.Transfers(); ok {
 		return Lazy(func() error {
-			keys := []string{string(key), string(other)}
-			return r.swap.Exec(context.Background(), r.Client, keys, nil).Error()
+			keys := []string{accountPrefix + string(from), accountPrefix + string(to), "events"}
+			return r.transfer.Exec(context.Background(), r.Client, keys, nil).Error()
 		})
 	}
 	var keys, values []string
@@ -134,6 +142,10 @@ func (r *redis) Snapshot() error {
 
 // Get implements Target.
 func (r *redis) Get(key string) Future {
+	if _, ok := totals(key); ok {
+		keys := strings.Split(strings.ReplaceAll(key, ",", ","+accountPrefix), ",")[1:]
+		return Lazy(func() error { return r.total.Exec(context.Background(), r.Client, keys, nil).Error() })
+	}
 	return Lazy(func() error {
 		return r.Do(context.Background(), r.B().Get().Key(key).Build()).Error()
 	})

@@ -72,7 +72,7 @@ type System struct {
 	Probe func(addresses []string) (func() error, error)
 	// Forgets means that the system takes no snapshots and cannot be restarted with its data.
 	Forgets bool
-	// NoLogic means that the system has no commands with logic.
+	// NoLogic means that the system has no commands and queries with logic.
 	NoLogic bool
 	// Defaults means that the system has default times for elections.
 	Defaults bool
@@ -111,6 +111,7 @@ const (
 var (
 	ErrNotFound = errors.New("system: no such key")
 	errCommand  = errors.New("system: not a command")
+	errFunds    = errors.New("system: the balance is too low")
 	errDropped  = errors.New("system: dropped: the leader has changed")
 )
 

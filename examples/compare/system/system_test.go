@@ -2,6 +2,7 @@ package system
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"testing"
@@ -185,30 +186,31 @@ func TestProposalsAreSettledInOrder(t *testing.T) {
 	}
 }
 
-// TestSwap exchanges the values of two keys in the machine in Go, and encodes the same command for
-// the one in Lua.
-func TestSwap(t *testing.T) {
+// TestBankIsTheSameInGoAndLua runs the same transfers and totals on both machines.
+func TestBankIsTheSameInGoAndLua(t *testing.T) {
 	var kv KV
-	fill(t, &kv, "a", "1", "b", "2")
-	swap := func(a, b string) error {
-		return kv.Batch(func(put func([]byte) error) error { return put(Swap(a, b)) })
-	}
-	if err := swap("a", "b"); err != nil {
-		t.Fatal(err)
-	}
-	if err := swap("a", "c"); !errors.Is(err, ErrNotFound) {
-		t.Errorf("got %v, want ErrNotFound", err)
-	}
-	for key, want := range map[string]string{"a": "2", "b": "1"} {
-		if got, err := kv.Get(key); err != nil || string(got) != want {
-			t.Errorf("%s: got %q, %v, want %q", key, got, err, want)
-		}
-	}
-	want, err := scripting.EncodeCall("swap", "a", "b")
+	lua, err := scripting.New(scripting.Source{Name: "machine.lua", Text: machine},
+		scripting.Config{Language: scripting.Language})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := putsCall(Swap("a", "b")); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("got %x, %v, want %x", got, err, want)
+	for i, b := range []Batch{Transfer("a", "b"), Transfer("a", "c"), Transfer("b", "b")} {
+		data, encoding := putsCall(b)
+		at := core.Position{Term: 1, Index: core.Index(i + 1)}
+		results, applying := lua.Apply(nil, []core.Entry{{Position: at, Data: data}})
+		if err := errors.Join(encoding, applying, kv.put(b)); err != nil || results[0].Failure != nil {
+			t.Fatal(err, results)
+		}
+	}
+	for query, want := range map[string]uint64{
+		Total("a"): opening - 2, Total("b", "c", "d"): 3*opening + 2,
+	} {
+		if got, _ := kv.Get(query); binary.LittleEndian.Uint64(got) != want {
+			t.Errorf("%s in Go: got %x, want %d", query, got, want)
+		}
+		got := lua.Query(appendQuery(nil, query))
+		if !bytes.Equal(got.Value, value.AppendNumber(nil, float64(want))) {
+			t.Errorf("%s in Lua: got %v, want %d", query, got, want)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -136,10 +137,25 @@ func putCall(key string, v []byte) []byte {
 	return value.AppendString(newCall("put", key, 2, len(v)), v)
 }
 
-// putsCall encodes a swap, or a call of put_all with the pairs of a batch as a canonical table.
+// appendQuery appends a call of get, or of total.
+func appendQuery(dst []byte, query string) []byte {
+	accounts, ok := totals(query)
+	if !ok {
+		return appendCall(dst, "get", query, 1)
+	}
+	dst = value.AppendString(value.AppendArray(dst, 2), "total")
+	dst = value.AppendArray(dst, strings.Count(query, ","))
+	for account := range strings.SplitSeq(accounts, ",") {
+		dst = value.AppendString(dst, account)
+	}
+	return dst
+}
+
+// putsCall encodes a transfer, or a call of put_all with the pairs of a batch as a canonical table.
 func putsCall(b Batch) ([]byte, error) {
-	if key, other, ok := b.Swaps(); ok {
-		return value.AppendString(newCall("swap", string(key), 2, len(other)), other), nil
+	if from, to, ok := b.Transfers(); ok {
+		call := value.AppendString(newCall("transfer", string(from), 3, len(to)), to)
+		return value.AppendNumber(call, 1), nil
 	}
 	pairs := make([]value.Pair, 0, 64)
 	for rest, ok := b, true; len(rest) > 0; {
@@ -188,21 +204,23 @@ func (t tidelock) Snapshot() error {
 
 // Get implements Target.
 func (t tidelock) Get(key string) Future {
-	return t.submit(core.Request{
-		Kind: core.RequestQuery, Level: core.Linearizable, Data: newCall("get", key, 1, 0),
-	})
+	a := askeds.Get().(*asked)
+	a.query = appendQuery(a.query[:0], key)
+	return a.submit(t, core.Request{Kind: core.RequestQuery, Level: core.Linearizable, Data: a.query})
 }
 
 // asked is a Future of a request, with the slice for its submission.
 type asked struct {
 	settled  chan error
 	requests [1]core.Request
+	query    []byte // reused; the data of a command stays in the log
 }
 
 var askeds = sync.Pool{New: func() any { return &asked{settled: make(chan error, 1)} }}
 
-func (t tidelock) submit(r core.Request) Future {
-	a := askeds.Get().(*asked)
+func (t tidelock) submit(r core.Request) Future { return askeds.Get().(*asked).submit(t, r) }
+
+func (a *asked) submit(t tidelock, r core.Request) Future {
 	r.Group, r.Caller = core.DefaultGroup, a
 	a.requests[0] = r
 	t.Submit(a.requests[:])
@@ -277,7 +295,7 @@ func (c tidelockClient) PutAll(b Batch) Future {
 // Get implements Target.
 func (c tidelockClient) Get(key string) Future {
 	t := tolds.Get().(*told)
-	t.data = appendCall(t.data[:0], "get", key, 1)
+	t.data = appendQuery(t.data[:0], key)
 	return c.ask(t, client.Request{Kind: core.RequestQuery, Data: t.data})
 }
 
