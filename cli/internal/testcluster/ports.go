@@ -37,8 +37,8 @@ func portsBeside(dialed string) (lo, hi int) {
 // maxTries bounds the attempts for each port.
 const maxTries = 100
 
-// reservations keeps the sockets of reserve from being closed by the garbage collector.
-var reservations sync.Map
+// registry keeps the sockets of reserve from being closed by the garbage collector.
+var registry sync.Map
 
 // FreePorts returns TCP ports of 127.0.0.1 that are free now. The system does not assign them to
 // other programs, and FreePorts does not return them again, in any process, until this one ends.
@@ -65,7 +65,7 @@ func reserve(port int) bool {
 	if err != nil {
 		return false
 	}
-	reservations.Store(port, reservation)
+	registry.Store(port, reservation)
 	l, err := net.Listen("tcp", address)
 	return err == nil && l.Close() == nil
 }
