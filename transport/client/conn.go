@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -83,7 +84,7 @@ func dial(
 	ctx context.Context, config *Config, address string, version uint32,
 ) (*conn, error) {
 	link, err := config.Dial(ctx, address)
-	if err == nil && config.TLS != nil {
+	if link = socket.WrapClient(link); err == nil && config.TLS != nil {
 		link, err = secure.Handshake(ctx, link, address, config.TLS)
 	}
 	if err != nil {

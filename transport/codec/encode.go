@@ -124,6 +124,10 @@ func (b *Batch) Size() int { return len(b.buf) + b.closed + b.referred }
 // WriteTo writes the batch, with one writev if w supports it.
 func (b *Batch) WriteTo(w io.Writer) (int64, error) {
 	b.seal()
+	if len(b.refs) == 0 {
+		n, err := w.Write(b.buf)
+		return int64(n), err
+	}
 	b.vector = b.vector[:0]
 	from := 0
 	for _, r := range b.refs {

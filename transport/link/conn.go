@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -53,7 +54,7 @@ func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 // node to.
 func (c *Conn) authenticate(ctx context.Context, to core.NodeID) error {
 	if c.t.identity != nil {
-		encrypted := tls.Client(c.raw, c.t.identity.Client(to, c.t.protocol.ALPN...))
+		encrypted := tls.Client(socket.Wrap(c.raw), c.t.identity.Client(to, c.t.protocol.ALPN...))
 		if err := encrypted.HandshakeContext(ctx); err != nil {
 			return err
 		}
@@ -307,7 +308,7 @@ func (t *Transport) admit(raw net.Conn) *Conn {
 func (l *listener) handshake(c *Conn) {
 	t := l.t
 	if t.identity != nil {
-		encrypted := tls.Server(c.raw, t.identity.Server(t.protocol.ALPN...))
+		encrypted := tls.Server(socket.Wrap(c.raw), t.identity.Server(t.protocol.ALPN...))
 		if err := encrypted.HandshakeContext(t.ctx); err != nil {
 			c.Ended(fmt.Errorf("handshake: %w", err))
 			_ = c.Close() // unused, so the error is irrelevant

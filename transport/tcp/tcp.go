@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/codec"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
@@ -29,6 +30,7 @@ func Open(c Config, inbox core.Inbox) (*Transport, error) {
 // session is a connection that was dialled.
 type session struct {
 	conn   *link.Conn
+	out    net.Conn // for writing; conn would hide writev
 	config link.Config
 	batch  *codec.Batch
 	buffer *bufio.Writer // for TLS, which would make a record of each write; nil: no TLS
@@ -44,7 +46,10 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 		_ = conn.Close() // the handshake error is returned
 		return nil, fmt.Errorf("handshake: %w", err)
 	}
-	s := &session{conn: conn, config: t.Config(), batch: codec.NewBatch(t.Config().Limits)}
+	s := &session{
+		conn: conn, out: socket.Wrap(conn.Conn), config: t.Config(),
+		batch: codec.NewBatch(t.Config().Limits),
+	}
 	if t.Config().TLS.Enabled() {
 		s.buffer = bufio.NewWriterSize(conn.Conn, tlsBufferBytes)
 	}
@@ -96,7 +101,7 @@ func (s *session) Flush() error {
 
 func (s *session) write() error {
 	if s.buffer == nil {
-		_, err := s.batch.WriteTo(s.conn.Conn) // not conn, which would hide writev
+		_, err := s.batch.WriteTo(s.out)
 		return err
 	}
 	_, err := s.batch.WriteTo(s.buffer)
@@ -174,7 +179,7 @@ func receive(t *Transport, conn *link.Conn) error {
 		return err
 	}
 	c := t.Config()
-	reader := codec.NewReader(conn.Conn, c.Limits)
+	reader := codec.NewReader(socket.Wrap(conn.Conn), c.Limits)
 	var msgs []core.Message
 	for {
 		err := conn.SetReadDeadline(time.Now().Add(c.IdleTimeout))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 // After an error of Accept the server pauses, from firstPause doubling up to lastPause, and logs
@@ -120,7 +121,7 @@ func (s *Server) accept() {
 		link, err := s.listener.Accept()
 		if err == nil {
 			pause = 0
-			s.admit(link)
+			s.admit(socket.Wrap(link))
 			continue
 		}
 		pause = min(max(2*pause, firstPause), lastPause) // such as out of file descriptors

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 const (
@@ -128,7 +129,7 @@ func (p *Port) accept() {
 		link, err := p.listener.Accept()
 		if err == nil {
 			pause = 0
-			p.Route(link)
+			p.Route(socket.Wrap(link))
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
