@@ -1,6 +1,9 @@
 package node
 
-import "sync"
+import (
+	"runtime"
+	"sync"
+)
 
 // goroutines implements Workers with one goroutine for each worker. It starts with the worker's
 // first job and ends in close.
@@ -55,6 +58,11 @@ func (g *goroutines) run(w Worker, wake chan struct{}) {
 			g.mu.Unlock()
 			if len(jobs) == 0 {
 				break
+			}
+			if w.Kind == WorkerDisk {
+				// A sync holds its thread until the runtime notices. Let the goroutines run first that
+				// send the same entries to the peers.
+				runtime.Gosched()
 			}
 			for _, job := range jobs {
 				if done := job(); done != nil {
