@@ -74,8 +74,7 @@ type Config struct {
 	// One entry is always allowed. Default 64 MiB.
 	MaxApplyBytes int
 	// CacheBytes limits the durable and applied entries kept in memory for followers that lag
-	// slightly. Durable entries that are not yet applied may take MaxApplyBytes more. Default 16
-	// MiB.
+	// slightly. Durable entries that are not yet applied may take MaxApplyBytes more. Default 2 MiB.
 	CacheBytes int
 	// MaxHoldBytes and MaxHoldTicks limit how long a leader keeps the log after a snapshot for the
 	// follower that the snapshot was sent to: until so many bytes were appended, or so many ticks
@@ -105,7 +104,7 @@ func (c Config) withDefaults() (Config, error) {
 		{"MaxInflightBytes", &c.MaxInflightBytes, 16 << 20},
 		{"MaxUncommittedBytes", &c.MaxUncommittedBytes, 64 << 20},
 		{"MaxApplyBytes", &c.MaxApplyBytes, 64 << 20},
-		{"CacheBytes", &c.CacheBytes, 16 << 20},
+		{"CacheBytes", &c.CacheBytes, 2 << 20},
 		{"MaxHoldBytes", &c.MaxHoldBytes, 1 << 30},
 		{"MaxHoldTicks", &c.MaxHoldTicks, 60_000},
 		{"SnapshotTicks", &c.SnapshotTicks, 10 * cmp.Or(c.ElectionTicks, 10)},
