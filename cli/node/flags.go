@@ -75,7 +75,8 @@ func flags() []cli.Flag {
 			Name: "trace-rpc", EnvVars: variable("trace-rpc"),
 			Usage: "log every message between nodes, at level debug",
 		},
-		number("procs", 0, "one per processor", "`NUMBER` of threads that run Go code"),
+		number("procs", 0, "one per processor; 1 if this host has more nodes than that",
+			"`NUMBER` of threads that run Go code"),
 	}, append(monitored.Flags(), tlsflags.Server()...)...)
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"os/signal"
-	"runtime"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -36,9 +35,7 @@ func (o Options) run(c *cli.Context) error {
 	o.Err = io.MultiWriter(tail, queue)
 	config, err := o.config(s)
 	if err == nil {
-		if procs := c.Int("procs"); procs > 0 {
-			runtime.GOMAXPROCS(procs)
-		}
+		setProcs(c.Int("procs"), config)
 		err = o.runMonitored(c, config, tail)
 	}
 	if err == nil {
