@@ -44,10 +44,11 @@ func (i *installedScript) description() core.Description {
 
 // describeScript describes a loaded script, and returns the annotations that it cannot use.
 func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptError) {
-	r := describer{script: s, text: text, files: map[string]comments.File{},
+	sources, _ := sandbox.Unbundle(text) // it was loaded
+	r := describer{script: s, sources: sources, files: map[string]comments.File{},
 		known: map[declaration]core.Function{}}
 	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
-		ChecksTypes: comments.HasDirective(fileOf(text, ""))}
+		ChecksTypes: comments.HasDirective(fileOf(sources, ""))}
 	for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
 		d.Functions = append(d.Functions, r.function(script.Command, name, s.Commands[name]))
 	}
@@ -61,7 +62,7 @@ func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptE
 // function thousands of names.
 type describer struct {
 	script   *script.Script
-	text     []byte
+	sources  []sandbox.File
 	files    map[string]comments.File
 	known    map[declaration]core.Function
 	problems []*ScriptError
@@ -100,15 +101,14 @@ func (r *describer) function(kind script.Kind, name string, g script.Signature) 
 
 func (r *describer) file(name string) comments.File {
 	if r.files[name] == nil {
-		r.files[name] = comments.Split(fileOf(r.text, name))
+		r.files[name] = comments.Split(fileOf(r.sources, name))
 	}
 	return r.files[name]
 }
 
 // fileOf returns the source of a module, or of the script itself.
-func fileOf(text []byte, name string) []byte {
-	files, err := sandbox.Unbundle(text)
-	if err != nil {
+func fileOf(files []sandbox.File, name string) []byte {
+	if len(files) == 0 {
 		return nil
 	}
 	for _, f := range files[1:] {

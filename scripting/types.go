@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
@@ -26,7 +27,7 @@ type typedFunction struct {
 
 // newTypeTable returns nil for a script without TypesDirective.
 func newTypeTable(s *script.Script, text []byte) *typeTable {
-	if !comments.HasDirective(fileOf(text, "")) {
+	if files, _ := sandbox.Unbundle(text); !comments.HasDirective(fileOf(files, "")) {
 		return nil
 	}
 	table := &typeTable{{}, {}}
