@@ -77,11 +77,11 @@ func (t *tree) place(key string) (place int, found bool) {
 		return 0, false
 	}
 	for n.kids != nil {
-		i := t.kidFor(n, key, false)
+		i := t.kidFor(n, key)
 		place += sizes(n.kids[:i])
 		n = n.kids[i]
 	}
-	i, found := t.find(n, key, false)
+	i, found := t.find(n, key)
 	return place + i, found
 }
 

@@ -27,6 +27,7 @@ type node struct {
 	kids  []*node
 	size  int
 	epoch uint64 // in which it was made
+	hints
 }
 
 // count returns the number of items.
@@ -43,7 +44,7 @@ func (t *tree) own(n *node) *node {
 		return n
 	}
 	c := &node{items: append(make([]cell, 0, fan), n.items...), size: n.size, epoch: t.space.epoch}
-	if n.kids != nil {
+	if c.hints = n.hints; n.kids != nil {
 		c.kids = append(make([]*node, 0, fan), n.kids...)
 	}
 	return c
@@ -70,14 +71,11 @@ const (
 )
 
 // find returns the number of items of a node that are less than a key, and whether the next one has
-// it. With late it compares the last one first, which is faster for ascending keys.
-func (t *tree) find(n *node, key string, late bool) (at int, found bool) {
-	lo, hi := 0, len(n.items)
-	middle := hi / 2
-	if late {
-		middle = hi - 1
-	}
-	for ; lo < hi; middle = int(uint(lo+hi) / 2) {
+// it.
+func (t *tree) find(n *node, key string) (at int, found bool) {
+	lo, hi := n.narrow(key)
+	for lo < hi {
+		middle := int(uint(lo+hi) / 2)
 		switch c := strings.Compare(t.space.key(n.items[middle]), key); {
 		case c < 0:
 			lo = middle + 1
@@ -91,8 +89,8 @@ func (t *tree) find(n *node, key string, late bool) (at int, found bool) {
 }
 
 // kidFor returns the position in a branch of the kid for a key.
-func (t *tree) kidFor(n *node, key string, late bool) int {
-	at, found := t.find(n, key, late)
+func (t *tree) kidFor(n *node, key string) int {
+	at, found := t.find(n, key)
 	if !found && at > 0 {
 		at--
 	}
@@ -116,6 +114,7 @@ func (t *tree) raise(right *node) {
 			items: []cell{left.items[0], right.items[0]}, kids: []*node{left, right},
 			size: left.size + right.size, epoch: t.space.epoch,
 		}
+		t.hintAll(t.root)
 	}
 }
 
@@ -123,34 +122,42 @@ func (t *tree) raise(right *node) {
 func (t *tree) insert(n *node, key string, at cell, last bool) (right *node) {
 	n.size++
 	if n.kids == nil {
-		i, _ := t.find(n, key, last)
-		return n.insert(i, at, nil, last)
+		i, _ := t.find(n, key)
+		return t.add(n, i, at, nil, last)
 	}
-	i := t.kidFor(n, key, last)
+	i := t.kidFor(n, key)
 	kid := t.kid(n, i)
 	added := t.insert(kid, key, at, last && i == len(n.kids)-1)
-	if n.items[i] = kid.items[0]; added == nil {
+	if t.refresh(n, i); added == nil {
 		return nil
 	}
-	return n.insert(i+1, added.items[0], added, last)
+	return t.add(n, i+1, added.items[0], added, last)
 }
 
 // extend is insert at the end.
 func (t *tree) extend(n *node, at cell) (right *node) {
 	n.size++
 	if n.kids == nil {
-		return n.insert(len(n.items), at, nil, true)
+		return t.add(n, len(n.items), at, nil, true)
 	}
 	added := t.extend(t.kid(n, len(n.kids)-1), at)
 	if added == nil {
 		return nil
 	}
-	return n.insert(len(n.kids), added.items[0], added, true)
+	return t.add(n, len(n.kids), added.items[0], added, true)
 }
 
-// insert inserts an item, and in a branch its kid, at a place. It splits a full node into halves,
+// refresh updates item i of a branch, after a change of its kid.
+func (t *tree) refresh(n *node, i int) {
+	if least := n.kids[i].items[0]; n.items[i] != least {
+		n.items[i] = least
+		t.hint(n, i)
+	}
+}
+
+// add inserts an item, and in a branch its kid, at a place. It splits a full node into halves,
 // or adds an empty node if the place is at the end of the tree. Sizes include the new item already.
-func (n *node) insert(i int, at cell, kid *node, last bool) (right *node) {
+func (t *tree) add(n *node, i int, at cell, kid *node, last bool) (right *node) {
 	into := n
 	if len(n.items) == fan {
 		half := fan / 2
@@ -165,10 +172,15 @@ func (n *node) insert(i int, at cell, kid *node, last bool) (right *node) {
 	if kid != nil {
 		into.kids = slices.Insert(into.kids, i, kid)
 	}
-	if right != nil {
-		right.size = right.measure()
-		n.size -= right.size
+	if right == nil {
+		copy(n.next[i+1:len(n.items)], n.next[i:])
+		t.hint(n, i)
+		return nil
 	}
+	right.size = right.measure()
+	n.size -= right.size
+	t.hintAll(n)
+	t.hintAll(right)
 	return right
 }
 
@@ -216,19 +228,27 @@ func (t *tree) delete(key string) {
 func (t *tree) remove(n *node, key string) {
 	n.size--
 	if n.kids == nil {
-		i, _ := t.find(n, key, false)
-		n.items = slices.Delete(n.items, i, i+1)
+		i, _ := t.find(n, key)
+		n.drop(i)
 		return
 	}
-	i := t.kidFor(n, key, false)
+	i := t.kidFor(n, key)
 	kid := t.kid(n, i)
 	if t.remove(kid, key); len(kid.items) == 0 {
-		n.items, n.kids = slices.Delete(n.items, i, i+1), slices.Delete(n.kids, i, i+1)
+		n.drop(i)
 	} else {
-		n.items[i] = kid.items[0]
+		t.refresh(n, i)
 	}
 	t.join(n, i)
 	t.join(n, i-1)
+}
+
+// drop removes an item, and in a branch its kid.
+func (n *node) drop(i int) {
+	copy(n.next[i:], n.next[i+1:len(n.items)])
+	if n.items = slices.Delete(n.items, i, i+1); n.kids != nil {
+		n.kids = slices.Delete(n.kids, i, i+1)
+	}
 }
 
 // join merges two neighbours that have at most fan/2 together.
@@ -245,77 +265,7 @@ func (t *tree) join(n *node, i int) {
 	left.items = append(left.items, right.items...)
 	left.kids = append(left.kids, right.kids...)
 	left.size += right.size
-	n.items, n.kids = slices.Delete(n.items, i+1, i+2), slices.Delete(n.kids, i+1, i+2)
+	t.hintAll(left)
+	n.drop(i + 1)
 	t.join(left, border-1)
-}
-
-// cursor is a position in a tree, at an item or at none. The tree must not change meanwhile.
-type cursor struct {
-	t     *tree
-	path  [maxDepth]step // from the root to a leaf
-	depth int            // zero: at none
-}
-
-type step struct {
-	n *node
-	i int
-}
-
-// The directions of a cursor.
-const (
-	forwards  = 1
-	backwards = -1
-)
-
-func (c *cursor) item() cell { s := &c.path[c.depth-1]; return s.n.items[s.i] }
-
-func (c *cursor) key() string { return c.t.space.key(c.item()) }
-
-func (c *cursor) push(n *node, i int) {
-	c.path[c.depth] = step{n, i}
-	c.depth++
-}
-
-// seek moves to the item of a key or, if there is none, to the next one in this direction, and
-// reports whether there is one.
-func (c *cursor) seek(key string, way int) bool {
-	c.depth = 0
-	n := c.t.root
-	if n == nil {
-		return false
-	}
-	for ; n.kids != nil; n = n.kids[c.path[c.depth-1].i] {
-		c.push(n, c.t.kidFor(n, key, false))
-	}
-	i, found := c.t.find(n, key, false)
-	if !found && way == backwards {
-		i--
-	}
-	if c.push(n, i); i < 0 || i == len(n.items) {
-		return c.move(way)
-	}
-	return true
-}
-
-// move moves to the next item, and reports whether there is one.
-func (c *cursor) move(way int) bool {
-	for ; c.depth > 0; c.depth-- {
-		s := &c.path[c.depth-1]
-		if s.i += way; 0 <= s.i && s.i < len(s.n.items) {
-			c.descend(way)
-			return true
-		}
-	}
-	return false
-}
-
-// descend moves down to the first item in this direction.
-func (c *cursor) descend(way int) {
-	for s := &c.path[c.depth-1]; s.n.kids != nil; s = &c.path[c.depth-1] {
-		n, i := s.n.kids[s.i], 0
-		if way == backwards {
-			i = len(n.items) - 1
-		}
-		c.push(n, i)
-	}
 }

@@ -34,6 +34,11 @@ func (t *tree) valid(tb testing.TB) {
 			}
 			depth = above
 		}
+		for i, at := range n.items {
+			if hint, ok := n.of(t.space.key(at)); !ok || hint != n.next[i] {
+				tb.Fatalf("%q has the prefix %q and hint %x", t.space.key(at), n.prefix[:n.shared], n.next[i])
+			}
+		}
 		if n.size != n.measure() {
 			tb.Fatalf("a node has %d items below it and says %d", n.measure(), n.size)
 		}
