@@ -15,7 +15,10 @@ type laid struct {
 
 const loadBatch = 256
 
-func newLoader(s *Space) *loader { return &loader{s: s, batch: make([]laid, 0, loadBatch)} }
+func newLoader(s *Space) *loader {
+	s.slab.loading = true
+	return &loader{s: s, batch: make([]laid, 0, loadBatch)}
+}
 
 // add appends an item to its collection, and returns its key.
 func (l *loader) add(c *collection, key, val []byte) string {
@@ -32,7 +35,10 @@ func (l *loader) add(c *collection, key, val []byte) string {
 }
 
 // end enters the remaining items. It is called once, after errors too.
-func (l *loader) end() { l.enter() }
+func (l *loader) end() {
+	l.enter()
+	l.s.slab.loading = false
+}
 
 // enter adds items to the index. It first reads their buckets, so that the cache misses overlap, as
 // in Warm. The result has no meaning.

@@ -35,6 +35,8 @@ type slab struct {
 	spent  int             // numbers in use without a block: see Space.Spend
 	open   [classes]int32  // the first of the blocks with room, by number from 1; zero: none
 	made   [classes]uint32 // blocks in use
+
+	loading bool // new blocks will be filled at once
 }
 
 type block struct {
@@ -143,7 +145,11 @@ func (b *block) full() bool { return b.free == 0 && b.fresh+b.size > b.end }
 
 // add allocates a block of so many bytes.
 func (s *slab) add(b block, bytes int) int {
-	b.base = unsafe.Pointer(unsafe.SliceData(make([]byte, bytes)))
+	memory := make([]byte, bytes)
+	if s.loading && bytes >= fullBlock {
+		populate(memory)
+	}
+	b.base = unsafe.Pointer(unsafe.SliceData(memory))
 	if n := len(s.gone); n > 0 {
 		i := s.gone[n-1]
 		s.gone = s.gone[:n-1]
