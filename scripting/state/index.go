@@ -16,7 +16,7 @@ import "slices"
 // If the bucket of an item is full, which happens to about one in 50, the item is in others.
 type index struct {
 	slab     *slab
-	parts    []*part
+	parts    []part
 	old, now uint64 // buckets before the round, and after it
 	moved    uint64 // buckets from here on have been emptied; zero: the round is over
 	n        int    // items
@@ -27,7 +27,8 @@ type index struct {
 // bucket has entries, zero if free: tag, number of the block, granule within it.
 type bucket [8]uint64
 
-type part [partSize]bucket
+// part has partSize buckets. The nil check of a pointer to an array would be another cache miss.
+type part []bucket
 
 const (
 	partSize  = 64 // buckets
@@ -52,7 +53,7 @@ func newIndex(slab *slab, room int) index {
 		x.now = uint64(room)/perBucket + 1
 		x.extend()
 		for i := range x.parts {
-			x.parts[i] = new(part)
+			x.parts[i] = make(part, partSize)
 		}
 	}
 	return x
@@ -156,14 +157,14 @@ func (x *index) grow() {
 		x.extend()
 	}
 	if x.old == 0 {
-		x.parts[0] = new(part)
+		x.parts[0] = make(part, partSize)
 		return
 	}
 	x.moved--
 	first, last := x.moved*x.now/x.old, min((x.moved+1)*x.now/x.old, x.now-1)
 	for _, i := range [...]uint64{first / partSize, last / partSize} {
 		if x.parts[i] == nil {
-			x.parts[i] = new(part)
+			x.parts[i] = make(part, partSize)
 		}
 	}
 	from := x.bucket(x.moved)
@@ -179,5 +180,5 @@ func (x *index) grow() {
 // extend allocates the list of parts.
 func (x *index) extend() {
 	n := int(x.now+partSize-1) / partSize
-	x.parts = append(x.parts, make([]*part, n-len(x.parts))...)
+	x.parts = append(x.parts, make([]part, n-len(x.parts))...)
 }

@@ -91,7 +91,11 @@ func (v *View) Get(number int, key []byte) (val string, ok bool) {
 	v.record(number)
 	v.lock()
 	defer v.unlock()
-	at := v.all[number].items.find(v.s.keyHash(key), text(key))
+	items := &v.all[number].items
+	if items.n == 0 {
+		return "", false
+	}
+	at := items.find(v.s.keyHash(key), text(key))
 	if at == 0 {
 		return "", false
 	}

@@ -26,6 +26,13 @@ const (
 // overlaps those of many keys. It does not change the state.
 func (s *Space) Warm(sought []Sought) { s.warm(s.collections, sought) }
 
+// Warm is Space.Warm for the reads of a view.
+func (v *View) Warm(sought []Sought) {
+	v.lock()
+	defer v.unlock()
+	v.s.warm(v.all, sought)
+}
+
 // warm is Warm for writer and readers. A processor overlaps the cache misses of a few dozen
 // instructions, so the loops that read memory do little else. The result has no meaning; it keeps
 // the compiler from removing the reads.
@@ -58,10 +65,17 @@ func (s *Space) warm(all []*collection, sought []Sought) (warmth byte) {
 	for i := range sought {
 		warmth += byte(items[i].val) + byte(items[i].flags)
 	}
+	var vals [MaxWarm]string
 	for i := range sought {
 		val := s.slab.text(items[i].val)
-		for at := 0; at < min(len(val), maxFetch); at += cacheLine {
+		vals[i] = val[:min(len(val), maxFetch)]
+	}
+	for _, val := range vals[:len(sought)] {
+		for at := len(val) - 1; at > 0; at -= cacheLine {
 			warmth += val[at]
+		}
+		if val != "" {
+			warmth += val[0]
 		}
 	}
 	return warmth
