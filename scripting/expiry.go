@@ -28,14 +28,16 @@ func (m *Machine) NextExpiry() (ms int64, ok bool) {
 func (m *Machine) findExpiry() {
 	next := int64(effects.Never)
 	for _, c := range m.writer.Companions {
-		if c.What != script.ExpiryTimes {
+		if c.What != script.ExpiryTimes || m.live.Len(c.At) == 0 {
 			continue
 		}
 		for _, p := range m.soonest(c, 1) {
 			next = min(next, timeOf(p.Val))
 		}
 	}
-	m.expiry.Store(next)
+	if m.expiry.Load() != next { // a store waits for all writes of the command to reach the cache
+		m.expiry.Store(next)
+	}
 }
 
 // soonest returns the n rows of a map that expire next. The result is valid until the next call.

@@ -16,7 +16,7 @@ func (s *interpreter) touch(f *lua.Frame, number int, key []byte) {
 	}
 	if at, ok := s.Companion(number, script.LastChanges); ok {
 		f.Charge(script.SetSteps(len(key), 9), 0)
-		s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Entry.Index)))
+		s.Space.Set(at, key, value.AppendNumber(make([]byte, 0, 9), float64(s.Entry.Index)))
 	}
 }
 

@@ -15,6 +15,7 @@ type within struct {
 	number int
 	owner  int
 	key    []byte // of the row, among those of the owner
+	id     string // of the row, encoded; valid during the call, as all strings of the state are
 	row    string // the prefix of its keys; empty until it has had one
 }
 
@@ -41,7 +42,7 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		s.Wrote = true
 		id, _ = s.View.Get(ids, w.key)
 	}
-	w.row = script.RowOf(id)
+	w.id, w.row = id, script.RowOf(id)
 	return f.Give(lua.FromObject(&lua.Object{
 		Class: s.maps, Value: w, Name: "state.map '" + c.Name + "' of a row",
 	}))
@@ -53,7 +54,7 @@ func (s *interpreter) enter(f *lua.Frame, w *within) {
 	ids, _ := s.Companion(w.owner, script.RowIDs)
 	id, _ := s.View.Get(ids, w.key)
 	_, ok := s.View.Get(w.owner, w.key)
-	if !ok || script.RowOf(id) != w.row {
+	if !ok || id != w.id {
 		f.Raisef("the row that this map was within has gone; call of again")
 	}
 	if s.within, s.row = w, w.row; w.row == "" {

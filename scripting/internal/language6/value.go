@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -160,31 +161,41 @@ func (s *interpreter) encodeMap(dst []byte, t *lua.Table, n, depth int) (_ []byt
 	if err := s.spend(n+t.Places()/8, n*script.PairCost); err != nil {
 		return nil, err
 	}
-	type field struct {
-		key value.Token
-		v   lua.Value
-	}
-	fields := make([]field, 0, n)
+	fields := slices.Grow(make([]field, 0, 8), n) // on the stack if they are few
 	for k, v := range t.All {
-		key, err := tokenOf(k)
-		if err != nil {
-			return nil, err
+		if !k.IsString() || len(k.Text()) > value.MaxKey {
+			if _, err := tokenOf(k); err != nil {
+				return nil, err
+			}
 		}
-		fields = append(fields, field{key, v})
+		fields = append(fields, field{k, v})
 	}
-	slices.SortFunc(fields, func(a, b field) int { return value.Compare(a.key, b.key) })
+	slices.SortFunc(fields, field.compare)
 	dst = value.AppendMap(dst, n)
 	for _, f := range fields {
-		if f.key.Kind == value.Number {
-			dst = value.AppendNumber(dst, f.key.Number)
+		if f.key.IsNumber() {
+			dst = value.AppendNumber(dst, f.key.Float())
 		} else {
-			dst = value.AppendString(dst, f.key.Bytes)
+			dst = value.AppendString(dst, f.key.Text())
 		}
 		if dst, err = s.encode(dst, f.v, depth+1); err != nil {
 			return nil, err
 		}
 	}
 	return dst, nil
+}
+
+// field is a pair of a table whose key can be stored.
+type field struct{ key, v lua.Value }
+
+// compare sorts fields as value.Compare sorts their keys.
+func (f field) compare(other field) int {
+	if f.key.IsString() && other.key.IsString() {
+		return strings.Compare(f.key.Text(), other.key.Text())
+	}
+	a, _ := tokenOf(f.key)
+	b, _ := tokenOf(other.key)
+	return value.Compare(a, b)
 }
 
 // tokenOf converts a key of a table, or returns why it cannot be stored.
