@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
@@ -38,12 +39,17 @@ func (b *batchRun) open(
 	return nil
 }
 
-// run passes the calls to do, which runs them in s, and returns the result of the batch.
-func (b *batchRun) run(s *script.Script, do func(i int, item batch.Item) core.Result) core.Result {
+// run passes the calls to do, which runs them in s on v, and returns the result of the batch.
+func (b *batchRun) run(
+	s *script.Script, v *state.View, do func(i int, item batch.Item) core.Result,
+) core.Result {
 	defer clear(b.Items)
 	b.outcomes = b.outcomes[:0]
 	n, steps := 0, s.Limits().Steps
 	for i, item := range b.Items {
+		if i%state.MaxWarm == 0 {
+			prefetch(s, v, b.Items[i:min(i+state.MaxWarm, len(b.Items))])
+		}
 		var o batch.Outcome
 		switch {
 		case item.Kind == batch.Want:
@@ -70,6 +76,15 @@ func (b *batchRun) run(s *script.Script, do func(i int, item batch.Item) core.Re
 	return s.Result(append(value.AppendArray(s.Buf[:0], n), b.outcomes...))
 }
 
+func prefetch(s *script.Script, v *state.View, items []batch.Item) {
+	for _, item := range items {
+		if c, err := script.OpenCall(item.Data); err == nil {
+			s.Prefetch(v, c)
+		}
+	}
+	s.EndPrefetch(v)
+}
+
 // add appends an outcome, or a shorter one if there is no room for it.
 func (b *batchRun) add(o batch.Outcome) {
 	const short = 64 // bytes of an outcome that is not worth replacing
@@ -94,7 +109,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	o := &m.batched
 	defer func() { *o = opened{} }()
-	return m.batches.run(s, func(i int, item batch.Item) core.Result {
+	return m.batches.run(s, m.live, func(i int, item batch.Item) core.Result {
 		c, err := script.OpenCallOf(item.Data, batch.MaxArguments)
 		*o = openedBy(s, c, err, item.Data)
 		salt := uint64(MaxFired + 1 + i)
@@ -116,7 +131,7 @@ func (v *view) batch(a *arguments) core.Result {
 	if f := v.batches.open(v.s, v.installed.Language, script.Query, a); f != nil {
 		return core.Result{Failure: f}
 	}
-	return v.batches.run(v.s, func(i int, item batch.Item) core.Result {
+	return v.batches.run(v.s, v.v, func(i int, item batch.Item) core.Result {
 		if item.Kind.IsCommand() {
 			return script.Failed(BadArguments, "a batch with commands must be a command")
 		}

@@ -205,7 +205,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 	for i, from := 0, 0; i < len(entries); i++ {
 		if i == from+m.ahead.n || opened != m.writer {
 			from, opened = i, m.writer
-			m.ahead.decode(opened, m.space, entries[from:])
+			m.ahead.decode(opened, m.live, entries[from:])
 		}
 		if m.space.Full() {
 			return dst, fmt.Errorf("command at index %d: %w", entries[i].Index, state.ErrFull)
@@ -220,6 +220,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		dst = append(dst, result)
 	}
 	m.ahead.clear()
+	m.effects.Trim()
 	if m.meter != nil {
 		m.meter.publish(m.writer.Limits())
 	}

@@ -14,7 +14,7 @@ type lookahead struct {
 	used   int // the maximum of n since clear
 	calls  [state.MaxWarm]put
 	others [state.MaxWarm]opened
-	sought [state.MaxWarm]state.Sought // the keys that they probably write
+	sought [state.MaxWarm]state.Sought // the keys of the stores
 	keys   []byte
 }
 
@@ -33,9 +33,8 @@ type opened struct {
 }
 
 // decode decodes the calls of the next entries. The interpreter executes a store whose key is not a
-// short string, whose value is not a string or is long, or whose arguments do not match. If the
-// script has one collection, the first argument of such a call is probably a key that it writes.
-func (a *lookahead) decode(s *script.Script, space *state.Space, entries []core.Entry) {
+// short string, whose value is not a string or is long, or whose arguments do not match.
+func (a *lookahead) decode(s *script.Script, live *state.View, entries []core.Entry) {
 	a.n, a.keys = min(len(entries), state.MaxWarm), a.keys[:0]
 	a.used = max(a.used, a.n)
 	for i := range a.n {
@@ -43,15 +42,15 @@ func (a *lookahead) decode(s *script.Script, space *state.Space, entries []core.
 		p.open(s, entries[i].Data, &a.others[i])
 		*q = state.Sought{}
 		if p.Store != nil {
-			q.Number = p.Number
-		}
-		if p.key != nil && (p.Store != nil || len(s.Collections) == 1) {
 			from := len(a.keys)
 			a.keys = state.StringKey(a.keys, p.key)
-			q.Key = a.keys[from:]
+			q.Number, q.Key = p.Number, a.keys[from:]
+		} else {
+			s.Prefetch(live, a.others[i].Call)
 		}
 	}
-	space.Warm(a.sought[:a.n])
+	s.EndPrefetch(live)
+	live.Warm(a.sought[:a.n])
 }
 
 func (p *put) open(s *script.Script, data []byte, o *opened) {

@@ -64,7 +64,7 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 	}
 }
 
-// seek looks up the keys of those queries that are lookups.
+// seek looks up the keys of those queries that are lookups, and prefetches those of the others.
 func (v *view) seek(requests []core.Request) {
 	clear(v.sought[:len(requests)])
 	if v.acquire() != nil {
@@ -76,8 +76,11 @@ func (v *view) seek(requests []core.Request) {
 			from := len(v.keys)
 			v.keys = state.StringKey(v.keys, key)
 			v.sought[i] = state.Sought{Number: number, Key: v.keys[from:]}
+		} else if c, err := script.OpenCall(requests[i].Data); err == nil {
+			v.s.Prefetch(v.v, c)
 		}
 	}
+	v.s.EndPrefetch(v.v)
 	v.v.GetAll(v.sought[:len(requests)])
 }
 

@@ -155,7 +155,7 @@ func (s *Store) Rollback(mark int) {
 	}
 }
 
-// Commit commits the effects of a command, and drops old events beyond the limits.
+// Commit commits the effects of a command. The history may exceed its limits until Trim.
 func (s *Store) Commit() {
 	if s.space.Mark() == 0 {
 		return
@@ -170,8 +170,10 @@ func (s *Store) Commit() {
 	}
 	s.events += len(s.made)
 	s.made = s.made[:0]
-	s.drop()
 	s.space.Commit()
+	if s.kept > MaxKept+pageSize || s.keptSize > MaxKeptSize {
+		s.Trim()
+	}
 	if s.changed {
 		s.findFirstTimer()
 	}
@@ -185,19 +187,20 @@ func (s *Store) madeSize() int {
 	return s.made[len(s.made)-1].size
 }
 
-// drop drops the oldest events until the history is within its limits.
-func (s *Store) drop() {
-	lost := core.Index(0)
+// Trim drops the oldest events until the history is within its limits. It must be called between
+// commands, before the history is read. The result does not depend on how often it was called.
+func (s *Store) Trim() {
 	for s.kept > MaxKept || s.keptSize > MaxKeptSize {
-		if s.page = s.live.Page(s.page[:0], eventsAt, firstString, "", 1); len(s.page) == 0 {
+		s.page = s.live.Page(s.page[:0], eventsAt, firstString, "", max(1, s.kept-MaxKept))
+		if len(s.page) == 0 {
 			break // two entries had the same index, which no log has
 		}
-		p := s.page[0]
-		lost = eventOf(p).Index
-		s.kept, s.keptSize = s.kept-1, s.keptSize-len(p.Val)
-		s.space.Set(eventsAt, raw(p.Key), nil)
-	}
-	if lost > 0 {
+		lost := eventOf(s.page[len(s.page)-1]).Index
+		for _, p := range s.page {
+			s.kept, s.keptSize = s.kept-1, s.keptSize-len(p.Val)
+			s.space.Set(eventsAt, raw(p.Key), nil)
+		}
 		s.space.Set(eventsAt, lostKey(), value.AppendNumber(nil, float64(lost)))
+		s.space.Commit()
 	}
 }

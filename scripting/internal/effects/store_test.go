@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // said is an encoded event: [topic, 1].
@@ -109,6 +110,31 @@ func TestReadRefusesWhatNobodyWrote(t *testing.T) {
 		damage(s.Space())
 		if _, err := reread(t, s); !errors.Is(err, state.ErrFormat) {
 			t.Errorf("%s: got %v, want ErrFormat", name, err)
+		}
+	}
+}
+
+// TestHistoryDoesNotDependOnWhenItIsTrimmed, as replicas apply entries in different batches.
+func TestHistoryDoesNotDependOnWhenItIsTrimmed(t *testing.T) {
+	each, seldom := New(), New()
+	for i := range 4 * MaxKept {
+		size := i % 50
+		if i/MaxKept == 2 { // the limit of bytes applies
+			size *= 100
+		}
+		event := value.AppendString(value.AppendArray(nil, 2), "topic")
+		for _, s := range []*Store{each, seldom} {
+			s.Begin(core.Index(i + 1))
+			if err := s.Emit(value.AppendString(event, make([]byte, size))); err != nil {
+				t.Fatal(err)
+			}
+			s.Commit()
+		}
+		if each.Trim(); i%333 > 0 {
+			continue
+		}
+		if seldom.Trim(); each.Digest() != seldom.Digest() || seldom.kept > MaxKept {
+			t.Fatalf("event %d: %d are kept, want the same %d", i, seldom.kept, each.kept)
 		}
 	}
 }

@@ -56,6 +56,7 @@ func (s *interpreter) self() int {
 			if s.vm.Loading() {
 				s.vm.L.RaiseError("collections are empty while the script loads; use them in commands")
 			}
+			s.Uses(h.number)
 			return h.number
 		}
 	}

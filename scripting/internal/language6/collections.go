@@ -80,6 +80,7 @@ func (s *interpreter) whole(f *lua.Frame, args []lua.Value) int {
 			if s.vm.Loading() {
 				f.Raisef("collections are empty while the script loads; use them in commands")
 			}
+			s.Uses(h.number)
 			return h.number
 		}
 	}

@@ -53,6 +53,8 @@ type Script struct {
 	Nothing []byte // nil, encoded: the result of a call that returns nothing
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
+
+	ahead prefetcher
 }
 
 // Interpreter runs a script of one version of the language.
@@ -208,6 +210,9 @@ func (s *Script) Answer(kind Kind, c *Call, err error) core.Result {
 	case c.Arguments > f.Parameters && !f.Variadic:
 		return Failed(BadArguments,
 			fmt.Sprintf("%s takes %d arguments, got %d", c.Name, f.Parameters, c.Arguments))
+	}
+	if s.ahead.calls++; s.ahead.calls == sampleEvery {
+		return s.sample(kind, c)
 	}
 	return s.Invoke(kind, Text(c.Name), c)
 }
