@@ -34,11 +34,11 @@ type budget struct {
 
 func budgetFlags(f *flag.FlagSet) *budget {
 	b := &budget{lap: lapFlags(f)}
-	b.Only, b.Layout, b.Duration = "1024 clients", apart, 10*time.Second
+	b.Only, b.Layout, b.Procs, b.Duration = "1024 clients", apart, "1", 10*time.Second
 	f.StringVar(&b.Profile, "profile", "", "file for the profile of this process; those of "+
 		"replicas get a suffix; none")
-	f.Lookup("layout").DefValue, f.Lookup("duration").DefValue = b.Layout, b.Duration.String()
-	f.Lookup("only").Usage = "the workload; " + b.Only
+	f.VisitAll(func(one *flag.Flag) { one.DefValue = one.Value.String() })
+	f.Lookup("only").Usage = "the workload"
 	return b
 }
 
@@ -51,11 +51,11 @@ type stage struct {
 
 // stages are all stages. A sample belongs to the first one that matches.
 var stages = []stage{
-	{"log: syncs", []string{"syscall.Fdatasync"}},
+	{"log: syncs", []string{".Fdatasync"}},
 	{"log: frames, checksums, writes", []string{"/persist/wal.", "/barewal."}},
 	{"garbage collection", []string{"runtime.gcBgMarkWorker", "runtime.gcAssist", "runtime.bgsweep"}},
 	{"snapshots", []string{"/core/node.(*Handler).save", "/persist/snapfile."}},
-	{"sockets", []string{"net.(*netFD)"}},
+	{"sockets", []string{"net.(*netFD)", "/internal/socket."}},
 	{"replies", []string{"/core/node.(*machine).reply"}},
 	{"state machine", []string{"/core/node.(*machine)", "/system.(*KV)"}},
 	{"raft and its loop", []string{"/core/node.", "go.etcd.io/raft", "/system.(*etcdNode)"}},

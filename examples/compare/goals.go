@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.org/compare/load"
 	"example.org/compare/system"
 )
 
@@ -29,29 +30,30 @@ type measure struct {
 // libraries are the comparable libraries; the other systems are servers.
 var libraries = []string{system.EtcdRaft.Name, system.Dragonboat.Name, system.Hashicorp.Name}
 
-// goals returns the goals for a layout.
-func goals(layout string) []goal {
+// goals returns the goals, which are the same for both layouts.
+func goals() []goal {
 	inMillis := func(v float64) string { return number("%.2f ms", v) }
 	rate := measure{"a second", thousands, func(s sample) []float64 { return s.rates }, false}
 	p50 := measure{"p50", inMillis, func(s sample) []float64 { return s.p50s }, true}
 	p99 := measure{"p99", inMillis, func(s sample) []float64 { return s.p99s }, true}
 	cpu := measure{"processor time", func(v float64) string { return number("%.1f µs", v) },
 		func(s sample) []float64 { return s.cpus }, true}
-	const ahead, far, reads = 1.3, 8, "reads, 256 clients"
-	all := []goal{{"1 clients", p50, libraries, 0.9}}
-	for _, w := range []string{"16 clients", "64 clients", "256 clients", "1024 clients",
-		"8 × 512 in flight", "8 × 16 in flight, 64 puts each"} {
-		all = append(all, goal{w, rate, libraries, ahead})
+	const far = 8
+	all := []goal{{"1 clients", p50, libraries, 0.6}}
+	for _, w := range load.Workloads()[1:] {
+		factor := 1.3
+		switch {
+		case w.Read:
+			factor = 1
+		case w.Clients*w.Window <= 64:
+			factor = 1.5
+		}
+		all = append(all, goal{w.Name, rate, libraries, factor})
 	}
-	readFactor := 1.0
-	if layout == apart {
-		readFactor = ahead
-	}
-	all = append(all, goal{reads, rate, libraries, readFactor})
 	for _, w := range []string{"16 clients", "64 clients", "256 clients", "1024 clients"} {
 		all = append(all, goal{w, p99, libraries, 1})
 	}
-	all = append(all, goal{"1024 clients", cpu, libraries, 0.8})
+	all = append(all, goal{"1024 clients", cpu, libraries, 0.7})
 	for _, other := range []struct {
 		name   string
 		factor float64
@@ -66,7 +68,7 @@ func goals(layout string) []goal {
 // printGoals compares this project with its goals, as far as they were measured.
 func printGoals(w *strings.Builder, layout string, here []*contestant) {
 	var rows strings.Builder
-	for _, g := range goals(layout) {
+	for _, g := range goals() {
 		own, best, name := g.judge(here)
 		if name == "" || own == 0 {
 			continue

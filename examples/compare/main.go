@@ -1,7 +1,7 @@
 // Compare measures Tidelock and other Raft systems under the same load on the same machine, and
 // writes the results to docs/performance.md.
 //
-//	compare run      rates and latencies of all systems: about ten minutes
+//	compare run      rates and latencies of all systems: about twenty minutes
 //	compare recover  failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis     HTTP, gRPC and the gateway beside etcd; TLS and access control
 //	compare budget   processor time of a request in each process, by stage and by function

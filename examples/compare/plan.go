@@ -32,7 +32,7 @@ type plan struct {
 
 func planFlags(f *flag.FlagSet) *plan {
 	p := &plan{lap: lapFlags(f)}
-	f.IntVar(&p.Runs, "runs", 3, "laps of each system and layout")
+	f.IntVar(&p.Runs, "runs", 5, "laps of each system and layout")
 	f.StringVar(&p.Systems, "systems", "", "which, with commas; all")
 	f.StringVar(&p.Layouts, "layouts", oneProcess+","+apart, "which, with commas")
 	f.StringVar(&p.Docs, "docs", "", "file whose part between markers is written; none: to print it")
@@ -53,7 +53,7 @@ type contestant struct {
 // procsTried are the values of GOMAXPROCS to try, tried the workloads for that, and triedPart the
 // divisor of their duration.
 const (
-	procsTried = "2,4,8"
+	procsTried = "1,2,4,8"
 	tried      = "16 clients,64 clients,256 clients,1024 clients,reads, 256 clients"
 	triedPart  = 2
 )

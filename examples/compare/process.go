@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"example.org/compare/front"
@@ -128,7 +129,8 @@ func serveNode(s system.System, c system.Config) error {
 	}
 	fmt.Println(server.Addr())
 	var p profiler
-	lines := bufio.NewScanner(os.Stdin)
+	_ = syscall.SetNonblock(syscall.Stdin, true) // or a waiting read holds a thread of the scheduler
+	lines := bufio.NewScanner(os.NewFile(uintptr(syscall.Stdin), "stdin"))
 	for lines.Scan() {
 		if answer, err := answer(n, &p, lines.Text()); err != nil {
 			fmt.Println(strings.ReplaceAll(err.Error(), "\n", "; "))

@@ -99,13 +99,12 @@ var titles = map[string]string{
 // printLayout prints the table of a layout, without workloads that were not measured.
 func (r *report) printLayout(w *strings.Builder, layout string) {
 	here := r.in(layout)
-	fmt.Fprintf(w, "\n### %s\n\nRequests a second / p99 in ms; of 64 puts in a write, each "+
-		"counts:\n\n| |", titles[layout])
+	fmt.Fprintf(w, "\n### %s\n\nRequests a second ± half the range of the laps / p99 in ms; of 64 "+
+		"puts in a write, each counts:\n\n| |", titles[layout])
 	for _, c := range here {
 		fmt.Fprintf(w, " %s |", c.Name)
 	}
 	fmt.Fprintf(w, "\n|---|%s\n", strings.Repeat("---|", len(here)))
-	widest := 1.0
 	for _, load := range load.Workloads() {
 		var row strings.Builder
 		measured := false
@@ -116,14 +115,21 @@ func (r *report) printLayout(w *strings.Builder, layout string) {
 				continue
 			}
 			measured = true
-			widest = max(widest, s.rates[len(s.rates)-1]/s.rates[0])
-			fmt.Fprintf(&row, " %s / %s |", thousands(median(s.rates)), number("%.1f", median(s.p99s)))
+			spread := 50 * (s.rates[len(s.rates)-1] - s.rates[0]) / median(s.rates)
+			fmt.Fprintf(&row, " %s ±%.0f%% / %s |", thousands(median(s.rates)), spread,
+				number("%.1f", median(s.p99s)))
 		}
 		if measured {
 			fmt.Fprintf(w, "| %s |%s\n", load.Name, row.String())
 		}
 	}
-	fmt.Fprintf(w, "\nThe fastest lap of a system had up to %.1f times the rate of its slowest.\n", widest)
+	printRow(w, "p50 of 1 client, ms", here, func(c *contestant) string {
+		return number("%.2f", median(c.sample("1 clients").p50s))
+	})
+	printRow(w, "µs of processor time a write, 1024 clients", here, func(c *contestant) string {
+		return number("%.1f", median(c.sample("1024 clients").cpus))
+	})
+	printRow(w, "GOMAXPROCS", here, func(c *contestant) string { return fmt.Sprint(c.Procs) })
 	for _, c := range r.contestants {
 		if c.Layout != layout {
 			continue
@@ -134,6 +140,15 @@ func (r *report) printLayout(w *strings.Builder, layout string) {
 			fmt.Fprintf(w, "\n%d requests to %s failed, the first with: %s.\n", n, c.Name, cause)
 		}
 	}
+}
+
+// printRow prints a row with a cell for each contestant.
+func printRow(w *strings.Builder, name string, here []*contestant, cell func(*contestant) string) {
+	fmt.Fprintf(w, "| %s |", name)
+	for _, c := range here {
+		fmt.Fprintf(w, " %s |", cell(c))
+	}
+	w.WriteString("\n")
 }
 
 // in returns the contestants that were measured in a layout.

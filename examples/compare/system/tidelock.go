@@ -30,9 +30,9 @@ import (
 var Tidelock = System{
 	Name: "tidelock", Machine: "Lua",
 	Setup: "the defaults of raft-node, snapshots, digests and its setting of the collector " +
-		"included; commands that only put, and reads, are recognised by their code and run without " +
-		"the interpreter, and commands with logic are interpreted; over the network its own client " +
-		"on one connection, without sessions, which no other system has",
+		"included; puts and reads of one key are recognised by their code and run without the " +
+		"interpreter; commands with logic and queries of 20 keys are interpreted; over the network " +
+		"its own client on one connection, without sessions, which no other system has",
 	Open: openTidelock,
 	Serve: func(n Node, listen string) (Server, error) {
 		return native.Serve(native.Config{Listen: listen, MaxInFlight: 4096}, n.(tidelock).Node)
