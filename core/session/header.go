@@ -57,26 +57,39 @@ func (h Header) AppendBinary(dst []byte) ([]byte, error) {
 
 // Decode decodes a header and returns the bytes after it. Its error wraps ErrHeader.
 func Decode(src []byte) (Header, []byte, error) {
-	if k, command, ok := core.DecodeCommandKey(src); ok {
-		return Header{Op: OpKeyed, Key: k}, command, nil
+	var h Header
+	command, err := h.decode(src)
+	if err != nil {
+		return Header{}, nil, err
 	}
+	return h, command, nil
+}
+
+// decode is Decode into a zero Header.
+func (h *Header) decode(src []byte) ([]byte, error) {
 	if len(src) == 0 || src[0] < byte(OpOpen) || src[0] > byte(OpClose) {
-		return Header{}, nil, fmt.Errorf("%w: no operation", ErrHeader)
+		k, command, ok := core.DecodeCommandKey(src)
+		if !ok {
+			return nil, fmt.Errorf("%w: no operation", ErrHeader)
+		}
+		h.Op, h.Key = OpKeyed, k
+		return command, nil
 	}
-	h := Header{Op: Op(src[0])}
-	src = src[1:]
-	for _, field := range [...]*uint64{&h.Session, &h.Sequence, &h.Done} {
+	h.Op, src = Op(src[0]), src[1:]
+	var fields [3]uint64
+	for i := range fields {
 		v, n := binary.Uvarint(src)
 		if n <= 0 {
-			return Header{}, nil, fmt.Errorf("%w: cut short", ErrHeader)
+			return nil, fmt.Errorf("%w: cut short", ErrHeader)
 		}
-		*field, src = v, src[n:]
+		fields[i], src = v, src[n:]
 	}
+	h.Session, h.Sequence, h.Done = fields[0], fields[1], fields[2]
 	if (h.Op == OpOpen) != (h.Session == 0) || (h.Op == OpCommand) != (h.Sequence > 0) ||
 		h.Done > 0 && h.Done >= h.Sequence || max(h.Session, h.Sequence) > MaxNumber {
-		return Header{}, nil, fmt.Errorf("%w: fields that do not go together: %+v", ErrHeader, h)
+		return nil, fmt.Errorf("%w: fields that do not go together: %+v", ErrHeader, *h)
 	}
-	return h, src, nil
+	return src, nil
 }
 
 // DecodeID decodes the result of OpOpen.

@@ -104,9 +104,7 @@ func (m *Machine) applyKeyed(
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
 	t.add(k)
-	bare := *e
-	bare.Kind, bare.Data = core.EntryCommand, command
-	m.stage(bare, user, target{index: len(dst), key: k})
+	m.stage(e, command, user, target{index: len(dst), key: k})
 	return append(dst, core.Result{}), nil
 }
 

@@ -96,7 +96,7 @@ func onlyCommands(entries []core.Entry) bool {
 // applyAs applies an entry without a stamp for a user, who may be empty.
 func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core.Result, error) {
 	if e.Kind == core.EntryCommand {
-		m.stage(*e, user, target{index: len(dst)})
+		m.stage(e, e.Data, user, target{index: len(dst)})
 		return append(dst, core.Result{}), nil
 	}
 	if last := m.table.newest; last != nil && last.index/evictEvery != e.Index/evictEvery {
@@ -107,7 +107,8 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 	}
 	m.table.expire(e.Time)
 	m.keys.expire(e.Time)
-	h, command, err := Decode(e.Data)
+	var h Header
+	command, err := h.decode(e.Data)
 	if err != nil {
 		return append(dst, failure(CodeHeader, err.Error())), nil
 	}
@@ -119,7 +120,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 	case OpKeyed:
 		return m.applyKeyed(dst, e, h, command, user)
 	}
-	s := m.table.byID[h.Session]
+	s := m.table.get(h.Session)
 	switch {
 	case s == nil || !m.table.claim(s, user):
 		return append(dst, failure(CodeExpired, "no such session, or not any more")), nil
@@ -127,13 +128,13 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 		m.table.forget(s)
 		return append(dst, core.Result{}), nil
 	}
-	return m.applyCommand(dst, e, s, h, command, user)
+	return m.applyCommand(dst, e, s, &h, command, user)
 }
 
 // applyCommand stages a new command, and returns the recorded result of one that was applied
 // before. It rejects a command that is too far ahead without changing the session.
 func (m *Machine) applyCommand(
-	dst []core.Result, e *core.Entry, s *session, h Header, command []byte, user string,
+	dst []core.Result, e *core.Entry, s *session, h *Header, command []byte, user string,
 ) ([]core.Result, error) {
 	if done := max(s.done, h.Done); h.Sequence > done+MaxWindow {
 		return append(dst, failure(CodeWindow,
@@ -152,15 +153,18 @@ func (m *Machine) applyCommand(
 	if found {
 		return append(dst, s.replies[i].result), nil
 	}
-	m.table.addPending(s, h.Sequence)
-	bare := *e
-	bare.Kind, bare.Data, bare.Client = core.EntryCommand, command, s.id
-	m.stage(bare, user, target{index: len(dst), session: s, sequence: h.Sequence})
+	m.table.addPending(s, i, h.Sequence)
+	m.stage(e, command, user, target{index: len(dst), session: s, sequence: h.Sequence})
 	return append(dst, core.Result{}), nil
 }
 
-func (m *Machine) stage(e core.Entry, user string, t target) {
-	m.staged = append(m.staged, e)
+// stage adds the command of an entry to those for the inner machine.
+func (m *Machine) stage(e *core.Entry, command []byte, user string, t target) {
+	m.staged = append(m.staged, *e)
+	bare := &m.staged[len(m.staged)-1]
+	if bare.Kind, bare.Data = core.EntryCommand, command; t.session != nil {
+		bare.Client = t.session.id
+	}
 	m.targets = append(m.targets, t)
 	if user != "" {
 		m.setUser(user)

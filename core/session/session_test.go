@@ -513,6 +513,7 @@ func (*nothing) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, e
 	return append(dst, make([]core.Result, len(entries))...), nil
 }
 
+// BenchmarkApply has 1024 commands of one session in flight.
 func BenchmarkApply(b *testing.B) {
 	w, m := &writer{}, Wrap(&nothing{})
 	apply(b, m, w.open())
@@ -525,7 +526,7 @@ func BenchmarkApply(b *testing.B) {
 		for i := range entries {
 			sequence++
 			at := len(buf)
-			h := Header{Op: OpCommand, Session: 1, Sequence: sequence, Done: sequence - 1}
+			h := Header{Op: OpCommand, Session: 1, Sequence: sequence, Done: max(sequence, 1024) - 1024}
 			buf, _ = h.AppendBinary(buf)
 			entries[i] = w.entry(core.EntrySession, buf[at:])
 		}

@@ -66,6 +66,14 @@ type reply struct {
 
 func newTable() table { return table{byID: map[uint64]*session{}} }
 
+// get returns a session, or nil. Neighbouring entries mostly have the same one.
+func (t *table) get(id uint64) *session {
+	if t.newest != nil && t.newest.id == id {
+		return t.newest
+	}
+	return t.byID[id]
+}
+
 // open adds a session.
 func (t *table) open(e *core.Entry) *session {
 	if len(t.byID) >= MaxSessions {
@@ -84,10 +92,12 @@ func (t *table) touch(s *session, e *core.Entry, done uint64) {
 		s.replies, s.backing, s.removed, s.shared = slices.Clone(s.replies), nil, 0, false
 	}
 	t.digest ^= s.digest()
-	t.unlink(s)
 	s.index, s.time, s.done = e.Index, e.Time, max(s.done, done)
-	t.link(s)
 	t.digest ^= s.digest()
+	if s != t.newest {
+		t.unlink(s)
+		t.link(s)
+	}
 	n := 0
 	for n < len(s.replies) && s.replies[n].sequence <= s.done {
 		t.subtract(&s.replies[n])
@@ -107,14 +117,19 @@ func (s *session) removeFirst(n int) {
 	s.removed += n
 }
 
-// reuseSpace makes room for another reply by moving the replies to the front of backing. It does so
-// only if at least as many were removed as have to be moved.
-func (s *session) reuseSpace() {
-	if n := len(s.replies); n == cap(s.replies) && s.removed >= n {
+// makeRoom makes room for another reply. It moves the replies to the front of backing if at least
+// as many were removed as have to be moved, and else to a slice of twice their size. With the
+// smaller growth of append, a long window would never reuse its slice.
+func (s *session) makeRoom() {
+	switch n := len(s.replies); {
+	case n < cap(s.replies):
+	case s.removed >= max(n, 1):
 		all := s.backing[:s.removed+n]
 		copy(all, s.replies)
 		clear(all[n:])
 		s.replies, s.removed = all[:n], 0
+	default:
+		s.replies, s.backing, s.removed = append(make([]reply, 0, 2*n+1), s.replies...), nil, 0
 	}
 }
 
@@ -150,25 +165,25 @@ func (t *table) evict() {
 // setResult records the result of a pending command.
 func (t *table) setResult(s *session, sequence uint64, result core.Result) {
 	i, found := s.find(sequence)
-	if t.byID[s.id] != s || !found {
+	if t.get(s.id) != s || !found {
 		return // deleted meanwhile
 	}
 	r := &s.replies[i]
 	t.subtract(r)
-	*r = reply{sequence: sequence, result: result, digest: replyDigest(s.id, sequence, &result)}
+	r.pending, r.result, r.digest = false, result, replyDigest(s.id, sequence, &result)
 	t.bytes += r.size()
 	t.digest ^= r.digest
 }
 
-// addPending adds a pending reply for a command.
-func (t *table) addPending(s *session, sequence uint64) {
-	i, _ := s.find(sequence)
-	s.reuseSpace()
-	before := cap(s.replies)
-	s.replies = slices.Insert(s.replies, i, reply{sequence: sequence, pending: true})
-	if cap(s.replies) != before {
-		s.removed = 0 // Insert has allocated a new slice
+// addPending adds a pending reply for a command, at the position that find has returned.
+func (t *table) addPending(s *session, i int, sequence uint64) {
+	s.makeRoom()
+	s.replies = append(s.replies, reply{})
+	if i < len(s.replies)-1 {
+		copy(s.replies[i+1:], s.replies[i:])
+		s.replies[i] = reply{}
 	}
+	s.replies[i].sequence, s.replies[i].pending = sequence, true
 	t.bytes += s.replies[i].size()
 }
 
@@ -201,6 +216,11 @@ func (s *session) find(sequence uint64) (int, bool) {
 	n := len(s.replies)
 	if n == 0 || s.replies[n-1].sequence < sequence { // the usual case
 		return n, false
+	}
+	if back := s.replies[n-1].sequence - sequence; back < uint64(n) {
+		if i := n - 1 - int(back); s.replies[i].sequence == sequence { // no gap follows it
+			return i, true
+		}
 	}
 	return slices.BinarySearchFunc(s.replies, sequence, func(r reply, sequence uint64) int {
 		return cmp.Compare(r.sequence, sequence)
