@@ -58,13 +58,19 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 					continue
 				}
 			}
+			if v.s != nil {
+				v.s.Fetcher.Select(i - lo)
+			}
 			v.user = requests[i].User
 			answered(i, v.interpret(requests[i].Data))
+		}
+		if v.s != nil {
+			v.s.Fetcher.Clear()
 		}
 	}
 }
 
-// seek looks up the keys of those queries that are lookups, and prefetches those of the others.
+// seek looks up the keys of those queries that are lookups, and the probable keys of the others.
 func (v *view) seek(requests []core.Request) {
 	clear(v.sought[:len(requests)])
 	if v.acquire() != nil {
@@ -76,11 +82,12 @@ func (v *view) seek(requests []core.Request) {
 			from := len(v.keys)
 			v.keys = state.StringKey(v.keys, key)
 			v.sought[i] = state.Sought{Number: number, Key: v.keys[from:]}
-		} else if c, err := script.OpenCall(requests[i].Data); err == nil {
-			v.s.Prefetch(v.v, c)
+			v.s.Guess(nil)
+		} else {
+			v.s.Guess(requests[i].Data)
 		}
 	}
-	v.s.EndPrefetch(v.v)
+	v.s.Fetcher.Fetch(v.v)
 	v.v.GetAll(v.sought[:len(requests)])
 }
 

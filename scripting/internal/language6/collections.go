@@ -180,11 +180,11 @@ func (s *interpreter) mayWrite(f *lua.Frame) {
 func (s *interpreter) mapMethods() map[string]lua.Native {
 	return map[string]lua.Native{
 		"get": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			val, _ := s.View.Get(s.self(f, args), s.keyAt(f, args, 1))
+			val, _ := s.Get(s.self(f, args), s.keyAt(f, args, 1))
 			return f.Give(s.stored(f, val))
 		},
 		"has": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			_, ok := s.View.Get(s.self(f, args), s.keyAt(f, args, 1))
+			_, ok := s.Get(s.self(f, args), s.keyAt(f, args, 1))
 			return f.Give(lua.Bool(ok))
 		},
 		"set": func(f *lua.Frame, args []lua.Value) []lua.Value {

@@ -54,7 +54,8 @@ type Script struct {
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
 
-	ahead prefetcher
+	ahead   prefetcher
+	Fetcher Fetcher
 }
 
 // Interpreter runs a script of one version of the language.
