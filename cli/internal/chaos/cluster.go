@@ -86,10 +86,11 @@ func (c *cluster) config() client.Config {
 	return config
 }
 
-// flags returns the flags of a node; how is --peers or --join.
+// flags returns the flags of a node; how is --peers or --join. Nodes have one to three threads.
 func (c *cluster) flags(n *testcluster.Node, how string, others []testcluster.Place) []string {
 	return append(n.Flags(how, others), "--cluster", c.name, "--script", c.script,
-		"--snapshot-entries", "2000", "--store.wal.segment", "1MiB", "--clock-drift", "1000")
+		"--snapshot-entries", "2000", "--store.wal.segment", "1MiB", "--clock-drift", "1000",
+		"--procs", fmt.Sprint(1+n.ID%3))
 }
 
 // members returns the nodes that were not removed.
