@@ -12,7 +12,7 @@ var consensus = []Mutant{
 		File: "core/raft/replicate.go",
 		Old:  "\treached := quorum.Reached(r.voters, func(id core.NodeID) core.Index {\n",
 		New: "\treached := quorum.Reached(r.voters, func(id core.NodeID) core.Index {\n" +
-			"\t\tif id == r.c.ID {\n\t\t\treturn r.log.last.Index\n\t\t}\n",
+			"\t\tif id == r.config.ID {\n\t\t\treturn r.log.last.Index\n\t\t}\n",
 	}, {
 		Name: "entries are acknowledged before they are durable", File: "core/raft/follow.go",
 		Old: "\tif late {\n\t\tr.sendAfterWrite(reply)",
@@ -96,7 +96,7 @@ var consensus = []Mutant{
 	}, {
 		Name: "a leader answers reads without confirming its leadership", File: "core/raft/reads.go",
 		Old:  "r.round, r.commit\n\tr.confirmReads()\n",
-		New:  "r.round, r.commit\n\tr.answerReads(q.index)\n",
+		New:  "r.round, r.commit\n\tr.releaseReads(q.index)\n",
 		Test: "TestTranscripts/ReadQuorumExact", Package: "core/raft",
 	}, {
 		Name: "a leader confirms reads with the fastest followers even if they are no quorum",
