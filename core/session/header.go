@@ -65,7 +65,7 @@ func Decode(src []byte) (Header, []byte, error) {
 	return h, command, nil
 }
 
-// decode is Decode into a zero Header.
+// decode is Decode into a zero Header, which saves Apply a copy for each command.
 func (h *Header) decode(src []byte) ([]byte, error) {
 	if len(src) == 0 || src[0] < byte(OpOpen) || src[0] > byte(OpClose) {
 		k, command, ok := core.DecodeCommandKey(src)

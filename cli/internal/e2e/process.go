@@ -74,7 +74,7 @@ func launch(t *testing.T, command *exec.Cmd) *Process {
 	if patient(command).Stderr == nil {
 		command.Stdout, command.Stderr = &p.output, &p.output
 	}
-	// Nodes on hosts of their own have several threads; those of a local cluster might have one.
+	// Local nodes default to one thread on a small host, which would hide races between threads.
 	command.Env = append(command.Env, "GOMAXPROCS=2")
 	var err error
 	if p.process, err = testcluster.Start(command); err != nil {
