@@ -27,7 +27,9 @@ func TestCommandsAllocateLittle(t *testing.T) {
 			Group: core.DefaultGroup, Kind: core.RequestCommand, Data: make([]byte, 128), Caller: done,
 		}}, batch)
 		per := testing.AllocsPerRun(50, func() {
-			leader.Submit(requests)
+			for i := range requests {
+				leader.Submit(requests[i : i+1])
+			}
 			for range batch {
 				<-done
 			}
