@@ -136,6 +136,8 @@ func (s *asynchronous) Write(batch []core.Update) error {
 		}
 	}
 	s.writing.Go(func() { _ = s.Store.Write(batch) }) // ended by the disk
+	// As on a busy machine, the sync begins before Write returns.
+	<-time.After(time.Millisecond)
 	return nil
 }
 

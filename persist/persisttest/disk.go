@@ -51,6 +51,10 @@ func checkFullDisk(b *bench) error {
 // patience bounds operations that do not wait for the disk.
 const patience = time.Minute
 
+// holdTime is how long a sync stays blocked after the readers have finished. The goroutine of a
+// Write that does not wait for the sync may not have been scheduled until then.
+const holdTime = 100 * time.Millisecond
+
 // gate blocks one sync after it was armed.
 type gate struct {
 	armed            atomic.Bool
@@ -112,12 +116,14 @@ func checkSlowDisk(b *bench) error {
 	after.apply(next)
 	written, read := make(chan error, 1), make(chan error, 1)
 	go func() { written <- slow.write(next) }() // ended by release
-	err = errors.Join(
-		whileHeld(g.reached, written, nil, "the write comes to its sync"),
-		func() error {
-			go func() { read <- slow.holdsEither(m, after) }() // ended by itself, unless the check fails
-			return whileHeld(nil, written, read, "readers go on")
-		}())
+	if err = whileHeld(g.reached, written, nil, "the write comes to its sync"); err == nil {
+		go func() { // ended by itself, unless the check fails
+			err := slow.holdsEither(m, after)
+			time.Sleep(holdTime)
+			read <- err
+		}()
+		err = whileHeld(nil, written, read, "readers go on")
+	}
 	close(g.release)
 	if err != nil {
 		return err
@@ -141,7 +147,7 @@ func whileHeld(reached <-chan struct{}, written, done <-chan error, what string)
 	case err := <-done:
 		return err
 	case err := <-written:
-		return fmt.Errorf("the write returned before its sync: %w", err)
+		return errors.Join(errors.New("the write returned before its sync"), err)
 	case <-time.After(patience):
 		return fmt.Errorf("a slow sync: it took more than %v until %s", patience, what)
 	}

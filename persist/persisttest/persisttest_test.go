@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/memory"
@@ -193,6 +195,7 @@ func (s *keepsBatch) Groups() ([]core.GroupID, error) {
 	return s.Store.Groups()
 }
 
+// TestBrokenStoresAreFound runs in virtual time, where no timer expires while a goroutine can run.
 func TestBrokenStoresAreFound(t *testing.T) {
 	type store = core.Store
 	proved := map[string]bool{}
@@ -242,9 +245,12 @@ func TestBrokenStoresAreFound(t *testing.T) {
 	} {
 		proved[c.check] = true
 		t.Run(what, func(t *testing.T) {
-			if !fails(t, persisttest.Checks(), c.check, c.subject) {
-				t.Errorf("passes %s", c.check)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				if !fails(t, persisttest.Checks(), c.check, c.subject) {
+					t.Errorf("passes %s", c.check)
+				}
+				<-time.After(time.Hour) // the goroutines of a failed check end
+			})
 		})
 	}
 	for _, c := range persisttest.Checks() {
