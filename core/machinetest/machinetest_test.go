@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -223,7 +224,8 @@ func TestSoundMachinePasses(t *testing.T) { machinetest.Run(t, subject("")) }
 
 func TestEveryCheckSeesItsFlaw(t *testing.T) {
 	for _, c := range machinetest.Checks() {
-		err := subject(c.Name).Verify(c)
+		var err error // in virtual time, a late snapshot waits as long as Apply can run
+		synctest.Test(t, func(*testing.T) { err = subject(c.Name).Verify(c) })
 		if err == nil || !strings.Contains(err.Error(), c.Rule) {
 			t.Errorf("%s: got %v, want it to name the rule %q", c.Name, err, c.Rule)
 		}

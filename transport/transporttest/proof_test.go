@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -18,11 +19,15 @@ import (
 type broken struct {
 	core.Transport
 	id    core.NodeID
+	sends atomic.Int64
 	send  func(next core.Transport, to core.Addr, msgs []core.Message)
 	close func(next core.Transport) error
 }
 
 func (b *broken) Send(to core.Addr, msgs []core.Message) {
+	if b.sends.Add(1)%1000 == 0 { // lets virtual time pass while a check sends in a loop
+		<-time.After(10 * time.Millisecond)
+	}
 	if b.send != nil {
 		b.send(b.Transport, to, msgs)
 		return
@@ -102,9 +107,11 @@ var defects = map[string]defect{
 		}
 	},
 	"NeverBlocks": func(c *memory.Config, _ *filter, b *broken) { // blocks while the queue is full
-		room := make(chan struct{}, 2000)
+		sent := 0
 		b.send = func(next core.Transport, to core.Addr, msgs []core.Message) {
-			room <- struct{}{}
+			if sent++; sent == 2000 {
+				<-time.After(time.Minute)
+			}
 			next.Send(to, msgs)
 		}
 	},
@@ -180,8 +187,11 @@ var defects = map[string]defect{
 			return nil
 		}
 	},
-	"SendAfterClose": func(_ *memory.Config, _ *filter, b *broken) { // Close has no effect
-		b.close = func(core.Transport) error { return nil }
+	"SendAfterClose": func(_ *memory.Config, _ *filter, b *broken) { // Close takes effect later
+		b.close = func(next core.Transport) error {
+			time.AfterFunc(time.Minute, func() { _ = next.Close() })
+			return nil
+		}
 	},
 }
 
@@ -274,14 +284,19 @@ func opener(defect defect) transporttest.Open {
 	}
 }
 
+// verify runs a check in virtual time, where no timer expires while a goroutine can run.
+func verify(t *testing.T, c transporttest.Check, d defect) (err error) {
+	synctest.Test(t, func(*testing.T) {
+		err = transporttest.Suite{Open: opener(d)}.Verify(c)
+		<-time.After(time.Hour) // the goroutines of a defect end
+	})
+	return err
+}
+
 func TestEveryCheckSeesItsDefect(t *testing.T) {
 	for _, c := range transporttest.Checks() {
 		t.Run(c.Name, func(t *testing.T) {
-			if c.Name != "Bounded" { // which measures what the whole process holds
-				t.Parallel()
-			}
-			sound := transporttest.Suite{Open: opener(nil)}
-			if err := sound.Verify(c); err != nil {
+			if err := verify(t, c, nil); err != nil {
 				t.Errorf("a sound transport does not pass: %v", err)
 			}
 			bad := furtherDefects[c.Name]
@@ -292,10 +307,7 @@ func TestEveryCheckSeesItsDefect(t *testing.T) {
 				t.Error("nothing proves this check")
 			}
 			for i, d := range bad {
-				suite := transporttest.Suite{
-					Open: opener(d), Patience: 2 * time.Second, Quiet: 20 * time.Millisecond,
-				}
-				switch err := suite.Verify(c); {
+				switch err := verify(t, c, d); {
 				case err == nil:
 					t.Errorf("broken transport %d passes", i)
 				case !strings.Contains(err.Error(), c.Rule):
@@ -346,8 +358,7 @@ func TestWhatComesLateIsNoDefect(t *testing.T) {
 			return next.Deliver(append(slices.Clone(msgs), old...)) - len(old)
 		}
 	}
-	suite := transporttest.Suite{Open: opener(late), Patience: 5 * time.Second}
-	if err := suite.Verify(transporttest.Checks()[0]); err != nil {
+	if err := verify(t, transporttest.Checks()[0], late); err != nil {
 		t.Error(err)
 	}
 }
