@@ -120,7 +120,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 	case OpKeyed:
 		return m.applyKeyed(dst, e, h, command, user)
 	}
-	s := m.table.get(h.Session)
+	s := m.table.byID[h.Session]
 	switch {
 	case s == nil || !m.table.claim(s, user):
 		return append(dst, failure(CodeExpired, "no such session, or not any more")), nil

@@ -66,14 +66,6 @@ type reply struct {
 
 func newTable() table { return table{byID: map[uint64]*session{}} }
 
-// get returns a session, or nil. Neighbouring entries mostly have the same one.
-func (t *table) get(id uint64) *session {
-	if t.newest != nil && t.newest.id == id {
-		return t.newest
-	}
-	return t.byID[id]
-}
-
 // open adds a session.
 func (t *table) open(e *core.Entry) *session {
 	if len(t.byID) >= MaxSessions {
@@ -165,7 +157,7 @@ func (t *table) evict() {
 // setResult records the result of a pending command.
 func (t *table) setResult(s *session, sequence uint64, result core.Result) {
 	i, found := s.find(sequence)
-	if t.get(s.id) != s || !found {
+	if t.byID[s.id] != s || !found {
 		return // deleted meanwhile
 	}
 	r := &s.replies[i]
@@ -178,12 +170,7 @@ func (t *table) setResult(s *session, sequence uint64, result core.Result) {
 // addPending adds a pending reply for a command, at the position that find has returned.
 func (t *table) addPending(s *session, i int, sequence uint64) {
 	s.makeRoom()
-	s.replies = append(s.replies, reply{})
-	if i < len(s.replies)-1 {
-		copy(s.replies[i+1:], s.replies[i:])
-		s.replies[i] = reply{}
-	}
-	s.replies[i].sequence, s.replies[i].pending = sequence, true
+	s.replies = slices.Insert(s.replies, i, reply{sequence: sequence, pending: true})
 	t.bytes += s.replies[i].size()
 }
 
@@ -216,11 +203,6 @@ func (s *session) find(sequence uint64) (int, bool) {
 	n := len(s.replies)
 	if n == 0 || s.replies[n-1].sequence < sequence { // the usual case
 		return n, false
-	}
-	if back := s.replies[n-1].sequence - sequence; back < uint64(n) {
-		if i := n - 1 - int(back); s.replies[i].sequence == sequence { // no gap follows it
-			return i, true
-		}
 	}
 	return slices.BinarySearchFunc(s.replies, sequence, func(r reply, sequence uint64) int {
 		return cmp.Compare(r.sequence, sequence)
