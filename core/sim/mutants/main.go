@@ -3,6 +3,7 @@
 //
 //	go run ./core/sim/mutants                  every mutant
 //	go run ./core/sim/mutants -run 'commit'    those whose name matches
+//	go run ./core/sim/mutants -compile         only check that they compile
 //
 // A mutant replaces an exact piece of source. The compiler gets the changed file as an overlay, so
 // the working tree stays as it is. The exit code is 1 if a mutant is not noticed, or if the file
@@ -55,14 +56,19 @@ const (
 func main() {
 	only := flag.String("run", "", "run only the mutants whose name matches this regular expression")
 	seeds := flag.Int("seeds", 100, "the maximum number of simulated clusters for a mutant")
+	compile := flag.Bool("compile", false, "compile the mutants and run no tests")
 	flag.Parse()
-	if err := run(*only, *seeds); err != nil {
+	check := func(m *Mutant, dir string) (string, error) { return m.catch(dir, *seeds) }
+	if *compile {
+		check = (*Mutant).compile
+	}
+	if err := run(*only, check); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
 }
 
-func run(only string, seeds int) error {
+func run(only string, check func(m *Mutant, dir string) (string, error)) error {
 	chosen, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -81,7 +87,7 @@ func run(only string, seeds int) error {
 				continue
 			}
 			began := time.Now()
-			caught, err := m.catch(dir, seeds)
+			caught, err := check(m, dir)
 			if err != nil {
 				failed++
 				caught = err.Error()
@@ -93,7 +99,7 @@ func run(only string, seeds int) error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d were not caught", failed)
+		return fmt.Errorf("%d failed the check", failed)
 	}
 	return nil
 }
@@ -103,6 +109,22 @@ var (
 	errSurvived = errors.New("SURVIVED")
 	errLate     = errors.New("NOT CAUGHT IN TIME")
 )
+
+// compile builds the packages that the mutant changes.
+func (m *Mutant) compile(dir string) (string, error) {
+	overlay, err := m.overlay(dir)
+	if err != nil {
+		return "", err
+	}
+	build := []string{"build", "-overlay", overlay}
+	for piece := m; piece != nil; piece = piece.With {
+		build = append(build, "./"+filepath.Dir(piece.File))
+	}
+	if out, err := output(".", buildLimit, "go", build...); err != nil {
+		return "", fmt.Errorf("DOES NOT COMPILE: %s", out)
+	}
+	return "compiles", nil
+}
 
 // catch builds the tests with the mutant, runs them, and returns what noticed the mutant.
 func (m *Mutant) catch(dir string, seeds int) (string, error) {

@@ -50,6 +50,16 @@ func TestStaleMutantsAreReported(t *testing.T) {
 	}
 }
 
+func TestCompileErrorsAreReported(t *testing.T) {
+	t.Chdir(filepath.Join("..", "..", ".."))
+	for text, compiles := range map[string]bool{"package core;": true, "package core; x": false} {
+		m := Mutant{File: "core/store.go", Old: "package core", New: text}
+		if _, err := m.compile(t.TempDir()); (err == nil) != compiles {
+			t.Errorf("%q: got %v", text, err)
+		}
+	}
+}
+
 // TestLateIsNotCaught runs a command that takes longer than its limit.
 func TestLateIsNotCaught(t *testing.T) {
 	if _, err := output(".", time.Millisecond, "sleep", "60"); !errors.Is(err, errLate) {
