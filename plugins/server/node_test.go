@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -104,12 +105,14 @@ func TestDoRepeatsOnlyRefusedRequests(t *testing.T) {
 		{&core.NotLeaderError{}, true, false}, {core.ErrUnknownOutcome, false, false},
 		{core.ErrTooLarge, false, false},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*minPause)
-		n := &Node{service: refuser{err: c.err}}
-		_, err := n.Do(ctx, core.Request{Kind: core.RequestCommand, Local: c.local})
-		if !errors.Is(err, c.err) || errors.Is(err, context.DeadlineExceeded) != c.repeats {
-			t.Errorf("%v, local %v: got %v", c.err, c.local, err)
-		}
-		cancel()
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*minPause)
+			defer cancel()
+			n := &Node{service: refuser{err: c.err}}
+			_, err := n.Do(ctx, core.Request{Kind: core.RequestCommand, Local: c.local})
+			if !errors.Is(err, c.err) || errors.Is(err, context.DeadlineExceeded) != c.repeats {
+				t.Errorf("%v, local %v: got %v", c.err, c.local, err)
+			}
+		})
 	}
 }

@@ -283,16 +283,17 @@ func (silent) Status() core.NodeStatus { return core.NodeStatus{Node: 1} }
 
 // TestOutcomeIsToldBeforeTheDeadline has the deadline of gRPC instead of the option.
 func TestOutcomeIsToldBeforeTheDeadline(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	var trailer metadata.MD
-	_, err := apipb.NewMachineClient(serve(t, silent{})).Call(ctx, &apipb.Request{Name: "any"},
-		grpc.Trailer(&trailer))
-	want := api.Body{Error: "timeout", Outcome: "unknown"}
-	if code, body := bodyOf(err, trailer); code != 4 || body.Error != want.Error ||
-		body.Outcome != want.Outcome {
-		t.Errorf("got %v, %+v", err, body)
-	}
+	inMemory(t, silent{}, func(t *testing.T, c apipb.MachineClient) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var trailer metadata.MD
+		_, err := c.Call(ctx, &apipb.Request{Name: "any"}, grpc.Trailer(&trailer))
+		want := api.Body{Error: "timeout", Outcome: "unknown"}
+		if code, body := bodyOf(err, trailer); code != 4 || body.Error != want.Error ||
+			body.Outcome != want.Outcome {
+			t.Errorf("got %v, %+v", err, body)
+		}
+	})
 }
 
 func TestCluster(t *testing.T) {

@@ -5,12 +5,14 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -26,12 +28,27 @@ func serve(t *testing.T, s core.Service) *grpc.ClientConn {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c := dial(t, l.Addr().String()) // first, so that it is closed after the server
+	serveOn(t, l, s)
+	return c
+}
+
+// inMemory tests a server in virtual time, where a busy machine cannot miss a deadline.
+func inMemory(t *testing.T, s core.Service, test func(*testing.T, apipb.MachineClient)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := bufconn.Listen(1 << 16)
+		serveOn(t, l, s)
+		connect := func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }
+		test(t, apipb.NewMachineClient(dial(t, "passthrough:node", grpc.WithContextDialer(connect))))
+	})
+}
+
+func serveOn(t *testing.T, l net.Listener, s core.Service) {
 	server := grpcapi.New(grpcapi.Config{}, grpcapi.Node{
 		MaxRequestBytes: 1 << 20, Log: slog.New(slog.DiscardHandler),
 	})
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(l, s) }()
-	c := dial(t, l.Addr().String())
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -42,13 +59,13 @@ func serve(t *testing.T, s core.Service) *grpc.ClientConn {
 			t.Error(err)
 		}
 	})
-	return c
 }
 
-func dial(t *testing.T, address string) *grpc.ClientConn {
+func dial(t *testing.T, address string, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
-	c, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+	options = append(options, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(2*api.MaxReplyBytes)))
+	c, err := grpc.NewClient(address, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,14 +90,16 @@ func bodyOf(err error, trailer metadata.MD) (int, api.Body) {
 
 func TestOutcomes(t *testing.T) {
 	apitest.GRPC(t, func(t *testing.T, s core.Service, kind core.RequestKind) (int, api.Body) {
-		c := apipb.NewMachineClient(serve(t, s))
-		call := c.Call
-		if kind == core.RequestQuery {
-			call = c.Query
-		}
 		var trailer metadata.MD
-		_, err := call(with(t, "raft-timeout", "200ms"), &apipb.Request{Name: "any"},
-			grpc.Trailer(&trailer))
+		var err error
+		inMemory(t, s, func(t *testing.T, c apipb.MachineClient) {
+			call := c.Call
+			if kind == core.RequestQuery {
+				call = c.Query
+			}
+			_, err = call(with(t, "raft-timeout", "200ms"), &apipb.Request{Name: "any"},
+				grpc.Trailer(&trailer))
+		})
 		return bodyOf(err, trailer)
 	})
 }

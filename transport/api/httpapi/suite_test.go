@@ -9,7 +9,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -24,6 +27,22 @@ func serve(t *testing.T, c httpapi.Config, s core.Service) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	serveOn(t, l, c, s)
+	return "http://" + l.Addr().String()
+}
+
+// inMemory tests a server in virtual time, where a busy machine cannot miss a deadline.
+func inMemory(t *testing.T, s core.Service, test func(*testing.T, *http.Client)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := bufconn.Listen(1 << 16)
+		serveOn(t, l, httpapi.Config{}, s)
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) }
+		test(t, &http.Client{Transport: &http.Transport{DialContext: dial}})
+	})
+}
+
+func serveOn(t *testing.T, l net.Listener, c httpapi.Config, s core.Service) {
+	t.Helper()
 	server, err := httpapi.New(c, httpapi.Node{
 		MaxRequestBytes: 1 << 20, Log: slog.New(slog.DiscardHandler),
 	})
@@ -42,11 +61,17 @@ func serve(t *testing.T, c httpapi.Config, s core.Service) string {
 			t.Error(err)
 		}
 	})
-	return "http://" + l.Addr().String()
 }
 
 // ask sends a request with headers, as "name: value", and returns the status and the body.
 func ask(t *testing.T, method, url, body string, headers ...string) (*http.Response, string) {
+	t.Helper()
+	return askWith(t, http.DefaultClient, method, url, body, headers...)
+}
+
+func askWith(
+	t *testing.T, c *http.Client, method, url, body string, headers ...string,
+) (*http.Response, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -58,7 +83,7 @@ func ask(t *testing.T, method, url, body string, headers ...string) (*http.Respo
 			r.Host = value
 		}
 	}
-	response, err := http.DefaultClient.Do(r)
+	response, err := c.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,8 +101,11 @@ func TestOutcomes(t *testing.T) {
 		if kind == core.RequestQuery {
 			route = "/v1/queries/any"
 		}
-		response, text := ask(t, "POST", serve(t, httpapi.Config{}, s)+route, "[]",
-			"Raft-Timeout: 200ms")
+		var response *http.Response
+		var text string
+		inMemory(t, s, func(t *testing.T, c *http.Client) {
+			response, text = askWith(t, c, "POST", "http://localhost"+route, "[]", "Raft-Timeout: 200ms")
+		})
 		var body api.Body
 		if err := json.Unmarshal([]byte(text), &body); err != nil {
 			t.Errorf("%s: %v", text, err)
