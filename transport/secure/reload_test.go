@@ -1,6 +1,7 @@
 package secure_test
 
 import (
+	"bytes"
 	"log/slog"
 	"os"
 	"testing"
@@ -24,44 +25,34 @@ func TestNewFilesOfTheSameTimeAndSize(t *testing.T) {
 	}
 	serial := func() string { return d.Client(2).Certificates[0].Leaf.SerialNumber.String() }
 	first := serial()
-	for {
-		next, err := a.Node(1)
-		if err != nil {
+	next, err := a.Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stamp(t, next)
+	for from, to := range map[string]string{next.Cert: old.Cert, next.Key: old.Key} {
+		if err := os.Rename(from, to); err != nil {
 			t.Fatal(err)
 		}
-		if size(t, next.Cert) != size(t, old.Cert) || size(t, next.Key) != size(t, old.Key) {
-			continue // the length of a signature varies
-		}
-		stamp(t, next)
-		for from, to := range map[string]string{next.Cert: old.Cert, next.Key: old.Key} {
-			if err := os.Rename(from, to); err != nil {
-				t.Fatal(err)
-			}
-		}
-		break
 	}
 	if second := serial(); second == first {
 		t.Errorf("got serial number %s as before, want that of the new certificate", second)
 	}
 }
 
-// stamp sets the same modification time for all files of a node.
+// stamp gives all files of a node the same size and modification time.
 func stamp(t *testing.T, f secure.Files) {
 	t.Helper()
 	for _, path := range []string{f.Cert, f.Key} {
+		padded := bytes.Repeat([]byte("\n"), 4096)
+		copy(padded, ok(os.ReadFile(path)))
+		if err := os.WriteFile(path, padded, 0o600); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)); err != nil {
 			t.Fatal(err)
 		}
 	}
-}
-
-func size(t *testing.T, path string) int64 {
-	t.Helper()
-	info, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return info.Size()
 }
 
 // TestOldCredentialsStayUntilNewOnesFit replaces the certificate and, later, its key; the file of
