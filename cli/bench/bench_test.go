@@ -29,9 +29,17 @@ func results(t *testing.T, out string) (all []Result) {
 	return all
 }
 
+// inVirtualTime runs a command against a cluster that answers after a millisecond.
+func inVirtualTime(t *testing.T, c *connecttest.Cluster, words ...string) connecttest.Outcome {
+	var got connecttest.Outcome
+	c.Latency = time.Millisecond
+	synctest.Test(t, func(t *testing.T) { got = c.Run(t, New, "", words...) })
+	return got
+}
+
 func TestBenchMeasuresWhatIsAnswered(t *testing.T) {
 	cluster := &connecttest.Cluster{Value: "OK"}
-	got := cluster.Run(t, New, "", "bench", "--clients", "1,3", "--duration", "500ms",
+	got := inVirtualTime(t, cluster, "bench", "--clients", "1,3", "--duration", "500ms",
 		"--warm-up", "0s", "--reads", "50", "--keys", "2", "--size", "3", "--output", "json",
 		"--connections", "2", "--in-flight", "2")
 	if got.Code != exit.OK || got.Err != "" {
@@ -64,7 +72,7 @@ func TestBenchCallsWhatItIsTold(t *testing.T) {
 		cluster := &connecttest.Cluster{}
 		line := append([]string{"bench", "--clients", "1", "--duration", "200ms", "--warm-up", "0s",
 			"--keys", "1", "--size", "2"}, strings.Split(words, "|")...)
-		got := cluster.Run(t, New, "", line...)
+		got := inVirtualTime(t, cluster, line...)
 		if got.Code != exit.OK || len(cluster.Calls) == 0 || cluster.Calls[0] != want {
 			t.Errorf("%s: got %+v, calls %v", words, got, cluster.Calls[:min(1, len(cluster.Calls))])
 		}
@@ -79,7 +87,8 @@ func TestBenchCountsErrorsByKind(t *testing.T) {
 		}
 		return nil, client.ErrUnavailable
 	}}
-	got := cluster.Run(t, New, "", "bench", "--clients", "1", "--duration", "200ms", "--warm-up", "0s")
+	got := inVirtualTime(t, cluster, "bench", "--clients", "1", "--duration", "200ms",
+		"--warm-up", "0s")
 	if got.Code != exit.Unhealthy || !strings.Contains(got.Out, client.ErrUnavailable.Error()) ||
 		!strings.Contains(got.Out, " too_poor\n") || !strings.Contains(got.Out, " unavailable\n") {
 		t.Errorf("got %+v", got)
@@ -95,7 +104,7 @@ func TestBenchRefusesNonsense(t *testing.T) {
 		{"check", "--clients", "1,2"},
 	} {
 		cluster := &connecttest.Cluster{}
-		got := cluster.Run(t, New, "", append([]string{"bench"}, words...)...)
+		got := inVirtualTime(t, cluster, append([]string{"bench"}, words...)...)
 		if got.Code != exit.Usage || len(cluster.Calls) > 0 {
 			t.Errorf("%v: got %+v", words, got)
 		}
@@ -185,7 +194,7 @@ func TestCheckJudges(t *testing.T) {
 		return c
 	}
 	check := func(c *connecttest.Cluster, words ...string) connecttest.Outcome {
-		return c.Run(t, New, "", append([]string{"bench", "check", "--rate", "200", "--duration",
+		return inVirtualTime(t, c, append([]string{"bench", "check", "--rate", "200", "--duration",
 			"100ms", "--warm-up", "0s", "--clients", "8", "--max-p99", "1h"}, words...)...)
 	}
 	late := cluster()

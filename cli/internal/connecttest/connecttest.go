@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -23,6 +24,8 @@ import (
 // Cluster is a connect.Client with configured answers. Its zero value answers every call with nil,
 // as leader 1, at indexes 1, 2, 3 and so on.
 type Cluster struct {
+	// Latency is the time that Do takes.
+	Latency time.Duration
 	// Answer returns the result of a call, formatted as by Call; nil means Value and no error. A
 	// json.RawMessage becomes the reply without encoding.
 	Answer func(call string) (any, error)
@@ -102,6 +105,7 @@ func Call(r client.Request) string {
 
 // Do implements connect.Client.
 func (c *Cluster) Do(_ context.Context, r client.Request) (client.Reply, error) {
+	time.Sleep(c.Latency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	call := Call(r)
