@@ -107,9 +107,9 @@ var defects = map[string]defect{
 		}
 	},
 	"NeverBlocks": func(c *memory.Config, _ *filter, b *broken) { // blocks while the queue is full
-		sent := 0
+		var sent atomic.Int64
 		b.send = func(next core.Transport, to core.Addr, msgs []core.Message) {
-			if sent++; sent == 2000 {
+			if sent.Add(1) == 2000 {
 				<-time.After(time.Minute)
 			}
 			next.Send(to, msgs)
