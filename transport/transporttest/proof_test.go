@@ -209,10 +209,13 @@ var furtherDefects = map[string][]defect{
 		},
 		func(_ *memory.Config, in *filter, _ *broken) { // repeats some messages
 			in.deliver = func(next core.Inbox, msgs []core.Message) int {
-				if msgs[0].Token%100 < 50 {
-					next.Deliver(msgs)
+				for i := range msgs {
+					next.Deliver(msgs[i : i+1])
+					if msgs[i].Token%100 == 50 {
+						next.Deliver(msgs[i : i+1])
+					}
 				}
-				return next.Deliver(msgs)
+				return len(msgs)
 			}
 		},
 	},
