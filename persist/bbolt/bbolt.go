@@ -58,6 +58,9 @@ const (
 // bucketName is the name of the only bucket.
 var bucketName = []byte("tidelock")
 
+// errPanic marks damage that bbolt has run into, as opposed to damage that a check has found.
+var errPanic = errors.New("bbolt panicked")
+
 // Config configures a store. The zero value is suitable for a server.
 type Config struct {
 	// MaxRecordBytes bounds the Data of an entry. Default 64 MiB, at most 256 MiB.
@@ -187,7 +190,7 @@ func (t *tree) guard(do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			err = &core.CorruptError{Path: t.path, Offset: -1, Err: fmt.Errorf("bbolt: %v", r)}
+			err = &core.CorruptError{Path: t.path, Offset: -1, Err: fmt.Errorf("%w: %v", errPanic, r)}
 		}
 	}()
 	return do()

@@ -20,8 +20,8 @@ import (
 //	branch   count × (position 4, length of key 4, page 8), keys
 //	leaf     count × (flags 4, position 4, length of key 4, length of value 4), keys and values
 //
-// A position is relative to its element. If the flags of a leaf element are 1, its value is a
-// bucket: root page 8, sequence 8. If the root is 0, its only page, a leaf, follows.
+// A position is relative to its element. If a leaf element has the flag 1, its value is a bucket:
+// root page 8, sequence 8. If the root is 0, its only page, a leaf, follows.
 const (
 	pageHeader  = 16
 	metaLength  = 64
@@ -36,6 +36,7 @@ const (
 
 var (
 	errPage  = errors.New("page does not fit")
+	errOrder = errors.New("keys are out of order")
 	errMeta  = errors.New("neither of the first two pages is whole")
 	errShort = errors.New("file is cut short")
 
@@ -43,6 +44,10 @@ var (
 )
 
 // check checks all pages in use, so that bbolt follows no invalid pointers.
+//
+// It must refuse every file that bbolt's own check refuses. bbolt runs that check in a goroutine
+// while it opens the file, and closes the transaction under that goroutine at the first error. The
+// goroutine then panics, which no caller can recover.
 func check(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -69,7 +74,7 @@ type walk struct {
 	size    int64
 	end     uint64 // of the pages in use
 	seen    []bool
-	pending []uint64
+	pending []subtree
 }
 
 // run checks the pages in use. After an error it returns the offset of the damage.
@@ -78,16 +83,16 @@ func (w *walk) run() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if int64(w.end) > w.size/pageBytes {
+	if w.end > uint64(w.size/pageBytes) {
 		return w.size, fmt.Errorf("%w: got %d bytes, want %d pages", errShort, w.size, w.end)
 	}
 	w.seen = make([]bool, w.end)
-	w.pending = []uint64{root}
+	w.pending = []subtree{{page: root}}
 	for len(w.pending) > 0 {
-		id := w.pending[len(w.pending)-1]
+		next := w.pending[len(w.pending)-1]
 		w.pending = w.pending[:len(w.pending)-1]
-		if err := w.visit(id); err != nil {
-			return int64(min(id, w.end)) * pageBytes, err
+		if err := w.visit(next); err != nil {
+			return int64(min(next.page, w.end)) * pageBytes, err
 		}
 	}
 	return 0, nil
@@ -124,7 +129,8 @@ func (w *walk) meta() (root uint64, err error) {
 }
 
 // visit checks a page and adds the pages to which it points to pending.
-func (w *walk) visit(id uint64) error {
+func (w *walk) visit(s subtree) error {
+	id := s.page
 	if id < 2 || id >= w.end || w.seen[id] {
 		return fmt.Errorf("%w: page %d of %d is named, or named twice", errPage, id, w.end)
 	}
@@ -148,62 +154,8 @@ func (w *walk) visit(id uint64) error {
 			return fmt.Errorf("read page %d: %w", id, err)
 		}
 	}
-	if err := w.elements(page); err != nil {
+	if err := w.elements(page, s); err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
 	}
 	return nil
-}
-
-// elements checks that the keys and values of all elements are within the page.
-func (w *walk) elements(page []byte) error {
-	flags, count := little.Uint16(page[8:]), int(little.Uint16(page[10:]))
-	if flags != flagBranch && flags != flagLeaf {
-		return fmt.Errorf("%w: flags %#x", errPage, flags)
-	}
-	if pageHeader+count*elementSize > len(page) || count == 0 && flags == flagBranch {
-		return fmt.Errorf("%w: %d elements", errPage, count)
-	}
-	for i := range count {
-		at := pageHeader + i*elementSize
-		element := page[at:]
-		if flags == flagBranch {
-			if _, err := within(element, little.Uint32(element), little.Uint32(element[4:]), 0); err != nil {
-				return err
-			}
-			w.pending = append(w.pending, little.Uint64(element[8:]))
-			continue
-		}
-		value, err := within(element, little.Uint32(element[4:]), little.Uint32(element[8:]),
-			little.Uint32(element[12:]))
-		if err == nil && little.Uint32(element) == bucketFlag {
-			err = w.bucket(value)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// within returns the value behind a key at a position, or an error if it is not within the page.
-func within(element []byte, position, key, value uint32) ([]byte, error) {
-	from, to := uint64(position)+uint64(key), uint64(position)+uint64(key)+uint64(value)
-	if to > uint64(len(element)) || key == 0 {
-		return nil, fmt.Errorf("%w: an element reaches beyond it", errPage)
-	}
-	return element[from:to], nil
-}
-
-func (w *walk) bucket(value []byte) error {
-	if len(value) < bucketSize {
-		return fmt.Errorf("%w: a bucket of %d bytes", errPage, len(value))
-	}
-	if root := little.Uint64(value); root != 0 {
-		w.pending = append(w.pending, root)
-		return nil
-	}
-	if len(value) < bucketSize+pageHeader || little.Uint16(value[bucketSize+8:]) != flagLeaf {
-		return fmt.Errorf("%w: a bucket without a page", errPage)
-	}
-	return w.elements(value[bucketSize:])
 }
