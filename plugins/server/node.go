@@ -107,8 +107,12 @@ const (
 // The default of Request.Group is core.DefaultGroup, that of Request.Level core.Linearizable;
 // Request.Caller is not used. Errors: those of core.Reply, the *core.Failure of the machine, and
 // that of ctx. If ctx ends before a command is answered, the error also is core.ErrUnknownOutcome.
+// Nothing is submitted after ctx has ended.
 func (n *Node) Do(ctx context.Context, r core.Request) (core.Reply, error) {
 	r.Group, r.Level = cmp.Or(r.Group, core.DefaultGroup), cmp.Or(r.Level, core.Linearizable)
+	if end := endOf(ctx); end != nil {
+		return core.Reply{}, end
+	}
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		reply, err := n.try(ctx, r)
 		retry := errors.Is(err, core.ErrBusy) || errors.Is(err, core.ErrNotLeader) && !r.Local
@@ -116,13 +120,24 @@ func (n *Node) Do(ctx context.Context, r core.Request) (core.Reply, error) {
 			return reply, err
 		}
 		select {
-		case <-ctx.Done():
-			return reply, fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		case <-n.done:
 			return reply, core.ErrClosed
+		case <-ctx.Done():
 		case <-time.After(pause):
 		}
+		if end := endOf(ctx); end != nil {
+			return reply, fmt.Errorf("%w: %w", end, err)
+		}
 	}
+}
+
+// endOf returns why ctx has ended, or nil. It also reads the deadline, because the timer of ctx may
+// fire after another timer that is due.
+func endOf(ctx context.Context) error {
+	if end, ok := ctx.Deadline(); ok && ctx.Err() == nil && time.Until(end) <= 0 {
+		return context.DeadlineExceeded
+	}
+	return context.Cause(ctx)
 }
 
 // try is Do without repetitions.
@@ -130,18 +145,23 @@ func (n *Node) try(ctx context.Context, r core.Request) (core.Reply, error) {
 	answer := make(replies, 1)
 	r.Caller = answer
 	n.Submit([]core.Request{r})
+	var reply core.Reply
 	select {
-	case reply := <-answer:
-		if reply.Err == nil && reply.Result.Failure != nil {
-			return reply, reply.Result.Failure
-		}
-		return reply, reply.Err
+	case reply = <-answer:
 	case <-ctx.Done():
-		if r.Kind == core.RequestQuery {
-			return core.Reply{}, context.Cause(ctx)
+		switch {
+		case len(answer) > 0: // both were ready
+			reply = <-answer
+		case r.Kind == core.RequestQuery:
+			return reply, context.Cause(ctx)
+		default:
+			return reply, fmt.Errorf("%w: %w", core.ErrUnknownOutcome, context.Cause(ctx))
 		}
-		return core.Reply{}, fmt.Errorf("%w: %w", core.ErrUnknownOutcome, context.Cause(ctx))
 	}
+	if reply.Err == nil && reply.Result.Failure != nil {
+		return reply, reply.Result.Failure
+	}
+	return reply, reply.Err
 }
 
 // Backup writes a copy of the state to w, in the format of persist/backup.

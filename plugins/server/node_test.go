@@ -116,3 +116,49 @@ func TestDoRepeatsOnlyRefusedRequests(t *testing.T) {
 		})
 	}
 }
+
+// serviceFunc is a service that calls itself for each request.
+type serviceFunc func(core.Request)
+
+func (serviceFunc) Status() core.NodeStatus { return core.NodeStatus{} }
+
+func (f serviceFunc) Submit(requests []core.Request) {
+	for _, r := range requests {
+		f(r)
+	}
+}
+
+func TestDoSubmitsNothingAfterItsContextHasEnded(t *testing.T) {
+	// The limits are before the first attempt, and at the end of the first pause.
+	for want, limit := range []time.Duration{0, minPause} {
+		for range 50 { // select chooses at random
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+				got := 0
+				n := &Node{service: serviceFunc(func(r core.Request) {
+					got++
+					r.Caller.Replied(r.Token, core.Reply{Err: core.ErrBusy})
+				})}
+				_, err := n.Do(ctx, core.Request{Kind: core.RequestCommand})
+				if got != want || !errors.Is(err, context.DeadlineExceeded) ||
+					errors.Is(err, core.ErrBusy) != (want > 0) {
+					t.Fatalf("within %v: got %d attempts and %v, want %d", limit, got, err, want)
+				}
+			})
+		}
+	}
+}
+
+func TestDoPrefersAReplyToTheEndOfItsContext(t *testing.T) {
+	for range 50 { // select chooses at random
+		ctx, cancel := context.WithCancel(t.Context())
+		n := &Node{service: serviceFunc(func(r core.Request) {
+			r.Caller.Replied(r.Token, core.Reply{Index: 7})
+			cancel()
+		})}
+		if reply, err := n.Do(ctx, core.Request{Kind: core.RequestCommand}); reply.Index != 7 {
+			t.Fatalf("got %+v, %v, want the reply", reply, err)
+		}
+	}
+}
