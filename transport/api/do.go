@@ -36,15 +36,23 @@ func Do(ctx context.Context, s core.Service, r core.Request) (core.Reply, error)
 		if isLeaderless {
 			err = fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
-		if end, ok := ctx.Deadline(); ok && time.Until(end) < pause+attemptTime {
+		if !hasTime(ctx, pause+attemptTime) {
 			return reply, err
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
+		}
+		if !hasTime(ctx, attemptTime) { // the pause may have ended late
 			return reply, err
 		}
 	}
+}
+
+// hasTime reports whether ctx has not ended, and its deadline is at least d away.
+func hasTime(ctx context.Context, d time.Duration) bool {
+	end, ok := ctx.Deadline()
+	return ctx.Err() == nil && (!ok || time.Until(end) >= d)
 }
 
 // answer is the core.Caller of one request.
@@ -67,16 +75,21 @@ func ask(ctx context.Context, s core.Service, r core.Request) (core.Reply, error
 		r.Deadline = end.UnixNano()
 	}
 	s.Submit([]core.Request{r})
+	var reply core.Reply
 	select {
-	case reply := <-done:
-		err := errorOf(&reply)
-		return reply, err
+	case reply = <-done:
 	case <-ctx.Done():
+		switch {
+		case len(done) > 0: // both were ready
+			reply = <-done
+		case isReading(r.Kind):
+			return reply, ctx.Err()
+		default:
+			return reply, fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)
+		}
 	}
-	if isReading(r.Kind) {
-		return core.Reply{}, ctx.Err()
-	}
-	return core.Reply{}, fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)
+	err := errorOf(&reply)
+	return reply, err
 }
 
 // isReading reports whether a request of this kind changes nothing.

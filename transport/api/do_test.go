@@ -33,3 +33,27 @@ func TestDeadlineDoesNotMakeARefusalUnknown(t *testing.T) {
 		}
 	})
 }
+
+// stalled is a context whose method Done takes a second, like a process that is stopped meanwhile.
+type stalled struct{ context.Context }
+
+func (c stalled) Done() <-chan struct{} {
+	<-time.After(time.Second)
+	return c.Context.Done()
+}
+
+func TestStalledProcessKeepsTheRefusal(t *testing.T) {
+	// The time runs out during the first attempt, or during the first pause.
+	for _, limit := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond} {
+		for range 50 { // select chooses at random
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+				_, err := api.Do(stalled{ctx}, slowRefusals{}, core.Request{Kind: core.RequestCommand})
+				if !errors.Is(err, api.ErrNoLeader) {
+					t.Fatalf("within %v: got %v, want ErrNoLeader", limit, err)
+				}
+			})
+		}
+	}
+}

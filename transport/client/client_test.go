@@ -309,25 +309,6 @@ func TestUnavailableTellsTheLastCause(t *testing.T) {
 	}
 }
 
-func TestDeadlineDoesNotTurnRefusalsIntoAnUnknownOutcome(t *testing.T) {
-	inBubble(t, 1, func(t *testing.T, nodes cluster, n network) {
-		nodes[0].set(func(r core.Request) *core.Reply {
-			time.AfterFunc(10*time.Millisecond, func() {
-				r.Caller.Replied(r.Token, core.Reply{Err: core.ErrBusy})
-			})
-			return nil
-		})
-		for ms := 30; ms < 130; ms += 3 {
-			timeout := time.Duration(ms) * time.Millisecond
-			c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Timeout: timeout})
-			if _, err := c.Do(t.Context(), put("x")); !errors.Is(err, core.ErrBusy) ||
-				errors.Is(err, core.ErrUnknownOutcome) {
-				t.Errorf("timeout %v: got %v, want ErrBusy", timeout, err)
-			}
-		}
-	})
-}
-
 func TestRefusalIsACause(t *testing.T) {
 	inBubble(t, 2, func(t *testing.T, nodes cluster, n network) {
 		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Cluster: 8})

@@ -188,9 +188,13 @@ func (c *Client) attempt(ctx context.Context, t *task) (Reply, bool, error) {
 	if err != nil {
 		return Reply{}, final, err
 	}
+	until := c.until(t)
+	if !t.asked.Before(t.deadline) { // a pause or the handshake has ended late
+		return Reply{}, true, c.unavailable(t, ctx.Err())
+	}
 	x := c.exchange(t.wire())
 	defer c.release(x)
-	if err = c.roundTrip(ctx, conn, x, c.until(t)); err != nil {
+	if err = c.roundTrip(ctx, conn, x, until); err != nil {
 		return Reply{}, errors.Is(err, core.ErrTooLarge), err
 	}
 	return c.handleReply(t, e, x, x.reply)

@@ -128,6 +128,9 @@ func (s *clientSession) repeat(
 		case <-s.server.ctx.Done():
 			return reply, wasUnknown, err
 		}
+		if time.Until(end) <= 0 { // the pause has ended late
+			return reply, wasUnknown, err
+		}
 	}
 }
 
