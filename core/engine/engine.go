@@ -210,6 +210,11 @@ func (e *Engine) snapshots(in *Events) {
 			g.raft.SnapshotFailed(l.To)
 		}
 	}
+	for _, d := range in.Damaged {
+		if g := e.touched(d.Group); g != nil {
+			g.replaceSnapshot(d.Index, in.Wall)
+		}
+	}
 }
 
 // unreachable tells the groups which members cannot be reached.

@@ -13,6 +13,7 @@ type Events struct {
 	Noted       []Noted
 	Saved       []Saved
 	Lost        []Lost
+	Damaged     []Damaged
 	Unreachable []core.Addr // messages to these were lost
 	Short       bool        // the store is about to be full, unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
@@ -27,7 +28,7 @@ func (e *Events) Reset() {
 	*e = Events{
 		Messages: e.Messages[:0], Requests: e.Requests[:0], Applied: e.Applied[:0],
 		Served: e.Served[:0], Noted: e.Noted[:0], Saved: e.Saved[:0], Lost: e.Lost[:0],
-		Unreachable: e.Unreachable[:0],
+		Damaged: e.Damaged[:0], Unreachable: e.Unreachable[:0],
 	}
 }
 
@@ -66,6 +67,12 @@ type Saved struct {
 type Lost struct {
 	Group core.GroupID
 	To    core.NodeID
+}
+
+// Damaged reports that the body of a group's snapshot at Index is missing or damaged.
+type Damaged struct {
+	Group core.GroupID
+	Index core.Index
 }
 
 // Effects is what a node has to do after a Step. The engine owns the slices and reuses them at the

@@ -69,6 +69,21 @@ func (g *group) scheduleSnapshot(out *Effects) {
 	}
 }
 
+// replaceSnapshot requests a new snapshot if the damaged one at index i is the newest. Until then,
+// this replica can neither restart nor send its state. The new one needs a higher index, so an idle
+// leader proposes an empty entry.
+func (g *group) replaceSnapshot(i core.Index, wall int64) {
+	s := &g.saving
+	if i != g.raft.Snapshot().Index || s.wanted || s.at != 0 || !g.stateTrusted() {
+		return
+	}
+	s.wanted, g.newestBody = true, max(g.newestBody, i)
+	if g.leads() && g.lastHandedOut <= g.newestBody {
+		// On an error there is no room, and other entries will bring the next checkpoint.
+		_ = g.raft.Propose([]core.Entry{{Kind: core.EntryNoop, Time: wall}})
+	}
+}
+
 // mayTakeSnapshot reports whether to take a snapshot at a checkpoint now. A node writes one
 // snapshot at a time, slowly (see Effects.Hurry). Other groups wait before they freeze their state,
 // because writes to a frozen state make copies. They stop waiting when a member has requested the

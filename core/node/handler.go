@@ -103,6 +103,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	events.Noted = append(events.Noted, h.completed.Noted...)
 	events.Saved = append(events.Saved, h.completed.Saved...)
 	events.Lost = append(events.Lost, h.completed.Lost...)
+	events.Damaged = append(events.Damaged, h.completed.Damaged...)
 	wrote := h.completed.Wrote
 	h.completed.Reset()
 	h.completed.Wrote = wrote

@@ -27,6 +27,18 @@ func (m *machine) freeze() error {
 	return nil
 }
 
+// ReplaceSnapshot reports that the body of a group's snapshot at index i is missing or damaged. If
+// it is the newest, the node takes another as soon as it has applied a later entry.
+func (n *Node) ReplaceSnapshot(g core.GroupID, i core.Index) {
+	if n.mailbox.post(func() { n.handler.replaceSnapshot(g, i) }) {
+		n.notify()
+	}
+}
+
+func (h *Handler) replaceSnapshot(g core.GroupID, i core.Index) {
+	h.completed.Damaged = append(h.completed.Damaged, engine.Damaged{Group: g, Index: i})
+}
+
 // save writes a frozen state to a file and reads it back. Only then may the entries that it covers
 // be removed from the log. If a snapshot cannot be written, the log grows, and nothing is lost.
 func (h *Handler) save(m *machine, t frozenState) {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -62,12 +64,21 @@ func (s *sending) opened(r core.SnapshotReader, err error) {
 	s.busy, s.reader = false, r
 	switch {
 	case err != nil:
-		s.handler.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)
-		s.handler.transferFailed(s.group, s.to)
-		s.end()
+		s.readFailed(err)
 	case s.over:
 		s.close()
 	}
+}
+
+// readFailed ends the transfer, and has the snapshot replaced if no other attempt could succeed.
+func (s *sending) readFailed(err error) {
+	h := s.handler
+	h.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)
+	if errors.Is(err, core.ErrCorrupt) || errors.Is(err, core.ErrNoSnapshot) {
+		h.replaceSnapshot(s.group, s.meta.Index)
+	}
+	h.transferFailed(s.group, s.to)
+	s.end()
 }
 
 // ack handles an acknowledgement, which has the number of bytes that the receiver has.
@@ -139,9 +150,7 @@ func (s *sending) send(offset int64, data []byte, err error) {
 		s.close()
 		return
 	case err != nil:
-		s.handler.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)
-		s.handler.transferFailed(s.group, s.to)
-		s.end()
+		s.readFailed(err)
 		return
 	}
 	for len(data) > 0 {

@@ -255,3 +255,31 @@ func TestWipedPeerGetsSnapshot(t *testing.T) {
 		s.holds("precious", 1)
 	})
 }
+
+// TestDamagedSnapshotIsReplaced damages the snapshot of an idle leader while a follower needs it.
+func TestDamagedSnapshotIsReplaced(t *testing.T) {
+	for name, damage := range map[string]func(h *Host, path string) error{
+		"removed":        func(h *Host, path string) error { return h.Disk.Remove(path) },
+		"flip in a head": func(h *Host, path string) error { return h.Disk.Flip(path, 20, 1) },
+		"flip in a body": func(h *Host, path string) error { return h.Disk.Flip(path, 60, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			staged(t, often(3), 4, func(s *stage) {
+				s.lead(1)
+				s.kill(3)
+				s.fill("k", 60)
+				s.run(10 * Second)
+				h := s.w.Host(1)
+				names, err := h.Disk.List("snapshots")
+				s.ok(err)
+				s.ok(damage(h, "snapshots/"+names[len(names)-1]))
+				old := h.Status().SnapshotIndex
+				s.start(3)
+				s.until("newer snapshot", func() bool { return s.w.Host(3).Status().SnapshotIndex > old })
+				s.kill(1)
+				s.start(1)
+				s.holds("k7", 7)
+			})
+		})
+	}
+}
