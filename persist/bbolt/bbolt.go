@@ -58,8 +58,10 @@ const (
 // bucketName is the name of the only bucket.
 var bucketName = []byte("tidelock")
 
-// errPanic marks damage that bbolt has run into, as opposed to damage that a check has found.
-var errPanic = errors.New("bbolt panicked")
+var (
+	errPanic   = errors.New("bbolt panicked") // on damage that check has not found
+	errRemoved = errors.New("the file was removed or replaced while it was open")
+)
 
 // Config configures a store. The zero value is suitable for a server.
 type Config struct {
@@ -229,8 +231,25 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 			return do(batch{b})
 		})
 	})
+	if err == nil {
+		err = t.checkPath()
+	}
 	t.failed = t.failed || err != nil
 	return err
+}
+
+// checkPath checks that the path still leads to the open file. Writes to a removed file succeed,
+// and are lost when it is closed.
+func (t *tree) checkPath() error {
+	was, err := t.file.Stat()
+	if err != nil {
+		return err
+	}
+	is, err := os.Stat(t.path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(was, is) {
+		return &core.CorruptError{Path: t.path, Offset: -1, Err: errRemoved}
+	}
+	return nil // other errors, such as that of a changed permission, do not affect the open file
 }
 
 // noChanges is an empty transaction, which writes only the meta page.

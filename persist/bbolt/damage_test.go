@@ -219,3 +219,24 @@ func TestFailedWritePoisons(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestWriteToARemovedFileFails(t *testing.T) {
+	for _, isReplaced := range []bool{false, true} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, fileName)
+		s := mustOpen(t, dir)
+		defer s.Close()
+		mustWrite(t, s, update(0))
+		content := mustRead(t, path)
+		err := os.Remove(path)
+		if isReplaced && err == nil {
+			err = os.WriteFile(path, content, fileMode)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Write([]core.Update{update(1)}); !errors.Is(err, core.ErrCorrupt) {
+			t.Errorf("replaced %t: got %v, want ErrCorrupt", isReplaced, err)
+		}
+	}
+}
