@@ -21,7 +21,8 @@ import (
 type records struct {
 	fs    vfs.FS
 	dir   string
-	store string // directory of the store's files, if it has any
+	store string      // directory of the store's files, if it has any
+	files *storeFiles // those that the store uses
 
 	mu    sync.Mutex
 	owner nodedir.Identity
@@ -35,6 +36,7 @@ type records struct {
 // the store still has files: the store would create new ones. Errors: as claim.
 func openRecords(fsys vfs.FS, c Config) (*records, error) {
 	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
+	r.files = newStoreFiles(r.store)
 	var err error
 	if r.owner, err = claim(fsys, c); err != nil {
 		return nil, err
@@ -169,11 +171,15 @@ func (r *records) hold() error {
 	return nil // the store has no files here
 }
 
-// present checks that the files are still there; see heldFiles.check.
+// present checks that the files are still there; see heldFiles.check and storeFiles.check.
 func (r *records) present() error {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.held.check()
+	err := r.held.check()
+	r.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return r.files.check()
 }
 
 // release closes the files of hold.

@@ -51,6 +51,9 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if err != nil {
 		return advise(err, c.Dir)
 	}
+	if c.StoreFS == nil {
+		c.StoreFS = records.files
+	}
 	p, err := openParts(c, fsys)
 	if err == nil {
 		p.records = records

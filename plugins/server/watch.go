@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -43,15 +45,24 @@ func (h heldFiles) check() error {
 		if err != nil {
 			return fmt.Errorf("look at %s: %w", path, err)
 		}
-		is, err := os.Stat(path)
-		switch {
-		case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-			return removed(path + " is gone")
-		case err != nil:
-			return fmt.Errorf("look at %s: %w", path, err)
-		case !os.SameFile(was, is):
-			return removed(path + " is another file now")
+		if err := checkFile(path, was); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// checkFile checks that a path leads to a file: to was, unless that is nil. Errors: as
+// heldFiles.check.
+func checkFile(path string, was os.FileInfo) error {
+	is, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		return removed(path + " is gone")
+	case err != nil:
+		return fmt.Errorf("look at %s: %w", path, err)
+	case was != nil && !os.SameFile(was, is):
+		return removed(path + " is another file now")
 	}
 	return nil
 }
@@ -71,10 +82,10 @@ func (h heldFiles) close() {
 }
 
 // watch starts checking the data directory. end stops it and waits.
-func (p *parts) watch(service core.Service) (end func()) {
+func (p *parts) watch(n *node.Node) (end func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
-	running.Go(func() { p.look(service, done) }) // ended by done
+	running.Go(func() { p.look(n, done) }) // ended by done
 	return func() {
 		close(done)
 		running.Wait()
@@ -82,14 +93,17 @@ func (p *parts) watch(service core.Service) (end func()) {
 }
 
 // look checks the directory and records the end of the log, until done is closed.
-func (p *parts) look(service core.Service, done <-chan struct{}) {
+func (p *parts) look(n *node.Node, done <-chan struct{}) {
 	ticker := time.NewTicker(watchPeriod)
 	defer ticker.Stop()
 	var last string // that was logged
 	for {
 		err := p.records.present()
 		if err == nil {
-			err = p.noteReach(service)
+			err = p.noteReach(n)
+		}
+		if err == nil {
+			err = p.checkSnapshot(n)
 		}
 		if errors.Is(err, core.ErrCorrupt) || errors.Is(err, vfs.ErrSync) {
 			p.end(err)
@@ -97,7 +111,7 @@ func (p *parts) look(service core.Service, done <-chan struct{}) {
 		}
 		if err != nil && err.Error() != last {
 			last = err.Error()
-			p.Log.Warn("the data directory cannot be looked after", "error", err)
+			p.Log.Warn("checking the data directory", "error", err)
 		}
 		select {
 		case <-done:
@@ -125,6 +139,30 @@ func (p *parts) noteReach(service core.Service) error {
 		return p.records.extend(nodedir.Reach{Term: term, Index: group.AppliedIndex})
 	}
 	return nil
+}
+
+// checkSnapshot creates the directory of snapshots again if it is gone. If the newest snapshot is
+// gone, it requests another and returns an error that says so. The node continues, because its
+// state in memory may be the only copy.
+func (p *parts) checkSnapshot(n *node.Node) error {
+	before, err := p.store.State(core.DefaultGroup)
+	if err != nil {
+		return nil // the node reports errors of the store
+	}
+	at := before.Snapshot.Position
+	list, err := p.snapshots.List(core.DefaultGroup)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = vfs.OS().MkdirAll(p.snapshotDir())
+	}
+	if err != nil || before.Snapshot.Size == 0 || slices.Contains(list, at) {
+		return err
+	}
+	if after, err := p.store.State(core.DefaultGroup); err != nil || after.Snapshot.Position != at {
+		return nil // the node has removed it meanwhile
+	}
+	n.ReplaceSnapshot(core.DefaultGroup, at.Index)
+	return fmt.Errorf("snapshot %v is gone from %s; do not stop the node before it has taken another",
+		at, p.snapshotDir())
 }
 
 // end stops the node for this reason, unless it already stops for another.

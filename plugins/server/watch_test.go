@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +31,62 @@ func TestNodeEndsWhenItsDirectoryIsRemoved(t *testing.T) {
 			t.Errorf("without %q the node goes on", gone)
 		}
 		n.stop()
+	}
+}
+
+// TestNodeEndsWhenAFileOfItsLogIsRemoved, because it would acknowledge writes to a file that no
+// start finds.
+func TestNodeEndsWhenAFileOfItsLogIsRemoved(t *testing.T) {
+	for store, pattern := range map[string]string{"wal": "*1.wal", "pebble": "*.log"} {
+		c := Config{ID: 1, Dir: t.TempDir(), Store: Plugin{Name: store}}
+		n := runForTest(t, c)
+		n.do(t, core.RequestCommand, "put", "x", "1")
+		path := must(filepath.Glob(filepath.Join(c.Dir, store, pattern)))[0]
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case err := <-n.ended:
+			if !errors.Is(err, core.ErrCorrupt) || !strings.Contains(err.Error(), path) {
+				t.Errorf("without %s: got %v", path, err)
+			}
+		case <-time.After(patience):
+			t.Errorf("without %s the node goes on", path)
+		}
+		n.stop()
+	}
+}
+
+// TestRemovedSnapshotIsReplaced while the state is still in memory, so that the node starts again.
+func TestRemovedSnapshotIsReplaced(t *testing.T) {
+	c := Config{ID: 1, Dir: t.TempDir(), SnapshotEntries: 1000}
+	c.Listen, c.APIListen = "127.0.0.1:0", "127.0.0.1:0"
+	c.Tick, c.Heartbeat, c.Election = time.Millisecond, 5*time.Millisecond, 20*time.Millisecond
+	n := must(Start(t.Context(), c))
+	defer n.Close()
+	snapshot := func() core.Index { return n.Status().Groups[0].SnapshotIndex }
+	count := int64(0)
+	for ; snapshot() == 0; count++ {
+		must(n.Call(t.Context(), "incr", "n", 1))
+	}
+	old := snapshot()
+	if err := os.Rename(nodedir.Snapshots(c.Dir), filepath.Join(t.TempDir(), "gone")); err != nil {
+		t.Fatal(err)
+	}
+	for deadline := time.After(patience); snapshot() == old; {
+		select {
+		case <-deadline:
+			t.Fatal("no new snapshot was taken")
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	n = must(Start(t.Context(), c))
+	defer n.Close()
+	if got, err := n.Query(t.Context(), "get", "n"); got != count {
+		t.Errorf("got %v, %v, want %d", got, err, count)
 	}
 }
 
