@@ -11,9 +11,11 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/logqueue"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 )
@@ -41,16 +43,32 @@ func New(s program.Streams) *cli.Command {
 			"SIGINT or SIGTERM, and then ends the requests under way.\n\n" +
 			"  tidelock gateway --listen :8001 --nodes 1=10.0.0.1:8101,2=10.0.0.2:8102\n" +
 			"  tidelock gateway --config config.ini",
-		Flags: node.GatewayFlags(),
-		Action: func(c *cli.Context) error {
-			o, err := parse(s, c)
-			if err != nil {
-				return err
-			}
-			return run(c.Context, o)
-		},
+		Flags:  node.GatewayFlags(),
+		Action: func(c *cli.Context) error { return unattended(s, c) },
 	}
 }
+
+// unattended runs the gateway in a process of its own. As with a node, the log goes through a
+// queue, so that its reader neither blocks nor ends the process.
+func unattended(s program.Streams, c *cli.Context) error {
+	logqueue.IgnoreSignals()
+	queue := logqueue.New(s.Err, logqueue.Notice(newLogger))
+	defer queue.Close(logqueue.LastLines)
+	s.Err = queue
+	o, err := parse(s, c)
+	if err == nil {
+		slog.SetDefault(o.log)
+		defer garbage.Tend(1)()
+		err = run(c.Context, o)
+	}
+	if err == nil {
+		return nil
+	}
+	program.Report(queue, c, err)
+	return exit.Reported(err)
+}
+
+func newLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
 func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 	if c.NArg() > 0 {
@@ -68,7 +86,7 @@ func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 		return o, exit.Usagef("--drain-delay must not be negative, got %v", o.DrainDelay)
 	}
 	tail := new(monitor.Tail)
-	log := slog.New(slog.NewTextHandler(io.MultiWriter(tail, s.Err), nil))
+	log := newLogger(io.MultiWriter(tail, s.Err))
 	o.log = log
 	o.newMonitor = func() (*monitor.Monitor, error) { return monitored.New(c, 0, log, tail) }
 	o.security, err = loadSecurity(c, log)

@@ -1,12 +1,9 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"log/slog"
-	"os/signal"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,9 +16,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// lastLines is how long a node waits at its end until its log is written.
-const lastLines = 2 * time.Second
-
 // run runs the node. The log and the final error go through a queue, so that a slow reader of the
 // log never blocks the node.
 func (o Options) run(c *cli.Context) error {
@@ -29,8 +23,11 @@ func (o Options) run(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	queue := logqueue.New(o.Err, dropped(c.String("log-format")))
-	defer queue.Close(lastLines)
+	queue := logqueue.New(o.Err, logqueue.Notice(func(w io.Writer) *slog.Logger {
+		log, _ := newLogger(w, "warn", c.String("log-format")) // config reports an invalid format
+		return log
+	}))
+	defer queue.Close(logqueue.LastLines)
 	tail := new(monitor.Tail)
 	o.Err = io.MultiWriter(tail, queue)
 	config, err := o.config(s)
@@ -57,29 +54,12 @@ func (o Options) runMonitored(c *cli.Context, config server.Config, tail *monito
 	return ExitError(o.Run(c.Context, config))
 }
 
-// dropped returns a function that formats the log line for a number of dropped lines.
-func dropped(format string) func(lines int) []byte {
-	return func(lines int) []byte {
-		var line bytes.Buffer
-		log, err := newLogger(&line, "warn", format)
-		if err != nil { // config reports the invalid format
-			return nil
-		}
-		log.Warn("log lines were dropped: the reader of the log was too slow or gone", "lines", lines)
-		return line.Bytes()
-	}
-}
-
 // unattended runs a node in a process of its own, possibly without a terminal. Only SIGINT and
-// SIGTERM stop the node. SIGHUP makes it read its certificates. It ignores:
-//
-//   - SIGPIPE: the reader of the log has ended.
-//   - SIGTTOU: a background job writes to a terminal with the setting tostop.
-//
-// Libraries that use the default logger write to the log of the node.
+// SIGTERM stop the node. SIGHUP makes it read its certificates. Libraries that use the default
+// logger write to the log of the node.
 func unattended(ctx context.Context, c server.Config) error {
 	slog.SetDefault(c.Log)
-	signal.Ignore(ignoredSignals...)
+	logqueue.IgnoreSignals()
 	c.Reload = program.Hangups()
 	defer garbage.Tend(1)()
 	return supervised(ctx, c)

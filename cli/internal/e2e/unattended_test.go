@@ -2,13 +2,16 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
@@ -93,6 +96,34 @@ func TestLogIsNotRead(t *testing.T) {
 	}
 	if code := p.Wait(t); code != exit.OK || !strings.Contains(string(log), "node is stopping") {
 		t.Errorf("got code %d and %d bytes without the last line", code, len(log))
+	}
+}
+
+// TestGatewayOutlivesTheReaderOfItsLog, be that gone or no longer reading.
+func TestGatewayOutlivesTheReaderOfItsLog(t *testing.T) {
+	c := programs.Cluster(t, 1)
+	for _, isGone := range []bool{true, false} {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		defer w.Close()
+		if fill(t, w); isGone {
+			r.Close()
+		}
+		address := fmt.Sprintf("127.0.0.1:%d", FreePorts(t, 1)[0])
+		command := exec.Command(filepath.Join(c.programs.dir, "tidelock"), "gateway",
+			"--listen", address, "--nodes", c.Endpoints(), "--drain-delay", "0s")
+		command.Stderr = w
+		p := launch(t, command)
+		Eventually(t, "the gateway to answer", func() bool {
+			response, err := (&http.Client{Timeout: time.Second}).Get("http://" + address + "/readyz")
+			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+		})
+		if code := p.Stop(t); code != exit.OK {
+			t.Errorf("reader gone %t: got code %d, want %d", isGone, code, exit.OK)
+		}
 	}
 }
 

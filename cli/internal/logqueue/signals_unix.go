@@ -1,11 +1,11 @@
 //go:build unix
 
-package node
+package logqueue
 
 import (
 	"os"
 	"syscall"
 )
 
-// ignoredSignals would end or suspend a node that writes its log; see unattended.
+// ignoredSignals would end or suspend a process that writes its log; see IgnoreSignals.
 var ignoredSignals = []os.Signal{syscall.SIGPIPE, syscall.SIGTTOU}
