@@ -97,7 +97,7 @@ func (f Files) read() (c contents, err error) {
 	return c, nil
 }
 
-// readFile returns the text of a file without a byte order mark.
+// readFile returns the text of a PEM file, normalized.
 func readFile(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -112,7 +112,23 @@ func readFile(path string) (string, error) {
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxFileBytes)) // a pipe has no size
-	return strings.TrimPrefix(string(text), "\ufeff"), err
+	return normalize(string(text)), err
+}
+
+// normalize undoes what editors, shells and web pages do to PEM text. Package pem would silently
+// skip such blocks, for example the second authority of a bundle. PEM is ASCII, so UTF-16 becomes
+// readable by dropping its zero bytes and its marks, even in a file that is only partly UTF-16.
+func normalize(text string) string {
+	text = strings.NewReplacer(
+		"\x00", "", "\xff", "", "\xfe", "", "\ufeff", "", "\u00a0", " ", "\r\n", "\n", "\r", "\n",
+	).Replace(text)
+	var lines []string
+	for line := range strings.Lines(strings.ReplaceAll(text, "-----BEGIN", "\n-----BEGIN")) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func (f Files) parse(c contents) (creds *credentials, err error) {
