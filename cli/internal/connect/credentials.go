@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -91,12 +92,12 @@ func secretOf(c *cli.Context, flag, variable string) (string, error) {
 	return secret, nil
 }
 
-// ReadSecret reads one line of text, without a byte order mark and without the end of the line. It
-// ignores blank lines. Spaces in the line are kept, because a password may have them.
+// ReadSecret reads one line of UTF-8 or UTF-16, without a byte order mark and the end of the line.
+// It ignores blank lines. Spaces in the line are kept, because a password may have them.
 func ReadSecret(r io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(r, 4*core.MaxCredentialLength))
+	data, err := io.ReadAll(io.LimitReader(plain.NewReader(r), 4*core.MaxCredentialLength))
 	secret := ""
-	for line := range strings.Lines(strings.TrimPrefix(string(data), "\ufeff")) {
+	for line := range strings.Lines(string(data)) {
 		if strings.TrimSpace(line) != "" {
 			secret += line
 		}

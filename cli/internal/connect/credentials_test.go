@@ -9,7 +9,7 @@ func TestReadSecret(t *testing.T) {
 	for _, c := range [][2]string{
 		{"a b", "a b"}, {"\ufeffé\r\n", "é"}, {"\n a \n  \n", " a "}, {" \n", "it is empty"},
 		{"a\nb\n", "it must be one line of UTF-8 text"},
-		{"\xff\xfea\x00", "it must be one line of UTF-8 text"},
+		{"\xff\xfea\x00\xe9\x00\r\x00\n\x00", "aé"}, {"a\xe9", "it must be one line of UTF-8 text"},
 		{strings.Repeat("a", 5000), "it has more than 255 bytes"},
 	} {
 		got, err := ReadSecret(strings.NewReader(c[0]))
