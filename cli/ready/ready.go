@@ -12,6 +12,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,9 +21,11 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 const maxAnswerBytes = 64 << 10
@@ -31,7 +34,8 @@ const maxAnswerBytes = 64 << 10
 type Options struct {
 	program.Streams
 	Address   string
-	Cert, Key string // the files of the server; empty: no TLS
+	Cert, Key string       // the files of the server; empty: no TLS
+	Client    secure.Files // a certificate to present if the server's own is not accepted
 	Timeout   time.Duration
 }
 
@@ -41,10 +45,11 @@ func New(s program.Streams) *cli.Command {
 		Name: "ready", ArgsUsage: "[ADDRESS]", Usage: "check that a local node or gateway is ready",
 		Description: "Asks /readyz. The exit code is 0 if the server is ready, 5 if it is not, and 2\n" +
 			"without an answer. The command takes the flags, the environment and the file of a node,\n" +
-			"and finds its address and its certificate there; --id is 1 by default.\n\n" +
+			"and finds its address and its certificate there; --id is 1 by default. With mutual TLS,\n" +
+			"a server whose certificate is not valid for clients needs --tls.cert and --tls.key.\n\n" +
 			"  tidelock ready --config /etc/tidelock/tidelock.ini\n" +
 			"  tidelock ready 127.0.0.1:8001",
-		Flags: append(node.Flags(), &cli.DurationFlag{
+		Flags: append(flags(), &cli.DurationFlag{
 			Name: "timeout", Value: client.DefaultTimeout, EnvVars: []string{"RAFT_TIMEOUT"},
 			Usage: "`TIME` limit, retries included",
 		}),
@@ -56,6 +61,13 @@ func New(s program.Streams) *cli.Command {
 			return run(c.Context, o)
 		},
 	}
+}
+
+// flags returns the flags of a node, and those for the certificate of a client.
+func flags() []cli.Flag {
+	return append(node.Flags(), slices.DeleteFunc(tlsflags.Client(), func(f cli.Flag) bool {
+		return f.Names()[0] != "tls.cert" && f.Names()[0] != "tls.key"
+	})...)
 }
 
 func parse(s program.Streams, c *cli.Context) (Options, error) {
@@ -87,14 +99,15 @@ func parse(s program.Streams, c *cli.Context) (Options, error) {
 	}
 	o.Address = net.JoinHostPort(host, port)
 	o.Cert, o.Key = c.String("api.tls.cert"), c.String("api.tls.key")
+	o.Client = secure.Files{Cert: c.String("tls.cert"), Key: c.String("tls.key")}
 	return o, nil
 }
 
 func run(ctx context.Context, o Options) (err error) {
 	transport, url := &http.Transport{DisableKeepAlives: true}, "http://"+o.Address
 	if o.Cert != "" {
-		if transport.TLSClientConfig, err = pinned(o.Cert, o.Key); err != nil {
-			return exit.Usagef("--api.tls.cert: %w", err)
+		if transport.TLSClientConfig, err = pinned(o); err != nil {
+			return err
 		}
 		url = "https://" + o.Address
 	}
@@ -116,14 +129,25 @@ func run(ctx context.Context, o Options) (err error) {
 	return err
 }
 
-// pinned returns a configuration that trusts only the certificate of the server itself, and
-// presents it if the server asks for one.
-func pinned(certFile, keyFile string) (*tls.Config, error) {
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+// pinned returns a configuration that trusts only the certificate of the server itself. If the
+// server asks for a certificate, it presents the first whose authority the server accepts: the
+// server's own, if that is valid for clients, or o.Client.
+func pinned(o Options) (*tls.Config, error) {
+	pair, err := secure.Files{Cert: o.Cert, Key: o.Key}.KeyPair()
 	if err != nil {
-		return nil, err
+		return nil, exit.Usagef("--api.tls.cert: %w", err)
 	}
-	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	if secure.CheckClient(pair.Leaf) == nil {
+		config.Certificates = append(config.Certificates, pair)
+	}
+	if o.Client.Cert != "" {
+		other, err := o.Client.KeyPair()
+		if err != nil {
+			return nil, exit.Mark(err, exit.ErrUsage)
+		}
+		config.Certificates = append(config.Certificates, other)
+	}
 	config.RootCAs.AddCert(pair.Leaf)
 	if names := pair.Leaf.DNSNames; len(names) > 0 {
 		config.ServerName = names[0]

@@ -2,6 +2,8 @@ package ready
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -79,4 +81,39 @@ func TestOnlyTheCertificateOfTheNodeIsTrusted(t *testing.T) {
 	expect(t, exit.OK, "https://", address, "--api.tls.cert", own.Cert, "--api.tls.key", own.Key)
 	expect(t, exit.Unavailable, "x509", address, "--api.tls.cert", other.Cert, "--api.tls.key",
 		other.Key)
+}
+
+// TestServerWithoutAClientCertificate uses a certificate like that of a gateway, saved with a byte
+// order mark.
+func TestServerWithoutAClientCertificate(t *testing.T) {
+	authority, err := securetest.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, ownErr := authority.Issue(func(c *x509.Certificate) {
+		c.DNSNames, c.ExtKeyUsage = []string{"front"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	})
+	user, userErr := authority.Client("ann")
+	pair, pairErr := own.KeyPair()
+	text, textErr := os.ReadFile(own.Cert)
+	ca, caErr := os.ReadFile(own.CA)
+	err = os.WriteFile(own.Cert, append([]byte("\ufeff"), text...), 0o600)
+	if err = errors.Join(ownErr, userErr, pairErr, textErr, caErr, err); err != nil {
+		t.Fatal(err)
+	}
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM(ca)
+	for mode, want := range map[tls.ClientAuthType]exit.Code{
+		tls.VerifyClientCertIfGiven: exit.OK, tls.RequireAndVerifyClientCert: exit.Unavailable,
+	} {
+		s := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		s.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: mode, ClientCAs: pool}
+		s.StartTLS()
+		defer s.Close()
+		words := []string{
+			s.Listener.Addr().String(), "--api.tls.cert", own.Cert, "--api.tls.key", own.Key,
+		}
+		expect(t, want, "https://", words...)
+		expect(t, exit.OK, "is ready", append(words, "--tls.cert", user.Cert, "--tls.key", user.Key)...)
+	}
 }

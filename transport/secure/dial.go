@@ -29,15 +29,15 @@ func NewDialer(f Files, name string, log *slog.Logger) (*Dialer, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	source, err := newSource(f, checkClient, log)
+	source, err := newSource(f, CheckClient, log)
 	if err != nil {
 		return nil, err
 	}
 	return &Dialer{source: source, name: name}, nil
 }
 
-// checkClient returns an error unless a client may use the certificate.
-func checkClient(c *x509.Certificate) error {
+// CheckClient returns an error unless a client may use the certificate.
+func CheckClient(c *x509.Certificate) error {
 	if !allows(c, x509.ExtKeyUsageClientAuth) {
 		return errors.New("it is a server's certificate: its key usage lacks clientAuth")
 	}
@@ -49,7 +49,7 @@ func (d *Dialer) Reload() { d.source.current() }
 
 // Inspect is API.Inspect for the files of a client.
 func (d *Dialer) Inspect(now time.Time) []core.CertificateStatus {
-	return d.source.files.inspect(checkClient, now)
+	return d.source.files.inspect(CheckClient, now)
 }
 
 // Config reads the files and returns a configuration with their content.
@@ -127,7 +127,7 @@ func (a API) DialNode(ctx context.Context, address string, peerCAs []string) (ne
 		}
 		return verifyChain(state, all, host)
 	}
-	if checkClient(own.certificate.Leaf) == nil {
+	if CheckClient(own.certificate.Leaf) == nil {
 		c.Certificates = []tls.Certificate{own.certificate}
 	}
 	conn, err := dial(ctx, address, c)
