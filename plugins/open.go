@@ -44,6 +44,8 @@ type Clients struct {
 	Endpoints map[string]core.NodeID
 	// Monitor has the metrics; nil: there are none.
 	Monitor Monitor
+	// Budget bounds the memory that the clients of all APIs hold; nil: each API has its own.
+	Budget *core.Budget
 }
 
 // The errors of this package. Test for them with errors.Is.

@@ -6,6 +6,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,8 +58,9 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	if c.Env.Clients == nil {
 		c.Env.Clients = new(plugins.Clients)
 	}
+	c.Env.Clients = new(*c.Env.Clients) // the defaults must not change the caller's
+	c.Env.Clients.Budget = cmp.Or(c.Env.Clients.Budget, core.NewBudget(0))
 	if g, ok := service.(core.Guard); ok && c.Env.Clients.Guard == nil {
-		c.Env.Clients = new(*c.Env.Clients)
 		c.Env.Clients.Guard = g
 	}
 	if c.Env.Log == nil {

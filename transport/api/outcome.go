@@ -37,8 +37,8 @@ var (
 	// ErrNoLeader is returned by Do if the cluster had no leader until the deadline. The request was
 	// not carried out.
 	ErrNoLeader = errors.New("api: no leader")
-	// ErrReplyTooLarge is returned by Do for a value beyond MaxReplyBytes. The request was carried
-	// out.
+	// ErrReplyTooLarge is returned by Do for a value beyond MaxReplyBytes, and by CheckReply. The
+	// request was carried out.
 	ErrReplyTooLarge = errors.New("api: reply too large")
 	// ErrWrongNode is returned by Options.CheckTarget.
 	ErrWrongNode = errors.New("api: wrong node")

@@ -12,15 +12,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 const (
-	// maxHeldBytes bounds the requests under way together: beyond it, no call begins.
-	maxHeldBytes = 256 << 20
 	// maxTextBytes bounds each text of an error: some clients take 8 KiB of trailers.
 	maxTextBytes = 1 << 10
 	// maxMargin is how long before the client's deadline an outcome is due at most, so that the
@@ -41,15 +38,10 @@ func (e *statusError) Error() string { return e.message }
 func (s *Server) answer(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (reply any, err error) {
-	size := int64(0)
-	if m, ok := request.(proto.Message); ok {
-		size = int64(proto.Size(m))
-	}
-	defer s.held.Add(-size)
-	if s.held.Add(size) > maxHeldBytes {
-		err = fmt.Errorf("%w: the requests under way hold more than %d bytes", core.ErrBusy,
-			maxHeldBytes)
-	} else {
+	size := sizeOf(request)
+	s.node.Budget.Add(size)
+	defer s.node.Budget.Add(-size)
+	if err = api.CheckBudget(s.node.Budget, size); err == nil {
 		ctx = identify(ctx)
 		err = api.Guarded(ctx, s.node.Guard, info.FullMethod, func() (err error) {
 			reply, err = handle(ctx, request)
@@ -65,7 +57,7 @@ func (s *Server) stream(
 ) error {
 	ctx := identify(stream.Context())
 	err := api.Guarded(ctx, s.node.Guard, info.FullMethod, func() error {
-		return handle(server, identified{stream, ctx})
+		return handle(server, budgeted{identified{stream, ctx}, s.node.Budget})
 	})
 	if s.ctx.Err() != nil && stream.Context().Err() == nil {
 		err = core.ErrClosed
@@ -153,5 +145,6 @@ func (s *Server) do(ctx context.Context, kind core.RequestKind, data []byte) (co
 	}
 	ctx, cancel := within(ctx, o)
 	defer cancel()
-	return o.Do(ctx, s.service, kind, data)
+	reply, err := o.Do(ctx, s.service, kind, data)
+	return reply, cmp.Or(err, api.CheckReply(s.node.Budget, kind, reply))
 }

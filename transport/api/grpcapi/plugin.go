@@ -10,7 +10,7 @@ func init() {
 	plugins.RegisterAPI("grpc", func(e plugins.Env, c Config) (core.Server, error) {
 		return New(c, Node{
 			MaxRequestBytes: e.Clients.MaxRequestBytes, Log: e.Log, Guard: e.Clients.Guard,
-			Surveyor: api.NewSurveyor(e.Clients.StatusAt, e.Clients.Endpoints),
+			Surveyor: api.NewSurveyor(e.Clients.StatusAt, e.Clients.Endpoints), Budget: e.Clients.Budget,
 		}), nil
 	})
 }

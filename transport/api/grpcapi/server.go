@@ -8,13 +8,13 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -57,6 +57,7 @@ type Node struct {
 	Log             *slog.Logger
 	Guard           core.Guard    // nil: there is no access control
 	Surveyor        *api.Surveyor // nil: no other node is asked for its status
+	Budget          *core.Budget  // nil: one of its own
 }
 
 // Server is the API. It implements core.Server.
@@ -71,13 +72,13 @@ type Server struct {
 	id      core.NodeID
 	serving chan struct{} // closed once they are set
 
-	held    atomic.Int64 // see maxHeldBytes
 	mu      sync.Mutex
 	streams *api.Streams // nil: Serve was not called
 }
 
 // New returns a server for a node.
 func New(c Config, n Node) *Server {
+	n.Budget = cmp.Or(n.Budget, core.NewBudget(0))
 	s := &Server{config: c, node: n, serving: make(chan struct{})}
 	s.ctx, s.drain = context.WithCancel(context.Background())
 	s.grpc = s.newGRPC()
@@ -88,6 +89,7 @@ func New(c Config, n Node) *Server {
 func (s *Server) newGRPC() *grpc.Server {
 	g := grpc.NewServer(
 		grpc.Creds(portCredentials{insecure.NewCredentials()}),
+		grpc.ForceServerCodecV2(newCodec(s.node.Budget)),
 		grpc.UnaryInterceptor(s.answer), grpc.StreamInterceptor(s.stream),
 		grpc.ConnectionTimeout(api.HeaderTime), grpc.MaxHeaderListSize(api.MaxHeaderBytes),
 		grpc.MaxRecvMsgSize(api.MaxBodyBytes), grpc.MaxConcurrentStreams(maxCalls),

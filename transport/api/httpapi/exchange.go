@@ -21,12 +21,7 @@ const (
 	partBytes = 64 << 10
 	// maxIDBytes bounds the id of a request.
 	maxIDBytes = 255
-	// maxHeldBytes bounds the bodies and answers of all requests together: beyond it, no call begins.
-	maxHeldBytes = 256 << 20
 )
-
-var errMemory = fmt.Errorf("%w: the requests and answers under way hold more than %d bytes",
-	core.ErrBusy, maxHeldBytes)
 
 // exchange is a request and its answer.
 type exchange struct {
@@ -36,7 +31,7 @@ type exchange struct {
 	request *http.Request
 	params  url.Values // of the URL
 	options api.Options
-	held    int // bytes counted in Server.held
+	held    int // bytes counted in Node.Budget
 }
 
 // serve has a handler answer a request.
@@ -47,7 +42,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 	if r.ContentLength != 0 { // the handler may not read the body
 		_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	}
-	defer func() { s.held.Add(int64(-x.held)) }()
+	defer func() { x.hold(-x.held) }()
 	err := x.readHeaders()
 	if err == nil {
 		err = handle(x)
@@ -57,13 +52,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 	}
 }
 
-// hold counts memory that the request needs until it ends. The error says that there is none left.
-func (x *exchange) hold(bytes int) error {
+// hold counts memory that the request needs until it ends.
+func (x *exchange) hold(bytes int) {
 	x.held += bytes
-	if x.server.held.Add(int64(bytes)) > maxHeldBytes {
-		return errMemory
-	}
-	return nil
+	x.server.node.Budget.Add(bytes)
 }
 
 // readHeaders reads what the client says beside its arguments: headers, and parameters of the URL
@@ -96,14 +88,12 @@ func (x *exchange) readHeaders() error {
 func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 	ctx, cancel := x.options.Context(x.request.Context())
 	defer cancel()
-	if err := x.hold(0); err != nil {
-		return core.Reply{}, err
-	}
 	if most := x.server.node.MaxRequestBytes; most > 0 && len(data) > most {
 		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
 			len(data), most)
 	}
-	return x.options.Do(ctx, x.server.service, kind, data)
+	reply, err := x.options.Do(ctx, x.server.service, kind, data)
+	return reply, cmp.Or(err, api.CheckReply(x.server.node.Budget, kind, reply))
 }
 
 // body reads the whole body. Each read may take api.StallTime.
@@ -115,7 +105,7 @@ func (x *exchange) body() ([]byte, error) {
 		x.w.Header().Set("Connection", "close")
 		return nil, problem(http.StatusRequestTimeout, "stalled", "no byte of the body came for %v",
 			api.StallTime)
-	case errors.Is(err, errMemory):
+	case errors.Is(err, core.ErrBusy):
 		return nil, err
 	case err != nil:
 		return nil, api.Malformed("read body: %v", err)
@@ -136,7 +126,8 @@ func (r bodyReader) Read(p []byte) (int, error) {
 		}
 	}
 	n, err := r.x.request.Body.Read(p)
-	return n, cmp.Or(r.x.hold(n), err)
+	r.x.hold(n)
+	return n, cmp.Or(api.CheckBudget(r.x.server.node.Budget, r.x.held), err)
 }
 
 // send writes a whole answer in JSON.
@@ -144,7 +135,7 @@ func (x *exchange) send(status int, body []byte) { x.sendAs(status, jsonType, bo
 
 // sendAs writes a whole answer. An error of writing ends the connection by itself.
 func (x *exchange) sendAs(status int, contentType string, body []byte) {
-	_ = x.hold(len(body)) // other requests wait
+	x.hold(cap(body))
 	header := x.w.Header()
 	header.Set("Content-Type", contentType)
 	header.Set("Content-Length", strconv.Itoa(len(body)))

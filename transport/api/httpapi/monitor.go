@@ -52,7 +52,10 @@ func (x *exchange) checkMonitor() error {
 		return problem(http.StatusNotFound, "no_route",
 			"no route %s: this program has not set server.Config.Monitor", x.request.URL.Path)
 	}
-	return x.hold(0)
+	if budget := x.server.node.Budget; budget.IsFarExceeded() { // metrics matter most under load
+		return api.CheckBudget(budget, api.MaxReplyBytes)
+	}
+	return nil
 }
 
 // profile sends a profile, with the names and parameters that go tool pprof expects. Importing

@@ -11,7 +11,7 @@ func init() {
 		return New(c, Node{
 			Address: string(e.Listen), MaxRequestBytes: e.Clients.MaxRequestBytes, Log: e.Log,
 			Surveyor: api.NewSurveyor(e.Clients.StatusAt, e.Clients.Endpoints),
-			Guard:    e.Clients.Guard, Monitor: e.Clients.Monitor,
+			Guard:    e.Clients.Guard, Monitor: e.Clients.Monitor, Budget: e.Clients.Budget,
 		})
 	})
 }

@@ -9,6 +9,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ type Node struct {
 	Guard           core.Guard    // nil: there is no access control
 	Surveyor        *api.Surveyor // nil: no other node is asked for its status
 	Monitor         Monitor       // nil: no /metrics and /v1/debug
+	Budget          *core.Budget  // nil: one of its own
 }
 
 // Server is the API. It implements core.Server.
@@ -55,7 +57,6 @@ type Server struct {
 	service core.Service // set by Serve, like id
 	id      core.NodeID
 
-	held       atomic.Int64 // see maxHeldBytes
 	isDraining atomic.Bool
 	mu         sync.Mutex
 	streams    *api.Streams // nil: Serve was not called
@@ -67,6 +68,7 @@ func New(c Config, n Node) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("HTTP API: %w", err)
 	}
+	n.Budget = cmp.Or(n.Budget, core.NewBudget(0))
 	s := &Server{config: c, node: n, guard: g}
 	s.http = http.Server{
 		Handler:           s.protect(s.routes()),

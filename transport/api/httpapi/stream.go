@@ -24,6 +24,11 @@ type stream struct {
 
 // event writes one event. Without a name it is a message; without an id the last one stays.
 func (s *stream) event(name, id string, data []byte) error {
+	if err := api.CheckBudget(s.server.node.Budget, len(data)); err != nil {
+		return err // the client connects again, and continues with this event
+	}
+	s.hold(len(data))
+	defer s.release(len(data))
 	s.text = s.text[:0]
 	if !s.hasBegun {
 		s.begin()
@@ -45,6 +50,13 @@ func (s *stream) event(name, id string, data []byte) error {
 		return err
 	}
 	return s.control.SetWriteDeadline(time.Time{}) // in HTTP/2 it would also end an idle stream
+}
+
+// release ends the hold of an event of n bytes, and frees a large buffer.
+func (s *stream) release(n int) {
+	if s.hold(-n); cap(s.text) > core.SmallBytes {
+		s.text = nil
+	}
 }
 
 func (s *stream) begin() {

@@ -3,10 +3,11 @@ package native
 import (
 	"cmp"
 	"errors"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 const (
@@ -22,40 +23,28 @@ const (
 // DefaultMaxHeldBytes is the largest default of Config.MaxHeldBytes.
 const DefaultMaxHeldBytes = 256 << 20
 
-const leastHeldBytes = 32 << 20
-
 var errSlowest = errors.New("client is the slowest while all clients exceed their buffer limit")
 
-// defaultHeldBytes returns the default of Config.MaxHeldBytes.
-func defaultHeldBytes() int {
-	limit := debug.SetMemoryLimit(-1) // returns the limit without changing it
-	return int(min(max(limit/4, leastHeldBytes), DefaultMaxHeldBytes))
-}
-
-// budget bounds the buffers of all connections together: queued replies and partly received
-// requests.
+// budget bounds the buffers of all connections together, with those of other APIs: queued replies
+// and partly received requests.
 //
 // Beyond limit, dropSlowClients drops the slowest clients until 1/4 of limit is free. Until it has,
 // a connection that queues more than keptBytes while used > 5/4·limit is dropped at once.
 type budget struct {
-	limit   int64
-	used    atomic.Int64
+	*core.Budget
 	dropped atomic.Uint64 // clients
 	full    chan struct{} // holds one element when used may exceed limit
 }
 
 // add adds n, which may be negative, to the used bytes.
 func (b *budget) add(n int) {
-	if b.used.Add(int64(n)) > b.limit && n > 0 {
+	if b.Add(n) > b.Limit() && n > 0 {
 		select {
 		case b.full <- struct{}{}:
 		default:
 		}
 	}
 }
-
-// isExceeded reports whether the limit is exceeded by so much that reply drops clients itself.
-func (b *budget) isExceeded() bool { return b.used.Load() > b.limit+b.limit/4 }
 
 // updateBudget updates the budget with the current size of the connection's buffers.
 func (c *conn) updateBudget() {
@@ -107,7 +96,7 @@ func (s *Server) dropSlowest() {
 	slices.SortFunc(usages, func(a, b usage) int {
 		return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held))
 	})
-	n, excess := 0, int(s.budget.used.Load()-s.budget.limit/4*3)
+	n, excess := 0, int(s.budget.Used()-s.budget.Limit()/4*3)
 	freed := 0
 	for ; n < len(usages) && freed < excess; n++ {
 		usages[n].conn.close(errSlowest)
@@ -116,7 +105,7 @@ func (s *Server) dropSlowest() {
 	if n > 0 {
 		s.budget.dropped.Add(uint64(n))
 		s.config.Logger.Warn("slow clients dropped", "clients", n, "bytes", freed,
-			"limit", s.budget.limit, "slowest", usages[0].conn.link.RemoteAddr())
+			"limit", s.budget.Limit(), "slowest", usages[0].conn.link.RemoteAddr())
 	}
 }
 

@@ -52,6 +52,8 @@ type Config struct {
 	// requests. Beyond it, the slowest clients are disconnected. Default: a quarter of the memory
 	// limit of the process (GOMEMLIMIT), at least 32 MiB, at most 256 MiB.
 	MaxHeldBytes int
+	// Budget replaces MaxHeldBytes by a bound that is shared with other servers.
+	Budget *core.Budget
 	// HandshakeTimeout bounds the handshake; default 5 s.
 	HandshakeTimeout time.Duration
 	// StallTimeout bounds each write of replies, and each wait for the rest of a partly received
@@ -80,8 +82,8 @@ func (c Config) withDefaults() (Config, error) {
 	c.MaxRequestBytes = cmp.Or(max(c.MaxRequestBytes, 0), DefaultMaxRequestBytes)
 	c.MaxReplyBytes = cmp.Or(max(c.MaxReplyBytes, 0), DefaultMaxReplyBytes)
 	c.MaxPendingBytes = cmp.Or(max(c.MaxPendingBytes, 0), DefaultMaxPendingBytes)
-	if c.MaxHeldBytes <= 0 {
-		c.MaxHeldBytes = defaultHeldBytes()
+	if c.Budget == nil {
+		c.Budget = core.NewBudget(c.MaxHeldBytes)
 	}
 	c.HandshakeTimeout = cmp.Or(max(c.HandshakeTimeout, 0), DefaultHandshakeTimeout)
 	c.StallTimeout = cmp.Or(max(c.StallTimeout, 0), DefaultStallTimeout)

@@ -10,6 +10,7 @@ func init() {
 		return &shared{ended: make(chan struct{}), config: Config{
 			APIAddr: e.Clients.APIAddr, History: e.Clients.History, Logger: e.Log, Guard: e.Clients.Guard,
 			MaxConns: e.Clients.MaxConns, MaxRequestBytes: e.Clients.MaxRequestBytes,
+			Budget: e.Clients.Budget,
 		}}, nil
 	})
 }

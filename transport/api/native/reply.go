@@ -54,7 +54,7 @@ func (c *conn) reply(r *wire.Reply) {
 	c.encoded++
 	c.updateBudget()
 	if n := c.pending + len(c.out); n > c.server.config.MaxPendingBytes ||
-		n > keptBytes && c.server.budget.isExceeded() {
+		n > keptBytes && c.server.budget.IsFarExceeded() {
 		c.server.budget.dropped.Add(1)
 		c.closeLocked(errBacklog) // interrupts a write under way
 		return

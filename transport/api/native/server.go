@@ -63,7 +63,7 @@ func Serve(c Config, service core.Service) (*Server, error) {
 			MaxRequestBytes: uint32(c.MaxRequestBytes), Window: uint32(c.MaxInFlight),
 		},
 		name:    status.ClusterName,
-		budget:  budget{limit: int64(c.MaxHeldBytes), full: make(chan struct{}, 1)},
+		budget:  budget{Budget: c.Budget, full: make(chan struct{}, 1)},
 		closing: make(chan struct{}),
 		conns:   make(map[*conn]struct{}),
 	}
@@ -171,7 +171,7 @@ func (s *Server) status() core.NodeStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status.Clients = &core.ClientsStatus{
-		Connections: len(s.conns), HeldBytes: s.budget.used.Load(), Dropped: s.budget.dropped.Load(),
+		Connections: len(s.conns), HeldBytes: s.budget.Used(), Dropped: s.budget.dropped.Load(),
 	}
 	return status
 }

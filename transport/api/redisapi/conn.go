@@ -41,8 +41,8 @@ type conn struct {
 func newConn(s *Server, link net.Conn, id int64) *conn {
 	c := &conn{
 		server: s, id: id, link: link, opened: time.Now(),
-		in:    input{link: link, buffered: &s.buffered, buf: make([]byte, inputBytes)},
-		out:   output{link: link, buffered: &s.buffered, ready: make(chan struct{}, 1)},
+		in:    input{link: link, budget: s.budget, buf: make([]byte, inputBytes)},
+		out:   output{link: link, budget: s.budget, ready: make(chan struct{}, 1)},
 		feeds: map[feedKey]*feed{}, channels: [2]map[string]bool{{}, {}},
 	}
 	c.label.Store(new(""))

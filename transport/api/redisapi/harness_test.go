@@ -51,8 +51,8 @@ func with(t *testing.T, src scripting.Source, language uint32, test func(n *node
 		}
 		h := n.server.hub
 		if left := len(h.feeds) + len(h.waiters) + len(h.subscribers[byName]); left != 0 ||
-			n.server.buffered.Load() != 0 {
-			t.Errorf("%d items and %d bytes are left", left, n.server.buffered.Load())
+			n.server.budget.Used() != 0 {
+			t.Errorf("%d items and %d bytes are left", left, n.server.budget.Used())
 		}
 	})
 }

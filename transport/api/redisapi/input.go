@@ -7,11 +7,11 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/redcon"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
@@ -30,12 +30,12 @@ func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
 // input reads the commands of a connection.
 type input struct {
-	link     net.Conn
-	buffered *atomic.Int64 // counts the bytes of buf beyond inputBytes
-	buf      []byte
-	rest     []byte       // the part of buf that is not parsed yet
-	early    bytes.Buffer // what watch has read
-	args     [][]byte
+	link   net.Conn
+	budget *core.Budget // counts the bytes of buf beyond inputBytes
+	buf    []byte
+	rest   []byte       // the part of buf that is not parsed yet
+	early  bytes.Buffer // what watch has read
+	args   [][]byte
 }
 
 // next returns the next command that has arrived, or nil. It is valid until the next call of a
@@ -92,10 +92,11 @@ func (in *input) fill() error {
 	case n == maxInputBytes:
 		return protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
 	case n == len(in.buf):
-		if in.resize(2*n) > maxBufferedBytes {
+		if !in.budget.Allows(2 * n) {
 			return protocolError(fmt.Sprintf("all clients have more than %d bytes in buffers",
-				maxBufferedBytes))
+				in.budget.Limit()))
 		}
+		in.resize(2 * n)
 	case n < inputBytes && len(in.buf) > inputBytes:
 		in.resize(inputBytes)
 	}
@@ -111,14 +112,13 @@ func (in *input) fill() error {
 	return err
 }
 
-// resize replaces the buffer, and returns the bytes that all connections have in buffers.
-func (in *input) resize(n int) int64 {
-	more := n - len(in.buf)
+// resize replaces the buffer.
+func (in *input) resize(n int) {
+	in.budget.Add(n - len(in.buf))
 	in.buf, in.args = make([]byte, n), nil
-	return in.buffered.Add(int64(more))
 }
 
-func (in *input) close() { in.buffered.Add(int64(inputBytes - len(in.buf))) }
+func (in *input) close() { in.budget.Add(inputBytes - len(in.buf)) }
 
 // maxEarlyBytes is how much a client may send while its command is blocked.
 const maxEarlyBytes = 1 << 20

@@ -2,9 +2,11 @@ package redisapi
 
 import (
 	"net"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 const (
@@ -12,20 +14,25 @@ const (
 	maxOutputBytes = 64 << 20
 	// keptBytes is the largest buffer that a connection reuses.
 	keptBytes = 64 << 10
+	// A client is slow if it reads less than partBytes in slowTime.
+	partBytes, slowTime = 1 << 20, time.Second
 )
 
 // output queues what a connection sends. A goroutine of its own writes it, because many clients
 // read nothing until they have sent their whole pipeline.
 type output struct {
-	link     net.Conn
-	buffered *atomic.Int64 // counts queued, held, and what is being written
-	ready    chan struct{} // has room for one signal
+	link   net.Conn
+	budget *core.Budget  // counts queued, held, and what is being written
+	ready  chan struct{} // has room for one signal
 
 	mu        sync.Mutex
 	queued    []byte
 	held      []byte // pushes that have to follow the replies in progress
 	isHolding bool
 	isClosed  bool
+	writing   int  // bytes that run has taken from queued
+	parts     int  // written so far
+	isWatched bool // dropIfSlow is due
 }
 
 // hold delays pushes until the next send. So an invalidation follows the value that it is about.
@@ -65,13 +72,39 @@ func (o *output) push(message []byte) {
 // admit counts n more bytes, or ends the connection if they are too many. The caller holds mu.
 func (o *output) admit(n int) bool {
 	size := len(o.queued) + len(o.held) + n
-	if size > maxOutputBytes || size > keptBytes && o.buffered.Load() > maxBufferedBytes {
+	if size > maxOutputBytes || !o.budget.Allows(size) {
 		o.closeLocked(0)
 	}
-	if !o.isClosed {
-		o.buffered.Add(int64(n))
+	if o.isClosed {
+		return false
 	}
-	return !o.isClosed
+	if o.budget.Add(n); size > keptBytes && !o.isWatched {
+		o.watch()
+	}
+	return true
+}
+
+// watch has dropIfSlow called after slowTime. The caller holds mu.
+func (o *output) watch() {
+	parts := o.parts
+	o.isWatched = true
+	time.AfterFunc(slowTime, func() { o.dropIfSlow(parts) })
+}
+
+// dropIfSlow ends the connection if it holds much, no part has been written since there were so
+// many, and less than a quarter of the budget is free. Otherwise clients that read nothing would
+// keep the budget from the others.
+func (o *output) dropIfSlow(parts int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isWatched = false
+	switch {
+	case o.isClosed || o.writing+len(o.queued)+len(o.held) <= keptBytes:
+	case o.parts == parts && o.budget.Used() > o.budget.Limit()/4*3:
+		o.closeLocked(0)
+	default:
+		o.watch()
+	}
 }
 
 // close has the connection closed after what is queued, which may take so long. It does not block.
@@ -85,7 +118,7 @@ func (o *output) closeLocked(within time.Duration) {
 	if !o.isClosed {
 		_ = o.link.SetWriteDeadline(time.Now().Add(within))
 	}
-	o.buffered.Add(-int64(len(o.held)))
+	o.budget.Add(-len(o.held))
 	o.held, o.isClosed = nil, true
 	signal(o.ready)
 }
@@ -97,16 +130,30 @@ func (o *output) run() {
 	for isLast := false; !isLast; {
 		<-o.ready
 		o.mu.Lock()
-		buf, o.queued, isLast = o.queued, reuse(buf), o.isClosed
+		buf, o.queued, isLast = o.queued, buf, o.isClosed
+		o.writing = len(buf)
 		o.mu.Unlock()
-		if len(buf) > 0 && err == nil {
-			if _, err = o.link.Write(buf); err != nil {
-				o.close(0)
-			}
+		if err == nil {
+			err = o.write(buf)
 		}
-		o.buffered.Add(-int64(len(buf)))
+		o.budget.Add(-len(buf))
+		buf = reuse(buf)
 	}
 	_ = o.link.Close()
+}
+
+// write writes buf in parts, and records the progress. After an error the output is closed.
+func (o *output) write(buf []byte) error {
+	for part := range slices.Chunk(buf, partBytes) {
+		if _, err := o.link.Write(part); err != nil {
+			o.close(0)
+			return err
+		}
+		o.mu.Lock()
+		o.writing, o.parts = o.writing-len(part), o.parts+1
+		o.mu.Unlock()
+	}
+	return nil
 }
 
 // reuse returns buf without contents, or nil if it is large.

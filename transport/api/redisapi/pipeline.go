@@ -123,6 +123,7 @@ func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error)
 	p := &c.pipeline
 	p.request = b.Append(p.request[:0])
 	writes := slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() })
+	clear(p.outcomes) // or each waiting connection would keep its last reply in memory
 	reply, err := c.send(p.request, writes)
 	if err != nil {
 		return nil, 0, err

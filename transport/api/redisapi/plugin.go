@@ -7,6 +7,8 @@ import (
 
 func init() {
 	plugins.RegisterAPI("redis", func(e plugins.Env, c Config) (core.Server, error) {
-		return New(c, Node{MaxRequestBytes: e.Clients.MaxRequestBytes, Guard: e.Clients.Guard}), nil
+		return New(c, Node{
+			MaxRequestBytes: e.Clients.MaxRequestBytes, Guard: e.Clients.Guard, Budget: e.Clients.Budget,
+		}), nil
 	})
 }

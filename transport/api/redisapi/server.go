@@ -21,8 +21,6 @@ const (
 	defaultRequestBytes = 2<<20 - 1<<10
 	// headerBytes is the room in a request for the headers of a user, a session and a batch.
 	headerBytes = 512
-	// maxBufferedBytes limits the large inputs and the unsent replies of all connections together.
-	maxBufferedBytes = 1 << 30
 )
 
 // Config has the options of the API.
@@ -41,8 +39,9 @@ func (c Config) Validate() error {
 
 // Node describes the node of the API.
 type Node struct {
-	MaxRequestBytes int        // default: about 2 MiB
-	Guard           core.Guard // nil: only the service checks clients
+	MaxRequestBytes int          // default: about 2 MiB
+	Guard           core.Guard   // nil: only the service checks clients
+	Budget          *core.Budget // nil: one of its own
 }
 
 // Server is the API. It implements core.Server.
@@ -55,7 +54,7 @@ type Server struct {
 	machine       atomic.Pointer[machine]
 	hub           *hub
 
-	buffered  atomic.Int64 // see maxBufferedBytes
+	budget    *core.Budget // counts large inputs and unsent replies
 	processed atomic.Int64 // commands
 	blocked   atomic.Int64 // connections
 
@@ -76,7 +75,7 @@ func New(c Config, n Node) *Server {
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
 	s := &Server{
 		config: c, maxBatchBytes: cmp.Or(n.MaxRequestBytes, defaultRequestBytes) - headerBytes,
-		guard:   n.Guard,
+		guard: n.Guard, budget: cmp.Or(n.Budget, core.NewBudget(0)),
 		started: time.Now(), conns: map[int64]*conn{}, settings: maps.Clone(ignoredSettings),
 	}
 	s.machine.Store(new(machine))
