@@ -44,5 +44,10 @@ var scenarios = []Mutant{
 		Old:  "case m.Offset >= r.expect && len",
 		New:  "case m.Offset == r.expect && len",
 		Test: "TestLateNodeCatchesUpBySnapshot", Package: "core/node",
+	}, {
+		Name: "a damaged snapshot is not replaced", File: "core/engine/engine.go",
+		Old:  "g.replaceSnapshot(d.Index, in.Wall)",
+		New:  "g.replaceSnapshot(0, in.Wall)",
+		Test: "TestDamagedSnapshotIsReplaced",
 	},
 }
