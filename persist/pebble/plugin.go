@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/keyed"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -39,7 +40,7 @@ func (o *options) Validate() error {
 
 func init() {
 	plugins.RegisterStore("pebble", func(e plugins.Env, o options) (core.Store, error) {
-		return Open(e.FS, e.Dir, Config{
+		return Open(vfs.Tracked(e.FS), e.Dir, Config{
 			MaxRecordBytes: int(o.MaxRecord), CacheBytes: int64(o.Cache),
 			MemtableBytes: int(o.Memtable),
 		})

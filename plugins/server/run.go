@@ -52,7 +52,7 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		return advise(err, c.Dir)
 	}
 	if c.StoreFS == nil {
-		c.StoreFS = records.files
+		c.StoreFS = tracker{fsys, records.files}
 	}
 	p, err := openParts(c, fsys)
 	if err == nil {

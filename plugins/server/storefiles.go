@@ -25,6 +25,16 @@ func newStoreFiles(dir string) *storeFiles {
 	return &storeFiles{FS: vfs.OS(), dir: filepath.Clean(dir), files: map[string]vfs.File{}}
 }
 
+// tracker is the vfs.Tracker that a store gets. Tracking is the store's choice, because one that
+// also removes files by other means would be taken for damaged.
+type tracker struct {
+	vfs.FS
+	files *storeFiles
+}
+
+// Tracked implements vfs.Tracker.
+func (t tracker) Tracked() vfs.FS { return t.files }
+
 // Create implements vfs.FS.
 func (s *storeFiles) Create(path string) (vfs.File, error) {
 	s.mu.Lock()
