@@ -122,8 +122,9 @@ func normalize(text string) string {
 	text = strings.NewReplacer(
 		"\x00", "", "\xff", "", "\xfe", "", "\ufeff", "", "\u00a0", " ", "\r\n", "\n", "\r", "\n",
 	).Replace(text)
+	text = strings.ReplaceAll(text, "----------BEGIN", "-----\n-----BEGIN") // joined without a newline
 	var lines []string
-	for line := range strings.Lines(strings.ReplaceAll(text, "-----BEGIN", "\n-----BEGIN")) {
+	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" {
 			lines = append(lines, line)
 		}

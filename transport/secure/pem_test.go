@@ -50,3 +50,24 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 		}
 	}
 }
+
+func TestCommentedOutAuthorityIsNotRead(t *testing.T) {
+	authority, err := securetest.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := authority.Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(files.CA)
+	if err == nil {
+		err = os.WriteFile(files.CA, []byte("# "+string(text)+string(text)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if list, err := secure.ReadCertificates(files.CA); len(list) != 1 {
+		t.Errorf("got %d authorities, %v, want 1", len(list), err)
+	}
+}
