@@ -125,6 +125,9 @@ func openTree(fsys vfs.FS, path string, c Config) (*tree, error) {
 		c.openFile = os.OpenFile
 	}
 	t := &tree{path: path}
+	if t.absolute, err = filepath.Abs(path); err != nil {
+		return nil, err
+	}
 	o := c.options()
 	o.OpenFile = func(path string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		t.file, err = c.openFile(path, flag, mode)
@@ -179,11 +182,12 @@ func create(fsys vfs.FS, path string) error {
 
 // tree is a keyed.Tree.
 type tree struct {
-	db     *bolt.DB
-	file   *os.File // of db
-	path   string
-	lock   io.Closer
-	failed bool
+	db       *bolt.DB
+	file     *os.File // of db
+	path     string
+	absolute string // path, independent of the working directory
+	lock     io.Closer
+	failed   bool
 }
 
 // guard runs code that reads the mapped file. It converts page faults and panics of bbolt, which
@@ -245,7 +249,7 @@ func (t *tree) checkPath() error {
 	if err != nil {
 		return err
 	}
-	is, err := os.Stat(t.path)
+	is, err := os.Stat(t.absolute)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(was, is) {
 		return &core.CorruptError{Path: t.path, Offset: -1, Err: errRemoved}
 	}

@@ -240,3 +240,11 @@ func TestWriteToARemovedFileFails(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeOfWorkingDirectoryIsNoDamage(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := mustOpen(t, "store")
+	defer s.Close()
+	t.Chdir(t.TempDir())
+	mustWrite(t, s, update(0))
+}
