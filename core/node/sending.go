@@ -70,7 +70,7 @@ func (s *sending) opened(r core.SnapshotReader, err error) {
 	}
 }
 
-// readFailed ends the transfer, and has the snapshot replaced if no other attempt could succeed.
+// readFailed ends the transfer. If the snapshot is missing or damaged, it requests a new one.
 func (s *sending) readFailed(err error) {
 	h := s.handler
 	h.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)

@@ -84,16 +84,18 @@ func (o *output) admit(n int) bool {
 	return true
 }
 
-// watch has dropIfSlow called after slowTime. The caller holds mu.
+// watch schedules dropIfSlow after slowTime. The caller holds mu.
 func (o *output) watch() {
 	parts := o.parts
 	o.isWatched = true
 	time.AfterFunc(slowTime, func() { o.dropIfSlow(parts) })
 }
 
-// dropIfSlow ends the connection if it holds much, no part has been written since there were so
-// many, and less than a quarter of the budget is free. Otherwise clients that read nothing would
-// keep the budget from the others.
+// dropIfSlow ends the connection if all of the following hold, so that clients that do not read
+// cannot exhaust the budget:
+//   - more than keptBytes are unsent;
+//   - o.parts still equals parts, its value slowTime ago;
+//   - more than 3/4 of the budget is in use.
 func (o *output) dropIfSlow(parts int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
