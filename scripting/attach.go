@@ -1,27 +1,27 @@
 package scripting
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
-	"github.com/tidelock-raft/tidelock/scripting/internal/language6"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Values encodes and decodes the values of a lua.VM without a Machine, such as one that runs tests.
-type Values = language6.Values
+type Values = language.Values
 
 // Attach defines the globals of a Machine that need neither state nor log: fail, json and msgpack.
 // It is called before Load.
-func Attach(vm *lua.VM) *Values { return language6.Attach(vm) }
+func Attach(vm *lua.VM) *Values { return language.Attach(vm) }
 
 // CompileLua compiles a source and its modules for a VM without a Machine. Every error is a
 // *ScriptError, or several joined.
 func CompileLua(src Source) (*lua.Program, error) {
-	p, err := language6.Compile(src.Name, src.Text)
+	p, err := language.Compile(src.Name, src.Text)
 	if err != nil {
 		return nil, sandbox.Explain(src.Name, src.Text, err)
 	}
-	return p.(language6.Program).Program, nil
+	return p.(language.Program).Program, nil
 }
 
 // ExtendedGlobals are the names that Extend defines.

@@ -12,7 +12,7 @@
 //	lua                 the interpreter of the current version of the language
 //	sandbox             the interpreter of version 5, with which the first release began; frozen
 //	internal/script     what scripts of all versions of the language share
-//	internal/language6  what scripts of the current version can use besides Lua
+//	internal/language   what scripts of version 6 and later can use besides Lua
 //	internal/language5  the same for version 5; frozen
 //	internal/effects    events and timers
 //

@@ -3,8 +3,8 @@ package scripting
 import (
 	"fmt"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
-	"github.com/tidelock-raft/tidelock/scripting/internal/language6"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
@@ -21,29 +21,29 @@ func knowsLanguage(version uint32) bool { return version >= OldestLanguage && ve
 
 // compile checks and compiles a source. Every error is a *ScriptError, or several joined. It may
 // return a program with an error; loading that program finds further errors.
-func compile(src Source, language uint32) (script.Program, error) {
-	if language == OldestLanguage {
+func compile(src Source, version uint32) (script.Program, error) {
+	if version == OldestLanguage {
 		return language5.Compile(src.Name, src.Text)
 	}
-	return language6.Compile(src.Name, src.Text)
+	return language.Compile(src.Name, src.Text)
 }
 
 // blank returns an interpreter without a script.
-func blank(language uint32) *script.Script {
-	if language == OldestLanguage {
+func blank(version uint32) *script.Script {
+	if version == OldestLanguage {
 		return language5.Blank()
 	}
-	return language6.Blank()
+	return language.Blank()
 }
 
 // loadScript checks, compiles and loads a script. The caller calls installAt before it is used.
 func loadScript(
-	src Source, language uint32, readers int,
+	src Source, version uint32, readers int,
 ) (*installedScript, *script.Script, error) {
-	if !knowsLanguage(language) {
-		return nil, nil, errLanguage(language)
+	if !knowsLanguage(version) {
+		return nil, nil, errLanguage(version)
 	}
-	p, err := compile(src, language)
+	p, err := compile(src, version)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -54,7 +54,7 @@ func loadScript(
 	if err != nil {
 		return nil, nil, err
 	}
-	return newInstalledScript(src, language, p, s, readers), s, nil
+	return newInstalledScript(src, version, p, s, readers), s, nil
 }
 
 // loadAsNamed loads a program under a file name that depends on its text alone, because a script

@@ -3,7 +3,7 @@ package scripting
 import (
 	"errors"
 
-	"github.com/tidelock-raft/tidelock/scripting/internal/language6"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
@@ -15,7 +15,7 @@ func (m *Machine) Profile(p *lua.Profile) error {
 	if i.Language == OldestLanguage {
 		return errors.New("scripting: this version of the language has no profiles")
 	}
-	program, err := language6.CompileProfiled(i.Name+".lua", i.text, p)
+	program, err := language.CompileProfiled(i.Name+".lua", i.text, p)
 	if err != nil {
 		return err
 	}

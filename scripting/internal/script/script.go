@@ -1,5 +1,5 @@
 // Package script has what scripts of all versions of the language share: their declarations, the
-// calls of their functions, and what those read and write. Packages language5 and language6 run
+// calls of their functions, and what those read and write. Packages language5 and language run
 // them; package scripting has the machine.
 package script
 

@@ -1,4 +1,4 @@
-package language6
+package language
 
 import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"

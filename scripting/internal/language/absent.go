@@ -1,4 +1,4 @@
-package language6
+package language
 
 const (
 	adviceTime   = "ctx.time() is the time of the command, in milliseconds"

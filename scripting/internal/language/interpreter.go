@@ -1,7 +1,7 @@
-// Package language6 runs scripts of version 6 of the language, on package lua: it defines the
+// Package language runs scripts of version 6 of the language, on package lua: it defines the
 // collections, events, timers and formats that docs/lua.md describes. What scripts of all versions
 // have in common is in package script.
-package language6
+package language
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package language6
+package language
 
 import (
 	"slices"
