@@ -73,7 +73,7 @@ sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
 
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
-	go run ./core/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
+	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
 chaos: ## five real nodes, twenty clients, everything breaks; then with Redis clients: FOR=10m SEED=number
 	go run ./cli/internal/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)

@@ -1,9 +1,9 @@
 // Command mutants tests the checkers of the simulator: it introduces one fault at a time into
 // production code, and runs simulated clusters until a checker reports a violation.
 //
-//	go run ./core/sim/mutants                  every mutant
-//	go run ./core/sim/mutants -run 'commit'    those whose name matches
-//	go run ./core/sim/mutants -compile         only check that they compile
+//	go run ./plugins/sim/mutants                  every mutant
+//	go run ./plugins/sim/mutants -run 'commit'    those whose name matches
+//	go run ./plugins/sim/mutants -compile         only check that they compile
 //
 // A mutant replaces an exact piece of source. The compiler gets the changed file as an overlay, so
 // the working tree stays as it is. The exit code is 1 if a mutant is not noticed, or if the file
