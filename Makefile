@@ -35,10 +35,10 @@ test: ## run all tests
 	.ci/test ./...
 
 race: ## run the tests under the race detector, but for the simulator and whole programs
-	.ci/test -race $$(go list ./... | grep -vE '/(tidelock/plugins/sim|cli/internal/e2e|examples)$$')
+	.ci/test -race $$(go list ./... | grep -vE '/(tidelock/plugins/sim|cli/internal/lab/e2e|examples)$$')
 
 e2e: ## run the tests that start real processes
-	.ci/test ./cli/internal/e2e
+	.ci/test ./cli/internal/lab/e2e
 
 test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
 	examples/docker/test.sh $(RELEASED)
@@ -48,13 +48,13 @@ test-package: ## install and run the .deb in a new Debian root with systemd; nee
 
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
-	cd cli/internal/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
+	cd cli/internal/lab/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
 
 test-redis: ## compare replies with redis-server, and run Redis clients; needs python3-redis too
-	go test -count=1 -v -tags redis ./cli/internal/rediscompare
+	go test -count=1 -v -tags redis ./cli/internal/lab/rediscompare
 
 matrix: ## a cluster on every transport and store, with writes/s and p99: TIME=of each run
-	MATRIX=$(or $(TIME),5s) go test -count=1 -timeout 20m -v -run TestMatrix ./cli/internal/e2e
+	MATRIX=$(or $(TIME),5s) go test -count=1 -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
 
 differential: PROGRAMS = 20000
 differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRAMS=number
@@ -76,23 +76,23 @@ mutants: ## break production code on purpose, see the simulator notice: RUN=rege
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
 chaos: ## five real nodes, twenty clients, everything breaks; then with Redis clients: FOR=10m SEED=number
-	go run ./cli/internal/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
-	go run ./cli/internal/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
 churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
-	go run ./cli/internal/churn -hold $(or $(HOLD),3s)
+	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)
 
 upgrade: ## upgrade a cluster from the released version under 16 clients, and one node back: PARTS=
 	.ci/upgrade $(RELEASED) $(or $(PARTS),wal:tcp pebble:grpc bbolt:http)
 
 scale: ## measure with more and more nodes, keys, connections, groups, into docs/scale.md: PARTS=
-	go run ./cli/internal/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
+	go run ./cli/internal/lab/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }
 	promtool check config examples/monitoring/prometheus.yml
 	promtool test rules examples/monitoring/alerts_test.yml
-	go test -count=1 -tags monitoring -v -run TestPrometheus ./cli/internal/e2e
+	go test -count=1 -tags monitoring -v -run TestPrometheus ./cli/internal/lab/e2e
 
 lint: ## gofmt, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
@@ -121,7 +121,7 @@ compare-recovery: ## the same for deaths, snapshots and restarts, ten minutes: S
 		-systems '$(SYSTEMS)' -dir $(or $(DIR),/var/tmp)
 
 compare-redis: ## redis-benchmark on three nodes and on Redis, within two minutes: REQUESTS=50000
-	@go run ./cli/internal/rediscompare -requests $(or $(REQUESTS),50000) -dir $(or $(DIR),/var/tmp)
+	@go run ./cli/internal/lab/rediscompare -requests $(or $(REQUESTS),50000) -dir $(or $(DIR),/var/tmp)
 
 budget: ## print where the processor time of a write goes
 	cd examples/compare && go run . budget

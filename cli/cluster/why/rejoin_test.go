@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
-	"github.com/tidelock-raft/tidelock/cli/internal/e2e"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/e2e"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )

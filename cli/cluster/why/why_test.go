@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/cluster/admit"
-	"github.com/tidelock-raft/tidelock/cli/internal/e2e"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/e2e"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/client"

@@ -1,0 +1,146 @@
+// Command chaos runs five real nodes and twenty clients, injects faults into processes and the
+// network, heals them, and checks the results that the clients got: `make chaos`.
+//
+//	go run ./cli/internal/lab/chaos                      ten minutes
+//	go run ./cli/internal/lab/chaos -for 60s -seed 7     one minute, with this schedule of faults
+//	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
+//
+// The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
+// the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
+// administrator (leadership transferred, voters demoted, nodes replaced, a new script). The seed
+// does not determine the timing, so runs are not exactly repeatable; use plugins/sim for that.
+// This command tests the whole program with its disk and its sockets.
+//
+// The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
+// the nodes and the history, and prints its name.
+//
+// Read next: nemesis.go for the faults, verify.go for the verdicts.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+)
+
+const nodes = 5
+
+type options struct {
+	duration time.Duration
+	seed     uint64
+	clients  int
+	node     string // the program; empty: build it
+	redis    bool
+	verbose  bool
+	out      io.Writer
+}
+
+func main() {
+	o := options{out: os.Stdout}
+	flag.DurationVar(&o.duration, "for", 10*time.Minute, "duration of the faults")
+	flag.Uint64Var(&o.seed, "seed", 0, "determines faults and operations; 0: random")
+	flag.IntVar(&o.clients, "clients", 20, "number of clients; every fourth has no session")
+	flag.StringVar(&o.node, "node", "", "the raft-node to run; empty: build it")
+	flag.BoolVar(&o.verbose, "v", false, "print every fault")
+	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
+	flag.Parse()
+	logging.Disable() // go-redis logs each connection that fails
+	for o.seed == 0 {
+		o.seed = rand.Uint64()
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	passed, err := run(ctx, o)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "chaos:", err)
+	}
+	if err != nil || !passed {
+		os.Exit(1)
+	}
+}
+
+// run runs a cluster and checks it. Errors are those of the test itself, not of the cluster.
+func run(ctx context.Context, o options) (passed bool, err error) {
+	dir, err := os.MkdirTemp("", "chaos")
+	if err != nil {
+		return false, err
+	}
+	defer func() {
+		if passed {
+			_ = os.RemoveAll(dir)
+		} else {
+			fmt.Fprintln(o.out, "kept:", dir)
+		}
+	}()
+	if o.node == "" {
+		o.node = filepath.Join(dir, "raft-node")
+		if err := testcluster.Build(dir, "raft-node"); err != nil {
+			return false, err
+		}
+	}
+	fmt.Fprintf(o.out, "seed %d: %d nodes, %d clients, %v\n", o.seed, nodes, o.clients, o.duration)
+	c, err := newCluster(dir, o)
+	if err != nil {
+		return false, err
+	}
+	defer c.close()
+	r, err := runFaults(ctx, c, o)
+	if err != nil {
+		return false, err
+	}
+	return r.print(o.out, dir)
+}
+
+// runFaults runs the clients and the faults, heals all faults, and collects the data for the
+// checks.
+func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
+	led := func() bool { return c.leader() != nil }
+	if err := testcluster.Await(ctx, "a leader", led); err != nil {
+		return nil, err
+	}
+	w, n := newWorkload(c, o), newNemesis(c, o)
+	working, stopClients := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopClients()
+	var clients sync.WaitGroup
+	client := w.client
+	if o.redis {
+		client = w.redisClient
+	}
+	for i := range o.clients {
+		clients.Go(func() { client(working, i) }) // ended by stopClients
+	}
+	faults, stopFaults := context.WithTimeout(ctx, o.duration)
+	defer stopFaults()
+	n.run(faults)
+	healed := w.now()
+	recovered := testcluster.Await(ctx, "writes after all was healed", func() bool {
+		return w.wrote() > healed
+	})
+	stopClients()
+	clients.Wait()
+	r := &report{workload: w, nemesis: n, healed: healed, history: w.history()}
+	if r.verdicts.Fail("recovery", recovered) {
+		return r, ctx.Err()
+	}
+	r.verdicts.Pass("recovery", "writes go on within %v after all was healed",
+		(w.wrote() - healed).Round(time.Millisecond))
+	if r.settle(ctx) {
+		finals, err := w.readAll(ctx, r.history)
+		r.finals = finals
+		r.verdicts.Fail("last reads", err)
+	}
+	c.stop()
+	return r, ctx.Err()
+}

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+)
+
+// step is a command of an administrator, or a fault. do returns after it has had its effect.
+type step struct {
+	name  string
+	do    func(ctx context.Context, c *cluster) error
+	kills bool // kills the leader, so that an election delays the clients
+}
+
+// steps are performed in this order.
+var steps = []step{
+	{"nothing", func(context.Context, *cluster) error { return nil }, false},
+	{"add a node", add, false},
+	{"add another", add, false},
+	{"transfer leadership", transfer, false},
+	{"kill -9 a follower", onFollower(kill), false},
+	{"remove it", removeDead, false},
+	{"add one in its place", add, false},
+	{"kill -9 the leader", onLeader(kill), true},
+	{"remove it", removeDead, false},
+	{"add one in its place", add, false},
+	{"remove a follower", onFollower(remove), false},
+	{"remove the leader", onLeader(remove), false},
+	{"move a follower", onFollower(move), false},
+	{"move the leader", onLeader(move), false},
+}
+
+// add adds a node, and starts it with the command that `cluster add` prints.
+func add(ctx context.Context, c *cluster) error {
+	n := &testcluster.Node{Place: c.places[c.used], Program: raftNode(c.dir)}
+	c.used++
+	output, err := c.command(ctx, "cluster", "add", fmt.Sprint(n.ID), n.Addr, "--output", "json")
+	if err != nil {
+		return err
+	}
+	var added struct{ Start string }
+	if err := json.Unmarshal([]byte(output), &added); err != nil || added.Start == "" {
+		return fmt.Errorf("cluster add: %v: %s", err, output)
+	}
+	n.Args = slices.Concat(strings.Fields(added.Start)[1:], c.flags, []string{"--data", n.Dir})
+	c.nodes = append(c.nodes, n)
+	if err := n.Start(); err != nil {
+		return err
+	}
+	return testcluster.Await(ctx, fmt.Sprintf("node %d votes", n.ID), c.hasVoters)
+}
+
+// transfer transfers leadership to the newest node.
+func transfer(ctx context.Context, c *cluster) error {
+	_, err := c.command(ctx, "cluster", "transfer", fmt.Sprint(c.nodes[len(c.nodes)-1].ID))
+	return err
+}
+
+// action does something to a node.
+type action func(ctx context.Context, c *cluster, n *testcluster.Node) error
+
+func onLeader(do action) func(context.Context, *cluster) error {
+	return func(ctx context.Context, c *cluster) error {
+		leader := c.leader()
+		if leader == nil {
+			return errors.New("nobody leads")
+		}
+		return do(ctx, c, leader)
+	}
+}
+
+// onFollower applies an action to the oldest follower.
+func onFollower(do action) func(context.Context, *cluster) error {
+	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
+		i := slices.IndexFunc(c.nodes, func(n *testcluster.Node) bool { return n != leader })
+		return do(ctx, c, c.nodes[i])
+	})
+}
+
+// kill kills a node, and waits for a leader.
+func kill(ctx context.Context, c *cluster, n *testcluster.Node) error {
+	if err := n.Stop(syscall.SIGKILL); err != nil {
+		return err
+	}
+	return testcluster.Await(ctx, "a leader", func() bool { return c.leader() != nil })
+}
+
+// removeDead removes the killed node after the leader has noticed its failure. Before that, the
+// leader would refuse, because the change reduces the number of tolerated failures.
+func removeDead(ctx context.Context, c *cluster) error {
+	i := slices.IndexFunc(c.nodes, func(n *testcluster.Node) bool { return !n.IsRunning() })
+	dead := c.nodes[i]
+	if err := testcluster.Await(ctx, fmt.Sprintf("node %d is missed", dead.ID), func() bool {
+		leader, s := c.status()
+		return leader != nil && slices.ContainsFunc(s.Members, func(m core.MemberStatus) bool {
+			return m.ID == dead.ID && !m.Alive
+		})
+	}); err != nil {
+		return err
+	}
+	c.nodes = slices.Delete(c.nodes, i, i+1)
+	_, err := c.command(ctx, "cluster", "remove", fmt.Sprint(dead.ID))
+	return err
+}
+
+// linger is the time for which a removed node continues to run, so that disturbances by it are
+// measured.
+const linger = 2 * time.Second
+
+// remove removes a running node, and stops it after linger.
+func remove(ctx context.Context, c *cluster, n *testcluster.Node) error {
+	_, err := c.command(ctx, "cluster", "remove", fmt.Sprint(n.ID), "--force")
+	if err != nil {
+		return err
+	}
+	c.nodes = slices.DeleteFunc(c.nodes, func(other *testcluster.Node) bool { return other == n })
+	if err := testcluster.Await(ctx, fmt.Sprintf("node %d is out", n.ID), c.hasVoters); err != nil {
+		return errors.Join(err, n.Stop(syscall.SIGKILL))
+	}
+	if !testcluster.Sleep(ctx, linger) {
+		return errors.Join(ctx.Err(), n.Stop(syscall.SIGKILL))
+	}
+	return n.Stop(syscall.SIGTERM)
+}
+
+// move changes the port of a node.
+func move(ctx context.Context, c *cluster, n *testcluster.Node) error {
+	if err := n.Stop(syscall.SIGTERM); err != nil {
+		return err
+	}
+	host, _, _ := strings.Cut(n.Addr, ":")
+	n.Addr = fmt.Sprintf("%s:%d", host, defaults.BasePort+100+int(n.ID))
+	n.Args = append(n.Args, "--listen", n.Addr)
+	if err := n.Start(); err != nil {
+		return err
+	}
+	if _, err := c.command(ctx, "cluster", "address", fmt.Sprint(n.ID), n.Addr); err != nil {
+		return err
+	}
+	return c.awaitFollower(ctx, n)
+}
+
+// awaitFollower waits until a node follows the leader, or leads, and has applied nearly all
+// committed entries.
+func (c *cluster) awaitFollower(ctx context.Context, n *testcluster.Node) error {
+	return testcluster.Await(ctx, fmt.Sprintf("node %d follows", n.ID), func() bool {
+		leader, s := c.status()
+		own, ok := testcluster.Status(c.admin, n)
+		return leader != nil && ok && own.Leader == s.Leader && own.AppliedIndex+10000 > s.CommitIndex
+	})
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// miss writes many small commands, so that the leader discards the beginning of its log soon.
+const (
+	fillers    = 2000 // between two checks of the log
+	maxFillers = 256  // concurrent ones
+)
+
+// upgrade returns the steps from released programs to those of today, and back with one node. Nodes
+// of each version lead nodes of the other, send them snapshots, and serve clients of both. Then the
+// cluster and its script are upgraded to features that the released version does not support. No
+// write of a released client may fail.
+func upgrade(released, today string) []step {
+	return []step{
+		{"today's commands", commands(today), false},
+		{"upgrade a follower", change(today, stop), false},
+		{"it leads", lead(today), false},
+		{"upgrades are refused", refuseUpgrades, false},
+		{"commands of both", commands(released, today), false},
+		{"a released node leads", lead(released), false},
+		{"upgrades are refused", refuseUpgrades, false},
+		{"upgrade the other follower, late", change(today, miss), false},
+		{"upgrade the leader", change(today, stop), false},
+		{"released commands", commands(released), false},
+		{"take a follower back, late", change(released, miss), false},
+		{"it leads", lead(released), false},
+		{"commands of both", commands(released, today), false},
+		{"upgrade it again", change(today, stop), false},
+		{"cluster upgrade", upgradeCluster, false},
+		{"script upgrade", runs("script upgrade", scripting.Language), false},
+		{"script rollback", runs("script rollback", scripting.OldestLanguage), false},
+		{"script upgrade", runs("script upgrade", scripting.Language), false},
+		{"released commands", commands(released), false},
+	}
+}
+
+// change replaces the programs of a node, a follower if possible.
+func change(programs string, end action) func(context.Context, *cluster) error {
+	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
+		changed := leader
+		for _, n := range c.nodes {
+			if n != leader && n.Program != raftNode(programs) {
+				changed = n
+			}
+		}
+		if err := end(ctx, c, changed); err != nil {
+			return err
+		}
+		changed.Program = raftNode(programs)
+		if err := changed.Start(); err != nil {
+			return err
+		}
+		return c.awaitFollower(ctx, changed)
+	})
+}
+
+// stop shuts down a node cleanly.
+func stop(_ context.Context, _ *cluster, n *testcluster.Node) error {
+	return n.Stop(syscall.SIGTERM)
+}
+
+// miss stops a node until the leader has discarded entries that the node needs, and therefore has
+// to send a snapshot.
+func miss(ctx context.Context, c *cluster, n *testcluster.Node) error {
+	before, ok := testcluster.Status(c.admin, n)
+	if !ok {
+		return fmt.Errorf("node %d does not answer", n.ID)
+	}
+	if err := n.Stop(syscall.SIGTERM); err != nil {
+		return err
+	}
+	data, err := scripting.EncodeCall("put", "filler", 0)
+	if err != nil {
+		return err
+	}
+	window := make(chan struct{}, maxFillers)
+	done := func(client.Reply, error) { <-window }
+	return testcluster.Await(ctx, "the log to be cut", func() bool {
+		for range fillers {
+			window <- struct{}{}
+			c.admin.Go(context.Background(), client.Request{Data: data}, done)
+		}
+		leader, s := c.status()
+		return leader != nil && s.FirstIndex > before.LastIndex
+	})
+}
+
+// lead transfers leadership to a node with these programs.
+func lead(programs string) func(context.Context, *cluster) error {
+	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
+		for _, n := range c.nodes {
+			if n != leader && n.Program == raftNode(programs) {
+				_, err := c.command(ctx, "cluster", "transfer", fmt.Sprint(n.ID))
+				return err
+			}
+		}
+		return errors.New("no follower runs these programs")
+	})
+}
+
+// common lists commands that administrators use in scripts, each with a part of its output.
+var common = []struct{ words, answer string }{
+	{"put greeting hello", " leader="},
+	{"get greeting", "hello\n"},
+	{"status", " leader "},
+	{"script push next.lua", "OK version=2"},
+	{"script rollback", "OK version=1"},
+	{"cluster snapshot save --force backup", "OK file="},
+}
+
+// commands waits until the raft-client of each version reports a healthy cluster, and then runs the
+// common commands with it. The raft-client of today inspects the backup.
+func commands(versions ...string) func(context.Context, *cluster) error {
+	return func(ctx context.Context, c *cluster) error {
+		next := strings.Replace(machine, "version = 1", "version = 2", 1)
+		if err := os.WriteFile(filepath.Join(c.dir, "next.lua"), []byte(next), 0o600); err != nil {
+			return err
+		}
+		for _, programs := range versions {
+			if err := c.healthy(ctx, programs); err != nil {
+				return err
+			}
+			for _, one := range common {
+				if err := c.answers(ctx, programs, one.words, one.answer); err != nil {
+					return err
+				}
+			}
+			inspect := "cluster snapshot inspect backup"
+			if err := c.answers(ctx, c.dir, inspect, "all checksums "); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// refuseUpgrades tries upgrades that released nodes do not support. The errors must name such a
+// node.
+func refuseUpgrades(ctx context.Context, c *cluster) error {
+	if err := c.healthy(ctx, c.dir); err != nil {
+		return err
+	}
+	for _, words := range []string{"cluster upgrade", "script upgrade"} {
+		output, err := c.command(ctx, strings.Fields(words)...)
+		if err == nil {
+			return fmt.Errorf("raft-client %s beside released nodes: %s", words, output)
+		}
+		text := err.Error()
+		if !slices.ContainsFunc(c.nodes, func(n *testcluster.Node) bool {
+			return n.Program != raftNode(c.dir) && strings.Contains(text, fmt.Sprintf("node %d", n.ID))
+		}) || !strings.Contains(text, "earlier version") {
+			return fmt.Errorf("no released node is named: %w", err)
+		}
+	}
+	return nil
+}
+
+// upgradeCluster waits until all nodes have caught up, and upgrades the cluster.
+func upgradeCluster(ctx context.Context, c *cluster) error {
+	if err := c.healthy(ctx, c.dir); err != nil {
+		return err
+	}
+	return c.answers(ctx, c.dir, "cluster upgrade", "OK leader=")
+}
+
+// runs runs a command, and then checks in a backup which version of the language the script runs
+// in.
+func runs(words string, language uint32) func(context.Context, *cluster) error {
+	return func(ctx context.Context, c *cluster) error {
+		return errors.Join(
+			c.answers(ctx, c.dir, words, "OK version=1 "),
+			c.answers(ctx, c.dir, "cluster snapshot save --force backup", "OK file="),
+			c.answers(ctx, c.dir, "cluster snapshot inspect backup", fmt.Sprint(", language ", language)),
+		)
+	}
+}
+
+// healthy waits until cluster status succeeds.
+func (c *cluster) healthy(ctx context.Context, programs string) error {
+	var unhealthy error
+	err := testcluster.Await(ctx, "cluster status", func() bool {
+		_, unhealthy = c.commandOf(ctx, programs, "cluster", "status")
+		return unhealthy == nil
+	})
+	return errors.Join(err, unhealthy)
+}
+
+// answers runs a command and checks that its output contains text.
+func (c *cluster) answers(ctx context.Context, programs, words, text string) error {
+	output, err := c.commandOf(ctx, programs, strings.Fields(words)...)
+	if err == nil && !strings.Contains(output, text) {
+		err = fmt.Errorf("raft-client %s: got %s, want %s", words, output, text)
+	}
+	return err
+}

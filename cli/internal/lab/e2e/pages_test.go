@@ -1,0 +1,120 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	// fileName matches the name of the file that the next example is saved as.
+	fileName = regexp.MustCompile("`(\\w+\\.lua)`:\n\n$")
+	// prompted matches a line that is typed at the prompt of tidelock dev.
+	prompted = regexp.MustCompile(`(?m)^\w+> (.*)$`)
+	// varying matches what differs from run to run in the output of commands.
+	varying = regexp.MustCompile(`(leader|index)=\d+`)
+	// running matches the row of a running node in the output of cluster status. Any of them can lead.
+	running = regexp.MustCompile(`(?m)^(\d+) +(leader|follower) .*$`)
+)
+
+// statusTries bounds how often cluster status is run until its first line is as expected, since the
+// leader needs some time to notice a failure.
+const statusTries = 100
+
+// TestPagesAreTrue saves the files of a page, runs its commands in a shell, and compares what they
+// print. The nodes have the usual ports, on a loopback address of their own, as several tests may
+// run at a time.
+func TestPagesAreTrue(t *testing.T) {
+	for _, page := range []string{"README.md", "docs/tutorial.md"} {
+		t.Run(page, func(t *testing.T) {
+			text, err := os.ReadFile(filepath.Join("../../../..", page))
+			if err != nil {
+				t.Fatal(err)
+			}
+			follow(t, string(text))
+		})
+	}
+}
+
+// follow runs the examples of a page, from the first to the last, in one directory.
+func follow(t *testing.T, page string) {
+	var script strings.Builder
+	var commands, want []string
+	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p)' EXIT\nln -s %s/* .\n", programs.dir)
+	parts := strings.Split(page, "```") // text and examples by turns
+	for i := 1; i < len(parts); i += 2 {
+		language, text, _ := strings.Cut(parts[i], "\n")
+		switch language {
+		case "lua", "diff":
+			name := fileName.FindStringSubmatch(parts[i-1])
+			if name == nil {
+				t.Fatalf("no file is named before the example\n%s", text)
+			}
+			script.WriteString(saving(name[1], language, text))
+		case "console":
+			for _, one := range strings.Split("\n"+text, "\n$ ")[1:] {
+				command, output, _ := strings.Cut(one, "\n")
+				commands, want = append(commands, command), append(want, strings.TrimSpace(output))
+				if strings.HasSuffix(command, "cluster status") {
+					first, _, _ := strings.Cut(output, "\n")
+					command = fmt.Sprintf("for _ in {1..%d}; do %s >got; grep -qxF '%s' got && break; done; "+
+						"cat got", statusTries, command, first)
+				}
+				fmt.Fprintf(&script, "echo '<next>'\n%s\n", command+typedInput(output))
+			}
+		}
+	}
+	address := fmt.Sprintf("127.%d.%d.30", 1+rand.IntN(250), 1+rand.IntN(250))
+	endpoints := fmt.Sprintf("%[1]s:8101,%[1]s:8102,%[1]s:8103", address)
+	shell := exec.Command("bash", "-c", script.String())
+	shell.Dir = t.TempDir()
+	shell.Env = append(os.Environ(), "PATH="+programs.dir+":"+os.Getenv("PATH"),
+		"RAFT_BIND="+address, "RAFT_ENDPOINTS="+endpoints, fmt.Sprint("RAFT_TIMEOUT=", Patience/2))
+	output, _ := shell.Output() // the shell ends as its last command does
+	got := strings.Split(string(output), "<next>\n")[1:]
+	if len(got) != len(commands) || len(got) < 10 {
+		t.Fatalf("%d of %d commands ran:\n%s", len(got), len(commands), output)
+	}
+	for i, command := range commands {
+		pattern := strings.ReplaceAll(regexp.QuoteMeta(want[i]), "…", ".*")
+		pattern = varying.ReplaceAllString(pattern, `$1=\d+`)
+		pattern = running.ReplaceAllString(pattern, `$1 +(leader|follower) .*`)
+		if !regexp.MustCompile("^" + pattern + "$").MatchString(strings.TrimSpace(got[i])) {
+			t.Errorf("$ %s\ngot\n%s\nwant\n%s", command, got[i], want[i])
+		}
+	}
+}
+
+// saving returns commands that write a file, or that apply a diff of one hunk to it.
+func saving(file, language, text string) string {
+	if language != "diff" {
+		return fmt.Sprintf("cat >%s <<'END'\n%sEND\n", file, text)
+	}
+	var before, after string
+	for line := range strings.Lines(strings.ReplaceAll(text, "'", `'\''`)) {
+		if line[0] != '+' {
+			before += line[1:]
+		}
+		if line[0] != '-' {
+			after += line[1:]
+		}
+	}
+	return fmt.Sprintf(`old='%s' new='%s' text=$(<%[3]s)$'\n'; echo -n "${text/"$old"/"$new"}" >%[3]s`,
+		before, after, file) + "\n"
+}
+
+// typedInput returns a here-document with the lines that were typed in a transcript, if any.
+func typedInput(transcript string) (input string) {
+	for _, found := range prompted.FindAllStringSubmatch(transcript, -1) {
+		input += found[1] + "\n"
+	}
+	if input == "" {
+		return ""
+	}
+	return " <<'END'\n" + input + "END"
+}

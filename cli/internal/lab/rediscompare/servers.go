@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// servers are a cluster of three nodes and a redis-server, on free ports of 127.0.0.1.
+type servers struct {
+	nodes        []*testcluster.Node
+	admin        *client.Client
+	redis        *testcluster.Process
+	redisAddress string
+}
+
+// start starts the servers, with their files in dir. After an error, some may run until stop.
+func (s *servers) start(dir string) error {
+	if err := testcluster.Build(dir, "raft-node"); err != nil {
+		return err
+	}
+	places, err := testcluster.Ports(dir, 4)
+	if err != nil {
+		return err
+	}
+	s.redisAddress = places[3].API
+	host, port, _ := net.SplitHostPort(s.redisAddress)
+	redis := exec.Command("redis-server", "--bind", host, "--port", port,
+		"--dir", dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always")
+	redis.Env = []string{"LC_ALL=C"} // SORT depends on the locale
+	if s.redis, err = testcluster.Start(redis); err != nil {
+		return err
+	}
+	s.nodes, err = testcluster.Launch(filepath.Join(dir, "raft-node"), places[:3], "--script", "redis",
+		"--api.redis.timeout", "1m")
+	if err != nil {
+		return err
+	}
+	if s.admin, err = client.New(client.Config{Endpoints: []string{places[0].API}}); err != nil {
+		return err
+	}
+	return testcluster.Await(context.Background(), "answers of all servers", func() bool {
+		return !slices.ContainsFunc(places, func(p testcluster.Place) bool {
+			out, _ := exec.Command("redis-cli", "-u", "redis://"+p.API, "del", "none").Output()
+			return string(out) != "0\n"
+		})
+	})
+}
+
+func (s *servers) leader(ctx context.Context) (n *testcluster.Node, err error) {
+	err = testcluster.Await(ctx, "a leader", func() bool {
+		n, _ = testcluster.Leader(s.admin, s.nodes)
+		return n != nil
+	})
+	return n, err
+}
+
+func (s *servers) stop() {
+	_ = testcluster.Kill(s.nodes)
+	if s.admin != nil {
+		_ = s.admin.Close()
+	}
+	if s.redis != nil {
+		_ = s.redis.Signal(syscall.SIGTERM)
+		s.redis.Wait()
+	}
+}
