@@ -26,7 +26,7 @@ func TestExamplesDoWhatTheirTranscriptsSay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			machine, err := scripting.New(source, scripting.Config{Language: scripting.Language})
+			machine, err := scripting.New(source, scripting.Config{Language: scripting.NewestLanguage})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -36,7 +36,7 @@ return { name = "b", version = 1, limits = { steps = 500000 },
 }`
 
 func newBatchMachine(t *testing.T) *Machine {
-	m, err := New(Source{Name: "b.lua", Text: []byte(batchScript)}, Config{Language: Language})
+	m, err := New(Source{Name: "b.lua", Text: []byte(batchScript)}, Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

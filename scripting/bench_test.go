@@ -12,7 +12,7 @@ import (
 
 func newMachine(tb testing.TB, src Source) *Machine {
 	tb.Helper()
-	return machineIn(tb, src, Language)
+	return machineIn(tb, src, NewestLanguage)
 }
 
 // machineIn makes a machine that runs a script in a version of the language.

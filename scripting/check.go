@@ -24,7 +24,7 @@ func Check(src Source) []Finding {
 			found = append(found, Finding{problem, warning})
 		}
 	}
-	program, err := compile(src, Language)
+	program, err := compile(src, NewestLanguage)
 	add(sandbox.Problems(sandbox.Explain(src.Name, src.Text, err)), false)
 	if program != nil {
 		s, err := program.Load()

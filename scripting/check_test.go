@@ -81,7 +81,7 @@ func TestCheckAgreesWithNew(t *testing.T) {
 	for _, c := range chunksOf(t, "testdata/refused.lua") {
 		src := Source{Name: "x.lua", Text: []byte(c.script)}
 		refused := slices.ContainsFunc(Check(src), func(f Finding) bool { return !f.Warning })
-		if _, err := New(src, Config{Language: Language}); refused != (err != nil) {
+		if _, err := New(src, Config{Language: NewestLanguage}); refused != (err != nil) {
 			t.Errorf("line %d: refused %t, New says %v", c.line, refused, err)
 		}
 	}

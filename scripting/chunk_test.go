@@ -47,7 +47,7 @@ func (c chunk) in(language uint32) chunk {
 }
 
 // languages are the versions of the language that tests run in.
-var languages = []uint32{OldestLanguage, Language}
+var languages = []uint32{OldestLanguage, NewestLanguage}
 
 func chunksOf(tb testing.TB, file string) (all []chunk) {
 	tb.Helper()

@@ -19,7 +19,7 @@ return { name = "d", version = 3,
     end,
     returned = two(1), }, queries = { get = function(key) end },
 }`
-	for _, language := range []uint32{5, Language} {
+	for _, language := range []uint32{5, NewestLanguage} {
 		m, err := New(Source{Name: "d.lua", Text: []byte(text)}, Config{Readers: 1, Language: language})
 		if err != nil {
 			t.Fatal(err)
@@ -37,7 +37,7 @@ none false [] false d.lua:4
 one false ["a" "b"] false d.lua:1
 returned false ["y"] false d.lua:2
 get true ["key"] false d.lua:9`
-		if language == Language { // two functions in one line
+		if language == NewestLanguage { // two functions in one line
 			want = strings.Replace(want, `["y"]`, "[]", 1)
 		}
 		if text := strings.Join(got, "\n"); text != want || d.Name != "d" || d.Version != 3 {

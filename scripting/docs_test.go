@@ -32,7 +32,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		default:
 			text = machine + "f = function()\n" + text + "end }}"
 		}
-		m, err := New(Source{Name: "manual.lua", Text: []byte(text)}, Config{Language: Language})
+		m, err := New(Source{Name: "manual.lua", Text: []byte(text)}, Config{Language: NewestLanguage})
 		if err != nil {
 			t.Errorf("%v\n%s", err, text)
 			continue

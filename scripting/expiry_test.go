@@ -119,7 +119,7 @@ func TestTimesAreForgottenByAScriptWithoutThem(t *testing.T) {
 return {name = "leases", version = ` + string('0'+rune(version)) + `, commands = {
   set = function(k, v) rows:set(k, v) end }}`)}
 		running, _ := m.Running()
-		push, err := EncodePushIn(src, running.Hash, Language)
+		push, err := EncodePushIn(src, running.Hash, NewestLanguage)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,8 +146,8 @@ return {name = "leases", version = ` + string('0'+rune(version)) + `, commands =
 func TestOlderProgramsRefuseWhatTheyDoNotKnow(t *testing.T) {
 	m := newMachine(t, leasesSource())
 	body := snapshotOf(t, m)
-	if body[len(magic)] != Language {
-		t.Errorf("a snapshot of version %d, want %d", body[len(magic)], Language)
+	if body[len(magic)] != NewestLanguage {
+		t.Errorf("a snapshot of version %d, want %d", body[len(magic)], NewestLanguage)
 	}
 	body[len(magic)]++ // as it looks to a program that has one version less
 	err := newMachine(t, leasesSource()).Restore(bytes.NewReader(body))

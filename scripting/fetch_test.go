@@ -34,7 +34,7 @@ return { name = "two", version = 1, commands = {
 } }`
 
 func TestFetchedRowsChangeNoAnswer(t *testing.T) {
-	m, err := New(Source{Name: "two.lua", Text: []byte(twoMaps)}, Config{Language: Language})
+	m, err := New(Source{Name: "two.lua", Text: []byte(twoMaps)}, Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func newFollowed(t *testing.T, expression string) *followed {
 		return { name = "f", version = 1, commands = { add = function(m, k) maps[m]:add(k, 1) end },
 		queries = { q = function(k) return %s end } }`, expression)
 	m, err := scripting.New(scripting.Source{Name: "f.lua", Text: []byte(text)},
-		scripting.Config{Readers: 1, Language: scripting.Language})
+		scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func FuzzNew(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		m, err := New(Source{Name: "fuzz.lua", Text: text}, Config{Language: Language})
+		m, err := New(Source{Name: "fuzz.lua", Text: text}, Config{Language: NewestLanguage})
 		if err != nil {
 			if refused := (*ScriptError)(nil); !errors.As(err, &refused) {
 				t.Fatalf("%v is no ScriptError", err)

@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
@@ -13,11 +14,17 @@ import (
 // script was installed in, whatever programs its nodes have, so that all replicas agree.
 const (
 	OldestLanguage = sandbox.Version // 5: gopher-lua, as the first released version had it
-	Language       = 6               // package lua
+	NewestLanguage = 7               // package lua; what new clusters run
+
+	// Language is version 6, for ever: programs pass it to New, whose logs do not name a version, so
+	// another value would make their replicas differ. New programs name a version by its number.
+	Language = 6
 )
 
 // knowsLanguage reports whether this program runs scripts of a version of the language.
-func knowsLanguage(version uint32) bool { return version >= OldestLanguage && version <= Language }
+func knowsLanguage(version uint32) bool {
+	return version >= OldestLanguage && version <= NewestLanguage
+}
 
 // compile checks and compiles a source. Every error is a *ScriptError, or several joined. It may
 // return a program with an error; loading that program finds further errors.
@@ -25,7 +32,7 @@ func compile(src Source, version uint32) (script.Program, error) {
 	if version == OldestLanguage {
 		return language5.Compile(src.Name, src.Text)
 	}
-	return language.Compile(src.Name, src.Text)
+	return language.Compile(src.Name, src.Text, lua.RulesOf(version))
 }
 
 // blank returns an interpreter without a script.
@@ -33,7 +40,7 @@ func blank(version uint32) *script.Script {
 	if version == OldestLanguage {
 		return language5.Blank()
 	}
-	return language.Blank()
+	return language.Blank(lua.RulesOf(version))
 }
 
 // loadScript checks, compiles and loads a script. The caller calls installAt before it is used.
@@ -75,5 +82,5 @@ func loadAsNamed(p script.Program) (*script.Script, error) {
 
 func errLanguage(version uint32) error {
 	return fmt.Errorf("%w: version %d, this program has %d to %d", ErrLanguage, version,
-		OldestLanguage, Language)
+		OldestLanguage, NewestLanguage)
 }

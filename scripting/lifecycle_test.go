@@ -91,7 +91,7 @@ func (l *living) wantNoTrace(data []byte, want string) {
 
 func newLiving(t *testing.T, local Source) *living {
 	t.Helper()
-	m, err := NewEmpty(local, Config{Language: Language})
+	m, err := NewEmpty(local, Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestScriptComesThroughTheLog(t *testing.T) {
 func TestLanguageOfAnotherProgramStopsTheReplica(t *testing.T) {
 	for _, name := range []string{installCommand, pushCommand} {
 		l := newLiving(t, Default())
-		args := []any{"x.lua", shop(2, mapA, "").Text, Language + 1}
+		args := []any{"x.lua", shop(2, mapA, "").Text, NewestLanguage + 1}
 		if name == pushCommand {
 			l.do(install(t, shop(1, mapA, "")))
 			hash := l.installed.Load().Hash
@@ -395,10 +395,10 @@ func randomLife(t *testing.T, rng *rand.Rand, m *Machine) []byte {
 		data, err := EncodePush(next, sha256.Sum256(nil))
 		return must(t, data, err)
 	case 7:
-		data, err := EncodePushIn(next, m.installed.Load().Hash, Language)
+		data, err := EncodePushIn(next, m.installed.Load().Hash, NewestLanguage)
 		return must(t, data, err)
 	case 8:
-		data, err := EncodeUpgrade(m.installed.Load().Hash, Language)
+		data, err := EncodeUpgrade(m.installed.Load().Hash, NewestLanguage)
 		return must(t, data, err)
 	}
 	return encode(t, "set", rng.IntN(5), rng.IntN(100))

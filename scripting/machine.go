@@ -108,7 +108,7 @@ func New(src Source, c Config) (*Machine, error) {
 // *ScriptError.
 func NewEmpty(local Source, c Config) (*Machine, error) {
 	m := withoutScript(local, c)
-	if _, _, err := loadScript(local, Language, 1); err != nil {
+	if _, _, err := loadScript(local, NewestLanguage, 1); err != nil {
 		if _, _, old := loadScript(local, OldestLanguage, 1); old != nil {
 			return nil, sandbox.Explain(local.Name, local.Text, err)
 		}

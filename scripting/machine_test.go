@@ -16,7 +16,7 @@ import (
 )
 
 func Example() {
-	m, err := New(Default(), Config{Language: Language})
+	m, err := New(Default(), Config{Language: NewestLanguage})
 	if err != nil {
 		panic(err)
 	}
@@ -215,7 +215,7 @@ func TestSourcesAreBounded(t *testing.T) {
 		"open block": {"--[[ for ever", "invalid multiline comment"},
 		"number":     {"return 0x", "illegal hexadecimal number"},
 	} {
-		_, err := New(Source{Name: "big.lua", Text: []byte(c.text)}, Config{Language: Language})
+		_, err := New(Source{Name: "big.lua", Text: []byte(c.text)}, Config{Language: NewestLanguage})
 		var refused *ScriptError
 		if !errors.As(err, &refused) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %.200v, want %s", what, err, c.want)
@@ -365,7 +365,7 @@ func TestWhatIsToldOutlivesTheState(t *testing.T) {
 }
 
 func TestMachineSaysWhatItIs(t *testing.T) {
-	m, err := New(Default(), Config{Language: Language})
+	m, err := New(Default(), Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

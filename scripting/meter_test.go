@@ -41,7 +41,7 @@ func meterCall(t *testing.T, m *Machine, name string, args ...any) map[string]Co
 }
 
 func TestMeterCountsWhatCommandsSpend(t *testing.T) {
-	for _, language := range []uint32{OldestLanguage, Language} {
+	for _, language := range []uint32{OldestLanguage, NewestLanguage} {
 		m := meteredMachine(t, language, `no = function(k, v) fail("no", v:rep(100)) end`)
 		for calls := uint64(1); calls <= 2; calls++ {
 			for name, failures := range map[string]uint64{"put": 0, "no": calls} {
@@ -62,7 +62,7 @@ func TestMeterLimitsNames(t *testing.T) {
 	for i := range MaxMetered + 5 {
 		fmt.Fprintf(&commands, "c%d = function() end,\n", i)
 	}
-	m := meteredMachine(t, Language, commands.String())
+	m := meteredMachine(t, NewestLanguage, commands.String())
 	got := meterCall(t, m, "unknown")
 	if len(got) != 1 || got[OtherCommands].Failures != 1 {
 		t.Fatalf("got %v, want a failure of %s", got, OtherCommands)

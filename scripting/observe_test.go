@@ -19,7 +19,8 @@ return {name = "observed", version = 1, commands = {
 
 // TestObserverSeesWhatIsCommittedAndNoMore tells writes from those that were rolled back.
 func TestObserverSeesWhatIsCommittedAndNoMore(t *testing.T) {
-	m, err := New(Source{Name: "observed.lua", Text: []byte(observed)}, Config{Language: Language})
+	m, err := New(Source{Name: "observed.lua", Text: []byte(observed)},
+		Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestOptionsOfMapsAreChecked(t *testing.T) {
 		declaration, want := c[0], c[1]
 		src := Source{Name: "options.lua", Text: []byte(declaration + `
 return {name = "options", version = 1, commands = {f = function() end}}`)}
-		_, err := New(src, Config{Language: Language})
+		_, err := New(src, Config{Language: NewestLanguage})
 		if want == "" && err != nil || want != "" && (err == nil ||
 			!strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "options.lua:1: ")) {
 			t.Errorf("%s: got %v, want %q", declaration, err, want)

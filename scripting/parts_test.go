@@ -25,7 +25,8 @@ return {
 // TestDigestsNameWhatDiffers writes to one part after the other: just that part's digest changes,
 // a failed command changes none, and writing back what was there brings the old digest back.
 func TestDigestsNameWhatDiffers(t *testing.T) {
-	m, err := New(Source{Name: "parts.lua", Text: []byte(partsScript)}, Config{Language: Language})
+	m, err := New(Source{Name: "parts.lua", Text: []byte(partsScript)},
+		Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func checkRestored(t *testing.T, m *Machine, want []core.NamedDigest) {
 		t.Fatal(err)
 	}
 	src := Source{Name: "parts.lua", Text: []byte(partsScript)}
-	restored, err := New(src, Config{Language: Language})
+	restored, err := New(src, Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func (m *Machine) Profile(p *lua.Profile) error {
 	if i.Language == OldestLanguage {
 		return errors.New("scripting: this version of the language has no profiles")
 	}
-	program, err := language.CompileProfiled(i.Name+".lua", i.text, p)
+	program, err := language.CompileProfiled(i.Name+".lua", i.text, lua.RulesOf(i.Language), p)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ type recorder struct {
 func newRecorder(t *testing.T) *recorder {
 	t.Helper()
 	src := Source{Name: "scribe.lua", Text: []byte(scribe)}
-	m, err := New(src, Config{Readers: 1, Language: Language})
+	m, err := New(src, Config{Readers: 1, Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

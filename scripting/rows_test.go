@@ -170,7 +170,7 @@ func TestNoScriptLosesRowsWithinRows(t *testing.T) {
 		running, _ := m.Running()
 		src := Source{Name: "shelves.lua", Text: []byte(declarations + `
 return {name = "shelves", version = 2, commands = {f = function() end}}`)}
-		data, err := EncodePushIn(src, running.Hash, Language)
+		data, err := EncodePushIn(src, running.Hash, NewestLanguage)
 		if err != nil {
 			t.Fatal(err)
 		}

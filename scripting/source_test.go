@@ -90,7 +90,7 @@ func TestSourceNeedsNoFiles(t *testing.T) {
 		!bytes.Equal(snapshotOf(t, a), snapshotOf(t, b)) {
 		t.Error("the nodes differ")
 	}
-	empty, err := NewEmpty(Default(), Config{Language: Language})
+	empty, err := NewEmpty(Default(), Config{Language: NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestSourcesThatCannotRun(t *testing.T) {
 			"lib/deep.lua", "local n\nreturn {n = 1, wrong = function() n = 1 end}"},
 			"lib/deep.lua:2: assignment to 'n'"},
 	} {
-		_, err := New(readSource(t, write(t, c.files...)), Config{Language: Language})
+		_, err := New(readSource(t, write(t, c.files...)), Config{Language: NewestLanguage})
 		var refused *ScriptError
 		if !errors.As(err, &refused) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got error %v, want %s", what, err, c.want)

@@ -45,7 +45,7 @@ func annotatedMachine(t *testing.T, text string, language uint32) *Machine {
 
 func TestDescribeReadsComments(t *testing.T) {
 	for _, newline := range []string{"\n", "\r\n", "\r"} {
-		for _, language := range []uint32{OldestLanguage, Language} {
+		for _, language := range []uint32{OldestLanguage, NewestLanguage} {
 			text := strings.ReplaceAll(annotatedScript+TypesDirective+"\n", "\n", newline)
 			d := annotatedMachine(t, text, language).Describe()
 			f := d.Functions[0]
@@ -60,8 +60,8 @@ func TestDescribeReadsComments(t *testing.T) {
 }
 
 func TestTypesAreCheckedOnRequestAndNeverByApply(t *testing.T) {
-	plain := annotatedMachine(t, annotatedScript, Language)
-	checked := annotatedMachine(t, annotatedScript+TypesDirective, Language)
+	plain := annotatedMachine(t, annotatedScript, NewestLanguage)
+	checked := annotatedMachine(t, annotatedScript+TypesDirective, NewestLanguage)
 	for want, args := range map[string][]any{
 		"<nil>":                           {"tea"},
 		"item is missing; usage: sell(":   {},

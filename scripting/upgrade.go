@@ -10,7 +10,7 @@ import (
 // LanguageOf returns the newest version of the language that all nodes of a group know.
 func LanguageOf(g core.GroupStatus) uint32 {
 	if g.Placed { // which the first released version does not understand
-		return Language
+		return NewestLanguage
 	}
 	return OldestLanguage
 }

@@ -45,10 +45,10 @@ func TestUpgrade(t *testing.T) {
 	l.want(encoded(EncodeInstall(src)), "{")
 	put(5, "false")
 	for range 2 {
-		l.want(encoded(EncodeUpgrade(hash, Language)), "{")
+		l.want(encoded(EncodeUpgrade(hash, NewestLanguage)), "{")
 		put(6, "true")
-		l.wantNoTrace(encoded(EncodeUpgrade(hash, Language)), "version: ")
-		l.wantNoTrace(encoded(EncodeUpgrade([32]byte{}, Language)), "outdated: ")
+		l.wantNoTrace(encoded(EncodeUpgrade(hash, NewestLanguage)), "version: ")
+		l.wantNoTrace(encoded(EncodeUpgrade([32]byte{}, NewestLanguage)), "outdated: ")
 		l.want(encoded(EncodeRollback(hash)), "{")
 		put(5, "false")
 	}
@@ -62,7 +62,7 @@ func TestUpgrade(t *testing.T) {
 func TestPushKeepsTheLanguage(t *testing.T) {
 	src := Source{Name: "tells.lua", Text: []byte(tells)}
 	next := Source{Name: src.Name, Text: bytes.Replace(src.Text, []byte("= 1"), []byte("= 2"), 1)}
-	for _, language := range []uint32{OldestLanguage, Language} {
+	for _, language := range []uint32{OldestLanguage, NewestLanguage} {
 		l := newLiving(t, src)
 		install, err := EncodeInstallIn(src, language)
 		l.want(must(t, install, err), "{")
@@ -72,7 +72,7 @@ func TestPushKeepsTheLanguage(t *testing.T) {
 		}
 		push, err := EncodePush(next, sha256.Sum256(src.Text))
 		l.want(must(t, push, err), "{")
-		l.want(encode(t, "put", "a", "b"), fmt.Sprint(language == Language))
+		l.want(encode(t, "put", "a", "b"), fmt.Sprint(language == NewestLanguage))
 		if runs, _ := l.Running(); runs.Language != language || runs.Version != 2 {
 			t.Errorf("got script version %d in version %d of the language, want 2 in %d", runs.Version,
 				runs.Language, language)

@@ -139,7 +139,7 @@ func machineChecks(s subject) ([]check, error) {
 		return nil, err
 	}
 	if script, ok := m.(*scripting.Machine); ok { // the log of a Lua machine begins with the script
-		install, err := scripting.EncodeInstallIn(script.Local(), scripting.Language)
+		install, err := scripting.EncodeInstallIn(script.Local(), scripting.NewestLanguage)
 		if err != nil {
 			return nil, errors.Join(err, m.Close())
 		}

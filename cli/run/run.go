@@ -59,7 +59,7 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	machine, err := scripting.New(src, scripting.Config{Language: scripting.Language})
+	machine, err := scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		return exit.Mark(err, exit.ErrRefused)
 	}
@@ -117,7 +117,7 @@ func (l *local) restore() error {
 	if _, err := snapshot.WriteTo(&body); err != nil {
 		return err
 	}
-	fresh, err := scripting.New(l.src, scripting.Config{Language: scripting.Language})
+	fresh, err := scripting.New(l.src, scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		return err
 	}

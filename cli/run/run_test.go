@@ -152,7 +152,7 @@ func randomCalls(t *testing.T, script string, n int) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	machine, err := scripting.New(src, scripting.Config{Language: scripting.Language})
+	machine, err := scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

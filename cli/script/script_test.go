@@ -135,7 +135,7 @@ func TestScriptCommands(t *testing.T) {
 // support.
 func TestLanguageOfPush(t *testing.T) {
 	for _, earlier := range []bool{false, true} {
-		want := scripting.Language
+		want := scripting.NewestLanguage
 		if earlier {
 			want = scripting.OldestLanguage
 		}

@@ -38,12 +38,12 @@ func load(path string) (*machine, error) {
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
-	lua, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.Language})
+	lua, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
 	defer lua.Close()
-	install, err := scripting.EncodeInstallIn(src, scripting.Language)
+	install, err := scripting.EncodeInstallIn(src, scripting.NewestLanguage)
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}

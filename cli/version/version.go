@@ -24,7 +24,7 @@ import (
 // formats are the newest versions of the formats and protocols that the program knows.
 var formats = map[string]int{
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
-	"backup": backup.FormatVersion, "language": scripting.Language, "peers": link.Version,
+	"backup": backup.FormatVersion, "language": scripting.NewestLanguage, "peers": link.Version,
 	"clients": wire.VersionOrigin,
 }
 

@@ -115,7 +115,7 @@ func TestPushForAnotherLanguageIsRefused(t *testing.T) {
 	n := runForTest(t, Config{ID: 1, Dir: t.TempDir()})
 	defer n.close(t)
 	n.do(t, core.RequestCommand, "put", "x", "1")
-	push, err := scripting.EncodeCall("@push", "kv.lua", "return {}", scripting.Language+1, "")
+	push, err := scripting.EncodeCall("@push", "kv.lua", "return {}", scripting.NewestLanguage+1, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,6 +28,7 @@ type Limits struct {
 type VM struct {
 	steps, memory int64 // left
 	limits        Limits
+	rules         Rules
 	exceeded      string  // which limit was exceeded; empty: none
 	unlocated     bool    // exceeded has no file and line yet
 	raised        Value   // the error, during a panic with luaPanic
@@ -82,9 +83,13 @@ const (
 	tailCalling        // by a tail call: the frame is ready for the called function
 )
 
-// New returns a VM with the libraries of this package.
-func New(limits Limits) *VM {
-	vm := &VM{limits: limits, libraries: map[string]Value{}, stack: make([]Value, initialRegisters)}
+// New returns a VM with the libraries of this package, for version 6 of the language.
+func New(limits Limits) *VM { return Rules{}.New(limits) }
+
+// New returns a VM that follows r, with the libraries of this package.
+func (r Rules) New(limits Limits) *VM {
+	vm := &VM{rules: r, limits: limits, libraries: map[string]Value{},
+		stack: make([]Value, initialRegisters)}
 	vm.first.vm, vm.first.r = vm, (*[window]Value)(vm.stack)
 	vm.reset()
 	vm.openLibraries()

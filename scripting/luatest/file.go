@@ -95,7 +95,7 @@ func read(path string) (scripting.Source, error) {
 
 // New checks a machine and its tests. Every error is a *scripting.ScriptError, or several joined.
 func New(machine, test scripting.Source) (*File, error) {
-	m, err := scripting.New(machine, scripting.Config{Readers: 1, Language: scripting.Language})
+	m, err := scripting.New(machine, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func newWorld(source scripting.Source) (*world, error) {
 
 // renew replaces the machine with a new one.
 func (w *world) renew() error {
-	m, err := scripting.New(w.source, scripting.Config{Readers: 1, Language: scripting.Language})
+	m, err := scripting.New(w.source, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		return err
 	}

@@ -131,7 +131,7 @@ func FuzzKVRestore(f *testing.F) {
 // TestTidelockPutsBatches has its script put two keys, one of them twice, and read that one.
 func TestTidelockPutsBatches(t *testing.T) {
 	src := scripting.Source{Name: "machine.lua", Text: machine}
-	m, err := scripting.New(src, scripting.Config{Language: scripting.Language})
+	m, err := scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestProposalsAreSettledInOrder(t *testing.T) {
 func TestBankIsTheSameInGoAndLua(t *testing.T) {
 	var kv KV
 	lua, err := scripting.New(scripting.Source{Name: "machine.lua", Text: machine},
-		scripting.Config{Language: scripting.Language})
+		scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

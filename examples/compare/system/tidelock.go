@@ -83,7 +83,7 @@ func openTidelock(c Config) (Node, error) {
 		Groups: []node.Group{{ID: core.DefaultGroup, Members: members}},
 		Machine: func(core.GroupID) (core.StateMachine, error) {
 			src := scripting.Source{Name: "machine.lua", Text: machine}
-			return scripting.New(src, scripting.Config{Language: scripting.Language})
+			return scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
 		},
 	}
 	config.Engine.Raft.Seed = uint64(id)

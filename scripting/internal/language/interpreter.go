@@ -1,6 +1,6 @@
-// Package language runs scripts of version 6 of the language, on package lua: it defines the
-// collections, events, timers and formats that docs/lua.md describes. What scripts of all versions
-// have in common is in package script.
+// Package language runs scripts of version 6 and later of the language, on package lua: it defines
+// the collections, events, timers and formats that docs/lua.md describes. The versions differ by
+// lua.Rules. What scripts of all versions have in common is in package script.
 package language
 
 import (
@@ -32,9 +32,9 @@ type interpreter struct {
 }
 
 // newInterpreter returns an interpreter without a script.
-func newInterpreter() *interpreter {
-	s := &interpreter{Script: script.New(), vm: lua.New(lua.DefaultLimits())}
-	s.Interpreter = s
+func newInterpreter(rules lua.Rules) *interpreter {
+	s := &interpreter{Script: script.New(), vm: rules.New(lua.DefaultLimits())}
+	s.Interpreter, s.Rules = s, rules
 	s.vm.Mark, s.vm.Rollback = s.Mark, s.Rollback
 	s.maps = &lua.Class{Methods: s.vm.Library(s.mapMethods()), Hints: lua.Hints{
 		Index:    "kv:get(key) reads a key",

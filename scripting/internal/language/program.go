@@ -12,15 +12,20 @@ import (
 )
 
 // Program is a program of package lua.
-type Program struct{ *lua.Program }
+type Program struct {
+	*lua.Program
+	rules lua.Rules
+}
 
 // Compile checks and compiles a script. Every error is a *sandbox.ScriptError, or several joined.
-func Compile(name string, text []byte) (script.Program, error) {
-	return CompileProfiled(name, text, nil)
+func Compile(name string, text []byte, rules lua.Rules) (script.Program, error) {
+	return CompileProfiled(name, text, rules, nil)
 }
 
 // CompileProfiled is Compile for a program that counts in a profile, unless that is nil.
-func CompileProfiled(name string, text []byte, profile *lua.Profile) (script.Program, error) {
+func CompileProfiled(
+	name string, text []byte, rules lua.Rules, profile *lua.Profile,
+) (script.Program, error) {
 	files, err := sandbox.Unbundle(text)
 	if err != nil {
 		return nil, &sandbox.ScriptError{File: name, Message: err.Error()}
@@ -35,7 +40,7 @@ func CompileProfiled(name string, text []byte, profile *lua.Profile) (script.Pro
 		return nil, scriptErrors(err)
 	}
 	p.Absent = absentNames
-	return Program{p}, nil
+	return Program{p, rules}, nil
 }
 
 // scriptErrors turns the errors of package lua into *sandbox.ScriptError.
@@ -66,7 +71,7 @@ func (p Program) Reject(message string) error {
 
 // Load implements script.Program.
 func (p Program) Load() (*script.Script, error) {
-	s := newInterpreter()
+	s := newInterpreter(p.rules)
 	result, err := s.vm.Load(p.Program)
 	if err != nil {
 		file, line, message := p.Place(err)
@@ -238,4 +243,4 @@ func kindOf(v lua.Value) string {
 }
 
 // Blank returns an interpreter without a script.
-func Blank() *script.Script { return newInterpreter().Script }
+func Blank(rules lua.Rules) *script.Script { return newInterpreter(rules).Script }

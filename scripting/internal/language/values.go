@@ -13,6 +13,7 @@ type Values struct{ s *interpreter }
 // It is called before Load.
 func Attach(vm *lua.VM) *Values {
 	s := &interpreter{Script: script.New(), vm: vm}
+	s.Rules = vm.Rules()
 	s.defineFormats()
 	vm.Define("fail", lua.FromNative(s.fail))
 	return &Values{s}

@@ -25,6 +25,7 @@ const MaxIterations = 1 << 10
 // the state that the current call reads and writes.
 type Script struct {
 	Interpreter
+	Rules             lua.Rules // of its version of the language; zero for 5 and 6
 	Name              string
 	Version           int
 	Collections       []Collection

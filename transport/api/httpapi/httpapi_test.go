@@ -34,7 +34,7 @@ var shop = scripting.Source{Name: "shop.lua", Text: []byte(shopScript)}
 // machine serves a script and returns the URL.
 func machine(t *testing.T, source scripting.Source) string {
 	t.Helper()
-	m, err := scripting.New(source, scripting.Config{Readers: 1, Language: scripting.Language})
+	m, err := scripting.New(source, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}

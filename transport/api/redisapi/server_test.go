@@ -160,7 +160,8 @@ return { name = "typed", version = 1, commands = {
   ---@param n integer
   openAccount = function(name, n) return { name, n } end,
 } }`
-	with(t, scripting.Source{Name: "t.lua", Text: []byte(text)}, scripting.Language, func(n *node) {
+	src := scripting.Source{Name: "t.lua", Text: []byte(text)}
+	with(t, src, scripting.NewestLanguage, func(n *node) {
 		n.dial().say("OPENACCOUNT 1 2; openaccount a b; openAccount c 3",
 			"*2 $1 1 :2 -ERR …usage: … *2 $1 c :3")
 	})

@@ -42,9 +42,9 @@ func upgrade(released, today string) []step {
 		{"commands of both", commands(released, today), false},
 		{"upgrade it again", change(today, stop), false},
 		{"cluster upgrade", upgradeCluster, false},
-		{"script upgrade", runs("script upgrade", scripting.Language), false},
+		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
 		{"script rollback", runs("script rollback", scripting.OldestLanguage), false},
-		{"script upgrade", runs("script upgrade", scripting.Language), false},
+		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
 		{"released commands", commands(released), false},
 	}
 }

@@ -27,8 +27,8 @@ func TestReleasedDataChangesLanguage(t *testing.T) {
 		command  string
 		language uint32
 	}{
-		{"upgrade", scripting.Language}, {"rollback", scripting.OldestLanguage},
-		{"upgrade", scripting.Language},
+		{"upgrade", scripting.NewestLanguage}, {"rollback", scripting.OldestLanguage},
+		{"upgrade", scripting.NewestLanguage},
 	} {
 		y.more(t, 200)
 		c.Client(t, "script", one.command).Want(t, exit.OK, "OK version=3 ")
@@ -52,7 +52,7 @@ func TestReleasedBackupChangesLanguage(t *testing.T) {
 	c := programs.Restored(t, 3, filepath.Join(dir, "backup.snap"))
 	c.upgrade(t)
 	c.Client(t, "script", "upgrade").Want(t, exit.OK, "OK version=2 ")
-	c.runsIn(t, scripting.Language)
+	c.runsIn(t, scripting.NewestLanguage)
 	c.Client(t, "put", "after", "restore").Want(t, exit.OK, "OK leader=")
 	c.Settled(t, 3)
 	reads(t, c, append(held, [2]string{"get after", "restore"}))

@@ -167,7 +167,7 @@ func openEmbedded(dir string, m core.Member, groups []node.Group) (*embeddedNode
 	config := node.Config{
 		Engine: engine.Config{Node: m.ID}, Cluster: 1, Groups: groups, Store: store,
 		Snapshots: snapshots, Machine: func(core.GroupID) (core.StateMachine, error) {
-			return scripting.New(scripting.Default(), scripting.Config{Language: scripting.Language})
+			return scripting.New(scripting.Default(), scripting.Config{Language: scripting.NewestLanguage})
 		},
 	}
 	config.Engine.Raft.Seed = uint64(m.ID)

@@ -43,7 +43,7 @@ func newWorld(t *testing.T) *world {
 
 // restart begins with an empty machine and the same log.
 func (w *world) restart() {
-	inner, err := scripting.New(scripting.KV(), scripting.Config{Language: scripting.Language})
+	inner, err := scripting.New(scripting.KV(), scripting.Config{Language: scripting.NewestLanguage})
 	if err != nil {
 		w.t.Fatal(err)
 	}
