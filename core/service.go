@@ -47,6 +47,12 @@ const (
 	RequestStamped RequestKind = 13
 )
 
+// IsCommand reports whether a client's request of this kind is for the machine and goes through the
+// log: alone, in a session or with a key. Clients send no RequestStamped.
+func (k RequestKind) IsCommand() bool {
+	return k == RequestCommand || k == RequestSession || k == RequestKeyed
+}
+
 // ReadLevel determines how recent the state must be that answers a query.
 type ReadLevel uint8
 
@@ -151,6 +157,16 @@ type NodeStatus struct {
 	// Flags are the flags of this node, without dashes, that one which joins needs as well. The
 	// files of certificates are this node's. Nil: an earlier version, which does not say.
 	Flags map[string]string `json:"flags,omitzero"`
+}
+
+// Group returns the status of a group, and whether the node has a replica of it.
+func (s NodeStatus) Group(id GroupID) (GroupStatus, bool) {
+	for i := range s.Groups {
+		if s.Groups[i].Group == id {
+			return s.Groups[i], true
+		}
+	}
+	return GroupStatus{}, false
 }
 
 // GroupStatus describes one replica of a group.

@@ -36,8 +36,7 @@ const (
 
 func urgencyOf(q *core.Request) urgency {
 	switch {
-	case q.Kind == core.RequestCommand, q.Kind == core.RequestSession, q.Kind == core.RequestKeyed,
-		q.Kind == core.RequestStamped:
+	case q.Kind.IsCommand(), q.Kind == core.RequestStamped:
 		return commands
 	case q.Kind == core.RequestQuery && q.Level == core.Linearizable:
 		return linearizable

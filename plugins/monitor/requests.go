@@ -26,10 +26,10 @@ var kindNames = [...]string{kindCommand: "command", kindQuery: "query", kindOthe
 // kindOf returns the kind of a request. Streams wait for new entries with reserved queries, whose
 // durations say nothing about the node.
 func kindOf(r *core.Request) kind {
-	switch r.Kind {
-	case core.RequestCommand, core.RequestSession, core.RequestKeyed:
+	switch {
+	case r.Kind.IsCommand():
 		return kindCommand
-	case core.RequestQuery:
+	case r.Kind == core.RequestQuery:
 		if r.AtLeast == 0 || !bytes.HasPrefix(nameOf(r), []byte("@")) {
 			return kindQuery
 		}

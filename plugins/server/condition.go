@@ -10,27 +10,21 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// described is a service whose status includes what core/node does not know.
-type described struct {
-	core.Service
-	p *parts
-}
-
-// Status implements core.Service.
-func (d described) Status() core.NodeStatus {
-	s := d.Service.Status()
+// status returns the status of the node, with what core/node does not know.
+func (p *parts) status(n core.Service) core.NodeStatus {
+	s := n.Status()
 	if s.Disk != nil {
-		s.Disk.FreeBytes, s.Disk.SizeBytes = diskSpace(d.p.Dir)
+		s.Disk.FreeBytes, s.Disk.SizeBytes = diskSpace(p.Dir)
 	}
-	s.Script = d.p.scriptStatus()
-	s.ClusterName, s.Transport = d.p.Cluster, strings.Join(d.p.transportNames(), ",")
-	s.API, s.Flags = d.p.clientsAt(), d.p.sharedFlags()
-	s.Certificates = d.p.certificates(time.Now())
-	if d.p.scheduler != nil {
-		s.Backup = new(d.p.scheduler.Status())
+	s.Script = p.scriptStatus()
+	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
+	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
+	s.Certificates = p.certificates(time.Now())
+	if p.scheduler != nil {
+		s.Backup = new(p.scheduler.Status())
 	}
 	for i := range s.Peers {
-		s.Peers[i].API = d.p.apiAddr(s.Peers[i].Node)
+		s.Peers[i].API = p.apiAddr(s.Peers[i].Node)
 	}
 	return s
 }

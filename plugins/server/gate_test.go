@@ -64,11 +64,31 @@ func TestGateIsClosedUntilTheMachineIsReady(t *testing.T) {
 		{false, true, core.RequestQuery, 2, core.ErrBusy, 2},
 	} {
 		got := heard{}
-		gate{inner{c.leader}, fake{ready: c.ready}}.Submit([]core.Request{{
+		(&dispatcher{node: inner{c.leader}, machine: fake{ready: c.ready}}).Submit([]core.Request{{
 			Group: core.DefaultGroup, Kind: c.kind, Local: c.local, Token: 3, Caller: got,
 		}})
 		if r := got[3]; len(got) != 1 || !errors.Is(r.Err, c.want) || r.Leader != c.told {
 			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
+func TestLogAndBackupDoNotWaitForTheMachine(t *testing.T) {
+	answerWith := func(index core.Index) func(core.Request) {
+		return func(r core.Request) { r.Caller.Replied(r.Token, core.Reply{Index: index}) }
+	}
+	for ready, want := range map[bool]core.Index{true: 7, false: 0} {
+		got := heard{}
+		d := dispatcher{
+			log: answerWith(1), backup: answerWith(2), node: inner{}, machine: fake{ready: ready},
+		}
+		d.Submit([]core.Request{
+			{Kind: core.RequestCommand, Token: 0, Caller: got},
+			{Kind: core.RequestLog, Token: 1, Caller: got},
+			{Kind: core.RequestBackup, Token: 2, Caller: got},
+		})
+		if len(got) != 3 || got[0].Index != want || got[1].Index != 1 || got[2].Index != 2 {
+			t.Errorf("ready %t: got %+v", ready, got)
 		}
 	}
 }
@@ -140,7 +160,7 @@ func TestPushForAnotherLanguageIsRefused(t *testing.T) {
 // TestNativeMachineHasNoGate holds that a machine that is always ready is served as before.
 func TestNativeMachineHasNoGate(t *testing.T) {
 	got := heard{}
-	gate{inner{}, struct{ core.StateMachine }{}}.Submit([]core.Request{{Token: 1, Caller: got}})
+	(&dispatcher{node: inner{}}).Submit([]core.Request{{Token: 1, Caller: got}})
 	if got[1].Index != 7 {
 		t.Errorf("got %+v", got)
 	}

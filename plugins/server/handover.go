@@ -1,10 +1,11 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // handOver transfers leadership before this node stops, which saves the cluster an election. It
@@ -14,17 +15,9 @@ func (p *parts) handOver(service core.Service) {
 	if err != nil {
 		panic(err) // cannot fail: the type has only numbers
 	}
-	answer := make(replies, 1)
-	service.Submit([]core.Request{{
-		Group: core.DefaultGroup, Kind: core.RequestTransfer, Local: true, Data: data, Caller: answer,
-	}})
-	limit := time.NewTimer(2 * p.Election)
-	defer limit.Stop()
-	select {
-	case r := <-answer:
-		if r.Err == nil && r.Result.Failure == nil {
-			p.Log.Info("leadership handed over", "leader", uint64(r.Leader))
-		}
-	case <-limit.C:
+	r := core.Request{Group: core.DefaultGroup, Kind: core.RequestTransfer, Local: true, Data: data}
+	once := api.Retry{Timeout: 2 * p.Election}
+	if reply, err := new(api.Sender).Do(context.Background(), service, r, once); err == nil {
+		p.Log.Info("leadership handed over", "leader", uint64(reply.Leader))
 	}
 }

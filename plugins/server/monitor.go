@@ -16,11 +16,3 @@ type Monitor interface {
 	// Measure returns a service that measures requests, and passes them on to s.
 	Measure(s core.Service) core.Service
 }
-
-// measured returns a service whose requests the monitor measures, if there is one.
-func (p *parts) measured(s core.Service) core.Service {
-	if p.Monitor == nil {
-		return s
-	}
-	return p.Monitor.Measure(s)
-}

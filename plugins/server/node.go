@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -13,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // Node is a running node. It implements core.Service for requests of all kinds. Its methods may be
@@ -110,58 +110,9 @@ const (
 // Nothing is submitted after ctx has ended.
 func (n *Node) Do(ctx context.Context, r core.Request) (core.Reply, error) {
 	r.Group, r.Level = cmp.Or(r.Group, core.DefaultGroup), cmp.Or(r.Level, core.Linearizable)
-	if end := endOf(ctx); end != nil {
-		return core.Reply{}, end
-	}
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
-		reply, err := n.try(ctx, r)
-		retry := errors.Is(err, core.ErrBusy) || errors.Is(err, core.ErrNotLeader) && !r.Local
-		if !retry {
-			return reply, err
-		}
-		select {
-		case <-n.done:
-			return reply, core.ErrClosed
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-		if end := endOf(ctx); end != nil {
-			return reply, fmt.Errorf("%w: %w", end, err)
-		}
-	}
-}
-
-// endOf returns why ctx has ended, or nil. It also reads the deadline, because the timer of ctx may
-// fire after another timer that is due.
-func endOf(ctx context.Context) error {
-	if end, ok := ctx.Deadline(); ok && ctx.Err() == nil && time.Until(end) <= 0 {
-		return context.DeadlineExceeded
-	}
-	return context.Cause(ctx)
-}
-
-// try is Do without repetitions.
-func (n *Node) try(ctx context.Context, r core.Request) (core.Reply, error) {
-	answer := make(replies, 1)
-	r.Caller = answer
-	n.Submit([]core.Request{r})
-	var reply core.Reply
-	select {
-	case reply = <-answer:
-	case <-ctx.Done():
-		switch {
-		case len(answer) > 0: // both were ready
-			reply = <-answer
-		case r.Kind == core.RequestQuery:
-			return reply, context.Cause(ctx)
-		default:
-			return reply, fmt.Errorf("%w: %w", core.ErrUnknownOutcome, context.Cause(ctx))
-		}
-	}
-	if reply.Err == nil && reply.Result.Failure != nil {
-		return reply, reply.Result.Failure
-	}
-	return reply, reply.Err
+	return new(api.Sender).Do(ctx, n.service, r, api.Retry{
+		NoLeader: !r.Local, Busy: true, FirstPause: minPause, LastPause: maxPause, Closed: n.done,
+	})
 }
 
 // Backup writes a copy of the state to w, in the format of persist/backup.

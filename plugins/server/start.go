@@ -12,7 +12,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 )
 
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
@@ -33,14 +32,11 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
 	}
-	backups := requests.NewBackups(described{gate{p.punctual(n), p.made}, p}, n.Freeze)
-	logs := requests.NewLogs(backups, p.store, p.snapshots)
-	if err := p.openGuard(n, logs); err != nil {
+	layers, err := p.openLayers(n)
+	if err != nil {
 		return closeAll(err, n)
 	}
-	if p.Monitor != nil {
-		p.Monitor.Attach(n, p.made, logs.Status)
-	}
+	p.guard = layers.guard
 	transport, err := p.transport(n)
 	if err != nil {
 		return closeAll(err, n)
@@ -50,9 +46,9 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	defer p.keepers.stop()
 	p.guard.Start()
 	service := p.guard.Trusted()
-	api, err := p.serveClients(p.measured(p.guard))
+	api, err := p.serveClients(layers.clients)
 	if err != nil {
-		return closeAll(err, p.guard, n)
+		return closeAll(err, layers, n)
 	}
 	p.served.Store(api)
 	defer p.install(ctx, n)()
@@ -63,8 +59,8 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	}
 	p.Log.Info("node is running", "cluster", p.Cluster, "peers", p.peersAt(), "clients", api.Addr(),
 		"data", p.Dir, "seed", p.Seed, "version", p.Version)
-	stopBackups := p.scheduleBackups(backups)
-	started(p.measured(service), api.Addr())
+	stopBackups := p.scheduleBackups(layers.backups)
+	started(layers.program, api.Addr())
 	select {
 	case <-ctx.Done():
 		p.Log.Info("node is stopping")
@@ -75,7 +71,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 		p.Log.Error("node must not go on", "err", err)
 	}
 	stopBackups()
-	if err = closeAll(err, api, p.guard, logs, backups, n); err != nil {
+	if err = closeAll(err, api, layers, n); err != nil {
 		return err
 	}
 	return p.closeRecords()

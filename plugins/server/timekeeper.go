@@ -31,16 +31,6 @@ func (k keepers) start(s core.Service, clock core.Clock) {
 	}
 }
 
-// punctual returns a service whose queries see no expired rows, if the machine has rows that
-// expire.
-func (p *parts) punctual(s core.Service) core.Service {
-	m, ok := p.made.(timekeeper.Expiring)
-	if !ok {
-		return s
-	}
-	return timekeeper.NewPunctual(s, core.DefaultGroup, m, p.clock())
-}
-
 // stop stops all keepers, after the node was closed.
 func (k keepers) stop() {
 	for _, keeper := range k {

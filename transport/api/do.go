@@ -1,22 +1,23 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The pause before a request is repeated doubles from the first to the last.
+// The defaults of Retry.FirstPause and Retry.LastPause.
 const (
 	firstPause = 4 * time.Millisecond
 	lastPause  = 128 * time.Millisecond
 )
 
-// attemptTime is the least time that must be left for a request to be repeated. An attempt that the
-// deadline cuts off would turn a certain refusal into an unknown outcome.
+// attemptTime is the Retry.Reserve of Do.
 const attemptTime = 100 * time.Millisecond
 
 // Do submits a request and waits for its outcome until ctx ends. It repeats the request while there
@@ -27,70 +28,156 @@ const attemptTime = 100 * time.Millisecond
 // ErrNoLeader, ErrReplyTooLarge and, for a query without an answer, the error of ctx. A command
 // without an answer has core.ErrUnknownOutcome.
 func Do(ctx context.Context, s core.Service, r core.Request) (core.Reply, error) {
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		reply, err := ask(ctx, s, r)
-		isLeaderless := errors.Is(err, core.ErrNotLeader)
-		if r.Local || !isLeaderless && (r.AtLeast == 0 || !errors.Is(err, core.ErrBusy)) {
-			return reply, err
+	retry := Retry{NoLeader: !r.Local, Busy: !r.Local && r.AtLeast != 0, Reserve: attemptTime}
+	reply, err := doForClient(ctx, s, r, retry)
+	if retry.NoLeader && errors.Is(err, core.ErrNotLeader) {
+		err = fmt.Errorf("%w: %w", ErrNoLeader, err)
+	}
+	return reply, err
+}
+
+// ask is Do with one attempt.
+func ask(ctx context.Context, s core.Service, r core.Request) (core.Reply, error) {
+	return doForClient(ctx, s, r, Retry{})
+}
+
+// doForClient sends a request with the credentials of ctx, and limits the size of its reply.
+func doForClient(
+	ctx context.Context, s core.Service, r core.Request, retry Retry,
+) (core.Reply, error) {
+	if r.Credentials == nil {
+		r.Credentials = core.CredentialsOf(ctx)
+	}
+	reply, err := new(Sender).Do(ctx, s, r, retry)
+	if n := len(reply.Result.Value); err == nil && n > MaxReplyBytes {
+		reply.Result.Value = nil
+		err = fmt.Errorf("%w: %d bytes, at most %d", ErrReplyTooLarge, n, MaxReplyBytes)
+	}
+	return reply, err
+}
+
+// Retry says when Sender.Do repeats a request. The zero value makes one attempt.
+type Retry struct {
+	NoLeader bool // repeat after core.ErrNotLeader
+	Busy     bool // repeat after core.ErrBusy
+	Unknown  bool // repeat after core.ErrUnknownOutcome; only for requests that are applied once
+
+	// The pause between two attempts doubles from FirstPause to LastPause. Defaults: 4 and 128 ms.
+	FirstPause, LastPause time.Duration
+	// Reserve is the least time that must be left for another attempt, because one that the deadline
+	// cuts off turns a certain refusal into an unknown outcome. If it is zero, attempts go on until
+	// the deadline, and the last refusal then also matches the error of the context.
+	Reserve time.Duration
+	// Timeout is a deadline that needs no context of its own. Zero: none.
+	Timeout time.Duration
+	// Closed ends a pause with core.ErrClosed. It may be nil.
+	Closed <-chan struct{}
+}
+
+// repeats reports whether a request is repeated after an error.
+func (p *Retry) repeats(err error) bool {
+	return p.NoLeader && errors.Is(err, core.ErrNotLeader) || p.Busy && errors.Is(err, core.ErrBusy) ||
+		p.Unknown && errors.Is(err, core.ErrUnknownOutcome)
+}
+
+// Sender submits requests to a service and waits for their outcomes, one at a time. The zero value
+// is ready for use. From its second request on, one that succeeds at once allocates nothing.
+type Sender struct {
+	request    [1]core.Request
+	answer     answer      // nil: none yet, or a reply may still arrive on the last one
+	timer      *time.Timer // for Retry.Timeout
+	wasUnknown bool
+}
+
+// Do submits a request, and repeats it as retry says, until ctx ends. It sets Caller and Deadline,
+// and submits nothing after the deadline.
+//
+// A refusal of the machine is returned as a *core.Failure, other errors are those of core.Reply.
+// Without an answer in time the error matches that of ctx, and also core.ErrUnknownOutcome unless
+// the request is of a kind that changes nothing.
+func (s *Sender) Do(
+	ctx context.Context, to core.Service, r core.Request, retry Retry,
+) (core.Reply, error) {
+	t := limitOf(ctx, retry.Timeout)
+	s.wasUnknown = false
+	if err := t.err(); err != nil {
+		return core.Reply{}, err
+	}
+	most := cmp.Or(retry.LastPause, lastPause)
+	for pause := cmp.Or(retry.FirstPause, firstPause); ; pause = min(2*pause, most) {
+		reply, err := s.attempt(t, to, r)
+		if err == nil {
+			return reply, nil
 		}
-		if isLeaderless {
-			err = fmt.Errorf("%w: %w", ErrNoLeader, err)
-		}
-		if !hasTime(ctx, pause+attemptTime) {
+		s.wasUnknown = s.wasUnknown || errors.Is(err, core.ErrUnknownOutcome)
+		if !retry.repeats(err) || retry.Reserve > 0 && !t.has(pause+retry.Reserve) {
 			return reply, err
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(min(pause, t.left())):
 		case <-ctx.Done():
+		case <-retry.Closed:
+			return reply, core.ErrClosed
 		}
-		if !hasTime(ctx, attemptTime) { // the pause may have ended late
+		if end := t.err(); end != nil && retry.Reserve == 0 {
+			return reply, fmt.Errorf("%w: %w", end, err)
+		}
+		if !t.has(retry.Reserve) { // the pause may have ended late
 			return reply, err
 		}
 	}
 }
 
-// hasTime reports whether ctx has not ended, and its deadline is at least d away.
-func hasTime(ctx context.Context, d time.Duration) bool {
-	end, ok := ctx.Deadline()
-	return ctx.Err() == nil && (!ok || time.Until(end) >= d)
+// WasUnknown reports whether an attempt of the last Do had an unknown outcome. If so, the request
+// may have been carried out although a later attempt was refused.
+func (s *Sender) WasUnknown() bool { return s.wasUnknown }
+
+// attempt submits a request once and waits for the answer.
+func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, error) {
+	if s.answer == nil {
+		s.answer = make(answer, 1)
+	}
+	if r.Caller = s.answer; !t.end.IsZero() {
+		r.Deadline = t.end.UnixNano()
+	}
+	s.request[0] = r
+	to.Submit(s.request[:])
+	s.request[0] = core.Request{}
+	select {
+	case reply := <-s.answer:
+		return reply, errorOf(&reply)
+	case <-s.expiry(t):
+	case <-t.ctx.Done():
+	}
+	if len(s.answer) > 0 { // both were ready
+		reply := <-s.answer
+		return reply, errorOf(&reply)
+	}
+	s.answer = nil
+	if isReading(r.Kind) {
+		return core.Reply{}, t.err()
+	}
+	return core.Reply{}, unansweredError{t.err()}
 }
 
-// answer is the core.Caller of one request.
+// expiry returns a channel that receives at the deadline, or nil if the context ends by then.
+func (s *Sender) expiry(t limit) <-chan time.Time {
+	switch {
+	case !t.isOwn:
+		return nil
+	case s.timer == nil:
+		s.timer = time.NewTimer(t.left())
+	default:
+		s.timer.Reset(t.left())
+	}
+	return s.timer.C
+}
+
+// answer is the core.Caller of one request at a time.
 type answer chan core.Reply
 
 // Replied implements core.Caller.
 func (a answer) Replied(_ uint64, r core.Reply) { a <- r }
-
-// ask submits a request once and waits for the answer.
-func ask(ctx context.Context, s core.Service, r core.Request) (core.Reply, error) {
-	if err := ctx.Err(); err != nil {
-		return core.Reply{}, err
-	}
-	done := make(answer, 1)
-	r.Caller = done
-	if r.Credentials == nil {
-		r.Credentials = core.CredentialsOf(ctx)
-	}
-	if end, ok := ctx.Deadline(); ok {
-		r.Deadline = end.UnixNano()
-	}
-	s.Submit([]core.Request{r})
-	var reply core.Reply
-	select {
-	case reply = <-done:
-	case <-ctx.Done():
-		switch {
-		case len(done) > 0: // both were ready
-			reply = <-done
-		case isReading(r.Kind):
-			return reply, ctx.Err()
-		default:
-			return reply, fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)
-		}
-	}
-	err := errorOf(&reply)
-	return reply, err
-}
 
 // isReading reports whether a request of this kind changes nothing.
 func isReading(k core.RequestKind) bool {
@@ -100,14 +187,60 @@ func isReading(k core.RequestKind) bool {
 
 // errorOf returns the error of a reply, be it the machine's or the node's.
 func errorOf(r *core.Reply) error {
-	switch n := len(r.Result.Value); {
-	case r.Err != nil:
-		return r.Err
-	case r.Result.Failure != nil:
+	if r.Err == nil && r.Result.Failure != nil {
 		return r.Result.Failure
-	case n > MaxReplyBytes:
-		r.Result.Value = nil
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrReplyTooLarge, n, MaxReplyBytes)
 	}
-	return nil
+	return r.Err
+}
+
+// unansweredError is the unknown outcome of a request whose time has ended.
+type unansweredError struct{ end error }
+
+func (unansweredError) Error() string {
+	return core.ErrUnknownOutcome.Error() + ": no answer in time"
+}
+
+func (e unansweredError) Unwrap() []error { return []error{core.ErrUnknownOutcome, e.end} }
+
+// limit is the time that a request has.
+type limit struct {
+	ctx   context.Context
+	end   time.Time // zero: none
+	isOwn bool      // end is before the deadline of ctx
+}
+
+func limitOf(ctx context.Context, timeout time.Duration) limit {
+	end, ok := ctx.Deadline()
+	if timeout != 0 {
+		if own := time.Now().Add(timeout); !ok || own.Before(end) {
+			return limit{ctx, own, true}
+		}
+	}
+	return limit{ctx, end, false}
+}
+
+func (t limit) left() time.Duration {
+	if t.end.IsZero() {
+		return math.MaxInt64
+	}
+	return time.Until(t.end)
+}
+
+// has reports whether at least d is left.
+func (t limit) has(d time.Duration) bool { return t.err() == nil && t.left() >= d }
+
+// err returns why no time is left, or nil. It also reads the clock, because the timer of the
+// context may fire after another timer that is due.
+func (t limit) err() error {
+	err := t.ctx.Err()
+	switch {
+	case err == nil && t.left() <= 0:
+		return context.DeadlineExceeded
+	case err == nil:
+		return nil
+	}
+	if cause := context.Cause(t.ctx); !errors.Is(cause, err) {
+		return fmt.Errorf("%w: %w", err, cause)
+	}
+	return context.Cause(t.ctx)
 }

@@ -57,3 +57,61 @@ func TestStalledProcessKeepsTheRefusal(t *testing.T) {
 		}
 	}
 }
+
+// failing is a service that answers with its errors in order, and then succeeds.
+type failing struct {
+	core.Service
+	errs     []error
+	attempts int
+}
+
+func (s *failing) Submit(requests []core.Request) {
+	var reply core.Reply
+	if s.attempts < len(s.errs) {
+		reply.Err = s.errs[s.attempts]
+	}
+	s.attempts++
+	requests[0].Caller.Replied(requests[0].Token, reply)
+}
+
+func TestSenderRepeatsWhatItsPolicyNames(t *testing.T) {
+	errs := []error{core.ErrUnknownOutcome, core.ErrBusy, &core.NotLeaderError{}}
+	for attempts, retry := range []api.Retry{
+		1: {NoLeader: true, Busy: true}, 2: {Unknown: true, NoLeader: true},
+		3: {Unknown: true, Busy: true}, 4: {Unknown: true, Busy: true, NoLeader: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s api.Sender
+			to, want := &failing{errs: errs}, max(attempts, 1)
+			_, err := s.Do(t.Context(), to, core.Request{Kind: core.RequestSession}, retry)
+			if to.attempts != want || err != append(errs, nil)[want-1] || !s.WasUnknown() {
+				t.Errorf("%+v: got %d attempts and %v, want %d", retry, to.attempts, err, want)
+			}
+		})
+	}
+}
+
+func TestSenderDoesNotTakeALateReplyForTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s api.Sender
+		r := core.Request{Kind: core.RequestCommand}
+		_, err := s.Do(t.Context(), slowRefusals{}, r, api.Retry{Timeout: time.Millisecond})
+		if !errors.Is(err, core.ErrUnknownOutcome) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want an unknown outcome", err)
+		}
+		<-time.After(time.Second)
+		if _, err := s.Do(t.Context(), &failing{}, r, api.Retry{Timeout: time.Second}); err != nil {
+			t.Errorf("next request: got %v", err)
+		}
+	})
+}
+
+func TestSenderAllocatesNothing(t *testing.T) {
+	var s api.Sender
+	to, ctx := &failing{}, t.Context()
+	if n := testing.AllocsPerRun(100, func() {
+		_, _ = s.Do(ctx, to, core.Request{}, api.Retry{Busy: true, Timeout: time.Minute})
+	}); n != 0 {
+		t.Errorf("got %v allocations", n)
+	}
+}

@@ -182,41 +182,17 @@ func (c *Client) prepare(ctx context.Context, t *task) error {
 	if r.Kind == 0 {
 		r.Kind = core.RequestCommand
 	}
-	level := r.Level
-	switch r.Level = 0; r.Kind {
-	case core.RequestCommand:
-		t.op = wire.OpCommand
-		if !c.config.NoSession {
-			t.op = wire.OpSession
-		}
-	case core.RequestQuery:
-		t.op, r.Level = wire.OpQuery, max(level, core.Linearizable)
-	case core.RequestResync:
-		t.op = wire.OpResync
-	case core.RequestChange:
-		t.op = wire.OpChange
-	case core.RequestTransfer:
-		t.op = wire.OpTransfer
-	case core.RequestBackup:
-		t.op = wire.OpBackup
-	case core.RequestProbe:
-		t.op = wire.OpProbe
-	case core.RequestLog:
-		t.op = wire.OpLog
-	case core.RequestAdmit:
-		t.op = wire.OpAdmit
-	case core.RequestKeyed:
-		t.op = wire.OpKeyed
-	case core.RequestAccess:
+	switch t.op = wire.OpOf(r.Kind); {
+	case t.op == 0, t.op == wire.OpSession && !t.isForeignSession:
+		return fmt.Errorf("%w: kind %d", ErrInvalid, r.Kind)
+	case t.op == wire.OpCommand && !c.config.NoSession:
+		t.op = wire.OpSession
+	case t.op == wire.OpAccess:
 		asked, _ := access.DecodeRequest(r.Data) // the node reports the error
-		t.op, t.changesAccess = wire.OpAccess, asked.Change != nil
-	default:
-		if t.op = wire.OpSession; !t.isForeignSession {
-			return fmt.Errorf("%w: kind %d", ErrInvalid, r.Kind)
-		}
+		t.changesAccess = asked.Change != nil
 	}
-	if t.op != wire.OpQuery {
-		r.AtLeast = 0
+	if r.Level = max(r.Level, core.Linearizable); t.op != wire.OpQuery {
+		r.Level, r.AtLeast = 0, 0
 	}
 	if r.Level != core.Bounded {
 		r.MaxStale = 0

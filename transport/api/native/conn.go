@@ -320,7 +320,7 @@ func (c *conn) readBatch(limit int) error {
 			continue
 		}
 		c.batch = append(c.batch, core.Request{
-			Group: request.Group, Kind: kinds[request.Op], Level: request.Level,
+			Group: request.Group, Kind: request.Op.Kind(), Level: request.Level,
 			Local: request.Local, Data: request.Data, Token: request.ID, Caller: c,
 			AtLeast: request.AtLeast, MaxStale: request.MaxStale, Credentials: c.from.credentials,
 			Trace: request.Trace,
@@ -329,29 +329,12 @@ func (c *conn) readBatch(limit int) error {
 	return nil
 }
 
-// kinds maps the operations that the service handles.
-var kinds = [...]core.RequestKind{
-	wire.OpCommand: core.RequestCommand,
-	wire.OpQuery:   core.RequestQuery,
-	wire.OpResync:  core.RequestResync,
-
-	wire.OpChange:   core.RequestChange,
-	wire.OpTransfer: core.RequestTransfer,
-	wire.OpSession:  core.RequestSession,
-	wire.OpBackup:   core.RequestBackup,
-	wire.OpProbe:    core.RequestProbe,
-	wire.OpLog:      core.RequestLog,
-	wire.OpAdmit:    core.RequestAdmit,
-	wire.OpKeyed:    core.RequestKeyed,
-	wire.OpAccess:   core.RequestAccess,
-}
-
 // answer returns the reply to a request that the service does not handle.
 func (c *conn) answer(r *wire.Request) (wire.Reply, bool) {
 	switch {
 	case len(r.Data) > c.server.config.MaxRequestBytes:
 		return wire.Reply{ID: r.ID, Outcome: wire.OutcomeTooLarge}, true
-	case int(r.Op) < len(kinds) && kinds[r.Op] != 0 && (r.Op != wire.OpQuery || r.Level.Valid()):
+	case r.Op.Kind() != 0 && (r.Op != wire.OpQuery || r.Level.Valid()):
 		return wire.Reply{}, false
 	}
 	return wire.Reply{ID: r.ID, Outcome: wire.OutcomeInvalid}, true

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 func TestEveryOperationHasARule(t *testing.T) {
@@ -14,7 +15,13 @@ func TestEveryOperationHasARule(t *testing.T) {
 			n++
 		}
 	}
-	if want := len(kinds) - 1; n != want { // the operations begin with 1
+	want := 1 // wire.OpStatus
+	for op := range wire.Op(255) {
+		if kind := op.Kind(); kind != 0 && wire.OpOf(kind) == op {
+			want++
+		}
+	}
+	if n != want {
 		t.Errorf("api.Rules has %d operations, want %d", n, want)
 	}
 }

@@ -127,3 +127,8 @@ func array(args ...string) string {
 	w.text(args...)
 	return string(w.buf)
 }
+
+// answer receives the reply to one request.
+type answer chan core.Reply
+
+func (a answer) Replied(_ uint64, r core.Reply) { a <- r }

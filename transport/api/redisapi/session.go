@@ -8,13 +8,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// The pause before a request is repeated doubles from the first to the last.
-const (
-	firstPause = 4 * time.Millisecond
-	lastPause  = 128 * time.Millisecond
-)
+// attemptTime is the least time that must be left for a request to be repeated.
+const attemptTime = 128 * time.Millisecond
 
 // clientSession submits the requests of a connection, one at a time. Its commands are carried out
 // once however often they are repeated; see core/session.
@@ -23,17 +21,14 @@ type clientSession struct {
 	credentials *core.Credentials
 	id          uint64 // zero: none is open
 	sequence    uint64
-
-	request [1]core.Request
-	answer  answer
-	timer   *time.Timer
+	sender      api.Sender
 }
 
-// answer is the core.Caller of one request at a time.
-type answer chan core.Reply
+// unheard is the core.Caller of a request whose reply does not matter.
+type unheard struct{}
 
 // Replied implements core.Caller.
-func (a answer) Replied(_ uint64, r core.Reply) { a <- r }
+func (unheard) Replied(uint64, core.Reply) {}
 
 // query runs a linearizable query. A refusal of the machine is returned as a *core.Failure.
 func (s *clientSession) query(data []byte) (core.Reply, error) {
@@ -47,7 +42,7 @@ func (s *clientSession) command(data []byte) (core.Reply, error) {
 	if isNew {
 		switch err := s.open(); {
 		case codeOf(err) == core.CodeForbidden: // the refusal of the command itself names it
-			return s.ask(core.RequestCommand, bytes.Clone(data), time.Now().Add(s.server.config.Timeout))
+			return s.send(core.RequestCommand, bytes.Clone(data), api.Retry{})
 		case err != nil:
 			return core.Reply{}, err
 		}
@@ -94,7 +89,7 @@ func (s *clientSession) close() {
 		s.server.service.Submit([]core.Request{{
 			Group: core.DefaultGroup, Kind: core.RequestSession, Credentials: s.credentials,
 			Data:   withHeader(session.Header{Op: session.OpClose, Session: s.id}, nil),
-			Caller: make(answer, 1),
+			Caller: unheard{},
 		}})
 	}
 }
@@ -112,49 +107,18 @@ func notCarriedOut(err error) error {
 func (s *clientSession) repeat(
 	kind core.RequestKind, data []byte,
 ) (reply core.Reply, wasUnknown bool, err error) {
-	end := time.Now().Add(s.server.config.Timeout)
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		if reply, err = s.ask(kind, data, end); err == nil {
-			return reply, wasUnknown, nil
-		}
-		isUnknown := errors.Is(err, core.ErrUnknownOutcome)
-		wasUnknown = wasUnknown || isUnknown
-		mayPass := isUnknown || errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrBusy)
-		if !mayPass || time.Until(end) < pause+lastPause {
-			return reply, wasUnknown, err
-		}
-		select {
-		case <-time.After(pause):
-		case <-s.server.ctx.Done():
-			return reply, wasUnknown, err
-		}
-		if time.Until(end) <= 0 { // the pause has ended late
-			return reply, wasUnknown, err
-		}
-	}
+	reply, err = s.send(kind, data,
+		api.Retry{NoLeader: true, Busy: true, Unknown: true, Reserve: attemptTime})
+	return reply, s.sender.WasUnknown(), err
 }
 
-// ask submits a request once. Unlike api.Do, it allocates nothing.
-func (s *clientSession) ask(kind core.RequestKind, data []byte, end time.Time) (core.Reply, error) {
-	if s.answer == nil {
-		s.answer, s.timer = make(answer, 1), time.NewTimer(0)
-	}
-	s.timer.Reset(time.Until(end))
-	s.request[0] = core.Request{
-		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data, Caller: s.answer,
-		Deadline: end.UnixNano(), Credentials: s.credentials,
-	}
-	s.server.service.Submit(s.request[:])
-	s.request[0].Data = nil
-	select {
-	case reply := <-s.answer:
-		if reply.Err == nil && reply.Result.Failure != nil {
-			return reply, reply.Result.Failure
-		}
-		return reply, reply.Err
-	case <-s.timer.C:
-	case <-s.server.ctx.Done():
-	}
-	s.answer = nil // the reply may still come
-	return core.Reply{}, core.ErrUnknownOutcome
+// send submits a request of the connection within Config.Timeout.
+func (s *clientSession) send(
+	kind core.RequestKind, data []byte, retry api.Retry,
+) (core.Reply, error) {
+	retry.Timeout = s.server.config.Timeout
+	return s.sender.Do(s.server.ctx, s.server.service, core.Request{
+		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data,
+		Credentials: s.credentials,
+	}, retry)
 }

@@ -105,7 +105,7 @@ func (b *batch) pass(c *call, in *intent) {
 		c.note = ""
 	case r.Kind == core.RequestCommand:
 		c.stamp(&r, access.OfCommand, r.Data)
-	case isCommand(r.Kind):
+	case r.Kind.IsCommand():
 		c.stamp(&r, access.OfSession, r.Data)
 	case r.Kind != core.RequestQuery:
 		b.guard.operate(c, r)

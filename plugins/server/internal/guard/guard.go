@@ -10,13 +10,16 @@
 package guard
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // Config has the parts of the node. All are required.
@@ -118,15 +121,11 @@ func (g *Guard) Submit(requests []core.Request) {
 func areAnonymousCalls(requests []core.Request) bool {
 	for i := range requests {
 		r := &requests[i]
-		if r.Credentials != nil || r.User != "" || r.Kind != core.RequestQuery && !isCommand(r.Kind) {
+		if r.Credentials != nil || r.User != "" || r.Kind != core.RequestQuery && !r.Kind.IsCommand() {
 			return false
 		}
 	}
 	return true
-}
-
-func isCommand(k core.RequestKind) bool {
-	return k == core.RequestCommand || k == core.RequestSession || k == core.RequestKeyed
 }
 
 func (g *Guard) submit(requests []core.Request, isTrusted bool) {
@@ -157,6 +156,9 @@ func (g *Guard) Authorize(ctx context.Context, a core.Action) error {
 	if f := reply.Result.Failure; f != nil {
 		return f
 	}
+	if errors.Is(reply.Err, core.ErrUnknownOutcome) { // a check changes nothing
+		return cmp.Or(ctx.Err(), context.DeadlineExceeded)
+	}
 	return reply.Err
 }
 
@@ -177,21 +179,12 @@ type trusted struct{ *Guard }
 // Submit implements core.Service.
 func (t trusted) Submit(requests []core.Request) { t.submit(requests, true) }
 
-// answer receives the reply to one request.
-type answer chan core.Reply
-
-// Replied implements core.Caller.
-func (a answer) Replied(_ uint64, r core.Reply) { a <- r }
-
-// ask submits a request to the default group, and waits for the reply until ctx ends.
+// ask submits a request to the default group once, and waits for the reply until ctx ends.
 func ask(ctx context.Context, s core.Service, r core.Request) core.Reply {
-	done := make(answer, 1)
-	r.Group, r.Caller = core.DefaultGroup, done
-	s.Submit([]core.Request{r})
-	select {
-	case reply := <-done:
-		return reply
-	case <-ctx.Done():
-		return core.Reply{Err: ctx.Err()}
+	r.Group = core.DefaultGroup
+	reply, err := new(api.Sender).Do(ctx, s, r, api.Retry{})
+	if reply.Result.Failure == nil {
+		reply.Err = err
 	}
+	return reply
 }

@@ -54,6 +54,11 @@ func TestNodeThatIsBehindLetsNobodyIn(t *testing.T) {
 	}
 }
 
+// answer receives the reply to one request.
+type answer chan core.Reply
+
+func (a answer) Replied(_ uint64, r core.Reply) { a <- r }
+
 // park submits a query that the node does not answer by itself.
 func (w *world) park(from *core.Credentials) answer {
 	done, r := make(answer, 1), read

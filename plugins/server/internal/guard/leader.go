@@ -18,7 +18,7 @@ func (g *Guard) Admit(kind core.RequestKind, data []byte) *core.Failure {
 		if s, _, _ := p.DecodeStamp(data); s.Checked < p.Index && !p.Upholds(s.User, s.Checked) {
 			return access.Outdated()
 		}
-	case isCommand(kind):
+	case kind.IsCommand():
 		if m, ok := g.config.Machine.(session.Public); !ok || !m.IsPublic(data) {
 			return access.Anonymous()
 		}

@@ -154,12 +154,8 @@ func (g *Guard) mayBeEnabledInLog() bool {
 
 // group returns the status of the default group.
 func (g *Guard) group() core.GroupStatus {
-	for _, s := range g.config.Service.Status().Groups {
-		if s.Group == core.DefaultGroup {
-			return s
-		}
-	}
-	return core.GroupStatus{}
+	s, _ := g.config.Service.Status().Group(core.DefaultGroup)
+	return s
 }
 
 // pause waits for pollTime. It returns false if the guard is closed.

@@ -16,9 +16,9 @@ const maxLogReads = 2
 // codeLog is the code of the failure if the log does not have the requested entries.
 const codeLog = "log"
 
-// Logs is a service that also answers core.RequestLog, from the store.
+// Logs answers core.RequestLog from the store.
 type Logs struct {
-	core.Service
+	status    func() core.NodeStatus
 	store     core.Store
 	snapshots core.Snapshots
 
@@ -28,14 +28,9 @@ type Logs struct {
 	running sync.WaitGroup
 }
 
-// NewLogs adds pages of the log, and pieces of snapshots, to a service.
-func NewLogs(service core.Service, store core.Store, snapshots core.Snapshots) *Logs {
-	return &Logs{Service: service, store: store, snapshots: snapshots}
-}
-
-// Submit implements core.Service.
-func (l *Logs) Submit(requests []core.Request) {
-	divert(l.Service, requests, core.RequestLog, l.answer)
+// NewLogs returns a reader of pages of the log, and of pieces of snapshots.
+func NewLogs(status func() core.NodeStatus, store core.Store, snapshots core.Snapshots) *Logs {
+	return &Logs{status: status, store: store, snapshots: snapshots}
 }
 
 // Close waits for the running reads.
@@ -47,8 +42,8 @@ func (l *Logs) Close() error {
 	return nil
 }
 
-// answer reads a page in a goroutine, which then ends.
-func (l *Logs) answer(r core.Request) {
+// Answer reads a page in a goroutine, which then ends.
+func (l *Logs) Answer(r core.Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -80,12 +75,9 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 	if page.State, err = l.store.State(r.Group); err != nil {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
-	for _, g := range l.Status().Groups {
-		if g.Group == r.Group {
-			hard := &page.State.Hard // the node may know a later commit index
-			hard.Commit = max(hard.Commit, min(g.CommitIndex, page.State.Last.Index))
-		}
-	}
+	g, _ := l.status().Group(r.Group)
+	hard := &page.State.Hard // the node may know a later commit index
+	hard.Commit = max(hard.Commit, min(g.CommitIndex, page.State.Last.Index))
 	if asked.From > 0 {
 		hi := min(asked.To, page.State.Last.Index) + 1
 		if asked.From >= hi {

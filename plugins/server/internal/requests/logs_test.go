@@ -64,16 +64,16 @@ func logsForTest(t *testing.T) (*Logs, answers, []byte) {
 		t.Fatal(err)
 	}
 	a := answers{got: make(chan core.Reply, 1)}
-	return NewLogs(a, store, snapshots), a, body
+	return NewLogs(a.Status, store, snapshots), a, body
 }
 
 func TestPagesOfALog(t *testing.T) {
 	l, a, body := logsForTest(t)
 	defer l.Close()
 	ask := func(data string) core.Reply {
-		l.Submit([]core.Request{{
+		l.Answer(core.Request{
 			Kind: core.RequestLog, Group: core.DefaultGroup, Data: []byte(data), Caller: a,
-		}})
+		})
 		return <-a.got
 	}
 	for data, want := range map[string]struct{ first, n core.Index }{
@@ -130,10 +130,10 @@ func TestFewPagesAreReadAtATime(t *testing.T) {
 		Kind: core.RequestLog, Group: core.DefaultGroup, Data: []byte(`{}`), Caller: a,
 	}
 	for range maxLogReads {
-		l.Submit([]core.Request{request})
+		l.Answer(request)
 		<-s.began
 	}
-	l.Submit([]core.Request{request})
+	l.Answer(request)
 	if r := <-a.got; !errors.Is(r.Err, core.ErrBusy) {
 		t.Errorf("got %+v, want %v", r, core.ErrBusy)
 	}
@@ -146,7 +146,7 @@ func TestFewPagesAreReadAtATime(t *testing.T) {
 			t.Errorf("got %+v, want a failure", r)
 		}
 	}
-	l.Submit([]core.Request{request})
+	l.Answer(request)
 	if r := <-a.got; !errors.Is(r.Err, core.ErrClosed) {
 		t.Errorf("got %+v, want %v", r, core.ErrClosed)
 	}

@@ -5,45 +5,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 )
 
-// readier is a machine that may not be ready for requests yet, such as one without a script. Ready
-// may be called from any goroutine; once it returns true, it always does.
-type readier interface{ Ready() bool }
-
-// gate is the service for clients. It refuses requests until the machine is ready.
-type gate struct {
-	core.Service
-	machine core.StateMachine
-}
-
-// Submit implements core.Service.
-func (g gate) Submit(requests []core.Request) {
-	if m, ok := g.machine.(readier); ok && !m.Ready() {
-		g.refuse(requests)
-		return
-	}
-	g.Service.Submit(requests)
-}
-
-// refuse answers with a *core.NotLeaderError, so that clients ask another node. Requests that only
-// this node can answer get core.ErrBusy.
-func (g gate) refuse(requests []core.Request) {
-	status := g.Status()
-	leaders := make(map[core.GroupID]core.NodeID, len(status.Groups))
-	for _, group := range status.Groups {
-		if group.Leader != status.Node {
-			leaders[group.Group] = group.Leader
-		}
-	}
-	for _, r := range requests {
-		leader := leaders[r.Group]
-		reply := core.Reply{Err: &core.NotLeaderError{Leader: leader}, Leader: leader}
-		if r.Local && (r.Kind != core.RequestCommand || leader == 0) {
-			reply.Err = core.ErrBusy
-		}
-		r.Caller.Replied(r.Token, reply)
-	}
-}
-
 // admitter is a machine that refuses some commands before they are appended to the log. The result
 // of Admit depends only on the command and on the running script.
 type admitter interface {
@@ -106,4 +67,20 @@ func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *
 		return command, err == nil, nil
 	}
 	return nil, false, nil
+}
+
+// admitUser is admit, after the check of the user.
+func (p *parts) admitUser(kind core.RequestKind, data []byte) *core.Failure {
+	if f := p.guard.Admit(kind, data); f != nil {
+		return f
+	}
+	return p.admit(p.guard.Unstamped(kind, data))
+}
+
+// admitUserBesideEarlier is admitBesideEarlier, after the check of the user.
+func (p *parts) admitUserBesideEarlier(kind core.RequestKind, data []byte) *core.Failure {
+	if f := p.guard.AdmitBesideEarlier(kind, data); f != nil {
+		return f
+	}
+	return p.admitBesideEarlier(p.guard.Unstamped(kind, data))
 }
