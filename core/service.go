@@ -1,5 +1,7 @@
 package core
 
+import "time"
+
 // RequestKind is the kind of a client's request.
 type RequestKind uint8
 
@@ -87,7 +89,7 @@ type Request struct {
 	Token    uint64 // returned to Caller
 	Caller   Caller // receives the reply, exactly once
 	// Deadline is when the client gives up, a Unix time in nanoseconds; zero: unknown. A service that
-	// passes requests on to nodes tries until then. Nodes do not use it.
+	// passes requests on to nodes tries until then. Nodes end a query that runs beyond it.
 	Deadline int64
 	// Node is the only node that such a service may ask; zero: any. Nodes do not use it.
 	Node NodeID
@@ -99,11 +101,22 @@ type Request struct {
 	Trace *Trace
 }
 
+// IsAbandoned reports whether nobody waits for the reply any more: the Deadline has passed, or the
+// Caller is a Leaver whose client has left. It must not be called after the reply. Only queries are
+// ended for this reason: what a command does is replicated.
+func (r *Request) IsAbandoned() bool {
+	if l, ok := r.Caller.(Leaver); ok && l.HasLeft(r.Token) {
+		return true
+	}
+	return r.Deadline != 0 && time.Now().UnixNano() >= r.Deadline
+}
+
 // Reply is the outcome of a Request. Err is nil if the machine answered, even with a Failure.
 //
 // Otherwise Err is one of *NotLeaderError, ErrBusy, ErrTooLarge, ErrNoGroup, ErrQuarantined and
 // ErrClosed, after which the request was not and will not be carried out, or ErrUnknownOutcome for
-// a command that may or may not be carried out.
+// a command that may or may not be carried out, or context.DeadlineExceeded for a query that was
+// abandoned.
 type Reply struct {
 	Result Result
 	Index  Index  // of the command's entry; that the query saw; at which a resync was proved
@@ -115,6 +128,14 @@ type Reply struct {
 // goroutines.
 type Caller interface {
 	Replied(token uint64, r Reply)
+}
+
+// Leaver is a Caller whose client may stop waiting for a reply.
+type Leaver interface {
+	Caller
+	// HasLeft reports whether the client no longer waits for the request with this token. It is
+	// called only before the reply, from any goroutine, and does not block. The reply still comes.
+	HasLeft(token uint64) bool
 }
 
 // Service is the interface of a node for its clients. Its methods may be called from several

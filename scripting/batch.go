@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -131,18 +132,37 @@ func (v *view) batch(a *arguments) core.Result {
 	if f := v.batches.open(v.s, v.installed.Language, script.Query, a); f != nil {
 		return core.Result{Failure: f}
 	}
-	return v.batches.run(v.s, v.v, func(i int, item batch.Item) core.Result {
-		if item.Kind.IsCommand() {
-			return script.Failed(BadArguments, "a batch with commands must be a command")
+	v.s.Request = v.request
+	var unwatched int64 // steps since the last look at the request; a short call takes none itself
+	var isAbandoned bool
+	result := v.batches.run(v.s, v.v, func(i int, item batch.Item) (r core.Result) {
+		if isAbandoned {
+			return r
 		}
-		if f := v.installed.types.check(script.Query, item.Data); f != nil {
-			return core.Result{Failure: f}
+		r = v.batchedQuery(a, i, item)
+		if unwatched += v.s.Used().Steps; unwatched >= lua.WatchSteps {
+			isAbandoned, unwatched = v.s.IsAbandoned(), 0
 		}
-		var err error
-		a.c, err = script.OpenCallOf(item.Data, batch.MaxArguments)
-		v.s.Clock = queryClock(&v.last, v.wall, i)
-		return v.s.QueryCall(v.v, &a.c, err, v.user)
+		return r
 	})
+	if isAbandoned {
+		return script.Failed(Limit, "the batch was abandoned")
+	}
+	return result
+}
+
+// batchedQuery runs item i of a batch.
+func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
+	if item.Kind.IsCommand() {
+		return script.Failed(BadArguments, "a batch with commands must be a command")
+	}
+	if f := v.installed.types.check(script.Query, item.Data); f != nil {
+		return core.Result{Failure: f}
+	}
+	var err error
+	a.c, err = script.OpenCallOf(item.Data, batch.MaxArguments)
+	v.s.Clock = queryClock(&v.last, v.wall, i)
+	return v.s.QueryCall(v.v, &a.c, err, v.request.User)
 }
 
 // callsIn yields the calls of a batch, and nothing for any other request. Of a batch that cannot be

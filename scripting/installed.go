@@ -109,7 +109,7 @@ func (i *installedScript) load() (*script.Script, error) {
 	return s, err
 }
 
-// acquire returns an idle interpreter, or loads a new one.
+// acquire returns an idle interpreter for queries, or loads a new one.
 func (i *installedScript) acquire() (*script.Script, error) {
 	i.mu.Lock()
 	if n := len(i.idle); n > 0 {
@@ -119,14 +119,18 @@ func (i *installedScript) acquire() (*script.Script, error) {
 		return s, nil
 	}
 	i.mu.Unlock()
-	return i.load()
+	s, err := i.load()
+	if err == nil {
+		s.Watch(s.IsAbandoned)
+	}
+	return s, err
 }
 
 // release keeps an interpreter for the next query, unless it is broken or enough are idle.
 func (i *installedScript) release(s *script.Script) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if s.View = nil; !s.Broken() && len(i.idle) < i.readers {
+	if s.View, s.Request = nil, nil; !s.Broken() && len(i.idle) < i.readers {
 		i.idle = append(i.idle, s)
 	}
 }

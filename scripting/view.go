@@ -20,7 +20,7 @@ func (m *Machine) liveView() *view {
 	m.heed()
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
-		recent: &m.recent, wall: m.wall,
+		recent: &m.recent, wall: m.wall, request: &core.Request{},
 	}
 }
 
@@ -34,10 +34,10 @@ type view struct {
 	wall    func() int64 // may be nil
 	batches batchRun
 
-	s      *script.Script // nil: none was needed yet
-	sought [state.MaxWarm]state.Sought
-	keys   []byte
-	user   string // of the current query
+	s       *script.Script // nil: none was needed yet
+	sought  [state.MaxWarm]state.Sought
+	keys    []byte
+	request *core.Request // the current query
 }
 
 // Query answers from the frozen state.
@@ -46,7 +46,8 @@ func (v *view) Query(request []byte) (result core.Result) {
 	return result
 }
 
-// QueryAll implements core.BatchView. It looks up the keys of neighbouring queries together.
+// QueryAll implements core.BatchView. It looks up the keys of neighbouring queries together. A long
+// query fails with Limit soon after its request is abandoned; see core.Request.IsAbandoned.
 func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)) {
 	for lo := 0; lo < len(requests); lo += state.MaxWarm {
 		hi := min(lo+state.MaxWarm, len(requests))
@@ -61,7 +62,7 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 			if v.s != nil {
 				v.s.Fetcher.Select(i - lo)
 			}
-			v.user = requests[i].User
+			v.request = &requests[i]
 			answered(i, v.interpret(requests[i].Data))
 		}
 		if v.s != nil {
@@ -114,8 +115,8 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 	if err := v.acquire(); err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	v.s.Clock = queryClock(&v.last, v.wall, 0)
-	result := v.s.Query(on, request, v.user)
+	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
+	result := v.s.Query(on, request, v.request.User)
 	if v.s.Broken() {
 		v.s = nil
 	}

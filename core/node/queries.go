@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -82,6 +83,9 @@ func (m *machine) answer(
 			r = core.Result{Failure: access.Anonymous()}
 		}
 		reply := core.Reply{Result: r, Index: index, Leader: leader}
+		if r.Failure != nil && queries[i].IsAbandoned() { // which may be why it has failed
+			reply = core.Reply{Leader: leader, Err: context.DeadlineExceeded}
+		}
 		queries[i].Caller.Replied(queries[i].Token, reply)
 	}
 	if all, ok := view.(core.BatchView); ok {

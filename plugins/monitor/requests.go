@@ -162,6 +162,12 @@ func (c *sample) Replied(token uint64, r core.Reply) {
 	caller.Replied(token, r)
 }
 
+// HasLeft implements core.Leaver.
+func (c *sample) HasLeft(token uint64) bool {
+	l, ok := c.caller.(core.Leaver)
+	return ok && l.HasLeft(token)
+}
+
 func (c *sample) finish(m *Monitor, r *core.Reply) {
 	now := m.clock.Now()
 	isAppended := c.kind == kindCommand && r.Index > 0 && r.Leader == m.config.Node // by this node

@@ -32,10 +32,10 @@ type statementID struct {
 // attribute adds the usage since its last call to the current statement, and makes next current.
 func (p *Profile) attribute(vm *VM, next *Statement) {
 	if s := p.current; s != nil {
-		s.Used.Steps += p.left.Steps - vm.steps
+		s.Used.Steps += p.left.Steps - vm.steps - vm.reserve
 		s.Used.Bytes += p.left.Bytes - vm.memory
 	}
-	p.current, p.left = next, Limits{vm.steps, vm.memory}
+	p.current, p.left = next, Limits{vm.steps + vm.reserve, vm.memory}
 }
 
 // profiledBlock is plainBlock with counters, for at least one statement.

@@ -27,6 +27,8 @@ type Limits struct {
 // VM runs the functions of one Program. It is not safe for concurrent use.
 type VM struct {
 	steps, memory int64 // left
+	reserve       int64 // steps that are left besides; see Watch
+	isAbandoned   func() bool
 	limits        Limits
 	rules         Rules
 	exceeded      string  // which limit was exceeded; empty: none
@@ -99,6 +101,10 @@ func (r Rules) New(limits Limits) *VM {
 func (vm *VM) reset() {
 	vm.steps, vm.memory, vm.exceeded = vm.limits.Steps, vm.limits.Bytes, ""
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
+	if vm.isAbandoned != nil {
+		vm.reserve = max(0, vm.steps-WatchSteps)
+		vm.steps -= vm.reserve
+	}
 }
 
 // Limit sets the limits of each call from the next on.
@@ -137,14 +143,14 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 
 // Used returns the usage of the last call.
 func (vm *VM) Used() Limits {
-	return Limits{vm.limits.Steps - vm.steps,
+	return Limits{vm.limits.Steps - vm.steps - vm.reserve,
 		vm.limits.Bytes - vm.memory}
 }
 
 // chargeSteps charges the steps of a block before it runs.
 func (f *Frame) chargeSteps(steps int64) {
 	if f.vm.steps -= steps; f.vm.steps < 0 {
-		f.exhaust()
+		f.overdraw()
 	}
 }
 
@@ -160,7 +166,7 @@ func (f *Frame) Charge(steps, bytes int) {
 	vm := f.vm
 	vm.steps, vm.memory = vm.steps-int64(steps), vm.memory-int64(bytes)
 	if vm.steps < 0 || vm.memory < 0 {
-		f.exhaust()
+		f.overdraw()
 	}
 }
 
@@ -280,7 +286,7 @@ func (vm *VM) Spent() string { return vm.exceeded }
 // then the next Continue fails.
 func (vm *VM) Take(steps, bytes int) bool {
 	vm.steps, vm.memory = vm.steps-int64(steps), vm.memory-int64(bytes)
-	if vm.steps < 0 || vm.memory < 0 {
+	if (vm.steps < 0 || vm.memory < 0) && !vm.refill() {
 		vm.unlocated = vm.unlocated || vm.exceeded == ""
 		vm.noteExceeded("")
 	}

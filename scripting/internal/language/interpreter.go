@@ -106,12 +106,13 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	return s.Result(encoded)
 }
 
-func (s *interpreter) Has(kind script.Kind) bool  { return !s.others[kind].IsNil() }
-func (s *interpreter) Seed(seed uint64, ok bool)  { s.vm.Seed(seed, ok) }
-func (s *interpreter) Reset()                     { s.vm.Reset() }
-func (s *interpreter) Take(steps, bytes int) bool { return s.vm.Take(steps, bytes) }
-func (s *interpreter) Used() script.Usage         { return s.vm.Used() }
-func (s *interpreter) Limits() script.Usage       { return s.vm.Limits() }
+func (s *interpreter) Has(kind script.Kind) bool     { return !s.others[kind].IsNil() }
+func (s *interpreter) Seed(seed uint64, ok bool)     { s.vm.Seed(seed, ok) }
+func (s *interpreter) Reset()                        { s.vm.Reset() }
+func (s *interpreter) Take(steps, bytes int) bool    { return s.vm.Take(steps, bytes) }
+func (s *interpreter) Used() script.Usage            { return s.vm.Used() }
+func (s *interpreter) Limits() script.Usage          { return s.vm.Limits() }
+func (s *interpreter) Watch(isAbandoned func() bool) { s.vm.Watch(isAbandoned) }
 
 // Broken returns false: package lua is ready for the next call, however one ends.
 func (s *interpreter) Broken() bool { return false }

@@ -44,6 +44,7 @@ type Script struct {
 	IsTimer bool           // a timer has called the command
 	IsQuery bool           // a query runs
 	Clock   Clock          // of the query
+	Request *core.Request  // of the query; nil: it is never abandoned
 	MayWait bool           // the caller of the command can wait
 	Wait    *batch.Wait    // set by a command that has ended in order to wait
 	loops   []*state.View
@@ -73,6 +74,9 @@ type Interpreter interface {
 	Take(steps, bytes int) bool
 	Used() Usage
 	Limits() Usage
+	// Watch makes calls end, with the failure Limit, soon after isAbandoned returns true. It is only
+	// for interpreters that run no commands.
+	Watch(isAbandoned func() bool)
 	// Broken reports whether the interpreter must be replaced.
 	Broken() bool
 	// Declared returns where a command or query is, and the names of its parameters, or nil if they
@@ -183,6 +187,9 @@ func (s *Script) QueryCall(v *state.View, c *Call, err error, user string) core.
 	s.Seed(0, false)
 	return s.Answer(Query, c, err)
 }
+
+// IsAbandoned reports whether nobody waits for the result of the current query.
+func (s *Script) IsAbandoned() bool { return s.Request != nil && s.Request.IsAbandoned() }
 
 // CheckInvariant runs the invariant as a query.
 func (s *Script) CheckInvariant(v *state.View) core.Result {

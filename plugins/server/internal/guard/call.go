@@ -45,6 +45,9 @@ func (c *call) Replied(_ uint64, r core.Reply) {
 	c.finish(r)
 }
 
+// HasLeft implements core.Leaver.
+func (c *call) HasLeft(uint64) bool { return c.request.IsAbandoned() }
+
 // isOutdated reports whether the call has changed nothing, and was checked by a policy that does
 // not hold any more.
 func (c *call) isOutdated(r *core.Reply) bool {
