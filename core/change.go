@@ -37,6 +37,9 @@ type Change struct {
 	// Places, without steps, makes votes belong to disks: see Membership.Placed. Nodes of earlier
 	// versions cannot be members afterwards.
 	Places bool `json:"places,omitempty"`
+	// Level, without steps, raises the feature level, and implies Places. Nodes that do not support
+	// the level cannot be members afterwards.
+	Level FeatureLevel `json:"level,omitempty"`
 	// User is who asks. The node sets it while access control is on; clients must not.
 	User string `json:"user,omitempty"`
 }
@@ -82,10 +85,11 @@ func DecodeChange(src []byte) (c Change, err error) {
 	if err = decodeStrictly(src, &c); err != nil {
 		return Change{}, err
 	}
-	if c.Places && len(c.Steps) > 0 {
-		return Change{}, fmt.Errorf("%w: places and steps at once", ErrChange)
+	upgrades := c.Places || c.Level != 0
+	if upgrades && len(c.Steps) > 0 {
+		return Change{}, fmt.Errorf("%w: an upgrade cannot be combined with steps", ErrChange)
 	}
-	if len(c.Steps) == 0 && !c.Places || len(c.Steps) > MaxMembers {
+	if len(c.Steps) == 0 && !upgrades || len(c.Steps) > MaxMembers {
 		return Change{}, fmt.Errorf("%w: %d steps, want 1 to %d", ErrChange, len(c.Steps), MaxMembers)
 	}
 	return c, nil

@@ -112,7 +112,7 @@ func (m Membership) Gone(id NodeID) bool {
 // Succeeded returns the membership with these members, in ascending order, as a successor of m: the
 // IDs of other members are retired, and members that are no longer voters lose their places.
 func (m Membership) Succeeded(members []Member) Membership {
-	next := Membership{Members: members, Retired: m.Retired, Placed: m.Placed}
+	next := Membership{Members: members, Retired: m.Retired, Placed: m.Placed, Level: m.Level}
 	for i, member := range members {
 		if member.Disk != 0 && member.Role&seated == 0 {
 			next.Members = slices.Clone(next.Members)
@@ -129,7 +129,7 @@ func (m Membership) Succeeded(members []Member) Membership {
 
 // Follows returns an error that wraps ErrMembership if m must not follow before. Removed nodes must
 // stay removed, members that are left out must be retired, and only one place may change at a time,
-// from a disk to empty or from empty to a disk.
+// from a disk to empty or from empty to a disk. The feature level must not decrease.
 func (m Membership) Follows(before Membership) error {
 	for _, member := range m.Members {
 		if _, stays := before.Find(member.ID); !stays && before.Retired.Has(member.ID) {
@@ -138,7 +138,7 @@ func (m Membership) Follows(before Membership) error {
 		}
 	}
 	want := before.Succeeded(m.Members)
-	want.Placed = m.Placed
+	want.Placed, want.Level = m.Placed, max(m.Level, before.Level)
 	if !m.Equal(want) {
 		return fmt.Errorf("%w: got %v, after %v want %v", ErrMembership, m, before, want)
 	}

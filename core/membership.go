@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -49,6 +50,7 @@ type Member struct {
 //     most MaxRetired.
 //  6. Only voters and outgoing voters of a placed membership have a disk. More than half of the
 //     places of each set are filled, because nothing could be committed otherwise.
+//  7. Level is zero, or above FeatureLevel2 in a placed membership.
 type Membership struct {
 	Members []Member
 	Retired Retired
@@ -57,6 +59,10 @@ type Membership struct {
 	// runs on Member.Disk. Otherwise it counts with any disk, as in earlier versions, which cannot
 	// decode a placed membership.
 	Placed bool
+
+	// Level is the feature level if it is above FeatureLevel2, else zero: see FeatureLevel. Earlier
+	// versions cannot decode a membership that has one.
+	Level FeatureLevel
 }
 
 // ErrMembership is returned by Check and DecodeMembership for an invalid membership.
@@ -90,10 +96,7 @@ func (m Membership) Check() error {
 	if voters == 0 {
 		return fmt.Errorf("%w: no voter", ErrMembership)
 	}
-	if err := m.checkPlaces(); err != nil {
-		return err
-	}
-	return m.checkRetired()
+	return cmp.Or(m.checkPlaces(), m.checkLevel(), m.checkRetired())
 }
 
 // Find returns the member with this ID.
@@ -117,15 +120,15 @@ func (m Membership) With(roles Role) []NodeID {
 	return ids
 }
 
-// Equal reports whether both have the same members with the same roles, addresses and disks, and
-// the same retired IDs.
+// Equal reports whether both have the same members with the same roles, addresses and disks, the
+// same retired IDs and the same feature level.
 func (m Membership) Equal(o Membership) bool {
 	return slices.Equal(m.Members, o.Members) && m.Retired.Floor == o.Retired.Floor &&
-		slices.Equal(m.Retired.IDs, o.Retired.IDs) && m.Placed == o.Placed
+		slices.Equal(m.Retired.IDs, o.Retired.IDs) && m.Placed == o.Placed && m.Level == o.Level
 }
 
 // String returns a description such as voters=1,2,3 learners=4. The other parts are outgoing,
-// joining, places (the disks of the voters) and retired.
+// joining, places (the disks of the voters), level and retired.
 func (m Membership) String() string {
 	var parts []string
 	for _, r := range []struct {
@@ -138,6 +141,9 @@ func (m Membership) String() string {
 	}
 	if m.Placed {
 		parts = append(parts, "places="+m.places())
+	}
+	if m.Level != 0 {
+		parts = append(parts, fmt.Sprintf("level=%d", m.Level))
 	}
 	if m.Retired.Floor > 0 {
 		parts = append(parts, fmt.Sprintf("retired<=%d", m.Retired.Floor))
@@ -156,7 +162,8 @@ func list(ids []NodeID) string {
 // AppendBinary appends the canonical encoding of m to dst: equal memberships give equal bytes.
 //
 //	count   uvarint                   number of members, ≤ MaxMembers; plus 128 if any id is retired,
-//	                                  plus 256 if the membership is placed
+//	                                  plus 256 if it is placed, plus 512 if it has a Level
+//	level   1 byte                    if it has a Level
 //	then for each member
 //	id      uvarint
 //	role    1 byte
@@ -178,7 +185,11 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 	if m.Placed {
 		count += placesFollow
 	}
-	dst = binary.AppendUvarint(dst, count)
+	if m.Level != 0 {
+		dst = append(binary.AppendUvarint(dst, count+levelFollows), byte(m.Level))
+	} else {
+		dst = binary.AppendUvarint(dst, count)
+	}
 	for _, member := range m.Members {
 		dst = binary.AppendUvarint(dst, uint64(member.ID))
 		dst = append(dst, byte(member.Role))
@@ -197,16 +208,23 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 // DecodeMembership decodes the encoding of AppendBinary and returns the bytes after it. It returns
 // ErrMembership for an encoding that is truncated, exceeds a limit, or violates an invariant.
 func DecodeMembership(src []byte) (Membership, []byte, error) {
-	count, src, err := uvarint(src, placesFollow+retiredFollow+MaxMembers)
+	count, src, err := uvarint(src, levelFollows+placesFollow+retiredFollow+MaxMembers)
 	placed, retired := count&placesFollow != 0, count&retiredFollow != 0
-	count &^= placesFollow | retiredFollow
+	var level FeatureLevel
+	if err == nil && count&levelFollows != 0 {
+		if len(src) == 0 || src[0] == 0 {
+			return Membership{}, nil, fmt.Errorf("%w: no level where one is announced", ErrMembership)
+		}
+		level, src = FeatureLevel(src[0]), src[1:]
+	}
+	count &^= levelFollows | placesFollow | retiredFollow
 	if err == nil && count > MaxMembers {
 		err = fmt.Errorf("%d exceeds limit %d", count, MaxMembers)
 	}
 	if err != nil {
 		return Membership{}, nil, fmt.Errorf("%w: count: %w", ErrMembership, err)
 	}
-	m := Membership{Members: make([]Member, 0, count), Placed: placed}
+	m := Membership{Members: make([]Member, 0, count), Placed: placed, Level: level}
 	for range count {
 		var member Member
 		if member, src, err = decodeMember(src, placed); err != nil {

@@ -79,7 +79,7 @@ func TestSnapshotMetaSurvivesEncoding(t *testing.T) {
 }
 
 func TestSnapshotMetaHasABound(t *testing.T) {
-	meta := core.SnapshotMeta{Membership: core.Membership{Placed: true}}
+	meta := core.SnapshotMeta{Membership: core.Membership{Placed: true, Level: core.FeatureLevel3}}
 	for n := range core.NodeID(core.MaxMembers) {
 		meta.Membership.Members = append(meta.Membership.Members, core.Member{Role: core.Voter, Disk: 1,
 			ID: math.MaxUint64 - core.MaxMembers + n, Addr: core.Addr(make([]byte, core.MaxAddrBytes))})

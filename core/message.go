@@ -9,7 +9,8 @@ import (
 type MessageKind uint8
 
 // The kinds of message. Each comment names the fields that the kind uses, apart from Group, From,
-// To and Term, and from those of History and Disk, which earlier versions leave zero and ignore.
+// To and Term, and from those of History, Disk and FeatureLevel, which earlier versions leave zero
+// and ignore.
 const (
 	// MsgPreVote asks whether the receiver would vote for the sender (thesis §9.6): Log (last
 	// position of the candidate), Data (the address of the candidate, in case the receiver does not
@@ -146,6 +147,10 @@ func (m Message) String() string {
 	if d := m.Candidate(); d != 0 {
 		fmt.Fprintf(&b, " candidate=%x", uint64(d))
 		m.SetCandidate(0)
+	}
+	if level := m.FeatureLevel(); level != 0 {
+		fmt.Fprintf(&b, " level=%d", level)
+		m.SetFeatureLevel(0)
 	}
 	if h := m.History(); h != 0 {
 		fmt.Fprintf(&b, " history=%x", uint64(h))

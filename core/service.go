@@ -208,6 +208,10 @@ type GroupStatus struct {
 	Members       []MemberStatus `json:"members"`
 	Placed        bool           `json:"placed,omitempty"` // votes belong to disks, not to nodes
 
+	// FeatureLevel is that of the newest membership. Earlier versions report none; Placed tells
+	// their two levels apart.
+	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
+
 	// SnapshotFailure says why the newest attempts to take a snapshot have failed; nil: they have
 	// not.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`
@@ -247,6 +251,8 @@ type MemberStatus struct {
 	Disk DiskID `json:"disk,omitzero"`
 	// Place says why a voter does not count, of a placed group: PlaceEmpty or PlaceTaken.
 	Place string `json:"place,omitempty"`
+	// FeatureLevel is the highest that the member has announced to the leader. Zero: none.
+	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
 }
 
 // What MemberStatus.Place says of a voter that does not count.

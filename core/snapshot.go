@@ -23,6 +23,7 @@ const snapshotFixed = 5 * 8
 
 // MaxSnapshotMetaBytes bounds an encoded SnapshotMeta that passes Membership.Check: its fixed part,
 // two counts, a floor, and what there may be of members, with their disks, and of retired ids.
+// The byte of the level fits too, because the steps between retired ids cannot all be the longest.
 const MaxSnapshotMetaBytes = snapshotFixed + 2*2 + binary.MaxVarintLen64 +
 	MaxMembers*(binary.MaxVarintLen64+1+2+MaxAddrBytes+8) + MaxRetired*binary.MaxVarintLen64
 

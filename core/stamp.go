@@ -9,6 +9,26 @@ package core
 //	AppendEntries               Token    Offset: the one that it is meant for   -
 //	AppendEntriesReply          -        Offset: the one that answers           -
 //	InstallSnapshot, its chunks Token    -                                      -
+//
+// Likewise, Commit of the three replies has the highest feature level that their sender supports.
+
+// FeatureLevel returns the highest level that the sender of a reply supports. It is zero if the
+// sender announces none, as versions without FeatureLevel3 do.
+func (m *Message) FeatureLevel() FeatureLevel {
+	switch m.Kind {
+	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
+		return FeatureLevel(min(m.Commit, 255))
+	}
+	return 0
+}
+
+// SetFeatureLevel sets the result of FeatureLevel, for the kinds that have a field for it.
+func (m *Message) SetFeatureLevel(level FeatureLevel) {
+	switch m.Kind {
+	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
+		m.Commit = Index(level)
+	}
+}
 
 // History returns the history of the node that sent m, or zero if it knows none or is of an earlier
 // version.

@@ -9,8 +9,19 @@ import (
 
 // LanguageOf returns the newest version of the language that all nodes of a group know.
 func LanguageOf(g core.GroupStatus) uint32 {
-	if g.Placed { // which the first released version does not understand
-		return NewestLanguage
+	if g.Placed { // nodes of earlier versions report no feature level
+		return languageAt(max(g.FeatureLevel, core.FeatureLevel2))
+	}
+	return OldestLanguage
+}
+
+// languageAt returns the newest version of the language that a feature level allows.
+func languageAt(level core.FeatureLevel) uint32 {
+	switch {
+	case level >= core.FeatureLevel3:
+		return 7
+	case level == core.FeatureLevel2:
+		return 6
 	}
 	return OldestLanguage
 }
@@ -78,12 +89,21 @@ func (m *Machine) Admit(data []byte) *core.Failure {
 	return m.installed.Load().types.check(script.Command, data)
 }
 
-// AdmitBesideEarlier is Admit for a group that may have nodes of the first released version.
-func (m *Machine) AdmitBesideEarlier(data []byte) *core.Failure {
-	if language := Needs(data); language > OldestLanguage {
+// AdmitAt returns why a command needs a higher feature level than the group has, or nil. A leader
+// calls it after Admit.
+func (m *Machine) AdmitAt(level core.FeatureLevel, data []byte) *core.Failure {
+	if languageAt(level) == NewestLanguage {
+		return nil
+	}
+	if language := Needs(data); language > languageAt(level) {
 		return script.Failed(Refused, fmt.Sprintf("a script in version %d of the language stops nodes "+
 			"of earlier versions, which the cluster can have until raft-client cluster upgrade has run",
 			language)).Failure
 	}
 	return nil
+}
+
+// AdmitBesideEarlier is AdmitAt for core.FeatureLevel1.
+func (m *Machine) AdmitBesideEarlier(data []byte) *core.Failure {
+	return m.AdmitAt(core.FeatureLevel1, data)
 }

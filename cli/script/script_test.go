@@ -21,6 +21,9 @@ const hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
 // version of the language.
 func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 	groups := []core.GroupStatus{{Group: core.DefaultGroup, Placed: !earlier}}
+	if !earlier {
+		groups[0].FeatureLevel = core.FeatureLevel3
+	}
 	installed := map[string]any{"name": "kv", "version": 2, "hash": "22ff", "index": 9}
 	nodes := map[string]core.NodeStatus{"127.0.0.1:8101": {Groups: groups}}
 	return &connecttest.Cluster{Nodes: nodes, Answer: func(call string) (any, error) {
@@ -112,7 +115,7 @@ func TestScriptCommands(t *testing.T) {
 			"@script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
 		{"upgrade", []string{"upgrade"}, nil, "@script @rehearse @upgrade", connecttest.Outcome{
-			Out: "OK version=2 hash=22ff index=9 language=6\n"}},
+			Out: "OK version=2 hash=22ff index=9 language=7\n"}},
 		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @rehearse",
 			connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,

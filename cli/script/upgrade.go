@@ -55,11 +55,18 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		}
 		text, _ := running["source"].(string)
 		src := scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
-		switch {
-		case language == scripting.OldestLanguage:
+		switch fmt.Sprint(running["language"]) {
+		case fmt.Sprint(scripting.NewestLanguage):
+			return printUpgraded(o.Options, running, scripting.NewestLanguage)
+		case fmt.Sprint(language):
 			return &refusal{s.upgradeFirst(ctx)}
-		case fmt.Sprint(running["language"]) == fmt.Sprint(language):
-			return printUpgraded(o.Options, running, language)
+		}
+		if language == scripting.OldestLanguage {
+			return &refusal{s.upgradeFirst(ctx)}
+		}
+		if language < scripting.NewestLanguage {
+			fmt.Fprintf(o.Err, "warning: version %d of the language needs raft-client cluster upgrade\n",
+				scripting.NewestLanguage)
 		}
 		printWarnings(o.Options, src)
 		data, err = scripting.EncodeRehearseIn(src, language)
@@ -84,7 +91,7 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 func (s session) upgradeFirst(ctx context.Context) error {
 	why := "raft-client cluster upgrade has to run first"
 	var failure *core.Failure
-	if _, _, err := s.CountVotesByDisk(ctx, true); errors.As(err, &failure) {
+	if _, _, err := s.Upgrade(ctx, true); errors.As(err, &failure) {
 		why += ", and cannot yet: " + failure.Message
 	}
 	return &core.Failure{Code: scripting.Refused, Message: why}

@@ -119,6 +119,10 @@ func (g *group) reply(c *Call, r core.Reply, out *Effects) {
 func nextMembership(
 	s raft.Status, change core.Change,
 ) (next []core.Member, first core.Membership, err error) {
+	if change.Level != 0 {
+		first, err = raiseLevel(s, change.Level)
+		return first.Members, first, err
+	}
 	if change.Places {
 		first, err = placeDisks(s)
 		return first.Members, first, err

@@ -77,6 +77,10 @@ type Config struct {
 	// group: while votes belong to nodes, see core.Membership.Placed. Default: Admit.
 	AdmitBesideEarlier func(kind core.RequestKind, data []byte) *core.Failure
 
+	// AdmitAt replaces Admit and AdmitBesideEarlier, if it is set. It also gets the feature level of
+	// the newest membership in the leader's log, which precedes the request.
+	AdmitAt func(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure
+
 	// MaxForwards bounds the commands passed on to the leader and not yet answered. Default 16,384.
 	MaxForwards int
 

@@ -70,6 +70,9 @@ func (g *group) handleAsLeader(
 
 // refusal returns why a request must not get into the log, or nil.
 func (g *group) refusal(kind core.RequestKind, data []byte) *core.Failure {
+	if g.config.AdmitAt != nil {
+		return g.config.AdmitAt(g.raft.MembershipAt(math.MaxUint64).FeatureLevel(), kind, data)
+	}
 	admit := g.config.Admit
 	if g.config.AdmitBesideEarlier != nil && !g.raft.MembershipAt(math.MaxUint64).Placed {
 		admit = g.config.AdmitBesideEarlier

@@ -30,6 +30,7 @@ func (g *group) status() core.GroupStatus {
 		CommitIndex: s.Commit, AppliedIndex: s.Applied,
 		FirstIndex: s.First, LastIndex: s.Last, SnapshotIndex: s.Snapshot,
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
+		FeatureLevel: s.Membership.FeatureLevel(),
 	}
 	for _, p := range s.Peers {
 		m := core.MemberStatus{
@@ -38,7 +39,7 @@ func (g *group) status() core.GroupStatus {
 			Disk:     p.Member.Disk, Place: placeProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk = p.Disk
+			m.Disk, m.FeatureLevel = p.Disk, p.Level
 		} else if m.Place == core.PlaceTaken {
 			m.Place = "" // only the leader knows the disks of others
 		}

@@ -70,7 +70,8 @@ func (r *Raft) promoteLearners(m core.Membership) []core.Member {
 	var next []core.Member
 	for i, member := range m.Members {
 		p := &r.peers[i]
-		if member.Role&core.Joining == 0 || !p.current || m.Placed && p.disk == 0 {
+		if member.Role&core.Joining == 0 || !p.current || m.Placed && p.disk == 0 ||
+			!r.supportsLevel(p) {
 			continue
 		}
 		if next == nil {

@@ -50,6 +50,10 @@ type Config struct {
 	// not to the node: see core.Membership.Placed. If it is zero they belong to the node, and a new
 	// group has a membership without places.
 	Disk core.DiskID
+	// FeatureLevel is the highest level that this replica supports. It is announced in replies, and
+	// a new group begins at the lowest one among the voters that elect its first leader. It needs
+	// Disk. Default: none is announced, and a group stays at core.FeatureLevel2 or below.
+	FeatureLevel core.FeatureLevel
 	// Lost says that this replica had a log and lost it, so the group exists. While its log is
 	// empty, the replica neither campaigns nor votes for a candidate whose log is empty too.
 	Lost bool

@@ -142,7 +142,7 @@ func (r *Raft) recordVote(m core.Message) {
 	if p == nil || p.vote != votePending || m.Candidate() != 0 && m.Candidate() != r.config.Disk {
 		return // an answer to another disk of this node does not count
 	}
-	p.vote, p.disk = voteGranted, m.Disk()
+	p.vote, p.disk, p.level = voteGranted, m.Disk(), m.FeatureLevel()
 	r.updateCounts(p)
 	if m.Reject || !r.voteCounts(r.membership(), p.member, p.disk) {
 		p.vote = voteRejected
@@ -276,9 +276,9 @@ func (r *Raft) becomeLeader() {
 	for i := range r.peers {
 		p := &r.peers[i]
 		if p.vote == votePending && p.id != r.config.ID {
-			p.disk = p.member.Disk
+			p.disk, p.level = p.member.Disk, r.membership().Level
 		}
-		*p = peer{id: p.id, member: p.member, disk: p.disk, next: r.log.last.Index + 1}
+		*p = peer{id: p.id, member: p.member, disk: p.disk, level: p.level, next: r.log.last.Index + 1}
 		if p.id == r.config.ID {
 			p.match = r.log.durable
 		}

@@ -97,12 +97,12 @@ func (r *Raft) updatePeers() {
 	r.voters = quorum.FromMembership(newest)
 	peers := make([]peer, 0, len(newest.Members))
 	for _, member := range newest.Members {
-		p := peer{id: member.ID, disk: member.Disk, next: r.log.last.Index + 1}
+		p := peer{id: member.ID, disk: member.Disk, level: newest.Level, next: r.log.last.Index + 1}
 		if old := r.peer(member.ID); old != nil {
 			p = *old
 		}
 		if member.ID == r.config.ID {
-			p.match, p.disk = r.log.durable, r.config.Disk
+			p.match, p.disk, p.level = r.log.durable, r.config.Disk, r.config.FeatureLevel
 		}
 		p.member = member
 		r.updateCounts(&p)

@@ -270,6 +270,7 @@ func (r *Raft) address(m *core.Message) {
 		m.SetCandidate(r.config.Disk)
 	case core.MsgPreVoteReply, core.MsgVoteReply, core.MsgAppendReply:
 		m.SetDisk(r.config.Disk)
+		m.SetFeatureLevel(r.config.FeatureLevel)
 	}
 	if m.Term == 0 {
 		m.Term = r.term

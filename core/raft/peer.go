@@ -21,6 +21,8 @@ type peer struct {
 	disk   core.DiskID // the disk that answered last, or is assumed; zero: unknown
 	counts bool        // its votes and acknowledgements count: see updateCounts
 
+	level core.FeatureLevel // that it announced last, or is assumed to support; zero: none
+
 	state        PeerState
 	match        core.Index  // the last entry known to be durable there and equal to ours
 	next         core.Index  // the next entry to send

@@ -102,11 +102,16 @@ func (r *Raft) recordDisk(p *peer, m *core.Message) bool {
 func (r *Raft) placedCommitted() bool { return r.MembershipAt(r.commit).Placed }
 
 // mayReplicateTo reports whether a peer may receive the log. In a placed membership it must name
-// its disk, as replicas of earlier versions do not: they cannot decode the membership. Until the
+// its disk and support the feature level, because others cannot decode the membership. Until the
 // first placed membership is committed, only disks that count receive it: with a longer log,
 // another disk would refuse its vote to the voters that could still elect a different first leader.
 func (r *Raft) mayReplicateTo(p *peer) bool {
-	return !r.placed() || p.disk != 0 && (p.counts || r.placedCommitted())
+	return r.supportsLevel(p) && (!r.placed() || p.disk != 0 && (p.counts || r.placedCommitted()))
+}
+
+// supportsLevel reports whether a peer supports the feature level of the newest membership.
+func (r *Raft) supportsLevel(p *peer) bool {
+	return p.level >= r.memberships[len(r.memberships)-1].membership.Level
 }
 
 // firstPlaces returns the membership with which a new leader begins, and whether it differs from
@@ -117,15 +122,18 @@ func (r *Raft) firstPlaces() (core.Membership, bool) {
 	if !m.Placed && (r.config.Disk == 0 || r.log.last != core.Position{}) {
 		return m, false
 	}
-	named := true
+	named, level := true, r.config.FeatureLevel
 	next := m.Place(func(member core.Member) core.DiskID {
 		p := r.peer(member.ID)
 		if member.Disk != 0 || p.vote != voteGranted {
 			return member.Disk
 		}
-		named = named && p.disk != 0
+		named, level = named && p.disk != 0, min(level, p.level)
 		return p.disk
 	})
+	if !m.Placed {
+		next = next.AtLevel(level)
+	}
 	return next, named && !next.Equal(m)
 }
 
@@ -134,7 +142,7 @@ func (r *Raft) firstPlaces() (core.Membership, bool) {
 func (r *Raft) replaceDisk(m core.Membership) (core.Membership, bool) {
 	for i := range r.peers {
 		p := &r.peers[i]
-		if !m.Placed || p.counts || !r.voters.Has(p.id) || p.disk == 0 {
+		if !m.Placed || p.counts || !r.voters.Has(p.id) || p.disk == 0 || !r.supportsLevel(p) {
 			continue
 		}
 		disk := p.disk

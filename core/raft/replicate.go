@@ -241,7 +241,7 @@ func (r *Raft) handleAppendReply(m core.Message) {
 	if !r.recordDisk(p, &m) {
 		return
 	}
-	p.active, p.priority = true, m.Token
+	p.active, p.priority, p.level = true, m.Token, m.FeatureLevel()
 	if m.Round > p.confirmedRound {
 		p.confirmedRound = m.Round
 		r.confirmReads()

@@ -64,6 +64,8 @@ type Peer struct {
 	Current  bool       // at the last quorum check it held all that was committed at the one before
 	Barred   bool       // it has said that it must not lead
 	Differs  bool       // its committed entries differ from the leader's
+
+	Level core.FeatureLevel // the highest that it has announced, or is assumed to support
 }
 
 // Status is a description of a replica.
@@ -108,7 +110,7 @@ func (r *Raft) Status() Status {
 			ID: p.id, Member: p.member, Disk: p.disk, Counts: p.counts,
 			State: p.state, Match: p.match, Next: p.next,
 			Inflight: p.inflight.len(), Active: p.recentlyActive(), Current: p.current, Barred: p.barred(),
-			Differs: p.differs,
+			Differs: p.differs, Level: p.level,
 		})
 	}
 	return s

@@ -11,23 +11,20 @@ type admitter interface {
 	Admit(command []byte) *core.Failure
 }
 
-// earlierAdmitter is a machine that refuses commands which earlier versions cannot apply.
+// earlierAdmitter is a machine that refuses commands which need more than core.FeatureLevel1.
 type earlierAdmitter interface {
 	AdmitBesideEarlier(command []byte) *core.Failure
 }
 
-// admit returns why a leader must keep a command out of the log, with or without a session, or nil.
-func (p *parts) admit(kind core.RequestKind, data []byte) *core.Failure {
-	command, ok, f := commandIn(kind, data)
-	if !ok {
-		return f
-	}
-	return p.admitCommand(command)
+// levelAdmitter is a machine that refuses commands which need more than a given feature level.
+type levelAdmitter interface {
+	AdmitAt(level core.FeatureLevel, command []byte) *core.Failure
 }
 
-// admitBesideEarlier is admit for a group that can have nodes of earlier versions.
-func (p *parts) admitBesideEarlier(kind core.RequestKind, data []byte) *core.Failure {
-	if kind == core.RequestKeyed {
+// admit returns why the leader of a group at this feature level must keep a command out of the log,
+// with or without a session, or nil.
+func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
+	if level == core.FeatureLevel1 && kind == core.RequestKeyed {
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with a key is not possible " +
 			"beside nodes of earlier versions, which the cluster can have until raft-client cluster " +
 			"upgrade has run"}
@@ -36,20 +33,16 @@ func (p *parts) admitBesideEarlier(kind core.RequestKind, data []byte) *core.Fai
 	if !ok {
 		return f
 	}
-	if f := p.admitCommand(command); f != nil {
-		return f
-	}
-	if m, ok := p.made.(earlierAdmitter); ok {
-		return m.AdmitBesideEarlier(command)
-	}
-	return nil
-}
-
-func (p *parts) admitCommand(command []byte) *core.Failure {
 	if m, ok := p.made.(admitter); ok {
-		return m.Admit(command)
+		f = m.Admit(command)
 	}
-	return nil
+	if m, ok := p.made.(earlierAdmitter); ok && f == nil && level == core.FeatureLevel1 {
+		f = m.AdmitBesideEarlier(command)
+	}
+	if m, ok := p.made.(levelAdmitter); ok && f == nil {
+		f = m.AdmitAt(level, command)
+	}
+	return f
 }
 
 // commandIn returns the machine's command in a request, and whether there is one. It refuses a key
@@ -70,17 +63,17 @@ func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *
 }
 
 // admitUser is admit, after the check of the user.
-func (p *parts) admitUser(kind core.RequestKind, data []byte) *core.Failure {
-	if f := p.guard.Admit(kind, data); f != nil {
+func (p *parts) admitUser(
+	level core.FeatureLevel, kind core.RequestKind, data []byte,
+) (f *core.Failure) {
+	if level == core.FeatureLevel1 {
+		f = p.guard.AdmitBesideEarlier(kind, data)
+	} else {
+		f = p.guard.Admit(kind, data)
+	}
+	if f != nil {
 		return f
 	}
-	return p.admit(p.guard.Unstamped(kind, data))
-}
-
-// admitUserBesideEarlier is admitBesideEarlier, after the check of the user.
-func (p *parts) admitUserBesideEarlier(kind core.RequestKind, data []byte) *core.Failure {
-	if f := p.guard.AdmitBesideEarlier(kind, data); f != nil {
-		return f
-	}
-	return p.admitBesideEarlier(p.guard.Unstamped(kind, data))
+	kind, data = p.guard.Unstamped(kind, data)
+	return p.admit(level, kind, data)
 }

@@ -120,10 +120,10 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 		{core.RequestKeyed, string(header) + "good", true},
 		{core.RequestSession, string(keyed) + "good", true},
 	} {
-		if got := p.admit(c.kind, []byte(c.data)); (got != nil) != c.refused {
+		if got := p.admit(core.FeatureLevel2, c.kind, []byte(c.data)); (got != nil) != c.refused {
 			t.Errorf("%+v: got %v", c, got)
 		}
-		got := p.admitBesideEarlier(c.kind, []byte(c.data))
+		got := p.admit(core.FeatureLevel1, c.kind, []byte(c.data))
 		if want := c.refused || c.kind == core.RequestKeyed; (got != nil) != want {
 			t.Errorf("%+v, beside earlier versions: got %v", c, got)
 		}

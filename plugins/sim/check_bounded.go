@@ -41,8 +41,11 @@ func (c *boundedChecker) Delivered(h *Host, m *core.Message) {
 	if m.Kind != core.MsgAppend && m.Kind != core.MsgAppendReply {
 		return
 	}
-	list := c.heard[h.ID]
-	c.heard[h.ID] = append(list[max(0, len(list)-maxHeard):], heardCommit{h.Now(), m.Commit})
+	list, commit := c.heard[h.ID], m.Commit
+	if m.Kind == core.MsgAppendReply {
+		commit = 0 // the field has the feature level
+	}
+	c.heard[h.ID] = append(list[max(0, len(list)-maxHeard):], heardCommit{h.Now(), commit})
 	c.unprocessed[h.ID]++
 }
 

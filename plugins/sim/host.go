@@ -125,6 +125,7 @@ func (h *Host) open() error {
 	settings.Raft.Seed = h.w.schedule.Uint64()
 	if h.namesDisk {
 		settings.Disk, settings.History = h.diskID, h.history
+		settings.Raft.FeatureLevel = core.NewestFeatureLevel()
 		settings.NewHistory = core.HistoryID(h.ID)<<32 + core.HistoryID(h.incarnation)
 	}
 	h.handler, err = node.NewHandler(node.Config{

@@ -107,7 +107,8 @@ func (s *oracle) mayExist(p core.Position) bool {
 
 // promoted returns m with all joining learners as voters.
 func promoted(m core.Membership) core.Membership {
-	next := core.Membership{Members: slices.Clone(m.Members), Retired: m.Retired, Placed: m.Placed}
+	next := m
+	next.Members = slices.Clone(m.Members)
 	for i := range next.Members {
 		if next.Members[i].Role&core.Joining != 0 {
 			next.Members[i].Role, next.Members[i].Disk = core.Voter, 1 // some disk

@@ -6,7 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// upgrader requests memberships that name disks, until one is committed.
+// upgrader requests the newest feature level, which names disks, until it is committed.
 type upgrader struct{ w *World }
 
 // upgrade restarts each host so that it names its disk, and then lets the leader add the disks to
@@ -31,7 +31,7 @@ func (u upgrader) ask() {
 		return
 	}
 	if h := w.Leader(); h != nil {
-		data, err := json.Marshal(core.Change{Places: true})
+		data, err := json.Marshal(core.Change{Level: core.NewestFeatureLevel()})
 		if err != nil {
 			w.Fail("workload", "encode a change: %v", err)
 			return

@@ -53,7 +53,8 @@ func TestSamplesHaveNoZeroField(t *testing.T) {
 	walk = func(path string, v reflect.Value) {
 		unsent := strings.HasSuffix(path, ".Entries.Client")
 		// What only a placed membership has is in transporttest.PlacedSample.
-		placed := strings.HasSuffix(path, ".Placed") || strings.HasSuffix(path, ".Disk")
+		placed := strings.HasSuffix(path, ".Placed") || strings.HasSuffix(path, ".Disk") ||
+			strings.HasSuffix(path, ".Level")
 		if v.IsZero() && !unsent && !placed {
 			t.Errorf("%s is zero", path)
 		}

@@ -25,10 +25,10 @@ type Options struct {
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "upgrade", Usage: "enable features that earlier versions do not support",
-		Description: "Makes the cluster count votes by disk instead of by node: a node that has\n" +
-			"lost its disk counts again only after it has caught up. Run it once, when all nodes run\n" +
-			"this version and answer. It cannot be undone, and excludes nodes of earlier versions.\n" +
-			"Clusters that were started with this version do not need it.\n\n" +
+		Description: "Raises the feature level of the cluster to that of this version: scripts can\n" +
+			"then run in the newest language, and votes are counted by disk. Run it once, when all\n" +
+			"nodes run this version and answer. It cannot be undone, and excludes nodes of earlier\n" +
+			"versions. Clusters that were started with this version do not need it.\n\n" +
 			"  raft-client cluster upgrade --plan\n" +
 			"  raft-client cluster upgrade",
 		Flags: append(connect.Flags(), connect.PlanFlag()),
@@ -45,6 +45,8 @@ type outcome struct {
 	Plan    bool                `json:"plan,omitempty"`
 	Done    bool                `json:"done"` // before this command ran
 	Members []core.MemberStatus `json:"members"`
+
+	FeatureLevel core.FeatureLevel `json:"feature_level"` // afterwards
 }
 
 func run(ctx context.Context, o Options) (outcome, error) {
@@ -57,14 +59,14 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	out := outcome{Plan: o.Plan}
+	out := outcome{Plan: o.Plan, FeatureLevel: core.NewestFeatureLevel()}
 	for _, g := range status.Groups {
-		if g.Group == core.DefaultGroup && g.Placed {
-			out.Done, out.Members = true, g.Members
+		if g.Group == core.DefaultGroup && g.FeatureLevel >= out.FeatureLevel {
+			out.Done, out.Members, out.FeatureLevel = true, g.Members, g.FeatureLevel
 			return out, nil
 		}
 	}
-	report, reply, err := s.CountVotesByDisk(ctx, o.Plan)
+	report, reply, err := s.Upgrade(ctx, o.Plan)
 	out.Members, out.Index = report.Members, reply.Index
 	if reply.Leader != 0 {
 		out.Leader = exit.Node(reply.Leader)
@@ -76,12 +78,15 @@ func run(ctx context.Context, o Options) (outcome, error) {
 func (out outcome) Text(w io.Writer) error {
 	switch {
 	case out.Done:
-		fmt.Fprintln(w, "nothing to do: votes are counted by disk already")
+		fmt.Fprintf(w, "nothing to do: the feature level is %d, and votes are counted by disk already\n",
+			out.FeatureLevel)
 	case out.Plan:
-		fmt.Fprintln(w, "nothing was changed; the plan, which cannot be undone, is:")
+		fmt.Fprintf(w, "nothing was changed; the plan, which cannot be undone, is feature level %d:\n",
+			out.FeatureLevel)
 	default:
-		fmt.Fprintf(w, "OK leader=%s index=%d\nvotes are counted by disk from now on\n",
-			strings.TrimPrefix(out.Leader, "node"), out.Index)
+		fmt.Fprintf(w, "OK leader=%s index=%d\n", strings.TrimPrefix(out.Leader, "node"), out.Index)
+		fmt.Fprintf(w, "the feature level is %d, and votes are counted by disk from now on\n",
+			out.FeatureLevel)
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tROLE\tDISK")

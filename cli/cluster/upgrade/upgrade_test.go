@@ -11,7 +11,7 @@ import (
 )
 
 // clusterForTest has two members, and answers a change with them or with an error.
-func clusterForTest(placed bool, err error) *connecttest.Cluster {
+func clusterForTest(level core.FeatureLevel, err error) *connecttest.Cluster {
 	members := []core.MemberStatus{
 		{ID: 1, Role: "voter", Disk: 0xab}, {ID: 2, Role: "learner"},
 	}
@@ -19,33 +19,37 @@ func clusterForTest(placed bool, err error) *connecttest.Cluster {
 	return &connecttest.Cluster{
 		Answer: func(string) (any, error) { return json.RawMessage(data), err },
 		Nodes: map[string]core.NodeStatus{"h:1": {Node: 1, Groups: []core.GroupStatus{
-			{Group: 1, Role: "leader", Leader: 1, Placed: placed, Members: members},
+			{Group: 1, Role: "leader", Leader: 1, Placed: true, FeatureLevel: level,
+				Members: members},
 		}}},
 	}
 }
 
 func TestUpgrade(t *testing.T) {
 	table := "NODE  ROLE     DISK\n1     voter    00000000000000ab\n2     learner  -\n"
-	old := &core.Failure{Code: "invalid", Message: `json: unknown field "places"`}
+	old := &core.Failure{Code: "invalid", Message: `json: unknown field "level"`}
 	for _, c := range []struct {
 		words     string
-		placed    bool
+		level     core.FeatureLevel
 		err       error
 		code      exit.Code
 		out, call string
 	}{
-		{"", false, nil, exit.OK, "OK leader=1 index=1\nvotes are counted by disk from now on\n" + table,
-			`change {"steps":null,"places":true}`},
-		{"--plan", false, nil, exit.OK,
-			"nothing was changed; the plan, which cannot be undone, is:\n" + table,
-			`change {"steps":null,"plan":true,"places":true}`},
-		{"", true, nil, exit.OK, "nothing to do: votes are counted by disk already\n" + table, ""},
-		{"--output json", true, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
-			`"role":"voter","disk":"00000000000000ab"},{"id":2,"addr":"","role":"learner"}]}` + "\n", ""},
-		{"", false, old, exit.Failed, `{"error":"invalid","message":"node 1, the leader, runs an ` +
-			`earlier version"}` + "\n", `change {"steps":null,"places":true}`},
+		{"", 2, nil, exit.OK, "OK leader=1 index=1\n" +
+			"the feature level is 3, and votes are counted by disk from now on\n" + table,
+			`change {"steps":null,"level":3}`},
+		{"--plan", 2, nil, exit.OK,
+			"nothing was changed; the plan, which cannot be undone, is feature level 3:\n" + table,
+			`change {"steps":null,"plan":true,"level":3}`},
+		{"", 3, nil, exit.OK,
+			"nothing to do: the feature level is 3, and votes are counted by disk already\n" + table, ""},
+		{"--output json", 3, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
+			`"role":"voter","disk":"00000000000000ab"},{"id":2,"addr":"","role":"learner"}],` +
+			`"feature_level":3}` + "\n", ""},
+		{"", 2, old, exit.Failed, `{"error":"invalid","message":"node 1, the leader, runs an ` +
+			`earlier version"}` + "\n", `change {"steps":null,"level":3}`},
 	} {
-		cluster := clusterForTest(c.placed, c.err)
+		cluster := clusterForTest(c.level, c.err)
 		line := append([]string{"upgrade", "--endpoints", "h:1"}, strings.Fields(c.words)...)
 		got := cluster.Run(t, New, "", line...)
 		if got.Code != c.code || got.Out != c.out || strings.Join(cluster.Calls, ";") != c.call {

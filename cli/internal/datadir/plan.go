@@ -55,7 +55,7 @@ func (v *recovery) onlyVoter(m core.Member) core.Member {
 
 // membersText returns m as text for operators, without the ids of disks.
 func membersText(m core.Membership) string {
-	m.Placed = false
+	m.Placed, m.Level = false, 0
 	return m.String()
 }
 

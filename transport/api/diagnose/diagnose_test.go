@@ -240,6 +240,10 @@ var problems = []struct {
 		leads.Placed, leads.Members[1].Disk = true, 7
 		leads.Members[2].Role, groupOf(&w[2]).AppliedIndex, leads.CommitIndex = "joining", 0, 5000
 	}, "version_skew", "[3]", Error, "update the program of node 3"},
+	{func(w []Node) { // node 3 is of the second released version
+		leads := groupOf(&w[0])
+		leads.FeatureLevel, leads.Members[1].FeatureLevel = core.FeatureLevel3, core.FeatureLevel3
+	}, "version_skew", "[3]", Error, "update the program of node 3"},
 	{func(w []Node) { groupOf(&w[0]).Members[2].Role = "outgoing" }, "change_pending", "[3]", Warning,
 		"cluster members"},
 	{func(w []Node) { w[1].Status.Version = "2" }, "version_skew", "[1 2 3]", Warning, "one node " +

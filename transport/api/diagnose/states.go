@@ -54,11 +54,15 @@ func (v *View) settled() time.Duration {
 	return time.Duration(v.newest.Node.Status.Time - v.newest.Group.AppliedTime)
 }
 
-// isOutdated reports whether a member does not send the id of its disk, like earlier versions. In a
-// cluster that counts votes by disk, the leader sends nothing to such a node.
+// isOutdated reports whether a member does not support the feature level of the cluster. The leader
+// sends no entries to such a node.
 func (v *View) isOutdated(r *Replica) bool {
-	return v.Leader != nil && v.Leader.Group.Placed && r.Member != nil && r.Member.Alive &&
-		r.Member.Disk == 0
+	if v.Leader == nil || r.Member == nil || !r.Member.Alive {
+		return false
+	}
+	g := v.Leader.Group
+	return g.Placed && r.Member.Disk == 0 ||
+		g.FeatureLevel > core.FeatureLevel2 && r.Member.FeatureLevel < g.FeatureLevel
 }
 
 func outdated(v *View, r *Replica) *Finding {
@@ -67,7 +71,7 @@ func outdated(v *View, r *Replica) *Finding {
 	}
 	f := r.finding(Error, "version_skew", "the program of node %d is of an earlier version, which "+
 		"can take no part in this cluster", r.ID)
-	f.saw("it answers the leader and names no disk")
+	f.saw("it answers the leader, and does not support the feature level of the cluster")
 	f.next("update the program of node %d", r.ID)
 	return &f
 }

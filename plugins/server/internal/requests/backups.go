@@ -241,7 +241,7 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 // restored cluster has other members, and does not need them.
 func unplaced(m core.Membership) core.Membership {
 	m = m.Place(func(core.Member) core.DiskID { return 0 })
-	m.Placed = false
+	m.Placed, m.Level = false, 0
 	return m
 }
 

@@ -10,13 +10,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// CountVotesByDisk makes the cluster count votes by disk; with plan it only returns the report. If
+// Upgrade raises the cluster to the newest feature level; with plan it only returns the report. If
 // a member runs an earlier version, the error is a *core.Failure that names it.
-func (s *Session) CountVotesByDisk(
-	ctx context.Context, plan bool,
-) (core.ChangeReport, client.Reply, error) {
-	report, reply, err := s.Change(ctx, core.Change{Places: true, Plan: plan})
-	if f := (*core.Failure)(nil); errors.As(err, &f) && strings.Contains(f.Message, `"places"`) {
+func (s *Session) Upgrade(ctx context.Context, plan bool) (core.ChangeReport, client.Reply, error) {
+	report, reply, err := s.Change(ctx, core.Change{Level: core.NewestFeatureLevel(), Plan: plan})
+	if f := (*core.Failure)(nil); errors.As(err, &f) && strings.Contains(f.Message, `"level"`) {
 		leader := "the leader" // it does not know the field
 		if s, err := s.Status(ctx); err == nil && len(s.Groups) > 0 && s.Groups[0].Leader != 0 {
 			leader = fmt.Sprintf("node %d, the leader,", s.Groups[0].Leader)

@@ -1,0 +1,31 @@
+package engine
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+)
+
+// raiseLevel returns the membership at a higher feature level, placed if it was not. It returns an
+// error unless every member answers and has announced that level.
+func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, err error) {
+	if next = s.Membership; level <= next.FeatureLevel() {
+		return next, fmt.Errorf("%w: the feature level is %d already", errStep, next.FeatureLevel())
+	}
+	for _, p := range s.Peers {
+		switch {
+		case !p.Active && p.ID != s.ID:
+			return next, fmt.Errorf("%w: node %d does not answer", errStep, p.ID)
+		case p.Level < level:
+			return next, fmt.Errorf("%w: node %d runs an earlier version, without feature level %d",
+				errStep, p.ID, level)
+		}
+	}
+	if !next.Placed {
+		if next, err = placeDisks(s); err != nil {
+			return next, err
+		}
+	}
+	return next.AtLevel(level), nil
+}
