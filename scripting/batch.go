@@ -115,7 +115,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 		*o = openedBy(s, c, err, item.Data)
 		salt := uint64(MaxFired + 1 + i)
 		if item.Kind.IsCommand() {
-			m.freeRows()
+			m.freeUnpaced()
 			s.Reset()
 			return m.execute(e, o, salt)
 		}

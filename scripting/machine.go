@@ -61,6 +61,8 @@ type Machine struct {
 	live      *state.View // of space
 	effects   *effects.Store
 	expiry    atomic.Int64 // when the next row expires, in milliseconds, or effects.Never
+	freeing   atomic.Bool  // rows wait for @fire to free them
+	mayFree   int          // rows that the current entry may still free; see freePaced
 	spent     script.Usage // by the last command or query
 	ahead     lookahead
 	items     []item // of the command; see storeAll
@@ -255,6 +257,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Entry, s.Space, s.View, s.Effects = e, m.space, m.live, m.effects
 	s.User, s.IsTimer = m.user, salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
+	owned := m.ownedRows()
 	result, done := m.storeAll(o)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
@@ -273,6 +276,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	m.effects.Commit()
 	s.Release()
 	s.Effects, s.User = nil, ""
+	if result.Failure == nil && m.isPaced() {
+		m.freePaced(m.ownedRows() - owned)
+	}
 	return result
 }
 

@@ -128,9 +128,9 @@ func TestRowsWithinRowsEqualTheModel(t *testing.T) {
 	}
 }
 
-// TestWhatARowOwnedIsFreedLittleByLittle, and is out of sight at once.
+// TestWhatARowOwnedIsFreedLittleByLittle in version 6 of the language, and is out of sight at once.
 func TestWhatARowOwnedIsFreedLittleByLittle(t *testing.T) {
-	m := newMachine(t, shelvesSource())
+	m := machineIn(t, shelvesSource(), 6)
 	call := func(index int64, name string, args ...any) {
 		t.Helper()
 		entry := timedEntry(index, 1, encode(t, name, args...))

@@ -31,8 +31,12 @@ const fireCommand = "@fire"
 func Fire() []byte { return value.AppendString(value.AppendArray(nil, 1), fireCommand) }
 
 // NextTimer returns when the next timer is due or the next row expires, in milliseconds of log
-// time; ok is false if there is neither. It may be called from any goroutine.
+// time; ok is false if there is neither. From version 7 of the language on, the time is zero while
+// rows of deleted owners wait for Fire to free them. It may be called from any goroutine.
 func (m *Machine) NextTimer() (ms int64, ok bool) {
+	if m.freeing.Load() {
+		return 0, true
+	}
 	next := min(m.effects.NextTimer(), m.expiry.Load())
 	return next, next != effects.Never
 }
@@ -62,6 +66,9 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.effects.Notify()
+	if is := m.isPaced() && m.IsFreeing(); is != m.freeing.Load() {
+		m.freeing.Store(is)
+	}
 	if next, _ := m.NextTimer(); next != m.nextTold {
 		if m.nextTold = next; m.onTimer != nil {
 			m.onTimer()
@@ -70,7 +77,8 @@ func (m *Machine) notify() {
 }
 
 // fire executes the commands of the timers that are due, in order, each as a command of its own. It
-// leaves the rest to the next entry once they have used as many steps as one command may.
+// leaves the rest to the next entry once they have used as many steps as one command may. Then it
+// frees rows; see rowsFired.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
@@ -93,6 +101,9 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 		if err := m.reloadBroken(e.Index); err != nil {
 			return core.Result{}, err
 		}
+	}
+	if m.isPaced() {
+		m.freePaced(rowsFired)
 	}
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil

@@ -12,6 +12,10 @@ type Rules struct {
 	// FrozenModules freezes all modules after loading. Otherwise a module that is reachable only
 	// through require keeps changes between calls.
 	FrozenModules bool
+
+	// PacedFreeing frees the rows of deleted owners as fast as commands add rows, and by entries of
+	// its own while there are no others. Otherwise each entry frees 512. Package scripting does so.
+	PacedFreeing bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -20,6 +24,7 @@ func RulesOf(version uint32) Rules {
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
+		PacedFreeing:  since7,
 	}
 }
 

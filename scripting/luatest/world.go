@@ -114,8 +114,8 @@ func (w *world) advanceBy(to int64, fire func() error) error {
 			w.now = to
 			return nil
 		}
-		if due > w.now {
-			w.now, atOnce = due, 0
+		if due > w.now || due == 0 && w.machine.IsFreeing() { // freeing ends by itself
+			w.now, atOnce = max(w.now, due), 0
 		}
 		if err := fire(); err != nil {
 			return err

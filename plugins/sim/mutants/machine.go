@@ -21,5 +21,15 @@ var machine = []Mutant{
 		Old:  "return &snapshot{m.installed.Load().head, m.space.View(), m.effects.Space().View()}, nil",
 		New:  "return &snapshot{m.installed.Load().head, m.space.Live(), m.effects.Space().View()}, nil",
 		Test: "TestSnapshotIsStable", Package: "scripting",
+	}, {
+		Name: "language 7 frees rows as slowly as 6", File: "scripting/rows.go",
+		Old:  "return m.writer.Rules.PacedFreeing && len",
+		New:  "return false && len",
+		Test: "TestFreeingKeepsUpWithWrites", Package: "scripting",
+	}, {
+		Name: "language 6 frees rows as 7 does", File: "scripting/rows.go",
+		Old:  "return m.writer.Rules.PacedFreeing && len",
+		New:  "return len",
+		Test: "TestWhatARowOwnedIsFreedLittleByLittle", Package: "scripting",
 	},
 }

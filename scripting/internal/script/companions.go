@@ -41,12 +41,18 @@ func (o *MapOptions) Companions() (what []string) {
 	return what
 }
 
-// FindCompanions numbers the companions in the order of names.
+// FindCompanions numbers the companions in the order of names, and sets Owned.
 func (s *Script) FindCompanions() {
 	for i := range s.Collections {
+		if s.Collections[i].Of > 0 {
+			s.Owned = append(s.Owned, i)
+		}
 		for _, what := range s.Collections[i].Companions() {
 			at := len(s.Collections) + len(s.Companions)
 			s.Companions = append(s.Companions, Companion{i, at, what})
+			if what == RowIDs || what == DeletedRows {
+				s.Owned = append(s.Owned, at)
+			}
 		}
 	}
 }
