@@ -60,7 +60,8 @@ func TestFreeingKeepsUpWithWrites(t *testing.T) {
 	const rows = 4000
 	calls := batch.Batch{}
 	for range 5 {
-		calls.Items = append(calls.Items, batch.Item{Kind: batch.Command, Data: encode(t, "replace", rows)})
+		item := batch.Item{Kind: batch.Command, Data: encode(t, "replace", rows)}
+		calls.Items = append(calls.Items, item)
 	}
 	rounds := map[string][][]byte{
 		"batch": {calls.Append(nil)}, "timers": {encode(t, "later", rows), Fire()},

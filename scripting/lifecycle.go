@@ -80,10 +80,11 @@ func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
 // and language, the one that a rollback returns to first.
 func EncodeScript() ([]byte, error) { return EncodeCall(scriptQuery) }
 
-// EncodeRehearse makes the query that tries a push on a copy of the state, with ctx as of the last
-// entry applied. It returns a map of name, version, hash, from (the version that runs), replaces
-// (its hash), steps, memory, and of the maps before, after and hidden: how many items the
-// collections have, by name; hidden ones are kept, out of reach of the new script.
+// EncodeRehearse makes the query that tries a push on a copy of state and timers, with ctx as of
+// the last entry applied. It returns a map of name, version, hash, from (the version that runs),
+// replaces (its hash), steps, memory, and of the maps before, after and hidden: how many items the
+// collections have, by name; hidden ones are kept, out of reach of the new script. The command of
+// EncodePlan needs no copy.
 func EncodeRehearse(src Source) ([]byte, error) {
 	return EncodeRehearseIn(src, OldestLanguage)
 }

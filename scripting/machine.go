@@ -242,6 +242,9 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.effects.Begin(e.Index)
 	o := &m.ahead.others[n]
 	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
+		if p, ok := openPlan(name, *a); ok {
+			return m.plan(e, &p), nil
+		}
 		if do := commandOf(name); do != nil {
 			return do(m, e, a)
 		}

@@ -16,7 +16,7 @@ import (
 func (m *Machine) replaceScript(
 	e *core.Entry, next *installedScript, s *script.Script, past []scriptVersion,
 ) (core.Result, error) {
-	if failure := takeState(s, e, m.writer, m.space, m.effects); failure != nil {
+	if _, failure := takeState(s, e, m.writer, m.space, m.effects); failure != nil {
 		m.space.Rollback(0)
 		m.effects.Rollback(0)
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
@@ -30,43 +30,46 @@ func (m *Machine) replaceScript(
 
 // takeState arranges a space for the collections of s, which replaces the script other. Collections
 // keep their rows, and migrate changes them if s is the newer version. The caller commits, or rolls
-// back after a failure.
+// back: after a failure, or after it has called undo.
 func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
-) *core.Failure {
+) (undo func(), _ *core.Failure) {
 	for _, c := range s.Collections {
 		i := slices.IndexFunc(other.Collections, func(o script.Collection) bool {
 			return o.Name == c.Name
 		})
 		if i >= 0 && other.Collections[i].Single != c.Single {
-			return script.Failed(Refused, "'"+c.Name+"' is a map in one version and a value in the "+
-				"other; give it another name").Failure
+			return nil, script.Failed(Refused, "'"+c.Name+"' is a map in one version and a value in "+
+				"the other; give it another name").Failure
 		}
 	}
 	if why := orphans(s, other, space); why != "" {
-		return script.Failed(Refused, why).Failure
+		return nil, script.Failed(Refused, why).Failure
 	}
 	had := space.Names()
 	forgetCompanions(s, space)
-	undo, err := space.Arrange(s.Names())
+	unarrange, err := space.Arrange(s.Names())
 	if err != nil {
-		return script.Failed(Refused, err.Error()).Failure
+		return nil, script.Failed(Refused, err.Error()).Failure
 	}
 	unsort := space.Reorder(s.Orders())
+	undo = func() {
+		unsort()
+		unarrange()
+	}
 	for i, c := range s.Collections {
 		if !slices.Contains(had, c.Name) {
 			space.Set(i, s.Single, c.Initial)
 		}
 	}
 	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
-		return nil
+		return undo, nil
 	}
-	r := convert(s, e, space, fx, script.Migrate, other.Version)
-	if r.Failure != nil {
-		unsort()
+	if r := convert(s, e, space, fx, script.Migrate, other.Version); r.Failure != nil {
 		undo()
+		return nil, r.Failure
 	}
-	return r.Failure
+	return undo, nil
 }
 
 // convert calls migrate or rollback with a version. The caller commits or rolls back.

@@ -76,6 +76,7 @@ func Needs(command []byte) (language uint32) {
 	if ok && a.problem != "" {
 		return 0 // it will be refused
 	}
+	language, _ = planned(name, language)
 	return language
 }
 

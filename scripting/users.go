@@ -91,15 +91,19 @@ func reservedAction(name string, a *arguments) core.Action {
 	return access.Operation("script")
 }
 
-// noteOf describes a reserved command that changes the script.
+// noteOf describes a reserved command that changes the script, or is a plan.
 func noteOf(name string, a *arguments) string {
+	verb := "script " + name[1:]
+	if _, ok := openPlan(name, *a); ok {
+		verb += " --plan"
+	}
 	switch name {
 	case installCommand, pushCommand:
 		src, _ := a.source()
 		hash := sha256.Sum256(src.Text)
-		return fmt.Sprintf("script %s %s sha256:%x", name[1:], src.Name, hash[:6])
+		return fmt.Sprintf("%s %s sha256:%x", verb, src.Name, hash[:6])
 	case rollbackCommand, upgradeCommand:
-		return "script " + name[1:]
+		return verb
 	}
 	return ""
 }

@@ -2,6 +2,7 @@ package script
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -18,15 +20,16 @@ import (
 type PushOptions struct {
 	connect.Options
 	File string
-	Plan bool // only rehearse
+	Plan bool // only try
 }
 
 func checkCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "check", Usage: "test a new version on a copy of the state", ArgsUsage: "FILE",
-		Description: "Compiles a script, and runs its function migrate on a copy of the state. The\n" +
-			"cluster does not change. Prints the steps and the memory that migrate used, and the number\n" +
-			"of items in each collection before and after.\n\n" +
+		Name: "check", Usage: "test a new version on the state, and change nothing", ArgsUsage: "FILE",
+		Description: "Pushes a script in an entry that always rolls back. Commands wait while its\n" +
+			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
+			"items in each collection before and after. Until raft-client cluster upgrade has run, one\n" +
+			"node tests the script on a copy of the state instead.\n\n" +
 			"  raft-client script check kv2.lua",
 		Flags: connect.Flags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
@@ -38,8 +41,8 @@ func checkCommand(env connect.Env) *cli.Command {
 func pushCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "push", Usage: "install a new version", ArgsUsage: "FILE",
-		Description: "Tests a script as script check does. Then it replaces the running script, on\n" +
-			"all nodes at the same index of the log. If its function migrate fails, nothing changes.\n\n" +
+		Description: "Replaces the running script, on all nodes at the same index of the log. If the\n" +
+			"script is refused or its function migrate fails, nothing changes.\n\n" +
 			"  raft-client script push kv2.lua\n" +
 			"  raft-client script push kv2.lua --plan   # the same as check",
 		Flags: append(connect.Flags(), planFlag()),
@@ -49,7 +52,7 @@ func pushCommand(env connect.Env) *cli.Command {
 	}
 }
 
-// push rehearses the new version on one node and, without Plan, installs it through the log.
+// push installs the new version through the log or, with Plan, tries it.
 func push(ctx context.Context, o PushOptions) error {
 	src, err := scripting.ReadSource(o.File)
 	if err != nil {
@@ -60,6 +63,7 @@ func push(ctx context.Context, o PushOptions) error {
 
 // Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
+	o.NoSession = o.NoSession || o.Plan // a session would change the state
 	return withSession(o.Options, func(s session) error {
 		language, err := s.language(ctx)
 		if err != nil {
@@ -73,19 +77,18 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 			return err
 		}
 		printWarnings(o.Options, src)
-		data, err := scripting.EncodeRehearseIn(src, language)
-		report, err := s.query(ctx, data, err)
-		if err != nil {
-			return &refusal{err}
-		}
 		if o.Plan {
+			report, err := s.tryPush(ctx, src, language)
+			if err != nil {
+				return err
+			}
 			return printReport(o.Options, report)
 		}
-		from, err := report.hash("replaces")
+		from, err := s.replaced(ctx, src, language)
 		if err != nil {
 			return err
 		}
-		data, err = scripting.EncodePushIn(src, from, language)
+		data, err := scripting.EncodePushIn(src, from, language)
 		installed, err := s.command(ctx, data, err)
 		if err != nil {
 			return &refusal{err}
@@ -94,7 +97,53 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 	})
 }
 
-// printReport prints the result of a rehearsal.
+// replaced returns the hash of the script that a push replaces. A user who may push, but not read
+// the script, learns it from a trial.
+func (s session) replaced(
+	ctx context.Context, src scripting.Source, language uint32,
+) (hash [sha256.Size]byte, err error) {
+	data, err := scripting.EncodeScript()
+	running, err := s.query(ctx, data, err)
+	field := "hash"
+	if core.IsDenied(err) {
+		running, err = s.tryPush(ctx, src, language)
+		field = "replaces"
+	}
+	if err != nil {
+		return hash, err
+	}
+	return running.hash(field)
+}
+
+// planLanguage is the first version of the language whose clusters have plans.
+const planLanguage = 7
+
+// tryPush returns the report of a trial of a push.
+func (s session) tryPush(
+	ctx context.Context, src scripting.Source, language uint32,
+) (answer, error) {
+	data, err := scripting.EncodePlan(src, language)
+	return s.try(ctx, src, language, data, err)
+}
+
+// try returns the report of a plan or, in a cluster without plans, of a rehearsal of src. If err is
+// not nil, it returns err.
+func (s session) try(
+	ctx context.Context, src scripting.Source, language uint32, plan []byte, err error,
+) (answer, error) {
+	kind, data := core.RequestCommand, plan
+	if language < planLanguage {
+		kind = core.RequestQuery
+		data, err = scripting.EncodeRehearseIn(src, language)
+	}
+	report, err := s.call(ctx, kind, data, err)
+	if err != nil {
+		return nil, &refusal{err}
+	}
+	return report, nil
+}
+
+// printReport prints the result of a trial.
 func printReport(o connect.Options, a answer) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, a)

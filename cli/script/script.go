@@ -73,7 +73,7 @@ func isRefusal(err error) bool {
 	return true
 }
 
-// refusal is an error of a rehearsal or of a push.
+// refusal is an error of a trial or of a push.
 type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }

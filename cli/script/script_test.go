@@ -27,7 +27,7 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 	installed := map[string]any{"name": "kv", "version": 2, "hash": "22ff", "index": 9}
 	nodes := map[string]core.NodeStatus{"127.0.0.1:8101": {Groups: groups}}
 	return &connecttest.Cluster{Nodes: nodes, Answer: func(call string) (any, error) {
-		name := strings.Fields(strings.TrimPrefix(call, "query "))[0]
+		name := nameOf(call)
 		if failure := fail[name]; failure != nil {
 			return nil, failure
 		}
@@ -39,7 +39,7 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 					map[string]any{"version": 0, "hash": "00ee", "index": 1},
 				},
 			}, nil
-		case "@rehearse":
+		case "@rehearse", "@push(plan)", "@upgrade(plan)":
 			return map[string]any{
 				"name": "kv", "version": 2, "hash": "22ff", "index": 8, "from": 1, "replaces": hash1,
 				"steps": 12, "memory": 345, "before": map[string]any{"kv": 3, "old": 1},
@@ -92,31 +92,31 @@ func TestScriptCommands(t *testing.T) {
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
-		{"check", []string{"check", good}, nil, "@rehearse", connecttest.Outcome{Out: report}},
-		{"plan", []string{"push", good, "--plan"}, nil, "@rehearse", connecttest.Outcome{Out: report}},
-		{"check as json", []string{"check", good, "--output", "json"}, nil, "@rehearse",
+		{"check", []string{"check", good}, nil, "@push(plan)", connecttest.Outcome{Out: report}},
+		{"plan", []string{"push", good, "--plan"}, nil, "@push(plan)", connecttest.Outcome{Out: report}},
+		{"check as json", []string{"check", good, "--output", "json"}, nil, "@push(plan)",
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
 				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +
 				`","steps":12,"version":2}` + "\n"}},
-		{"push", []string{"push", good}, nil, "@rehearse @push", connecttest.Outcome{Out: ok}},
-		{"push as json", []string{"push", "--output", "json", good}, nil, "@rehearse @push",
+		{"push", []string{"push", good}, nil, "@script @push", connecttest.Outcome{Out: ok}},
+		{"push as json", []string{"push", "--output", "json", good}, nil, "@script @push",
 			connecttest.Outcome{Out: `{"hash":"22ff","index":9,"name":"kv","version":2}` + "\n"}},
-		{"migrate fails", []string{"push", good}, map[string]*core.Failure{"@rehearse": failure("mine")},
-			"@rehearse", connecttest.Outcome{Code: exit.Refused,
-				Out: `{"error":"mine","message":"why"}` + "\n"}},
-		{"migrate fails in the end", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("limit")}, "@rehearse @push",
+		{"migrate fails in a plan", []string{"check", good},
+			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@push(plan)",
+			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"mine","message":"why"}` + "\n"}},
+		{"migrate fails", []string{"push", good},
+			map[string]*core.Failure{"@push": failure("limit")}, "@script @push",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"limit","message":"why"}` + "\n"}},
 		{"somebody else was first", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("outdated")}, "@rehearse @push",
+			map[string]*core.Failure{"@push": failure("outdated")}, "@script @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
 		{"rollback", []string{"rollback"}, nil, "@script @rollback", connecttest.Outcome{Out: ok}},
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
 			"@script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
-		{"upgrade", []string{"upgrade"}, nil, "@script @rehearse @upgrade", connecttest.Outcome{
+		{"upgrade", []string{"upgrade"}, nil, "@script @upgrade", connecttest.Outcome{
 			Out: "OK version=2 hash=22ff index=9 language=7\n"}},
-		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @rehearse",
+		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @upgrade(plan)",
 			connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,
 			Out: `{"error":"refused","message":"next.lua:1: syntax error near the end of the file"}` +
@@ -146,7 +146,6 @@ func TestLanguageOfPush(t *testing.T) {
 		got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
 		call := fmt.Sprintf(",%d", want)
 		if got.Code != exit.OK || len(cluster.Calls) != 2 ||
-			!strings.HasSuffix(cluster.Calls[0], call+"]") ||
 			!strings.Contains(cluster.Calls[1], call+",") {
 			t.Errorf("earlier %t: got %+v by %.2000q", earlier, got, cluster.Calls)
 		}
@@ -174,9 +173,36 @@ func TestUpgradeWaitsForAllNodes(t *testing.T) {
 func names(c *connecttest.Cluster) string {
 	var names []string
 	for _, call := range c.Calls {
-		names = append(names, strings.Fields(strings.TrimPrefix(call, "query "))[0])
+		names = append(names, nameOf(call))
 	}
 	return strings.Join(names, " ")
+}
+
+// nameOf returns the name of a call, and marks plans.
+func nameOf(call string) string {
+	name := strings.Fields(strings.TrimPrefix(call, "query "))[0]
+	if strings.Contains(call, fmt.Sprint(1<<16+scripting.NewestLanguage, ",")) {
+		name += "(plan)"
+	}
+	return name
+}
+
+func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
+	for earlier, want := range map[bool]string{false: "@push(plan)", true: "@rehearse"} {
+		cluster := cluster(nil, earlier)
+		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
+		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
+			t.Errorf("got %+v by %s, want %s without a session", got, names(cluster), want)
+		}
+	}
+}
+
+func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
+	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}}, false)
+	got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
+	if want := "@script @push(plan) @push"; got.Code != exit.OK || names(cluster) != want {
+		t.Errorf("got %+v by %s, want %s", got, names(cluster), want)
+	}
 }
 
 func TestMissingFileIsUsage(t *testing.T) {

@@ -15,15 +15,15 @@ import (
 // UpgradeOptions are the options of upgrade.
 type UpgradeOptions struct {
 	connect.Options
-	Plan bool // only rehearse
+	Plan bool // only try
 }
 
 func upgradeCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "upgrade", Usage: "run the script in the newest version of the language",
 		Description: "A script runs in the version of the language that was the newest when it was\n" +
-			"installed. This command tests the running script in the newest version, prints warnings,\n" +
-			"and then changes to that version on all nodes at the same index of the log. The data stay\n" +
+			"installed. This command prints warnings about the running script, and then changes to the\n" +
+			"newest version on all nodes at the same index of the log, if it loads there. The data stay\n" +
 			"as they are, and script rollback returns to the previous version. A script push changes to\n" +
 			"the newest version, too. After an upgrade of the nodes from an earlier release, run\n" +
 			"raft-client cluster upgrade first.\n\n" +
@@ -36,9 +36,10 @@ func upgradeCommand(env connect.Env) *cli.Command {
 	}
 }
 
-// upgrade rehearses the running script in the newest version of the language and, without Plan,
-// makes the cluster run it in that version.
+// upgrade makes the cluster run its script in the newest version of the language or, with Plan,
+// tries that.
 func upgrade(ctx context.Context, o UpgradeOptions) error {
+	o.NoSession = o.NoSession || o.Plan // a session would change the state
 	return withSession(o.Options, func(s session) error {
 		data, err := scripting.EncodeScript()
 		running, err := s.query(ctx, data, err)
@@ -69,12 +70,12 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 				scripting.NewestLanguage)
 		}
 		printWarnings(o.Options, src)
-		data, err = scripting.EncodeRehearseIn(src, language)
-		report, err := s.query(ctx, data, err)
-		if err != nil {
-			return &refusal{err}
-		}
 		if o.Plan {
+			data, err = scripting.EncodeUpgradePlan(language)
+			report, err := s.try(ctx, src, language, data, err)
+			if err != nil {
+				return err
+			}
 			return printReport(o.Options, report)
 		}
 		data, err = scripting.EncodeUpgrade(from, language)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -402,6 +403,27 @@ func TestSlowQueryIsAnsweredInTheEnd(t *testing.T) {
 	if _, err := c.Do(t.Context(), get("x")); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestSlowRehearsalStaysOnOneNode(t *testing.T) {
+	inBubble(t, 3, func(t *testing.T, nodes cluster, n network) {
+		var asked atomic.Int64
+		for _, node := range nodes {
+			node.set(func(r core.Request) *core.Reply {
+				asked.Add(1)
+				time.AfterFunc(5*time.Second, func() { r.Caller.Replied(r.Token, *node.echo(r)) })
+				return nil
+			})
+		}
+		data, err := scripting.EncodeRehearse(scripting.Default())
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, AttemptTimeout: time.Second})
+		if _, err := c.Do(t.Context(), get(string(data))); err != nil || asked.Load() != 1 {
+			t.Errorf("got %v after %d attempts, want an answer after one", err, asked.Load())
+		}
+	})
 }
 
 // TestRollingRestartLosesNoCommand closes the servers under load, one after the other. Each command

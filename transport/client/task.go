@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -164,6 +165,10 @@ func (c *Client) rest(ctx context.Context, d time.Duration, t *task) error {
 	}
 }
 
+// rehearsal begins the query of scripting.EncodeRehearse. A node that gets it copies its state, so
+// it is not sent to the next node merely because it takes long.
+const rehearsal = "\x94\xa9@rehearse"
+
 // until returns the deadline of an attempt that begins now. The time for an attempt doubles after
 // each that timed out, so that a query that is slow on all nodes is answered in the end.
 func (c *Client) until(t *task) time.Time {
@@ -173,7 +178,8 @@ func (c *Client) until(t *task) time.Time {
 	}
 	t.asked = now
 	isQuery := t.op == wire.OpQuery || t.op == wire.OpAccess && !t.changesAccess
-	if !isQuery && t.op != wire.OpSession && t.op != wire.OpKeyed || t.request.Target != "" {
+	if !isQuery && t.op != wire.OpSession && t.op != wire.OpKeyed || t.request.Target != "" ||
+		bytes.HasPrefix(t.request.Data, []byte(rehearsal)) {
 		return t.deadline
 	}
 	if end := now.Add(c.config.AttemptTimeout << min(t.expired, 16)); end.Before(t.deadline) {

@@ -30,7 +30,7 @@ type Script struct {
 	Version           int
 	Collections       []Collection
 	Companions        []Companion
-	Owned             []int                // the collections with owned rows, or with the ids of their owners
+	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items

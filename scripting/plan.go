@@ -1,0 +1,127 @@
+package scripting
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// A plan is @push or @upgrade with planMark added to the version of the language. It replaces the
+// script on the real state, reports what happened, and always rolls back. It ignores the hash.
+//
+// A plan has no name of its own: a log of an earlier release may hold any name, whose result has to
+// stay unknown_command, and the machine cannot see the feature level. No such log goes on beyond a
+// plan, because to these releases it names an unknown language, at which their replicas stop. Needs
+// reports planLanguage or more, so that no leader proposes a plan beside them.
+const (
+	planMark     = 1 << 16
+	planLanguage = 7 // the first version of the language that a plan may name
+)
+
+// EncodePlan makes the command that tries a push of a script in a version of the language, from 7
+// on, and changes nothing. Its result is that of EncodeRehearse. All nodes need that version.
+func EncodePlan(src Source, language uint32) ([]byte, error) {
+	return EncodePushIn(src, [sha256.Size]byte{}, planMark+language)
+}
+
+// EncodeUpgradePlan is EncodePlan for the command of EncodeUpgrade.
+func EncodeUpgradePlan(language uint32) ([]byte, error) {
+	return EncodeUpgrade([sha256.Size]byte{}, planMark+language)
+}
+
+// planned returns the version of the language that an argument of a reserved command names, and
+// whether it makes the command a plan.
+func planned(name string, argument uint32) (language uint32, isPlan bool) {
+	language = argument - planMark
+	if name != installCommand && language >= planLanguage && knowsLanguage(language) {
+		return language, true
+	}
+	return argument, false
+}
+
+// plan has the arguments of a plan.
+type plan struct {
+	src       Source // of a push
+	language  uint32
+	isUpgrade bool
+}
+
+// openPlan returns the plan that a reserved command is, if it is one.
+func openPlan(name string, a arguments) (p plan, ok bool) {
+	switch name {
+	case pushCommand:
+		p.src, p.language = a.source()
+	case upgradeCommand:
+		p.isUpgrade, p.language = true, a.whole()
+	default:
+		return p, false
+	}
+	a.hash()
+	p.language, ok = planned(name, p.language)
+	return p, ok && a.end() == nil
+}
+
+// load loads the script that would replace the running one.
+func (p *plan) load(running *installedScript) (*installedScript, *script.Script, *core.Failure) {
+	if p.isUpgrade && running.program != nil {
+		return running.loadUpgraded(p.language)
+	}
+	return running.loadNext(p.src, p.language)
+}
+
+// plan executes a plan.
+func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
+	running := m.installed.Load()
+	next, s, failure := p.load(running)
+	if failure != nil {
+		return core.Result{Failure: failure}
+	}
+	t := trial{running: running, next: next, old: m.writer, s: s}
+	result := t.run(e, m.space, m.effects)
+	m.space.Commit() // of nothing; it frees the memory of what was rolled back
+	return result
+}
+
+// trial is a replacement of the script that is rolled back.
+type trial struct {
+	running, next *installedScript
+	old, s        *script.Script // their interpreters
+}
+
+// run migrates a state to the next script, rolls back, and returns the report that EncodeRehearse
+// describes.
+func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.Result {
+	defer fx.Rollback(0)
+	defer space.Rollback(0)
+	before, after, hidden := map[string]any{}, map[string]any{}, map[string]any{}
+	for name, n := range space.Live().Sizes() {
+		before[name] = n
+	}
+	undo, failure := takeState(t.s, e, t.old, space, fx)
+	if failure != nil {
+		return core.Result{Failure: failure}
+	}
+	defer undo()
+	declared := t.s.Names()
+	for name, n := range space.Live().Sizes() {
+		if slices.Contains(declared, name) {
+			after[name] = n
+		} else {
+			hidden[name] = n
+		}
+	}
+	var used script.Usage
+	if t.s.Has(script.Migrate) {
+		used = t.s.Used()
+	}
+	answer := t.next.installAt(e.Index, nil).describe()
+	answer["from"], answer["replaces"] = t.running.Version, hex.EncodeToString(t.running.Hash[:])
+	answer["before"], answer["after"], answer["hidden"] = before, after, hidden
+	answer["steps"], answer["memory"] = used.Steps, used.Bytes
+	return reply(answer)
+}
