@@ -83,6 +83,11 @@ func (p *Retry) repeats(err error) bool {
 // Sender submits requests to a service and waits for their outcomes, one at a time. The zero value
 // is ready for use. From its second request on, one that succeeds at once allocates nothing.
 type Sender struct {
+	// HasLeft, if set, reports whether the client has left although the context has not ended. The
+	// service may call it from any goroutine while a query runs, and end the query; see core.Leaver.
+	HasLeft func() bool
+
+	caller     core.Caller // passes replies to answer
 	request    [1]core.Request
 	answer     answer      // nil: none yet, or a reply may still arrive on the last one
 	timer      *time.Timer // for Retry.Timeout
@@ -136,8 +141,11 @@ func (s *Sender) WasUnknown() bool { return s.wasUnknown }
 func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, error) {
 	if s.answer == nil {
 		s.answer = make(answer, 1)
+		if s.caller = s.answer; s.HasLeft != nil {
+			s.caller = watchedAnswer{s.answer, s.HasLeft}
+		}
 	}
-	if r.Caller = s.answer; !t.end.IsZero() {
+	if r.Caller = s.caller; !t.end.IsZero() {
 		r.Deadline = t.end.UnixNano()
 	}
 	s.request[0] = r
@@ -149,7 +157,7 @@ func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, 
 	case <-s.expiry(t):
 	case <-t.ctx.Done():
 	}
-	if len(s.answer) > 0 { // both were ready
+	if !s.answer.put(core.Reply{}) { // both were ready
 		reply := <-s.answer
 		return reply, errorOf(&reply)
 	}
@@ -173,11 +181,34 @@ func (s *Sender) expiry(t limit) <-chan time.Time {
 	return s.timer.C
 }
 
-// answer is the core.Caller of one request at a time.
+// answer is the core.Leaver of one request at a time. It has room for one reply. A Sender that
+// stops waiting takes that room.
 type answer chan core.Reply
 
 // Replied implements core.Caller.
-func (a answer) Replied(_ uint64, r core.Reply) { a <- r }
+func (a answer) Replied(_ uint64, r core.Reply) { a.put(r) }
+
+// HasLeft implements core.Leaver.
+func (a answer) HasLeft(uint64) bool { return len(a) > 0 }
+
+// put stores a reply, and reports whether it is the first.
+func (a answer) put(r core.Reply) bool {
+	select {
+	case a <- r:
+		return true
+	default:
+		return false
+	}
+}
+
+// watchedAnswer is an answer for a Sender with HasLeft.
+type watchedAnswer struct {
+	answer
+	hasLeft func() bool
+}
+
+// HasLeft implements core.Leaver.
+func (a watchedAnswer) HasLeft(token uint64) bool { return a.answer.HasLeft(token) || a.hasLeft() }
 
 // isReading reports whether a request of this kind changes nothing.
 func isReading(k core.RequestKind) bool {

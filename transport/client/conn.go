@@ -65,12 +65,13 @@ type conn struct {
 	accepted bool // origin fits the client's cluster
 
 	mu           sync.Mutex
-	work         sync.Cond // wakes the writer: out has grown, or err is set
+	work         sync.Cond // wakes the writer: out or abandoned has grown, or err is set
 	waiting      []*exchange
 	head         int
 	flight       flight
 	out          []byte
 	stale        bool
+	abandoned    []uint64 // ids of dropped queries that were sent; the writer cancels them
 	taken        uint64
 	timer        *time.Timer // runs expire
 	wake         time.Time
@@ -211,6 +212,9 @@ func (c *conn) drop(x *exchange, err error) {
 	c.flight.remove(x)
 	if x.request.ID > c.taken {
 		x.request.ID, c.stale = 0, true
+	} else if x.request.Op == wire.OpQuery {
+		c.abandoned = append(c.abandoned, x.request.ID)
+		c.work.Signal()
 	}
 }
 
@@ -309,17 +313,23 @@ func (c *conn) write() {
 func (c *conn) collect(spare []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.removeDropped(); c.err == nil && len(c.out) == 0; c.removeDropped() {
-		for c.err == nil && len(c.out) == 0 {
+	for c.removeDropped(); c.isIdle(); c.removeDropped() {
+		for c.isIdle() {
 			c.work.Wait()
 		}
 		c.yield() // exchanges can be cancelled meanwhile
 	}
 	buf := c.out
-	c.out, c.taken = spare[:0], c.flight.last
+	for _, id := range c.abandoned {
+		buf = (&wire.Request{ID: id, Op: wire.OpCancel}).AppendFrame(buf)
+	}
+	c.out, c.taken, c.abandoned = spare[:0], c.flight.last, nil
 	c.fill()
 	return buf
 }
+
+// isIdle reports whether the writer has to wait.
+func (c *conn) isIdle() bool { return c.err == nil && len(c.out)+len(c.abandoned) == 0 }
 
 // yield runs other goroutines as long as they add requests: one write for all of them costs far
 // less, on both ends.
@@ -459,7 +469,7 @@ func (c *conn) fail(err error) {
 			x.request.ID = 0
 		}
 	}
-	c.waiting, c.head, c.flight, c.out = nil, 0, flight{}, nil
+	c.waiting, c.head, c.flight, c.out, c.abandoned = nil, 0, flight{}, nil, nil
 	c.timer.Stop()
 	for _, x := range lost {
 		x.settled, x.err = true, c.err

@@ -42,9 +42,15 @@ type Route struct {
 	First string // the endpoint of the first attempt
 }
 
-// Forward carries out a request of another client as Service does, and answers its Caller.
+// Forward carries out a request of another client as Service does, and answers its Caller. A query
+// whose client has left is given up when its current attempt has timed out.
 func (c *Client) Forward(r core.Request, route Route) {
-	c.start(dueBefore(r.Deadline), task{
+	ctx := dueBefore(r.Deadline)
+	if r.Kind == core.RequestQuery {
+		ctx.client, _ = r.Caller.(core.Leaver)
+		ctx.token = r.Token
+	}
+	c.start(ctx, task{
 		first: route.First, isForeignSession: r.Kind == core.RequestSession,
 		request: Request{
 			Group: r.Group, Kind: r.Kind, Level: r.Level, Data: r.Data, AtLeast: r.AtLeast, Trace: r.Trace,
@@ -103,6 +109,9 @@ func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal
 type due struct {
 	context.Context
 	at time.Time // zero: no deadline
+
+	client core.Leaver // of a query; may be nil
+	token  uint64
 }
 
 // dueBefore returns a context for a request with this deadline.
@@ -111,11 +120,19 @@ func dueBefore(deadline int64) due {
 		return due{Context: context.Background()}
 	}
 	end := time.Unix(0, deadline)
-	return due{context.Background(), end.Add(-min(max(time.Until(end)/10, 0), maxMargin))}
+	return due{Context: context.Background(), at: end.Add(-min(max(time.Until(end)/10, 0), maxMargin))}
 }
 
 // Deadline implements context.Context.
 func (d due) Deadline() (time.Time, bool) { return d.at, !d.at.IsZero() }
+
+// Err reports that the client has left. It is read between attempts.
+func (d due) Err() error {
+	if d.client != nil && d.client.HasLeft(d.token) {
+		return context.Canceled
+	}
+	return nil
+}
 
 // replyOf returns a result of the client as a node would give it.
 func replyOf(r Reply, err error) core.Reply {

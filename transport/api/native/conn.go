@@ -85,6 +85,7 @@ type conn struct {
 	spare      []byte // reused as the next out
 	finalReply wire.Reply
 	cause      error
+	cancelled  map[uint64]bool // ids of OpCancel; at most MaxInFlight
 
 	pending  int       // bytes in full
 	held     int       // bytes counted in the budget, see updateBudget
@@ -304,6 +305,10 @@ func (c *conn) readBatch(limit int) error {
 		payload, err := c.frames.Next()
 		if err == nil {
 			err = request.Decode(payload)
+		}
+		if err == nil && request.Op == wire.OpCancel {
+			c.cancel(request.ID)
+			continue
 		}
 		if err == nil {
 			err = c.identify(request.Credentials)

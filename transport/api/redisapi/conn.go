@@ -18,6 +18,7 @@ type conn struct {
 	link   net.Conn
 	opened time.Time
 	in     input
+	hangUp hangUp
 	out    output // for any goroutine
 	w      writer // the replies that are not in out yet
 	name   []byte // of the current command, in small letters
@@ -45,6 +46,7 @@ func newConn(s *Server, link net.Conn, id int64) *conn {
 		out:   output{link: link, budget: s.budget, ready: make(chan struct{}, 1)},
 		feeds: map[feedKey]*feed{}, channels: [2]map[string]bool{{}, {}},
 	}
+	c.hangUp.in, c.hangUp.draining = &c.in, s.draining
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
 	return c

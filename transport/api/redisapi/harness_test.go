@@ -26,6 +26,8 @@ type node struct {
 	links   chan net.Conn
 	entries atomic.Int64 // commands that were submitted
 	lose    atomic.Int64 // so many of the next ones are applied, but their outcome is unknown
+	slow    atomic.Int64 // the next query runs for so many milliseconds, unless it is abandoned
+	ended   atomic.Int64 // slow queries that were abandoned
 }
 
 // withRedis runs a test against the machine redis.
@@ -69,6 +71,10 @@ func (n *node) Accept() (net.Conn, error) {
 
 func (n *node) Submit(requests []core.Request) {
 	for _, r := range requests {
+		if r.Kind == core.RequestQuery && n.slow.Load() > 0 {
+			go n.runSlowly(r, n.slow.Swap(0))
+			continue
+		}
 		if r.Kind == core.RequestSession {
 			_, command, _ := session.Decode(r.Data)
 			if f := n.machine.Inner().(*scripting.Machine).Admit(command); f != nil {

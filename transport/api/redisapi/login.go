@@ -28,6 +28,7 @@ func (c *conn) certificate() *core.Credentials {
 func (c *conn) logIn(who *core.Credentials) {
 	c.session.close()
 	c.session = clientSession{server: c.server, credentials: who}
+	c.session.sender.HasLeft = c.hangUp.hasLeft
 	c.login.Store(who)
 }
 

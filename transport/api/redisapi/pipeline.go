@@ -145,7 +145,9 @@ func (c *conn) send(data []byte, isCommand bool) (reply core.Reply, err error) {
 	if isCommand {
 		reply, err = c.session.command(data)
 	} else {
+		c.hangUp.begin()
 		reply, err = c.session.query(bytes.Clone(data))
+		c.hangUp.end()
 	}
 	if err != nil {
 		c.noteFailure(err)

@@ -40,6 +40,7 @@
 //	                7 session, data: core/session
 //	                8 backup 9 probe 10 log
 //	                11 admit 12 keyed 13 access
+//	                14 cancel
 //	group    uint                                   leader   uint   node id; zero: unknown
 //	level    uint   1 linearizable 2 stale          api      str    the leader's API address
 //	                3 lease 4 bounded;              index    uint   of the entry, or applied
@@ -64,6 +65,12 @@
 //
 // A client may have as many requests in flight as the window allows; replies arrive in any order.
 // Encoders write the shortest form of each number and length; decoders accept every form.
+//
+// # Cancelling a query
+//
+// A client that gives up a query sends a request with the same id and op 14, and never uses that id
+// again. The server may then end the query early; it still replies to it. Servers of earlier
+// versions also reply to the cancellation, with OutcomeInvalid.
 //
 // # Another history
 //

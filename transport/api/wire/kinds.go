@@ -6,7 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// kinds has the kind of request of each operation. OpStatus has none.
+// kinds has the kind of request of each operation. OpStatus and OpCancel have none.
 var kinds = [...]core.RequestKind{
 	OpCommand:  core.RequestCommand,
 	OpQuery:    core.RequestQuery,
@@ -22,8 +22,8 @@ var kinds = [...]core.RequestKind{
 	OpAccess:   core.RequestAccess,
 }
 
-// Kind returns the kind of request that an operation makes, or zero for OpStatus and for an unknown
-// operation.
+// Kind returns the kind of request that an operation makes, or zero for OpStatus, OpCancel and an
+// unknown operation.
 func (o Op) Kind() core.RequestKind {
 	if int(o) >= len(kinds) {
 		return 0

@@ -53,6 +53,7 @@ const (
 	OpAdmit    Op = 11 // count a disk in elections: core.Admission in JSON
 	OpKeyed    Op = 12 // OpCommand after a core.CommandKey: applied once, however often it is sent
 	OpAccess   Op = 13 // read or change users: access.Request in JSON
+	OpCancel   Op = 14 // nobody waits for the query with this id any more; it has no reply itself
 )
 
 // Request is a message of a client.
