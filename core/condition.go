@@ -61,6 +61,17 @@ type ScriptStatus struct {
 	Local string `json:"local"`
 }
 
+// LongCommand describes an entry whose execution has held up all later ones.
+type LongCommand struct {
+	Index    Index  `json:"index"`
+	Function string `json:"function"`
+	User     string `json:"user,omitempty"`
+	Language uint32 `json:"language"` // the version of the language that the script ran in
+	MS       int64  `json:"ms"`       // it has run at least so long
+	Running  bool   `json:"running,omitempty"`
+	AgoMS    int64  `json:"ago_ms,omitempty"` // since it has ended
+}
+
 // MaxTroubleBytes bounds the text of a Trouble.
 const MaxTroubleBytes = 256
 

@@ -162,6 +162,9 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if another runs than its user named
 
+	// LongCommands are the newest entries that have run for a second or more, oldest first.
+	LongCommands []LongCommand `json:"long_commands,omitempty"`
+
 	ClusterName string `json:"cluster_name,omitempty"` // of which Cluster is made
 	Transport   string `json:"transport,omitempty"`    // the plugin's name; of several, a list
 

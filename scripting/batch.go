@@ -119,6 +119,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 			s.Reset()
 			return m.execute(e, o, salt)
 		}
+		m.executing.set(e.Index, script.Text(o.Name), m.user)
 		s.Clock = script.Clock{Time: e.Time, Seed: seedOf(e, salt)}
 		return s.QueryCall(m.live, &o.Call, err, m.user)
 	}), nil

@@ -56,6 +56,7 @@ func timeOf(val string) int64 {
 
 // removeExpired deletes the rows that have expired, and commits.
 func (m *Machine) removeExpired(e *core.Entry, now int64) {
+	m.executing.set(e.Index, expiryName, "")
 	for _, c := range m.writer.Companions {
 		for more := c.What == script.ExpiryTimes; more; {
 			page := m.soonest(c, script.PageSize)

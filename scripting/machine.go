@@ -79,10 +79,11 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
-	observer func(*core.Entry, []Write) // nil: none
-	meter    *Meter                     // nil: none
-	recent   recent
-	restored bool // last is unknown if it is zero
+	observer  func(*core.Entry, []Write) // nil: none
+	meter     *Meter                     // nil: none
+	recent    recent
+	executing executing
+	restored  bool // last is unknown if it is zero
 }
 
 var (
@@ -203,6 +204,7 @@ func (m *Machine) Close() error {
 // Apply executes commands; see core.StateMachine. A command is what EncodeCall makes, its
 // result a value of package value.
 func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	defer m.executing.clear()
 	var opened *script.Script // by which
 	for i, from := 0, 0; i < len(entries); i++ {
 		if i == from+m.ahead.n || opened != m.writer {
@@ -242,6 +244,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.effects.Begin(e.Index)
 	o := &m.ahead.others[n]
 	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
+		m.executing.set(e.Index, name, m.user)
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}
@@ -260,6 +263,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Entry, s.Space, s.View, s.Effects = e, m.space, m.live, m.effects
 	s.User, s.IsTimer = m.user, salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
+	m.executing.set(e.Index, script.Text(o.Name), m.user)
 	owned := m.ownedRows()
 	result, done := m.storeAll(o)
 	if !done {

@@ -16,7 +16,7 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	if s.Disk != nil {
 		s.Disk.FreeBytes, s.Disk.SizeBytes = diskSpace(p.Dir)
 	}
-	s.Script = p.scriptStatus()
+	s.Script, s.LongCommands = p.scriptStatus(), p.long.status(time.Now())
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())

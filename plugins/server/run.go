@@ -70,6 +70,7 @@ type parts struct {
 	machine   func(core.GroupID) (core.StateMachine, error)
 	transport func(core.Inbox) (core.Transport, error)
 	keepers   keepers
+	long      longCommands
 	made      core.StateMachine // the machine of the one group, once the node is open
 	records   *records
 	ended     *endingStore       // store, as the node has it

@@ -53,6 +53,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	p.served.Store(api)
 	defer p.install(ctx, n)()
 	defer p.watch(n)()
+	defer p.watchCommands()()
 	defer p.watchCertificates()()
 	if !p.Insecure && !service.Status().Access {
 		api.WarnIfExposed()

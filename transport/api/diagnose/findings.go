@@ -41,6 +41,7 @@ var rules = []func(*View) []Finding{
 	nobodyAnswers, otherEntries, noQuorum, wrongTransport, wrongCertificate, unresolvedName,
 	partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
+	longCommands,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,

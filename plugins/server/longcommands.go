@@ -1,0 +1,101 @@
+package server
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+const (
+	samplePeriod = 200 * time.Millisecond // between two looks at the machine
+	longCommand  = time.Second            // from when on a command is reported
+	longKept     = 10 * time.Minute       // for how long after its end
+	maxLong      = 8                      // commands that are reported
+)
+
+// longCommands finds the entries that run for seconds by sampling the machine. It counts samples
+// and not time, so that no command is blamed for a process that was stopped.
+type longCommands struct {
+	mu      sync.Mutex
+	current core.LongCommand // Index is zero if the machine was idle
+	ended   []endedCommand   // oldest first
+}
+
+type endedCommand struct {
+	core.LongCommand
+	at time.Time
+}
+
+// watchCommands starts sampling a Lua machine. end stops it and waits.
+func (p *parts) watchCommands() (end func()) {
+	m, ok := p.made.(*scripting.Machine)
+	if !ok {
+		return func() {}
+	}
+	done := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() { // ended by done
+		ticker := time.NewTicker(samplePeriod)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticker.C:
+			}
+			script, _ := m.Running()
+			c := core.LongCommand{Language: script.Language}
+			c.Index, c.Function, c.User = m.Executing()
+			p.long.sample(c, time.Now(), p.Log)
+		}
+	})
+	return func() {
+		close(done)
+		running.Wait()
+	}
+}
+
+// sample records what the machine executes now, and logs when an entry becomes long and when it
+// has ended.
+func (l *longCommands) sample(c core.LongCommand, now time.Time, log *slog.Logger) {
+	l.mu.Lock()
+	was := l.current
+	if c.Index != 0 && c.Index == was.Index {
+		c.MS = was.MS + samplePeriod.Milliseconds()
+		c.Running = c.MS >= longCommand.Milliseconds()
+	}
+	l.current = c
+	if was.Running && !c.Running {
+		l.ended = append(l.ended[max(0, len(l.ended)+1-maxLong):], endedCommand{was, now})
+	}
+	l.mu.Unlock()
+	warn := func(message string, c core.LongCommand) {
+		log.Warn(message, "function", c.Function, "user", c.User, "index", c.Index, "language",
+			c.Language, "for", time.Duration(c.MS)*time.Millisecond)
+	}
+	switch {
+	case c.Running && !was.Running:
+		warn("a long command holds up all others", c)
+	case was.Running && !c.Running:
+		warn("a long command has ended", was)
+	}
+}
+
+// status returns the long commands that have ended within longKept, and one that runs.
+func (l *longCommands) status(now time.Time) (list []core.LongCommand) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended = slices.DeleteFunc(l.ended, func(e endedCommand) bool { return now.Sub(e.at) > longKept })
+	for _, e := range l.ended {
+		e.Running, e.AgoMS = false, now.Sub(e.at).Milliseconds()
+		list = append(list, e.LongCommand)
+	}
+	if l.current.Running {
+		list = append(list, l.current)
+	}
+	return list
+}

@@ -1,0 +1,45 @@
+package scripting
+
+import (
+	"strings"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// expiryName stands for the deletion of expired rows before an entry.
+const expiryName = "@expiry"
+
+// executing tells other goroutines what Apply does. It reads no clock, which would cost each
+// command more than the lock: whoever wants to know how long an entry takes looks repeatedly.
+type executing struct {
+	mu       sync.Mutex
+	index    core.Index // zero: Apply does not run, or only stores
+	function string     // may share the memory of the entry
+	user     string
+}
+
+func (x *executing) set(index core.Index, function, user string) {
+	x.mu.Lock()
+	x.index, x.function, x.user = index, function, user
+	x.mu.Unlock()
+}
+
+// clear ends the call of Apply.
+func (x *executing) clear() {
+	if x.index != 0 { // no other goroutine writes it
+		x.set(0, "", "")
+	}
+}
+
+// Executing returns the index of the entry that Apply executes, or zero, and the function that runs
+// with its user, who may be empty. The function is a command or query of the script, a reserved
+// command, or @expiry while expired rows are deleted. It may be called from any goroutine.
+func (m *Machine) Executing() (index core.Index, function, user string) {
+	x := &m.executing
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.index, strings.Clone(script.Clip(x.function, state.MaxName)), x.user
+}

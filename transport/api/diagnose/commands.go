@@ -1,0 +1,76 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// pricedLanguage is the first version of the language whose steps bound the time of a command.
+const pricedLanguage = 7
+
+// culprit has the long commands of one function and user.
+type culprit struct {
+	function, user string
+	replicas       []*Replica
+	newest         []core.LongCommand // of each of replicas
+}
+
+// longCommands detects commands that run for seconds, or did so lately.
+func longCommands(v *View) (list []Finding) {
+	var all []*culprit
+	for _, r := range v.answered() {
+		for _, c := range slices.Backward(r.Node.Status.LongCommands) {
+			i := slices.IndexFunc(all, func(o *culprit) bool {
+				return o.function == c.Function && o.user == c.User
+			})
+			if i < 0 {
+				i, all = len(all), append(all, &culprit{function: c.Function, user: c.User})
+			}
+			if o := all[i]; !slices.Contains(o.replicas, r) {
+				o.replicas, o.newest = append(o.replicas, r), append(o.newest, c)
+			}
+		}
+	}
+	for _, o := range all {
+		list = append(list, o.finding())
+	}
+	return list
+}
+
+func (o *culprit) finding() Finding {
+	what := fmt.Sprintf("the command %q", o.function)
+	if o.user != "" {
+		what += fmt.Sprintf(" of user %q", o.user)
+	}
+	f := finding(Warning, "long_command", o.replicas, "%s has held up all others", what)
+	if slices.ContainsFunc(o.newest, func(c core.LongCommand) bool { return c.Running }) {
+		f = finding(Error, "long_command", o.replicas, "%s runs long and holds up all others", what)
+		f.next("wait until it ends; a node that is restarted runs it again")
+	}
+	for i, c := range o.newest {
+		took := time.Duration(c.MS) * time.Millisecond
+		if id := o.replicas[i].ID; c.Running {
+			f.saw("node %d has been running entry %d for %v", id, c.Index, took)
+		} else {
+			ago := (time.Duration(c.AgoMS) * time.Millisecond).Round(time.Second)
+			f.saw("node %d ran entry %d for %v, until %v ago", id, c.Index, took, ago)
+		}
+	}
+	switch language := o.newest[0].Language; {
+	case o.function == "@expiry":
+		f.next("many rows have expired at once: spread their times")
+	case o.function == "@push" || o.function == "@rollback":
+		f.next("migrate a large state in parts, by commands of the new version; a new order of a " +
+			"large map takes long as well")
+	case language < pricedLanguage:
+		f.next("raft-client script upgrade; in version %d of the language, steps do not bound time",
+			language)
+		fallthrough
+	default:
+		f.next("lower limits.steps in the script, or let the command do less at a time")
+	}
+	return f
+}

@@ -1,0 +1,40 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestLongCommandIsNamedWithItsUser(t *testing.T) {
+	for _, c := range []struct {
+		isRunning bool
+		language  uint32
+		want      string
+	}{
+		{true, 6, `error [1 2] the command "eval" of user "ann" runs long and holds up all others`},
+		{false, 7, `warning [1 2] the command "eval" of user "ann" has held up all others`},
+	} {
+		nodes := healthyNodes()
+		long := core.LongCommand{Index: 5, Function: "eval", User: "ann", Language: c.language, MS: 3000}
+		nodes[0].Status.LongCommands = []core.LongCommand{long}
+		newer := long
+		newer.Index, newer.Running = 6, c.isRunning
+		nodes[1].Status.LongCommands = []core.LongCommand{long, newer}
+		findings := NewView(nodes).Findings()
+		if len(findings) != 1 {
+			t.Fatalf("got %+v, want one finding", findings)
+		}
+		f := findings[0]
+		if got := fmt.Sprint(f.Severity, " ", f.Nodes, " ", f.Text); got != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+		next := strings.Join(f.Next, "\n")
+		if strings.Contains(next, "script upgrade") != (c.language < 7) ||
+			!strings.Contains(next, "limits.steps") {
+			t.Errorf("language %d: got the advice %q", c.language, next)
+		}
+	}
+}
