@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/describe"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -101,16 +103,17 @@ func (s *shell) request(ctx context.Context, words []string) (r client.Request, 
 
 // arguments is connect.Literals, but a word such as 12 stays a string if the parameter needs one.
 func arguments(f core.Function, words []string) ([]any, error) {
-	args, err := connect.Literals(words)
-	for i, arg := range args {
+	words = slices.Clone(words)
+	for i, word := range words {
 		t := valuetype.OrAny(f.Annotation(i).Type)
-		data, err := value.FromAny(nil, arg)
-		if (err != nil || !t.Accepts(data)) && t.Accepts(value.AppendString(nil, words[i])) &&
+		data, err := jsonvalue.Literal(nil, []byte(word))
+		if text := value.AppendString(nil, word); (err != nil || !t.Accepts(data)) && t.Accepts(text) &&
 			f.Annotation(i).Type != "" {
-			args[i] = words[i]
+			quoted, _ := jsonvalue.Append(nil, text) // every string has a form
+			words[i] = string(quoted)
 		}
 	}
-	return args, err
+	return connect.LiteralsOf(f.Name, words)
 }
 
 // send sends a request with a client of its own. Unlike raft-client --target, it lets the target

@@ -68,6 +68,20 @@ func (o *Options) Set(name, text string) error {
 	return nil
 }
 
+// SetOnce is Set for all values that a request has for an option. It does nothing if there are
+// none, and refuses values that differ.
+func (o *Options) SetOnce(name string, values []string) error {
+	if len(values) == 0 {
+		return nil
+	}
+	for _, other := range values[1:] {
+		if other != values[0] {
+			return Malformed("option %s comes %d times", name, len(values))
+		}
+	}
+	return o.Set(name, values[0])
+}
+
 // CheckTarget returns an ErrWrongNode if another node than this one has to answer. A gateway, whose
 // id is zero, passes the request on to that node.
 func (o *Options) CheckTarget(id core.NodeID) error {
@@ -92,7 +106,7 @@ func (o *Options) Request(kind core.RequestKind, data []byte) core.Request {
 	return r
 }
 
-// Context returns a context that ends when the client's patience does.
+// Context returns a context that ends after Timeout, or DefaultTimeout.
 func (o *Options) Context(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, cmp.Or(o.Timeout, DefaultTimeout))
 }

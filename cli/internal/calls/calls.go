@@ -5,10 +5,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
 // Request is a parsed line: a command, a query or neither, and optionally a new time.
@@ -24,7 +26,7 @@ func Parse(line []byte) (r Request, err error) {
 	if line, err = typed(line); err != nil {
 		return r, err
 	}
-	var call []any
+	var call []json.RawMessage
 	if line = bytes.TrimSpace(line); bytes.HasPrefix(line, []byte("[")) {
 		if err = decode(line, &call); err == nil {
 			r.Command, err = encode(call)
@@ -33,7 +35,7 @@ func Parse(line []byte) (r Request, err error) {
 	}
 	var object struct {
 		Time  *int64
-		Query *[]any
+		Query *[]json.RawMessage
 	}
 	if err = decode(line, &object); err != nil {
 		return r, err
@@ -49,7 +51,6 @@ func Parse(line []byte) (r Request, err error) {
 
 func decode(line []byte, target any) error {
 	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.UseNumber()
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(target); err != nil {
 		return err
@@ -60,14 +61,20 @@ func decode(line []byte, target any) error {
 	return nil
 }
 
-func encode(call []any) ([]byte, error) {
-	if len(call) > 0 {
-		if name, ok := call[0].(string); ok {
-			args, err := value.FromJSON(call[1:])
-			if err != nil {
-				return nil, err
-			}
-			return scripting.EncodeCall(name, args.([]any)...)
+func encode(call []json.RawMessage) ([]byte, error) {
+	values := make([]any, len(call))
+	for i, text := range call {
+		data, err := jsonvalue.Literal(nil, text)
+		if err == nil {
+			values[i], err = value.ToAny(data)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("argument %d: %w", i, err)
+		}
+	}
+	if len(values) > 0 {
+		if name, ok := values[0].(string); ok {
+			return scripting.EncodeCall(name, values[1:]...)
 		}
 	}
 	return nil, errors.New("a call must begin with a name")

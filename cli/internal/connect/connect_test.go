@@ -80,6 +80,18 @@ func TestLiteralsAreJSONOrText(t *testing.T) {
 	}
 }
 
+func TestLiteralsMeanWhatTheyDoInTheAPIs(t *testing.T) {
+	got, err := Literals([]string{`{"@@type":1}`, `{"@type":1}`})
+	if want := map[string]any{"@type": int64(1)}; !reflect.DeepEqual(got, []any{want, want}) {
+		t.Errorf("got %v, %v, want %v twice", got, err, want)
+	}
+	for _, word := range []string{`{"a":1,"a":2}`, `"\ud800"`} {
+		if got, err := Literals([]string{word}); err == nil {
+			t.Errorf("%s: got %v, want an error", word, got)
+		}
+	}
+}
+
 func TestText(t *testing.T) {
 	for _, c := range []struct {
 		value any

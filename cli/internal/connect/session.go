@@ -1,16 +1,15 @@
 package connect
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -27,21 +26,20 @@ func Command(name string, args ...any) Call { return Call{core.RequestCommand, n
 // Query is a call that only reads.
 func Query(name string, args ...any) Call { return Call{core.RequestQuery, name, args} }
 
-// Literals converts words to arguments: valid JSON to its value, anything else to a string. The
-// error is exit.ErrUsage.
-func Literals(words []string) ([]any, error) {
+// Literals converts words to arguments, as jsonvalue.Literal does. The error is exit.ErrUsage.
+func Literals(words []string) ([]any, error) { return LiteralsOf("the call", words) }
+
+// LiteralsOf is Literals with the name of the function, for the error.
+func LiteralsOf(function string, words []string) ([]any, error) {
 	args := make([]any, len(words))
 	for i, word := range words {
-		decoder := json.NewDecoder(bytes.NewReader([]byte(word)))
-		decoder.UseNumber()
-		var v any
-		err := decoder.Decode(&v)
-		if _, more := decoder.Token(); err != nil || more != io.EOF {
-			args[i] = word
-			continue
+		data, err := jsonvalue.Literal(nil, []byte(word))
+		if err == nil {
+			args[i], err = value.ToAny(data)
 		}
-		if args[i], err = value.FromJSON(v); err != nil {
-			return nil, exit.Mark(fmt.Errorf("argument %d: %w", i+1, err), exit.ErrUsage)
+		if err != nil {
+			err = fmt.Errorf("encode argument %d of %s: %w", i+1, function, err)
+			return nil, exit.Mark(err, exit.ErrUsage)
 		}
 	}
 	return args, nil

@@ -7,9 +7,13 @@
 //	{"@map":[[7,"x"]]}   a table with a key that is an integer, or a string that is not UTF-8
 //	{"@number":"inf"}    inf, -inf or nan
 //
-// A key of an object that begins with @ itself is written with a second one. An empty table is
-// written as []. Integers are exact below 2^53: Parse refuses longer ones, since JavaScript and
-// other readers of JSON may have rounded them before they were sent.
+// Every other object is a table. A key that begins with @ is written with a second one, and one
+// that begins with @@ is read without the first; so "@type" and "@@type" are the same key. An empty
+// table is written as [].
 //
-// The command line has a form of its own, value.ToJSON, which writes integer keys as text.
+// Integers are exact below 2^53: Parse refuses longer ones, since JavaScript and other
+// readers of JSON may have rounded them before they were sent.
+//
+// All APIs and the command line read JSON by this package. The command line prints a form of its
+// own, value.ToJSON, which writes integer keys as text.
 package jsonvalue

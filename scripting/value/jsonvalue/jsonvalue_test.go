@@ -33,6 +33,10 @@ func TestParse(t *testing.T) {
 		`{"a":null}`:                []any{},
 		`[1,null,3]`:                []any{1, nil, 3},
 		`{"b":[true],"a":{"c":2}}`:  map[string]any{"a": map[string]any{"c": 2}, "b": []any{true}},
+		`{"@type":"P","@":1}`:       map[string]any{"@type": "P", "@": 1},
+		`{"@bytes":"\",","a":1}`:    map[string]any{"@bytes": `",`, "a": 1},
+		`{"a":1,"@map":[]}`:         map[string]any{"@map": []any{}, "a": 1},
+		`{"\u0040bytes":"/w"}`:      "\xff",
 		`{"@@bytes":"x","@@":1}`:    map[string]any{"@bytes": "x", "@": 1},
 		`{"@map":[[7,"x"],["k",2],[-1,null],[{"@bytes":"/w=="},3]]}`: map[any]any{
 			7: "x", "k": 2, "\xff": 3},
@@ -112,12 +116,10 @@ func TestParseSaysWhatIsWrongAndWhere(t *testing.T) {
 		`{"a":1,"b":2,"a":3}`:    `line 1, column 14: a key that comes twice`,
 		`{"a":null,"a":1}`:       `line 1, column 11: a key that comes twice`,
 		`{"@map":[[1,2],[1,3]]}`: `line 1, column 17: a key that comes twice`,
-		`{"@foo":1}`: `line 1, column 2: ` +
-			`a key that begins with @; write a second @ before it: "@@foo"`,
-		`{"a":1,"@bytes":""}`: `line 1, column 8: ` +
-			`a key that begins with @; write a second @ before it: "@@bytes"`,
-		`{"@bytes":"","a":1}`: `line 1, column 13: ` +
-			`',' where } behind the value of @bytes is due`,
+		`{"@a":1,"@@a":2}`:       `line 1, column 9: a key that comes twice`,
+		`{"@bytes":"" 1}`:        `line 1, column 14: '1' where } behind the value of @bytes is due`,
+		strings.Repeat(`{"@map":[[`, 99): `line 1, column 11: ` +
+			`a key that is neither an integer nor a string of at most 4096 bytes`,
 		`{"@bytes":"!"}`:     `line 1, column 11: invalid base64`,
 		`{"@bytes":1}`:       `line 1, column 11: '1' where a string in base64 is due`,
 		`{"@number":"1"}`:    `line 1, column 12: '"' where "inf", "-inf" or "nan" is due`,
@@ -191,6 +193,36 @@ func TestAppend(t *testing.T) {
 		strings.Repeat("\x91", 40) + "\x01"} {
 		if got, err := Append(nil, []byte(wrong)); !errors.Is(err, value.ErrInvalid) && err != errKey {
 			t.Errorf("%x: got %s, %v", wrong, got, err)
+		}
+	}
+}
+
+func TestLiteralIsAValueAStringOrRefused(t *testing.T) {
+	deep := func(n int, inner string) string {
+		return strings.Repeat("[", n) + inner + strings.Repeat("]", n)
+	}
+	for _, word := range []string{
+		`1.5`, ` {"@type":"P"}`, "true\n", `"1"`, `null`, deep(value.MaxDepth, `{"@bytes":"/w"}`),
+	} {
+		want, err := Parse(nil, []byte(word))
+		if got, other := Literal(nil, []byte(word)); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%q: got %x, %v, want %x, %v", word, got, other, want, err)
+		}
+	}
+	for _, word := range []string{
+		``, ` `, `x`, `007`, `1 2`, `{"a":1,"a":2`, `nullable`, "\"\xff\"", "\ufeff1", deep(40, "x"),
+	} {
+		got, err := Literal(nil, []byte(word))
+		if err != nil || !bytes.Equal(got, value.AppendString(nil, word)) {
+			t.Errorf("%q: got %x, %v, want the string", word, got, err)
+		}
+	}
+	for _, word := range []string{
+		`{"a":1,"a":2}`, `9007199254740993`, `[1e999]`, `{"@bytes":1}`, `"\ud800"`, deep(40, ""),
+		deep(maxValidDepth+1, ""),
+	} {
+		if got, err := Literal(nil, []byte(word)); err == nil {
+			t.Errorf("%.40q: got %.40x, want an error", word, got)
 		}
 	}
 }

@@ -37,10 +37,7 @@ func (p *parser) object(dst []byte, depth int) (_ []byte, err error) {
 		if err != nil {
 			return dst, err
 		}
-		if len(key) > 0 && key[0] == '@' {
-			if len(key) == 1 || key[1] != '@' {
-				return p.marked(dst, start, string(key), len(members), m.at, depth)
-			}
+		if len(key) > 1 && key[0] == '@' && key[1] == '@' {
 			key = key[1:]
 		}
 		if len(key) > value.MaxKey {
@@ -126,22 +123,62 @@ func keyOf(dst []byte, m member) value.Token {
 
 func compare(dst []byte, a, b member) int { return value.Compare(keyOf(dst, a), keyOf(dst, b)) }
 
-// marked reads the value of an object whose key begins with one @, and the end of the object. The
-// result replaces what is behind start.
-func (p *parser) marked(
-	dst []byte, start int, mark string, before, at, depth int,
-) (_ []byte, err error) {
-	read, ok := map[string]func([]byte, int) ([]byte, error){
-		"@bytes": p.bytes, "@number": p.special, "@map": p.pairs,
-	}[mark]
-	if !ok || before > 0 {
-		return dst, p.fail(at, "a key that begins with @; write a second @ before it: \"@%s\"", mark)
+// The keys that make an object stand for another value, if it has no other key.
+const (
+	bytesMark  = "@bytes"
+	mapMark    = "@map"
+	numberMark = "@number"
+)
+
+// mark reads the beginning of an object whose only key is a mark, up to the colon, and returns the
+// mark. At anything else it reads nothing, and returns an empty string.
+func (p *parser) mark() string {
+	start := p.at
+	if p.take('{') && p.peek() == '"' && p.at+1 < len(p.text) &&
+		(p.text[p.at+1] == '@' || p.text[p.at+1] == '\\') {
+		key, _ := p.string() // object reports the error
+		for _, mark := range [...]string{bytesMark, mapMark, numberMark} {
+			if string(key) == mark && p.take(':') && !hasNextMember(p.text[p.at:]) {
+				return mark
+			}
+		}
 	}
-	if !p.take(':') {
-		return dst, p.unexpected("a colon")
+	p.at = start
+	return ""
+}
+
+// hasNextMember reports whether a comma follows the value at the beginning of text.
+func hasNextMember(text []byte) bool {
+	depth, inString := 0, false
+	for i := 0; i < len(text) && depth >= 0; i++ {
+		switch c := text[i]; {
+		case c == '"':
+			inString = !inString
+		case inString && c == '\\':
+			i++
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		case c == ',' && depth == 0:
+			return true
+		}
 	}
-	p.peek()
-	if dst, err = read(dst[:start], depth); err != nil {
+	return false
+}
+
+// marked reads the value of a mark, and the end of its object.
+func (p *parser) marked(dst []byte, mark string, depth int) (_ []byte, err error) {
+	switch p.peek(); mark {
+	case bytesMark:
+		dst, err = p.bytes(dst)
+	case numberMark:
+		dst, err = p.special(dst)
+	default:
+		dst, err = p.pairs(dst, depth)
+	}
+	if err != nil {
 		return dst, err
 	}
 	if !p.take('}') {
@@ -151,7 +188,7 @@ func (p *parser) marked(
 }
 
 // bytes reads the value of @bytes: base64, with or without its padding.
-func (p *parser) bytes(dst []byte, _ int) ([]byte, error) {
+func (p *parser) bytes(dst []byte) ([]byte, error) {
 	at := p.at
 	if p.peek() != '"' {
 		return dst, p.unexpected("a string in base64")
@@ -171,7 +208,7 @@ func (p *parser) bytes(dst []byte, _ int) ([]byte, error) {
 }
 
 // special reads the value of @number.
-func (p *parser) special(dst []byte, _ int) ([]byte, error) {
+func (p *parser) special(dst []byte) ([]byte, error) {
 	for word, f := range map[string]float64{
 		`"inf"`: math.Inf(1), `"-inf"`: math.Inf(-1), `"nan"`: math.NaN(),
 	} {
@@ -199,7 +236,7 @@ func (p *parser) pairs(dst []byte, depth int) (_ []byte, err error) {
 		}
 		p.peek()
 		m := member{key: len(dst), at: p.at}
-		if dst, err = p.value(dst, value.MaxDepth-1); err != nil {
+		if dst, err = p.value(dst, value.MaxDepth); err != nil && !p.isTooDeep { // a key is no table
 			return dst, err
 		}
 		r := value.NewReader(dst[m.key:])

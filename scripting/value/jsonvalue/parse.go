@@ -40,6 +40,11 @@ func parse(dst, text []byte, depth int) ([]byte, error) {
 	case bytes.HasPrefix(text, []byte("\xff\xfe")), bytes.HasPrefix(text, []byte("\xfe\xff")):
 		return dst, p.fail(0, "the text is UTF-16; send UTF-8")
 	}
+	return p.all(dst, depth)
+}
+
+// all reads the one value of the text.
+func (p *parser) all(dst []byte, depth int) ([]byte, error) {
 	dst, err := p.value(dst, depth)
 	if p.peek(); err == nil && p.at < len(p.text) {
 		err = p.unexpected("the end of the text")
@@ -52,6 +57,9 @@ type parser struct {
 	text []byte
 	at   int
 	buf  []byte // of strings with escapes
+
+	takesMaxInteger bool
+	isTooDeep       bool // reading has failed at value.MaxDepth
 }
 
 // fail returns an error about the byte at an offset.
@@ -101,12 +109,8 @@ func (p *parser) value(dst []byte, depth int) ([]byte, error) {
 		return value.AppendString(dst, s), err
 	case c == '-' || c >= '0' && c <= '9':
 		return p.number(dst)
-	case (c == '[' || c == '{') && depth >= value.MaxDepth:
-		return dst, p.fail(p.at, "more than %d tables within each other", value.MaxDepth)
-	case c == '[':
-		return p.array(dst, depth)
-	case c == '{':
-		return p.object(dst, depth)
+	case c == '[' || c == '{':
+		return p.nested(dst, depth)
 	case p.word("true"):
 		return value.AppendBool(dst, true), nil
 	case p.word("false"):
@@ -115,6 +119,21 @@ func (p *parser) value(dst []byte, depth int) ([]byte, error) {
 		return value.AppendNil(dst), nil
 	}
 	return dst, p.unexpected("a value")
+}
+
+// nested reads what begins with [ or {.
+func (p *parser) nested(dst []byte, depth int) ([]byte, error) {
+	start := p.at
+	switch mark := p.mark(); {
+	case depth >= value.MaxDepth && (mark == "" || mark == mapMark):
+		p.isTooDeep = true
+		return dst, p.fail(start, "more than %d tables within each other", value.MaxDepth)
+	case mark != "":
+		return p.marked(dst, mark, depth)
+	case p.text[start] == '[':
+		return p.array(dst, depth)
+	}
+	return p.object(dst, depth)
 }
 
 func (p *parser) word(w string) bool {
@@ -172,7 +191,7 @@ func (p *parser) number(dst []byte) ([]byte, error) {
 	case p.text[digits] == '0' && p.at > digits+1:
 		return dst, p.fail(start, "a number that begins with 0")
 	case p.at == len(p.text) || p.text[p.at] != '.' && p.text[p.at]|' ' != 'e':
-		if n >= value.MaxInteger {
+		if n > value.MaxInteger || n == value.MaxInteger && !p.takesMaxInteger {
 			return dst, p.fail(start, "integer %s: integers are exact below 2^53 only; send it as text",
 				clip(p.text[start:p.at]))
 		}

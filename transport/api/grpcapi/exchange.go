@@ -113,10 +113,8 @@ func (s *Server) optionsOf(ctx context.Context) (o api.Options, err error) {
 	}
 	o.SetTrace(header["traceparent"])
 	for _, name := range api.OptionNames {
-		if given := header.Get("raft-" + name); len(given) > 0 {
-			if err := o.Set(name, given[len(given)-1]); err != nil {
-				return o, err
-			}
+		if err := o.SetOnce(name, header.Get("raft-"+name)); err != nil {
+			return o, err
 		}
 	}
 	return o, o.CheckTarget(s.id)

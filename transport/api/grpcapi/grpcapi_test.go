@@ -80,7 +80,7 @@ func TestWhatCannotBeSentIsRefused(t *testing.T) {
 	c, _ := node(t, echo)
 	for want, v := range map[string]*structpb.Value{
 		"argument 1: integer 9007199254740992": valueOf(t, 1<<53),
-		"argument 1: a key that begins with @": valueOf(t, map[string]any{"@key": 1}),
+		"argument 1: a key that comes twice":   valueOf(t, map[string]any{"@key": 1, "@@key": 2}),
 		"argument 1: the text ends":            {},
 	} {
 		_, err := apipb.NewMachineClient(c).Call(t.Context(), &apipb.Request{

@@ -29,6 +29,9 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return x.parameters()
 	}
+	if x.only() != nil {
+		return a, api.Malformed("arguments are in the body or in the URL, not in both")
+	}
 	data, err := jsonvalue.Arguments(nil, text)
 	if err != nil {
 		return a, api.Malformed("arguments: %v", err)
@@ -62,13 +65,13 @@ func (x *exchange) arguments() (a arguments, err error) {
 // options.
 func (x *exchange) parameters() (a arguments, err error) {
 	for name, values := range x.params {
-		if strings.HasPrefix(name, "@") || name == followMark && values[0] == "" {
+		if strings.HasPrefix(name, "@") {
 			continue
 		}
-		if len(values) > 1 {
-			return a, api.Malformed("parameter %s comes %d times", name, len(values))
-		}
 		bare, isJSON := strings.CutSuffix(name, ":")
+		if n := len(x.params[bare]) + len(x.params[bare+":"]); n > 1 {
+			return a, api.Malformed("parameter %s comes %d times", bare, n)
+		}
 		data := value.AppendString(nil, values[0])
 		if isJSON {
 			if data, err = jsonvalue.Parse(nil, []byte(values[0])); err != nil {

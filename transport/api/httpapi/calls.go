@@ -25,11 +25,15 @@ func (x *exchange) command() error {
 
 // query calls a query of the machine, once or as a stream.
 func (x *exchange) query() error {
+	isFollowed := slices.Equal(x.params[followMark], []string{""})
+	if isFollowed {
+		delete(x.params, followMark)
+	}
 	data, err := x.call(x.request.PathValue("name"), true)
 	if err != nil {
 		return err
 	}
-	if slices.Equal(x.params[followMark], []string{""}) {
+	if isFollowed {
 		return x.follow(data)
 	}
 	return x.answer(core.RequestQuery, data)

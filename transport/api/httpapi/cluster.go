@@ -25,8 +25,11 @@ func cluster(operation string) func(*exchange) error {
 	return func(x *exchange) error {
 		var arguments []byte
 		if x.request.Method == http.MethodPost {
-			var err error
-			if arguments, err = x.body(); err != nil {
+			err := x.only() // such as ?plan=true, which belongs in the body
+			if err == nil {
+				arguments, err = x.body()
+			}
+			if err != nil {
 				return err
 			}
 		}

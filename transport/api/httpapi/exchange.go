@@ -34,11 +34,9 @@ type exchange struct {
 	held    int // bytes counted in Node.Budget
 }
 
-// serve has a handler answer a request.
+// serve runs handle and writes its error, if any.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exchange) error) {
-	x := &exchange{
-		server: s, w: w, control: http.NewResponseController(w), request: r, params: r.URL.Query(),
-	}
+	x := &exchange{server: s, w: w, control: http.NewResponseController(w), request: r}
 	if r.ContentLength != 0 { // the handler may not read the body
 		_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	}
@@ -69,15 +67,18 @@ func (x *exchange) readHeaders() error {
 		return err
 	}
 	x.options.SetTrace(header[api.TraceName])
+	if err := x.readURL(); err != nil {
+		return err
+	}
 	for _, name := range api.OptionNames {
-		text := header.Get("Raft-" + name)
-		if given := x.params["@"+name]; len(given) > 0 {
-			text = given[len(given)-1]
+		given := x.params["@"+name]
+		if len(given) == 0 || given[0] == "" {
+			given = header.Values("Raft-" + name)
 		}
-		if text == "" {
+		if len(given) == 1 && given[0] == "" {
 			continue
 		}
-		if err := x.options.Set(name, text); err != nil {
+		if err := x.options.SetOnce(name, given); err != nil {
 			return err
 		}
 	}

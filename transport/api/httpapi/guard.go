@@ -51,6 +51,7 @@ func newGuard(c Config, address string) (*guard, error) {
 func (s *Server) protect(next http.Handler) http.Handler {
 	g := s.guard
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "no-store") // or a cache would answer reads, and GET /del
 		origin := r.Header.Get("Origin")
 		isAllowed := origin != "" && (slices.Contains(g.origins, origin) ||
 			slices.Contains(g.origins, "*"))
@@ -62,6 +63,9 @@ func (s *Server) protect(next http.Handler) http.Handler {
 			w.Header().Set("Access-Control-Expose-Headers", "Raft-Index, Retry-After, X-Request-Id")
 		}
 		err := g.check(r, isAllowed)
+		if err == nil {
+			r, err = keepPath(r)
+		}
 		switch {
 		case err != nil:
 			s.serve(w, r, func(*exchange) error { return err })
@@ -91,9 +95,9 @@ func (g *guard) check(r *http.Request, isAllowed bool) error {
 		return problem(http.StatusForbidden, "host",
 			"%s is not a name of this node; --api.http.hosts adds it", r.Host)
 	}
-	if r.URL.Path == "/del" && r.Method == http.MethodGet { // it changes something
+	if r.URL.Path == "/del" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 		r = r.Clone(r.Context())
-		r.Method = http.MethodPost
+		r.Method = http.MethodPost // it changes something
 	}
 	if err := g.crossOrigin.Check(r); err != nil && !isAllowed {
 		return problem(http.StatusForbidden, "origin",

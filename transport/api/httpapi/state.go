@@ -11,11 +11,17 @@ import (
 
 // collections lists the collections of the script.
 func (x *exchange) collections() error {
+	if err := x.only(); err != nil {
+		return err
+	}
 	return x.answer(core.RequestQuery, value.AppendString(value.AppendArray(nil, 1), "@collections"))
 }
 
 // rows answers with a page of the rows of a collection.
 func (x *exchange) rows() error {
+	if err := x.only("prefix", "limit", "cursor"); err != nil {
+		return err
+	}
 	limit, err := strconv.ParseUint(cmp.Or(x.params.Get("limit"), "100"), 10, 32)
 	if err != nil {
 		return api.Malformed("limit must be a positive integer, got %q", x.params.Get("limit"))

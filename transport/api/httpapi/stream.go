@@ -88,7 +88,7 @@ func (x *exchange) from() string {
 	if id := x.request.Header.Get("Last-Event-ID"); id != "" {
 		return id
 	}
-	return x.params.Get("@from")
+	return x.params.Get(fromOption)
 }
 
 // watch streams the events of a topic, or of all.
@@ -102,6 +102,9 @@ func (x *exchange) watchKeys() error {
 }
 
 func (x *exchange) watchTopic(t api.Topic) (err error) {
+	if err := x.only(); err != nil {
+		return err
+	}
 	if id := x.from(); id != "" {
 		if t.From, err = api.ParsePlace(id); err != nil {
 			return err

@@ -164,7 +164,9 @@ func (c *conn) dispatchCall(args [][]byte) error {
 	}
 	next := call{function: f, keys: c.tracker.keysOf(f, args)}
 	if c.tx.isOpen {
-		next.data = f.appendCall(nil, args)
+		if next.data, err = f.appendCall(nil, args); err != nil {
+			return err
+		}
 		return c.enqueue(step{call: next}, len(next.data))
 	}
 	return c.pipeline.add(next, args, c.server.maxBatchBytes)

@@ -111,29 +111,32 @@ func (f *function) isText(i int) bool {
 }
 
 // appendCall appends the encoded call.
-func (f *function) appendCall(dst []byte, args [][]byte) []byte {
+func (f *function) appendCall(dst []byte, args [][]byte) (_ []byte, err error) {
 	dst = value.AppendString(value.AppendArray(dst, 1+len(args)), f.Name)
 	for i, arg := range args {
 		if f.isRedis || f.isText(i) {
 			dst = value.AppendString(dst, arg)
-		} else {
-			dst = appendTyped(dst, arg)
+		} else if dst, err = appendTyped(dst, arg); err != nil {
+			return nil, errorf("ERR argument %d: %v", i+1, err)
 		}
 	}
-	return dst
+	return dst, nil
 }
 
-// appendTyped appends an argument as the value of its JSON, or else as a string. A number that
-// would be written differently, such as 1.50, stays a string.
-func appendTyped(dst, arg []byte) []byte {
-	if len(arg) > 0 && strings.IndexByte(`-0123456789tfn"[{`, arg[0]) >= 0 {
-		if parsed, err := jsonvalue.Parse(dst, arg); err == nil {
-			if strings.IndexByte(`"[{`, arg[0]) >= 0 || bytes.Equal(textOf(parsed[len(dst):]), arg) {
-				return parsed
-			}
-		}
+// appendTyped appends an argument as jsonvalue.Literal does. Only a number that a reply would spell
+// differently, such as 1.50, stays a string: Redis clients expect to read what they wrote.
+func appendTyped(dst, arg []byte) ([]byte, error) {
+	parsed, err := jsonvalue.Literal(dst, arg)
+	if err != nil {
+		return nil, err
 	}
-	return value.AppendString(dst, arg)
+	r := value.NewReader(parsed[len(dst):])
+	t, _ := r.Next()
+	if t.Kind == value.Number && bytes.IndexByte(arg, '{') < 0 && // not {"@number":…}
+		!bytes.Equal(textOf(parsed[len(dst):]), arg) {
+		return value.AppendString(dst, arg), nil
+	}
+	return parsed, nil
 }
 
 // textOf returns the bytes of an encoded string, and any other value as JSON.

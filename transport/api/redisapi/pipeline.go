@@ -43,7 +43,10 @@ type pipeline struct {
 
 // add encodes a call and appends it.
 func (p *pipeline) add(c call, args [][]byte, maxBytes int) error {
-	data := c.appendCall(p.data, args)
+	data, err := c.appendCall(p.data, args)
+	if err != nil {
+		return err
+	}
 	if c.data = data[len(p.data):]; len(c.data)+itemBytes > maxBytes {
 		return errorf("ERR the command has %d bytes, at most %d", len(c.data), maxBytes-itemBytes)
 	}

@@ -53,6 +53,16 @@ func TestAnyMachineHasItsCommands(t *testing.T) {
 	}
 }
 
+func TestJSONIsAValueOrRefused(t *testing.T) {
+	with(t, scripting.KV(), scripting.NewestLanguage, func(n *node) {
+		c := n.dial()
+		c.say(`put t ' {"b":1, "@type":2}'; get t`, `+OK $18 {"@@type":2,"b":1}`)
+		c.say(`put t '{"a":1,"a":2}'; put t 9007199254740993; put t '{"a"'; get t`,
+			`-ERR …twice -ERR …text +OK $4 {"a"`)
+		c.say(`multi; put t [1e999]; exec`, `+OK -ERR …double -EXECABORT …`)
+	})
+}
+
 func TestPipelineIsOneEntryInOrder(t *testing.T) {
 	withRedis(t, func(n *node) {
 		c := n.dial()
