@@ -8,17 +8,19 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Event is an event that a command emitted: the Index of its entry, its Number within the entry,
 // its Topic and its Value. All replicas have the same events in the same order.
 type Event = effects.Event
 
-// eventsQuery is the query that reads the history: @events(topic, index, limit, number). It answers
-// {first, events, next}. The events, each {index, number, topic, value}, begin at that entry and
-// number; a nil topic matches all. The next call continues at next, which is {index, number}. No
-// event has been dropped from the index first on.
-const eventsQuery = "@events"
+// The queries of streams. Package reserved describes their arguments and answers.
+const (
+	eventsQuery  = names.Events
+	changesQuery = names.Changes
+	followQuery  = names.Follow
+)
 
 // The limits of an answer to eventsQuery.
 const (

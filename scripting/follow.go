@@ -8,17 +8,11 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// followQuery runs a query of the script unless nothing that it read has changed:
-//
-//	@follow(call, tag) -> [tag, answer], or nil if the tag still holds
-//
-// call is the encoded query; tag is that of its last answer, or empty. A tag depends on contents
-// only, so it holds on every replica:
+// tagBytes is the length of a tag of followQuery. A tag depends on contents only, so it holds on
+// every replica:
 //
 //	0  reads   8 bytes  the collections that the query read, a state.Reads
 //	8  digest  8 bytes  of these collections and of the script
-const followQuery = "@follow"
-
 const tagBytes = 16
 
 // follow answers followQuery.

@@ -19,12 +19,6 @@ const (
 	recentPatience = 1 << 20  // entries after the last query, when the node stops keeping changes
 )
 
-// changesQuery is the query that reads the newest changes of keys: @changes(prefix, index, limit,
-// number). The answer is like that of @events; a nil prefix matches all keys. Each change is
-// {index, number, collection, key, op, value}: op is put, or del without a value. If the answer has
-// no first, this node has kept nothing yet, and begins to.
-const changesQuery = "@changes"
-
 // change is a write and its place in the log.
 type change struct {
 	Write

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -33,6 +34,7 @@ const emitter = `local kv = state.map("kv") return { name = "emitter", version =
 type replicas struct {
 	connect.Client // for methods that a watcher does not call
 	t              *testing.T
+	mu             sync.Mutex // held while a query is answered
 	nodes          [2]*scripting.Machine
 	applied        [2]core.Index
 	log            []core.Entry
@@ -88,6 +90,11 @@ func (r *replicas) apply(node int, to core.Index) {
 
 // Do implements connect.Client. A query that would wait in vain fails with ErrUnavailable.
 func (r *replicas) Do(_ context.Context, q client.Request) (client.Reply, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if isWait(q) {
+		return client.Reply{}, client.ErrUnavailable
+	}
 	if err := r.happen(r); err != nil {
 		return client.Reply{}, err
 	}
@@ -107,6 +114,15 @@ func (r *replicas) Do(_ context.Context, q client.Request) (client.Reply, error)
 		return client.Reply{}, result.Failure
 	}
 	return client.Reply{Value: result.Value, Index: r.applied[node]}, nil
+}
+
+// isWait reports whether a query only waits for the next entry.
+func isWait(q client.Request) bool {
+	return strings.HasPrefix(connecttest.Call(q), "stale query @events [null,0,0,0]")
+}
+
+func (r *replicas) Status(context.Context, string) (core.NodeStatus, error) {
+	return core.NodeStatus{Node: 1}, nil
 }
 
 func (r *replicas) Close() error { return nil }
@@ -180,7 +196,9 @@ func TestWatchMissesNothingUnsaid(t *testing.T) {
 			}
 			return nil
 		}
-		lines, code := r.watch(words...)
+		var lines []line
+		var code exit.Code
+		synctest.Test(t, func(*testing.T) { lines, code = r.watch(words...) })
 		if code != exit.Unavailable || len(lines) == 0 || lines[len(lines)-1].Error != "closed" {
 			t.Fatalf("seed %d: ended with code %d and %d lines", seed, code, len(lines))
 		}
@@ -277,10 +295,10 @@ func TestWatchBeginsWithWhatIsNewAndEndsByCount(t *testing.T) {
 	if code != exit.OK || !reflect.DeepEqual(lines, want) {
 		t.Errorf("got code %d, %+v", code, lines)
 	}
-	if q := r.asked[0]; q.Level != core.Linearizable {
+	if q := r.asked[1]; q.Level != core.Linearizable {
 		t.Errorf("began at level %d", q.Level)
 	}
-	for _, q := range r.asked[1:] {
+	for _, q := range r.asked[2:] {
 		if q.Level != core.Stale || q.AtLeast == 0 {
 			t.Errorf("asked %+v, want at any node that is far enough", q)
 		}
@@ -292,8 +310,8 @@ func TestLostBeginsBehindWhatWasSeenToBeEmpty(t *testing.T) {
 	r := newReplicas(t)
 	r.happen = func(r *replicas) error {
 		switch n := len(r.asked); {
-		case n == 0 || n > 6:
-		case n < 6:
+		case n < 2 || n > 7:
+		case n < 7:
 			r.emit("none", 0, 0)
 		default:
 			for range 5 {
@@ -334,6 +352,8 @@ func TestWatchOfKeysPrintsEveryChange(t *testing.T) {
 		switch n := len(r.asked); {
 		case n < 6: // until both replicas keep changes
 			r.apply(1, r.applied[0])
+			data, _ := scripting.EncodeCall(reserved.Changes)
+			r.nodes[1].Query(data)
 		case n < 60:
 			for range rng.IntN(5) {
 				put([]any{"a1", "b1", "a2", 7}[rng.IntN(4)], []any{"x", nil, "y"}[rng.IntN(3)])
@@ -361,7 +381,7 @@ func TestWatchOfKeysPrintsEveryChange(t *testing.T) {
 				printed++
 			}
 			if printed != many+10 {
-				t.Errorf("%d lost, want 10 behind %d", printed-many, many)
+				t.Errorf("%d lost (%+v), want 10 behind %d", printed-many, *l.Lost, many)
 			}
 			continue
 		}
@@ -378,7 +398,6 @@ func TestWatchOfKeysPrintsEveryChange(t *testing.T) {
 // far is replicas behind a slow network, with one endpoint each.
 type far struct {
 	*replicas
-	mu   sync.Mutex
 	down int // remaining requests during which the second replica is down
 }
 
@@ -428,13 +447,13 @@ func TestWatchOfKeysLosesNothingAsItBegins(t *testing.T) {
 // changes than fit into a page.
 func TestWatchOfKeysFromAnotherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const count = 2*pageSize + 500
+		const count = 2500
 		r := newReplicas(t)
-		data, err := scripting.EncodeCall(changes, nil, 0, 0)
+		data, err := scripting.EncodeCall(reserved.Changes, nil, 0, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range maxTries { // makes the first replica keep changes
+		for range 10 { // makes the first replica keep changes
 			r.nodes[0].Query(data)
 			r.call("put", "b", "x")
 		}
@@ -443,7 +462,7 @@ func TestWatchOfKeysFromAnotherNode(t *testing.T) {
 			r.call("put", fmt.Sprint("a", i), "x")
 		}
 		r.apply(1, r.applied[0])
-		for range maxTries { // changes of other keys
+		for range 10 { // changes of other keys
 			r.nodes[1].Query(data)
 			r.call("put", "b", "x")
 			r.apply(1, r.applied[0])
@@ -474,6 +493,8 @@ func (p *remotePair) Do(_ context.Context, q client.Request) (client.Reply, erro
 	case q.Level == core.Stale:
 		node = 1
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.applied[node] < q.AtLeast {
 		return client.Reply{}, core.ErrClosed
 	}
@@ -484,7 +505,7 @@ func (p *remotePair) Do(_ context.Context, q client.Request) (client.Reply, erro
 func TestWatchRefuses(t *testing.T) {
 	cluster := &connecttest.Cluster{Value: "a page?"}
 	got := cluster.Run(t, New, "", "watch", "paid")
-	want := `{"error":"error","message":"reply of : invalid page of events"}` + "\n"
+	want := `{"error":"error","message":"page of events: value: invalid encoding"}` + "\n"
 	if got != (connecttest.Outcome{Code: exit.Failed, Out: want}) {
 		t.Errorf("got %+v", got)
 	}
@@ -492,7 +513,7 @@ func TestWatchRefuses(t *testing.T) {
 		{"a", "--keys", "b"}, {"--from", "1.-1"}, {"--from", "1."},
 		{"--from", "-1"}, {"--from", "1.2.3"}} {
 		got = cluster.Run(t, New, "", append([]string{"watch"}, words...)...)
-		if got.Code != exit.Usage || len(cluster.Calls) != 1 {
+		if got.Code != exit.Usage || len(cluster.Calls) != 2 {
 			t.Errorf("%q: got %+v", words, got)
 		}
 	}

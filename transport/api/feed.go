@@ -9,14 +9,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // followRest is the time between two runs of a followed query.
 const followRest = 50 * time.Millisecond
-
-// followQuery is the query of the machine that runs another only if what it read has changed:
-// @follow(call, tag) returns [tag, answer], or nil.
-const followQuery = "@follow"
 
 // feedKey is equal for clients that get the same answers.
 type feedKey struct {
@@ -31,30 +28,33 @@ type feed struct {
 	newest  atomic.Pointer[update]
 	clients int // guarded by Streams.mu
 	cancel  context.CancelFunc
-
-	// Used by run only.
 	request core.Request
-	tag     string // of the newest answer; empty: none
+}
+
+// tagged is an answer with its tag; see reserved.Follow.
+type tagged struct {
+	Answer
+	tag string // empty: none
 }
 
 // update is the result of one run of a feed.
 type update struct {
-	Answer
+	tagged
 	err      error         // it has ended the feed
 	replaced chan struct{} // closed when there is a newer update
 }
 
 // subscribe returns the feed of a query, and a function that leaves it. A new feed begins with the
 // answer first.
-func (s *Streams) subscribe(ctx context.Context, r core.Request, first Answer) (*feed, func()) {
+func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (*feed, func()) {
 	key := feedKey{r.Group, r.Node, string(r.Data), core.CredentialsOf(ctx).Key()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.feeds[key]
 	if f == nil || f.newest.Load().err != nil {
-		life, cancel := context.WithCancel(core.WithCredentials(s.ctx, core.CredentialsOf(ctx)))
+		life, cancel := context.WithCancel(core.WithCredentials(s.ctx, shared(core.CredentialsOf(ctx))))
 		f = &feed{request: r, cancel: cancel}
-		f.newest.Store(&update{Answer: first, replaced: make(chan struct{})})
+		f.newest.Store(&update{tagged: first, replaced: make(chan struct{})})
 		if s.feeds[key] = f; life.Err() == nil {
 			s.running.Go(func() { f.run(life, s) }) // ends with its last client, and with Close
 		}
@@ -84,26 +84,31 @@ func (f *feed) run(ctx context.Context, s *Streams) {
 		case <-ctx.Done():
 		}
 		next := &update{replaced: make(chan struct{})}
-		next.Answer, next.err = f.refresh(ctx, s.service, last.Answer)
+		r := f.request
+		r.Level, r.MaxStale, r.AtLeast = core.Stale, 0, max(last.Version.Index, s.newest())
+		next.tagged, next.err = s.refresh(ctx, r, last.tagged, AliveTime)
 		f.newest.Store(next)
 		close(last.replaced)
 	}
 }
 
-// refresh returns the answer in a state that is no older than that of last.
-func (f *feed) refresh(ctx context.Context, s core.Service, last Answer) (Answer, error) {
-	plain := f.request
-	plain.Level, plain.MaxStale, plain.AtLeast = core.Stale, 0, last.Version.Index
-	tagged := plain
-	tagged.Data = value.AppendArray(nil, 3)
-	for _, text := range [...]string{followQuery, string(plain.Data), f.tag} {
-		tagged.Data = value.AppendString(tagged.Data, text)
+// refresh returns the answer to a query, within limit. The machine runs the query only if the tag
+// of the last answer does not hold.
+func (s *Streams) refresh(
+	ctx context.Context, plain core.Request, last tagged, limit time.Duration,
+) (next tagged, err error) {
+	unlessSame := plain
+	unlessSame.Data = value.AppendArray(nil, 3)
+	for _, text := range [...]string{reserved.Follow, string(plain.Data), last.tag} {
+		unlessSame.Data = value.AppendString(unlessSame.Data, text)
 	}
-	silent := func() error { return nil }
-	reply, err := patiently(ctx, s, tagged, silent)
-	if err != nil { // the query fails, or the machine has no followQuery
-		f.tag = ""
-		return answerOf(patiently(ctx, s, plain, silent))
+	reply, err := patiently(ctx, s.service, unlessSame, limit)
+	if errors.Is(err, ErrStalled) {
+		return next, err
+	}
+	if err != nil { // the query fails, or the machine has no reserved.Follow
+		next.Answer, err = answerOf(patiently(ctx, s.service, plain, limit))
+		return next, err
 	}
 	r := value.NewReader(reply.Result.Value)
 	head, err := r.Next()
@@ -113,8 +118,9 @@ func (f *feed) refresh(ctx context.Context, s core.Service, last Answer) (Answer
 	}
 	tag, tagErr := r.Next()
 	if err := errors.Join(err, tagErr); err != nil {
-		return Answer{}, fmt.Errorf("answer to %s: %w", followQuery, err)
+		return next, fmt.Errorf("answer to %s: %w", reserved.Follow, err)
 	}
-	f.tag, reply.Result.Value = string(tag.Bytes), reply.Result.Value[r.Pos():]
-	return answerOf(reply, nil)
+	next.tag, reply.Result.Value = string(tag.Bytes), reply.Result.Value[r.Pos():]
+	next.Answer, err = answerOf(reply, nil)
+	return next, err
 }

@@ -13,7 +13,8 @@ import (
 )
 
 // Version identifies an answer to a followed query: a client that names the last one it has seen is
-// not sent the same answer again, by any node.
+// not sent the same answer again, by any node. Only the hash decides that, so a version is valid in
+// every history of the cluster.
 type Version struct {
 	Index core.Index // of the state
 	Hash  uint64     // of the answer
@@ -41,48 +42,73 @@ type Answer struct {
 }
 
 // Follow runs a query whenever the state may have changed, at most 20 times a second, and yields
-// each answer that differs from the one before, until ctx ends or yield returns an error. An answer
-// without news comes every AliveTime. After their first answer, clients with the same query and
-// credentials share its runs. A slow client skips answers and delays no other.
+// each answer that differs from the one before, until ctx ends or yield returns an error. After
+// their first answer, clients with the same query and credentials share its runs. A slow client
+// skips answers and delays no other.
+//
+// Every AliveTime, Follow repeats the query as a linearizable one, and yields an answer without
+// news if there is none. It returns an ErrStalled if that is not possible.
 func (s *Streams) Follow(
 	ctx context.Context, r core.Request, seen Version, yield func(Answer) error,
 ) error {
 	ctx, stop := s.join(ctx)
 	defer stop()
-	r.AtLeast = max(r.AtLeast, seen.Index)
-	sayAlive := func() error { return yield(Answer{Version: seen}) }
-	deliver := func(a Answer) error {
-		isNews := a.Version.Hash != seen.Hash
-		if seen = a.Version; isNews {
-			return yield(a)
-		}
-		return nil
+	if seen != (Version{}) { // its index may be one of another history, so it cannot be waited for
+		r = linearizable(r)
 	}
-	first, err := answerOf(patiently(ctx, s.service, r, sayAlive))
+	first, err := answerOf(patiently(ctx, s.service, r, AliveTime))
 	if err != nil {
 		return err
 	}
-	f, leave := s.subscribe(ctx, r, first)
+	c := follower{last: tagged{Answer: Answer{Version: seen}}, yield: yield}
+	f, leave := s.subscribe(ctx, r, tagged{Answer: first})
 	defer leave()
 	alive := time.NewTicker(AliveTime)
 	defer alive.Stop()
 	var read *update
-	for err = deliver(first); err == nil; {
+	for err = c.deliver(tagged{Answer: first}); err == nil; {
 		if u := f.newest.Load(); u != read {
-			if read, err = u, u.err; err == nil && u.Version.Index >= seen.Index {
-				err = deliver(u.Answer)
+			if read, err = u, u.err; err == nil && u.Version.Index >= c.last.Version.Index {
+				err = c.deliver(u.tagged)
 			}
 			continue
 		}
 		select {
 		case <-read.replaced:
 		case <-alive.C:
-			err = sayAlive()
+			err = c.confirm(s.refresh(ctx, linearizable(r), c.last, stallTime))
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	}
 	return err
+}
+
+// follower is one client of Follow.
+type follower struct {
+	last  tagged // only its version and its tag
+	yield func(Answer) error
+}
+
+// deliver yields an answer if it differs from the last one.
+func (c *follower) deliver(a tagged) error {
+	isNews := a.Version.Hash != c.last.Version.Hash
+	if c.last.Version, c.last.tag = a.Version, a.tag; isNews {
+		return c.yield(a.Answer)
+	}
+	return nil
+}
+
+// confirm yields the outcome of a linearizable query: news, or that there is none.
+func (c *follower) confirm(a tagged, err error) error {
+	if err != nil {
+		return err
+	}
+	if a.Version.Hash != c.last.Version.Hash {
+		return c.deliver(a)
+	}
+	c.last.Version, c.last.tag = a.Version, a.tag
+	return c.yield(Answer{Version: a.Version})
 }
 
 // answerOf converts the outcome of a query. A failure of the machine is an answer; a refusal by

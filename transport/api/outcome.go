@@ -50,6 +50,7 @@ var Outcomes = []struct {
 	Outcome
 }{
 	{core.ErrUnknownOutcome, Outcome{"timeout", 504, deadlineExceeded, Perhaps}},
+	{ErrStalled, Outcome{"unavailable", 503, unavailable, No}},
 	{client.ErrNoAnswer, Outcome{"timeout", 504, deadlineExceeded, No}},
 	{access.ErrQuota, Outcome{"busy", 503, unavailable, No}},
 	{client.ErrUnavailable, Outcome{"unavailable", 503, unavailable, No}},

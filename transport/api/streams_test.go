@@ -110,7 +110,7 @@ func TestWatchBeginsWithWhatIsNew(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.do("emit", "old", 1)
 		n.watch(api.Topic{})
-		n.expect("alive 0.0")
+		n.expect("alive 2.0")
 		n.do("emit", "new", 2)
 		n.expect(`{"index":2,"number":0,"topic":"new","value":1} 2.1`,
 			`{"index":2,"number":1,"topic":"new","value":2} 2.2`)
@@ -123,8 +123,8 @@ func TestWatchGoesOnWhereAnotherStopped(t *testing.T) {
 		n.do("emit", "b", 1)
 		n.do("emit", "a", 1)
 		n.watch(api.Topic{Name: "a", From: api.Place{Index: 1, Number: 1}})
-		n.expect("alive 1.1", `{"index":1,"number":1,"topic":"a","value":2} 1.2`,
-			`{"index":3,"number":0,"topic":"a","value":1} 3.1`)
+		n.expect(`{"index":1,"number":1,"topic":"a","value":2} 1.2`,
+			`{"index":3,"number":0,"topic":"a","value":1} 3.1`, "alive 4.0")
 	})
 }
 
@@ -135,7 +135,7 @@ func TestIdleWatcherKeepsItsPlace(t *testing.T) {
 		for range 5 {
 			n.do("emit", "often", 1)
 		}
-		n.expect("alive 0.0")
+		n.expect("alive 1.0")
 		if got := n.after(api.AliveTime); !slices.Equal(got, []string{"alive 6.0"}) {
 			t.Errorf("got %s", got)
 		}
@@ -146,7 +146,7 @@ func TestWhatWasDroppedIsToldLost(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.do("emit", "a", 1)
 		n.watch(api.Topic{Name: "none"})
-		n.expect("alive 0.0")
+		n.expect("alive 2.0")
 		for range 70 {
 			n.do("emit", "a", 1000)
 			for _, line := range n.after(time.Second) { // so that the watcher keeps up
@@ -157,7 +157,7 @@ func TestWhatWasDroppedIsToldLost(t *testing.T) {
 		}
 		n.watch(api.Topic{Name: "none", From: api.Place{Index: 1}})
 		got := n.after(time.Second)
-		if len(got) != 2 || !strings.HasPrefix(got[1], "lost 1 to ") {
+		if len(got) != 2 || !strings.HasPrefix(got[0], "lost 1 to ") {
 			t.Errorf("got\n%s", strings.Join(got, "\n"))
 		}
 	})
@@ -182,7 +182,7 @@ func TestAllStreamsWaitByOneQuery(t *testing.T) {
 func TestChangesOfKeysAreWatched(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.watch(api.Topic{Name: "user:", Keys: true})
-		n.expect("alive 0.0")
+		n.expect("alive 1.0")
 		n.do("put", "user:1", "x")
 		n.do("put", "other", "x")
 		n.do("put", "user:1", nil)
@@ -191,12 +191,13 @@ func TestChangesOfKeysAreWatched(t *testing.T) {
 	})
 }
 
-func TestStreamsOutliveTheirLeader(t *testing.T) {
+func TestStreamsOutliveAnElection(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.watch(api.Topic{})
-		n.expect("alive 0.0")
+		n.expect("alive 1.0")
+		n.after(api.AliveTime - time.Second)
 		n.Fail(&core.NotLeaderError{})
-		n.after(time.Minute)
+		n.after(4 * time.Second)
 		n.Fail(nil)
 		n.do("emit", "a", 1)
 		want := `{"index":1,"number":0,"topic":"a","value":1} 1.1`

@@ -42,6 +42,30 @@ func (s *Streams) Close() {
 	s.running.Wait()
 }
 
+// join returns a context that ends with ctx and with s.
+func (s *Streams) join(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.ctx, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// shared returns the credentials for a request that serves several clients. They name no
+// connection, because the request may outlive that of the client, which no quota counts any more.
+func shared(c *core.Credentials) *core.Credentials {
+	if c == nil {
+		return nil
+	}
+	return new(c.Key())
+}
+
+// newest returns the highest index that the service was seen to have applied. A gateway passes a
+// query for at least this index to a node that is not behind.
+func (s *Streams) newest() core.Index {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.applied
+}
+
 // beyond returns a channel that is closed when the service may have applied more than known, which
 // it has applied.
 func (s *Streams) beyond(ctx context.Context, known core.Index) <-chan struct{} {
@@ -94,12 +118,10 @@ func (s *Streams) isAwaited() bool {
 // wakes all who wait.
 func (s *Streams) askForMore() {
 	s.mu.Lock()
-	known, waiter := s.applied, s.waiter
+	r := Topic{}.request(Place{}, 0)
+	r.AtLeast, r.Credentials = s.applied+1, shared(s.waiter)
 	s.mu.Unlock()
-	reply, err := ask(s.ctx, s.service, core.Request{
-		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Stale, AtLeast: known + 1,
-		Data: encodePage(eventsQuery, "", Place{}, 0), Credentials: waiter,
-	})
+	reply, err := ask(s.ctx, s.service, r)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil {

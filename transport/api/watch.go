@@ -2,14 +2,14 @@ package api
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// maxTries bounds the requests to a node that has kept no changes of keys yet, until a pause.
-const maxTries = 10
+// historyTime is how long a stream waits for a gateway to learn the history of its cluster.
+const historyTime = 2 * time.Second
 
 // Topic says which events to watch.
 type Topic struct {
@@ -24,193 +24,239 @@ type Kind uint8
 // The kinds of Event.
 const (
 	Happened Kind = iota // Value is an event of the machine, or the change of a key
-	Lost                 // the events of the entries First to Last were dropped before they were read
-	Alive                // nothing new
+	Lost                 // the client may have missed events of the entries First to Last
+	Alive                // the cluster has nothing newer
 )
 
 // Event is a part of a stream.
 type Event struct {
 	Kind        Kind
-	Next        Place      // where to go on behind it; zero: unknown
+	Next        Place      // where to continue after it
 	Value       []byte     // canonical, as the machine lists it: index, number, topic, value
 	First, Last core.Index // of Lost
 }
 
-// Watch yields events in order and each once, until ctx ends or yield returns an error. It reads on
-// while no node leads, and yields Alive at once and every AliveTime.
+// Watch yields events in order and each once, until ctx ends or yield returns an error. Whatever it
+// yields has the position at which any node can continue. It yields Lost for events that were
+// dropped, and for a Topic.From that is not in the history of the cluster.
+//
+// Watch yields Alive once it has caught up, and then every AliveTime, each time after a
+// linearizable query has found nothing newer. It returns an ErrStalled if that is not possible, and
+// client.ErrRestored if the history changes.
 func (s *Streams) Watch(ctx context.Context, t Topic, yield func(Event) error) error {
 	ctx, stop := s.join(ctx)
 	defer stop()
-	w := watcher{streams: s, topic: t, query: eventsQuery, at: t.From, yield: yield}
-	if t.Keys {
-		w.query = changesQuery
+	w := watcher{streams: s, topic: t, at: Place{Index: t.From.Index, Number: t.From.Number}}
+	w.yield = func(e Event) error {
+		e.Next.History = w.named
+		return yield(e)
 	}
 	w.alive = time.NewTicker(AliveTime)
 	defer w.alive.Stop()
-	return w.follow(ctx)
-}
-
-// join returns a context that ends with ctx and with s.
-func (s *Streams) join(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(s.ctx, cancel)
-	return ctx, func() { stop(); cancel() }
+	err := w.begin(ctx)
+	for err == nil {
+		err = w.step(ctx)
+	}
+	return err
 }
 
 // watcher is one client of Watch.
 type watcher struct {
 	streams *Streams
 	topic   Topic
-	query   string
-	at      Place // everything before it was yielded
-	applied core.Index
-	alive   *time.Ticker
 	yield   func(Event) error
+	alive   *time.Ticker
+
+	at      Place      // everything before it was yielded; it has no History
+	applied core.Index // as of the last page
+	history core.History
+	named   core.HistoryID // in the positions that are yielded
+
+	hasCaughtUp bool // Alive was yielded
+	isDue       bool // the next page is to be a linearizable one
 }
 
-func (w *watcher) follow(ctx context.Context) error {
-	if err := w.begin(ctx); err != nil {
-		return err
-	}
-	for {
-		p, err := w.ask(ctx, core.Stale, w.topic.Name, w.at, pageSize)
-		if err == nil {
-			err = w.deliver(ctx, p)
-		}
-		if err == nil && len(p.events) == 0 {
-			err = w.idle(ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// begin finds the place to start from.
+// begin finds the position to start from. A stream that continues needs no leader for that.
 func (w *watcher) begin(ctx context.Context) error {
-	err := w.yield(Event{Kind: Alive, Next: w.at})
-	if err != nil || w.at.Index > 0 {
+	from := w.topic.From
+	if from.Index > 0 {
+		status, err := w.learnHistory()
+		mayLearnLater := from.History == 0 && status.Node != 0
+		if err != nil || from.isIn(w.history) && (w.history.ID != 0 || mayLearnLater) {
+			return err
+		}
+	}
+	p, err := w.ask(ctx, linearizable(w.request(Place{}, 0)))
+	if err == nil {
+		err = w.awaitHistory(ctx)
+	}
+	switch {
+	case err != nil:
+		return err
+	case from.Index == 0:
+		w.skipTo(p)
+		w.hasCaughtUp = true
+		return w.yield(Event{Kind: Alive, Next: w.at})
+	case from.isIn(w.history):
+		return nil
+	}
+	return w.restart(p)
+}
+
+// step reads and yields one page, and waits if that was the last one.
+func (w *watcher) step(ctx context.Context) error {
+	r := w.request(w.at, pageSize)
+	isProof := w.isDue
+	select {
+	case <-w.alive.C:
+		isProof = true
+	default:
+	}
+	if w.isDue = false; isProof {
+		r = linearizable(r)
+	}
+	p, err := w.ask(ctx, r)
+	if err == nil && isProof {
+		_, err = w.learnHistory()
+	}
+	if err != nil {
 		return err
 	}
-	_, err = w.ask(ctx, core.Linearizable, w.topic.Name, w.at, 0)
-	w.at.Index = w.applied + 1
-	return err
-}
-
-// deliver yields the events of a page, and before them what was lost.
-func (w *watcher) deliver(ctx context.Context, p page) error {
-	if w.at.Index < p.first {
-		isComplete, err := w.isComplete(ctx, p)
-		if err != nil {
-			return err
-		}
-		if !isComplete {
-			lost := Event{Kind: Lost, Next: Place{Index: p.first}, First: w.at.Index, Last: p.first - 1}
-			if err := w.yield(lost); err != nil {
-				return err
-			}
-		}
+	if isProof && w.isAhead(p) {
+		return w.restart(p)
 	}
-	for _, e := range p.events {
-		next := Place{e.at.Index, e.at.Number + 1}
-		if err := w.yield(Event{Next: next, Value: e.value}); err != nil {
-			return err
-		}
-	}
-	w.at = p.next
-	if len(p.events) == 0 && w.at.Index <= w.applied {
-		w.at = Place{Index: w.applied + 1}
-	}
-	return nil
-}
-
-// isComplete reports whether a page certainly has all events from the place on: it has the event
-// there, or the event before is still kept. The oldest events are dropped first.
-func (w *watcher) isComplete(ctx context.Context, p page) (bool, error) {
+	isLast, err := w.deliver(ctx, p)
 	switch {
-	case w.at.Number == 0:
-		return false, nil
-	case len(p.events) > 0 && p.events[0].at == w.at:
-		return true, nil
+	case err != nil || !isLast:
+		return err
+	case isProof:
+		w.hasCaughtUp = true
+		if err := w.yield(Event{Kind: Alive, Next: w.at}); err != nil {
+			return err
+		}
+	case !w.hasCaughtUp:
+		w.isDue = true
+		return nil
 	}
-	before, applied := Place{w.at.Index, w.at.Number - 1}, w.applied
-	p, err := w.ask(ctx, core.Stale, "", before, 1)
-	w.applied = applied
-	if core.IsDenied(err) { // the user may not see all topics
-		return false, nil
-	}
-	return err == nil && len(p.events) > 0 && p.events[0].at == before, err
+	return w.idle(ctx)
 }
 
-// idle waits until there may be more.
+// idle waits until there may be more, or Alive is due.
 func (w *watcher) idle(ctx context.Context) error {
 	select {
 	case <-w.streams.beyond(ctx, w.applied):
-		return nil
 	case <-w.alive.C:
-		return w.yield(Event{Kind: Alive, Next: w.at})
+		w.isDue = true
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }
 
-// ask reads a page of a state that is no older than the last one. It tries again while the service
-// cannot answer.
-func (w *watcher) ask(
-	ctx context.Context, level core.ReadLevel, topic string, at Place, limit int,
-) (page, error) {
-	r := core.Request{
-		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: level, AtLeast: w.applied,
-		Data: encodePage(w.query, topic, at, limit),
-	}
-	for tries := 1; ; tries++ {
-		reply, err := patiently(ctx, w.streams.service, r, func() error {
-			return w.yield(Event{Kind: Alive, Next: w.at})
+// deliver yields the events of a page, and before them what was lost. It reports whether the page
+// had none, so that the node has nothing newer.
+func (w *watcher) deliver(ctx context.Context, p page) (isLast bool, err error) {
+	isComplete, err := w.isComplete(ctx, p)
+	if err == nil && !isComplete {
+		err = w.yield(Event{
+			Kind: Lost, Next: Place{Index: p.first}, First: w.at.Index, Last: p.first - 1,
 		})
-		if err != nil {
-			return page{}, err
-		}
-		w.applied = reply.Index
-		p, err := decodePage(reply.Result.Value)
-		if err != nil || p.first > 0 {
-			return p, err
-		}
-		if tries%maxTries == 0 { // the node keeps changes from its next entry on
-			if err := w.idle(ctx); err != nil {
-				return p, err
-			}
-		}
 	}
+	for i := 0; err == nil && i < len(p.events); i++ {
+		e := p.events[i]
+		err = w.yield(Event{Next: Place{Index: e.at.Index, Number: e.at.Number + 1}, Value: e.value})
+	}
+	w.at, w.applied = p.next, p.reply.Index
+	if len(p.events) == 0 && w.at.Index < max(p.reply.Index+1, p.first) {
+		w.skipTo(p)
+	}
+	return len(p.events) == 0, err
 }
 
-// patiently is Do for streams: it asks until there is an answer, or an error that will not pass. It
-// calls alive every AliveTime.
-func patiently(
-	ctx context.Context, s core.Service, r core.Request, alive func() error,
-) (core.Reply, error) {
-	for said := time.Now(); ; {
-		limited, cancel := context.WithTimeout(ctx, AliveTime)
-		reply, err := Do(limited, s, r)
-		cancel()
-		var refused *core.Failure
-		switch {
-		case err == nil, errors.As(err, &refused), errors.Is(err, core.ErrClosed),
-			errors.Is(err, ErrReplyTooLarge), errors.Is(err, core.ErrTooLarge),
-			errors.Is(err, ErrWrongNode):
-			return reply, err
-		case ctx.Err() != nil:
-			return reply, ctx.Err()
+// skipTo moves the position behind all that the node of a page had applied.
+func (w *watcher) skipTo(p page) {
+	w.at, w.applied = Place{Index: max(p.reply.Index+1, p.first)}, p.reply.Index
+}
+
+// isComplete reports whether a page certainly has all events from the position on. For events of
+// the machine, which all nodes keep alike, it also does if the event before is still kept in a
+// state that is no older. For changes of keys, a second answer proves nothing: another node may
+// give it.
+func (w *watcher) isComplete(ctx context.Context, p page) (bool, error) {
+	if hasAll := p.hasAllFrom(w.at); hasAll || w.at.Number == 0 || w.topic.Keys {
+		return hasAll, nil
+	}
+	before := Place{Index: w.at.Index, Number: w.at.Number - 1}
+	r := Topic{}.request(before, 1)
+	r.AtLeast = p.reply.Index
+	p, err := w.ask(ctx, r)
+	if core.IsDenied(err) { // the user may not see all topics
+		return false, nil
+	}
+	return p.beginsAt(before), err
+}
+
+// request returns a query for a page of a state that is no older than any that was seen.
+func (w *watcher) request(at Place, limit int) core.Request {
+	r := w.topic.request(at, limit)
+	r.AtLeast = max(w.applied, w.streams.newest())
+	return r
+}
+
+// ask reads a page.
+func (w *watcher) ask(ctx context.Context, r core.Request) (page, error) {
+	return readPage(ctx, func() (core.Reply, error) {
+		return patiently(ctx, w.streams.service, r, stallTime)
+	})
+}
+
+// learnHistory reads the history of the cluster. It returns an error if that is another one now.
+func (w *watcher) learnHistory() (core.NodeStatus, error) {
+	status := w.streams.service.Status()
+	switch {
+	case status.History == nil || status.History.ID == 0:
+	case w.history.ID != 0 && status.History.ID != w.history.ID:
+		return status, client.ErrRestored
+	default:
+		w.history = *status.History
+		if g, _ := status.Group(core.DefaultGroup); g.FeatureLevel >= core.FeatureLevel3 {
+			w.named = w.history.ID // nodes of earlier versions refuse such a position
+		}
+	}
+	return status, nil
+}
+
+// awaitHistory is learnHistory after a linearizable query. A node knows its history then, but the
+// status of a gateway may be older.
+func (w *watcher) awaitHistory(ctx context.Context) error {
+	for end := time.Now().Add(historyTime); ; {
+		status, err := w.learnHistory()
+		if err != nil || w.history.ID != 0 || status.Node != 0 || time.Now().After(end) {
+			return err
 		}
 		select {
-		case <-time.After(lastPause):
+		case <-time.After(rest):
 		case <-ctx.Done():
-			return reply, ctx.Err()
-		}
-		if time.Since(said) >= AliveTime-lastPause {
-			said = time.Now()
-			if err := alive(); err != nil {
-				return reply, err
-			}
+			return ctx.Err()
 		}
 	}
+}
+
+// isAhead reports whether the client has seen entries that the cluster lacks, according to a
+// linearizable page. The start of an entry may also be one that the client waits for, unless it may
+// be from before a restore.
+func (w *watcher) isAhead(p page) bool {
+	return !w.hasCaughtUp && w.at.follows(p.reply.Index) &&
+		(w.at.Number > 0 || w.topic.From.History == 0 && w.history.After != 0)
+}
+
+// restart yields Lost for a position of another history, and continues with what is newer than a
+// page. The two histories have nothing in common, unless one continues the other.
+func (w *watcher) restart(p page) error {
+	first := core.Index(1)
+	if w.topic.From.History == w.history.After {
+		first = w.history.From + 1
+	}
+	w.skipTo(p)
+	last := w.at.Index - 1
+	return w.yield(Event{Kind: Lost, Next: w.at, First: min(first, last), Last: last})
 }

@@ -181,25 +181,6 @@ func (s *Session) Ask(
 	return value, reply, nil
 }
 
-// QueryAt is Ask for a query with its own read level and least applied index.
-func (s *Session) QueryAt(
-	ctx context.Context, level core.ReadLevel, atLeast core.Index, data []byte,
-) (any, client.Reply, error) {
-	own := *s
-	own.options.Level, own.options.AtLeast = level, atLeast
-	return own.Ask(ctx, core.RequestQuery, data)
-}
-
-// QueryOf sends an encoded query to one node, which answers from its own state once it has applied
-// the index atLeast.
-func (s *Session) QueryOf(
-	ctx context.Context, endpoint string, atLeast core.Index, data []byte,
-) (any, client.Reply, error) {
-	own := *s
-	own.options.Target = endpoint
-	return own.QueryAt(ctx, core.Stale, atLeast, data)
-}
-
 // Report prints an error as a line of JSON and returns it marked by exit.Reported. line is the
 // number of the line in a batch, or zero.
 func (o Options) Report(err error, line int) error {

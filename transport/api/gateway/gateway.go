@@ -20,6 +20,7 @@ import (
 // Gateway is a core.Service, a core.Guard and an api.RemoteDescriber for one history of a cluster.
 type Gateway struct {
 	client  *client.Client
+	relay   *api.Relay // over routed
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -38,13 +39,20 @@ func New(config client.Config) (*Gateway, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	g := &Gateway{client: c, cancel: cancel, restored: make(chan struct{})}
+	g.relay = api.NewRelay(routed{g}, func() []core.NodeID { return g.view.Load().ids })
 	g.poll(ctx)
 	g.running.Go(func() { g.watch(ctx) }) // ends with Close
 	return g, nil
 }
 
 // Submit implements core.Service.
-func (g *Gateway) Submit(requests []core.Request) {
+func (g *Gateway) Submit(requests []core.Request) { g.relay.Submit(requests) }
+
+// routed is a service that sends each request to one node.
+type routed struct{ *Gateway }
+
+// Submit implements core.Service.
+func (g routed) Submit(requests []core.Request) {
 	v := g.view.Load()
 	for _, r := range requests {
 		var route client.Route
@@ -64,7 +72,7 @@ func (g *Gateway) Submit(requests []core.Request) {
 }
 
 // isSpread reports whether any replica answers a request as well as the leader. The reserved
-// queries of streams stay with one node, because each node keeps changes of keys on its own.
+// queries of streams stay with one node, which wakes them when it has applied more.
 func isSpread(r *core.Request) bool {
 	if r.Kind != core.RequestQuery || r.Level != core.Stale && r.Level != core.Bounded {
 		return false
@@ -119,5 +127,6 @@ func (g *Gateway) Leave() { g.isLeaving.Store(true) }
 func (g *Gateway) Close() error {
 	g.cancel()
 	g.running.Wait()
+	g.relay.Close()
 	return g.client.Close()
 }

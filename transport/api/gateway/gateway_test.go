@@ -118,7 +118,7 @@ func TestStaleReadsAreSpreadOverReadyNodes(t *testing.T) {
 		if got := c.answers(t, "get", 0); got != [3]int{2, 2, 2} {
 			t.Errorf("got %v", got)
 		}
-		if got := c.answers(t, "@changes", 0); max(got[0], got[1], got[2]) != 6 {
+		if got := c.answers(t, "@events", 0); max(got[0], got[1], got[2]) != 6 {
 			t.Errorf("pages of a stream: got %v, want one node", got)
 		}
 		_ = c.nodes["b"].server.Close()

@@ -23,6 +23,7 @@ type view struct {
 	best      node                   // of the highest rank; zero: none has answered
 	ready     []string               // addresses of the nodes that are ready
 	addresses map[core.NodeID]string // of the nodes that have answered
+	ids       []core.NodeID          // of the same nodes
 }
 
 // node is the answer of one endpoint.
@@ -91,7 +92,7 @@ func (v *view) add(n node) {
 	if n.rank == absent || v.addresses[n.status.Node] != "" {
 		return
 	}
-	v.addresses[n.status.Node] = n.address
+	v.addresses[n.status.Node], v.ids = n.address, append(v.ids, n.status.Node)
 	if n.rank >= ready {
 		v.ready = append(v.ready, n.address)
 	}

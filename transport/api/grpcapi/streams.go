@@ -55,11 +55,21 @@ func (m *machine) Watch(r *apipb.WatchRequest, out grpc.ServerStreamingServer[ap
 	if err := api.Denial(out.Context(), m.server.node.Guard, t.Action()); err != nil {
 		return err
 	}
+	hasBegun, isEarly := false, false
 	return m.server.streams.Watch(out.Context(), t, func(e api.Event) (err error) {
-		event := new(apipb.Event)
-		if e.Next.Index > 0 {
-			event.Id = e.Next.String()
+		// Clients rely on one message without news at the start, so it is sent before the backlog.
+		switch {
+		case !hasBegun && e.Kind != api.Alive:
+			if err := out.Send(&apipb.Event{Id: t.From.String()}); err != nil {
+				return err
+			}
+			isEarly = true
+		case isEarly && e.Kind == api.Alive:
+			isEarly = false
+			return nil
 		}
+		hasBegun = true
+		event := &apipb.Event{Id: e.Next.String()}
 		switch e.Kind {
 		case api.Lost:
 			event.Lost = &apipb.Lost{From: uint64(e.First), To: uint64(e.Last)}

@@ -29,17 +29,24 @@ func (s *stream) event(name, id string, data []byte) error {
 	}
 	s.hold(len(data))
 	defer s.release(len(data))
+	return s.write(func(dst []byte) []byte {
+		if name != "" {
+			dst = fmt.Appendf(dst, "event: %s\n", name)
+		}
+		if id != "" {
+			dst = fmt.Appendf(dst, "id: %s\n", id)
+		}
+		return fmt.Appendf(dst, "data: %s\n\n", data)
+	})
+}
+
+// write sends the lines that add appends.
+func (s *stream) write(add func(dst []byte) []byte) error {
 	s.text = s.text[:0]
 	if !s.hasBegun {
 		s.begin()
 	}
-	if name != "" {
-		s.text = fmt.Appendf(s.text, "event: %s\n", name)
-	}
-	if id != "" {
-		s.text = fmt.Appendf(s.text, "id: %s\n", id)
-	}
-	s.text = fmt.Appendf(s.text, "data: %s\n\n", data)
+	s.text = add(s.text)
 	if err := s.control.SetWriteDeadline(time.Now().Add(api.StallTime)); err != nil {
 		return err
 	}
@@ -76,10 +83,20 @@ func (s *stream) end(err error) error {
 		_, body := explain(err)
 		_ = s.event("refused", "", body[:len(body)-1]) // the stream ends in any case
 	}
+	if errors.Is(err, api.ErrStalled) && (s.hasBegun || s.isForEventSource()) {
+		_, body := explain(err)
+		_ = s.write(func(dst []byte) []byte { return fmt.Appendf(dst, ": %s\n", body) }) // a comment
+	}
 	if s.hasBegun || errors.Is(err, context.Canceled) {
 		return nil
 	}
 	return err
+}
+
+// isForEventSource reports whether the client may be the EventSource of a browser, which connects
+// again after a stream has ended, but never after a status other than 200.
+func (x *exchange) isForEventSource() bool {
+	return x.request.Header.Get("Accept") == "text/event-stream"
 }
 
 // from returns the id of the last event that the client has seen: a header of browsers, or the
@@ -115,10 +132,7 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 	}
 	s := &stream{exchange: x}
 	return s.end(x.server.streams.Watch(x.request.Context(), t, func(e api.Event) error {
-		id := ""
-		if e.Next.Index > 0 {
-			id = e.Next.String()
-		}
+		id := e.Next.String()
 		switch e.Kind {
 		case api.Alive:
 			return s.event("alive", id, []byte("{}"))

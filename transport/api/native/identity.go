@@ -78,7 +78,7 @@ func publicPart(s *core.NodeStatus) core.NodeStatus {
 	for _, g := range s.Groups {
 		part := core.GroupStatus{
 			Group: g.Group, Role: g.Role, Term: g.Term, Leader: g.Leader,
-			CommitIndex: g.CommitIndex, AppliedIndex: g.AppliedIndex,
+			CommitIndex: g.CommitIndex, AppliedIndex: g.AppliedIndex, FeatureLevel: g.FeatureLevel,
 		}
 		if g.Quarantined != nil {
 			part.Quarantined = new(core.Quarantine)

@@ -3,16 +3,22 @@ package redisapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // maxFeeds limits the feeds of a connection. Only a user who may not watch all topics needs more
 // than two.
 const maxFeeds = 1024
+
+// stallPause is the time before a feed that has stalled is read again.
+const stallPause = 100 * time.Millisecond
 
 // hub passes the events of the machine and the changes of its keys to connections.
 type hub struct {
@@ -58,9 +64,9 @@ func (h *hub) close() {
 
 // probe returns a query that needs the same rights as the feed, and lists nothing.
 func (k feedKey) probe() []byte {
-	name := "@events"
+	name := reserved.Events
 	if k.isKeys {
-		name = "@changes"
+		name = reserved.Changes
 	}
 	data := value.AppendString(value.AppendString(value.AppendArray(nil, 3), name), k.topic)
 	return value.AppendNumber(data, value.MaxInteger)
@@ -130,11 +136,7 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 	f := &feed{key, from, map[*conn]bool{}, map[*tracker]bool{}, stop}
 	h.feeds[key] = f
 	h.running.Go(func() { // ends with stop, or when the user loses the right
-		topic := api.Topic{Name: key.topic, Keys: key.isKeys, From: api.Place{Index: from}}
-		_ = h.streams.Watch(ctx, topic, func(e api.Event) error {
-			h.deliver(f, e)
-			return nil
-		})
+		h.follow(ctx, f, api.Place{Index: from})
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.end(f)
@@ -143,6 +145,32 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 		h.running.Go(func() { h.watchLeader(ctx, f) }) // ends with stop
 	}
 	return f
+}
+
+// follow delivers the events from a position on. While the node cannot tell whether there are any,
+// it disconnects subscribers, so that they move to another node. Blocked commands keep waiting.
+func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
+	topic := api.Topic{Name: f.topic, Keys: f.isKeys, From: from}
+	for {
+		err := h.streams.Watch(ctx, topic, func(e api.Event) error {
+			topic.From = e.Next
+			h.deliver(f, e)
+			return nil
+		})
+		if !errors.Is(err, api.ErrStalled) {
+			return
+		}
+		h.mu.Lock()
+		if f.invalidateAll(); !f.isKeys {
+			h.dropSubscribers(f)
+		}
+		h.mu.Unlock()
+		select {
+		case <-time.After(stallPause):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // end ends a feed, and the connections that still depend on it. The caller holds mu.

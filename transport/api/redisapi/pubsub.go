@@ -157,8 +157,9 @@ func (h *hub) receivers(channel string) (n int64) {
 	return n
 }
 
-// dropSubscribers disconnects the subscribers of a feed that has lost events: the protocol has no
-// other way to tell them. The caller holds mu, under which connections change their channels.
+// dropSubscribers disconnects the subscribers of a feed that has lost events or is stalled: the
+// protocol has no other way to tell them. The caller holds mu, under which connections change their
+// channels.
 func (h *hub) dropSubscribers(f *feed) {
 	for c := range f.conns {
 		if c.subscriptions() > 0 {

@@ -56,6 +56,7 @@ export async function stream(path, { from, signal, onEvent, onError }) {
         from = event.id ?? from;
         onEvent(event);
       }
+      throw new ApiError(0, { error: "no_answer", message: "the stream has ended; connecting again" });
     } catch (error) {
       if (signal.aborted) return;
       onError(error);

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// stallTime is how long a stream waits for an answer. It is long enough for an election.
+const stallTime = DefaultTimeout
+
+// ErrStalled ends a stream that cannot tell whether there is anything new: the service has no
+// leader, or has refused its queries for some seconds. The client continues elsewhere or later. The
+// error also matches its cause.
+var ErrStalled = errors.New("api: the stream cannot follow the cluster")
+
+// patiently is Do for streams: it also repeats a query that was refused for the time being. If the
+// service does not answer within limit, it returns an ErrStalled.
+func patiently(
+	ctx context.Context, s core.Service, r core.Request, limit time.Duration,
+) (core.Reply, error) {
+	reply, err := doForClient(ctx, s, r, Retry{
+		NoLeader: true, Busy: true, Unknown: true, Reserve: attemptTime, Timeout: limit,
+	})
+	switch {
+	case err == nil || isFinal(err):
+		return reply, err
+	case ctx.Err() != nil:
+		return reply, ctx.Err()
+	}
+	return reply, fmt.Errorf("%w: %w", ErrStalled, err)
+}
+
+// isFinal reports whether an error ends a stream for another reason than a stall.
+func isFinal(err error) bool {
+	_, isRefused := errors.AsType[*core.Failure](err)
+	return isRefused || errors.Is(err, core.ErrClosed) || errors.Is(err, ErrReplyTooLarge) ||
+		errors.Is(err, client.ErrReplyTooLarge) || errors.Is(err, core.ErrTooLarge) ||
+		errors.Is(err, ErrWrongNode) || errors.Is(err, client.ErrRestored)
+}
+
+// linearizable returns a query whose answer proves that the node is in touch with a leader, and has
+// applied all that was acknowledged. The node that r names still answers it.
+func linearizable(r core.Request) core.Request {
+	r.Level, r.MaxStale, r.Local = core.Linearizable, 0, false
+	return r
+}
