@@ -64,7 +64,8 @@ func (m *Machine) readItems(o *opened) bool {
 		end := uint32(all.r.Pos())
 		mid := end - uint32(len(val))
 		m.items = append(m.items, item{mid - uint32(len(key)), mid, end})
-		steps, bytes = steps+script.SetSteps(len(key), len(val)), bytes+len(val)
+		steps += script.SetSteps(len(key), len(val))
+		bytes += len(val) + s.WriteBytes(1+len(key)) // a stored key begins with its kind
 	}
 	return s.Take(steps, bytes) && !all.r.More()
 }

@@ -149,6 +149,7 @@ type use struct {
 	up     int // index of the capture; -1: a global variable
 	global string
 	field  string
+	inner  *proto // if not nil, the use stands for those of this inner function
 }
 
 // noteUse records a read of a field, if e is a captured or global variable.
@@ -162,11 +163,11 @@ func (c *compiler) noteUse(e ast.Expr, field string, line int) {
 	switch {
 	case v == nil && c.globals.isChunk: // chunks are not analysed
 	case v == nil:
-		c.f.uses = append(c.f.uses, use{line, -1, text, field})
+		c.f.uses = append(c.f.uses, use{line: line, up: -1, global: text, field: field})
 		// The variable itself was read just before.
 		c.globals.reads[len(c.globals.reads)-1].Field = field
 	case up >= 0:
-		c.f.uses = append(c.f.uses, use{line, up, "", field})
+		c.f.uses = append(c.f.uses, use{line: line, up: up, field: field})
 	}
 }
 
@@ -176,7 +177,7 @@ func Uses(fn Value) (all []Use) {
 		return nil
 	}
 	c := fn.closure()
-	for _, u := range c.proto.uses {
+	for _, u := range c.proto.allUses() {
 		found := Use{File: c.proto.file.name, Line: u.line, Global: u.global, Field: u.field}
 		if u.up >= 0 {
 			if found.Object = c.upvalues[u.up]; found.Object.isCell() {

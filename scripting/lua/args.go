@@ -47,7 +47,7 @@ func (f *Frame) writableTable(args []Value, i int) *Table {
 
 // TextArg returns argument i, counted from 0, which must be a string or a number.
 func (f *Frame) TextArg(args []Value, i int) string {
-	s, ok := toText(Arg(args, i))
+	s, ok := f.toText(Arg(args, i))
 	if !ok {
 		f.badKind(args, i, "string")
 	}
@@ -56,7 +56,7 @@ func (f *Frame) TextArg(args []Value, i int) string {
 
 // NumberArg returns argument i, counted from 0, which must be a number or convertible to one.
 func (f *Frame) NumberArg(args []Value, i int) float64 {
-	x, ok := toNumber(Arg(args, i))
+	x, ok := f.toNumber(Arg(args, i))
 	if !ok {
 		f.badKind(args, i, "number")
 	}
@@ -69,9 +69,39 @@ func (f *Frame) IntArg(args []Value, i int, fallback ...int) int {
 	if len(fallback) > 0 && Arg(args, i).IsNil() {
 		return fallback[0]
 	}
+	return int(max(math.MinInt32, min(math.MaxInt32, f.realArg(args, i))))
+}
+
+// realArg is NumberArg for a number that must not be NaN.
+func (f *Frame) realArg(args []Value, i int) float64 {
 	x := f.NumberArg(args, i)
 	if x != x {
 		f.BadArgument(i+1, "not a number")
+	}
+	return x
+}
+
+// int32Arg is IntArg for an argument that Lua 5.1 converts to an int of C.
+func (f *Frame) int32Arg(args []Value, i int, fallback ...int) int {
+	return f.boundedArg(args, i, 1<<31, fallback)
+}
+
+// positionArg is IntArg for a position in a string, which has 64 bits in Lua 5.1.
+func (f *Frame) positionArg(args []Value, i int, fallback ...int) int {
+	return f.boundedArg(args, i, 1<<63, fallback)
+}
+
+// boundedArg is IntArg for an argument from -bound to below bound; see Rules.ExactIntegers.
+func (f *Frame) boundedArg(args []Value, i int, bound float64, fallback []int) int {
+	if len(fallback) > 0 && Arg(args, i).IsNil() {
+		return fallback[0]
+	}
+	x := f.realArg(args, i)
+	if x > math.MinInt32 && x < math.MaxInt32 {
+		return int(x)
+	}
+	if f.vm.rules.ExactIntegers && (math.Trunc(x) < -bound || x >= bound) {
+		f.BadArgument(i+1, "number has no integer representation")
 	}
 	return int(max(math.MinInt32, min(math.MaxInt32, x)))
 }

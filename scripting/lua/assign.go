@@ -36,7 +36,7 @@ func (c *compiler) assign(s *ast.AssignStmt) stmt {
 	}
 	at, fill := c.f.top, c.exprList(s.Rhs, len(s.Lhs))
 	c.f.top = top
-	return func(f *Frame) signal {
+	return wide(len(s.Lhs), func(f *Frame) signal {
 		for _, b := range before {
 			b(f)
 		}
@@ -45,7 +45,7 @@ func (c *compiler) assign(s *ast.AssignStmt) stmt {
 			stores[i](f, f.r[at+i])
 		}
 		return normal
-	}
+	})
 }
 
 // store compiles the assignment of a single value.
@@ -92,7 +92,7 @@ func (c *compiler) setter(name string, line int) func(f *Frame, x Value) {
 	}
 	if v == nil {
 		i := c.globals.number(name)
-		c.f.writes = append(c.f.writes, write{-1, line, name})
+		c.f.writes = append(c.f.writes, write{up: -1, line: line, name: name})
 		return func(f *Frame, x Value) {
 			if !f.vm.loading {
 				f.line = line
@@ -105,7 +105,7 @@ func (c *compiler) setter(name string, line int) func(f *Frame, x Value) {
 	r := v.register
 	switch {
 	case up >= 0:
-		c.f.writes = append(c.f.writes, write{up, line, name})
+		c.f.writes = append(c.f.writes, write{up: up, line: line, name: name})
 		return func(f *Frame, x Value) {
 			box := f.fn.upvalues[up].cell()
 			if box.frozen {

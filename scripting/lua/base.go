@@ -1,9 +1,6 @@
 package lua
 
-import (
-	"strconv"
-	"strings"
-)
+import "strconv"
 
 // baseLibrary has the global functions.
 var baseLibrary = map[string]Native{
@@ -28,8 +25,8 @@ func assert(f *Frame, args []Value) []Value {
 // raise implements error(v, level). Level 1 adds the line of the call of error to the message;
 // level 2 adds the line at which the calling function was called.
 func raise(f *Frame, args []Value) []Value {
-	v, level := Arg(args, 0), f.IntArg(args, 1, 1)
-	if text, ok := toText(v); ok && level > 0 {
+	v, level := Arg(args, 0), f.int32Arg(args, 1, 1)
+	if text, ok := f.toText(v); ok && level > 0 {
 		at := f
 		for ; level > 1 && at.prev != nil; level-- {
 			at = at.prev
@@ -73,6 +70,7 @@ func rawGet(f *Frame, args []Value) []Value {
 }
 
 func rawSet(f *Frame, args []Value) []Value {
+	f.surchargeKey(Arg(args, 1))
 	f.RawSet(f.TableArg(args, 0), f.Any(args, 1), f.Any(args, 2))
 	return args[:1]
 }
@@ -112,7 +110,7 @@ func ipairs(f *Frame, args []Value) []Value {
 
 // nextIndex is the iterator of ipairs.
 func nextIndex(f *Frame, args []Value) []Value {
-	i := f.IntArg(args, 1) + 1
+	i := f.int32Arg(args, 1) + 1
 	v := f.TableArg(args, 0).Index(i)
 	if v.IsNil() {
 		return f.Give(v)
@@ -124,7 +122,7 @@ func selectArgs(f *Frame, args []Value) []Value {
 	if v := Arg(args, 0); v.IsString() && v.Text() == "#" {
 		return f.Give(integer(len(args) - 1))
 	}
-	n := f.IntArg(args, 0)
+	n := f.int32Arg(args, 0)
 	if n < 0 {
 		n += len(args)
 	}
@@ -140,11 +138,13 @@ const maxUnpack = 8000
 
 func unpack(f *Frame, args []Value) []Value {
 	t := f.TableArg(args, 0)
-	i, j := f.IntArg(args, 1, 1), f.IntArg(args, 2, t.Len())
+	i, j := f.int32Arg(args, 1, 1), f.int32Arg(args, 2, t.Len())
 	if j-i >= maxUnpack {
 		f.Raisef("too many results to unpack")
 	}
-	f.Charge(max(0, j-i)/stepItems, 0)
+	if f.Charge(max(0, j-i)/stepItems, 0); i < 1 || j > t.Len() {
+		f.surcharge(max(0, j-i) / slowItems)
+	}
 	out := f.vm.out[:0]
 	for ; i <= j; i++ {
 		out = append(out, t.Index(i))
@@ -182,36 +182,16 @@ func setMetatable(f *Frame, args []Value) []Value {
 
 func convertNumber(f *Frame, args []Value) []Value {
 	v := f.Any(args, 0)
-	if base := f.IntArg(args, 1, 10); base != 10 {
+	if base := f.int32Arg(args, 1, 10); base != 10 {
 		return f.Give(f.parseInBase(f.TextArg(args, 0), base))
 	}
 	if v.IsString() {
 		f.Charge(len(v.Text())/stepBytes, 0)
 	}
-	if x, ok := toNumber(v); ok {
+	if x, ok := f.toNumber(v); ok {
 		return f.Give(Number(x))
 	}
 	return f.Give(Value{})
-}
-
-func (f *Frame) parseInBase(s string, base int) Value {
-	if base < 2 || base > 36 {
-		f.BadArgument(2, "base out of range")
-	}
-	f.Charge(len(s)/stepBytes, 0)
-	s = strings.ToLower(strings.Trim(s, spaces))
-	digits, negative := strings.CutPrefix(s, "-")
-	if base == 16 {
-		digits = strings.TrimPrefix(digits, "0x")
-	}
-	n, err := strconv.ParseUint(digits, base, 64)
-	if err != nil || len(s) > maxNumeral {
-		return Value{}
-	}
-	if negative {
-		return Number(-float64(n))
-	}
-	return Number(float64(n))
 }
 
 func toString(f *Frame, args []Value) []Value {
@@ -229,7 +209,7 @@ func toString(f *Frame, args []Value) []Value {
 // because addresses differ between machines.
 func (f *Frame) show(v Value) string {
 	if m := f.metamethod(v, "__tostring"); m.callable() {
-		s, ok := toText(f.callMeta(m, v))
+		s, ok := f.toText(f.callMeta(m, v))
 		if !ok {
 			f.Raisef("'tostring' must return a string")
 		}
@@ -239,7 +219,7 @@ func (f *Frame) show(v Value) string {
 	case KindBool:
 		return strconv.FormatBool(v.Truth())
 	case KindString, KindNumber:
-		s, _ := toText(v)
+		s, _ := f.toText(v)
 		return s
 	}
 	return v.TypeName()

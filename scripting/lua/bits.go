@@ -46,6 +46,7 @@ func shift(compute func(x uint32, n uint) uint32) Native {
 
 func fold(compute func(a, b uint32) uint32) Native {
 	return func(f *Frame, args []Value) []Value {
+		f.surcharge(len(args) / (2 * slowItems))
 		x := f.bits32(args, 0)
 		for i := 1; i < len(args); i++ {
 			x = compute(x, f.bits32(args, i))
@@ -57,7 +58,8 @@ func fold(compute func(a, b uint32) uint32) Native {
 // toHex implements bit.tohex(x, n): the last |n| hexadecimal digits of x, 8 by default, in upper
 // case if n < 0.
 func toHex(f *Frame, args []Value) []Value {
-	x, n := f.bits32(args, 0), f.IntArg(args, 1, 8)
+	x, n := f.bits32(args, 0), f.int32Arg(args, 1, 8)
+	f.surcharge(2)
 	verb := "%08x"
 	if n < 0 {
 		verb, n = "%08X", -n

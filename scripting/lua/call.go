@@ -63,6 +63,8 @@ func (f *Frame) callClosure(c *closure, at, n int) *Frame {
 	if g == nil {
 		g = f.nextFrame()
 	}
+	g.height = f.height + c.proto.height
+	f.checkStack(g, f.base+at+n)
 	g.begin(c, f.base+at, n)
 	sig := g.fn.proto.body(g)
 	for sig == tailCalling {
@@ -72,6 +74,16 @@ func (f *Frame) callClosure(c *closure, at, n int) *Frame {
 		g.result, g.resultCount = Value{}, 0
 	}
 	return g
+}
+
+// checkStack checks the limits of the stack before f begins a call in g. registers is the number of
+// those in use.
+func (f *Frame) checkStack(g *Frame, registers int) {
+	vm := f.vm
+	height := g.height + int64(registers)*valueBytes + int64(vm.nested)*callHeight
+	if height > vm.paidHeight || g.depth+vm.nested > MaxDepth {
+		f.deepen(g.depth, height)
+	}
 }
 
 // call calls fn with the n arguments in the registers from at on, and returns its first result.
@@ -94,16 +106,20 @@ func (f *Frame) callAll(fn Value, at, n int, s *location) []Value {
 	f.line = s.line
 	switch fn.n {
 	case tagClosure:
-		g := f.callClosure(fn.closure(), at, n)
-		if g.resultCount > 1 {
-			return g.results
-		}
-		f.vm.out = append(f.vm.out[:0], g.result)
-		return f.vm.out[:g.resultCount]
+		return f.callClosure(fn.closure(), at, n).allResults()
 	case tagNative:
 		return f.callNative(fn, at, n, s)
 	}
 	return f.callAll(f.callHandler(fn, at, n, s), at, n+1, s)
+}
+
+// allResults returns the results of a call that has ended.
+func (f *Frame) allResults() []Value {
+	if f.resultCount > 1 {
+		return f.results
+	}
+	f.vm.out = append(f.vm.out[:0], f.result)
+	return f.vm.out[:f.resultCount]
 }
 
 func (f *Frame) callNative(fn Value, at, n int, s *location) []Value {
@@ -131,7 +147,23 @@ func (f *Frame) callHandler(fn Value, at, n int, s *location) Value {
 func (f *Frame) Call(fn Value, args ...Value) []Value {
 	f.ensure(f.base + f.used + len(args) + window)
 	copy(f.vm.stack[f.base+f.used:], args)
-	return f.callAll(fn, f.used, len(args), &location{line: f.line})
+	return f.callNested(fn, f.used, len(args))
+}
+
+// callNested is callAll for a call that is not in the source: by a host function or an operator.
+func (f *Frame) callNested(fn Value, at, n int) []Value {
+	vm := f.vm
+	if fn.n == tagClosure {
+		return f.callClosure(fn.closure(), at, n).allResults()
+	}
+	if !vm.rules.BuiltinDepth {
+		return f.callAll(fn, at, n, &location{line: f.line})
+	}
+	vm.nested++
+	f.checkStack(f, f.base+at+n)
+	out := f.callAll(fn, at, n, &location{line: f.line})
+	vm.nested--
+	return out
 }
 
 // callMeta calls a metamethod during the evaluation of an expression, and returns its first result.
@@ -139,7 +171,10 @@ func (f *Frame) callMeta(fn Value, args ...Value) Value {
 	at := max(window, f.used) // running expressions use only lower registers
 	f.ensure(f.base + at + len(args) + window)
 	copy(f.vm.stack[f.base+at:], args)
-	return f.call(fn, at, len(args), &location{line: f.line})
+	if fn.n == tagClosure {
+		return f.callClosure(fn.closure(), at, len(args)).result
+	}
+	return Arg(f.callNested(fn, at, len(args)), 0)
 }
 
 // Give returns its arguments as the results of a host function, without an allocation.
@@ -158,27 +193,29 @@ func (f *Frame) protected(fn Value, args []Value) (out []Value) {
 	if vm.Mark != nil {
 		mark = vm.Mark()
 	}
-	line := f.line
+	line, nested := f.line, vm.nested
 	defer func() {
-		vm.pcallDepth = caught
+		if vm.pcallDepth = caught; vm.exceeded != "" {
+			return // without recover: each new panic would walk the whole stack again
+		}
 		switch p := recover(); p.(type) {
 		case nil:
 		case luaPanic:
-			if vm.exceeded != "" {
-				panic(p)
-			}
-			f.line = line
+			f.line, vm.nested = line, nested
 			if vm.Rollback != nil {
 				vm.Rollback(mark)
 			}
 			f.Charge(200, 0)
+			f.surcharge(int(vm.raisedHeight-f.height-int64(nested)*callHeight) / unwindHeight)
 			out = f.Give(Bool(false), vm.raised)
 		default:
 			panic(p)
 		}
 	}()
+	f.surcharge(2 + len(args)/stepItems)
 	results := f.Call(fn, args...)
 	n := len(results)
+	f.surcharge(n / stepItems)
 	if cap(vm.out) <= n {
 		vm.out = make([]Value, n+1, 2*n+2)
 	}

@@ -28,9 +28,7 @@ func (c *compiler) call(e *ast.FuncCallExpr) *callSite {
 		s.location = &location{
 			line: e.Line(), left: "method '" + shorten(method) + "'", name: shorten(method),
 		}
-		if s.object.path != "" {
-			s.location.path = s.object.path + "." + method
-		}
+		s.location.path = s.object.path.field(method)
 	} else {
 		s.fn = c.expr(e.Func)
 		s.location = c.locationOf(e.Line(), e.Func)
@@ -87,6 +85,7 @@ func (s *callSite) prepare(f *Frame) (fn Value, n int) {
 
 // method returns a method of an object, or a field of any other value.
 func (f *Frame) method(self Value, s *callSite) Value {
+	f.surchargeKey(s.method)
 	if o := self.Object(); o != nil {
 		if m := o.Methods.field(s.method, s.hash); m.n != 0 {
 			return m

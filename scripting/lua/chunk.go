@@ -36,7 +36,9 @@ func (f *Frame) CompileChunk(name, text string, env *Table) (Value, error) {
 			"the text has %d bytes, at most %d are allowed", len(text), MaxSource)}
 	}
 	size := len(name) + len(text) + chunkOverhead
-	f.Charge(size*chunkSteps, size*chunkBytes)
+	if f.Charge(size*chunkSteps, size*chunkBytes); f.vm.rules.WorstCasePrices {
+		f.Charge(compileSteps(text))
+	}
 	cache := &f.vm.chunks
 	p := cache.protos[chunkKey{name, text}]
 	if p == nil {

@@ -18,6 +18,7 @@ type proto struct {
 	file       *source
 	line       int
 	cost       int64 // steps of the block that is its body
+	height     int64 // of its calls; see callHeight
 	delegates  *delegation
 	uses       []use
 	parameters int
@@ -41,6 +42,8 @@ type compiler struct {
 	known    []facts // of all variables, from the first compilation
 	globals  *names
 	texts    map[string]Value
+	scope    map[string]*variable // the innermost visible one of each name
+	paths    map[ast.Expr]*path
 	line     int
 	gotoName string // the name that replaces goto, or empty; see scan
 
@@ -90,7 +93,7 @@ func compile(
 		globals.reads = globals.reads[:before]
 		c := &compiler{
 			file: file, known: known, globals: globals, texts: map[string]Value{},
-			gotoName: gotoName,
+			scope: map[string]*variable{}, paths: map[ast.Expr]*path{}, gotoName: gotoName,
 		}
 		if globals.isChunk {
 			c.f = new(function)
@@ -116,6 +119,9 @@ func (c *compiler) function(
 	parameters *ast.ParList, self []string, body []ast.Stmt, line int,
 ) *proto {
 	f := &function{outer: c.f, vararg: parameters.HasVargs}
+	if c.f != nil {
+		f.level = c.f.level + 1
+	}
 	c.f = f
 	var boxed []uint8
 	for _, name := range append(self, parameters.Names...) {
@@ -145,13 +151,15 @@ func (c *compiler) function(
 	if len(before) > 0 {
 		run = sequence(0, line, append(before, run))
 	}
+	c.forget(0)
 	c.f = f.outer
 	p := &proto{
 		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses,
-		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes, body: run,
+		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes,
+		body: wide(f.parameters, run), height: callHeight + int64(f.maxNesting)*nestingHeight,
 	}
 	if f.outer != nil {
-		f.outer.addInner(f)
+		f.outer.addInner(p)
 	}
 	return p
 }
@@ -196,7 +204,10 @@ func (c *compiler) open(list []ast.Stmt) (run stmt, leave func()) {
 		run = c.plainBlock(list)
 	}
 	f.cost, f.lastCost = outerCost, f.cost
-	return run, func() { f.visible, f.top = f.visible[:visible], top }
+	return run, func() {
+		c.forget(visible)
+		f.top = top
+	}
 }
 
 // plainBlock compiles statements, and adds their cost to that of the current block.

@@ -28,7 +28,7 @@ func (f *Frame) concat(parts []Value, s *location) Value {
 	size := 0
 	for i := len(parts) - 1; i >= 0; i-- {
 		if parts[i].IsNumber() {
-			parts[i] = String(FormatNumber(parts[i].Float()))
+			parts[i] = String(f.formatNumber(parts[i].Float()))
 		}
 		if !parts[i].IsString() {
 			return f.concatMeta(parts, i, s)

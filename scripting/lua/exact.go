@@ -1,6 +1,9 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // Exp, Log and Pow return the same bits on all architectures. The functions of package math do not:
 // some architectures have their own implementation, and on others the compiler fuses
@@ -76,6 +79,8 @@ func expParts(hi, lo float64) float64 {
 		return math.Inf(1)
 	case hi < -746:
 		return 0
+	case math.Abs(hi) < 0x1p-60 && math.Abs(lo) < 0x1p-60: // subnormal terms would be slow
+		return 1
 	}
 	k := math.Floor(float64(hi/math.Ln2) + 0.5)
 	r := math.FMA(-k, ln2Hi, hi)
@@ -110,7 +115,7 @@ func Pow(x, y float64) float64 {
 		if y != math.Trunc(y) {
 			return math.NaN()
 		}
-		if math.Mod(y, 2) != 0 {
+		if math.Abs(y) < 1<<53 && int64(y)&1 != 0 {
 			sign = -1
 		}
 		x = -x
@@ -137,3 +142,33 @@ func intPow(x float64, n int) float64 {
 	}
 	return result
 }
+
+// fmod is math.Mod, which takes a step for each bit between the exponents. This takes one for 63.
+func fmod(x, y float64) float64 {
+	switch {
+	case y == 0 || math.IsInf(x, 0) || x != x || y != y:
+		return math.NaN()
+	case math.Abs(x) < math.Abs(y):
+		return x
+	}
+	rest, from := mantissa(x)
+	divisor, to := mantissa(y)
+	for rest %= divisor; from > to; {
+		shift := min(63, from-to)
+		_, rest = bits.Div64(rest>>(64-shift), rest<<shift, divisor)
+		from -= shift
+	}
+	return math.Copysign(math.Ldexp(float64(rest), to), x)
+}
+
+// mantissa returns m and e such that |x| = m·2^e, for a finite x.
+func mantissa(x float64) (m uint64, e int) {
+	m, e = math.Float64bits(x)&(1<<52-1), biasedExponent(x)
+	if e > 0 {
+		m |= 1 << 52
+	}
+	return m, max(1, e) - 1075
+}
+
+// biasedExponent returns the bits of the exponent of x.
+func biasedExponent(x float64) int { return int(math.Float64bits(x) >> 52 & 0x7ff) }

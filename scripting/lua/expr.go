@@ -78,6 +78,7 @@ func (c *compiler) ordered(l, r node) (node, node) {
 
 func (c *compiler) expr(e ast.Expr) node {
 	c.f.cost++
+	defer c.nest(1)()
 	if e.Line() > 0 {
 		c.line = e.Line()
 	}
@@ -120,7 +121,7 @@ func (c *compiler) variable(name string) node {
 	case v == nil:
 		i := c.globals.number(name)
 		c.globals.reads = append(c.globals.reads, Use{File: c.file.name, Line: c.line, Global: name})
-		c.f.uses = append(c.f.uses, use{c.line, -1, name, ""})
+		c.f.uses = append(c.f.uses, use{line: c.line, up: -1, global: name})
 		return node{eval: func(f *Frame) Value { return f.vm.globals[i] }}
 	case up < 0 && v.cell:
 		r := v.register
@@ -187,6 +188,12 @@ func (c *compiler) attribute(e *ast.AttrGetExpr) node {
 	if k.known && k.value.IsString() {
 		c.noteUse(e.Object, k.value.Text(), c.line)
 		key, h := k.value, hash(k.value)
+		if isLong(key) {
+			return node{eval: func(f *Frame) Value {
+				f.surchargeKey(key)
+				return f.field(o.get(f), key, h, s)
+			}}
+		}
 		return node{eval: func(f *Frame) Value { return f.field(o.get(f), key, h, s) }}
 	}
 	o, k = c.ordered(o, k)
@@ -242,7 +249,8 @@ func (t *constructor) make(f *Frame) Value {
 		}
 		k := t.order[i].key(f)
 		v := t.order[i].value(f)
-		f.at(t.location).RawSet(made, k, v)
+		f.at(t.location).surchargeKey(k)
+		f.RawSet(made, k, v)
 	}
 	if t.last != nil {
 		more := t.last(f)

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/numeral"
 )
 
 // stringFormat implements string.format with the verbs d i u c x X o e E f g G q s %.
@@ -16,7 +18,9 @@ func stringFormat(frame *Frame, args []Value) []Value {
 		f.at += len(literal)
 		if found {
 			f.at++
-			b.WriteString(f.directive())
+			s := f.directive()
+			frame.surcharge(len(s) / stepBytes)
+			b.WriteString(s)
 		}
 		frame.checkLength(b.Len())
 		frame.Charge(1+len(literal)/stepBytes, len(literal))
@@ -43,6 +47,7 @@ func (f *formatter) directive() string {
 		f.at++
 	}
 	f.flags = f.format[from:f.at]
+	f.f.surcharge(len(f.flags) / stepItems)
 	f.width, f.precision = f.digits(), -1
 	if f.at < len(f.format) && f.format[f.at] == '.' {
 		f.at++
@@ -58,7 +63,24 @@ func (f *formatter) directive() string {
 	}
 	f.argument++
 	f.f.Any(f.args, f.argument)
+	f.f.surcharge(1 + (f.width+f.precision+1)/slowBytes)
+	if f.exact() {
+		f.dropIgnored(verb)
+	}
 	return f.pad(f.convert(verb))
+}
+
+// exact reports whether all flags have the effect that they have in Lua 5.1.
+func (f *formatter) exact() bool { return f.f.vm.rules.ExactConversions }
+
+// dropIgnored removes the flags and the width where Lua 5.1 ignores them.
+func (f *formatter) dropIgnored(verb byte) {
+	switch verb {
+	case 'u', 'o', 'x', 'X':
+		f.flags = strings.ReplaceAll(strings.ReplaceAll(f.flags, "+", ""), " ", "")
+	case 'q':
+		f.width = 0
+	}
 }
 
 // digits parses a number of at most two digits.
@@ -77,66 +99,109 @@ func (f *formatter) digits() (n int) {
 func (f *formatter) convert(verb byte) (text string, number bool) {
 	switch verb {
 	case 'd', 'i':
-		return f.whole(10), true
+		return f.whole(10, true), true
 	case 'u':
-		return strconv.FormatUint(uint64(f.integer()), 10), true
+		if !f.exact() {
+			f.precision = min(f.precision, 0)
+		}
+		return f.whole(10, false), true
 	case 'o':
-		return f.whole(8), true
+		return f.whole(8, false), true
 	case 'x':
-		return f.whole(16), true
+		return f.whole(16, false), true
 	case 'X':
-		return strings.ToUpper(f.whole(16)), true
+		return strings.ToUpper(f.whole(16, false)), true
 	case 'c':
-		return string([]byte{byte(f.f.IntArg(f.args, f.argument))}), false
+		return string([]byte{byte(f.f.int32Arg(f.args, f.argument))}), false
 	case 'e', 'E', 'f', 'g', 'G':
 		return f.float(verb), true
 	case 's':
 		return f.str(), false
 	case 'q':
-		return quote(f.f.TextArg(f.args, f.argument)), false
+		return f.quote(f.f.TextArg(f.args, f.argument)), false
 	}
 	f.f.Raisef("invalid format: '%%%c'", verb)
 	return "", false
 }
 
 // whole formats an integer. The precision is the minimum number of digits.
-func (f *formatter) whole(base int) string {
-	x := f.integer()
-	digits, sign := strconv.FormatInt(x, base), ""
-	if base != 10 {
-		digits = strconv.FormatUint(uint64(x), base)
+func (f *formatter) whole(base int, signed bool) string {
+	x := f.integer(signed)
+	var digits, prefix string
+	switch {
+	case x == 0 && f.precision == 0 && f.exact():
+	case signed && int64(x) < 0:
+		digits, prefix = strconv.FormatUint(-x, base), "-"
+	default:
+		digits = strconv.FormatUint(x, base)
 	}
-	if digits[0] == '-' {
-		digits, sign = digits[1:], "-"
+	digits = strings.Repeat("0", max(0, f.precision-len(digits))) + digits
+	switch {
+	case !strings.Contains(f.flags, "#"):
+	case base == 16 && x != 0:
+		prefix = "0x"
+	case base == 8 && (!strings.HasPrefix(digits, "0") || x != 0 && !f.exact()):
+		prefix = "0"
 	}
-	if strings.Contains(f.flags, "#") && x != 0 {
-		sign += map[int]string{8: "0", 16: "0x"}[base]
-	}
-	return sign + strings.Repeat("0", max(0, f.precision-len(digits))) + digits
+	return prefix + digits
 }
 
-// integer returns the argument, truncated to an integer.
-func (f *formatter) integer() int64 {
+// integer returns the argument, truncated to an integer, in two's complement.
+func (f *formatter) integer(signed bool) uint64 {
 	x := math.Trunc(f.f.NumberArg(f.args, f.argument))
-	if !(math.Abs(x) < 1<<63) {
-		f.f.BadArgument(f.argument+1, "number has no integer representation")
-	}
 	f.zeros = f.precision < 0
-	return int64(x)
+	switch {
+	case math.Abs(x) < 1<<63 || f.exact() && x == -(1<<63):
+		return uint64(int64(x))
+	case f.exact() && !signed && x > 0 && x < 1<<64:
+		return uint64(x)
+	}
+	f.f.BadArgument(f.argument+1, "number has no integer representation")
+	return 0
 }
 
 func (f *formatter) float(verb byte) string {
 	x, precision := f.f.NumberArg(f.args, f.argument), f.precision
 	if f.zeros = !math.IsInf(x, 0) && x == x; !f.zeros {
+		if f.exact() && (verb == 'E' || verb == 'G') {
+			return strings.ToUpper(FormatNumber(x))
+		}
 		return FormatNumber(x)
 	}
 	if precision < 0 {
 		precision = 6
 	}
-	if verb == 'g' || verb == 'G' {
+	digits, general := precision+1, verb == 'g' || verb == 'G'
+	if general {
 		precision = max(1, precision)
+		digits = precision
+	} else if verb == 'f' {
+		digits += max(0, numeral.Exponent(x))
 	}
-	return strconv.FormatFloat(x, verb, precision, 64)
+	f.f.surcharge(numeral.FormatSteps(x, digits))
+	s := strconv.FormatFloat(x, verb, precision, 64)
+	switch {
+	case !f.exact() || !strings.Contains(f.flags, "#"):
+		return s
+	case general:
+		return withPoint(s, precision)
+	}
+	return withPoint(s, 0)
+}
+
+// withPoint implements the flag #: it gives a number a point, and appends zeros until it has so
+// many significant digits.
+func withPoint(s string, digits int) string {
+	end := strings.IndexAny(s, "eE")
+	if end < 0 {
+		end = len(s)
+	}
+	head := s[:end]
+	digits -= max(1, len(strings.TrimLeft(strings.Replace(head, ".", "", 1), "-0")))
+	if !strings.Contains(head, ".") {
+		head += "."
+	}
+	return head + strings.Repeat("0", max(0, digits)) + s[end:]
 }
 
 // str converts the argument as tostring does. The precision is the maximum number of bytes.
@@ -148,14 +213,28 @@ func (f *formatter) str() string {
 	return s
 }
 
-func quote(s string) string {
-	return `"` + strings.NewReplacer("\\", "\\\\", "\"", "\\\"", "\n", "\\\n", "\r", "\\r",
-		"\x00", "\\000").Replace(s) + `"`
+// quote writes a string so that Lua reads it back.
+func (f *formatter) quote(s string) string {
+	f.f.surcharge(len(s) / stepItems)
+	b := append(make([]byte, 0, len(s)+2), '"')
+	for i := range len(s) {
+		switch c := s[i]; c {
+		case '\\', '"', '\n':
+			b = append(b, '\\', c)
+		case '\r':
+			b = append(b, `\r`...)
+		case 0:
+			b = append(b, `\000`...)
+		default:
+			b = append(b, c)
+		}
+	}
+	return text(append(b, '"'))
 }
 
 // pad adds the sign, and pads s to the width with zeros or spaces.
 func (f *formatter) pad(s string, number bool) string {
-	if number && s[0] != '-' {
+	if number && !strings.HasPrefix(s, "-") {
 		if strings.Contains(f.flags, "+") {
 			s = "+" + s
 		} else if strings.Contains(f.flags, " ") {
@@ -170,6 +249,9 @@ func (f *formatter) pad(s string, number bool) string {
 		return s + strings.Repeat(" ", missing)
 	case number && f.zeros && strings.Contains(f.flags, "0"):
 		digits := strings.TrimLeft(s, "+- ")
+		if f.exact() && len(s) > 1 && s[1]|0x20 == 'x' {
+			digits = s[2:]
+		}
 		return s[:len(s)-len(digits)] + strings.Repeat("0", missing) + digits
 	}
 	return strings.Repeat(" ", missing) + s

@@ -20,8 +20,8 @@ func (vm *VM) openLibraries() {
 		vm.Define(name, FromTable(vm.Library(functions)))
 	}
 	library := vm.libraries["math"].Table()
-	library.set(&vm.first, String("pi"), Number(math.Pi))
-	library.set(&vm.first, String("huge"), Number(math.Inf(1)))
+	vm.Fill(library, String("pi"), Number(math.Pi))
+	vm.Fill(library, String("huge"), Number(math.Inf(1)))
 	vm.strings = vm.libraries["string"].Table()
 	vm.next, vm.ipairs = vm.libraries["next"], FromNative(nextIndex)
 	vm.reset()
@@ -30,13 +30,13 @@ func (vm *VM) openLibraries() {
 // Library returns a table of functions. It adds them in the order of their names, so that pairs
 // returns them in the same order everywhere. It charges nothing.
 func (vm *VM) Library(functions map[string]Native) *Table {
-	memory := vm.memory
-	vm.memory = math.MaxInt64
+	steps, memory := vm.steps, vm.memory
+	vm.steps, vm.memory = math.MaxInt64, math.MaxInt64
 	t := vm.first.NewTable(0, len(functions))
 	for _, name := range slices.Sorted(maps.Keys(functions)) {
 		t.set(&vm.first, String(name), FromNative(functions[name]))
 	}
-	vm.memory = memory
+	vm.steps, vm.memory = steps, memory
 	return t
 }
 

@@ -105,7 +105,7 @@ func Assignments(v Value) (all []Writes) {
 		case v.n == tagClosure:
 			seen[v] = true
 			c := v.closure()
-			for _, w := range c.proto.writes {
+			for _, w := range c.proto.allWrites() {
 				if w.up < 0 || c.upvalues[w.up].cell().frozen {
 					all = append(all, Writes{c.proto.file.name, w.line, w.name, w.up < 0})
 				}

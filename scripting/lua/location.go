@@ -1,7 +1,7 @@
 package lua
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
@@ -11,8 +11,34 @@ import (
 type location struct {
 	line        int
 	left, right string // operands, such as local 'x' or field 'name'; empty: without a name
-	path        string // of the left operand, such as string.pack; empty: it is not global
+	path        *path  // of the left operand; nil: it is not global
 	name        string // the last part of left
+}
+
+// path is a global variable or a field within one, such as string.pack. It is a list, because the
+// texts of all parts of a.b.c… would take quadratic time and memory.
+type path struct {
+	outer *path // nil: name is the variable
+	name  string
+}
+
+// field returns the path of a field, or nil if p is nil.
+func (p *path) field(name string) *path {
+	if p == nil {
+		return nil
+	}
+	return &path{p, name}
+}
+
+// pathText returns a path with dots between its names, and charges for it.
+func (f *Frame) pathText(p *path) string {
+	var names []string
+	for ; p != nil; p = p.outer {
+		f.surcharge(1 + len(p.name)/slowBytes)
+		names = append(names, p.name)
+	}
+	slices.Reverse(names)
+	return strings.Join(names, ".")
 }
 
 // named describes a value by its name, if it has one, and its type.
@@ -25,32 +51,33 @@ func named(name string, v Value) string {
 
 // describe returns the name of an expression for messages. If the expression is a global variable
 // or a field of one, it also returns the path.
-func (c *compiler) describe(e ast.Expr) (name, path string) {
+func (c *compiler) describe(e ast.Expr) (name string, p *path) {
 	switch e := e.(type) {
 	case *ast.IdentExpr:
 		text := c.original(e.Value)
 		v, up := c.lookup(c.f, text)
 		switch {
 		case v == nil:
-			return fmt.Sprintf("global '%s'", text), text
+			return "global '" + text + "'", &path{name: text}
 		case up < 0:
-			return fmt.Sprintf("local '%s'", text), ""
+			return "local '" + text + "'", nil
 		}
-		return fmt.Sprintf("upvalue '%s'", text), ""
+		return "upvalue '" + text + "'", nil
 	case *ast.AttrGetExpr:
 		key, ok := e.Key.(*ast.StringExpr)
 		if !ok {
-			return "", ""
+			return "", nil
 		}
 		text := c.original(key.Value)
-		if _, outer := c.describe(e.Object); outer != "" {
-			path = outer + "." + text
+		p, known := c.paths[e]
+		if !known {
+			_, outer := c.describe(e.Object)
+			p = outer.field(text)
+			c.paths[e] = p
 		}
-		return fmt.Sprintf("field '%s'", shorten(text)), path
-	case *ast.FuncCallExpr:
-		return "", ""
+		return "field '" + shorten(text) + "'", p
 	}
-	return "", ""
+	return "", nil
 }
 
 func (c *compiler) locationOf(line int, operands ...ast.Expr) *location {
@@ -81,12 +108,13 @@ func hint(text string) string {
 // badCall raises the error for a call of a value that is not a function. If the value is a function
 // of Lua that this package leaves out, the message says what to use instead.
 func (f *Frame) badCall(fn Value, s *location) {
-	if advice := f.vm.program.advice(s.path); fn.IsNil() && advice != "" {
-		f.Raisef("%s is not available: %s", s.path, advice)
+	path := f.pathText(s.path)
+	if advice := f.vm.program.advice(path); fn.IsNil() && advice != "" {
+		f.Raisef("%s is not available: %s", path, advice)
 	}
-	if library, _, ok := strings.Cut(s.path, "."); ok && fn.IsNil() &&
+	if library, _, ok := strings.Cut(path, "."); ok && fn.IsNil() &&
 		f.vm.libraries[library].Table() != nil {
-		f.Raisef("there is no function %s", s.path)
+		f.Raisef("there is no function %s", path)
 	}
 	f.Raisef("attempt to call %s", named(s.left, fn))
 }
@@ -97,8 +125,9 @@ func (f *Frame) badIndex(o, k Value, s *location) {
 		key, _ := toText(k)
 		f.Raisef("%s has no method '%s'%s", object.Name, shorten(key), hint(object.Hints.Index))
 	}
-	if advice := f.vm.program.advice(s.path); o.IsNil() && advice != "" {
-		f.Raisef("%s is not available: %s", s.path, advice)
+	path := f.pathText(s.path)
+	if advice := f.vm.program.advice(path); o.IsNil() && advice != "" {
+		f.Raisef("%s is not available: %s", path, advice)
 	}
 	if key, ok := toText(k); ok && s.left == "" {
 		f.Raisef("attempt to index a %s value (field '%s')", o.TypeName(), shorten(key))

@@ -47,7 +47,8 @@ func (c *compiler) numericFor(s *ast.NumberForStmt) stmt {
 	visible, top := len(c.f.visible), c.f.top
 	v := c.declare(c.original(s.Name))
 	body := c.block(s.Stmts)
-	c.f.visible, c.f.top = c.f.visible[:visible], top
+	c.forget(visible)
+	c.f.top = top
 	r, boxed := v.register, v.cell
 	return func(f *Frame) signal {
 		x := f.loopNumber(first(f), "initial", start)
@@ -69,7 +70,7 @@ func (c *compiler) numericFor(s *ast.NumberForStmt) stmt {
 }
 
 func (f *Frame) loopNumber(v Value, what string, s *location) float64 {
-	x, ok := toNumber(v)
+	x, ok := f.toNumber(v)
 	if !ok {
 		f.at(s).Raisef("'for' %s value must be a number, got a %s value", what, v.TypeName())
 	}
@@ -99,12 +100,13 @@ func (c *compiler) genericFor(s *ast.GenericForStmt) stmt {
 	}
 	l.first = int(l.names[0].register)
 	c.reserve(max(0, 3-len(l.names)))
-	l.body = c.block(s.Stmts)
-	c.f.visible, c.f.top = c.f.visible[:visible], l.at
-	return func(f *Frame) signal {
+	l.body = wide(len(l.names), c.block(s.Stmts))
+	c.forget(visible)
+	c.f.top = l.at
+	return wide(len(l.names), func(f *Frame) signal {
 		fill(f)
 		return l.run(f)
-	}
+	})
 }
 
 // run runs the loop. For pairs and ipairs it iterates over the table without calling the iterator,

@@ -8,22 +8,22 @@ var mathLibrary = map[string]Native{
 	"ceil":  unary(math.Ceil),
 	"floor": unary(math.Floor),
 	"sqrt":  unary(math.Sqrt),
-	"exp":   unary(Exp),
-	"log":   unary(Log),
-	"log10": unary(log10),
+	"exp":   series(Exp),
+	"log":   series(Log),
+	"log10": series(log10),
 	"deg":   unary(func(x float64) float64 { return x * (180 / math.Pi) }),
 	"rad":   unary(func(x float64) float64 { return x * (math.Pi / 180) }),
 	"max":   extreme(func(x, best float64) bool { return x > best }),
 	"min":   extreme(func(x, best float64) bool { return x < best }),
-	"fmod":  binary(math.Mod),
-	"pow":   binary(Pow),
+	"fmod":  binary(fmod, fmodSteps),
+	"pow":   binary(Pow, powSteps),
 	"modf":  modf,
 	"frexp": func(f *Frame, args []Value) []Value {
 		fraction, exponent := math.Frexp(f.NumberArg(args, 0))
 		return f.Give(Number(fraction), integer(exponent))
 	},
 	"ldexp": func(f *Frame, args []Value) []Value {
-		return f.Give(Number(math.Ldexp(f.NumberArg(args, 0), f.IntArg(args, 1))))
+		return f.Give(Number(math.Ldexp(f.NumberArg(args, 0), f.int32Arg(args, 1))))
 	},
 	"random": random,
 }
@@ -34,9 +34,19 @@ func unary(compute func(float64) float64) Native {
 	}
 }
 
-func binary(compute func(a, b float64) float64) Native {
+// series is unary for a function that sums a series.
+func series(compute func(float64) float64) Native {
 	return func(f *Frame, args []Value) []Value {
-		return f.Give(Number(compute(f.NumberArg(args, 0), f.NumberArg(args, 1))))
+		f.surcharge(seriesCost)
+		return f.Give(Number(compute(f.NumberArg(args, 0))))
+	}
+}
+
+func binary(compute func(a, b float64) float64, steps func(a, b float64) int) Native {
+	return func(f *Frame, args []Value) []Value {
+		a, b := f.NumberArg(args, 0), f.NumberArg(args, 1)
+		f.surcharge(steps(a, b))
+		return f.Give(Number(compute(a, b)))
 	}
 }
 
@@ -51,6 +61,7 @@ func log10(x float64) float64 {
 
 func extreme(better func(x, best float64) bool) Native {
 	return func(f *Frame, args []Value) []Value {
+		f.surcharge(len(args) / (2 * slowItems))
 		best := f.NumberArg(args, 0)
 		for i := 1; i < len(args); i++ {
 			if x := f.NumberArg(args, i); better(x, best) {
@@ -78,6 +89,9 @@ func random(f *Frame, args []Value) []Value {
 	if !f.vm.seeded {
 		f.Raisef("math.random may be used in commands only: it is seeded from the log entry, and " +
 			"here is none")
+	}
+	if len(args) > 2 && f.vm.rules.ExactIntegers {
+		f.Raisef("wrong number of arguments")
 	}
 	lo, hi := int64(1), int64(0)
 	switch len(args) {

@@ -45,8 +45,17 @@ func (f *Frame) field(o, k Value, h uint32, s *location) Value {
 	return f.at(s).indexMeta(o, k, s)
 }
 
+// chargeRedirect charges for link i of a chain of __index or __newindex. The value itself and the
+// first link cost only their key.
+func (f *Frame) chargeRedirect(i int, k Value) {
+	if f.surchargeKey(k); i > 1 {
+		f.surcharge(2)
+	}
+}
+
 func (f *Frame) indexMeta(o, k Value, s *location) Value {
-	for range maxRedirect {
+	for i := range maxRedirect {
+		f.chargeRedirect(i, k)
 		if t := o.Table(); t != nil {
 			if v := t.Get(k); !v.IsNil() || t.meta == nil {
 				return v
@@ -84,7 +93,8 @@ func (f *Frame) setIndex(o, k, v Value, s *location) {
 }
 
 func (f *Frame) setIndexMeta(o, k, v Value, s *location) {
-	for range maxRedirect {
+	for i := range maxRedirect {
+		f.chargeRedirect(i, k)
 		m := Value{}
 		if t := o.Table(); t != nil {
 			if t.meta != nil && t.Get(k).IsNil() {
@@ -128,7 +138,7 @@ func (f *Frame) raiseFrozen() {
 
 // equal returns a == b.
 func (f *Frame) equal(a, b Value) bool {
-	if a.n == b.n && a.p != b.p && a.IsString() {
+	if a.n == b.n && isLong(a) && (a.p != b.p || f.vm.rules.EqualityByLength) {
 		f.chargeKey(a)
 	}
 	return Equal(a, b) || f.equalMeta(a, b)
@@ -136,7 +146,7 @@ func (f *Frame) equal(a, b Value) bool {
 
 // chargeKey charges steps for comparing or hashing a long string. Short ones cost nothing extra.
 func (f *Frame) chargeKey(k Value) {
-	if k.n&^uint64(lengths) == tagString && k.n&lengths >= stepBytes {
+	if isLong(k) {
 		f.chargeSteps(int64(k.n&lengths) / stepBytes)
 	}
 }

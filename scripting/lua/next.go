@@ -93,10 +93,10 @@ func Map(keys int) *Table {
 
 // Fill sets t[k] = v in a table that was not passed to a script yet. It charges nothing.
 func (vm *VM) Fill(t *Table, k, v Value) {
-	memory := vm.memory
-	vm.memory = math.MaxInt64
+	steps, memory := vm.steps, vm.memory
+	vm.steps, vm.memory = math.MaxInt64, math.MaxInt64
 	t.set(&vm.first, k, v)
-	vm.memory = memory
+	vm.steps, vm.memory = steps, memory
 }
 
 // Append appends a value to the list, and charges the memory.

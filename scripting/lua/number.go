@@ -4,12 +4,12 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/numeral"
 )
 
-// maxNumeral is the maximum length of a string that is converted to a number.
+// maxNumeral is the maximum length of a numeral for ParseNumber.
 const maxNumeral = 64
-
-const spaces = " \t\n\r\v\f"
 
 // FormatNumber formats a number: integers with all digits, others with the fewest digits that
 // identify them. The result is the same on all machines.
@@ -29,9 +29,10 @@ func FormatNumber(x float64) string {
 	return strconv.FormatFloat(x, 'g', -1, 64)
 }
 
-// ParseNumber parses a decimal or hexadecimal number of Lua. It ignores white space around it.
+// ParseNumber parses a decimal number or a hexadecimal integer, as they are written in a script. It
+// ignores white space around it.
 func ParseNumber(s string) (x float64, ok bool) {
-	s = strings.Trim(s, spaces)
+	s = numeral.Trim(s)
 	if s == "" || len(s) > maxNumeral {
 		return 0, false
 	}
@@ -51,14 +52,84 @@ func ParseNumber(s string) (x float64, ok bool) {
 }
 
 // toNumber returns the number of v, which may be a string that contains one.
-func toNumber(v Value) (float64, bool) {
+func (f *Frame) toNumber(v Value) (float64, bool) {
 	if v.IsNumber() {
 		return v.Float(), true
 	}
-	if v.IsString() {
+	return f.textToNumber(v)
+}
+
+func (f *Frame) textToNumber(v Value) (float64, bool) {
+	if !v.IsString() {
+		return 0, false
+	}
+	if !f.vm.rules.ExactConversions {
 		return ParseNumber(v.Text())
 	}
-	return 0, false
+	x, steps, ok := numeral.Parse(v.Text())
+	f.surcharge(steps)
+	return x, ok
+}
+
+// parseInBase implements tonumber(s, base).
+func (f *Frame) parseInBase(s string, base int) Value {
+	if base < 2 || base > 36 {
+		f.BadArgument(2, "base out of range")
+	}
+	f.Charge(len(s)/stepBytes, 0)
+	f.surcharge(len(s) / stepItems)
+	parse := parseShortInteger
+	if f.vm.rules.ExactConversions {
+		parse = parseInteger
+	}
+	n, negative, ok := parse(numeral.Trim(s), base)
+	switch {
+	case !ok:
+		return Value{}
+	case negative:
+		return Number(-float64(n))
+	}
+	return Number(float64(n))
+}
+
+// parseInteger reads an integer as strtoul of C does: too large a one is the largest of 64 bits.
+func parseInteger(s string, base int) (n uint64, negative, ok bool) {
+	s, negative = numeral.CutSign(s)
+	if base == 16 && len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' {
+		s = s[2:]
+	}
+	for i := range len(s) {
+		if numeral.Digit(s[i]) >= base {
+			return 0, false, false
+		}
+	}
+	n, _ = strconv.ParseUint(s, base, 64) // which returns the largest for too large a one
+	return n, negative, s != ""
+}
+
+// parseShortInteger is parseInteger without Rules.ExactConversions.
+func parseShortInteger(s string, base int) (n uint64, negative, ok bool) {
+	s = strings.ToLower(s)
+	digits, negative := strings.CutPrefix(s, "-")
+	if base == 16 {
+		digits = strings.TrimPrefix(digits, "0x")
+	}
+	n, err := strconv.ParseUint(digits, base, 64)
+	return n, negative, err == nil && len(s) <= maxNumeral
+}
+
+// formatNumber is FormatNumber with its price.
+func (f *Frame) formatNumber(x float64) string {
+	f.surcharge(formatSteps(x))
+	return FormatNumber(x)
+}
+
+// toText is the function toText with its price.
+func (f *Frame) toText(v Value) (string, bool) {
+	if v.IsNumber() {
+		return f.formatNumber(v.Float()), true
+	}
+	return toText(v)
 }
 
 // toText returns the string of v, which may be a number.

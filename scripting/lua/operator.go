@@ -108,6 +108,7 @@ func either(l, r node, or bool) node {
 
 // cond compiles a condition, of which only the truth matters.
 func (c *compiler) cond(e ast.Expr) test {
+	defer c.nest(1)()
 	switch e := e.(type) {
 	case *ast.RelationalOpExpr:
 		c.f.cost++
@@ -206,10 +207,13 @@ func (c *compiler) arithmetic(e *ast.ArithmeticOpExpr) node {
 		}}
 	}
 	event := map[string]string{"/": "__div", "%": "__mod", "^": "__pow"}[e.Operator]
-	compute := operators[event]
+	compute, isPower := operators[event], e.Operator == "^"
 	return node{eval: func(f *Frame) Value {
 		a, b := l.get(f), r.get(f)
 		if a.IsNumber() && b.IsNumber() {
+			if isPower {
+				f.surcharge(powSteps(a.Float(), b.Float()))
+			}
 			return Number(compute(a.Float(), b.Float()))
 		}
 		return f.at(s).arith(event, a, b, s)
@@ -232,10 +236,12 @@ func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 // arith applies an arithmetic operator to operands that are not both numbers: strings that contain
 // numbers, or values with metamethods.
 func (f *Frame) arith(event string, a, b Value, s *location) Value {
-	x, ok1 := toNumber(a)
-	y, ok2 := toNumber(b)
+	x, ok1 := f.toNumber(a)
+	y, ok2 := f.toNumber(b)
 	if ok1 && ok2 {
-		f.Charge(1, 0)
+		if f.Charge(1, 0); event == "__pow" {
+			f.surcharge(powSteps(x, y))
+		}
 		return Number(operators[event](x, y))
 	}
 	for _, v := range []Value{a, b} {
@@ -265,6 +271,7 @@ func (c *compiler) concat(e *ast.StringConcatOpExpr) node {
 		operands = append(operands, e.Lhs)
 	}
 	operands = append(operands, e.Rhs)
+	defer c.nest(len(operands) - 1)() // metamethods are called recursively
 	for _, o := range operands {
 		parts = append(parts, c.expr(o).eval)
 		c.reserve(1)

@@ -30,6 +30,7 @@ func (f *Frame) matcher(s, pattern string) *matcher {
 	if len(pattern) > maxPattern {
 		f.Raisef("a pattern of more than %d bytes", maxPattern)
 	}
+	f.surcharge(2)
 	m := &matcher{f: f, s: s, p: pattern, anchored: strings.HasPrefix(pattern, "^")}
 	if m.anchored {
 		m.first = 1
@@ -155,6 +156,7 @@ func (m *matcher) frontier(s, p int) (int, int) {
 		m.fail("missing '[' after '%f'")
 	}
 	end := m.classEnd(p)
+	m.f.surcharge(3 * (end - p) / stepItems)
 	var before, here byte
 	if s > 0 {
 		before = m.s[s-1]
@@ -265,9 +267,10 @@ func (m *matcher) expand(with string, lo, hi int) string {
 		i++
 		switch c := with[i]; {
 		case c == '0':
+			m.f.surcharge((hi - lo) / stepBytes)
 			b.WriteString(m.s[lo:hi])
 		case isDigit(c):
-			text, _ := toText(m.capture(int(c-'1'), lo, hi))
+			text, _ := m.f.toText(m.capture(int(c-'1'), lo, hi))
 			b.WriteString(text)
 		default:
 			b.WriteByte(c)

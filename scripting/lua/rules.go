@@ -16,6 +16,30 @@ type Rules struct {
 	// PacedFreeing frees the rows of deleted owners as fast as commands add rows, and by entries of
 	// its own while there are no others. Otherwise each entry frees 512. Package scripting does so.
 	PacedFreeing bool
+
+	// WorstCasePrices charges every operator and function for its worst input, and the stack as
+	// memory. Otherwise some steps take thousands of times as long as others.
+	WorstCasePrices bool
+
+	// BuiltinDepth counts a built-in function that another one calls towards MaxDepth. Otherwise
+	// only the registers limit such calls, at hundreds of megabytes of stack.
+	BuiltinDepth bool
+
+	// EqualityByLength charges == for all long strings of equal length. Otherwise it is free for
+	// strings at the same address.
+	EqualityByLength bool
+
+	// ExactConversions makes string.format, tonumber and text that is used as a number follow Lua
+	// 5.1 in every flag and form. Otherwise some flags are ignored and some numerals refused.
+	ExactConversions bool
+
+	// ExactIntegers refuses integer arguments that Lua 5.1 would wrap, and gives ctx.random 53 bits.
+	// Otherwise they are cut to the nearest integer of 32 bits.
+	ExactIntegers bool
+
+	// ErrorMessages reports an error that is a table by its field message. Otherwise the message
+	// is lost unless the table has a valid code too.
+	ErrorMessages bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -25,6 +49,13 @@ func RulesOf(version uint32) Rules {
 		WholeLists:    since7,
 		FrozenModules: since7,
 		PacedFreeing:  since7,
+
+		WorstCasePrices:  since7,
+		BuiltinDepth:     since7,
+		EqualityByLength: since7,
+		ExactConversions: since7,
+		ExactIntegers:    since7,
+		ErrorMessages:    since7,
 	}
 }
 

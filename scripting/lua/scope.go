@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // variable is a local variable. Its register holds its value or, if an inner function captures the
 // variable and something assigns it later, a cell with the value. Whether it needs a cell is known
 // only after its whole scope was compiled. So each file is compiled twice: the first compilation
@@ -9,6 +11,15 @@ type variable struct {
 	number   int
 	register uint8
 	cell     bool
+	level    int       // of its function
+	hides    *variable // the one with the same name that was visible before, or nil
+	captors  []captor  // by level, the inner functions that have captured it last
+}
+
+// captor is a function that captures a variable, with the index of the capture.
+type captor struct {
+	f  *function
+	up int
 }
 
 // facts are the results of the first compilation for a variable.
@@ -16,47 +27,77 @@ type facts struct{ captured, assigned bool }
 
 // function is the state of a function during compilation.
 type function struct {
-	outer      *function
-	visible    []*variable
-	top        int // registers in use
-	captures   []capture
-	writes     []write // assignments to captured and global variables
-	vararg     bool
-	parameters int
-	uses       []use
-	cost       int64 // of the block that is being compiled
-	lastCost   int64 // of the block that was compiled last
+	outer               *function
+	level               int // number of functions around it
+	nesting, maxNesting int // levels of statements and expressions: now, and at most
+	visible             []*variable
+	top                 int // registers in use
+	captures            []capture
+	writes              []write // assignments to captured and global variables
+	vararg              bool
+	parameters          int
+	uses                []use
+	cost                int64 // of the block that is being compiled
+	lastCost            int64 // of the block that was compiled last
 }
 
-// addInner adds the uses and the writes of an inner function to those of f, except those of local
-// variables of f.
-func (f *function) addInner(inner *function) {
-	for _, u := range inner.uses {
-		if u.up >= 0 {
-			from := inner.captures[u.up]
-			if from.local {
-				continue
-			}
-			u.up = int(from.from)
-		}
-		f.uses = append(f.uses, u)
+// addInner records an inner function among the uses and writes of f. Copying its own would take
+// memory for each level of functions around them.
+func (f *function) addInner(inner *proto) {
+	if len(inner.uses) > 0 {
+		f.uses = append(f.uses, use{inner: inner})
 	}
-	for _, w := range inner.writes {
-		if w.up >= 0 {
-			from := inner.captures[w.up]
-			if from.local {
-				continue
-			}
-			w.up = int(from.from)
-		}
-		f.writes = append(f.writes, w)
+	if len(inner.writes) > 0 {
+		f.writes = append(f.writes, write{inner: inner})
 	}
+}
+
+// allUses returns the uses of p and its inner functions, except those of local variables of p.
+func (p *proto) allUses() (all []use) {
+	for _, own := range p.uses {
+		if own.inner == nil {
+			all = append(all, own)
+			continue
+		}
+		for _, u := range own.inner.allUses() {
+			if own.inner.toOuter(&u.up) {
+				all = append(all, u)
+			}
+		}
+	}
+	return all
+}
+
+// allWrites is allUses for writes.
+func (p *proto) allWrites() (all []write) {
+	for _, own := range p.writes {
+		if own.inner == nil {
+			all = append(all, own)
+			continue
+		}
+		for _, w := range own.inner.allWrites() {
+			if own.inner.toOuter(&w.up) {
+				all = append(all, w)
+			}
+		}
+	}
+	return all
+}
+
+// toOuter changes the index of a capture of p to that in the outer function; -1 stays. It returns
+// false for a local variable of the outer function.
+func (p *proto) toOuter(up *int) bool {
+	if *up < 0 {
+		return true
+	}
+	from := p.captures[*up]
+	*up = int(from.from)
+	return !from.local
 }
 
 // capture is a captured variable, which Lua calls an upvalue. A closure copies it from a register
 // of the outer function if local is set, or from the upvalues of the outer function.
 type capture struct {
-	v     *variable
 	local bool
 	from  uint8
 }
@@ -65,6 +106,7 @@ type capture struct {
 type write struct {
 	up, line int // up: index of the capture; -1: a global variable
 	name     string
+	inner    *proto // if not nil, the write stands for those of this inner function
 }
 
 func (c *compiler) declare(name string) *variable {
@@ -78,8 +120,25 @@ func (c *compiler) declare(name string) *variable {
 	}
 	c.facts = append(c.facts, facts{})
 	f.visible = append(f.visible, v)
+	v.level, v.hides, c.scope[name] = f.level, c.scope[name], v
 	f.top++
 	return v
+}
+
+// forget ends the scope of all but the first n visible variables of the current function.
+func (c *compiler) forget(n int) {
+	for _, v := range slices.Backward(c.f.visible[n:]) {
+		c.scope[v.name] = v.hides
+	}
+	c.f.visible = c.f.visible[:n]
+}
+
+// nest adds levels to the nesting of the current function, until leave is called.
+func (c *compiler) nest(levels int) (leave func()) {
+	f := c.f
+	f.nesting += levels
+	f.maxNesting = max(f.maxNesting, f.nesting)
+	return func() { f.nesting -= levels }
 }
 
 // maxLocals is the number of registers for variables and temporaries. The others are for the
@@ -98,44 +157,36 @@ func (c *compiler) reserve(n int) int {
 // lookup returns the variable with a name, or nil, without capturing it. up is negative if the
 // variable is a local variable of f.
 func (c *compiler) lookup(f *function, name string) (v *variable, up int) {
-	for depth := -1; f != nil; f, depth = f.outer, 0 {
-		for i := len(f.visible) - 1; i >= 0; i-- {
-			if f.visible[i].name == name {
-				return f.visible[i], depth
-			}
-		}
+	if v = c.scope[name]; v == nil || v.level == f.level {
+		return v, -1
 	}
-	return nil, -1
+	return v, 0
 }
 
 // find returns the variable with a name, or nil if it is global. For a local variable of f, up is
 // -1. Otherwise f captures the variable, and up is the index of the capture.
 func (c *compiler) find(f *function, name string) (v *variable, up int) {
-	for i := len(f.visible) - 1; i >= 0; i-- {
-		if f.visible[i].name == name {
-			return f.visible[i], -1
-		}
-	}
-	if f.outer == nil {
-		return nil, -1
-	}
-	v, from := c.find(f.outer, name)
-	if v == nil {
-		return nil, -1
+	if v, up = c.lookup(f, name); up < 0 {
+		return v, up
 	}
 	c.facts[v.number].captured = true
-	taken := capture{v, from < 0, v.register}
-	if from >= 0 {
-		taken.from = uint8(from)
+	return v, c.capture(f, v)
+}
+
+// capture makes f and the functions around it capture v. It returns the index of the capture of f.
+func (c *compiler) capture(f *function, v *variable) int {
+	between := f.level - v.level - 1
+	if between < len(v.captors) && v.captors[between].f == f {
+		return v.captors[between].up
 	}
-	for i, known := range f.captures {
-		if known == taken {
-			return v, i
-		}
+	taken := capture{local: true, from: v.register}
+	if between > 0 {
+		taken = capture{from: uint8(c.capture(f.outer, v))}
 	}
 	if len(f.captures) == window {
 		c.fail("a function that uses more than %d variables from outside", window)
 	}
+	v.captors = append(v.captors[:between], captor{f, len(f.captures)})
 	f.captures = append(f.captures, taken)
-	return v, len(f.captures) - 1
+	return len(f.captures) - 1
 }

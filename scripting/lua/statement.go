@@ -5,6 +5,7 @@ import "github.com/yuin/gopher-lua/ast"
 func (c *compiler) stmt(s ast.Stmt) stmt {
 	c.line = s.Line()
 	c.f.cost++
+	defer c.nest(1)()
 	switch s := s.(type) {
 	case *ast.LocalAssignStmt:
 		return c.localStmt(s)
@@ -52,13 +53,13 @@ func (c *compiler) localStmt(s *ast.LocalAssignStmt) stmt {
 			boxed = append(boxed, v.register)
 		}
 	}
-	return func(f *Frame) signal {
+	return wide(len(s.Names), func(f *Frame) signal {
 		fill(f)
 		for _, r := range boxed {
 			f.r[r] = f.newCell(f.r[r])
 		}
 		return normal
-	}
+	})
 }
 
 func (c *compiler) localSingle(s *ast.LocalAssignStmt) stmt {
@@ -244,6 +245,8 @@ func (c *compiler) tailCall(e *ast.FuncCallExpr) stmt {
 			return returning
 		}
 		from := f.base + s.at
+		f.height = f.prev.height + fn.closure().proto.height
+		f.checkStack(f, f.start+n)
 		copy(f.vm.stack[f.start:], f.vm.stack[from:from+n])
 		f.begin(fn.closure(), f.start, n)
 		return tailCalling

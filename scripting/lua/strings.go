@@ -26,7 +26,7 @@ func span(s string, i, j int) (lo, hi int) {
 
 func stringSub(f *Frame, args []Value) []Value {
 	s := f.TextArg(args, 0)
-	lo, hi := span(s, f.IntArg(args, 1), f.IntArg(args, 2, -1))
+	lo, hi := span(s, f.positionArg(args, 1), f.positionArg(args, 2, -1))
 	if lo >= len(s) {
 		return f.Give(String(""))
 	}
@@ -35,8 +35,8 @@ func stringSub(f *Frame, args []Value) []Value {
 
 func stringByte(f *Frame, args []Value) []Value {
 	s := f.TextArg(args, 0)
-	first := f.IntArg(args, 1, 1)
-	lo, hi := span(s, first, f.IntArg(args, 2, first))
+	first := f.positionArg(args, 1, 1)
+	lo, hi := span(s, first, f.positionArg(args, 2, first))
 	if hi-lo > maxUnpack {
 		f.Raisef("string slice too long")
 	}
@@ -50,19 +50,20 @@ func stringByte(f *Frame, args []Value) []Value {
 }
 
 func stringChar(f *Frame, args []Value) []Value {
+	f.surcharge(len(args) / (2 * slowItems))
 	b := make([]byte, len(args))
 	for i := range b {
-		c := f.IntArg(args, i)
+		c := f.int32Arg(args, i)
 		if c < 0 || c > 255 {
 			f.BadArgument(i+1, "invalid value")
 		}
 		b[i] = byte(c)
 	}
-	return f.giveString(string(b))
+	return f.giveString(text(b))
 }
 
 func stringRep(f *Frame, args []Value) []Value {
-	s, n := f.TextArg(args, 0), max(0, f.IntArg(args, 1))
+	s, n := f.TextArg(args, 0), max(0, f.int32Arg(args, 1))
 	if len(s) > 0 && n > MaxString/len(s) {
 		f.checkLength(MaxString + 1)
 	}
@@ -72,29 +73,31 @@ func stringRep(f *Frame, args []Value) []Value {
 
 func stringReverse(f *Frame, args []Value) []Value {
 	b := []byte(f.TextArg(args, 0))
+	f.surcharge(len(b) / slowBytes)
 	for i, j := 0, len(b)-1; i < j; i, j = i+1, j-1 {
 		b[i], b[j] = b[j], b[i]
 	}
-	return f.giveString(string(b))
+	return f.giveString(text(b))
 }
 
 func stringLower(f *Frame, args []Value) []Value {
-	return f.giveString(mapBytes(f.TextArg(args, 0), 'A', 'Z'))
+	return f.giveString(f.mapBytes(f.TextArg(args, 0), 'A', 'Z'))
 }
 
 func stringUpper(f *Frame, args []Value) []Value {
-	return f.giveString(mapBytes(f.TextArg(args, 0), 'a', 'z'))
+	return f.giveString(f.mapBytes(f.TextArg(args, 0), 'a', 'z'))
 }
 
 // mapBytes inverts the case of the letters from first to last.
-func mapBytes(s string, first, last byte) string {
+func (f *Frame) mapBytes(s string, first, last byte) string {
+	f.surcharge(len(s) / slowBytes)
 	b := []byte(s)
 	for i, c := range b {
 		if first <= c && c <= last {
 			b[i] = c ^ 0x20
 		}
 	}
-	return string(b)
+	return text(b)
 }
 
 // searchOffset converts the position at which a search begins to an offset from 0 to len(s).
@@ -107,10 +110,13 @@ func searchOffset(s string, position int) int {
 
 func stringFind(f *Frame, args []Value) []Value {
 	s, pattern := f.TextArg(args, 0), f.TextArg(args, 1)
-	from := searchOffset(s, f.IntArg(args, 2, 1))
+	from := searchOffset(s, f.positionArg(args, 2, 1))
+	if len(pattern) > maxPattern { // it is searched for special characters before it is refused
+		f.surcharge(len(pattern) / slowBytes)
+	}
 	if Arg(args, 3).Truth() || !strings.ContainsAny(pattern, "^$*+?.([%-") {
 		f.Charge((len(s)-from)/16+len(pattern)/16, 0)
-		i := strings.Index(s[from:], pattern)
+		i := f.indexText(s[from:], pattern)
 		if i < 0 {
 			return f.Give(Value{})
 		}
@@ -124,9 +130,29 @@ func stringFind(f *Frame, args []Value) []Value {
 	return f.Give(append([]Value{integer(lo + 1), integer(hi)}, m.captures(lo, hi, false)...)...)
 }
 
+// indexText is strings.Index with a price for each place at which a long text may begin. The time
+// of strings.Index is quadratic for some of those.
+func (f *Frame) indexText(s, sought string) int {
+	const head = 32 // bytes that strings.Index finds in linear time
+	if len(sought) <= head || !f.vm.rules.WorstCasePrices {
+		return strings.Index(s, sought)
+	}
+	for from := 0; from+len(sought) <= len(s); from++ {
+		i := strings.Index(s[from:len(s)-len(sought)+head], sought[:head])
+		if i < 0 {
+			break
+		}
+		f.surcharge(1 + len(sought)/stepBytes)
+		if from += i; strings.HasPrefix(s[from:], sought) {
+			return from
+		}
+	}
+	return -1
+}
+
 func stringMatch(f *Frame, args []Value) []Value {
 	s, pattern := f.TextArg(args, 0), f.TextArg(args, 1)
-	from := searchOffset(s, f.IntArg(args, 2, 1))
+	from := searchOffset(s, f.positionArg(args, 2, 1))
 	m := f.matcher(s, pattern)
 	lo, hi, ok := m.search(from)
 	if !ok {
@@ -140,6 +166,7 @@ func stringGmatch(f *Frame, args []Value) []Value {
 	m.anchored, m.first = false, 0 // here ^ means itself
 	loading := f.vm.loading
 	f.Charge(0, int(closureBytes)+len(m.marks)*16)
+	f.surcharge(4)
 	return f.Give(FromNative(func(f *Frame, _ []Value) []Value {
 		if loading != f.vm.loading { // its state would outlive the call
 			f.Raisef("this iterator was made while the script loaded; call gmatch where it is used")
@@ -159,7 +186,7 @@ func stringGmatch(f *Frame, args []Value) []Value {
 
 func stringGsub(f *Frame, args []Value) []Value {
 	s := f.TextArg(args, 0)
-	m, most := f.matcher(s, f.TextArg(args, 1)), f.IntArg(args, 3, len(s)+1)
+	m, most := f.matcher(s, f.TextArg(args, 1)), f.int32Arg(args, 3, len(s)+1)
 	with := Arg(args, 2)
 	if k := with.Kind(); k != KindTable && k != KindNumber && k != KindString && !with.callable() {
 		f.badKind(args, 2, "string, function or table")
@@ -175,6 +202,7 @@ func stringGsub(f *Frame, args []Value) []Value {
 		hi, ok := m.matchAt(from)
 		if ok {
 			done++
+			f.surcharge(1)
 			add(f.replacement(m, with, from, hi))
 		}
 		switch {
@@ -203,7 +231,7 @@ func (f *Frame) replacement(m *matcher, with Value, lo, hi int) string {
 	case KindString:
 		return m.expand(with.Text(), lo, hi)
 	case KindNumber:
-		return FormatNumber(with.Float())
+		return f.formatNumber(with.Float())
 	case KindTable:
 		x = f.index(with, m.capture(0, lo, hi), &location{line: f.line})
 	default:
@@ -214,7 +242,7 @@ func (f *Frame) replacement(m *matcher, with Value, lo, hi int) string {
 	if !x.Truth() {
 		return m.s[lo:hi]
 	}
-	text, ok := toText(x)
+	text, ok := f.toText(x)
 	if !ok {
 		f.Raisef("invalid replacement value (a %s)", x.TypeName())
 	}

@@ -41,6 +41,7 @@ const minusZero = ^uint64(1 << 63)
 var seeds = [...]maphash.Seed{maphash.MakeSeed()}
 
 // hash returns the hash of a key. It differs between processes, which scripts cannot observe.
+// So they cannot choose keys that collide either.
 func hash(k Value) uint32 {
 	switch {
 	case k.IsString():
@@ -48,7 +49,7 @@ func hash(k Value) uint32 {
 	case k.p != nil:
 		return uint32(maphash.Comparable(seeds[0], k.p))
 	}
-	return uint32(k.n * 0x9e3779b97f4a7c15 >> 32)
+	return uint32(maphash.Comparable(seeds[0], k.n))
 }
 
 // listIndex returns the index that the key k has in a list, or math.MaxUint if k is not a positive
@@ -240,6 +241,9 @@ func (t *Table) rehash(f *Frame) {
 func (t *Table) reserve(f *Frame, room int) {
 	old := t.entries
 	f.chargeBytes(int64(room) * entryBytes)
+	for i := range old {
+		f.surchargeKey(old[i].key) // it is hashed again
+	}
 	t.entries, t.slots = make([]entry, 0, room), nil
 	for i := range old {
 		if !old[i].value.IsNil() {

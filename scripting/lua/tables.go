@@ -10,16 +10,17 @@ func tableConcat(f *Frame, args []Value) []Value {
 	if !Arg(args, 1).IsNil() {
 		separator = f.TextArg(args, 1)
 	}
-	i, j := f.IntArg(args, 2, 1), f.IntArg(args, 3, t.Len())
+	i, j := f.int32Arg(args, 2, 1), f.int32Arg(args, 3, t.Len())
 	var b []byte
 	for k := i; k <= j; k++ {
 		v := t.Index(k)
-		s, ok := toText(v)
+		s, ok := f.toText(v)
 		if !ok {
 			f.Raisef("invalid value (a %s) at index %d in table for 'concat'", v.TypeName(), k)
 		}
 		f.checkLength(len(b) + len(s) + len(separator))
 		f.Charge(1+len(s)/stepBytes, 2*(len(s)+len(separator)))
+		f.surcharge(len(separator) / stepBytes)
 		if b = append(b, s...); k < j {
 			b = append(b, separator...)
 		}
@@ -38,7 +39,7 @@ func tableInsert(f *Frame, args []Value) []Value {
 	default:
 		f.Raisef("wrong number of arguments to 'insert'")
 	}
-	at := f.IntArg(args, 1)
+	at := f.int32Arg(args, 1)
 	end := max(n+1, at)
 	f.Charge((end-at)/stepItems+1, 0)
 	if v := args[2]; at >= 1 && at <= n && !v.IsNil() {
@@ -59,7 +60,7 @@ func tableInsert(f *Frame, args []Value) []Value {
 func tableRemove(f *Frame, args []Value) []Value {
 	t := f.writableTable(args, 0)
 	n := t.Len()
-	at := f.IntArg(args, 1, n)
+	at := f.int32Arg(args, 1, n)
 	if at < 1 || at > n {
 		return nil
 	}

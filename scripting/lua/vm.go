@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"math"
 	"runtime/debug"
 	"strings"
 )
@@ -47,6 +48,9 @@ type VM struct {
 	required      map[string]Value // results of modules by name
 	result        Value            // of the script
 	pcallDepth    int              // nested calls of pcall
+	nested        int              // running built-in functions that built-in functions have called
+	paidHeight    int64            // the height up to which the stack is paid for
+	raisedHeight  int64            // of the frame that raised the error
 	loading       bool
 	random        uint64
 	seeded        bool
@@ -72,6 +76,7 @@ type Frame struct {
 	line        int       // the current one, for messages
 	callee      *location // location of the call of the running host function
 	depth       int
+	height      int64 // of the stack with this call; see callHeight
 	prev, next  *Frame
 }
 
@@ -101,6 +106,9 @@ func (r Rules) New(limits Limits) *VM {
 func (vm *VM) reset() {
 	vm.steps, vm.memory, vm.exceeded = vm.limits.Steps, vm.limits.Bytes, ""
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
+	if vm.paidHeight = math.MaxInt64; vm.rules.WorstCasePrices {
+		vm.paidHeight = freeHeight
+	}
 	if vm.isAbandoned != nil {
 		vm.reserve = max(0, vm.steps-WatchSteps)
 		vm.steps -= vm.reserve
@@ -122,7 +130,7 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 		switch p := recover(); p.(type) {
 		case nil:
 		case luaPanic:
-			err = &Error{Value: vm.raised, Limit: vm.exceeded != ""}
+			err = &Error{Value: vm.raised, Limit: vm.exceeded != "", byField: vm.rules.ErrorMessages}
 		default: // a bug in this package must not crash all replicas at the same entry
 			err = &Error{Value: String(internal), Internal: fmt.Errorf("%v\n%s", p, debug.Stack())}
 		}
@@ -135,7 +143,7 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 		}
 	}()
 	f := &vm.first
-	f.used, f.line = 0, 0
+	f.used, f.line, vm.nested = 0, 0, 0
 	f.ensure(len(args) + window)
 	copy(vm.stack, args)
 	return f.call(fn, 0, len(args), &vm.hostCall), nil
@@ -154,11 +162,12 @@ func (f *Frame) chargeSteps(steps int64) {
 	}
 }
 
-// chargeBytes charges memory before it is allocated.
+// chargeBytes charges memory before it is allocated, and the time to allocate it.
 func (f *Frame) chargeBytes(bytes int64) {
 	if f.vm.memory -= bytes; f.vm.memory < 0 {
 		f.exhaust()
 	}
+	f.surcharge(int((bytes + allocBytes/2) / allocBytes))
 }
 
 // Charge charges steps and bytes for work that a host function is about to do.
@@ -227,6 +236,8 @@ type Error struct {
 	Limit bool  // the call has exceeded its limits
 
 	Internal error // an error of this package itself, or nil
+
+	byField bool // see Rules.ErrorMessages
 }
 
 const internal = "the interpreter gave up on this call"
@@ -236,18 +247,27 @@ func (e *Error) Error() string {
 	if s, ok := toText(e.Value); ok {
 		return s
 	}
+	if t := e.Value.Table(); t != nil && e.byField {
+		if s, ok := toText(t.Field("message")); ok {
+			return s
+		}
+	}
 	return "an error that is a " + e.Value.TypeName()
 }
 
 // Raise raises any value, as the function error does.
 func (f *Frame) Raise(v Value) {
-	f.vm.raised = v
+	f.vm.raised, f.vm.raisedHeight = v, f.height+int64(f.vm.nested)*callHeight
 	panic(luaPanic{})
 }
 
 // Raisef raises a message that begins with file and line.
 func (f *Frame) Raisef(format string, args ...any) {
-	f.Raise(String(f.where() + fmt.Sprintf(format, args...)))
+	message := f.where() + fmt.Sprintf(format, args...)
+	if f.vm.rules.WorstCasePrices {
+		f.Charge(len(message)/slowBytes, len(message))
+	}
+	f.Raise(String(message))
 }
 
 // BadArgument raises an error about argument i, counted from 1.

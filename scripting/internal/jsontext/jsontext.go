@@ -104,7 +104,7 @@ func appendString(dst []byte, s string) ([]byte, error) {
 		case c == '\t':
 			dst = append(dst, `\t`...)
 		case c < ' ':
-			dst = fmt.Appendf(dst, `\u%04x`, c)
+			dst = append(dst, '\\', 'u', '0', '0', '0'+c>>4, "0123456789abcdef"[c&15])
 		default:
 			dst = append(dst, c)
 		}
@@ -128,6 +128,9 @@ func (d *Scanner) AtEnd() bool {
 	d.Peek()
 	return d.at == len(d.Text)
 }
+
+// Rest returns the text that has not been read.
+func (d *Scanner) Rest() string { return d.Text[d.at:] }
 
 // Peek skips white space and returns the next byte, or zero at the end.
 func (d *Scanner) Peek() byte {

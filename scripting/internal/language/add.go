@@ -1,6 +1,7 @@
 package language
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -37,6 +38,9 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 				shownValue(args[1]), t.Kind)
 		}
 	}
+	if !isWhole(old) || !isWhole(n) {
+		s.surcharge(f, decimalSteps, 0)
+	}
 	sum, err := sumOf(old, n)
 	if err != nil {
 		f.Raisef("add %s to '%s': %s", shownValue(n), shownValue(args[1]), err)
@@ -44,6 +48,9 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.write(f, number, key, s.encoded(f, sum))
 	return f.Give(sum)
 }
+
+// isWhole reports whether v is a number without a fraction.
+func isWhole(v lua.Value) bool { return v.IsNumber() && v.Float() == math.Trunc(v.Float()) }
 
 // sumOf adds n to old. The sum is text if old is.
 func sumOf(old, n lua.Value) (lua.Value, error) {

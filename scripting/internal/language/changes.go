@@ -15,7 +15,7 @@ func (s *interpreter) touch(f *lua.Frame, number int, key []byte) {
 		return
 	}
 	if at, ok := s.Companion(number, script.LastChanges); ok {
-		f.Charge(script.SetSteps(len(key), 9), 0)
+		f.Charge(script.SetSteps(len(key), 9), s.WriteBytes(len(key)))
 		s.Space.Set(at, key, value.AppendNumber(make([]byte, 0, 9), float64(s.Entry.Index)))
 	}
 }

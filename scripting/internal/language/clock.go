@@ -1,6 +1,10 @@
 package language
 
-import "github.com/tidelock-raft/tidelock/scripting/lua"
+import (
+	"math"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
 
 // now is ctx.now(): ctx.time() in a command, and the time of the node in a query.
 func (s *interpreter) now(f *lua.Frame, _ []lua.Value) []lua.Value {
@@ -10,7 +14,7 @@ func (s *interpreter) now(f *lua.Frame, _ []lua.Value) []lua.Value {
 // random is ctx.random(n): math.random(n) for commands and queries.
 func (s *interpreter) random(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.time(f, "random")
-	n := f.IntArg(args, 0)
+	n := s.randomBound(f, args)
 	if n < 1 {
 		f.BadArgument(1, "interval is empty")
 	}
@@ -19,6 +23,18 @@ func (s *interpreter) random(f *lua.Frame, args []lua.Value) []lua.Value {
 		seed = &s.Clock.Seed
 	}
 	return f.Give(lua.Number(float64(1 + f.Random(seed)%uint64(n))))
+}
+
+// randomBound returns the argument of ctx.random.
+func (s *interpreter) randomBound(f *lua.Frame, args []lua.Value) int64 {
+	if !s.Rules.ExactIntegers {
+		return int64(f.IntArg(args, 0))
+	}
+	x := f.NumberArg(args, 0)
+	if !(math.Abs(x) <= 1<<53) {
+		f.BadArgument(1, "not within 2^53")
+	}
+	return int64(x)
 }
 
 // time returns the time of the call in Unix nanoseconds.

@@ -22,6 +22,7 @@ func (s *interpreter) declareValue(f *lua.Frame, args []lua.Value) []lua.Value {
 // declare makes a collection: state.map(name) or state.value(name, initial).
 func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua.Value {
 	name := lua.Arg(args, 0)
+	s.surcharge(f, 40+len(s.Collections), 256)
 	switch {
 	case !s.vm.Loading():
 		f.Raisef("state.%s may be used only while the script loads, outside all functions", what)
@@ -59,6 +60,7 @@ type handle struct{ number int }
 // the method works on the keys with its prefix.
 func (s *interpreter) self(f *lua.Frame, args []lua.Value) int {
 	s.within, s.row = nil, ""
+	s.surcharge(f, len(s.Companions)/fewCollections, 0)
 	if o := lua.Arg(args, 0).Object(); o != nil {
 		if w, ok := o.Value.(*within); ok {
 			s.enter(f, w)
@@ -157,6 +159,7 @@ func (s *interpreter) stored(f *lua.Frame, val string) lua.Value {
 // write stores a value, or deletes the row if it is empty.
 func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.mayWrite(f)
+	s.chargeWrite(f, number, key, len(val))
 	if c := &s.Collections[number]; c.Order != "" || c.Scan {
 		f.Charge(2*placeSteps+len(val)/16, 0)
 	}
@@ -294,6 +297,7 @@ func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.
 	}
 	lo, hi := s.span(f, args)
 	limit := f.IntArg(args, 3, math.MaxInt32)
+	s.surcharge(f, seekSteps, 0)
 	all := f.NewTable(0, 0)
 	for limit > 0 {
 		page := s.View.Page(s.page[:0], number, lo, hi, min(limit, script.PageSize))
@@ -327,6 +331,9 @@ func (s *interpreter) appendRow(f *lua.Frame, all *lua.Table, p state.Pair, valu
 func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := s.self(f, args)
 	lo, hi := s.span(f, args)
+	many := len(s.Collections) + len(s.Companions) // the view has a part for each
+	many -= many % fewCollections
+	s.surcharge(f, 2*seekSteps+2*many, len(lo)+len(hi)+64*many)
 	view := s.Loop()
 	if view == nil {
 		f.Raisef("more than %d loops over collections with writes between them", script.MaxIterations)

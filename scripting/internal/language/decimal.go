@@ -26,6 +26,9 @@ func unit() *big.Int { return big.NewInt(1e17) }
 
 // parseDecimal reads a number like -12.5 or 3e6, and returns it multiplied by 10^maxPlaces.
 func parseDecimal(s string) (*big.Int, error) {
+	if len(s) > 64 {
+		return nil, errNoDecimal
+	}
 	mantissa, exponent, scientific := strings.Cut(strings.ToLower(s), "e")
 	shift := 0
 	if scientific {
@@ -37,7 +40,7 @@ func parseDecimal(s string) (*big.Int, error) {
 	unsigned, negative := strings.CutPrefix(mantissa, "-")
 	whole, fraction, _ := strings.Cut(unsigned, ".")
 	digits := whole + fraction
-	if digits == "" || len(s) > 64 || strings.Trim(digits, "0123456789") != "" {
+	if digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return nil, errNoDecimal
 	}
 	significant := strings.TrimRight(digits, "0")

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
+	"github.com/tidelock-raft/tidelock/scripting/internal/numeral"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -39,6 +40,9 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 		if depth >= value.MaxDepth {
 			return lua.Value{}, script.ErrDepth
 		}
+		if err := d.s.spendMore(tableSteps); err != nil {
+			return lua.Value{}, err
+		}
 		if d.Take(c); c == '{' {
 			return d.object(depth + 1)
 		}
@@ -52,6 +56,12 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 		return lua.Bool(false), d.Word("false")
 	case 'n':
 		return lua.Value{}, d.Word("null")
+	}
+	if d.s.Rules.WorstCasePrices {
+		steps, _ := numeral.Steps(d.Rest())
+		if err := d.Spend(steps, 0); err != nil {
+			return lua.Value{}, err
+		}
 	}
 	n, err := d.Number()
 	return lua.Number(n), err
@@ -104,6 +114,9 @@ func (d *jsonReader) object(depth int) (lua.Value, error) {
 			null[key] = true
 		}
 		if err := d.Spend(0, script.PairCost); err != nil {
+			return lua.Value{}, err
+		}
+		if err := d.s.spendMore(2); err != nil {
 			return lua.Value{}, err
 		}
 		if d.s.vm.Fill(t, lua.String(key), v); d.Take('}') {

@@ -38,6 +38,7 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 	ids, _ := s.Companion(w.owner, script.RowIDs)
 	id, ok := s.View.Get(ids, w.key)
 	if !ok && s.Space != nil {
+		s.surcharge(f, 0, s.WriteBytes(len(w.key)))
 		s.Space.Set(ids, w.key, value.AppendString(nil, s.Effects.NewID()))
 		s.Wrote = true
 		id, _ = s.View.Get(ids, w.key)
@@ -74,9 +75,15 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 	if !ok || bytes.Equal(a, b) {
 		return f.Give(lua.Bool(ok))
 	}
+	s.chargeWrite(f, number, a, 0)
+	s.chargeWrite(f, number, b, len(val))
 	s.RemoveRow(s.Space, s.View, number, b)
 	for _, c := range s.Companions {
-		if about, ok := s.View.Get(c.At, a); ok && c.Of == number && c.What != script.DeletedRows {
+		if c.Of != number || c.What == script.DeletedRows {
+			continue
+		}
+		if about, ok := s.View.Get(c.At, a); ok {
+			s.surcharge(f, script.SetSteps(len(a)+len(b), 0), s.WriteBytes(len(a))+s.WriteBytes(len(b)))
 			s.Space.Set(c.At, b, []byte(about))
 			s.Space.Set(c.At, a, nil)
 		}

@@ -1,6 +1,7 @@
 package language
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,6 +36,9 @@ func (s *interpreter) decode(r *value.Reader, depth int) (lua.Value, error) {
 	case value.Array, value.Map:
 		if depth >= value.MaxDepth {
 			return lua.Value{}, script.ErrDepth
+		}
+		if err := s.spendMore(min(depth, 1) * tableSteps); err != nil {
+			return lua.Value{}, err
 		}
 		if t.Kind == value.Map {
 			return s.decodeMap(r, t.Len, depth)
@@ -114,6 +118,11 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 		if len(v.Text()) > value.MaxSize {
 			return nil, script.ErrSize
 		}
+		if depth > 0 || len(v.Text()) > value.MaxSize/2 { // it may be copied in vain
+			if err := s.spendMore(len(v.Text()) / 256); err != nil {
+				return nil, err
+			}
+		}
 		dst = value.AppendString(dst, v.Text())
 	case lua.KindTable:
 		if dst, err = s.encodeTable(dst, v.Table(), depth); err != nil {
@@ -170,6 +179,9 @@ func (s *interpreter) encodeMap(dst []byte, t *lua.Table, n, depth int) (_ []byt
 		}
 		fields = append(fields, field{k, v})
 	}
+	if err := s.spendMore(sortSteps(fields)); err != nil {
+		return nil, err
+	}
 	slices.SortFunc(fields, field.compare)
 	dst = value.AppendMap(dst, n)
 	for _, f := range fields {
@@ -192,6 +204,9 @@ type field struct{ key, v lua.Value }
 func (f field) compare(other field) int {
 	if f.key.IsString() && other.key.IsString() {
 		return strings.Compare(f.key.Text(), other.key.Text())
+	}
+	if f.key.IsNumber() && other.key.IsNumber() {
+		return cmp.Compare(f.key.Float(), other.key.Float())
 	}
 	a, _ := tokenOf(f.key)
 	b, _ := tokenOf(other.key)

@@ -288,5 +288,14 @@ func ValueSteps(bytes int) int { return 5 + bytes/16 }
 // SetSteps returns the steps for setting an item.
 func SetSteps(keyBytes, valBytes int) int { return KeySteps(keyBytes) + ValueSteps(valBytes) }
 
+// WriteBytes returns the bytes for a write besides those of the value: the stored key, the item and
+// its entry in the journal.
+func (s *Script) WriteBytes(keyBytes int) int {
+	if !s.Rules.WorstCasePrices {
+		return 0
+	}
+	return 64 + keyBytes
+}
+
 // PageSize is the number of pairs that are read at a time.
 const PageSize = 64

@@ -1,0 +1,61 @@
+package language
+
+import (
+	"math/bits"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
+
+// This file has the prices that lua.Rules.WorstCasePrices adds to those of version 6. `make prices`
+// measures them.
+
+const (
+	tableSteps     = 3  // making a table within another one
+	decimalSteps   = 30 // adding decimal text
+	seekSteps      = 10 // finding the first row of a range
+	fewCollections = 32 // so many collections cost nothing to go through
+)
+
+// surcharge charges steps and bytes that version 6 does not charge.
+func (s *interpreter) surcharge(f *lua.Frame, steps, bytes int) {
+	if s.Rules.WorstCasePrices {
+		f.Charge(steps, bytes)
+	}
+}
+
+// spendMore is surcharge for code without a frame.
+func (s *interpreter) spendMore(steps int) error {
+	if !s.Rules.WorstCasePrices || steps == 0 {
+		return nil
+	}
+	return s.spend(steps, 0)
+}
+
+// sortSteps returns the price of sorting the fields of a table, and of copying their keys.
+func sortSteps(fields []field) int {
+	size := 0
+	for _, f := range fields {
+		if f.key.IsString() {
+			size += len(f.key.Text())
+		}
+	}
+	rounds := bits.Len(uint(len(fields)))
+	return len(fields)*max(0, rounds-3)/2 + size*(rounds+4)/512
+}
+
+// chargeWrite charges for what a write keeps besides its value: the key, the item, and its entry in
+// the journal. Each further order keeps as much, and reads the old value to find the item.
+func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, size int) {
+	if !s.Rules.WorstCasePrices {
+		return
+	}
+	c, bytes := &s.Collections[number], s.WriteBytes(len(key))
+	f.Charge(len(s.Companions)/fewCollections, bytes)
+	if c.Scan {
+		f.Charge(len(key)/16, bytes)
+	}
+	if c.Order != "" {
+		old, _ := s.View.Get(number, key)
+		f.Charge(len(key)/16+len(old)/8+size/16, bytes+size)
+	}
+}
