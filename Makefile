@@ -20,7 +20,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim mutants chaos churn upgrade scale lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: monitoring docker release test-docker test-package test-redis compare-redis
+.PHONY: prices monitoring docker release test-docker test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -66,11 +66,14 @@ differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRA
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
 	CGO_ENABLED=0 GOARCH=arm64 go test -count=1 -exec qemu-aarch64-static \
-		-run 'CostsNeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting
+		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting
 
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 	go test -count=1 -timeout 60m -run TestSeeds ./plugins/sim -args \
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
+
+prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp
+	go test -run '^$$' -bench Prices -benchtime 1x ./scripting/internal/language -args -entries '$(RUN)'
 
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)

@@ -27,7 +27,18 @@ end } }`
 // TestEveryArchitectureAgrees holds that results, costs and states are the same on every processor.
 // The numbers are from amd64.
 func TestEveryArchitectureAgrees(t *testing.T) {
-	m := one(t, agreed)
+	for version, want := range map[uint32]string{
+		6: "211007 steps, 1828413 bytes, digest da9b11e2a0d37fcf, last cb40769223e923fc2b <nil>",
+		7: "314293 steps, 1842453 bytes, digest c699c64b18066185, last cb40769223e923fc2b <nil>",
+	} {
+		if got := runAgreed(t, version); got != want {
+			t.Errorf("language %d:\ngot  %s\nwant %s", version, got, want)
+		}
+	}
+}
+
+func runAgreed(t *testing.T, version uint32) string {
+	m := machineIn(t, Source{Name: "one.lua", Text: []byte(agreed)}, version)
 	steps, bytes, last := int64(0), int64(0), ""
 	for i := range 100 {
 		entry := commandEntry(core.Index(i+1), encode(t, "run", i, float64(i)/7))
@@ -38,10 +49,5 @@ func TestEveryArchitectureAgrees(t *testing.T) {
 		s, b := m.Spent()
 		steps, bytes, last = steps+s, bytes+b, fmt.Sprintf("%x %v", r.Value, r.Failure)
 	}
-	got := fmt.Sprintf("%d steps, %d bytes, digest %x, last %s", steps, bytes, m.Digest(), last)
-	const want = "211007 steps, 1828413 bytes, digest da9b11e2a0d37fcf, " +
-		"last cb40769223e923fc2b <nil>"
-	if got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
+	return fmt.Sprintf("%d steps, %d bytes, digest %x, last %s", steps, bytes, m.Digest(), last)
 }

@@ -20,9 +20,11 @@ import (
 //	kv:get("a")     --: nil              here; plain Lua has nothing like it, or differs
 //	t.x.y           --> error: index     the call fails, and says so: parts that " ... " divides
 //
-// What follows behind --5: is what version 5 of the language comes to, where that differs. Other
-// lines are statements, for the expectations down to the next blank line.
-var expectation = regexp.MustCompile(`^(.*?)\s*--([>:]) ?(.*?)(?:\s+--5: ?(.*))?$`)
+// What follows behind --5: is what version 5 of the language comes to, where that differs, and
+// behind --7: what later versions than 6 do. Other lines are statements, for the expectations down
+// to the next blank line.
+var expectation = regexp.MustCompile(
+	`^(.*?)\s*--([>:]) ?(.*?)(?:\s+--5: ?(.*?))?(?:\s+--7: ?(.*))?$`)
 
 // expectPrologue stands in front of the first line of every file.
 const expectPrologue = `
@@ -60,10 +62,11 @@ end `
 
 // expected is what a line must come to.
 type expected struct {
-	line  int
-	want  string
-	old   string // in version 5 of the language; empty: the same
-	plain bool   // in Lua 5.1 too
+	line   int
+	want   string
+	old    string // in version 5 of the language; empty: the same
+	since7 string // from version 7 on; empty: the same
+	plain  bool   // in Lua 5.1 too
 }
 
 // expectations reads a file. The program calls record(line, pcall(...)) for each; real leaves out
@@ -87,7 +90,7 @@ func expectations(tb testing.TB, path string, real bool) (program string, all []
 			plain := m[2] == ">"
 			if code[i] = ""; plain || !real {
 				code[i] = fmt.Sprintf("record(%d, pcall(function() return %s end))", line, m[1])
-				all, some = append(all, expected{line, m[3], m[4], plain}), true
+				all, some = append(all, expected{line, m[3], m[4], m[5], plain}), true
 			}
 		}
 		if !some {
@@ -162,6 +165,8 @@ func TestBuiltins(t *testing.T) {
 			for _, e := range all {
 				if language == OldestLanguage && e.old != "" {
 					e.want = e.old
+				} else if language >= 7 && e.since7 != "" {
+					e.want = e.since7
 				}
 				got, ok := told[e.line]
 				same := got == e.want

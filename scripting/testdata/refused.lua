@@ -170,6 +170,7 @@ return { name = "x", version = 1, commands = {f = function() end} }
 fail("nope", "in this place")
 return { name = "x", version = 1, commands = {f = function() end} }
 -- refused: 0: an error that is a table
+-- 7 refused: 0: in this place
 ----
 local v = state.value("v", function() end)
 return { name = "x", version = 1, commands = {f = function() end} }

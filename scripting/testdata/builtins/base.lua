@@ -110,7 +110,7 @@ tonumber("5", 1)                                       --> error: base out of ra
 tonumber("5", 37)                                      --> error: base out of range
 tonumber()                                             --> error: ... value expected
 tonumber("1_0"), tonumber("."), tonumber("5.")         --> nil, nil, 5
-tonumber("inf"), tonumber("nan")                       --: nil, nil
+tonumber("inf"), tonumber("nan")                       --: nil, nil --7: inf, nan
 
 tostring(1), tostring(-0.5), tostring(1e20)            --> "1", "-0.5", "1e+20"
 tostring(true), tostring(nil), tostring("x")           --> "true", "nil", "x"

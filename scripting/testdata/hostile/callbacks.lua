@@ -83,10 +83,12 @@ return {table.concat({1, 2}, ",", 2, 1), table.concat({[2^31 - 1] = "x"}, ",", 2
 -- unpack of everything that there could be
 return unpack({}, -2^31, 2^31)
 -- fails: error: chunk.lua:2: too many results to unpack
+-- 7 fails: error: ... number has no integer representation
 ----
 -- string.rep of nothing, very often, and less than never
 return {#(""):rep(2^53), #("x"):rep(-1), #("x"):rep(2^20)}
 -- want: [0,0,1048576]
+-- 7 fails: error: ... number has no integer representation
 ----
 -- a width taken from the text, in a loop
 for i = 1, 1e6 do local s = ("%99.99f|%99s"):format(i, i) end

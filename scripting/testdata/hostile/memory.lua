@@ -74,9 +74,11 @@ while true do t[#t + 1] = ("x"):rep(2^20) end
 ----
 return ("x"):rep(1e15)
 -- fails: limit: chunk.lua:1: a string of more than 1 MiB
+-- 7 fails: error: ... number has no integer representation
 ----
 return #(""):rep(1e15)
 -- want: 0
+-- 7 fails: error: ... number has no integer representation
 ----
 return ("x"):rep(-1) .. ("x"):rep(0/1)
 -- want: ""
@@ -110,6 +112,7 @@ return unpack({}, 1, 1e9)
 ----
 return unpack({}, -2^31, 2^31)
 -- fails: error: chunk.lua:1: too many results to unpack
+-- 7 fails: error: ... number has no integer representation
 ----
 return select("#", unpack({}, 1, 240))
 -- want: 240

@@ -96,6 +96,7 @@ return ("%d"):format(1e300)
 ----
 return ("%c%c"):format(-1, 1e18)
 -- want: "\ufffd\ufffd"
+-- 7 fails: error: ... number has no integer representation
 ----
 return ("%s"):format(setmetatable({}, {__tostring = function() return {} end}))
 -- fails: error: chunk.lua:1: 'tostring' must return a string
@@ -127,6 +128,7 @@ return select("x", 1)
 ----
 return ("x"):sub(-1e300, 1e300)
 -- want: "x"
+-- 7 fails: error: ... number has no integer representation
 ----
 return ("x"):byte(-1e9, 1e9)
 -- want: 120

@@ -86,6 +86,7 @@ error(setmetatable({}, {__tostring = function() while true do end end}))
 ----
 error({code = "error", message = "no"})
 -- fails: error: an error that is a table
+-- 7 fails: error: no
 ----
 error({code = "mine", message = ("x"):rep(2^20)})
 -- fails: mine: xxxx

@@ -1,0 +1,247 @@
+package language
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write testdata/prices.golden anew")
+
+// audited are the versions of the language whose prices are pinned and measured, the newest last.
+var audited = []uint32{6, 7}
+
+// prelude has what the entries of testdata/prices.txt may use.
+const prelude = `
+local kv, one = state.map("kv"), state.value("one")
+local ordered = state.map("ordered", {order = "value"})
+local fielded = state.map("fielded", {order = "z"})
+local full = state.map("full", {order = "value", expires = true, changes = true, scan = true})
+local owners = state.map("owners")
+local owned = state.map("owned", {of = owners})
+local long, blank = ("a"):rep(250000), (" "):rep(250000)
+local function copy(s) return s:reverse():reverse() end
+local function list(n, v) local t = {} for k = 1, n do t[k] = v or k end return t end
+local function set(n) local t = {} for k = 1, n do t["k" .. k * 7919 % 10007] = 1 end return t end
+local function holes(n)
+  local t = {}
+  for k = 1, n do t["k" .. k] = 1 end
+  for k = 1, n do t["k" .. k] = nil end
+  return t
+end
+local function chain(event)
+  local t = set(9)
+  for _ = 1, 98 do t = setmetatable(set(9), {[event] = t}) end
+  return t
+end
+local function with(n, f, v)
+  local t = list(n, v)
+  local function repeated(...) for _ = 1, 7 do f(...) end return (f(...)) end
+  return function() return repeated(unpack(t)) end
+end
+local function array(s) return "[" .. (s .. ","):rep(999) .. s .. "]" end
+local function fill(m) for k = 1, 20000 do m:set(k, k) end return m end
+`
+
+// priced is an entry of testdata/prices.txt.
+type priced struct{ name, before, statement string }
+
+func readPriced(tb testing.TB) (all []priced) {
+	text, err := os.ReadFile("testdata/prices.txt")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	var names []string
+	for i := range 200 {
+		names = append(names, fmt.Sprintf("%c%c", 'A'+i/26, 'a'+i%26))
+	}
+	macros := strings.NewReplacer("NAMES", strings.Join(names, ","),
+		"LONG", strings.Repeat("a", 50000), "NOTS", strings.Repeat("not ", 300))
+	for line := range strings.Lines(string(text)) {
+		if line == "\n" || strings.HasPrefix(line, "# ") || line[0] == '#' && line[1] != ',' {
+			continue
+		}
+		parts := strings.Split(macros.Replace(line), "|")
+		if len(parts) != 3 {
+			tb.Fatalf("got %d parts, want 3: %s", len(parts), line)
+		}
+		all = append(all, priced{strings.TrimSpace(parts[0]), parts[1], parts[2]})
+	}
+	return all
+}
+
+// trial runs the statement of an entry within a command.
+type trial struct {
+	tb      testing.TB
+	version uint32
+	program *lua.Program
+	s       *interpreter
+	loop    lua.Value // function(n, kept); nil if the statement runs while the script loads
+	texts   int       // results of fresh
+}
+
+func newTrial(tb testing.TB, p priced, version uint32) *trial {
+	tb.Helper()
+	source := prelude + "return function() " + p.before + ` return function(n, kept) local x
+		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
+		else for i = 1, n do ` + p.statement + " end end end end"
+	atLoad := strings.HasPrefix(p.name, "load ")
+	if atLoad {
+		source = p.statement
+	}
+	program, err := lua.Compile(lua.File{Name: "price.lua", Text: []byte(source)})
+	if err != nil {
+		tb.Fatal(p.name, err)
+	}
+	t := &trial{tb: tb, version: version, program: program}
+	if !atLoad {
+		t.prepare()
+	}
+	return t
+}
+
+// prepare loads the script, and runs the statements before the measured one.
+func (t *trial) prepare() {
+	before := t.load()
+	s := t.s
+	s.FindCompanions()
+	s.Commands = map[string]script.Signature{"run": {}}
+	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
+	s.Entry.Index, s.Entry.Time = 1, 1e18
+	s.View = s.Space.Live()
+	s.Effects.Begin(1)
+	s.Seed(1, true)
+	s.vm.Limit(lua.Limits{Steps: 1 << 50, Bytes: 1 << 50})
+	t.loop = t.must(s.vm.Call(before))
+	s.Space.Commit()
+	s.Effects.Commit()
+}
+
+func (t *trial) load() lua.Value {
+	t.s = newInterpreter(lua.RulesOf(t.version))
+	t.s.vm.Define("fresh", lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+		t.texts++ // a text that compile has not seen
+		return f.Give(lua.String(fmt.Sprintf("--%08d\n", t.texts)))
+	}))
+	return t.must(t.s.vm.Load(t.program))
+}
+
+func (t *trial) must(v lua.Value, err error) lua.Value {
+	if err != nil {
+		t.tb.Fatalf("language %d: %.200s", t.version, err)
+	}
+	return v
+}
+
+// run runs the statement n times, and stores each x in kept unless that is nil.
+func (t *trial) run(n int, kept lua.Value) lua.Limits {
+	if t.loop.IsNil() {
+		t.load()
+	} else {
+		t.must(t.s.vm.Call(t.loop, lua.Number(float64(n)), kept))
+	}
+	return t.s.Used()
+}
+
+// undo ends the command as a failure does.
+func (t *trial) undo() {
+	if !t.loop.IsNil() {
+		t.s.Release()
+		t.s.Rollback(0)
+		t.s.Space.Commit()
+	}
+}
+
+// TestPricesNeverChange pins the steps and bytes of each entry. They decide which commands fail, so
+// those of a released version must stay. -rewrite records them.
+func TestPricesNeverChange(t *testing.T) {
+	const golden = "testdata/prices.golden"
+	var got []string
+	for _, p := range readPriced(t) {
+		line := p.name
+		t.Run(p.name, func(t *testing.T) {
+			for _, version := range audited {
+				used := newTrial(t, p, version).run(2, lua.Value{})
+				line += fmt.Sprintf(" | %d: %d steps, %d bytes", version, used.Steps, used.Bytes)
+			}
+		})
+		got = append(got, line+"\n")
+	}
+	if *rewrite {
+		if err := os.WriteFile(golden, []byte(strings.Join(got, "")), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(golden)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, line := range slices.Collect(strings.Lines(string(want))) {
+		if i >= len(got) || got[i] != line && strings.Contains(got[i], "|") { // -run leaves some out
+			t.Errorf("got  %swant %s", got[min(i, len(got)-1)], line)
+		}
+	}
+	if n := strings.Count(string(want), "\n"); n != len(got) {
+		t.Errorf("got %d entries, want %d", len(got), n)
+	}
+}
+
+// TestEveryFunctionIsPriced requires an entry that uses each function that a script can reach.
+func TestEveryFunctionIsPriced(t *testing.T) {
+	entries, functions := readPriced(t), reachable(t)
+	if len(functions) < 100 {
+		t.Fatalf("got %d functions, want at least 100", len(functions))
+	}
+	for _, name := range functions {
+		last := name[strings.LastIndexAny(name, ".:")+1:]
+		if !slices.ContainsFunc(entries, func(p priced) bool {
+			of, _, _ := strings.Cut(strings.TrimPrefix(p.name, "load "), ",")
+			return of == name && strings.Contains(p.before+p.statement, last)
+		}) {
+			t.Errorf("testdata/prices.txt has no entry that calls %s", name)
+		}
+	}
+}
+
+// reachable returns the names of the global functions, those of libraries, and the methods.
+func reachable(t *testing.T) (names []string) {
+	s := newInterpreter(lua.RulesOf(audited[len(audited)-1]))
+	source := "return {"
+	for _, name := range reflect.ValueOf(s.vm).Elem().FieldByName("libraries").MapKeys() {
+		source += name.String() + " = " + name.String() + ", "
+	}
+	program, err := lua.Compile(lua.File{Name: "globals.lua", Text: []byte(source + "}")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	globals, err := s.vm.Load(program)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var add func(prefix string, functions *lua.Table)
+	add = func(prefix string, functions *lua.Table) {
+		for k, v := range functions.All {
+			switch name := prefix + k.Text(); v.Kind() {
+			case lua.KindNative:
+				names = append(names, name)
+			case lua.KindTable:
+				add(name+".", v.Table())
+			case lua.KindObject:
+				add(name+":", v.Object().Methods)
+			}
+		}
+	}
+	add("", globals.Table())
+	add("map:", s.maps.Methods)
+	add("value:", s.values.Methods)
+	return names
+}
