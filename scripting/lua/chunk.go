@@ -1,9 +1,6 @@
 package lua
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // A chunk is source text that is compiled while a script runs. Its global variables are the fields
 // of a table, which it captures as a variable with this name.
@@ -17,17 +14,6 @@ const (
 	chunkOverhead = 64
 )
 
-// maxCached is the number of bytes of source at which the cache of a VM is emptied.
-const maxCached = 2 << 20
-
-type chunkKey struct{ name, text string }
-
-// chunkCache has compiled chunks.
-type chunkCache struct {
-	protos map[chunkKey]*proto
-	bytes  int
-}
-
 // CompileChunk returns a function whose body is text, and whose global variables are the fields of
 // env. Its messages have name as their file. The error is a *SyntaxError.
 func (f *Frame) CompileChunk(name, text string, env *Table) (Value, error) {
@@ -35,25 +21,21 @@ func (f *Frame) CompileChunk(name, text string, env *Table) (Value, error) {
 		return Value{}, &SyntaxError{name, 0, fmt.Sprintf(
 			"the text has %d bytes, at most %d are allowed", len(text), MaxSource)}
 	}
-	size := len(name) + len(text) + chunkOverhead
-	if f.Charge(size*chunkSteps, size*chunkBytes); f.vm.rules.WorstCasePrices {
+	key := chunkKey{name, text}
+	if f.Charge(key.size()*chunkSteps, key.size()*chunkBytes); f.vm.rules.WorstCasePrices {
 		f.Charge(compileSteps(text))
 	}
-	cache := &f.vm.chunks
-	p := cache.protos[chunkKey{name, text}]
-	if p == nil {
-		key := chunkKey{strings.Clone(name), strings.Clone(text)} // they may point into the state
-		var err error
-		file := File{Name: key.name, Text: []byte(text)}
-		if p, _, err = compileFile(file, &source{name: key.name}, &names{isChunk: true}); err != nil {
-			return Value{}, err
-		}
-		if cache.bytes += size; cache.protos == nil || cache.bytes > maxCached {
-			*cache = chunkCache{map[chunkKey]*proto{}, size}
-		}
-		cache.protos[key] = p
+	p, err := f.vm.chunks.get(key)
+	if err != nil {
+		return Value{}, err
 	}
 	return fromClosure(&closure{proto: p, upvalues: []Value{FromTable(env)}}), nil
+}
+
+func compileChunk(key chunkKey) (*proto, error) {
+	file := File{Name: key.name, Text: []byte(key.text)}
+	p, _, err := compileFile(file, &source{name: key.name}, &names{isChunk: true})
+	return p, err
 }
 
 // chunkGlobal compiles the use of a global variable of a chunk.

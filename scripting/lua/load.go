@@ -21,6 +21,15 @@ func (vm *VM) Load(p *Program) (Value, error) {
 	for _, v := range vm.libraries {
 		freeze(v)
 	}
+	if vm.rules.FrozenModules {
+		for _, v := range vm.required {
+			freeze(v)
+		}
+	}
+	vm.chunks.endLoad()
+	for f := vm.first.next; f != nil; f = f.next {
+		f.loadedLine = f.line
+	}
 	freeze(FromTable(vm.strings))
 	freeze(result)
 	vm.result = result

@@ -74,6 +74,7 @@ type Frame struct {
 	varargCount int       // number of arguments in "...", which are right before base
 	used        int       // registers in use during a host function
 	line        int       // the current one, for messages
+	loadedLine  int       // line after Load, with which each call begins
 	callee      *location // location of the call of the running host function
 	depth       int
 	height      int64 // of the stack with this call; see callHeight
@@ -108,6 +109,11 @@ func (vm *VM) reset() {
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
 	if vm.paidHeight = math.MaxInt64; vm.rules.WorstCasePrices {
 		vm.paidHeight = freeHeight
+	}
+	vm.chunks.beginCall()
+	// A stack overflow at the entry of a function reports the line that its frame had before.
+	for f := vm.first.next; f != nil && f.fn != nil; f = f.next {
+		f.fn, f.line = nil, f.loadedLine
 	}
 	if vm.isAbandoned != nil {
 		vm.reserve = max(0, vm.steps-WatchSteps)
