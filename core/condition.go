@@ -72,6 +72,16 @@ type LongCommand struct {
 	AgoMS    int64  `json:"ago_ms,omitempty"` // since it has ended
 }
 
+// LostKeysStatus counts the tables that one place of a script has encoded without some of their
+// keys since the node started, as version 6 of the language does with some lists that have holes.
+type LostKeysStatus struct {
+	Place      string `json:"place"` // "file:line", or the function that returned the tables
+	Into       string `json:"into"`  // row, result, event, timer, json.encode or msgpack.pack
+	Collection string `json:"collection,omitempty"`
+	Count      uint64 `json:"count"`
+	Index      Index  `json:"index,omitempty"` // of the last command; zero: only queries
+}
+
 // MaxTroubleBytes bounds the text of a Trouble.
 const MaxTroubleBytes = 256
 

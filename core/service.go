@@ -164,6 +164,8 @@ type NodeStatus struct {
 
 	// LongCommands are the newest entries that have run for a second or more, oldest first.
 	LongCommands []LongCommand `json:"long_commands,omitempty"`
+	// LostKeys are the places at which the script has lost keys of tables.
+	LostKeys []LostKeysStatus `json:"lost_keys,omitempty"`
 
 	ClusterName string `json:"cluster_name,omitempty"` // of which Cluster is made
 	Transport   string `json:"transport,omitempty"`    // the plugin's name; of several, a list

@@ -24,7 +24,7 @@
 // A machine runs without a cluster as well:
 //
 //	src, err := scripting.ReadSource("hits.lua") // with all that it requires
-//	m, err := scripting.New(src, scripting.Config{Language: scripting.Language})
+//	m, err := scripting.New(src, scripting.Config{Language: 7})
 //	call, err := scripting.EncodeCall("hit", "/home")
 //	entry := core.Entry{Position: core.Position{Term: 1, Index: 1}, Data: call}
 //	results, err := m.Apply(nil, []core.Entry{entry})
@@ -32,9 +32,10 @@
 //	top, err := scripting.DecodeValue(m.Query(query).Value)
 //
 // The log of a machine that New made does not say in which version of the language its entries ran.
-// So all nodes of a group are given the same Config.Language, which never changes. A machine that
-// NewEmpty made has no script until the log installs one, as on a node: see EncodeInstallIn and
-// EncodePushIn. All nodes need the version of the language that those name; see LanguageOf.
+// So all nodes of a group are given the same Config.Language, which never changes: write its
+// number, because NewestLanguage rises with new releases. A machine that NewEmpty made has no
+// script until the log installs one, as on a node: see EncodeInstallIn and EncodePushIn. All nodes
+// need the version of the language that those name; see LanguageOf.
 //
 // Package lua is the interpreter alone; Attach defines fail, json and msgpack in it.
 package scripting

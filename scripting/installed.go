@@ -51,7 +51,8 @@ type installedScript struct {
 	head     []byte          // the beginning of snapshots; see appendHead
 	digest   uint64          // of the head
 
-	allowsSameVersion bool // see Machine.AllowSameVersion
+	allowsSameVersion bool           // see Machine.AllowSameVersion
+	onLostKeys        func(LostKeys) // may be nil
 
 	readers int
 	mu      sync.Mutex
@@ -105,6 +106,7 @@ func (i *installedScript) load() (*script.Script, error) {
 	s, err := i.program.Load()
 	if err == nil {
 		i.types.attach(s)
+		i.reportLosses(s)
 	}
 	return s, err
 }

@@ -132,8 +132,9 @@ func withoutScript(local Source, c Config) *Machine {
 // activate runs another script from now on, on a space with its collections.
 func (m *Machine) activate(next *installedScript, s *script.Script, space *state.Space) {
 	if was := m.installed.Load(); was != nil {
-		next.allowsSameVersion = was.allowsSameVersion
+		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
 	}
+	next.reportLosses(s)
 	if was := m.installed.Swap(next); was != nil {
 		was.close()
 	}

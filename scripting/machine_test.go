@@ -16,7 +16,7 @@ import (
 )
 
 func Example() {
-	m, err := New(Default(), Config{Language: NewestLanguage})
+	m, err := New(Default(), Config{Language: 7})
 	if err != nil {
 		panic(err)
 	}

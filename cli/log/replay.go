@@ -3,6 +3,8 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -98,6 +100,7 @@ type played struct {
 	Digest      uint64                 `json:"digest,string"`
 	Sessions    int                    `json:"sessions"`
 	Collections []scripting.Collection `json:"collections,omitempty"`
+	LostKeys    []scripting.LostKeys   `json:"lost_keys,omitempty"`
 }
 
 func replay(o Options, h history) error {
@@ -106,6 +109,10 @@ func replay(o Options, h history) error {
 		return err
 	}
 	defer p.machine.Close()
+	var lost []scripting.LostKeys
+	if lua, ok := p.machine.Inner().(*scripting.Machine); ok {
+		lua.OnLostKeys(func(l scripting.LostKeys) { lost = append(lost, l) })
+	}
 	if err := p.play(); err != nil {
 		return err
 	}
@@ -114,7 +121,7 @@ func replay(o Options, h history) error {
 	}
 	r := played{
 		Index: p.to, Committed: p.to <= p.committed, Digest: p.machine.Digest(),
-		Sessions: p.machine.Len(),
+		Sessions: p.machine.Len(), LostKeys: lost,
 	}
 	if named, ok := p.machine.Inner().(fmt.Stringer); ok {
 		r.Machine = named.String()
@@ -131,7 +138,22 @@ func replay(o Options, h history) error {
 	for _, c := range r.Collections {
 		fmt.Fprintf(table, "  %s\titems=%d\tbytes=%d\n", c.Name, c.Items, c.Bytes)
 	}
-	return table.Flush()
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	return printLostKeys(o.Out, lost)
+}
+
+// printLostKeys prints a line for each table that has lost keys.
+func printLostKeys(w io.Writer, lost []scripting.LostKeys) error {
+	for _, l := range lost {
+		into := strings.TrimSpace(l.Into + " " + l.Collection + " " + l.Key)
+		if _, err := fmt.Fprintf(w, "lost keys: index=%d %s, %s: %s\n", l.Index, l.Place, into,
+			strings.Join(l.Fields, " ")); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ask runs the query and prints its result.

@@ -17,6 +17,7 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 		s.Disk.FreeBytes, s.Disk.SizeBytes = diskSpace(p.Dir)
 	}
 	s.Script, s.LongCommands = p.scriptStatus(), p.long.status(time.Now())
+	s.LostKeys = p.lostKeys.status(p.made)
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())

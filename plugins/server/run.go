@@ -72,6 +72,7 @@ type parts struct {
 	keepers   keepers
 	long      longCommands
 	made      core.StateMachine // the machine of the one group, once the node is open
+	lostKeys  lostKeys
 	records   *records
 	ended     *endingStore       // store, as the node has it
 	ending    chan error         // why the node must stop; see end
@@ -106,6 +107,7 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 			m.AllowSameVersion()
 		}
 		p.made = machine
+		p.lostKeys.watch(machine, p.Log)
 		p.keepers.watch(g, machine)
 		return machine, err
 	}

@@ -42,6 +42,7 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 		class = s.values
 		if initial := lua.Arg(args, 1); !initial.IsNil() {
 			c.Initial = append([]byte(nil), s.encoded(f, initial)...)
+			s.lost = nil // each interpreter would report it; a scan of the rows finds it
 		}
 	} else {
 		c.MapOptions = s.declaredOptions(f, c.Name, lua.Arg(args, 1))
@@ -129,6 +130,7 @@ func (s *interpreter) encoded(f *lua.Frame, v lua.Value) []byte {
 
 // raise raises an error of this package. After an exceeded limit, it ends the call.
 func (s *interpreter) raise(f *lua.Frame, what string, err error) {
+	s.lost = nil
 	f.Charge(0, 0) // ends the call if a limit is exceeded
 	f.Raisef("%s%s", what, err)
 }
@@ -170,12 +172,14 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 		}
 		return
 	}
+	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
 	s.touch(f, number, key)
 }
 
 func (s *interpreter) mayWrite(f *lua.Frame) {
 	if s.Space == nil {
+		s.lost = nil
 		f.Raisef("a query must not write; make it a command")
 	}
 }

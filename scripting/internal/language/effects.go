@@ -32,6 +32,7 @@ func (s *interpreter) emit(f *lua.Frame, args []lua.Value) []lua.Value {
 		s.raise(f, "emit: this value cannot be stored: ", err)
 	}
 	s.Buf = val
+	s.noteLoss(f, "event")
 	f.Charge(20+len(val)/16, script.TimerCost+len(val))
 	if err := e.Emit(val); err != nil {
 		f.Raisef("emit: %s", err)
@@ -68,6 +69,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 	}
 	s.Buf = call
+	s.noteLoss(f, "timer")
 	f.Charge(20+len(call)/16, script.TimerCost+len(call))
 	id, err := e.Schedule(due, call)
 	if err != nil {

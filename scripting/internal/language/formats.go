@@ -45,6 +45,7 @@ func (s *interpreter) writes(name string, write func(canonical []byte) ([]byte, 
 			s.raise(f, name+": ", err)
 		}
 		s.Buf = canonical
+		s.noteLoss(f, name)
 		f.Charge(len(canonical)/4, 2*len(canonical))
 		written, err := write(canonical)
 		if err == nil && len(written) > value.MaxSize {

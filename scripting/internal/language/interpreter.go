@@ -6,6 +6,7 @@ package language
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -29,6 +30,7 @@ type interpreter struct {
 	row       string                         // the prefix of its keys
 	key       []byte
 	page      []state.Pair
+	lost      []script.LostField // by the value that is being encoded; see noteLoss
 }
 
 // newInterpreter returns an interpreter without a script.
@@ -69,7 +71,7 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 		f = s.functions[kind][name]
 	}
 	s.vm.Reset()
-	s.args = s.args[:0]
+	s.args, s.lost, s.Losses = s.args[:0], nil, nil
 	for range c.Arguments {
 		v, err := s.decode(&c.R, 0)
 		if err != nil {
@@ -96,12 +98,24 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	if err != nil {
 		return s.failure(err)
 	}
+	result := s.result(name, v)
+	if s.Losses != nil && result.Failure == nil {
+		s.ReportLosses()
+	}
+	return result
+}
+
+// result encodes what a function has returned.
+func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}
 	encoded, err := s.encode(s.Buf[:0], v, 0)
 	if err != nil {
 		return script.FailedBy(script.Error, fmt.Errorf("the result of %s: %w", name, err))
+	}
+	if s.lost != nil {
+		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})
 	}
 	return s.Result(encoded)
 }

@@ -154,7 +154,7 @@ func (s *interpreter) encodeTable(dst []byte, t *lua.Table, depth int) (_ []byte
 	if err := s.spend(n, 0); err != nil {
 		return nil, err
 	}
-	if n != t.Len() {
+	if !s.isList(t, n) {
 		return s.encodeMap(dst, t, n, depth)
 	}
 	dst = value.AppendArray(dst, n)

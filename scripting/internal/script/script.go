@@ -57,6 +57,9 @@ type Script struct {
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
 
+	Losses []Loss     // of the current call
+	OnLoss func(Loss) // may be nil
+
 	ahead   prefetcher
 	Fetcher Fetcher
 }

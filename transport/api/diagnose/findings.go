@@ -46,7 +46,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded,
+	notUpgraded, lostKeys,
 }
 
 // each returns a rule that checks some replicas one by one.

@@ -1,0 +1,113 @@
+package script
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// suspectsPage is the number of rows that one query reads.
+const suspectsPage = 1000
+
+func suspectsCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "suspects", Usage: "list rows that may have lost keys in version 6 of the language",
+		Description: "Version 6 of the language stores a list with as many holes as other keys\n" +
+			"without those keys, and with null in the holes. This command reads all rows and prints\n" +
+			"those that have null in a list. A script can also store such a null on purpose. A row that\n" +
+			"has lost keys and whose holes were filled since is not found. The rows are read page by\n" +
+			"page, while commands go on. A row within another is printed with its own key alone.\n\n" +
+			"  raft-client script suspects",
+		Flags: connect.QueryFlags(),
+		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+			return withSession(o, func(s session) error { return s.listSuspects(c.Context, o) })
+		}),
+	}
+}
+
+// listSuspects prints each suspect row on a line, and then the counts.
+func (s session) listSuspects(ctx context.Context, o connect.Options) error {
+	rows, suspects := 0, 0
+	err := s.eachRow(ctx, func(collection string, key, value any) error {
+		if rows++; !hasHole(value) {
+			return nil
+		}
+		if suspects++; o.JSON {
+			return connect.PrintValue(o.Out, true, map[string]any{"collection": collection, "key": key})
+		}
+		_, err := fmt.Fprintf(o.Out, "%s\t%s\n", collection, connect.JSON(key))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, map[string]int{"rows": rows, "suspects": suspects})
+	}
+	_, err = fmt.Fprintf(o.Out, "%d of %d rows have null in a list\n", suspects, rows)
+	return err
+}
+
+// eachRow calls f for the rows of all collections.
+func (s session) eachRow(ctx context.Context, f func(name string, key, value any) error) error {
+	data, err := scripting.EncodeCall("@collections")
+	if err != nil {
+		return err
+	}
+	listed, _, err := s.Ask(ctx, core.RequestQuery, data)
+	collections, ok := listed.([]any)
+	if err != nil || !ok {
+		return cmp.Or(err, fmt.Errorf("the list of collections is %T, want a list", listed))
+	}
+	for _, c := range collections {
+		fields, _ := c.(map[string]any)
+		name, _ := fields["name"].(string)
+		if err := s.eachRowOf(ctx, name, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s session) eachRowOf(ctx context.Context, name string, f func(string, any, any) error) error {
+	for cursor, more := "", true; more; {
+		data, err := scripting.EncodeCall("@rows", name, "", cursor, suspectsPage)
+		page, err := s.query(ctx, data, err)
+		if err != nil {
+			return err
+		}
+		rows, _ := page["rows"].([]any)
+		for _, row := range rows {
+			pair, ok := row.([]any)
+			if !ok || len(pair) != 2 {
+				return fmt.Errorf("a row of %s is %T, want a key and a value", name, row)
+			}
+			if err := f(name, pair[0], pair[1]); err != nil {
+				return err
+			}
+		}
+		cursor, more = page["next"].(string)
+	}
+	return nil
+}
+
+// hasHole reports whether a decoded value has nil in a list, at any depth.
+func hasHole(v any) bool {
+	switch v := v.(type) {
+	case []any:
+		return slices.ContainsFunc(v, func(e any) bool { return e == nil || hasHole(e) })
+	case map[string]any:
+		return slices.ContainsFunc(slices.Collect(maps.Values(v)), hasHole)
+	case map[any]any:
+		return slices.ContainsFunc(slices.Collect(maps.Values(v)), hasHole)
+	}
+	return false
+}

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// maxLostPlaces is the number of places in a script that lostKeys tells apart.
+const maxLostPlaces = 16
+
+// lostKeys counts the tables that the script has encoded without some of their keys, and logs the
+// first of each place. It keeps no keys and values, which not all readers of a status may see.
+type lostKeys struct {
+	mu     sync.Mutex
+	places []core.LostKeysStatus
+}
+
+// watch starts counting, if the machine is a Lua machine.
+func (l *lostKeys) watch(m core.StateMachine, log *slog.Logger) {
+	machine, ok := m.(*scripting.Machine)
+	if !ok {
+		return
+	}
+	machine.OnLostKeys(func(lost scripting.LostKeys) {
+		if l.add(lost) {
+			log.Warn("a table has lost keys, as lists with holes do in version 6 of the language; "+
+				"raft-client cluster why says what to do", "place", lost.Place, "into", lost.Into,
+				"collection", lost.Collection, "index", uint64(lost.Index))
+		}
+	})
+}
+
+// add counts a loss, and reports whether it is the first of its place.
+func (l *lostKeys) add(lost scripting.LostKeys) (isFirst bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.places {
+		if p := &l.places[i]; p.Place == lost.Place && p.Into == lost.Into &&
+			p.Collection == lost.Collection {
+			p.Count, p.Index = p.Count+1, max(p.Index, lost.Index)
+			return false
+		}
+	}
+	if len(l.places) == maxLostPlaces {
+		return false
+	}
+	l.places = append(l.places, core.LostKeysStatus{
+		Place: lost.Place, Into: lost.Into, Collection: lost.Collection, Count: 1, Index: lost.Index,
+	})
+	return true
+}
+
+// status returns the losses, unless the script has changed to a language that has none.
+func (l *lostKeys) status(m core.StateMachine) []core.LostKeysStatus {
+	machine, ok := m.(*scripting.Machine)
+	if !ok {
+		return nil
+	}
+	if runs, _ := machine.Running(); runs.Language != scripting.Language {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.places)
+}

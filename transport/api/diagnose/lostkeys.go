@@ -1,0 +1,51 @@
+package diagnose
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// lostKeys detects a script whose tables lose keys. All replicas see the losses of commands, so the
+// evidence names each place once.
+func lostKeys(v *View) []Finding {
+	var about []*Replica
+	for _, r := range v.answered() {
+		if len(r.Node.Status.LostKeys) > 0 {
+			about = append(about, r)
+		}
+	}
+	if about == nil {
+		return nil
+	}
+	f := finding(Warning, "lost_keys", about, "tables of the script have lost keys: version 6 of the "+
+		"language encodes a list with as many holes as other keys without those keys")
+	named := map[core.LostKeysStatus]bool{}
+	for _, r := range about {
+		for _, l := range r.Node.Status.LostKeys {
+			place := core.LostKeysStatus{Place: l.Place, Into: l.Into, Collection: l.Collection}
+			if !named[place] {
+				named[place] = true
+				f.saw("%s: %s since node %d started", l.Place, describeLoss(l), r.ID)
+			}
+		}
+	}
+	if v.Leader == nil || v.Leader.Group.FeatureLevel < core.FeatureLevel3 {
+		f.next("raft-client cluster upgrade, once all nodes run this version")
+	}
+	f.next("raft-client script upgrade: version 7 keeps all keys")
+	f.next("raft-client script suspects lists the rows that may have lost keys")
+	f.next("tidelock log replay DIR prints the lost keys, as far as the log of a node reaches")
+	return []Finding{f}
+}
+
+func describeLoss(l core.LostKeysStatus) string {
+	text := fmt.Sprintf("%s into %s", count(int(l.Count), "table"), l.Into)
+	if l.Collection != "" {
+		text += " of " + l.Collection
+	}
+	if l.Index != 0 {
+		text += fmt.Sprintf(", last at index %d,", l.Index)
+	}
+	return text
+}
