@@ -10,7 +10,8 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
-RELEASED := 68d9779
+RELEASED := 68d9779 2e7144e
+RELEASED_DATA := cli/internal/lab/e2e/testdata/released
 TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
 DIST := dist
@@ -20,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim mutants chaos churn upgrade scale lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: prices monitoring docker release test-docker test-package test-redis compare-redis
+.PHONY: prices released monitoring docker release test-docker test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -41,7 +42,7 @@ e2e: ## run the tests that start real processes
 	.ci/test ./cli/internal/lab/e2e
 
 test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
-	examples/docker/test.sh $(RELEASED)
+	examples/docker/test.sh $(firstword $(RELEASED))
 
 test-package: ## install and run the .deb in a new Debian root with systemd; needs root
 	cli/packaging/test.sh
@@ -85,8 +86,14 @@ chaos: ## five real nodes, twenty clients, everything breaks; then with Redis cl
 churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
 	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)
 
-upgrade: ## upgrade a cluster from the released version under 16 clients, and one node back: PARTS=
-	.ci/upgrade $(RELEASED) $(or $(PARTS),wal:tcp pebble:grpc bbolt:http)
+upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
+	for commit in $(RELEASED); do \
+		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
+
+released: build ## open the data, repeat the requests and run the program of the released versions
+	$(RELEASED_DATA)/check.sh .
+	$(RELEASED_DATA)/2e7144e/check.sh .
+	$(RELEASED_DATA)/2e7144e/check-program.sh .
 
 scale: ## measure with more and more nodes, keys, connections, groups, into docs/scale.md: PARTS=
 	go run ./cli/internal/lab/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
@@ -105,8 +112,8 @@ lint: ## gofmt, go vet, staticcheck
 vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go.dev
 	go run $(GOVULNCHECK) ./...
 
-api: ## compare the exported API with that of the released version: RELEASED=commit
-	.ci/api $(RELEASED) $(APIDIFF)
+api: ## compare the exported API with that of each released version: RELEASED=commits
+	for commit in $(RELEASED); do .ci/api $$commit $(APIDIFF) || exit; done
 
 bench: ## run the benchmarks of the packages
 	go test -run '^$$' -bench . -benchmem ./...

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
 
-released=${1:-$(sed -n 's/^RELEASED := //p' Makefile)}
+released=${1:-$(sed -n 's/^RELEASED := \([^ ]*\).*/\1/p' Makefile)}
 project=tidelock-test-$$
 work=$(mktemp -d)
 nodes=(1 2 3 4 5)

@@ -26,8 +26,14 @@ const (
 // cluster and its script are upgraded to features that the released version does not support. No
 // write of a released client may fail.
 func upgrade(released, today string) []step {
+	var before uint32 // the language of the released version
 	return []step{
-		{"today's commands", commands(today), false},
+		{"today's commands", func(ctx context.Context, c *cluster) error {
+			err := commands(today)(ctx, c)
+			_, s := c.status()
+			before = scripting.LanguageOf(s)
+			return err
+		}, false},
 		{"upgrade a follower", change(today, stop), false},
 		{"it leads", lead(today), false},
 		{"upgrades are refused", refuseUpgrades, false},
@@ -43,7 +49,9 @@ func upgrade(released, today string) []step {
 		{"upgrade it again", change(today, stop), false},
 		{"cluster upgrade", upgradeCluster, false},
 		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
-		{"script rollback", runs("script rollback", scripting.OldestLanguage), false},
+		{"script rollback", func(ctx context.Context, c *cluster) error {
+			return runs("script rollback", before)(ctx, c)
+		}, false},
 		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
 		{"released commands", commands(released), false},
 	}
