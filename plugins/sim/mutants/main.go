@@ -45,7 +45,9 @@ type Mutant struct {
 }
 
 // lists has all mutants, by the part of the system that they break.
-var lists = [][]Mutant{consensus, places, records, storage, service, machine, scenarios}
+var lists = [][]Mutant{
+	consensus, places, records, storage, service, machine, scenarios, language,
+}
 
 // Time limits of one mutant.
 const (

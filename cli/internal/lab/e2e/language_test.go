@@ -117,3 +117,13 @@ func (c *Cluster) sameReplay(t *testing.T) {
 		t.Errorf("log replay: got digests %v, want the same on all nodes", digests)
 	}
 }
+
+// TestRecordedMistakesAreReplayed replays a released log that depends on every difference between
+// versions 6 and 7 of the language.
+func TestRecordedMistakesAreReplayed(t *testing.T) {
+	const recorded = "../../../../scripting/testdata/language6"
+	dir := unpack(t, recorded+"/node.tar.gz")
+	replay := programs.Start(t, dir, "tidelock", "log", "replay", "node")
+	check(t, replay, exit.OK, text(t, recorded, "replayed")+"\n"+
+		`lost keys: index=5 switches.lua:51, row seen "holes": 7=true`)
+}

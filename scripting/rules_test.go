@@ -1,0 +1,115 @@
+package scripting
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// recordedDir has a log that the released version 6 has run; its make.sh says how.
+const recordedDir = "testdata/language6/"
+
+// ranCall is a line that tidelock run prints.
+type ranCall struct {
+	Result json.RawMessage `json:"result,omitempty"`
+	Error  *ranFailure     `json:"error,omitempty"`
+	Gas    int64           `json:"gas"`
+	Bytes  int64           `json:"bytes"`
+	Digest string          `json:"digest"`
+}
+
+type ranFailure struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+func recordedLines(t *testing.T, name string) []string {
+	text, err := os.ReadFile(recordedDir + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(bytes.TrimSpace(text)), "\n")
+}
+
+// runRecorded runs the recorded calls as tidelock run does, and returns its lines. If flip is not
+// empty, it names a field of lua.Rules that gets the opposite value.
+func runRecorded(t *testing.T, version uint32, flip string) (lines []string) {
+	src := readSource(t, recordedDir+"switches.lua")
+	m := machineIn(t, src, version)
+	if flip != "" {
+		rules := lua.RulesOf(version)
+		field := reflect.ValueOf(&rules).Elem().FieldByName(flip)
+		field.SetBool(!field.Bool())
+		p, err := language.Compile(src.Name, src.Text, rules)
+		if err == nil {
+			m.writer, err = p.Load()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, call := range recordedLines(t, "calls.jsonl") {
+		r := apply(t, m, []core.Entry{{
+			Position: core.Position{Term: 1, Index: core.Index(i + 1)}, Kind: core.EntryCommand,
+			Time: int64(i) * 1e6, Data: encode(t, strings.Trim(call, `[]"`)),
+		}})[0]
+		ran := ranCall{Digest: fmt.Sprintf("%016x", m.Digest())}
+		if ran.Gas, ran.Bytes = m.Spent(); r.Failure != nil {
+			ran.Error = &ranFailure{r.Failure.Code, r.Failure.Message}
+		} else {
+			ran.Result, _ = json.Marshal(value.ToJSON(decoded(t, r)))
+		}
+		line, err := json.Marshal(ran)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines = append(lines, string(line))
+	}
+	return lines
+}
+
+func TestVersion6RepeatsTheRecordedLog(t *testing.T) {
+	got, want := runRecorded(t, Language, ""), recordedLines(t, "results.jsonl")
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
+	got := runRecorded(t, 7, "")
+	for i, want := range []string{
+		`{"1":true,"3":true,"7":true}`, `read-only`, `read-only`, `200000 steps`, `200000 steps`,
+		`stack overflow`, `200000 steps`, `["0x0000ff","16"]`, `,false]`, `no such order`,
+	} {
+		if !strings.Contains(got[i], want) {
+			t.Errorf("call %d: got %s, want %s", i+1, got[i], want)
+		}
+	}
+	m := machineIn(t, readSource(t, recordedDir+"switches.lua"), 7)
+	apply(t, m, []core.Entry{commandEntry(1, encode(t, "fill")), commandEntry(2, encode(t, "drop"))})
+	if _, due := m.NextTimer(); !due {
+		t.Error("no entry is due to free the rows")
+	}
+}
+
+// TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it.
+func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
+	for _, version := range []uint32{Language, NewestLanguage} {
+		plain := runRecorded(t, version, "")
+		for field := range reflect.TypeFor[lua.Rules]().Fields() {
+			if slices.Equal(runRecorded(t, version, field.Name), plain) {
+				t.Errorf("version %d gives the same lines with %s flipped", version, field.Name)
+			}
+		}
+	}
+}
