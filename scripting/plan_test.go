@@ -96,6 +96,14 @@ func TestRehearsalSeesTimersAsAPlanDoes(t *testing.T) {
 	}
 }
 
+func TestAbandonedRehearsalFails(t *testing.T) {
+	data, err := EncodeRehearseIn(nextAlarms(""), NewestLanguage)
+	r := core.Request{Data: must(t, data, err), Caller: &leaver{}}
+	if f := queryOnView(t, newAlarms(t, 6).Machine, r).Failure; f == nil || f.Code != Limit {
+		t.Errorf("got failure %v, want %s", f, Limit)
+	}
+}
+
 func TestPlanIsAdmittedAsAPush(t *testing.T) {
 	m := newAlarms(t, OldestLanguage)
 	upgrade, err := EncodeUpgradePlan(NewestLanguage)

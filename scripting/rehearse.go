@@ -25,6 +25,9 @@ func (v *view) rehearse(a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
+	if v.request.IsAbandoned() {
+		return script.Failed(Limit, "the rehearsal was abandoned")
+	}
 	old, err := v.installed.acquire()
 	if err != nil {
 		return script.Failed(Error, err.Error())
