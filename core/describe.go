@@ -17,6 +17,9 @@ type Description struct {
 
 	Doc         string // what the machine is for
 	ChecksTypes bool   // calls are refused unless their arguments have the annotated types
+
+	Language  uint32 `json:",omitzero"` // the version in which a script runs; zero: not known
+	Installed Index  `json:",omitzero"` // the entry that installed the script; zero: not known
 }
 
 // Function is a command or a query.

@@ -25,11 +25,37 @@ func (v *view) describe(a *arguments) core.Result {
 	if f := a.end(); f != nil {
 		return core.Result{Failure: f}
 	}
-	text, err := json.Marshal(v.installed.description())
-	if err != nil {
+	if err := v.acquire(); err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	return core.Result{Value: value.AppendString(nil, string(text))}
+	return v.installed.catalogue(v.s).answer
+}
+
+// catalogue is the description of a script in the forms that requests need. It is not modified.
+type catalogue struct {
+	functions [script.Query + 1]map[string]core.Function
+	answer    core.Result // to describeQuery
+}
+
+// catalogue describes the script once; s is any of its interpreters.
+func (i *installedScript) catalogue(s *script.Script) *catalogue {
+	c := &i.listed
+	i.catalogued.Do(func() {
+		d := i.describedBy(s)
+		c.functions = [...]map[string]core.Function{script.Command: {}, script.Query: {}}
+		for _, f := range d.Functions {
+			kind := script.Command
+			if f.IsQuery {
+				kind = script.Query
+			}
+			c.functions[kind][f.Name] = f
+		}
+		text, err := json.Marshal(d)
+		if c.answer.Value = value.AppendString(nil, text); err != nil {
+			c.answer = script.Failed(Error, err.Error())
+		}
+	})
+	return c
 }
 
 func (i *installedScript) description() core.Description {
@@ -38,7 +64,14 @@ func (i *installedScript) description() core.Description {
 		return core.Description{}
 	}
 	defer i.release(s)
+	return i.describedBy(s)
+}
+
+func (i *installedScript) describedBy(s *script.Script) core.Description {
 	d, _ := describeScript(s, i.text)
+	if i.program != nil {
+		d.Language, d.Installed = i.Language, i.Index
+	}
 	return d
 }
 
@@ -120,7 +153,8 @@ func fileOf(files []sandbox.File, name string) []byte {
 }
 
 // parametersAt reads the names of the parameters of the function that begins in the first line. It
-// returns nil if the line has several functions that this may be.
+// returns nil if the line has several functions that this may be. Commands in the log are bound by
+// these names, so another result needs a new version of the language.
 func parametersAt(text []byte, count int) (names []string) {
 	end := len(text)
 	if i := bytes.IndexByte(text, '\n'); i >= 0 {

@@ -40,7 +40,7 @@ type scriptVersion struct {
 }
 
 // installedScript is the script that a machine runs, or stands for none before the first is
-// installed. Only idle changes once it runs. It is safe for concurrent use.
+// installed. Only idle and listed change once it runs. It is safe for concurrent use.
 type installedScript struct {
 	Identity
 	program  script.Program // nil: none is installed yet
@@ -53,6 +53,9 @@ type installedScript struct {
 
 	allowsSameVersion bool           // see Machine.AllowSameVersion
 	onLostKeys        func(LostKeys) // may be nil
+
+	catalogued sync.Once
+	listed     catalogue // see the method catalogue
 
 	readers int
 	mu      sync.Mutex

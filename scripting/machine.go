@@ -316,7 +316,7 @@ func (m *Machine) Query(request []byte) core.Result {
 		}
 	}
 	m.writer.Clock = queryClock(&m.last, m.wall, 0)
-	result := m.writer.Query(m.live, request, m.user)
+	result := m.installed.Load().query(m.writer, m.live, request, m.user)
 	m.spent = m.writer.Used()
 	if m.writer.Broken() {
 		if writer, err := m.installed.Load().load(); err == nil { // as it did before

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
 // Calls whose names begin with @ are reserved for the machine: no script can declare such a name.
@@ -29,6 +30,8 @@ func commandOf(name string) command {
 		return (*Machine).upgrade
 	case batch.Name:
 		return (*Machine).batch
+	case byname.Name:
+		return (*Machine).named
 	case fireCommand:
 		return (*Machine).fire
 	}

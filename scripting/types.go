@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -71,6 +72,10 @@ func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
 		if f := checkCall(t[part], call); f != nil {
 			return f
 		}
+	}
+	if name, ok := byname.FunctionOf(data); ok && t[kind][string(name)] != nil {
+		c, _ := byname.Decode(data) // the script refuses a call that cannot be bound
+		data, _ = c.Bind(t[kind][string(name)].Parameters)
 	}
 	return checkCall(t[kind], data)
 }

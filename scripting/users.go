@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
 var _ core.UserApplier = (*Machine)(nil)
@@ -44,6 +45,10 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 		return access.Operation(access.Describe), ""
 	case name == batch.Name:
 		return access.Operation(access.Session), ""
+	case name == byname.Name && isQuery:
+		return core.Action{Kind: access.Query, Name: functionOf(data)}, ""
+	case name == byname.Name:
+		return core.Action{Kind: access.Command, Name: functionOf(data)}, ""
 	case isReserved && isQuery:
 		return reservedAction(name, args), ""
 	case isReserved:
@@ -71,8 +76,7 @@ func reservedAction(name string, a *arguments) core.Action {
 	case describeQuery:
 		return access.Operation(access.Describe)
 	case followQuery: // it runs no reserved query
-		c, _ := script.OpenCall(a.next(value.String).Bytes)
-		return core.Action{Kind: access.Query, Name: script.Text(c.Name)}
+		return core.Action{Kind: access.Query, Name: functionOf(a.next(value.String).Bytes)}
 	case collectionsQuery, rowsQuery:
 		return access.Operation("state")
 	case scriptQuery:

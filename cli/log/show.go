@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
 // each calls f with the entries lo to hi, both included.
@@ -106,6 +107,14 @@ const maxShown = 60
 
 // describe formats a command: a call of a script as on a command line, anything else as bytes.
 func describe(data []byte) string {
+	if c, err := byname.Decode(data); err == nil {
+		words := []string{shorten(c.Function)}
+		for _, a := range c.Arguments {
+			value, _ := scripting.DecodeValue(a.Value) // one that is not valid is shown as nil
+			words = append(words, shorten(a.Name)+"="+shorten(connect.Text(value)))
+		}
+		return strings.Join(words, " ")
+	}
 	if value, err := scripting.DecodeValue(data); err == nil {
 		if call, ok := value.([]any); ok && len(call) > 0 {
 			words := make([]string, len(call))

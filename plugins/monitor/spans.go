@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
 // maxTextBytes limits the texts of a span.
@@ -105,6 +106,9 @@ func nameOf(r *core.Request) []byte {
 	call := r.Data
 	if r.Kind == core.RequestSession || r.Kind == core.RequestKeyed {
 		_, call, _ = session.Decode(call)
+	}
+	if name, ok := byname.FunctionOf(call); ok {
+		return name
 	}
 	reader := value.NewReader(call)
 	if head, err := reader.Next(); err != nil || head.Kind != value.Array {

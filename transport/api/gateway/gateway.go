@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -80,7 +81,7 @@ func isSpread(r *core.Request) bool {
 	call := value.NewReader(r.Data)
 	call.Array()
 	name, _ := call.Text()
-	return len(name) == 0 || name[0] != '@'
+	return len(name) == 0 || name[0] != '@' || string(name) == byname.Name
 }
 
 // Status implements core.Service. It returns the last known status of the leader, or else of

@@ -2,11 +2,10 @@ package httpapi
 
 import (
 	"bytes"
-	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -15,9 +14,7 @@ import (
 type arguments struct {
 	count int
 	list  []byte // the encoded arguments, if there are no names
-	named map[string][]byte
-
-	isFromURL bool
+	named []byname.Argument
 }
 
 // arguments reads the arguments of the request, from its body or else from its URL.
@@ -46,7 +43,6 @@ func (x *exchange) arguments() (a arguments, err error) {
 	case head.Kind != value.Map:
 		return a, api.Malformed("arguments must be an array, or an object with the names of parameters")
 	}
-	a.named = make(map[string][]byte, head.Len)
 	for range head.Len {
 		key, err := r.Next()
 		start := r.Pos()
@@ -56,13 +52,13 @@ func (x *exchange) arguments() (a arguments, err error) {
 		if err != nil {
 			return a, err
 		}
-		a.named[string(key.Bytes)] = data[start:r.Pos()]
+		a.named = append(a.named, byname.Argument{Name: string(key.Bytes), Value: data[start:r.Pos()]})
 	}
 	return a, nil
 }
 
 // parameters reads the parameters of the URL: name=text, or name:=JSON. Those that begin with @ are
-// options.
+// options. Only a text that is JSON as well is marked as one; the others are strings to any script.
 func (x *exchange) parameters() (a arguments, err error) {
 	for name, values := range x.params {
 		if strings.HasPrefix(name, "@") {
@@ -72,60 +68,33 @@ func (x *exchange) parameters() (a arguments, err error) {
 		if n := len(x.params[bare]) + len(x.params[bare+":"]); n > 1 {
 			return a, api.Malformed("parameter %s comes %d times", bare, n)
 		}
-		data := value.AppendString(nil, values[0])
+		text := []byte(values[0])
+		next := byname.Argument{Name: bare, Value: value.AppendString(nil, text)}
 		if isJSON {
-			if data, err = jsonvalue.Parse(nil, []byte(values[0])); err != nil {
+			if next.Value, err = jsonvalue.Parse(nil, text); err != nil {
 				return a, api.Malformed("parameter %s: %v", bare, err)
 			}
+		} else if literal, err := jsonvalue.Literal(nil, text); err == nil {
+			next.IsText = !bytes.Equal(literal, next.Value)
 		}
-		if a.named == nil {
-			a.named, a.isFromURL = map[string][]byte{}, true
-		}
-		a.named[bare] = data
+		a.named = append(a.named, next)
 	}
 	return a, nil
 }
 
-// encode encodes the call of a function. parameters are the names of its parameters.
-func (a *arguments) encode(function string, parameters []string) ([]byte, error) {
-	if a.named == nil {
-		data := value.AppendString(value.AppendArray(nil, 1+a.count), function)
-		return append(data, a.list...), nil
-	}
-	count := 0
-	for name := range a.named {
-		at := slices.Index(parameters, name)
-		if at < 0 {
-			return nil, api.Malformed("%s has no parameter %s; parameters: %s", function, name,
-				cmp.Or(strings.Join(parameters, ", "), "none"))
-		}
-		count = max(count, at+1)
-	}
-	data := value.AppendString(value.AppendArray(nil, 1+count), function)
-	for _, name := range parameters[:count] {
-		if argument, ok := a.named[name]; ok {
-			data = append(data, argument...)
-		} else {
-			data = value.AppendNil(data)
-		}
-	}
-	return data, nil
+// inOrder encodes the call of a function with arguments that have no names.
+func (a *arguments) inOrder(function string) []byte {
+	return append(value.AppendString(value.AppendArray(nil, 1+a.count), function), a.list...)
 }
 
-// parametersOf returns the names of the parameters of a function, and converts the arguments from
-// the URL to their types.
-func (x *exchange) parametersOf(a arguments, name string, isQuery bool) ([]string, error) {
-	d, err := api.Describe(x.request.Context(), x.server.service)
-	f, found := d.Find(name, isQuery)
-	switch {
-	case err != nil:
-		return nil, err
-	case d.Name == "" || found && f.Parameters == nil:
-		return nil, api.Malformed("the names of the parameters of %s are not known; send an array", name)
-	case !found:
-		clear(a.named) // so that the machine says that there is no such function
-	case d.ChecksTypes && a.isFromURL:
-		x.convertText(a, f)
+// encode encodes the plain call of a function. parameters are the names of its parameters.
+func (a *arguments) encode(function string, parameters []string) ([]byte, error) {
+	if a.named == nil {
+		return a.inOrder(function), nil
 	}
-	return f.Parameters, nil
+	data, err := byname.Call{Function: function, Arguments: a.named}.Bind(parameters)
+	if err != nil {
+		return nil, api.Malformed("%v", err)
+	}
+	return data, nil
 }

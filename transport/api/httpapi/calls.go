@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -16,11 +17,14 @@ const followMark = "follow"
 
 // command calls a command of the machine.
 func (x *exchange) command() error {
-	data, err := x.call(x.request.PathValue("name"), false)
+	name, a, err := x.call()
 	if err != nil {
 		return err
 	}
-	return x.answer(core.RequestCommand, data)
+	if a.named != nil {
+		return x.sendValue(x.doNamed(byname.Call{Function: name, Arguments: a.named}))
+	}
+	return x.answer(core.RequestCommand, a.inOrder(name))
 }
 
 // query calls a query of the machine, once or as a stream.
@@ -29,32 +33,29 @@ func (x *exchange) query() error {
 	if isFollowed {
 		delete(x.params, followMark)
 	}
-	data, err := x.call(x.request.PathValue("name"), true)
+	name, a, err := x.call()
 	if err != nil {
 		return err
 	}
-	if isFollowed {
-		return x.follow(data)
+	var b binding
+	if a.named == nil {
+		b.plain = a.inOrder(name)
+	} else if b, err = x.bind(byname.Call{Function: name, Arguments: a.named}, true); err != nil {
+		return err
 	}
-	return x.answer(core.RequestQuery, data)
+	if isFollowed {
+		return x.follow(b.request())
+	}
+	return x.answer(core.RequestQuery, b.request())
 }
 
-// call encodes the call of a function with the arguments of the request.
-func (x *exchange) call(name string, isQuery bool) ([]byte, error) {
-	if strings.HasPrefix(name, "@") {
-		return nil, api.Malformed("%s is a call of the machine itself", name)
+// call reads the name of the function and its arguments.
+func (x *exchange) call() (name string, a arguments, err error) {
+	if name = x.request.PathValue("name"); strings.HasPrefix(name, "@") {
+		return name, a, api.Malformed("%s is a call of the machine itself", name)
 	}
-	a, err := x.arguments()
-	if err != nil {
-		return nil, err
-	}
-	var parameters []string
-	if a.named != nil {
-		if parameters, err = x.parametersOf(a, name, isQuery); err != nil {
-			return nil, err
-		}
-	}
-	return a.encode(name, parameters)
+	a, err = x.arguments()
+	return name, a, err
 }
 
 // keyValue returns the handler of a function of the machine kv, whose parameters have these names.
@@ -82,7 +83,11 @@ func keyValue(kind core.RequestKind, name string, parameters ...string) func(*ex
 
 // answer carries out a call and writes {"value":…,"index":…}.
 func (x *exchange) answer(kind core.RequestKind, data []byte) error {
-	reply, err := x.do(kind, data)
+	return x.sendValue(x.do(kind, data))
+}
+
+// sendValue writes the value of a reply, or returns its error.
+func (x *exchange) sendValue(reply core.Reply, err error) error {
 	if err != nil {
 		return err
 	}

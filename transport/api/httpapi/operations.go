@@ -103,17 +103,3 @@ func withDescription(o object, text string) object {
 	}
 	return o
 }
-
-// convertText reads the parameters name=text of the URL as JSON, where the machine would refuse the
-// text for its type.
-func (x *exchange) convertText(a arguments, f core.Function) {
-	for i, name := range f.Parameters {
-		text := x.params[name]
-		if len(text) != 1 || valuetype.OrAny(f.Annotation(i).Type).Accepts(a.named[name]) {
-			continue
-		}
-		if data, err := jsonvalue.Parse(nil, []byte(text[0])); err == nil {
-			a.named[name] = data
-		}
-	}
-}

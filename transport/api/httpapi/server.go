@@ -57,6 +57,8 @@ type Server struct {
 	service core.Service // set by Serve, like id
 	id      core.NodeID
 
+	script atomic.Pointer[knownScript] // the last that describeNow has decoded
+
 	isDraining atomic.Bool
 	mu         sync.Mutex
 	streams    *api.Streams // nil: Serve was not called

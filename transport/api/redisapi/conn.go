@@ -24,13 +24,14 @@ type conn struct {
 	name   []byte // of the current command, in small letters
 	isDone bool   // no further command is read
 
-	wasUser  bool // it may know the names of the functions
-	session  clientSession
-	pipeline pipeline
-	tx       transaction
-	tracker  *tracker // nil: tracking is off
-	feeds    map[feedKey]*feed
-	channels [2]map[string]bool // subscribed names, and patterns
+	wasUser   bool // it may know the names of the functions
+	hasLooked bool // for a newer script, since input was read
+	session   clientSession
+	pipeline  pipeline
+	tx        transaction
+	tracker   *tracker // nil: tracking is off
+	feeds     map[feedKey]*feed
+	channels  [2]map[string]bool // subscribed names, and patterns
 
 	// For any goroutine:
 	isRESP3 atomic.Bool
@@ -79,6 +80,7 @@ func (c *conn) serve() {
 // answerArrived answers the commands that are complete.
 func (c *conn) answerArrived() (err error) {
 	var n int64
+	c.hasLooked = false
 	for ; !c.isDone; n++ {
 		var args [][]byte
 		if args, err = c.in.next(); args == nil {

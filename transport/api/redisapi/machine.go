@@ -20,6 +20,7 @@ type machine struct {
 	functions map[string]*function // by their names, and by those in small letters
 	isRedis   bool
 	hasBatch  bool
+	installed core.Index
 }
 
 // function is a command or a query.
@@ -29,7 +30,7 @@ type function struct {
 }
 
 func newMachine(d core.Description, hasBatch bool) *machine {
-	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch}
+	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch, d.Installed}
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
 			m.functions[name(f.Name)] = &function{f, m.isRedis}
@@ -58,6 +59,18 @@ func (c *conn) describe() (*machine, error) {
 	return m, nil
 }
 
+// isOutdated reports whether the service knows of a newer script, whose parameters may have other
+// types. It looks once for all commands that have arrived together. The machine redis has no types.
+func (c *conn) isOutdated(m *machine) bool {
+	if m.isRedis || c.hasLooked {
+		return false
+	}
+	c.hasLooked = true
+	ctx := core.WithCredentials(c.server.ctx, c.login.Load())
+	d, _ := api.Describe(ctx, c.server.service) // the command itself gets the error
+	return d.Installed > m.installed
+}
+
 // machineThat returns the machine. It asks again unless the known one has some property, because
 // another script may have been pushed.
 func (c *conn) machineThat(fits func(*machine) bool) (*machine, error) {
@@ -80,7 +93,7 @@ func (c *conn) find(args [][]byte) (f *function, rest [][]byte, err error) {
 		}
 		return f != nil && f.takes(len(args)-1)
 	}
-	if fits(c.server.machine.Load()) {
+	if m := c.server.machine.Load(); fits(m) && !c.isOutdated(m) {
 		return f, args[1:], nil
 	}
 	m, err := c.describe()

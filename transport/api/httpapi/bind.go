@@ -1,0 +1,144 @@
+package httpapi
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// binding is a call with named arguments, as it is for one description of the script. The machine
+// binds the names if it can, because the script may change before the call runs.
+type binding struct {
+	call    byname.Call
+	plain   []byte // bound by the description
+	isNamed bool   // the machine binds call; else plain is sent
+}
+
+// request returns what is sent to the machine.
+func (b *binding) request() []byte {
+	if b.isNamed {
+		return b.call.Append(nil)
+	}
+	return b.plain
+}
+
+// bind binds a call. The description at hand may be outdated, so it is only trusted to let a call
+// pass whose meaning does not depend on it. Otherwise the cluster is asked.
+func (x *exchange) bind(c byname.Call, isQuery bool) (binding, error) {
+	d, err := api.Describe(x.request.Context(), x.server.service)
+	if err != nil {
+		return binding{}, err
+	}
+	hasText := slices.ContainsFunc(c.Arguments, func(a byname.Argument) bool { return a.IsText })
+	mayBeOld := isQuery && (x.options.Level == core.Stale || x.options.Level == core.Bounded)
+	if b, err := x.bindBy(d, c, isQuery); err == nil {
+		_, isKnown := d.Find(c.Function, isQuery)
+		if b.isNamed && (isQuery || !hasText) || mayBeOld && isKnown {
+			return b, nil
+		}
+	}
+	return x.bindNow(c, isQuery)
+}
+
+// bindNow binds a call by a script that has run since the request arrived.
+func (x *exchange) bindNow(c byname.Call, isQuery bool) (binding, error) {
+	d, err := x.describeNow()
+	if err != nil {
+		return binding{}, err
+	}
+	return x.bindBy(d, c, isQuery)
+}
+
+func (x *exchange) bindBy(d core.Description, c byname.Call, isQuery bool) (b binding, err error) {
+	b = binding{call: c, isNamed: x.machineBinds(d, isQuery)}
+	c.Arguments = slices.Clone(c.Arguments)
+	f, isKnown := d.Find(c.Function, isQuery)
+	if d.ChecksTypes {
+		c.ReadTexts(f)
+	}
+	if !isQuery { // the machine reads no texts of commands
+		b.call = c
+		for i := range c.Arguments {
+			c.Arguments[i].IsText = false
+		}
+	}
+	if d.Name != "" && !isKnown {
+		c.Arguments = nil // so that the machine says that there is no such function
+	}
+	if b.plain, err = c.Bind(f.Parameters); err != nil {
+		return b, api.Malformed("%v", err)
+	}
+	return b, nil
+}
+
+// machineBinds reports whether every machine that may get a call knows package byname. A node
+// answers queries by itself; a gateway may pass them to nodes of an earlier version.
+func (x *exchange) machineBinds(d core.Description, isQuery bool) bool {
+	switch {
+	case d.Language >= byname.CommandsFrom:
+		return true
+	case d.Language == 0 || !isQuery:
+		return false
+	case x.server.id != 0:
+		return true
+	}
+	g, _ := x.server.service.Status().Group(core.DefaultGroup)
+	return g.FeatureLevel >= core.FeatureLevel3
+}
+
+// doNamed carries out a command with named arguments.
+func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
+	b, err := x.bind(c, false)
+	if err != nil {
+		return core.Reply{}, err
+	}
+	reply, err := x.do(core.RequestCommand, b.request())
+	f, isRefused := errors.AsType[*core.Failure](err)
+	switch {
+	case !isRefused || !b.isNamed:
+	case f.Code == "key_reused": // perhaps by this command, in its plain form
+		return x.do(core.RequestCommand, b.plain)
+	case f.Code == "unknown_command" && strings.Contains(f.Message, "'"+byname.Name+"'"):
+		if b, err = x.bindNow(c, false); err != nil { // a rollback has returned to an older language
+			return core.Reply{}, err
+		}
+		return x.do(core.RequestCommand, b.request())
+	}
+	return reply, err
+}
+
+// knownScript is an answer to api.DescribeQuery.
+type knownScript struct {
+	answer []byte
+	core.Description
+}
+
+// describeNow describes the script by a linearizable query, whose time counts for the request.
+func (x *exchange) describeNow() (core.Description, error) {
+	ctx, cancel := x.options.Context(x.request.Context())
+	defer cancel()
+	reply, err := new(api.Options).Do(ctx, x.server.service, core.RequestQuery, api.DescribeQuery())
+	if end, ok := ctx.Deadline(); ok {
+		x.options.Timeout = max(time.Until(end), 1)
+	}
+	if _, isRefused := errors.AsType[*core.Failure](err); err != nil && !isRefused ||
+		core.IsDenied(err) {
+		return core.Description{}, err
+	}
+	answer := reply.Result.Value
+	if last := x.server.script.Load(); last != nil && bytes.Equal(last.answer, answer) {
+		return last.Description, nil
+	}
+	d, err := api.DecodeDescription(answer)
+	if err != nil { // a machine in Go does not know the query, and may describe itself otherwise
+		return api.Describe(ctx, x.server.service)
+	}
+	x.server.script.Store(&knownScript{answer, d})
+	return d, nil
+}
