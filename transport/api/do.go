@@ -30,7 +30,7 @@ const attemptTime = 100 * time.Millisecond
 func Do(ctx context.Context, s core.Service, r core.Request) (core.Reply, error) {
 	retry := Retry{NoLeader: !r.Local, Busy: !r.Local && r.AtLeast != 0, Reserve: attemptTime}
 	reply, err := doForClient(ctx, s, r, retry)
-	if retry.NoLeader && errors.Is(err, core.ErrNotLeader) {
+	if retry.NoLeader && errors.Is(err, core.ErrNotLeader) && !errors.Is(err, ErrNoLeader) {
 		err = fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
 	return reply, err

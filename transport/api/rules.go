@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -109,7 +110,7 @@ func Guarded(ctx context.Context, g core.Guard, route string, handle func() erro
 	}
 	err := handle()
 	if err != nil && rule.IsDeferred && mayDescribe(OutcomeOf(err)) {
-		if denied := Denial(ctx, g, access.Operation(access.Describe)); denied != nil {
+		if denied := Authorize(ctx, g, access.Operation(access.Describe)); denied != nil {
 			return denied
 		}
 	}
@@ -132,10 +133,11 @@ func Authorize(ctx context.Context, g core.Guard, a core.Action) error {
 	return g.Authorize(ctx, a)
 }
 
-// Denial is Authorize, but returns nil if there is no decision. It lets a stream fail before it
-// begins, although its queries are checked in any case.
+// Denial is Authorize, but returns nil unless the client is refused, or would be by a node that is
+// not up to date. It lets a stream fail before it begins, although its queries are checked in any
+// case.
 func Denial(ctx context.Context, g core.Guard, a core.Action) error {
-	if err := Authorize(ctx, g, a); core.IsDenied(err) {
+	if err := Authorize(ctx, g, a); core.IsDenied(err) || errors.Is(err, ErrNoLeader) {
 		return err
 	}
 	return nil

@@ -117,7 +117,8 @@ func (c *Client) start(ctx context.Context, t task, done func(Reply, error)) {
 // Status returns the status of the node at an endpoint. It makes one attempt. If endpoint is empty,
 // it tries all endpoints, one after the other. Errors: ErrUnavailable with the cause,
 // core.ErrClosed, and a refusal by access control (core.IsDenied), which comes with the public part
-// of the status. The credentials of ctx replace those of the client.
+// of the status. So does the ErrUnavailable of a node that would refuse, but is not up to date. The
+// credentials of ctx replace those of the client.
 func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
@@ -125,17 +126,17 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 	if endpoint == "" {
 		addresses = c.Endpoints()
 	}
+	var status core.NodeStatus
 	var err error
 	for _, address := range addresses {
-		var status core.NodeStatus
 		if c.life.Err() != nil {
-			return status, core.ErrClosed
+			return core.NodeStatus{}, core.ErrClosed
 		}
 		if status, err = c.statusOf(ctx, address); err == nil || core.IsDenied(err) {
 			return status, err
 		}
 	}
-	return core.NodeStatus{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	return status, fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
 // Endpoints lists the known endpoints: first those of Config, then those learned from replies.

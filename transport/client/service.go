@@ -79,7 +79,7 @@ func (s service) Status() core.NodeStatus {
 	return status
 }
 
-// bestStatus returns the status that Service describes. The error is a refusal by access control.
+// bestStatus returns the status that Service describes. An error comes with its public part.
 func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
@@ -88,7 +88,7 @@ func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal
 		if isOverQuota(err) {
 			return found, err
 		}
-		if err != nil && !core.IsDenied(err) {
+		if err != nil && !status.Access { // else it is the public part
 			continue
 		}
 		status.Node = 0

@@ -292,6 +292,9 @@ func (c *Client) handleReply(
 		return Reply{}, true, explain(ErrInvalid, r.Message)
 	}
 	final, err := c.refused(t, e, r)
+	if t.op == wire.OpStatus {
+		return Reply{Value: r.Value}, final, err // its public part, if the node cannot check the user
+	}
 	return Reply{}, final, err
 }
 
@@ -335,7 +338,7 @@ func (c *Client) refused(t *task, e *endpoint, r *wire.Reply) (bool, error) {
 		if t.request.AtLeast > 0 {
 			c.leaveEndpoint(t, e, "") // another node may have applied more
 		}
-		return false, fmt.Errorf("%s: %w", e.address, core.ErrBusy)
+		return false, fmt.Errorf("%s: %w", e.address, explain(core.ErrBusy, r.Message))
 	case wire.OutcomeClosed, wire.OutcomeNoGroup:
 		c.leaveEndpoint(t, e, "")
 		return false, fmt.Errorf("%s: %w", e.address, explain(r.Outcome.Err(), r.Message))
@@ -361,7 +364,7 @@ func (c *Client) statusOf(ctx context.Context, address string) (status core.Node
 		return status, err
 	}
 	reply, _, err := c.attempt(ctx, &t)
-	if err != nil && !core.IsDenied(err) {
+	if err != nil && len(reply.Value) == 0 {
 		return status, err
 	}
 	if err := json.Unmarshal(reply.Value, &status); err != nil {

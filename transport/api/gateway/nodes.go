@@ -73,7 +73,7 @@ func (g *Gateway) poll(ctx context.Context) bool {
 	for i, address := range addresses {
 		asking.Go(func() { // ends with ctx
 			// A refusal comes with the public part of the status, which is enough.
-			if status, err := g.client.Status(ctx, address); err == nil || core.IsDenied(err) {
+			if status, err := g.client.Status(ctx, address); err == nil || status.Access {
 				nodes[i] = node{address, status, rankOf(status, origin)}
 			}
 		})

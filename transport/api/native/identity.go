@@ -61,6 +61,10 @@ func (c *conn) guardedStatus(r statusRequest) {
 	if err := c.server.config.Guard.Authorize(ctx, access.Operation("status")); core.IsDenied(err) {
 		reply.Result.Failure, _ = errors.AsType[*core.Failure](err)
 		reply.Result.Value, reply.Err = json.Marshal(publicPart(&r.status.NodeStatus))
+	} else if errors.Is(err, core.ErrNotLeader) { // the node cannot know whether to refuse
+		public, _ := json.Marshal(publicPart(&r.status.NodeStatus)) // the whole was encoded before
+		c.reply(&wire.Reply{ID: r.id, Outcome: wire.OutcomeBusy, Message: err.Error(), Value: public})
+		return
 	} else if err != nil {
 		reply = core.Reply{Err: err}
 	}

@@ -17,7 +17,8 @@ type call struct {
 	note      string         // for the audit trail
 	usage     *usage         // that counts it; nil: none
 	isTrusted bool
-	retried   uint8 // how often the node has caught up for it
+	isCurrent bool  // the node has applied all that was acknowledged when the call arrived
+	retried   uint8 // how often the node has tried to catch up for it
 }
 
 // stamp turns r into the request for an entry that names the user.
@@ -31,7 +32,11 @@ func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 
 // Replied implements core.Caller.
 func (c *call) Replied(_ uint64, r core.Reply) {
-	if c.isOutdated(&r) {
+	switch isDoubted := isDoubtful(&c.request, &r); {
+	case isDoubted && !c.isCurrent:
+		c.confirm()
+		return
+	case c.isOutdated(&r), isDoubted && c.isLeaderBehind(r.Result.Failure):
 		c.guard.retry(c)
 		return
 	}

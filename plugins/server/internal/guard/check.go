@@ -52,8 +52,8 @@ func (b *batch) add(c *call) {
 	case err == nil:
 		b.pass(c, &in)
 	case err == errHashing:
-	case core.IsDenied(err) && c.retried == 0:
-		b.guard.retry(c)
+	case core.IsDenied(err) && !c.isCurrent:
+		c.confirm()
 	default:
 		c.fail(err)
 	}
@@ -198,7 +198,7 @@ func (g *Guard) read(c *call, r access.Request) {
 	var value any
 	switch {
 	case c.retried > 0 && !c.policy.Enabled && g.group().AppliedIndex == 0:
-		c.fail(&core.NotLeaderError{}) // a new node does not know whether there are users
+		c.tryAgain() // a new node does not know whether there are users
 		return
 	case r.Check != nil && (c.policy.Enabled || c.retried > 0):
 		identity := access.Identity{Enabled: c.policy.Enabled, User: c.user}

@@ -3,10 +3,12 @@
 // trail.
 //
 // The node's copy of the policy may be behind that of the leader. So before a request is refused,
-// the node catches up and checks it again. It does the same if the request was allowed, and the
-// user has lost a right before it was carried out.
+// the node catches up and checks it again; if it cannot catch up, the client is told to try again.
+// The same holds for refusals by a script that may be outdated. A request is also checked again if
+// it was allowed, and the user has lost a right before it was carried out.
 //
-// Start with Guard.Submit, then read check.go and retry.go. Package core/access has the rules.
+// Start with Guard.Submit, then read check.go, retry.go and refusal.go. Package core/access has the
+// rules.
 package guard
 
 import (
@@ -50,6 +52,7 @@ type Guard struct {
 	quotas    quotas
 	retries   retries
 	buffers   sync.Pool // of *[]core.Request
+	unchecked sync.Pool // of *unchecked
 
 	ctx     context.Context // ended by Close
 	cancel  context.CancelFunc
@@ -63,6 +66,7 @@ func New(c Config) (*Guard, error) {
 	g := &Guard{config: c}
 	g.namer, _ = c.Machine.(Namer)
 	g.buffers.New = func() any { return new([]core.Request) }
+	g.unchecked.New = func() any { return &unchecked{guard: g} }
 	logged, err := g.replay(0)
 	if err != nil {
 		return nil, err
@@ -112,7 +116,7 @@ func (g *Guard) policy() *access.Policy {
 // Submit implements core.Service.
 func (g *Guard) Submit(requests []core.Request) {
 	if !g.policy().Enabled && areAnonymousCalls(requests) {
-		g.config.Service.Submit(requests) // which refuses them if access control is on by then
+		g.submitUnchecked(requests) // the leader refuses them if access control is on by then
 		return
 	}
 	g.submit(requests, false)

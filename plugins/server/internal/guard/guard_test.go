@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 func inWorld(t *testing.T, test func(w *world)) {
@@ -38,6 +39,43 @@ func TestNodeThatIsBehindCatchesUp(t *testing.T) {
 		w.want(ann, write, "forbidden: user ann may not call the command put")
 		w.change(access.Change{Op: access.Disable})
 		w.want(nil, write, "ok")
+	})
+}
+
+// undecided is the beginning of the answer of a node that cannot catch up.
+const undecided = "this node would refuse"
+
+func TestNodeThatIsCutOffRefusesNobodyForGood(t *testing.T) {
+	inWorld(t, func(w *world) {
+		ann := w.addUser("ann", access.Read)
+		w.enable()
+		bob := w.addUser("bob", access.Read)
+		w.isCutOff = true
+		w.want(ann, read, "ok")
+		w.want(ann, write, undecided)
+		w.want(bob, read, undecided)
+		w.isCutOff = false
+		w.want(ann, write, "forbidden")
+		w.want(bob, read, "ok")
+	})
+}
+
+// behindLeader is a node whose leader refuses the arguments of all commands.
+type behindLeader struct{ *world }
+
+func (l behindLeader) Submit(requests []core.Request) {
+	if r := requests[0]; r.Kind == core.RequestCommand {
+		failure := &core.Failure{Code: scripting.BadArguments}
+		r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: failure}})
+		return
+	}
+	l.world.Submit(requests)
+}
+
+func TestRefusalOfALeaderWithAnOlderScriptIsNotFinal(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.guard.config.Service = behindLeader{w}
+		w.want(nil, write, undecided)
 	})
 }
 
@@ -89,8 +127,8 @@ func TestRestartedNodeUsesItsLog(t *testing.T) {
 		w.change(access.Change{Op: access.Disable}) // not known to be committed
 		w.isCutOff = true
 		w.restart()
-		w.want(nil, read, "unauthenticated")
-		w.want(nil, backup, "unauthenticated")
+		w.want(nil, read, undecided)
+		w.want(nil, backup, undecided)
 		w.want(ann, backup, "ok")
 		w.want(ann, removal, "not the leader")
 		w.log = w.log[:2] // a leader overwrites the rest

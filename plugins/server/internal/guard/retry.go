@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// catchUpTime bounds the wait for the leader. After it, the node decides by what it knows.
+	// catchUpTime bounds the wait for the leader. After it, the node only allows by what it knows.
 	catchUpTime = 750 * time.Millisecond
 	// maxRetries bounds how often one call is checked again.
 	maxRetries = 4
@@ -51,7 +51,7 @@ type retries struct {
 // retry checks a call again once the node has applied what the leader has committed by now.
 func (g *Guard) retry(c *call) {
 	if c.retried++; c.retried > maxRetries {
-		c.fail(&core.NotLeaderError{}) // this node stays behind: the client asks another
+		c.tryAgain() // this node or the leader stays behind
 		return
 	}
 	q := &g.retries
@@ -83,10 +83,13 @@ func (q *retries) take() (calls []*call) {
 func (g *Guard) catchUp() {
 	for calls := g.retries.take(); len(calls) > 0; calls = g.retries.take() {
 		ctx, cancel := context.WithTimeout(g.ctx, catchUpTime)
-		ask(ctx, g.config.Service, core.Request{
+		reply := ask(ctx, g.config.Service, core.Request{
 			Kind: core.RequestQuery, Level: core.Linearizable, User: access.NodeUser,
 		})
 		cancel()
+		for _, c := range calls {
+			c.isCurrent = c.isCurrent || reply.Err == nil
+		}
 		g.checkAgain(calls)
 	}
 }
