@@ -1,10 +1,14 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"reflect"
 
-// language has the mutants of the interpreter: what outlives a call, and each switch of lua.Rules
-// flipped in each version.
-var language = append([]Mutant{
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
+
+// language has mutants of the interpreter that let something outlive a call.
+var language = []Mutant{
 	{
 		Name: "the cache of compile outlives a call", File: "scripting/lua/vm.go",
 		Old: "vm.chunks.beginCall()", New: "",
@@ -14,13 +18,13 @@ var language = append([]Mutant{
 		Old: "f.fn, f.line = nil, f.loadedLine", New: "f.fn = nil",
 		Test: "TestRestartChangesNothingAfterKnownTraps", Package: "scripting",
 	},
-}, flipped("WholeLists", "FrozenModules", "PacedFreeing", "WorstCasePrices", "BuiltinDepth",
-	"EqualityByLength", "ExactConversions", "ExactIntegers", "ErrorMessages")...)
+}
 
-// flipped returns two mutants for each switch: on in version 6, and off in version 7.
-func flipped(switches ...string) (all []Mutant) {
+// flipped returns two mutants for each switch of lua.Rules: on in version 6, and off in version 7.
+func flipped() (all []Mutant) {
 	const file, old = "scripting/lua/rules.go", "func RulesOf(version uint32) Rules {"
-	for _, name := range switches {
+	for field := range reflect.TypeFor[lua.Rules]().Fields() {
+		name := field.Name
 		for i, test := range []string{
 			"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog",
 		} {

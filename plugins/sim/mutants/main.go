@@ -46,7 +46,7 @@ type Mutant struct {
 
 // lists has all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
-	consensus, places, records, storage, service, machine, scenarios, language,
+	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 }
 
 // Time limits of one mutant.
