@@ -251,7 +251,7 @@ func TestRestoreRefuses(t *testing.T) {
 		return b
 	}
 	refuse("magic", flip(0), core.ErrCorrupt)
-	refuse("language", flip(8), ErrLanguage)
+	refuse("language", flip(9), ErrLanguage)
 	refuse("count", flip(13), core.ErrCorrupt)
 	refuse("version", flip(24), core.ErrCorrupt)
 	refuse("size", flip(30), core.ErrCorrupt)

@@ -46,7 +46,7 @@ func TestUpgrade(t *testing.T) {
 	put(5, "false")
 	for range 2 {
 		l.want(encoded(EncodeUpgrade(hash, NewestLanguage)), "{")
-		put(6, "true")
+		put(NewestLanguage, "true")
 		l.wantNoTrace(encoded(EncodeUpgrade(hash, NewestLanguage)), "version: ")
 		l.wantNoTrace(encoded(EncodeUpgrade([32]byte{}, NewestLanguage)), "outdated: ")
 		l.want(encoded(EncodeRollback(hash)), "{")
@@ -85,7 +85,7 @@ func TestRehearsalOfUpgrade(t *testing.T) {
 	src := Source{Name: "tells.lua", Text: []byte(tells)}
 	l := newLiving(t, src)
 	l.want(install(t, src), "{")
-	for language, want := range map[uint32]string{5: "version: ", 6: "{", 7: "refused: "} {
+	for language, want := range map[uint32]string{5: "version: ", 6: "{", 7: "{", 8: "refused: "} {
 		data, err := EncodeRehearseIn(src, language)
 		if got := shown1(t, l.Query(must(t, data, err))); !strings.HasPrefix(got, want) {
 			t.Errorf("in version %d: got %s, want %s", language, got, want)
