@@ -50,8 +50,8 @@ var places = []Mutant{
 	}, {
 		Name: "a leader sends the first entries to disks that did not vote for it",
 		File: "core/raft/places.go",
-		Old:  "return !r.placed() || p.disk != 0 && (p.counts || r.placedCommitted())",
-		New:  "return !r.placed() || p.disk != 0",
+		Old:  "p.disk != 0 && (p.counts || r.placedCommitted())",
+		New:  "p.disk != 0",
 		Test: "TestTranscripts/BeginningIsForThoseWhoElected", Package: "core/raft",
 	}, {
 		Name: "a disk that an operator admitted does not count", File: "core/raft/places.go",
