@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // tells shows which version of the language it runs in: version 5 refuses powers like this.
@@ -119,6 +121,23 @@ func TestAdmitBesideEarlier(t *testing.T) {
 		}
 		if f := m.Admit(data); f != nil {
 			t.Errorf("%s among new nodes: got %v", c.name, f)
+		}
+	}
+}
+
+// TestLanguage7NeedsFeatureLevel3: nodes of the second release are at level 2, and would stop.
+func TestLanguage7NeedsFeatureLevel3(t *testing.T) {
+	m, src := newMachine(t, Default()), Default()
+	for level, newest := range map[core.FeatureLevel]uint32{0: 6, 2: 6, 3: 7} {
+		if got := LanguageOf(core.GroupStatus{Placed: true, FeatureLevel: level}); got != newest {
+			t.Errorf("level %d: got language %d, want %d", level, got, newest)
+		}
+		for language := uint32(6); language <= 7; language++ {
+			data, err := EncodePushIn(src, [sha256.Size]byte{}, language)
+			f := m.AdmitAt(max(level, core.FeatureLevel2), must(t, data, err))
+			if (f != nil) != (language > newest) {
+				t.Errorf("level %d, language %d: got %v", level, language, f)
+			}
 		}
 	}
 }
