@@ -167,11 +167,14 @@ func (c *conn) dispatchCall(args [][]byte) error {
 	next := call{function: f, keys: c.tracker.keysOf(f, args)}
 	if c.tx.isOpen {
 		if next.data, err = f.appendCall(nil, args); err != nil {
-			return err
+			return c.recheck(f, err)
 		}
 		return c.enqueue(step{call: next}, len(next.data))
 	}
-	return c.pipeline.add(next, args, c.server.maxBatchBytes)
+	if err := c.pipeline.add(next, args, c.server.maxBatchBytes); err != nil {
+		return c.recheck(f, err)
+	}
+	return nil
 }
 
 func appendLower(dst, name []byte) []byte {

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,14 +27,15 @@ type machine struct {
 // function is a command or a query.
 type function struct {
 	core.Function
-	isRedis bool
+	isRedis   bool
+	installed core.Index // of its script
 }
 
 func newMachine(d core.Description, hasBatch bool) *machine {
 	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch, d.Installed}
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
-			m.functions[name(f.Name)] = &function{f, m.isRedis}
+			m.functions[name(f.Name)] = &function{f, m.isRedis, m.installed}
 		}
 	}
 	return m
@@ -69,6 +71,22 @@ func (c *conn) isOutdated(m *machine) bool {
 	ctx := core.WithCredentials(c.server.ctx, c.login.Load())
 	d, _ := api.Describe(ctx, c.server.service) // the command itself gets the error
 	return d.Installed > m.installed
+}
+
+// recheck returns the error to report for a call of f. One that may come from an outdated
+// description is only final if the script is still that of f.
+func (c *conn) recheck(f *function, refusal error) error {
+	if !isUnknownCall(refusal) && (f.isRedis || codeOf(refusal) != "bad_arguments") {
+		return refusal
+	}
+	m, err := c.describe()
+	switch {
+	case err != nil:
+		return err
+	case m.installed != f.installed && m.functions[f.Name] != nil:
+		return errorf("TRYAGAIN the command was not carried out: the script has changed")
+	}
+	return refusal
 }
 
 // machineThat returns the machine. It asks again unless the known one has some property, because
@@ -130,7 +148,9 @@ func (f *function) appendCall(dst []byte, args [][]byte) (_ []byte, err error) {
 		if f.isRedis || f.isText(i) {
 			dst = value.AppendString(dst, arg)
 		} else if dst, err = appendTyped(dst, arg); err != nil {
-			return nil, errorf("ERR argument %d: %v", i+1, err)
+			return nil, &core.Failure{
+				Code: "bad_arguments", Message: fmt.Sprintf("argument %d: %v", i+1, err),
+			}
 		}
 	}
 	return dst, nil

@@ -64,7 +64,7 @@ func (c *conn) runPipeline() {
 			continue
 		}
 		for i := 0; err != nil && i < n; i++ {
-			c.w.error(errorText(err))
+			c.w.error(errorText(c.recheck(calls[i].function, err)))
 		}
 		if calls = calls[n:]; len(c.w.buf) > keptBytes {
 			c.flush()
@@ -144,23 +144,11 @@ func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error)
 }
 
 // send submits a copy of a command or query.
-func (c *conn) send(data []byte, isCommand bool) (reply core.Reply, err error) {
+func (c *conn) send(data []byte, isCommand bool) (core.Reply, error) {
 	if isCommand {
-		reply, err = c.session.command(data)
-	} else {
-		c.hangUp.begin()
-		reply, err = c.session.query(bytes.Clone(data))
-		c.hangUp.end()
+		return c.session.command(data)
 	}
-	if err != nil {
-		c.noteFailure(err)
-	}
-	return reply, err
-}
-
-// noteFailure reads the description again if an error shows that another script runs.
-func (c *conn) noteFailure(err error) {
-	if isUnknownCall(err) {
-		_, _ = c.describe() // or the next failure tries again
-	}
+	c.hangUp.begin()
+	defer c.hangUp.end()
+	return c.session.query(bytes.Clone(data))
 }

@@ -25,8 +25,7 @@ func (c *conn) ok() error {
 func (c *conn) reply(f *function, result core.Result) {
 	switch {
 	case result.Failure != nil:
-		c.noteFailure(result.Failure)
-		c.w.error(errorText(result.Failure))
+		c.w.error(errorText(c.recheck(f, result.Failure)))
 	case string(result.Value) == encodedOK && !f.IsQuery && (!f.isRedis || f.Name == "put"):
 		c.w.status("OK")
 	case f.Name == "get" && string(result.Value) != encodedNil: // clients expect a string

@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 func TestWhatClientsSendFirstGetsOneReplyEach(t *testing.T) {
@@ -60,6 +62,34 @@ func TestJSONIsAValueOrRefused(t *testing.T) {
 		c.say(`put t '{"a":1,"a":2}'; put t 9007199254740993; put t '{"a"'; get t`,
 			`-ERR …twice -ERR …text +OK $4 {"a"`)
 		c.say(`multi; put t [1e999]; exec`, `+OK -ERR …double -EXECABORT …`)
+	})
+}
+
+func TestArgumentsFollowThePushedTypes(t *testing.T) {
+	script := func(version int, kind string) scripting.Source {
+		return scripting.Source{Name: "x.lua", Text: fmt.Appendf(nil, `%s
+return { name = "x", version = %d, commands = {
+  ---@param v %s
+  kind = function(v) return type(v) end,
+} }`, scripting.TypesDirective, version, kind)}
+	}
+	with(t, script(1, "any"), scripting.NewestLanguage, func(n *node) {
+		push := func(src scripting.Source) {
+			running, _ := n.machine.Inner().(*scripting.Machine).Running()
+			data, err := scripting.EncodePush(src, running.Hash)
+			if err == nil {
+				_, err = api.Do(n.t.Context(), n.Node, core.Request{Kind: core.RequestCommand, Data: data})
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		c := n.dial()
+		c.say("kind 5", "$6 number")
+		push(script(2, "string"))
+		c.say("kind 5; multi; kind 5", "$6 string +OK +QUEUED")
+		push(script(3, "integer"))
+		c.say("exec; kind 5; kind x", "-TRYAGAIN …changed $6 number -ERR v must be integer…")
 	})
 }
 

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -145,5 +146,9 @@ func (c *conn) submitTransaction(t *transaction) ([]batch.Outcome, error) {
 		}
 	}
 	outcomes, _, err := c.submit(b, len(b.Items)-len(t.checks))
+	i := slices.IndexFunc(t.steps, func(s step) bool { return s.run == nil })
+	if err != nil && i >= 0 {
+		err = c.recheck(t.steps[i].function, err) // the first call has the oldest description
+	}
 	return outcomes, err
 }
