@@ -122,7 +122,7 @@ func withLiterals(
 	call func(string, ...any) connect.Call,
 ) func(args []string) (connect.Call, error) {
 	return func(a []string) (connect.Call, error) {
-		args, err := connect.LiteralsOf(a[0], a[1:])
+		args, err := connect.Literals(a[1:])
 		return call(a[0], args...), err
 	}
 }

@@ -57,7 +57,7 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 }
 
 func run(ctx context.Context, o Options) error {
-	args, err := connect.LiteralsOf(o.Name, o.Args)
+	args, err := connect.Literals(o.Args)
 	if err != nil {
 		return o.Report(err, 0)
 	}

@@ -113,7 +113,7 @@ func arguments(f core.Function, words []string) ([]any, error) {
 			words[i] = string(quoted)
 		}
 	}
-	return connect.LiteralsOf(f.Name, words)
+	return connect.Literals(words)
 }
 
 // send sends a request with a client of its own. Unlike raft-client --target, it lets the target

@@ -85,8 +85,12 @@ func TestLiteralsMeanWhatTheyDoInTheAPIs(t *testing.T) {
 	if want := map[string]any{"@type": int64(1)}; !reflect.DeepEqual(got, []any{want, want}) {
 		t.Errorf("got %v, %v, want %v twice", got, err, want)
 	}
-	for _, word := range []string{`{"a":1,"a":2}`, `"\ud800"`} {
-		if got, err := Literals([]string{word}); err == nil {
+	for _, word := range []string{`{"a":1,"a":2}`, `"\ud800"`, `1e999`, `-9007199254740993`} {
+		got, err := Literals([]string{word})
+		if err == nil {
+			_, err = scripting.EncodeCall("f", got...)
+		}
+		if err == nil {
 			t.Errorf("%s: got %v, want an error", word, got)
 		}
 	}

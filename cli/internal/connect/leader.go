@@ -88,10 +88,6 @@ func (r rank) above(o rank) bool {
 }
 
 func rankOf(s core.NodeStatus) rank {
-	for _, g := range s.Groups {
-		if g.Group == core.DefaultGroup {
-			return rank{g.Role == "leader", g.Term}
-		}
-	}
-	return rank{}
+	g, _ := s.Group(core.DefaultGroup)
+	return rank{g.Role == "leader", g.Term}
 }

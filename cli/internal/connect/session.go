@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -27,18 +28,17 @@ func Command(name string, args ...any) Call { return Call{core.RequestCommand, n
 func Query(name string, args ...any) Call { return Call{core.RequestQuery, name, args} }
 
 // Literals converts words to arguments, as jsonvalue.Literal does. The error is exit.ErrUsage.
-func Literals(words []string) ([]any, error) { return LiteralsOf("the call", words) }
-
-// LiteralsOf is Literals with the name of the function, for the error.
-func LiteralsOf(function string, words []string) ([]any, error) {
+func Literals(words []string) ([]any, error) {
 	args := make([]any, len(words))
 	for i, word := range words {
 		data, err := jsonvalue.Literal(nil, []byte(word))
 		if err == nil {
 			args[i], err = value.ToAny(data)
+		} else if number := strings.TrimSpace(word); !strings.ContainsAny(number, `"[{`) {
+			args[i], err = json.Number(number), nil // too large: EncodeCall says so, with the function
 		}
 		if err != nil {
-			err = fmt.Errorf("encode argument %d of %s: %w", i+1, function, err)
+			err = fmt.Errorf("argument %d: %w", i+1, err)
 			return nil, exit.Mark(err, exit.ErrUsage)
 		}
 	}
@@ -135,10 +135,8 @@ func (s *Session) Group(ctx context.Context) (core.GroupStatus, core.NodeID, err
 	if err != nil {
 		return core.GroupStatus{}, 0, err
 	}
-	for _, g := range status.Groups {
-		if g.Group == core.DefaultGroup {
-			return g, status.Node, nil
-		}
+	if g, ok := status.Group(core.DefaultGroup); ok {
+		return g, status.Node, nil
 	}
 	return core.GroupStatus{}, 0, core.ErrNoGroup
 }
