@@ -25,11 +25,9 @@ func (c *collector) collect(s scrape) {
 	}
 	status := c.status()
 	s.put("node_info", 1, fmt.Sprint(status.Node), status.ClusterName)
-	for _, g := range status.Groups {
-		if g.Group == core.DefaultGroup {
-			s.group(&g)
-			s.members(&g, status.Node)
-		}
+	if g, ok := status.Group(core.DefaultGroup); ok {
+		s.group(&g)
+		s.members(&g, status.Node)
 	}
 	if w := status.Work; w != nil {
 		s.put("applied_entries_total", float64(w.AppliedEntries))

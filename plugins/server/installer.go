@@ -85,12 +85,8 @@ func (i *installer) run(ctx context.Context) error {
 // everything, its own first entry included. The script gets the newest version of the language that
 // all nodes know.
 func (i *installer) due() (due bool, language uint32) {
-	for _, g := range i.service.Status().Groups {
-		if g.Group == core.DefaultGroup {
-			return g.Role == "leader" && g.AppliedIndex == g.LastIndex, scripting.LanguageOf(g)
-		}
-	}
-	return false, 0
+	g, _ := i.service.Status().Group(core.DefaultGroup)
+	return g.Role == "leader" && g.AppliedIndex == g.LastIndex, scripting.LanguageOf(g)
 }
 
 // logScript logs the running script, and whether it differs from the local one.

@@ -124,21 +124,19 @@ func (p *parts) look(n *node.Node, done <-chan struct{}) {
 // noteReach records the last applied entry, which is committed and durable here, and the members,
 // for addrOf.
 func (p *parts) noteReach(service core.Service) error {
-	for _, group := range service.Status().Groups {
-		if group.Group != core.DefaultGroup {
-			continue
-		}
-		p.members.Store(&group.Members)
-		term, err := p.store.Term(core.DefaultGroup, group.AppliedIndex)
-		if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
-			return nil // the next check records it
-		}
-		if err != nil {
-			return fmt.Errorf("read the log: %w", err)
-		}
-		return p.records.extend(nodedir.Reach{Term: term, Index: group.AppliedIndex})
+	group, ok := service.Status().Group(core.DefaultGroup)
+	if !ok {
+		return nil
 	}
-	return nil
+	p.members.Store(&group.Members)
+	term, err := p.store.Term(core.DefaultGroup, group.AppliedIndex)
+	if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
+		return nil // the next check records it
+	}
+	if err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	return p.records.extend(nodedir.Reach{Term: term, Index: group.AppliedIndex})
 }
 
 // checkSnapshot creates the directory of snapshots again if it is gone. If the newest snapshot is

@@ -163,10 +163,8 @@ func orEmpty(arguments []byte) []byte {
 
 // members lists the members of the cluster, as this node knows them.
 func members(s core.NodeStatus) ([]byte, error) {
-	for _, g := range s.Groups {
-		if g.Group == core.DefaultGroup {
-			return marshal(memberList{s.Node, g.Leader, g.Term, g.Members})
-		}
+	if g, ok := s.Group(core.DefaultGroup); ok {
+		return marshal(memberList{s.Node, g.Leader, g.Term, g.Members})
 	}
 	return nil, core.ErrNoGroup
 }

@@ -92,10 +92,8 @@ func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal
 			continue
 		}
 		status.Node = 0
-		for _, g := range status.Groups {
-			if g.Group == core.DefaultGroup && g.Leader != 0 {
-				return status, err
-			}
+		if g, _ := status.Group(core.DefaultGroup); g.Leader != 0 {
+			return status, err
 		}
 		if found.Groups == nil {
 			found, refusal = status, err

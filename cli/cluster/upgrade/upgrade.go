@@ -60,11 +60,9 @@ func run(ctx context.Context, o Options) (outcome, error) {
 		return outcome{}, err
 	}
 	out := outcome{Plan: o.Plan, FeatureLevel: core.NewestFeatureLevel()}
-	for _, g := range status.Groups {
-		if g.Group == core.DefaultGroup && g.FeatureLevel >= out.FeatureLevel {
-			out.Done, out.Members, out.FeatureLevel = true, g.Members, g.FeatureLevel
-			return out, nil
-		}
+	if g, _ := status.Group(core.DefaultGroup); g.FeatureLevel >= out.FeatureLevel {
+		out.Done, out.Members, out.FeatureLevel = true, g.Members, g.FeatureLevel
+		return out, nil
 	}
 	report, reply, err := s.Upgrade(ctx, o.Plan)
 	out.Members, out.Index = report.Members, reply.Index
