@@ -17,7 +17,7 @@ func Attach(vm *lua.VM) *Values { return language.Attach(vm) }
 // CompileLua compiles a source and its modules for a VM without a Machine. Every error is a
 // *ScriptError, or several joined.
 func CompileLua(src Source) (*lua.Program, error) {
-	p, err := language.Compile(src.Name, src.Text, lua.Rules{})
+	p, err := language.Compile(src.Name, src.Text, lua.RulesOf(NewestLanguage))
 	if err != nil {
 		return nil, sandbox.Explain(src.Name, src.Text, err)
 	}

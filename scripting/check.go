@@ -16,15 +16,22 @@ type Finding struct {
 
 // Check returns the errors for which New would refuse a script or, without errors, warnings, each
 // with file and line. A syntax error hides the errors after it, and errors in the source hide those
-// that only running it finds.
-func Check(src Source) []Finding {
+// that only running it finds. The script is checked in NewestLanguage.
+func Check(src Source) []Finding { return CheckIn(src, NewestLanguage) }
+
+// CheckIn is Check for a version of the language. A version that this program does not run is an
+// error without a line.
+func CheckIn(src Source, language uint32) []Finding {
+	if !knowsLanguage(language) {
+		return []Finding{{&ScriptError{File: src.Name, Message: errLanguage(language).Error()}, false}}
+	}
 	var found []Finding
 	add := func(problems []*ScriptError, warning bool) {
 		for _, problem := range problems {
 			found = append(found, Finding{problem, warning})
 		}
 	}
-	program, err := compile(src, NewestLanguage)
+	program, err := compile(src, language)
 	add(sandbox.Problems(sandbox.Explain(src.Name, src.Text, err)), false)
 	if program != nil {
 		s, err := program.Load()
@@ -34,6 +41,7 @@ func Check(src Source) []Finding {
 		if s != nil {
 			add(s.Warnings(), true)
 			add(typeWarnings(s, src.Text), true)
+			add(lateRequires(src), true)
 			add(sandbox.Foreign(src.Name, src.Text), true)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // ScriptError is why a script was refused; every error of New is one.
@@ -327,12 +328,16 @@ func (m *Machine) Query(request []byte) core.Result {
 }
 
 // Invariant runs the invariant of the script on the current state. It returns nil if the invariant
-// holds or the script has none.
+// holds or the script has none. An invariant that returns false does not hold.
 func (m *Machine) Invariant() *core.Failure {
 	if !m.writer.Has(script.Invariant) {
 		return nil
 	}
-	return m.writer.CheckInvariant(m.live).Failure
+	r := m.writer.CheckInvariant(m.live)
+	if r.Failure == nil && slices.Equal(r.Value, value.AppendBool(nil, false)) {
+		return script.Failed(Error, "the invariant returned false").Failure
+	}
+	return r.Failure
 }
 
 // Spent returns the steps and the bytes of memory that the last command, or query outside a View,

@@ -12,14 +12,16 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // Options are the options of the command.
 type Options struct {
 	program.Streams
-	Script string
-	JSON   bool
+	Script   string
+	JSON     bool
+	Language uint32
 }
 
 // New returns the command.
@@ -30,10 +32,15 @@ func New(s program.Streams) *cli.Command {
 			"one file:line: message per line. The exit code is 65 if a node would refuse the script,\n" +
 			"and 0 if there are only warnings.\n\n" +
 			"  tidelock check bank.lua\n" +
+			"  tidelock check bank.lua --language 5\n" +
 			"  tidelock check bank.lua --output json",
-		Flags: []cli.Flag{program.OutputFlag()},
+		Flags: []cli.Flag{source.LanguageFlag(), program.OutputFlag()},
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
-			return run(Options{s, c.Args().First(), asJSON})
+			language, err := source.Language(c)
+			if err != nil {
+				return err
+			}
+			return run(Options{s, c.Args().First(), asJSON, language})
 		}),
 	}
 }
@@ -52,7 +59,7 @@ func run(o Options) error {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	list, refused := []finding{}, false
-	for _, f := range scripting.Check(src) {
+	for _, f := range scripting.CheckIn(src, o.Language) {
 		row := finding{filepath.Join(filepath.Dir(o.Script), f.File), f.Line, "error", f.Message}
 		if f.Warning {
 			row.Severity = "warning"

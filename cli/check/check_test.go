@@ -34,6 +34,14 @@ func TestCheck(t *testing.T) {
 			`[{"file":"testdata/warned.lua","line":1,"severity":"warning",` +
 				`"message":"no command or query uses the collection 'unused'"}]` + "\n", ""},
 		{[]string{"testdata/lines.lua"}, exit.Refused, "testdata/lines.lua:1: two lines\n", ""},
+		{[]string{"testdata/late.lua"}, exit.OK, "testdata/late.lua:3: warning: require within a " +
+			"function; call it at the top of the file, and keep what it returns in a local\n", ""},
+		{[]string{"../../examples/lock/lock.lua", "--language=6"}, exit.OK, "", ""},
+		{[]string{"testdata/allow.lua"}, exit.OK, "", ""},
+		{[]string{"testdata/allow.lua", "--language=5"}, exit.Refused, "testdata/allow.lua:1: the " +
+			"returned table has a field 'allow'; there are name, version, commands, queries, limits, " +
+			"invariant, migrate and rollback\n", ""},
+		{[]string{"a", "--language=0"}, exit.Usage, "", "--language must be from 5 to 7, got 0"},
 		{nil, exit.Usage, "", "check: wrong number of arguments: got 0, want SCRIPT"},
 		{[]string{"a", "b"}, exit.Usage, "", "check: wrong number of arguments: got 2"},
 		{[]string{"a", "--output", "xml"}, exit.Usage, "", "--output must be table or json, got \"xml\""},

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
@@ -25,6 +26,7 @@ type Options struct {
 	Calls, Lines int
 	Seed         uint64
 	JSON         bool
+	Language     uint32
 }
 
 // New returns the command.
@@ -41,11 +43,16 @@ func New(s program.Streams) *cli.Command {
 			&cli.IntFlag{Name: "calls", Value: 10_000, Usage: "`NUMBER` of calls of the workload"},
 			&cli.IntFlag{Name: "lines", Value: 10, Usage: "`NUMBER` of lines of the script to print"},
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "`NUMBER` that determines the random commands"},
-			program.OutputFlag(),
+			source.LanguageFlag(), program.OutputFlag(),
 		},
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
-			return run(c.Context,
-				Options{s, c.Args().First(), c.Int("calls"), c.Int("lines"), c.Uint64("seed"), asJSON})
+			language, err := source.Language(c)
+			if err != nil {
+				return err
+			}
+			return run(c.Context, Options{
+				s, c.Args().First(), c.Int("calls"), c.Int("lines"), c.Uint64("seed"), asJSON, language,
+			})
 		}),
 	}
 }
@@ -63,7 +70,7 @@ func run(ctx context.Context, o Options) error {
 	case o.Lines < 0:
 		return exit.Usagef("--lines must not be negative, got %d", o.Lines)
 	}
-	f, err := luatest.Load(luatest.Beside(o.Script))
+	f, err := luatest.LoadIn(luatest.Beside(o.Script), o.Language)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !f.HasWorkload() {
 		return exit.Usagef("a profile needs %s, and a workload in %s such as\n"+
 			`  return { workload = function(random) return { "put", random(100), "x" } end }`,

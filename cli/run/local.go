@@ -20,6 +20,7 @@ const (
 // local is a machine without a cluster, with its own clock.
 type local struct {
 	src     scripting.Source
+	config  scripting.Config
 	machine *scripting.Machine
 	index   core.Index
 	now     int64             // milliseconds

@@ -24,6 +24,7 @@ type Options struct {
 	program.Streams
 	Script         string
 	RestoreBetween bool // restore the machine from a snapshot after every line
+	Language       uint32
 }
 
 // maxLine is the maximum length of a line of input.
@@ -44,12 +45,16 @@ func New(s program.Streams) *cli.Command {
 		Flags: []cli.Flag{&cli.BoolFlag{
 			Name: "restore-between", DisableDefaultText: true,
 			Usage: "restore the machine from a snapshot after every line; the output must not differ",
-		}},
+		}, source.LanguageFlag()},
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
 				return exit.Usagef("run: wrong number of arguments: got %d, want SCRIPT", c.NArg())
 			}
-			return run(c.Context, Options{s, c.Args().First(), c.Bool("restore-between")})
+			language, err := source.Language(c)
+			if err != nil {
+				return err
+			}
+			return run(c.Context, Options{s, c.Args().First(), c.Bool("restore-between"), language})
 		},
 	}
 }
@@ -59,11 +64,11 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	machine, err := scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
+	l := &local{src: src, config: scripting.Config{Language: o.Language}}
+	machine, err := scripting.New(src, l.config)
 	if err != nil {
 		return exit.Mark(err, exit.ErrRefused)
 	}
-	l := &local{src: src}
 	l.use(machine)
 	defer func() { l.machine.Close() }()
 	out := bufio.NewWriter(o.Out)
@@ -117,7 +122,7 @@ func (l *local) restore() error {
 	if _, err := snapshot.WriteTo(&body); err != nil {
 		return err
 	}
-	fresh, err := scripting.New(l.src, scripting.Config{Language: scripting.NewestLanguage})
+	fresh, err := scripting.New(l.src, l.config)
 	if err != nil {
 		return err
 	}

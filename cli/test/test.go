@@ -17,6 +17,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
@@ -30,6 +32,7 @@ type Options struct {
 	Coverage bool
 	Verbose  bool
 	JSON     bool
+	Language uint32 // of the machines
 }
 
 // New returns the command.
@@ -39,8 +42,10 @@ func New(s program.Streams) *cli.Command {
 		Description: "Runs the tests of machines. For bank.lua it runs bank_test.lua; for a\n" +
 			"directory, all *_test.lua in it and below. The default is the current directory. With\n" +
 			"--random N, the workload of each file also runs N random commands: the invariant must\n" +
-			"hold after each, and a machine restored from a snapshot must behave like one that was\n" +
-			"not restored. The exit code is 1 if a test fails, and 65 if a script cannot be run.\n\n" +
+			"hold after each, no call and no timer may crash, some command must succeed, and a\n" +
+			"machine restored from a snapshot must behave like one that was not restored. The exit\n" +
+			"code is 1 if a test fails, 64 if there is nothing to run, and 65 if a script cannot be\n" +
+			"run.\n\n" +
 			"  tidelock test\n" +
 			"  tidelock test bank.lua --run transfer -v\n" +
 			"  tidelock test bank.lua --coverage\n" +
@@ -53,7 +58,7 @@ func New(s program.Streams) *cli.Command {
 				Usage: "print the share of statements that ran, and the lines of the others"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, DisableDefaultText: true,
 				Usage: "print every test and its output"},
-			program.OutputFlag(),
+			source.LanguageFlag(), program.OutputFlag(),
 		},
 		Action: func(c *cli.Context) error {
 			o, err := parse(c, s)
@@ -73,6 +78,12 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 	var err error
 	if o.JSON, err = program.WantsJSON(c); err != nil {
 		return o, err
+	}
+	if o.Language, err = source.Language(c); err != nil {
+		return o, err
+	}
+	if o.Coverage && o.Language == scripting.OldestLanguage {
+		return o, fmt.Errorf("--coverage needs a --language above %d", scripting.OldestLanguage)
 	}
 	if o.Random < 0 || o.Random > luatest.MaxCommands {
 		return o, fmt.Errorf("--random must be from 0 to %d, got %d", luatest.MaxCommands, o.Random)
@@ -142,8 +153,8 @@ func run(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	if len(r.rows) == 0 {
-		return exit.Usagef("test: no tests to run")
+	if err := r.missing(o); err != nil && r.bad() == 0 {
+		return err
 	}
 	if o.JSON {
 		err = connect.PrintJSON(o.Out, r.rows)
@@ -160,6 +171,23 @@ func run(ctx context.Context, o Options) error {
 	}
 	return nil
 }
+
+// missing returns an error if something that the options ask for has not run.
+func (r *reporter) missing(o Options) error {
+	switch {
+	case o.Only != nil && r.named == 0 &&
+		(r.random == 0 || !o.Only.MatchString(randomTest) && !o.Only.MatchString("")):
+		return exit.Usagef("test: no tests to run: no name matches --run %s", o.Only)
+	case o.Random > 0 && r.random == 0:
+		return exit.Usagef("test: --random needs a workload, and no test file has one")
+	case len(r.rows) == 0:
+		return exit.Usagef("test: no tests to run; a workload runs with --random")
+	}
+	return nil
+}
+
+// randomTest is the name of the test that runs a workload.
+const randomTest = "random"
 
 var errFailed = fmt.Errorf("test")
 
@@ -188,6 +216,7 @@ type reporter struct {
 	out            io.Writer
 	quiet, verbose bool
 	rows           []row
+	named, random  int // tests and workloads that have run
 }
 
 func (r *reporter) count(outcome string) (n int) {
@@ -203,7 +232,7 @@ func (r *reporter) bad() int { return len(r.rows) - r.count(passed) }
 
 // file runs the tests of a file. Errors are those of the context and of the output.
 func (r *reporter) file(ctx context.Context, o Options, path string) error {
-	f, err := luatest.Load(path)
+	f, err := luatest.LoadIn(path, o.Language)
 	if err != nil {
 		return r.add(row{File: path, Outcome: refused, Message: err.Error()})
 	}
@@ -224,6 +253,7 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 			return err
 		}
 		tests++
+		r.named++
 		x := row{File: f.Path, Test: t.Name, Line: t.Line}
 		err := f.Run(t, func(line string) { x.Printed = append(x.Printed, line) })
 		if err := r.add(x.withResult(err)); err != nil {
@@ -236,12 +266,27 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 			return err
 		}
 	}
-	if o.Random == 0 || !f.HasWorkload() {
+	switch {
+	case o.Random > 0 && !f.HasWorkload():
+		return r.skip(ctx, f, "random: there is no workload")
+	case o.Random == 0 && len(f.Tests) == 0:
+		return r.skip(ctx, f, "there are no tests; the workload runs with --random")
+	case o.Random == 0:
 		return ctx.Err()
 	}
+	r.random++
 	tally, err := f.Random(o.Random, o.Seed)
-	x := row{File: f.Path, Test: "random", Tally: tally}
+	x := row{File: f.Path, Test: randomTest, Tally: tally}
 	return r.add(x.withResult(err))
+}
+
+// skip prints what has not run in a file.
+func (r *reporter) skip(ctx context.Context, f *luatest.File, why string) error {
+	if r.quiet || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	_, err := fmt.Fprintf(r.out, "skip  %s: %s\n", f.Path, why)
+	return err
 }
 
 func (x row) withResult(err error) row {

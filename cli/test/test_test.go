@@ -22,6 +22,7 @@ func command(ctx context.Context, words ...string) (code exit.Code, out, err str
 
 const (
 	good = "testdata/good/counter_test.lua"
+	old  = "testdata/.hidden/old_test.lua"
 	bad  = "testdata/bad/counter_test.lua"
 )
 
@@ -53,6 +54,17 @@ func TestTest(t *testing.T) {
 			"      testdata/refused/one.lua:1: the script returns a number; it must return a table like " +
 			"{name = ..., version = 1, commands = {...}, queries = {...}}\n1 passed, 2 failed\n", ""},
 		{good + " --run nowhere", exit.Usage, "", "test: no tests to run"},
+		{good + " --run nowhere --random 5", exit.Usage, "ok    " + good + ": random: 5 ok\n",
+			"no name matches --run nowhere"},
+		{good + " --run random --random 5", exit.OK,
+			"ok    " + good + ": random: 5 ok\n1 passed, 0 failed\n", ""},
+		{old + " --language 5", exit.OK, "ok    " + old + ": 1 of 1 tests\n1 passed, 0 failed\n", ""},
+		{old, exit.Failed, "FAIL  " + old + ": gaps\n      " + old + ":2: got 1, want 3\n" +
+			"0 passed, 1 failed\n", ""},
+		{old + " --language 5 --random 5", exit.Usage, "ok    " + old + ": 1 of 1 tests\nskip  " + old +
+			": random: there is no workload\n", "--random needs a workload"},
+		{old + " --language 5 --coverage", exit.Usage, "", "--coverage needs a --language above 5"},
+		{old + " --language 4", exit.Usage, "", "--language must be from 5 to 7, got 4"},
 		{good + " --run [", exit.Usage, "", "--run: error parsing regexp"},
 		{good + " --random -1", exit.Usage, "", "--random must be from 0 to 1000000, got -1"},
 		{good + " --output xml", exit.Usage, "", "--output must be table or json, got \"xml\""},

@@ -384,7 +384,7 @@ function bit.bswap(x) end
 
 ---@class tidelock.Tests
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
----@field workload? fun(random:tidelock.Random,now:integer):any[] returns a random call
+---@field workload? fun(random:tidelock.Random,now:integer):any[] returns a random call; its field `user` is who makes it
 
 ---@class tidelock.Test
 local t = {}
@@ -437,7 +437,7 @@ function t.as_user(name) end
 ---@return integer
 function t.time() end
 
---- Returns the events so far as `{topic, value}`; without a topic, all.
+--- Returns the events so far as `{topic, value}`; without a topic, all. Reading `@timer` expects timers that crashed.
 ---@param topic? string
 ---@return any[][]
 function t.events(topic) end

@@ -14,14 +14,19 @@
 //
 // Each test has a new machine and a new interpreter, so tests are independent. The invariant of the
 // machine is checked after every command. A workload makes random commands: Random searches for a
-// sequence of them that breaks the invariant, or after which a machine restored from a snapshot
-// differs from one that was not. docs/lua.md is the manual for authors.
+// sequence of them that breaks the invariant, that crashes, or after which a machine restored from
+// a snapshot differs from one that was not. docs/lua.md is the manual for authors.
+//
+// The machine runs in the version of the language that NewIn gets. The test file always runs in the
+// newest, so that its tables reach the machine whole.
 package luatest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -53,8 +58,11 @@ type File struct {
 	// not be called concurrently.
 	Profile *lua.Profile
 
-	program  *lua.Program
-	workload bool
+	language     uint32 // of the machine
+	program      *lua.Program
+	workload     bool
+	workloadLine int
+	queries      []string // of the machine, without those that are commands too
 }
 
 // Test is one test of a File.
@@ -74,7 +82,10 @@ func Beside(script string) string {
 
 // Load reads a test file, the machine beside it, and the modules of both. Errors are those of the
 // file system or of New.
-func Load(path string) (*File, error) {
+func Load(path string) (*File, error) { return LoadIn(path, scripting.NewestLanguage) }
+
+// LoadIn is Load for a machine that runs in a version of the language.
+func LoadIn(path string, language uint32) (*File, error) {
 	test, err := read(path)
 	if err != nil {
 		return nil, fmt.Errorf("load tests: %w", err)
@@ -83,7 +94,7 @@ func Load(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load the machine of %s: %w", path, err)
 	}
-	return New(machine, test)
+	return NewIn(machine, test, language)
 }
 
 // read is ReadSource with messages that name the path.
@@ -94,13 +105,20 @@ func read(path string) (scripting.Source, error) {
 }
 
 // New checks a machine and its tests. Every error is a *scripting.ScriptError, or several joined.
+// The machine runs in scripting.NewestLanguage.
 func New(machine, test scripting.Source) (*File, error) {
-	m, err := scripting.New(machine, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	return NewIn(machine, test, scripting.NewestLanguage)
+}
+
+// NewIn is New for a machine that runs in a version of the language; zero means the newest. The
+// error for an unknown version wraps scripting.ErrLanguage.
+func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
+	f := &File{Path: test.Name, Machine: machine, language: language}
+	m, err := f.newMachine()
 	if err != nil {
 		return nil, err
 	}
 	defer m.Close()
-	f := &File{Path: test.Name, Machine: machine}
 	if f.program, err = scripting.CompileLua(test); err != nil {
 		return nil, err
 	}
@@ -109,7 +127,18 @@ func New(machine, test scripting.Source) (*File, error) {
 		return nil, err
 	}
 	f.Tests, f.workload = s.listed, !s.workload.IsNil()
+	_, f.workloadLine = lua.Declared(s.workload)
+	commands := m.Commands()
+	f.queries = slices.DeleteFunc(m.Queries(), func(name string) bool {
+		return slices.Contains(commands, name)
+	})
 	return f, nil
+}
+
+// newMachine returns a machine that has applied nothing.
+func (f *File) newMachine() (*scripting.Machine, error) {
+	language := cmp.Or(f.language, scripting.NewestLanguage)
+	return scripting.New(f.Machine, scripting.Config{Readers: 1, Language: language})
 }
 
 // suite is a loaded test file.
@@ -126,7 +155,8 @@ type suite struct {
 
 // open loads the file into a new interpreter.
 func (f *File) open() (*suite, error) {
-	s := &suite{file: f, vm: lua.New(lua.DefaultLimits()), tests: map[string]lua.Value{}}
+	vm := lua.RulesOf(scripting.NewestLanguage).New(lua.DefaultLimits())
+	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}}
 	s.values = scripting.Attach(s.vm)
 	s.vm.Define("print", lua.FromNative(s.printed))
 	result, err := s.vm.Load(f.program)

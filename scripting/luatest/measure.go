@@ -37,19 +37,23 @@ type meter func(c *Cost, call func() (core.Result, lua.Limits))
 
 // Measure executes n calls of the workload as Random does, but without checks. It returns the cost
 // of each command and of each line, those with the most steps first. Time, allocations and lines
-// are measured in separate runs, so that they do not distort each other.
+// are measured in separate runs, so that they do not distort each other. Version 5 of the language
+// counts no lines.
 func (f *File) Measure(ctx context.Context, n int, seed uint64) ([]*Cost, []Line, error) {
 	steps, err := f.plan(n, seed)
 	if err != nil {
 		return nil, nil, err
 	}
 	costs, profile := map[string]*Cost{}, new(lua.Profile)
-	for _, m := range []measurement{
-		{meter: measureTime}, {meter: measureAllocations},
-		{meter: func(_ *Cost, call func() (core.Result, lua.Limits)) { call() }, lines: profile},
-	} {
+	runs := []measurement{{meter: measureTime}, {meter: measureAllocations}}
+	if f.language != scripting.OldestLanguage {
+		runs = append(runs, measurement{
+			meter: func(_ *Cost, call func() (core.Result, lua.Limits)) { call() }, lines: profile,
+		})
+	}
+	for _, m := range runs {
 		m.costs = costs
-		if err := m.run(ctx, f.Machine, steps); err != nil {
+		if err := m.run(ctx, f, steps); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -91,8 +95,8 @@ type measurement struct {
 	costs map[string]*Cost
 }
 
-func (m *measurement) run(ctx context.Context, src scripting.Source, steps []step) (err error) {
-	if m.world, err = newWorld(src); err != nil {
+func (m *measurement) run(ctx context.Context, f *File, steps []step) (err error) {
+	if m.world, err = newWorld(f); err != nil {
 		return err
 	}
 	defer m.close()
@@ -105,7 +109,6 @@ func (m *measurement) run(ctx context.Context, src scripting.Source, steps []ste
 			s.Runs, s.Used = 0, lua.Limits{}
 		}
 	}
-	commands, queries := m.machine.Commands(), m.machine.Queries()
 	fire := func() error { return m.call("@fire", scripting.Fire(), false) }
 	for _, s := range steps {
 		name := s.call.Command
@@ -114,7 +117,8 @@ func (m *measurement) run(ctx context.Context, src scripting.Source, steps []ste
 			err = m.advanceBy(m.now+s.pass, fire)
 		}
 		if err == nil {
-			err = m.call(name, data, slices.Contains(queries, name) && !slices.Contains(commands, name))
+			m.user = s.user
+			err = m.call(name, data, s.isQuery)
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
@@ -129,13 +133,14 @@ func (m *measurement) call(name string, data []byte, isQuery bool) (err error) {
 		m.costs[name] = &Cost{Name: name}
 	}
 	entries, results := []core.Entry{m.entry(data)}, make([]core.Result, 1)
+	users := []string{m.user}
 	m.meter(m.costs[name], func() (_ core.Result, used lua.Limits) {
 		if isQuery {
-			results[0] = m.machine.Query(data)
+			results[0] = m.machine.QueryAs(data, m.user)
 		} else if f := m.machine.Admit(data); f != nil {
 			return core.Result{Failure: f}, used
 		} else {
-			_, err = m.machine.Apply(results[:0], entries)
+			_, err = m.machine.ApplyAs(results[:0], entries, users)
 		}
 		used.Steps, used.Bytes = m.machine.Spent()
 		return results[0], used

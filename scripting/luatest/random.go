@@ -1,7 +1,6 @@
 package luatest
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,16 +22,31 @@ const (
 
 // step is a call of a workload, with the events before and after it.
 type step struct {
-	call    Call
+	call    Call // without a command, only time passes
+	user    string
+	isQuery bool
 	pass    int64 // milliseconds, before it
 	restore bool  // one of the machines is restored from a snapshot after it
 }
 
-func (s step) lines() (lines []string) {
-	if s.pass > 0 {
+// lines returns the statements of a test whose calls are made by a user so far.
+func (s step) lines(user string) (lines []string) {
+	if s.pass > 0 || s.call.Command == "" {
 		lines = append(lines, fmt.Sprintf("t.advance(%d)", s.pass))
 	}
-	lines = append(lines, s.call.String())
+	switch {
+	case s.call.Command == "":
+		return lines
+	case s.user != user && s.user == "":
+		lines = append(lines, "t.as_user(nil)")
+	case s.user != user:
+		lines = append(lines, fmt.Sprintf("t.as_user(%q)", s.user))
+	}
+	if s.isQuery {
+		lines = append(lines, "t.query"+showCall(s.call.Command, s.call.Args))
+	} else {
+		lines = append(lines, s.call.String())
+	}
 	if s.restore {
 		lines = append(lines, "t.restore()")
 	}
@@ -78,28 +92,54 @@ func (b *Broken) Error() string {
 // Unwrap returns Err.
 func (b *Broken) Unwrap() error { return b.Err }
 
-// Random executes n commands of the workload. Time passes between them, and timers fire. It checks
-// that the invariant holds after each command, and that three machines have equal states, digests,
-// results and usage: one that executes all commands, one that is restored from snapshots now and
-// then, and a new one that replays the log. Equal seeds give equal commands. The error is a
-// *Broken, a *Failure of the workload, or ErrNoWorkload.
+// Random executes n calls of the workload. Time passes between them and after the last, and timers
+// fire. It checks that
+//   - the invariant holds after each command;
+//   - three machines have equal states, digests, results and usage: one that executes all commands,
+//     one that is restored from snapshots now and then, and a new one that replays the log;
+//   - no call and no timer crashes: see IsCrash and TimerCrash;
+//   - at least one command succeeds.
+//
+// Equal seeds give equal calls. The error is a *Broken, a *Failure of the workload, or
+// ErrNoWorkload.
 func (f *File) Random(n int, seed uint64) (Tally, error) {
 	steps, err := f.plan(n, seed)
 	if err != nil {
 		return nil, err
 	}
-	tally, at, err := f.trial(steps)
-	if err == nil {
-		return tally, nil
+	t := f.trial(steps)
+	switch {
+	case t.err != nil:
+		steps, err = f.shrink(t, func(t *trial) finding { return t.finding })
+	case t.crash.err != nil:
+		steps, err = f.shrink(t, func(t *trial) finding { return t.crash })
+		err = fmt.Errorf("%w\n  %d of %d calls and %d timers crashed: %s", err, t.crashedCalls, n,
+			t.crashedTimers, t.tally)
+	case t.succeeded == 0:
+		return t.tally, f.unexercised(t)
+	default:
+		return t.tally, nil
 	}
-	steps, err = f.shrink(steps[:min(at+1, len(steps))], err)
-	return tally, &Broken{seed, n, linesOf(steps), err}
+	return t.tally, &Broken{seed, n, linesOf(steps), err}
+}
+
+// unexercised returns the failure of a workload none of whose commands has succeeded.
+func (f *File) unexercised(t *trial) *Failure {
+	message := fmt.Sprintf("no command of the workload succeeded, so nothing was tested: %s", t.tally)
+	if t.refusal != nil {
+		message += fmt.Sprintf("\n  the first: %v", t.refusal)
+	}
+	if t.tally[core.CodeForbidden] > 0 {
+		message += "\n  a call names its user as in {\"put\", \"x\", user = \"ann\"}"
+	}
+	return &Failure{fmt.Sprintf("%s:%d", f.Path, f.workloadLine), message}
 }
 
 // linesOf returns the steps as statements of a test.
 func linesOf(steps []step) (lines []string) {
+	user := ""
 	for _, s := range steps {
-		lines = append(lines, s.lines()...)
+		lines, user = append(lines, s.lines(user)...), s.user
 	}
 	return lines
 }
@@ -124,22 +164,24 @@ func (f *File) plan(n int, seed uint64) ([]step, error) {
 		if s.call, err = w.Next(now); err != nil {
 			return nil, err
 		}
+		s.user, s.isQuery = w.User(), slices.Contains(f.queries, s.call.Command)
 		s.restore = rng.IntN(1+n/16) == 0
 	}
 	return steps, nil
 }
 
-// shrink removes steps while a check still fails without them, and returns the last failure. It
-// first tries to remove halves, and single steps in the end.
-func (f *File) shrink(steps []step, err error) ([]step, error) {
-	trials := 0
+// shrink removes steps while a trial without them still has a finding of a kind, and returns the
+// last such finding. It first tries to remove halves, and single steps in the end.
+func (f *File) shrink(first *trial, kind func(*trial) finding) ([]step, error) {
+	steps, err, trials := kind(first).steps, kind(first).err, 0
 	fails := func(fewer []step) bool {
 		trials++
-		_, at, wrong := f.trial(fewer)
-		if wrong != nil {
-			steps, err = fewer[:min(at+1, len(fewer))], wrong
+		found := kind(f.trial(fewer))
+		if found.err != nil && len(found.steps) <= len(steps) && !reflect.DeepEqual(found.steps, steps) {
+			steps, err = found.steps, found.err
+			return true
 		}
-		return wrong != nil
+		return false
 	}
 	for size := len(steps) / 2; size > 0 && trials < maxTrials; {
 		smaller := false
@@ -156,10 +198,9 @@ func (f *File) shrink(steps []step, err error) ([]step, error) {
 		}
 	}
 	for i := 0; i < len(steps) && trials < maxTrials; i++ {
-		for _, simpler := range []step{
-			{call: steps[i].call}, {call: steps[i].call, pass: steps[i].pass},
-			{call: steps[i].call, restore: steps[i].restore},
-		} {
+		bare, timed, restored := steps[i], steps[i], steps[i]
+		bare.pass, bare.restore, timed.restore, restored.pass = 0, false, false, 0
+		for _, simpler := range []step{bare, timed, restored} {
 			fewer := slices.Clone(steps)
 			if fewer[i] = simpler; !reflect.DeepEqual(simpler, steps[i]) && fails(fewer) {
 				break
@@ -167,158 +208,4 @@ func (f *File) shrink(steps []step, err error) ([]step, error) {
 		}
 	}
 	return steps, err
-}
-
-// happened is an entry of the log with its observable effects.
-type happened struct {
-	entry core.Entry
-	seen  seen
-}
-
-type seen struct {
-	Failure      *core.Failure
-	Value        []byte
-	Steps, Bytes int64 // used by the command
-	Digest       uint64
-	Timer        int64 // when the next one is due, if there is one
-	Waits        bool
-}
-
-func (w *world) see(r core.Result) seen {
-	s := seen{Failure: r.Failure, Value: r.Value, Digest: w.machine.Digest()}
-	s.Steps, s.Bytes = w.machine.Spent()
-	s.Timer, s.Waits = w.machine.NextTimer()
-	return s
-}
-
-// String formats the effects for messages.
-func (s seen) String() string {
-	outcome, timer := "", "no timer"
-	if s.Failure != nil {
-		outcome = s.Failure.Error()
-	} else {
-		outcome = show(s.Value)
-	}
-	if s.Waits {
-		timer = fmt.Sprint("timer at ", s.Timer)
-	}
-	return fmt.Sprintf("%s (%d steps, %d bytes, digest %016x, %s)", outcome, s.Steps, s.Bytes,
-		s.Digest, timer)
-}
-
-// trial has three machines with the same log.
-type trial struct {
-	long, restored *world
-	log            []happened
-	tally          Tally
-}
-
-// trial executes the steps. It returns the first error and the number of its step.
-func (f *File) trial(steps []step) (Tally, int, error) {
-	t := &trial{tally: Tally{}}
-	var err error
-	if t.long, err = newWorld(f.Machine); err != nil {
-		return nil, 0, err
-	}
-	defer t.long.close()
-	if err := t.long.count(f.Profile); err != nil {
-		return nil, 0, err
-	}
-	if t.restored, err = newWorld(f.Machine); err != nil {
-		return nil, 0, err
-	}
-	defer t.restored.close()
-	for i := range steps {
-		if err := t.step(&steps[i]); err != nil {
-			return t.tally, i, err
-		}
-	}
-	return t.tally, len(steps), t.replay(f)
-}
-
-func (t *trial) step(s *step) error {
-	if err := t.long.advance(t.long.now+s.pass, t.applied); err != nil {
-		return err
-	}
-	data, err := s.call.Encode()
-	if err != nil {
-		return err
-	}
-	if f := t.long.machine.Admit(data); f != nil {
-		t.tally[f.Code]++
-		return nil
-	}
-	before, isFreeing := t.long.machine.Digest(), t.long.machine.IsFreeing()
-	entry, result, err := t.long.append(data)
-	if err != nil {
-		return err
-	}
-	outcome := "ok"
-	if result.Failure != nil {
-		outcome = result.Failure.Code
-		if after := t.long.machine.Digest(); after != before && !isFreeing {
-			return fmt.Errorf("%s failed and left a trace: the digest is %016x, was %016x", s.call.Command,
-				after, before)
-		}
-	}
-	t.tally[outcome]++
-	if err := t.applied(entry, result); err != nil {
-		return err
-	}
-	if s.restore {
-		return t.restored.restore()
-	}
-	return nil
-}
-
-// applied applies an entry to the second machine and compares the effects with those in the first.
-func (t *trial) applied(entry core.Entry, result core.Result) error {
-	want := t.long.see(result)
-	t.log = append(t.log, happened{entry, want})
-	if err := t.long.invariant(); err != nil {
-		return err
-	}
-	return t.restored.follow("restored", happened{entry, want})
-}
-
-// follow applies an entry and checks that its effects are the same as before.
-func (w *world) follow(what string, h happened) error {
-	result, err := w.apply(h.entry)
-	if err != nil {
-		return err
-	}
-	if got := w.see(result); !reflect.DeepEqual(got, h.seen) {
-		return fmt.Errorf("the %s machine differs at entry %d: got %s, want %s", what, h.entry.Index,
-			got, h.seen)
-	}
-	return nil
-}
-
-// replay applies the log to a new machine, and compares the states of all three.
-func (t *trial) replay(f *File) error {
-	replayed, err := newWorld(f.Machine)
-	if err != nil {
-		return err
-	}
-	defer replayed.close()
-	for _, h := range t.log {
-		if err := replayed.follow("replayed", h); err != nil {
-			return err
-		}
-	}
-	want, err := t.long.snapshot()
-	if err != nil {
-		return err
-	}
-	for i, w := range []*world{t.restored, replayed} {
-		got, err := w.snapshot()
-		if err == nil && !bytes.Equal(got, want) {
-			err = fmt.Errorf("the %s machine has other bytes: got %d, want %d",
-				[]string{"restored", "replayed"}[i], len(got), len(want))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

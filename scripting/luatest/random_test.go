@@ -29,8 +29,8 @@ func TestAnyHistoryIsReproduced(t *testing.T) {
 				}
 				steps[i].restore = rng.IntN(10) == 0
 			}
-			if _, at, err := f.trial(steps); err != nil {
-				steps, err = f.shrink(steps[:min(at+1, len(steps))], err)
+			if tr := f.trial(steps); tr.err != nil {
+				steps, err = f.shrink(tr, func(tr *trial) finding { return tr.finding })
 				t.Errorf("%s, seed %d: %v", f.Path, seed, &Broken{seed, len(steps), linesOf(steps), err})
 			}
 		}
@@ -58,14 +58,15 @@ func garbled(rng *rand.Rand, c Call) Call {
 	return Call{Command: c.Command, Args: args}
 }
 
-// TestEveryWorkloadDoesSomething wants each to succeed often, to fail sometimes, and but for the
-// last one, which does everything, to make no nonsense.
+// TestEveryWorkloadDoesSomething wants each to succeed often and, but for the last one, which does
+// everything, to make no nonsense.
 func TestEveryWorkloadDoesSomething(t *testing.T) {
 	files := machines(t)
 	for i, f := range files {
 		tally, err := f.Random(300, 3)
 		nonsense := tally["error"] + tally["bad_arguments"] + tally["limit"]
-		if err != nil || tally["ok"] < 30 || len(tally) < 2 || (nonsense > 0) != (i == len(files)-1) {
+		isLast := i == len(files)-1
+		if (err != nil) != isLast || tally["ok"] < 30 || (nonsense > 0) != isLast {
 			t.Errorf("%s: %s: %v", f.Path, tally, err)
 		}
 	}
@@ -151,8 +152,7 @@ func TestBytesAreCompared(t *testing.T) {
 	if _, _, err := tr.restored.append(mustEncode(t, Call{"add", []any{1}})); err != nil {
 		t.Fatal(err)
 	}
-	f := &File{Machine: tr.long.source}
-	if err := tr.replay(f); err == nil ||
+	if err := tr.replay(tr.long.file); err == nil ||
 		!strings.HasPrefix(err.Error(), "the restored machine has other bytes") {
 		t.Errorf("got %v", err)
 	}
@@ -169,8 +169,8 @@ func mustEncode(t *testing.T, c Call) []byte {
 func newTrial(t *testing.T, f *File) *trial {
 	tr := &trial{tally: Tally{}}
 	var errLong, errRestored error
-	tr.long, errLong = newWorld(f.Machine)
-	tr.restored, errRestored = newWorld(f.Machine)
+	tr.long, errLong = newWorld(f)
+	tr.restored, errRestored = newWorld(f)
 	if err := errors.Join(errLong, errRestored); err != nil {
 		t.Fatal(err)
 	}

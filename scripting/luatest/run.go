@@ -50,7 +50,8 @@ type run struct {
 }
 
 // Run runs a test of the file with a new machine. The error of a failed test is a *Failure. Run
-// passes each line that the test prints to print, unless that is nil.
+// passes each line that the test prints to print, unless that is nil. A timer that crashes fails
+// the test, unless the test reads t.events("@timer") afterwards.
 func (f *File) Run(test Test, print func(line string)) error {
 	s, err := f.open()
 	if err != nil {
@@ -60,7 +61,7 @@ func (f *File) Run(test Test, print func(line string)) error {
 	if !ok {
 		return fmt.Errorf("%s has no test '%s'", f.Path, test.Name)
 	}
-	w, err := newWorld(f.Machine)
+	w, err := newWorld(f)
 	if err == nil {
 		err = w.count(f.Profile)
 	}
@@ -74,7 +75,16 @@ func (f *File) Run(test Test, print func(line string)) error {
 	r.t = lua.FromObject(&lua.Object{Class: class, Name: "t"})
 	s.vm.Seed(1, true)
 	if _, err := s.vm.Call(function, r.t); err != nil {
-		return s.failure(f, err, test.Line)
+		failure := s.failure(f, err, test.Line)
+		if len(r.crashes) > 0 { // probably the cause
+			failure.Message += "\nbefore that, " + r.crashes[0].Error()
+		}
+		return failure
+	}
+	if len(r.crashes) > 0 {
+		return &Failure{fmt.Sprintf("%s:%d", f.Path, test.Line), fmt.Sprintf(
+			"%v\ncrashed timers: %d; a test that expects them reads t.events(%q)", r.crashes[0],
+			len(r.crashes), timerTopic)}
 	}
 	return nil
 }
@@ -202,6 +212,9 @@ func (r *run) decoded(canonical []byte) lua.Value {
 	if err != nil {
 		r.raise("%s", err)
 	}
+	if r.suite.file.language == scripting.OldestLanguage {
+		return r.spanGaps(v)
+	}
 	return v
 }
 
@@ -281,7 +294,7 @@ func (r *run) asUser() []lua.Value {
 	switch v := r.arg(0); {
 	case v.IsNil():
 		r.user = ""
-	case v.IsString() && (access.IsName(v.Text()) || access.IsBuiltIn(v.Text())):
+	case isUser(v):
 		r.user = v.Text()
 	default:
 		r.raise("t.as_user: want the name of a user or nil, got %s", r.shown(v))
@@ -289,9 +302,17 @@ func (r *run) asUser() []lua.Value {
 	return nil
 }
 
+// isUser reports whether a value is a name that a user can have.
+func isUser(v lua.Value) bool {
+	return v.IsString() && (access.IsName(v.Text()) || access.IsBuiltIn(v.Text()))
+}
+
 // listEvents is t.events(topic): the events of a topic, or all without one, each {topic, value}.
 func (r *run) listEvents() []lua.Value {
 	topic, list := r.arg(0), r.frame.NewTable(0, 0)
+	if topic.IsString() && topic.Text() == timerTopic {
+		r.crashes = nil
+	}
 	for _, e := range r.events {
 		if !topic.IsString() || e.Topic == topic.Text() {
 			pair := r.frame.NewTable(2, 0)

@@ -1,6 +1,7 @@
 package luatest
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,6 +16,36 @@ func (s *suite) shown(v lua.Value) string {
 		return "a " + v.TypeName()
 	}
 	return show(b)
+}
+
+// maxSpan is the greatest key up to which spanGaps extends a list.
+const maxSpan = 1 << 16
+
+// spanGaps returns a copy of a decoded value in which the length of each table is its greatest
+// integer key, as in version 5 of the language. Tests of that version unpack such results.
+func (s *suite) spanGaps(v lua.Value) lua.Value {
+	from, length := v.Table(), 0
+	if from == nil {
+		return v
+	}
+	for k := range from.All {
+		if k.IsNumber() && k.Float() <= maxSpan {
+			length = max(length, int(k.Float()))
+		}
+	}
+	if !s.vm.Take(length/8, 16*length) {
+		return v // the test ends at its next step
+	}
+	to := lua.List(slices.Repeat([]lua.Value{lua.Bool(true)}, length))
+	for i := 1; i < length; i++ {
+		if from.Index(i).IsNil() {
+			s.vm.Fill(to, lua.Number(float64(i)), lua.Value{})
+		}
+	}
+	for k, element := range from.All {
+		s.vm.Fill(to, k, s.spanGaps(element))
+	}
+	return lua.FromTable(to)
 }
 
 // maxShown is the maximum length of a value in messages.

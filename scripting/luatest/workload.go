@@ -33,6 +33,7 @@ type Workload struct {
 	suite  *suite
 	random lua.Value
 	rng    *rand.Rand
+	user   string // of the last call
 }
 
 // HasWorkload reports whether the file has a workload.
@@ -56,12 +57,12 @@ func (f *File) Workload(source rand.Source) (*Workload, error) {
 // Next draws a call for a time of the log, in milliseconds. It returns a *Failure if the workload
 // raises an error or does not return a call.
 func (w *Workload) Next(now int64) (Call, error) {
-	_, line := lua.Declared(w.suite.workload)
+	line := w.file.workloadLine
 	result, err := w.suite.vm.Call(w.suite.workload, w.random, lua.Number(float64(now)))
 	if err != nil {
 		return Call{}, w.suite.failure(w.file, err, line)
 	}
-	call, err := w.suite.toCall(result)
+	call, err := w.toCall(result)
 	if err == nil {
 		_, err = call.Encode()
 	}
@@ -72,9 +73,14 @@ func (w *Workload) Next(now int64) (Call, error) {
 	return call, nil
 }
 
-// toCall reads {command, arguments...}, of which some may be nil.
-func (s *suite) toCall(v lua.Value) (Call, error) {
-	t := v.Table()
+// User returns the user who makes the call that Next has returned last: its field user. It is empty
+// for a call without one.
+func (w *Workload) User() string { return w.user }
+
+// toCall reads {command, arguments..., user = name}. Arguments may be nil.
+func (w *Workload) toCall(v lua.Value) (Call, error) {
+	s, t := w.suite, v.Table()
+	w.user = ""
 	if t == nil {
 		return Call{}, errors.New("a call is a table of a command and its arguments")
 	}
@@ -84,6 +90,13 @@ func (s *suite) toCall(v lua.Value) (Call, error) {
 	}
 	c := Call{Command: strings.Clone(name.Text())}
 	for k, v := range t.All {
+		if k.IsString() && k.Text() == "user" {
+			if !isUser(v) {
+				return Call{}, fmt.Errorf("user must be the name of a user, got %s", s.shown(v))
+			}
+			w.user = strings.Clone(v.Text())
+			continue
+		}
 		place, whole := value.Integer(k.Float())
 		if !k.IsNumber() || !whole || place < 1 || place > 1+scripting.MaxArguments {
 			return Call{}, fmt.Errorf("a call has no place %s", s.shown(k))

@@ -24,7 +24,7 @@ const (
 
 // world is a machine with its log.
 type world struct {
-	source  scripting.Source
+	file    *File
 	profile *lua.Profile // may be nil
 	machine *scripting.Machine
 	index   core.Index
@@ -32,23 +32,29 @@ type world struct {
 	client  uint64
 	user    string
 	events  []scripting.Event
+	crashes []error // of timers, until they are reported or a test has read them
 }
 
 // newWorld returns a world with a new machine.
-func newWorld(source scripting.Source) (*world, error) {
-	w := &world{source: source, now: StartTime}
+func newWorld(f *File) (*world, error) {
+	w := &world{file: f, now: StartTime}
 	return w, w.renew()
 }
 
 // renew replaces the machine with a new one.
 func (w *world) renew() error {
-	m, err := scripting.New(w.source, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	m, err := w.file.newMachine()
 	if err != nil {
 		return err
 	}
 	m.OnEvents(func(events []scripting.Event) {
 		w.events = append(w.events, events...)
 		w.events = w.events[max(0, len(w.events)-maxEvents):]
+		for _, e := range events {
+			if err := TimerCrash(e); err != nil && len(w.crashes) < maxEvents {
+				w.crashes = append(w.crashes, err)
+			}
+		}
 	})
 	w.close()
 	w.machine = m

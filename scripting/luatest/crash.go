@@ -1,0 +1,41 @@
+package luatest
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// IsCrash reports whether a failure is one that a script cannot choose with fail: an error of Lua,
+// a limit, or the call of a function that does not exist. The failure may be nil.
+func IsCrash(f *core.Failure) bool {
+	return f != nil && (f.Code == scripting.Error || f.Code == scripting.Limit ||
+		f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery)
+}
+
+// timerTopic is the topic of events about timers whose command failed.
+const timerTopic = "@timer"
+
+// miscounted matches the messages of the machine for a wrong number of arguments. Their code does
+// not identify them, because scripts may use it too.
+var miscounted = regexp.MustCompile(`^[\w-]+ (takes|needs) \d+ arguments, got \d+$`)
+
+// TimerCrash returns an error if an event reports a timer whose command has crashed, as IsCrash
+// defines it, or was given a wrong number of arguments. For other events it returns nil.
+func TimerCrash(e scripting.Event) error {
+	if e.Topic != timerTopic {
+		return nil
+	}
+	decoded, err := scripting.DecodeValue(e.Value)
+	if err != nil {
+		return fmt.Errorf("decode the failure of a timer: %w", err)
+	}
+	fields, _ := decoded.(map[string]any)
+	f := &core.Failure{Code: fmt.Sprint(fields["code"]), Message: fmt.Sprint(fields["message"])}
+	if !IsCrash(f) && (f.Code != scripting.BadArguments || !miscounted.MatchString(f.Message)) {
+		return nil
+	}
+	return fmt.Errorf("the timer of %s crashed: %w", fields["command"], f)
+}

@@ -1,0 +1,249 @@
+package luatest
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// happened is an entry of the log with its observable effects.
+type happened struct {
+	entry core.Entry
+	user  string
+	seen  seen
+}
+
+type seen struct {
+	Failure      *core.Failure
+	Value        []byte
+	Steps, Bytes int64 // used by the command
+	Digest       uint64
+	Timer        int64 // when the next one is due, if there is one
+	Waits        bool
+}
+
+func (w *world) see(r core.Result) seen {
+	s := seen{Failure: r.Failure, Value: r.Value, Digest: w.machine.Digest()}
+	s.Steps, s.Bytes = w.machine.Spent()
+	s.Timer, s.Waits = w.machine.NextTimer()
+	return s
+}
+
+// String formats the effects for messages.
+func (s seen) String() string {
+	outcome, timer := "", "no timer"
+	if s.Failure != nil {
+		outcome = s.Failure.Error()
+	} else {
+		outcome = show(s.Value)
+	}
+	if s.Waits {
+		timer = fmt.Sprint("timer at ", s.Timer)
+	}
+	return fmt.Sprintf("%s (%d steps, %d bytes, digest %016x, %s)", outcome, s.Steps, s.Bytes,
+		s.Digest, timer)
+}
+
+// finding is an error with the steps that lead to it.
+type finding struct {
+	err   error
+	steps []step
+}
+
+// trial has three machines with the same log.
+type trial struct {
+	long, restored *world
+	log            []happened
+	done           []step // the last one may be under way
+	tally          Tally
+
+	finding // the failed check that has ended the trial
+
+	crash                       finding // the first; the trial continues, to count the others
+	crashedCalls, crashedTimers int
+	succeeded                   int   // commands
+	refusal                     error // the first failure of a command
+}
+
+// trial executes the steps, and then lets the timers fire that remain.
+func (f *File) trial(steps []step) *trial {
+	t := &trial{tally: Tally{}}
+	t.err = t.run(f, steps)
+	t.steps = t.done
+	return t
+}
+
+func (t *trial) run(f *File, steps []step) (err error) {
+	if t.long, err = newWorld(f); err != nil {
+		return err
+	}
+	defer t.long.close()
+	if err := t.long.count(f.Profile); err != nil {
+		return err
+	}
+	if t.restored, err = newWorld(f); err != nil {
+		return err
+	}
+	defer t.restored.close()
+	for i := range steps {
+		if err := t.step(&steps[i]); err != nil {
+			return err
+		}
+	}
+	if err := t.drain(); err != nil {
+		return err
+	}
+	return t.replay(f)
+}
+
+// The limits of drain, as a timer can set the next one without end.
+const (
+	maxDrained   = 200                         // different times
+	maxDrainedMs = 10 * 365 * 24 * 3600 * 1000 // ten years
+)
+
+// drain advances the time from timer to timer, in one step.
+func (t *trial) drain() error {
+	from := t.long.now
+	if n := len(t.done); n > 0 && t.done[n-1].call.Command == "" { // continue that step
+		from, t.done = from-t.done[n-1].pass, t.done[:n-1]
+	}
+	t.done = append(t.done, step{pass: t.long.now - from})
+	for range maxDrained {
+		due, ok := t.long.machine.NextTimer()
+		if !ok || due > from+maxDrainedMs {
+			break
+		}
+		due = max(due, t.long.now)
+		t.done[len(t.done)-1].pass = due - from
+		if err := t.long.advance(due, t.applied); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *trial) step(s *step) error {
+	t.done = append(t.done, step{pass: s.pass})
+	if err := t.long.advance(t.long.now+s.pass, t.applied); err != nil || s.call.Command == "" {
+		return err
+	}
+	t.done[len(t.done)-1] = *s
+	data, err := s.call.Encode()
+	if err != nil {
+		return err
+	}
+	t.long.user = s.user
+	if s.isQuery {
+		t.count(s, t.long.machine.QueryAs(data, s.user).Failure)
+	} else if f := t.long.machine.Admit(data); f != nil {
+		t.count(s, f)
+	} else {
+		err = t.command(s, data)
+	}
+	if err == nil && s.restore {
+		return t.restored.restore()
+	}
+	return err
+}
+
+// command applies the command of a step.
+func (t *trial) command(s *step, data []byte) error {
+	before, isFreeing := t.long.machine.Digest(), t.long.machine.IsFreeing()
+	entry, result, err := t.long.append(data)
+	if err != nil {
+		return err
+	}
+	if after := t.long.machine.Digest(); result.Failure != nil && after != before && !isFreeing {
+		return fmt.Errorf("%s failed and left a trace: the digest is %016x, was %016x", s.call.Command,
+			after, before)
+	}
+	t.count(s, result.Failure)
+	return t.applied(entry, result)
+}
+
+// count records the outcome of a call. The failure may be nil.
+func (t *trial) count(s *step, f *core.Failure) {
+	if f == nil {
+		if t.tally["ok"]++; !s.isQuery {
+			t.succeeded++
+		}
+		return
+	}
+	t.tally[f.Code]++
+	if t.refusal == nil && !s.isQuery {
+		t.refusal = fmt.Errorf("%s: %w", s.call, f)
+	}
+	if IsCrash(f) {
+		t.crashedCalls++
+		t.crashed(fmt.Errorf("%s crashed: %w", s.call.Command, f))
+	}
+}
+
+// crashed records a crash, if it is the first.
+func (t *trial) crashed(err error) {
+	if t.crash.err == nil {
+		t.crash = finding{err, slices.Clone(t.done)}
+	}
+}
+
+// applied applies an entry to the second machine and compares the effects with those in the first.
+func (t *trial) applied(entry core.Entry, result core.Result) error {
+	h := happened{entry, t.long.user, t.long.see(result)}
+	t.log = append(t.log, h)
+	for _, err := range t.long.crashes {
+		t.crashedTimers++
+		t.crashed(err)
+	}
+	t.long.crashes = nil
+	if err := t.long.invariant(); err != nil {
+		return err
+	}
+	return t.restored.follow("restored", h)
+}
+
+// follow applies an entry and checks that its effects are the same as before.
+func (w *world) follow(what string, h happened) error {
+	w.user = h.user
+	result, err := w.apply(h.entry)
+	if err != nil {
+		return err
+	}
+	if got := w.see(result); !reflect.DeepEqual(got, h.seen) {
+		return fmt.Errorf("the %s machine differs at entry %d: got %s, want %s", what, h.entry.Index,
+			got, h.seen)
+	}
+	return nil
+}
+
+// replay applies the log to a new machine, and compares the states of all three.
+func (t *trial) replay(f *File) error {
+	replayed, err := newWorld(f)
+	if err != nil {
+		return err
+	}
+	defer replayed.close()
+	for _, h := range t.log {
+		if err := replayed.follow("replayed", h); err != nil {
+			return err
+		}
+	}
+	want, err := t.long.snapshot()
+	if err != nil {
+		return err
+	}
+	for i, w := range []*world{t.restored, replayed} {
+		got, err := w.snapshot()
+		if err == nil && !bytes.Equal(got, want) {
+			err = fmt.Errorf("the %s machine has other bytes: got %d, want %d",
+				[]string{"restored", "replayed"}[i], len(got), len(want))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
