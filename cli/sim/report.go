@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
@@ -28,9 +29,12 @@ type report struct {
 	Faults   map[string]uint64 `json:"faults"`
 	States   map[string]uint64 `json:"states"`
 	Failures []failure         `json:"failures,omitempty"`
+	Results  luatest.Tally     `json:"results,omitempty"`  // of the calls of a script, by code or "ok"
+	Untested []string          `json:"untested,omitempty"` // why the seeds have not tested a script
 
 	o        Options
 	coverage sim.Coverage
+	calls    tallies
 	last     sim.Options
 	refused  bool // the workload failed, not the machine
 	shown    time.Time
@@ -51,12 +55,15 @@ type failure struct {
 }
 
 func newReport(o Options) *report {
-	return &report{o: o, First: o.Seed, Faults: map[string]uint64{}, States: map[string]uint64{}}
+	return &report{o: o, First: o.Seed, Faults: map[string]uint64{}, States: map[string]uint64{},
+		calls: tallies{}}
 }
 
 // add counts an outcome, and prints it if it is a failure. Its error ends the run: it is errFailed,
 // or an error of the output.
-func (r *report) add(out *sim.Outcome) error {
+func (r *report) add(seed outcome) error {
+	out := seed.Outcome
+	r.calls.add(seed.calls)
 	r.Seeds++
 	r.Events += out.Report.Events
 	r.Virtual += inSeconds(out.Report.Virtual)
@@ -111,14 +118,23 @@ func (o *Options) explain(out *sim.Outcome) failure {
 
 func inSeconds(t core.Instant) float64 { return float64(t) / float64(sim.Second) }
 
-// line formats an operation as a call in a test, with its result.
-func line(op *sim.Operation) string {
+// callOf formats an operation as a call in a test.
+func callOf(op *sim.Operation) string {
 	call := luatest.Call{Command: op.Name, Args: op.Args}.String()
 	if op.Query {
 		call = "t.query" + strings.TrimPrefix(call, "t.call")
 	}
+	return call
+}
+
+// line formats an operation as a call in a test, with its result.
+func line(op *sim.Operation) string {
+	call := callOf(op)
 	if op.Query {
 		call += levels[op.Level]
+	}
+	if op.User != "" {
+		call += " as " + op.User
 	}
 	if op.AtLeast > 0 {
 		call += fmt.Sprintf(" at least %d", op.AtLeast)
@@ -186,6 +202,9 @@ func (o *Options) flags() string {
 	if o.Least > 0 {
 		text = fmt.Sprintf(" --nodes %d..%d", o.Least, o.Most)
 	}
+	if o.Language != 0 && (o.Script == "" || o.Language != scripting.NewestLanguage) {
+		text += fmt.Sprintf(" --language %d", o.Language)
+	}
 	if o.Faults == nil {
 		return text
 	}
@@ -239,6 +258,7 @@ func (r *report) print(took time.Duration) error {
 	if r.Seeds != 1 {
 		r.Trace = ""
 	}
+	r.Results = r.calls.sum()
 	if r.o.JSON {
 		return connect.PrintJSON(r.o.Out, r)
 	}
@@ -246,11 +266,26 @@ func (r *report) print(took time.Duration) error {
 	if r.Seeds == 1 && r.Failed == 0 {
 		fmt.Fprintf(&b, "%s\ntrace=%s\n", fold(r.last.String(), "  "), r.Trace)
 	}
-	fmt.Fprintf(&b, "%d seeds from %d on, %d failed\n", r.Seeds, r.First, r.Failed)
+	for _, why := range r.Untested {
+		fmt.Fprintf(&b, "failed: %s\n", why)
+	}
+	if fmt.Fprintf(&b, "%d seeds from %d on, ", r.Seeds, r.First); len(r.Untested) > 0 {
+		b.WriteString("but the script was not tested\n")
+	} else {
+		fmt.Fprintf(&b, "%d failed\n", r.Failed)
+	}
 	fmt.Fprintf(&b, "simulated %v in %v, %.3g times as fast; %d events, %.0f a second\n",
 		duration(r.Virtual), duration(r.Real), r.Ratio, r.Events, float64(r.Events)/max(r.Real, 1e-9))
 	fmt.Fprintf(&b, "operations: %d acknowledged, %d of unknown outcome, %d refused; leaders: %d\n",
 		r.Acked, r.Unknown, r.Refused, r.Elected)
+	if len(r.Results) > 0 {
+		fmt.Fprintf(&b, "results: %s\n", fold(r.Results.String(), "  "))
+	}
+	if r.Failed == 0 {
+		for _, crash := range r.calls.crashes() {
+			fmt.Fprintf(&b, "warning: with made-up arguments, %s\n", crash)
+		}
+	}
 	r.counts(&b)
 	_, err := fmt.Fprint(r.o.Out, b.String())
 	return err

@@ -30,13 +30,16 @@ func run(ctx context.Context, o Options) error {
 	}
 	r := newReport(o)
 	err := o.each(until, r.add)
+	if err == nil && ctx.Err() == nil && o.machine != nil {
+		r.Untested = r.calls.untested(o.machine)
+	}
 	if printed := r.print(o.Clock().Sub(begun)); err == nil {
 		err = printed
 	}
 	switch {
 	case r.refused:
 		return exit.Reported(exit.Mark(errFailed, exit.ErrRefused))
-	case r.Failed > 0:
+	case r.Failed > 0 || len(r.Untested) > 0:
 		return exit.Reported(errFailed)
 	case err == nil && (o.Seeds == 0 || r.Seeds < o.Seeds):
 		return ctx.Err() // interrupted, unless the time is over
@@ -47,10 +50,10 @@ func run(ctx context.Context, o Options) error {
 // each runs seeds concurrently, and calls take with their outcomes in the order of the seeds, so
 // that the number of workers does not change the output. After an error of take, it starts no more
 // seeds, and returns the error.
-func (o *Options) each(ctx context.Context, take func(*sim.Outcome) error) error {
+func (o *Options) each(ctx context.Context, take func(outcome) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	seeds, done := make(chan int), make(chan *sim.Outcome)
+	seeds, done := make(chan int), make(chan outcome)
 	go func() { // ends with the context, or when all seeds are handed out
 		defer close(seeds)
 		for i := 0; o.Seeds == 0 || i < o.Seeds; i++ {
@@ -65,7 +68,7 @@ func (o *Options) each(ctx context.Context, take func(*sim.Outcome) error) error
 	for range o.Workers {
 		working.Go(func() { // ends when there are no more seeds
 			for i := range seeds {
-				done <- play(o.world(o.Seed + uint64(i)))
+				done <- o.playSeed(o.Seed + uint64(i))
 			}
 		})
 	}
@@ -74,13 +77,13 @@ func (o *Options) each(ctx context.Context, take func(*sim.Outcome) error) error
 		close(done)
 	}()
 	var err error
-	next, early := o.Seed, map[uint64]*sim.Outcome{}
+	next, early := o.Seed, map[uint64]outcome{}
 	for out := range done {
 		early[out.Options.Seed] = out
 		if !out.Failed() {
 			out.History = nil // it takes most of the memory
 		}
-		for ; err == nil && early[next] != nil; next++ {
+		for ; err == nil && early[next].Outcome != nil; next++ {
 			err = take(early[next])
 			delete(early, next)
 		}
@@ -89,6 +92,21 @@ func (o *Options) each(ctx context.Context, take func(*sim.Outcome) error) error
 		}
 	}
 	return err
+}
+
+// outcome is the outcome of a seed, with the results of the calls of a script.
+type outcome struct {
+	*sim.Outcome
+	calls tallies
+}
+
+// playSeed runs the world of a seed.
+func (o *Options) playSeed(seed uint64) outcome {
+	world, calls := o.world(seed), tallies{}
+	if o.machine != nil {
+		world.Workload = o.machine.workload(calls)
+	}
+	return outcome{play(world), calls}
 }
 
 // rulePanic is the rule that a panic violates.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
 )
 
@@ -38,6 +39,7 @@ type Options struct {
 	JSON       bool
 	Progress   bool
 	Clock      func() time.Time
+	Language   uint32 // zero: drawn from the seed, for the machine of the simulator
 
 	machine *machine // of the script; nil: the machine of the simulator
 }
@@ -59,8 +61,9 @@ func New(s program.Streams) *cli.Command {
 			"determines all of them, so that the same seed gives the same history. The simulator\n" +
 			"checks the guarantees of Raft, of the log and of the machine, and the invariant of\n" +
 			"SCRIPT. Clients run the workload in the test file of SCRIPT; without one, they call its\n" +
-			"commands and queries at random. The exit code is 1 if a check fails, and 65 if the\n" +
-			"script cannot be run.\n\n" +
+			"commands and queries at random. No call of the workload and no timer may crash, and some\n" +
+			"command must succeed. Without SCRIPT and --language, the seed determines the language.\n" +
+			"The exit code is 1 if a check fails, and 65 if the script cannot be run.\n\n" +
 			"  tidelock sim --minutes 10\n" +
 			"  tidelock sim bank.lua --seeds 1000 --faults network,power-cut\n" +
 			"  tidelock sim bank.lua --seed 7 --seeds 1",
@@ -78,7 +81,7 @@ func New(s program.Streams) *cli.Command {
 				Usage: "continue after a seed that fails"},
 			&cli.BoolFlag{Name: "no-shrink", DisableDefaultText: true,
 				Usage: "do not search for a smaller run with the same failure"},
-			program.OutputFlag(),
+			source.LanguageFlag(), program.OutputFlag(),
 		},
 		Action: func(c *cli.Context) error {
 			o, err := parse(c, s)
@@ -86,7 +89,7 @@ func New(s program.Streams) *cli.Command {
 				return exit.Mark(err, exit.ErrUsage)
 			}
 			if o.Script != "" {
-				if o.machine, err = load(o.Script); err != nil {
+				if o.machine, err = load(o.Script, o.Language); err != nil {
 					return err
 				}
 			}
@@ -108,6 +111,11 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 	var err error
 	if o.JSON, err = program.WantsJSON(c); err != nil {
 		return o, err
+	}
+	if o.Script != "" || c.IsSet("language") {
+		if o.Language, err = source.Language(c); err != nil {
+			return o, err
+		}
 	}
 	if o.Seeds == 0 && !c.IsSet("seeds") && o.Minutes == 0 {
 		o.Seeds = 100
@@ -174,16 +182,19 @@ func parseFaults(text string) ([]sim.FaultKind, error) {
 	return kinds, nil
 }
 
-// world returns the options of the world for a seed.
+// world returns the options of the world for a seed, without the workload of a script.
 func (o *Options) world(seed uint64) sim.Options {
-	base := sim.Options{}
+	base := sim.Options{Language: o.Language}
+	if o.machine != nil {
+		base.Script = &o.machine.source
+	}
 	if o.Least > 0 {
 		// A separate stream, so that the range does not change the other random choices.
 		base.Nodes = o.Least + rand.New(rand.NewPCG(seed, streamNodes)).IntN(o.Most-o.Least+1)
 	}
 	drawn := sim.Draw(seed, base)
 	if o.machine != nil {
-		o.machine.configure(&drawn)
+		o.machine.makeRoom(&drawn)
 	}
 	if o.Faults != nil {
 		drawn.Schedule = sim.DrawSchedule(drawn).Of(o.Faults)

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 func command(ctx context.Context, words ...string) (code exit.Code, out, err string) {
@@ -53,7 +54,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 	traces := func(workers int) (all []uint64) {
 		o := Options{Seed: 1, Seeds: 4, Workers: workers}
-		if err := o.each(t.Context(), func(out *sim.Outcome) error {
+		if err := o.each(t.Context(), func(out outcome) error {
 			if out.Options.Seed != uint64(len(all))+1 {
 				t.Errorf("seed %d after %d others", out.Options.Seed, len(all))
 			}
@@ -150,16 +151,16 @@ return { name = "shop", version = 1,
 	if err := os.WriteFile(path, []byte(shop), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m, err := load(path)
+	m, err := load(path, scripting.NewestLanguage)
 	if err != nil || m.tests != nil || len(m.commands) != 3 || len(m.queries) != 2 {
 		t.Fatalf("got %+v, %v", m, err)
 	}
 	reached := map[string]int{}
 	o := Options{Seed: 1, Seeds: 8, Workers: 1, Least: 1, Most: 3, machine: m}
 	for seed := range uint64(8) {
-		out := play(o.world(seed))
+		out := o.playSeed(seed)
 		if out.Failed() {
-			t.Fatal(out)
+			t.Fatal(out.Outcome)
 		}
 		for _, op := range out.History {
 			if op.Fate == sim.Acked && op.Reply.Result.Failure == nil {

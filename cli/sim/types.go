@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"math/rand/v2"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
@@ -27,26 +30,37 @@ func typesOf(d core.Description) commandTypes {
 const maxDraws = 50
 
 // typed returns arg if it has the type of parameter i of a command, and otherwise draws another.
-func (l *workload) typed(command string, i int, arg any) any {
-	types := l.m.types[command]
+func (m *machine) typed(rng *rand.Rand, command string, i int, arg any) any {
+	types := m.types[command]
 	for n := 0; i < len(types) && n < maxDraws && !accepts(types[i], arg); n++ {
 		if list := types[i].Literals(); len(list) > 0 {
-			return list[l.rng.IntN(len(list))]
+			return list[rng.IntN(len(list))]
 		}
-		arg = pools[l.rng.IntN(len(pools))](l.rng)
+		arg = pools[rng.IntN(len(pools))](rng)
 	}
 	return arg
+}
+
+// admits reports whether a real leader would append a command to the log.
+func (m *machine) admits(command string, args []any) bool {
+	for i, t := range m.types[command] {
+		if i < len(args) && !accepts(t, args[i]) || i >= len(args) && !t.IsOptional() {
+			return false
+		}
+	}
+	return true
 }
 
 // admitted returns the operation for a command, or a query instead of one that a real leader would
 // keep out of the log.
 func (l *workload) admitted(command string, args []any) *sim.Operation {
-	for i, t := range l.m.types[command] {
-		if i < len(args) && !accepts(t, args[i]) || i >= len(args) && !t.IsOptional() {
-			return l.query()
-		}
+	op := &sim.Operation{Name: command, Args: args}
+	if !l.m.admits(command, args) {
+		l.watcher.calls.count(op, &core.Failure{Code: scripting.BadArguments,
+			Message: "the arguments do not have the declared types"})
+		return l.query()
 	}
-	return &sim.Operation{Name: command, Args: args}
+	return op
 }
 
 func accepts(t *valuetype.Type, arg any) bool {

@@ -23,42 +23,45 @@ type machine struct {
 	commands []signature
 	queries  []signature
 	types    commandTypes
+	language uint32
 }
 
 // signature is a command or a query.
 type signature struct {
 	name       string
 	parameters int
+	isVariadic bool
 }
 
 // load reads a script and the workload in its test file. The error is exit.ErrUsage if the script
 // cannot be read, and exit.ErrRefused if it cannot run.
-func load(path string) (*machine, error) {
+func load(path string, language uint32) (*machine, error) {
 	src, err := scripting.ReadSource(path)
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
-	lua, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	lua, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
 	defer lua.Close()
-	install, err := scripting.EncodeInstallIn(src, scripting.NewestLanguage)
+	install, err := scripting.EncodeInstallIn(src, language)
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
-	m := &machine{source: src, size: len(install), types: typesOf(lua.Describe())}
-	for _, name := range lua.Commands() {
-		m.commands = append(m.commands, signature{name, lua.Parameters(name)})
-	}
-	for _, name := range lua.Queries() {
-		m.queries = append(m.queries, signature{name, lua.Parameters(name)})
+	m := &machine{source: src, size: len(install), types: typesOf(lua.Describe()), language: language}
+	for _, f := range lua.Describe().Functions {
+		if s := (signature{f.Name, lua.Parameters(f.Name), f.IsVariadic}); f.IsQuery {
+			m.queries = append(m.queries, s)
+		} else {
+			m.commands = append(m.commands, s)
+		}
 	}
 	beside := luatest.Beside(path)
 	if _, err := os.Stat(beside); errors.Is(err, fs.ErrNotExist) {
 		return m, nil
 	}
-	tests, err := luatest.Load(beside)
+	tests, err := luatest.LoadIn(beside, language)
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
@@ -71,9 +74,8 @@ func load(path string) (*machine, error) {
 // commandBytes is the maximum length of a command that every simulated node accepts.
 const commandBytes = 64 << 10
 
-// configure sets the machine and its workload in the options of a world.
-func (m *machine) configure(o *sim.Options) {
-	o.Script, o.Workload = &m.source, m.workload
+// makeRoom raises the limits of a world so that the script fits into a message.
+func (m *machine) makeRoom(o *sim.Options) {
 	r := &o.Engine.Raft
 	r.MaxMessageBytes = max(r.MaxMessageBytes, m.size+commandBytes)
 	r.MaxUncommittedBytes = max(r.MaxUncommittedBytes, m.size+commandBytes)
@@ -90,15 +92,22 @@ type workload struct {
 	pool    []any                  // arguments of queries
 	session bool                   // commands are sent in sessions, and applied once
 	last    map[int]*sim.Operation // of each client
+	watcher *watcher
 }
 
 // streamCalls is the random stream for calls. It is separate, so that calls do not depend on
 // timing.
 const streamCalls = 0x63616c6c73
 
-// workload starts the workload of a world.
-func (m *machine) workload(w *sim.World) func(*sim.Client) *sim.Operation {
-	l := &workload{m: m, w: w, rng: rand.New(rand.NewPCG(w.Options.Seed, streamCalls))}
+// workload returns a sim.Options.Workload that counts the results of its calls.
+func (m *machine) workload(calls tallies) func(*sim.World) func(*sim.Client) *sim.Operation {
+	return func(w *sim.World) func(*sim.Client) *sim.Operation { return m.start(w, calls).next }
+}
+
+// start starts the workload of a world.
+func (m *machine) start(w *sim.World, calls tallies) *workload {
+	l := &workload{m: m, w: w, rng: rand.New(rand.NewPCG(w.Options.Seed, streamCalls)),
+		watcher: watch(w, calls)}
 	l.queries, l.session, l.last = 10+10*l.rng.IntN(5), l.rng.IntN(2) == 0, map[int]*sim.Operation{}
 	for _, draw := range pools {
 		l.pool = append(l.pool, draw(l.rng))
@@ -106,15 +115,16 @@ func (m *machine) workload(w *sim.World) func(*sim.Client) *sim.Operation {
 	if len(m.queries) == 0 {
 		l.queries = 0
 	}
-	if m.tests == nil {
-		l.mix = l.patterns()
-		return l.next
-	}
 	var err error
-	if l.calls, err = m.tests.Workload(l.rng); err != nil {
+	if m.tests == nil {
+		l.mix, err = l.patterns()
+	} else {
+		l.calls, err = m.tests.Workload(l.rng)
+	}
+	if err != nil {
 		w.Fail(ruleWorkload, "%v", err)
 	}
-	return l.next
+	return l
 }
 
 // ruleWorkload is the rule that is violated if the workload fails.
@@ -126,9 +136,13 @@ func (l *workload) next(c *sim.Client) *sim.Operation {
 	last, op := l.last[c.ID], (*sim.Operation)(nil)
 	if last != nil && last.Fate > sim.Acked && last.ID%2 == 0 && !last.Open {
 		op = &sim.Operation{Name: last.Name, Args: last.Args, Query: last.Query, Level: last.Level,
-			MaxStale: last.MaxStale}
+			MaxStale: last.MaxStale, User: last.User}
+		l.watcher.madeUp[op] = l.watcher.madeUp[last]
 	} else {
 		op = l.draw()
+	}
+	if l.session && op.User != "" && !op.Query { // a session has one user
+		op.Key = fmt.Sprint(len(l.w.History))
 	}
 	if l.session {
 		op = c.InSession(op)
@@ -147,16 +161,20 @@ func (l *workload) draw() *sim.Operation {
 	call, err := l.calls.Next(l.w.Hosts[0].Wall() / 1e6)
 	if err != nil {
 		l.w.Fail(ruleWorkload, "%v", err)
-		return &sim.Operation{Name: "none"} // the world ends
+		return nothing() // the world ends
 	}
 	for _, arg := range call.Args {
 		l.remember(arg)
 	}
 	named := func(s signature) bool { return s.name == call.Command }
+	var op *sim.Operation
 	if !slices.ContainsFunc(l.m.commands, named) && slices.ContainsFunc(l.m.queries, named) {
-		return l.asking(call.Command, call.Args)
+		op = l.asking(call.Command, call.Args)
+	} else {
+		op = l.admitted(call.Command, call.Args)
 	}
-	return l.admitted(call.Command, call.Args)
+	op.User = l.calls.User()
+	return op
 }
 
 // maxPool bounds the arguments in the pool.
@@ -171,16 +189,29 @@ func (l *workload) remember(arg any) {
 	}
 }
 
+// filler is the name of the query that a client asks if it has nothing else. No script has it.
+const filler = "@none"
+
+func nothing() *sim.Operation { return &sim.Operation{Name: filler, Query: true} }
+
 func (l *workload) query() *sim.Operation {
 	if len(l.m.queries) == 0 {
-		return &sim.Operation{Name: "none"} // an unknown query, which fails
+		return nothing()
 	}
 	q := l.m.queries[l.rng.IntN(len(l.m.queries))]
 	args := make([]any, q.parameters)
 	for i := range args {
 		args[i] = l.pool[l.rng.IntN(len(l.pool))]
 	}
-	return l.asking(q.name, args)
+	return l.madeUp(l.asking(q.name, args), q)
+}
+
+// madeUp marks an operation whose arguments the simulator has drawn, if its function takes any.
+func (l *workload) madeUp(op *sim.Operation, f signature) *sim.Operation {
+	if op.Name == f.name {
+		l.watcher.madeUp[op] = f.parameters > 0 || f.isVariadic
+	}
+	return op
 }
 
 func (l *workload) asking(name string, args []any) *sim.Operation {
@@ -189,56 +220,3 @@ func (l *workload) asking(name string, args []any) *sim.Operation {
 	return &sim.Operation{Name: name, Args: args, Query: true,
 		Level: levels[l.rng.IntN(len(levels))], MaxStale: sim.Second / 2}
 }
-
-// pattern is a command with the kinds of its arguments in most calls of one world. With arguments
-// of any kind, few calls would relate to earlier ones.
-type pattern struct {
-	signature
-	pools []int // of each argument
-}
-
-// patterns draws the commands of a world and the kinds of their arguments.
-func (l *workload) patterns() (mix []pattern) {
-	for _, c := range l.m.commands {
-		weight := l.rng.IntN(4) // 0 omits the command, unless it is the first
-		if len(mix) == 0 {
-			weight++
-		}
-		for range weight {
-			h := pattern{signature: c}
-			for range c.parameters {
-				h.pools = append(h.pools, l.rng.IntN(len(pools)))
-			}
-			mix = append(mix, h)
-		}
-	}
-	return mix
-}
-
-// generated draws a command from the signatures.
-func (l *workload) generated() *sim.Operation {
-	h := l.mix[l.rng.IntN(len(l.mix))]
-	args := make([]any, h.parameters)
-	for i, pool := range h.pools {
-		if l.rng.IntN(20) == 0 {
-			pool = l.rng.IntN(len(pools))
-		}
-		args[i] = l.typed(h.name, i, pools[pool](l.rng))
-	}
-	return l.admitted(h.name, args)
-}
-
-// pools draw from few values, so that operations concern the same keys.
-var pools = []func(*rand.Rand) any{
-	word, word, word,
-	number, number, number,
-	func(rng *rand.Rand) any { return int64(rng.Uint64() >> (11 + rng.UintN(53))) },
-	func(rng *rand.Rand) any { return rng.IntN(2) == 0 },
-	func(rng *rand.Rand) any { return []any{word(rng), number(rng)}[:rng.IntN(3)] },
-	func(rng *rand.Rand) any { return map[string]any{fmt.Sprint(word(rng)): number(rng)} },
-	func(*rand.Rand) any { return nil },
-}
-
-func word(rng *rand.Rand) any { return string(rune('a' + rng.IntN(4))) }
-
-func number(rng *rand.Rand) any { return rng.IntN(11) - 1 }

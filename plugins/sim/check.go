@@ -30,6 +30,7 @@ func Checkers(w *World) []Observer {
 		newReplayChecker(applied),
 		newInvariantChecker(s.w),
 		newScriptChecker(applied),
+		newCollectionsChecker(applied),
 		newResourcesChecker(s),
 	}
 }

@@ -2,8 +2,12 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // appliedChecker checks that all hosts apply the same entries with the same results (Raft §5.4.3,
@@ -20,6 +24,16 @@ type appliedChecker struct {
 type appliedEntry struct {
 	entry  core.Entry // zero: not seen, or not a command
 	result core.Result
+	user   string
+}
+
+// applyTo applies the entry to a machine.
+func (a *appliedEntry) applyTo(m *scripting.Machine) (core.Result, error) {
+	results, err := m.ApplyAs(nil, []core.Entry{a.entry}, []string{a.user})
+	if err != nil {
+		return core.Result{}, fmt.Errorf("apply entry %d: %w", a.entry.Index, err)
+	}
+	return results[0], nil
 }
 
 func newAppliedChecker(s *oracle) *appliedChecker {
@@ -36,7 +50,11 @@ func (c *appliedChecker) Restored(h *Host) { delete(c.last, h.ID) }
 func (c *appliedChecker) Applied(h *Host, entries []core.Entry, results []core.Result) {
 	for i := range entries {
 		c.checkOrder(h, &entries[i])
-		c.checkEntry(h, &entries[i], &results[i])
+		user := ""
+		if h.users != nil {
+			user = h.users[i]
+		}
+		c.checkEntry(h, &entries[i], &results[i], user)
 		c.last[h.ID] = entries[i].Index
 	}
 }
@@ -56,15 +74,15 @@ func (c *appliedChecker) checkOrder(h *Host, e *core.Entry) {
 	}
 }
 
-func (c *appliedChecker) checkEntry(h *Host, e *core.Entry, r *core.Result) {
+func (c *appliedChecker) checkEntry(h *Host, e *core.Entry, r *core.Result, user string) {
 	for core.Index(len(c.entries)) <= e.Index {
 		c.entries = append(c.entries, appliedEntry{})
 	}
 	was := &c.entries[e.Index]
 	switch {
 	case was.entry.Index == 0:
-		*was = appliedEntry{*e, *r}
-	case was.entry.Position != e.Position, was.entry.Time != e.Time,
+		*was = appliedEntry{*e, *r, user}
+	case was.entry.Position != e.Position, was.entry.Time != e.Time, was.user != user,
 		!bytes.Equal(was.entry.Data, e.Data):
 		c.s.w.Fail("state machine safety", "host %d applies %v %x, elsewhere %v %x was applied",
 			h.ID, e.Position, e.Data, was.entry.Position, was.entry.Data)
@@ -80,6 +98,26 @@ func (c *appliedChecker) at(i core.Index) *appliedEntry {
 		return nil
 	}
 	return &c.entries[i]
+}
+
+// replay calls apply with each applied entry, and ask with each answered query as soon as the
+// entries up to the index in its answer have been passed.
+func (c *appliedChecker) replay(apply func(*appliedEntry), ask func(*Operation)) {
+	queries := slices.DeleteFunc(slices.Clone(c.s.w.History), func(op *Operation) bool {
+		return !op.Query || op.Fate != Acked
+	})
+	slices.SortStableFunc(queries, func(a, b *Operation) int {
+		return cmp.Compare(a.Reply.Index, b.Reply.Index)
+	})
+	for i := range c.entries {
+		if a := &c.entries[i]; a.entry.Index != 0 {
+			apply(a)
+		}
+		for len(queries) > 0 && (queries[0].Reply.Index <= core.Index(i) || i == len(c.entries)-1) {
+			ask(queries[0])
+			queries = queries[1:]
+		}
+	}
 }
 
 func sameResult(a, b *core.Result) bool {

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -16,10 +17,41 @@ type onceChecker struct {
 
 func newOnceChecker(a *appliedChecker) Observer { return &onceChecker{applied: a} }
 
-// commandCount counts equal commands.
+// commandCount counts equal commands. Those with the same key count as one.
 type commandCount struct {
 	op                    *Operation // one of them
 	acked, maybe, applied int
+	keys                  map[string]Fate // the most certain fate of each
+	expired               int             // applications more than session.KeyTime after the first
+	first                 int64           // the time of the first application
+}
+
+func (n *commandCount) add(op *Operation) {
+	was := n.keys[op.Key]
+	switch {
+	case was == Acked:
+	case op.Fate == Acked:
+		if n.acked++; was == Unknown {
+			n.maybe--
+		}
+		was = Acked
+	case op.mayHaveRun() && was != Unknown:
+		n.maybe, was = n.maybe+1, Unknown
+	}
+	if op.Key != "" {
+		if n.keys == nil {
+			n.keys = map[string]Fate{}
+		}
+		n.keys[op.Key] = was
+	}
+}
+
+func (n *commandCount) addApplied(time int64) {
+	if n.applied++; n.applied == 1 {
+		n.first = time
+	} else if n.keys != nil && time-n.first > session.KeyTime {
+		n.expired++
+	}
 }
 
 // Checkpoint implements Observer.
@@ -35,24 +67,19 @@ func (c *onceChecker) Checkpoint() {
 			n = &commandCount{op: op}
 			counts[string(op.Data)], order = n, append(order, n)
 		}
-		switch {
-		case op.Fate == Acked:
-			n.acked++
-		case op.mayHaveRun():
-			n.maybe++
-		}
+		n.add(op)
 	}
 	for i := range c.applied.entries {
 		a := &c.applied.entries[i]
 		if n := counts[string(a.entry.Data)]; n != nil {
-			n.applied++
+			n.addApplied(a.entry.Time)
 		} else if a.entry.Index != 0 && !isInternal(a.entry.Data) {
 			w.Fail("exactly once", "%x was applied at index %d, and nobody asked for it",
 				a.entry.Data, a.entry.Index)
 		}
 	}
 	for _, n := range order {
-		if n.applied < n.acked || n.applied > n.acked+n.maybe {
+		if n.applied < n.acked || n.applied > n.acked+n.maybe+n.expired {
 			w.Fail("exactly once", "%s %v was applied %d times: %d acknowledged, %d of unknown outcome",
 				n.op.Name, n.op.Args, n.applied, n.acked, n.maybe)
 		}

@@ -83,11 +83,7 @@ func (c *readsChecker) step(a *appliedEntry) {
 		return
 	}
 	now, want := asked.apply(c.at(asked.key, a.entry.Index))
-	got := string(a.result.Value)
-	if a.result.Failure != nil {
-		got = "!" + a.result.Failure.Code
-	}
-	if got != want {
+	if got := answerOf(&a.result); got != want {
 		c.applied.s.w.Fail("reads", "%s %v at index %d: got %x, want %x",
 			asked.name, asked.args, a.entry.Index, got, want)
 	}

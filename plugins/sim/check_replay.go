@@ -50,18 +50,18 @@ func (c *replayChecker) replay() (err error) {
 			return err
 		}
 	}
-	var results []core.Result
 	for ; c.next < len(c.applied.entries); c.next++ {
 		a := &c.applied.entries[c.next]
 		if a.entry.Index == 0 {
 			continue
 		}
-		if results, err = c.twin.Apply(results[:0], []core.Entry{a.entry}); err != nil {
+		result, err := a.applyTo(c.twin)
+		if err != nil {
 			return err
 		}
-		if !sameResult(&results[0], &a.result) {
+		if !sameResult(&result, &a.result) {
 			c.applied.s.w.Fail("replayed equals restored", "%v comes to %x %v, it came to %x %v",
-				a.entry.Position, results[0].Value, results[0].Failure, a.result.Value, a.result.Failure)
+				a.entry.Position, result.Value, result.Failure, a.result.Value, a.result.Failure)
 		}
 	}
 	return nil

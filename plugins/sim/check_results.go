@@ -17,8 +17,8 @@ func (c *resultsChecker) Ended(op *Operation) {
 		return
 	}
 	w, a := c.applied.s.w, c.applied.at(op.Reply.Index)
-	for i := op.Reply.Index; op.tries > 0 && i > 0 && !answers(a, op); i-- {
-		a = c.applied.at(i) // the session has answered a retry with the result of the first attempt
+	for i := op.Reply.Index; (op.tries > 0 || op.Key != "") && i > 0 && !answers(a, op); i-- {
+		a = c.applied.at(i) // a session or a key has answered with the result of the first attempt
 	}
 	switch {
 	case a == nil:
@@ -31,6 +31,12 @@ func (c *resultsChecker) Ended(op *Operation) {
 		w.Fail("results", "%s %v came to %x %v at index %d, its client was told %x %v", op.Name, op.Args,
 			a.result.Value, a.result.Failure, op.Reply.Index, op.Reply.Result.Value,
 			op.Reply.Result.Failure)
+	case op.Key != "" && a.entry.Index < op.Reply.Index:
+		w.countFeature(featureRemembered)
+	case op.Key != "":
+		w.countFeature(featureKeyed)
+	case op.User != "":
+		w.countFeature(featureUser)
 	}
 }
 
@@ -39,7 +45,7 @@ func answers(a *appliedEntry, op *Operation) bool {
 	return isCommandOf(a, op) && sameResult(&a.result, &op.Reply.Result)
 }
 
-// isCommandOf reports whether a is the command of the operation.
+// isCommandOf reports whether a is the command of the operation, with its user.
 func isCommandOf(a *appliedEntry, op *Operation) bool {
-	return a != nil && bytes.Equal(a.entry.Data, op.Data)
+	return a != nil && bytes.Equal(a.entry.Data, op.Data) && a.user == op.User
 }

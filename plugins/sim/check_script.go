@@ -1,9 +1,6 @@
 package sim
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -58,7 +55,8 @@ func (c *invariantChecker) check(h *Host) {
 }
 
 // scriptChecker checks the queries of any script: an answer must equal that of a replay of the log
-// up to the index in the answer. readsChecker does this for Registers.
+// up to the index in the answer, unless it depends on the clock of its host. readsChecker does this
+// for Registers.
 type scriptChecker struct {
 	Bystander
 	applied *appliedChecker
@@ -73,43 +71,23 @@ func (c *scriptChecker) Checkpoint() {
 		return
 	}
 	twin, err := scripting.NewEmpty(w.source, scripting.Config{Readers: 1})
-	if err == nil {
-		err = c.replay(twin)
-		twin.Close()
-	}
 	if err != nil {
 		w.Fail("queries", "replay: %v", err)
+		return
 	}
-}
-
-func (c *scriptChecker) replay(twin *scripting.Machine) error {
-	w := c.applied.s.w
-	queries := slices.DeleteFunc(slices.Clone(w.History), func(op *Operation) bool {
-		return !op.Query || op.Fate != Acked
-	})
-	slices.SortStableFunc(queries, func(a, b *Operation) int {
-		return int(a.Reply.Index) - int(b.Reply.Index)
-	})
-	for i := range c.applied.entries {
-		a := &c.applied.entries[i]
-		if a.entry.Index != 0 {
-			if _, err := twin.Apply(nil, []core.Entry{a.entry}); err != nil {
-				return fmt.Errorf("apply entry %d: %w", i, err)
-			}
+	defer twin.Close()
+	readClock := false
+	twin.UseClock(func() int64 { readClock = true; return 0 })
+	c.applied.replay(func(a *appliedEntry) {
+		if _, err := a.applyTo(twin); err != nil {
+			w.Fail("queries", "replay: %v", err)
 		}
-		for len(queries) > 0 && (queries[0].Reply.Index <= core.Index(i) ||
-			i == len(c.applied.entries)-1) {
-			c.ask(twin, queries[0])
-			queries = queries[1:]
+	}, func(op *Operation) {
+		readClock = false
+		if want := twin.QueryAs(op.Data, op.User); !readClock && !sameResult(&op.Reply.Result, &want) {
+			w.Fail("queries", "%s %v at host %d, %v: got %x %v, want %x %v as of index %d",
+				op.Name, op.Args, op.Host, op.Level, op.Reply.Result.Value, op.Reply.Result.Failure,
+				want.Value, want.Failure, op.Reply.Index)
 		}
-	}
-	return nil
-}
-
-func (c *scriptChecker) ask(twin *scripting.Machine, op *Operation) {
-	if want := twin.Query(op.Data); !sameResult(&op.Reply.Result, &want) {
-		c.applied.s.w.Fail("queries", "%s %v at host %d, %v: got %x %v, want %x %v as of index %d",
-			op.Name, op.Args, op.Host, op.Level, op.Reply.Result.Value, op.Reply.Result.Failure,
-			want.Value, want.Failure, op.Reply.Index)
-	}
+	})
 }

@@ -20,6 +20,7 @@ type Client struct {
 	session, sequence uint64
 	seen              map[string]any // the last values that the client has read
 	newest            core.Index     // the greatest index in an answer
+	withKey           []*Operation   // the commands for which a key was made
 	// Next draws the next operation. If it returns nil, the client pauses again.
 	Next func(c *Client) *Operation
 	// Wait draws the pause between operations. Patience is the timeout of an operation.
@@ -102,6 +103,9 @@ func (c *Client) recordReply(op *Operation) {
 func (w *World) Ask(op *Operation, then func()) {
 	op.ID, op.Call = uint64(len(w.History)+1), w.now
 	w.History = append(w.History, op)
+	if op.User == "" && w.policy != 0 {
+		op.User = w.userOf(op.Client)
+	}
 	if op.Data == nil {
 		data, err := scripting.EncodeCall(op.Name, op.Args...)
 		if err != nil {
@@ -118,7 +122,17 @@ func (w *World) submit(op *Operation, then func()) {
 	h := w.Host(op.Host)
 	op.clock = h.Now()
 	op.waits = op.AtLeast > 0 && h.Up() && h.Status().AppliedIndex < op.AtLeast
-	h.Submit(op.request(&operationCaller{w, op, then}))
+	w.send(op)
+}
+
+// send passes the request for an operation to its host.
+func (w *World) send(op *Operation) {
+	q, err := op.request(&operationCaller{w, op, op.then})
+	if err != nil {
+		w.Fail("workload", "encode %s%v: %v", op.Name, op.Args, err)
+		return
+	}
+	w.Host(op.Host).Submit(w.stamped(q, op.User))
 }
 
 // operationCaller receives the reply to an operation.
@@ -182,7 +196,7 @@ func (w *World) ended(op *Operation) {
 
 // Install sends the script to the leader until a machine has it.
 func (w *World) Install(limit core.Instant) error {
-	data, err := scripting.EncodeInstallIn(w.source, scripting.OldestLanguage)
+	data, err := scripting.EncodeInstallIn(w.source, w.Options.Language)
 	if err != nil {
 		return fmt.Errorf("encode script: %w", err)
 	}

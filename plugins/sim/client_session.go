@@ -9,10 +9,10 @@ import (
 const maxTries = 100
 
 // InSession adds a command to the client's session. Without a session it returns an operation that
-// opens one.
+// opens one. It leaves queries and commands with a key as they are.
 func (c *Client) InSession(op *Operation) *Operation {
 	switch {
-	case op.Query:
+	case op.Query, op.Key != "":
 		return op
 	case c.session == 0:
 		return &Operation{Name: "@open", Open: true, Data: []byte{byte(session.OpOpen), 0, 0, 0}}
@@ -38,7 +38,7 @@ func (c *Client) updateSession(op *Operation) {
 }
 
 // request returns the request for a host.
-func (o *Operation) request(caller core.Caller) core.Request {
+func (o *Operation) request(caller core.Caller) (core.Request, error) {
 	q := core.Request{Group: core.DefaultGroup, Kind: core.RequestCommand, Data: o.Data,
 		Token: o.ID, Caller: caller}
 	switch {
@@ -53,21 +53,25 @@ func (o *Operation) request(caller core.Caller) core.Request {
 		}
 		data, _ := h.AppendBinary(nil) // the error is always nil
 		q.Kind, q.Data = core.RequestSession, append(data, o.Data...)
+	case o.Key != "":
+		data, err := core.CommandKey{Key: o.Key}.AppendBinary(nil)
+		q.Kind, q.Data = core.RequestKeyed, append(data, o.Data...)
+		return q, err
 	}
-	return q
+	return q, nil
 }
 
-// retry sends a command of a session again, to a random host, and reports whether it does. The
-// session executes it once.
+// retry sends a command with a session or a key again, to a random host, and reports whether it
+// does. The command is executed once.
 func (w *World) retry(op *Operation, delay core.Instant) bool {
-	if op.Session == 0 || op.tries >= maxTries {
+	if op.Session == 0 && op.Key == "" || op.tries >= maxTries {
 		return false
 	}
 	op.tries++
 	w.After(delay, func() {
 		if op.Fate == Pending {
 			op.Host = core.NodeID(1 + w.workload.IntN(len(w.Hosts)))
-			w.Host(op.Host).Submit(op.request(&operationCaller{w, op, op.then}))
+			w.send(op)
 		}
 	})
 	return true

@@ -10,6 +10,8 @@ import (
 type Coverage struct {
 	Faults [faultKinds]uint64 // number of faults that had an effect, by FaultKind
 	States [states]uint64     // number of rare states, by State
+
+	features [features]uint64 // number of uses, by feature
 }
 
 // Add adds the counts of another run.
@@ -19,6 +21,9 @@ func (c *Coverage) Add(o *Coverage) {
 	}
 	for i, n := range o.States {
 		c.States[i] += n
+	}
+	for i, n := range o.features {
+		c.features[i] += n
 	}
 }
 
@@ -38,7 +43,8 @@ func (c *Coverage) Missing() []string {
 	return names
 }
 
-// String returns a table with one line for each fault and state.
+// String returns a table with one line for each fault and state, and for each feature of the
+// machines that the clients use.
 func (c *Coverage) String() string {
 	var b strings.Builder
 	for k := FaultKind(1); k < faultKinds; k++ {
@@ -46,6 +52,9 @@ func (c *Coverage) String() string {
 	}
 	for s := range State(states) {
 		fmt.Fprintf(&b, "%10d  %v\n", c.States[s], s)
+	}
+	for f, n := range c.features {
+		fmt.Fprintf(&b, "%10d  %s\n", n, featureNames[f])
 	}
 	return b.String()
 }

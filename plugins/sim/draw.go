@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // drawer draws options and faults from a random stream.
@@ -18,7 +19,9 @@ type drawer struct {
 }
 
 // Draw returns base with every zero field drawn from the seed: the size of the cluster, its
-// configuration, and the length of the run.
+// configuration, and the length of the run. Unless base has a Script, it also draws the version of
+// the language. Unless base has a Workload either, half of the worlds after version 5 get a machine
+// with all kinds of collection, whose clients have users and keys.
 func Draw(seed uint64, base Options) Options {
 	o := base
 	o.Seed = seed
@@ -50,7 +53,37 @@ func Draw(seed uint64, base Options) Options {
 	// A stream of its own leaves the other options of a seed as they were before Votes existed.
 	votes := []Votes{VotesOfNodes, VotesOfDisks, VotesOfDisks, VotesChange}
 	pick(&o.Votes, votes[rand.New(rand.NewPCG(seed, streamVotes)).IntN(len(votes))])
+	drawMachine(&o, base)
 	return o
+}
+
+// scriptRoom is what a message needs beside the script that it installs, in bytes.
+const scriptRoom = 2 << 10
+
+// drawMachine draws the language and the machine, from a stream of their own. With
+// scripting.OldestLanguage in base, a seed is the world that it was before they were drawn.
+func drawMachine(o *Options, base Options) {
+	if base.Script != nil {
+		pick(&o.Language, scripting.NewestLanguage)
+		return
+	}
+	rng := rand.New(rand.NewPCG(o.Seed, streamMachine))
+	language := uint32(scripting.NewestLanguage)
+	if rng.IntN(2) == 0 {
+		language = scripting.OldestLanguage + rng.Uint32N(language-scripting.OldestLanguage)
+	}
+	pick(&o.Language, language)
+	if o.Language == scripting.OldestLanguage || base.Workload != nil || rng.IntN(2) == 0 {
+		return
+	}
+	o.Script = new(collectionsIn(1))
+	r, room := &o.Engine.Raft, len(o.Script.Text)+scriptRoom
+	if r.MaxMessageBytes > 0 { // otherwise the default, which is large
+		r.MaxMessageBytes = max(r.MaxMessageBytes, room)
+	}
+	if r.MaxUncommittedBytes > 0 {
+		r.MaxUncommittedBytes = max(r.MaxUncommittedBytes, room)
+	}
 }
 
 // pick sets an option that is zero.
@@ -61,16 +94,21 @@ func pick[T comparable](option *T, drawn T) {
 	}
 }
 
-// String prints all options except Script and Schedule.
+// String prints all options except Workload and Schedule, and of Script the name.
 func (o Options) String() string {
 	r, e := &o.Engine.Raft, &o.Engine
+	script := ""
+	if o.Script != nil {
+		script = " script=" + o.Script.Name
+	}
 	return fmt.Sprintf("seed=%d nodes=%d clients=%d wait=%.3fs span=%.3fs segment=%d chunk=%d "+
 		"election=%d heartbeat=%d snapshot=%d tail=%d forward=%d digest=%d/%d message=%d "+
-		"inflight=%d uncommitted=%d apply=%d cache=%d drift=%d votes=%d",
+		"inflight=%d uncommitted=%d apply=%d cache=%d drift=%d votes=%d language=%d%s",
 		o.Seed, o.Nodes, o.Clients, seconds(o.Wait), seconds(o.Span), o.SegmentBytes, o.ChunkBytes,
 		r.ElectionTicks, r.HeartbeatTicks, e.SnapshotEntries, e.TailEntries, e.ForwardTicks,
 		e.DigestEvery, e.DigestTicks, r.MaxMessageBytes, r.MaxInflight, r.MaxUncommittedBytes,
-		r.MaxApplyBytes, r.CacheBytes, e.ClockDriftPPM, o.Votes)
+		r.MaxApplyBytes, r.CacheBytes, e.ClockDriftPPM, o.Votes,
+		o.Language, script)
 }
 
 // Schedule is a list of faults in the order of their start.

@@ -18,15 +18,20 @@ type Operation struct {
 	// Session and Sequence identify a command of a session. It is sent again, to any host, until there
 	// is an answer, and executed once.
 	Session, Sequence uint64
-	Host              core.NodeID // the last host that received it
-	Call              core.Instant
-	Return            core.Instant // zero: not answered
-	Reply             core.Reply
-	Fate              Fate
-	tries             int          // number of retries
-	waits             bool         // the host had not applied AtLeast when it received the operation
-	clock             core.Instant // of the host when it received the operation
-	then              func()
+	// Key is the key of a command without a session. Such a command is sent again in the same way.
+	Key string
+	// User is the result of ctx.user(). Default: none, or while access control is on, the user of the
+	// client.
+	User   string
+	Host   core.NodeID // the last host that received it
+	Call   core.Instant
+	Return core.Instant // zero: not answered
+	Reply  core.Reply
+	Fate   Fate
+	tries  int          // number of retries
+	waits  bool         // the host had not applied AtLeast when it received the operation
+	clock  core.Instant // of the host when it received the operation
+	then   func()
 }
 
 // Fate is what a client knows about the execution of an operation.
@@ -44,11 +49,13 @@ const (
 func (o *Operation) mayHaveRun() bool { return o.Fate == Pending || o.Fate == Unknown }
 
 // answer returns the answer in the form of a registerModel.
-func (o *Operation) answer() string {
-	if f := o.Reply.Result.Failure; f != nil {
-		return "!" + f.Code
+func (o *Operation) answer() string { return answerOf(&o.Reply.Result) }
+
+func answerOf(r *core.Result) string {
+	if r.Failure != nil {
+		return "!" + r.Failure.Code
 	}
-	return string(o.Reply.Result.Value)
+	return string(r.Value)
 }
 
 // History has all operations of a run in the order of their calls.

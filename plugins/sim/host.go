@@ -26,6 +26,7 @@ type Host struct {
 	handler          *node.Handler     // nil while down
 	status           *core.GroupStatus // cached by Status; nil: not cached
 	store            core.Store        // of the newest incarnation
+	users            []string          // of the entries during Observer.Applied; nil: they have none
 	inspecting       bool              // a checker reads the disk; faults do not apply
 	incarnation      uint32
 	events           engine.Events
@@ -120,6 +121,7 @@ func (h *Host) open() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("make machine: %w", err), store.Close())
 	}
+	lua.UseClock(h.Wall)
 	settings := h.w.Options.Engine
 	settings.Node, settings.Incarnation = h.ID, h.incarnation
 	settings.Raft.Seed = h.w.schedule.Uint64()

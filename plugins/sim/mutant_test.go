@@ -4,17 +4,27 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 var until = flag.Int("sim.until", 0, "run seeds from 1 on until one fails, so many at most")
 
 // TestUntilCaught runs seeds until a checker reports a violation. The command mutants runs it with
-// a fault in production code.
+// a fault in production code. Each seed runs with the registers in version 5 of the language, so
+// that new operations do not change the worlds that notice faults of consensus, and again if it
+// draws the machine with collections.
 func TestUntilCaught(t *testing.T) {
 	for n := 1; n <= *until; n++ {
 		fmt.Println("run", n) // before the run, which may panic
-		if o := Run(Draw(uint64(n), Options{})); o.Failed() {
-			t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
+		worlds := []Options{Draw(uint64(n), Options{Language: scripting.OldestLanguage})}
+		if drawn := Draw(uint64(n), Options{}); drawn.Script != nil {
+			worlds = append(worlds, drawn)
+		}
+		for _, world := range worlds {
+			if o := Run(world); o.Failed() {
+				t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
+			}
 		}
 	}
 }

@@ -38,6 +38,9 @@ type Options struct {
 	Workload func(w *World) func(c *Client) *Operation
 	// Script is the machine. Default: the key-value machine in New, Registers in Run.
 	Script *scripting.Source
+	// Language is the version of the language that Script is installed in. Default
+	// scripting.NewestLanguage.
+	Language uint32
 }
 
 // Votes selects whether a vote belongs to a node or to its disk: see core.Membership.Placed.
@@ -58,6 +61,7 @@ func (o Options) withDefaults() Options {
 	o.ChunkBytes = cmp.Or(o.ChunkBytes, 1<<10)
 	o.Span = cmp.Or(o.Span, 20*Second)
 	o.Votes = cmp.Or(o.Votes, VotesOfNodes)
+	o.Language = cmp.Or(o.Language, scripting.NewestLanguage)
 	e := &o.Engine
 	e.TailEntries = cmp.Or(e.TailEntries, 5)
 	e.SnapshotEntries = cmp.Or(e.SnapshotEntries, 100)

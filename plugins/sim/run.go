@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // Outcome is the result of a run.
@@ -61,6 +62,14 @@ func (w *World) watch(extra ...Observer) {
 func (w *World) play() error {
 	if err := w.Install(Minute); err != nil {
 		return err
+	}
+	if id, ok := w.Leader().Machine.Running(); ok {
+		w.countFeature(featureLanguage5 + feature(id.Language-scripting.OldestLanguage))
+	}
+	if w.hasCollections {
+		if err := w.enableAccess(); err != nil {
+			return err
+		}
 	}
 	workload := w.Options.Workload
 	if workload == nil {

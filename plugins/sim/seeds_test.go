@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 var (
@@ -14,13 +16,16 @@ var (
 	minutes = flag.Float64("sim.minutes", 0, "run seeds for so long, instead of a number of them")
 	once    = flag.Bool("sim.once", false, "run each seed once, and not a second time to compare")
 	shrink  = flag.Bool("sim.shrink", false, "shrink the schedule of a seed that fails")
+
+	language = flag.Uint("sim.language", 0, "with -sim.first, the version of the language; 0: by seed")
 )
 
 // fixed is the number of seeds, from 101 on, that run in every test of the package.
 const fixed = 6
 
 // kept has seeds that have failed once, with the reason. A change of what is drawn changes the runs
-// of all seeds, so each fault also has a scenario, a transcript or a mutant.
+// of all seeds, so each fault also has a scenario, a transcript or a mutant. These seeds run in
+// version 5 of the language, as they did then.
 var kept = []struct {
 	seed uint64
 	why  string
@@ -49,15 +54,15 @@ func TestSeeds(t *testing.T) {
 	var total Coverage
 	for _, k := range kept {
 		t.Logf("seed %d is kept: %s", k.seed, k.why)
-		runSeed(t, k.seed, true, &total)
+		runSeed(t, Draw(k.seed, Options{Language: scripting.OldestLanguage}), true, &total)
 	}
 	for seed := range uint64(fixed) {
-		runSeed(t, 101+seed, *once, &total)
+		runSeed(t, Draw(101+seed, Options{}), *once, &total)
 	}
 	fresh := uint64(time.Now().UnixNano()) >> 10
 	t.Logf("fresh seeds from %d on", fresh)
 	for i := range uint64(number()) {
-		runSeed(t, fresh+i, *once, &total)
+		runSeed(t, Draw(fresh+i, Options{}), *once, &total)
 	}
 }
 
@@ -85,7 +90,7 @@ func runRange(t *testing.T, seed uint64) {
 		return n < number()
 	}
 	for ; goOn(); n++ {
-		o := runSeed(t, seed+uint64(n), *once, &total)
+		o := runSeed(t, Draw(seed+uint64(n), Options{Language: uint32(*language)}), *once, &total)
 		virtual += seconds(o.Report.Virtual)
 		events += o.Report.Events
 		if o.Failed() {
@@ -98,26 +103,26 @@ func runRange(t *testing.T, seed uint64) {
 	t.Logf("\n%v", &total)
 }
 
-// runSeed runs a seed, and unless once is set, runs it again and compares the traces.
-func runSeed(t *testing.T, seed uint64, once bool, total *Coverage) *Outcome {
+// runSeed runs a drawn world, and unless once is set, runs it again and compares the traces.
+func runSeed(t *testing.T, drawn Options, once bool, total *Coverage) *Outcome {
 	t.Helper()
-	o := Run(Draw(seed, Options{}))
-	t.Logf("seed %d: %d hosts, %.0f s, %+v", seed, o.Options.Nodes, seconds(o.Report.Virtual),
-		o.Report)
+	o, seed := Run(drawn), drawn.Seed
+	t.Logf("seed %d: %d hosts, %s in language %d, %.0f s, %+v", seed, o.Options.Nodes,
+		o.Options.Script.Name, o.Options.Language, seconds(o.Report.Virtual), o.Report)
 	total.Add(&o.Coverage)
 	if o.Failed() {
 		small := o
 		if *shrink {
 			small = Shrink(o, func(p Options) *Outcome { return Run(p) })
 		}
-		t.Errorf("%v\nto see it again: go test ./plugins/sim -run TestSeeds -sim.first %d -sim.seeds 1",
-			small, seed)
+		t.Errorf("%v\nto see it again: go test ./plugins/sim -run TestSeeds -sim.first %d -sim.seeds 1 "+
+			"-sim.language %d", small, seed, drawn.Language)
 		return o
 	}
 	if once {
 		return o
 	}
-	if again := Run(Draw(seed, Options{})); again.Trace != o.Trace {
+	if again := Run(drawn); again.Trace != o.Trace {
 		t.Errorf("seed %d: got trace %x, then %x", seed, o.Trace, again.Trace)
 	}
 	return o

@@ -36,15 +36,24 @@ type watchedMachine struct {
 func (m *watchedMachine) Apply(
 	dst []core.Result, entries []core.Entry,
 ) ([]core.Result, error) {
+	return m.ApplyAs(dst, entries, nil)
+}
+
+// ApplyAs implements core.UserApplier.
+func (m *watchedMachine) ApplyAs(
+	dst []core.Result, entries []core.Entry, users []string,
+) ([]core.Result, error) {
 	before := len(dst)
-	dst, err := m.Machine.Apply(dst, entries)
+	dst, err := m.Machine.ApplyAs(dst, entries, users)
 	if err == nil {
 		w, results := m.h.w, dst[before:]
 		for i := range results {
 			sum := crc32.ChecksumIEEE(results[i].Value)
 			w.record(traceApply, m.h.ID, uint64(entries[i].Index)<<32|uint64(sum))
 		}
+		m.h.users = users
 		w.tell(func(o Observer) { o.Applied(m.h, entries, results) })
+		m.h.users = nil
 	}
 	return dst, err
 }

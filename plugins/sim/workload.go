@@ -5,7 +5,7 @@ import (
 	_ "embed" // for the machine that clients use
 	"fmt"
 	"math/rand/v2"
-	"strings"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -22,13 +22,17 @@ func Registers() scripting.Source {
 
 // registers reports whether the machine is one that registerModel describes.
 func (w *World) registers() bool {
-	return w.Options.Script == nil || bytes.Equal(w.source.Text, registersLua)
+	return w.Options.Script == nil || w.hasCollections || bytes.Equal(w.source.Text, registersLua)
 }
 
 // DefaultWorkload draws operations on Registers. The mix of keys and operations is drawn once for
-// each world.
+// each world. If Draw has chosen the machine with collections, it draws operations on these too.
 func DefaultWorkload(w *World) func(c *Client) *Operation {
-	m := drawMix(w.workload)
+	kinds := operationKinds
+	if w.hasCollections {
+		kinds = slices.Concat(kinds, collectionKinds)
+	}
+	m := drawMix(w.workload, kinds)
 	return func(c *Client) *Operation { return m.next(c) }
 }
 
@@ -37,7 +41,8 @@ type mix struct {
 	keys    int     // number of keys of each sort
 	hot     float64 // probability that an operation uses the first key
 	session bool    // commands are part of sessions
-	weights []int   // of operationKinds
+	kinds   []operationKind
+	weights []int // of kinds
 	sum     int
 }
 
@@ -92,10 +97,10 @@ var operationKinds = []operationKind{
 	{most: 2, make: push}, {most: 1, make: rollback},
 }
 
-func drawMix(rng *rand.Rand) *mix {
+func drawMix(rng *rand.Rand, kinds []operationKind) *mix {
 	m := &mix{keys: 1 + rng.IntN(6), hot: rng.Float64() * rng.Float64(),
-		session: rng.IntN(2) == 0}
-	for _, a := range operationKinds {
+		session: rng.IntN(2) == 0, kinds: kinds}
+	for _, a := range kinds {
 		weight := 0
 		if a.always || rng.IntN(2) == 0 {
 			weight = 1 + rng.IntN(a.most)
@@ -114,7 +119,7 @@ func (m *mix) next(c *Client) *Operation {
 	if last != nil && last.Fate > Acked && !m.session && !c.again && rng.IntN(2) == 0 {
 		c.again = true
 		return &Operation{Name: last.Name, Args: last.Args, Data: last.Data, Query: last.Query,
-			Level: last.Level, AtLeast: last.AtLeast, MaxStale: last.MaxStale}
+			Level: last.Level, AtLeast: last.AtLeast, MaxStale: last.MaxStale, Key: last.Key}
 	}
 	c.again = false
 	n, i := rng.IntN(m.sum), 0
@@ -122,7 +127,7 @@ func (m *mix) next(c *Client) *Operation {
 		n -= m.weights[i]
 		i++
 	}
-	op := operationKinds[i].make(m, c)
+	op := m.kinds[i].make(m, c)
 	if m.session {
 		return c.InSession(op)
 	}
@@ -159,17 +164,23 @@ func failingCommand(name string) func(*mix, *Client) *Operation {
 	}
 }
 
-// push returns an upgrade to the next version of the running script, in one of the two versions of
-// the language.
+// push returns an upgrade to the next version of the running script. Every other version asks for
+// the oldest language, which keeps the one that runs, and the others for a later one.
 func push(m *mix, c *Client) *Operation {
 	running, ok := c.running()
 	if !ok {
 		return failingCommand("nonsense")(m, c)
 	}
 	src := Registers()
-	line := fmt.Sprintf("version = %d, --", running.Version+1)
-	src.Text = []byte(strings.Replace(string(src.Text), "version = ", line, 1))
-	language := scripting.OldestLanguage + uint32(running.Version)%2
+	src.Text = withVersion(src.Text, running.Version+1)
+	if c.w.hasCollections {
+		src = collectionsIn(running.Version + 1)
+	}
+	language := uint32(scripting.OldestLanguage)
+	if running.Version%2 == 1 {
+		const later = scripting.NewestLanguage - scripting.OldestLanguage
+		language += 1 + uint32((c.w.Options.Seed+uint64(running.Version/2))%later)
+	}
 	data, err := scripting.EncodePushIn(src, running.Hash, language)
 	if err != nil {
 		c.w.Fail("workload", "encode a script: %v", err)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -42,6 +43,8 @@ type World struct {
 	violation      *Violation
 	trace          uint64
 	source         scripting.Source
+	hasCollections bool       // source is that of collectionsIn
+	policy         core.Index // of the entry that turned access control on; zero: it is off
 
 	// Independent random streams.
 	schedule, workload, network, disk *rand.Rand
@@ -85,6 +88,7 @@ const (
 	streamOptions
 	streamFaults
 	streamVotes
+	streamMachine
 )
 
 // New returns a World whose hosts run on empty disks. The observers watch it.
@@ -101,6 +105,7 @@ func New(o Options, observers ...Observer) (*World, error) {
 // build returns a World whose hosts have not been started.
 func build(o Options) *World {
 	w := &World{Options: o, now: 1, source: o.source(), byAddr: map[core.Addr]*Host{}}
+	w.hasCollections = bytes.Equal(w.source.Text, collectionsIn(1).Text)
 	stream := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(o.Seed, n)) }
 	w.schedule, w.workload = stream(streamSchedule), stream(streamWorkload)
 	w.network, w.disk = stream(streamNetwork), stream(streamDisk)
@@ -199,6 +204,10 @@ func (w *World) Leader() *Host {
 	}
 	return leader
 }
+
+// Watch adds an observer, which sees the events from now on. It is for a Workload, which is started
+// with the World.
+func (w *World) Watch(o Observer) { w.observers = append(w.observers, o) }
 
 // tell calls f for every observer.
 func (w *World) tell(f func(Observer)) {

@@ -1,6 +1,6 @@
 package main
 
-// machine breaks the Lua machine in ways that only a comparison of replicas can find.
+// machine breaks the Lua machine in ways that a comparison of replicas, or with a model, finds.
 var machine = []Mutant{
 	{
 		Name: "a failed command keeps its writes", File: "scripting/machine.go",
@@ -12,6 +12,18 @@ var machine = []Mutant{
 		Old:  "s.Seed(seedOf(e, salt), true)",
 		New:  "s.Seed(seedOf(e, salt)+uint64(m.spent.Steps), true)",
 		Test: "TestReplayedEqualsRestored", Package: "scripting",
+	}, {
+		Name: "rows expire a second late", File: "scripting/expiry.go",
+		Old: "if timeOf(p.Val) > now {",
+		New: "if timeOf(p.Val)+1000 > now {",
+	}, {
+		Name: "a new script keeps the orders of the old one", File: "scripting/replace.go",
+		Old: "space.Reorder(s.Orders())",
+		New: "space.Reorder(other.Orders())",
+	}, {
+		Name: "a rollback keeps the newer language", File: "scripting/lifecycle.go",
+		Old: "before.text}, before.language,",
+		New: "before.text}, running.Language,",
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",
 		Old: "m.effects.Replace(events)",

@@ -48,6 +48,14 @@ var service = []Mutant{
 		Old: "\tif found {\n\t\treturn append(dst, s.replies[i].result), nil\n\t}\n",
 		New: "",
 	}, {
+		Name: "a key executes a repeated command again", File: "core/session/keys.go",
+		Old: "\tif k != nil {\n\t\treturn append(dst, k.result), nil\n\t}\n",
+		New: "",
+	}, {
+		Name: "a command loses its user", File: "core/session/users.go",
+		Old: "m.applyAs(dst, &e, stamp.User)",
+		New: `m.applyAs(dst, &e, "")`,
+	}, {
 		Name: "a restored snapshot lacks the sessions", File: "core/session/snapshot.go",
 		Old: "\tm.table = t\n",
 		New: "\t_ = t\n",

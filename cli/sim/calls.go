@@ -1,0 +1,173 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/luatest"
+)
+
+// ruleCrash is the rule that is violated if a call or a timer of the script crashes.
+const ruleCrash = "no crash"
+
+// watcher counts the results of the calls in a world, and reports crashes. A crash with arguments
+// that the simulator has made up is only counted, because these may be the cause.
+type watcher struct {
+	sim.Bystander
+	w      *sim.World
+	calls  tallies
+	madeUp map[*sim.Operation]bool
+}
+
+// watch starts a watcher in a world whose hosts run.
+func watch(w *sim.World, calls tallies) *watcher {
+	c := &watcher{w: w, calls: calls, madeUp: map[*sim.Operation]bool{}}
+	w.Watch(c)
+	for _, h := range w.Hosts {
+		if h.Up() {
+			c.Started(h)
+		}
+	}
+	return c
+}
+
+// Started implements sim.Observer.
+func (c *watcher) Started(h *sim.Host) {
+	h.Machine.OnEvents(func(events []scripting.Event) {
+		for _, e := range events {
+			if err := luatest.TimerCrash(e); err != nil {
+				c.w.Fail(ruleCrash, "at index %d %v", e.Index, err)
+			}
+		}
+	})
+}
+
+// Ended implements sim.Observer.
+func (c *watcher) Ended(op *sim.Operation) {
+	if op.Fate != sim.Acked || strings.HasPrefix(op.Name, "@") {
+		return
+	}
+	f := op.Reply.Result.Failure
+	if f != nil && f.Code == scripting.NoScript { // a stale query, at a host that is behind
+		return
+	}
+	c.calls.count(op, f)
+	if luatest.IsCrash(f) && !c.madeUp[op] {
+		c.w.Fail(ruleCrash, "%s: %v", callOf(op), f)
+	}
+}
+
+// function identifies a command or a query.
+type function struct {
+	name    string
+	isQuery bool
+}
+
+// tally has the results of the calls of a function.
+type tally struct {
+	results        luatest.Tally
+	calls, crashes int
+	failure, crash string // the first of each, with its call
+}
+
+// tallies has the results of calls, by function.
+type tallies map[function]*tally
+
+func (all tallies) of(f function) *tally {
+	if all[f] == nil {
+		all[f] = &tally{results: luatest.Tally{}}
+	}
+	return all[f]
+}
+
+// count counts a call. The failure may be nil.
+func (all tallies) count(op *sim.Operation, f *core.Failure) {
+	t := all.of(function{op.Name, op.Query})
+	if t.calls++; f == nil {
+		t.results["ok"]++
+		return
+	}
+	if t.results[f.Code]++; t.failure == "" {
+		t.failure = fmt.Sprintf("%s: %v", callOf(op), f)
+	}
+	if luatest.IsCrash(f) {
+		if t.crashes++; t.crash == "" {
+			t.crash = fmt.Sprintf("%s: %v", callOf(op), f)
+		}
+	}
+}
+
+// add adds the counts of another world.
+func (all tallies) add(other tallies) {
+	for f, from := range other {
+		t := all.of(f)
+		t.calls, t.crashes = t.calls+from.calls, t.crashes+from.crashes
+		t.failure, t.crash = cmp.Or(t.failure, from.failure), cmp.Or(t.crash, from.crash)
+		for code, n := range from.results {
+			t.results[code] += n
+		}
+	}
+}
+
+// sum adds up the results of all functions.
+func (all tallies) sum() luatest.Tally {
+	sum := luatest.Tally{}
+	for _, t := range all {
+		for code, n := range t.results {
+			sum[code] += n
+		}
+	}
+	return sum
+}
+
+// functions returns the functions that were called, by name.
+func (all tallies) functions() []function {
+	return slices.SortedFunc(maps.Keys(all), func(a, b function) int {
+		return cmp.Or(strings.Compare(a.name, b.name), strings.Compare(all[a].failure, all[b].failure))
+	})
+}
+
+// crashes describes the crashes of each function that has had any.
+func (all tallies) crashes() (lines []string) {
+	for _, f := range all.functions() {
+		if t := all[f]; t.crashes > 0 {
+			lines = append(lines, fmt.Sprintf("%d of %d calls of %s crashed, such as %s", t.crashes,
+				t.calls, f.name, t.crash))
+		}
+	}
+	return lines
+}
+
+// enoughCalls is the number of calls from which a function that has always crashed counts as
+// untested, even if some arguments suit it in an empty state.
+const enoughCalls = 50
+
+// untested returns why the calls say nothing about a script, or about some of its functions.
+func (all tallies) untested(m *machine) (reasons []string) {
+	commands, first := tallies{}, "the workload has no command"
+	for _, f := range slices.Backward(all.functions()) {
+		t := all[f]
+		if !f.isQuery {
+			commands[f], first = t, "such as "+t.failure
+		}
+		if t.crashes == t.calls && (t.calls >= enoughCalls || m.alwaysCrashes(f)) {
+			reasons = append(reasons, fmt.Sprintf("all %d calls of %s crashed, such as %s; if its "+
+				"arguments are the cause, call it in a workload", t.calls, f.name, t.crash))
+		}
+	}
+	if sum := commands.sum(); sum["ok"] == 0 {
+		if m.tests == nil {
+			first += "; write a workload"
+		}
+		reasons = append(reasons, fmt.Sprintf("no command succeeded: %s, %s",
+			cmp.Or(sum.String(), "0 calls"), first))
+	}
+	slices.Reverse(reasons)
+	return reasons
+}

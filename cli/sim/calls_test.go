@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// TestNoFalseComfort runs scripts with a workload of some calls, or without one.
+func TestNoFalseComfort(t *testing.T) {
+	const put = `put = function(k) rows:add(k, 1) end`
+	for _, c := range []struct {
+		commands, queries, calls, flags string
+		code                            exit.Code
+		text                            string
+	}{
+		{put, "", `{"put", "a"}`, "", exit.OK, "language=7"},
+		{`c = function() end`, "", "", "--language 5", exit.OK, "language=5"},
+		{put, "", `{"put", "a"}`, "--language 5", exit.Failed, "--language 5 --faults none"},
+		{put, "", "", "--language 8", exit.Usage, "--language must be from 5 to 7, got 8"},
+		{put, `now = function() return ctx.now() end`, "", "", exit.OK, "0 failed"},
+		{put, `q = function(k) return k .. "" end`, "", "", exit.OK, "warning: with made-up arguments"},
+		{put, "", `{"put", "a"}, {"put", {}}`, "", exit.Failed, `t.call("put", {}): error: m.lua:2:`},
+		{put, "", `{"put", "a"}, {"pit"}`, "", exit.Failed, "unknown_command"},
+		{put, `q = function() return #5 end`, "", "", exit.Failed, `t.query("q"): error: m.lua:3:`},
+		{put, `q = function(k) return #5 end`, "", "", exit.Failed, "calls of q crashed"},
+		{put + `, arm = function() timer.at(0, "put") end`, "", `{"arm"}`, "", exit.Failed,
+			"the timer of put crashed: error: m.lua:2:"},
+		{`c = function() fail("no") end`, "", "", "", exit.Failed, "no command succeeded"},
+		{`guarded = function() end`, "", `{"guarded"}`, "", exit.Failed, " forbidden, such as"},
+		{`guarded = function() end`, "", `{"guarded", user = "ann"}, {"guarded", user = "bo"}`, "",
+			exit.OK, " forbidden"},
+	} {
+		path := filepath.Join(t.TempDir(), "m")
+		files := map[string]string{path + ".lua": `local rows = state.map("rows")
+return { name = "m", version = 1, commands = { ` + c.commands + ` },
+  queries = { ` + c.queries + ` }, allow = function(user, name)
+    return name ~= "guarded" or user == "ann" end }`}
+		if c.flags == "--language 5" { // which has no allow
+			text, _, _ := strings.Cut(files[path+".lua"], "allow")
+			files[path+".lua"] = text + "}"
+		}
+		if c.calls != "" {
+			files[path+"_test.lua"] = "return { workload = function(r) return r {" + c.calls + "} end }"
+		}
+		for name, text := range files {
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		words := strings.Fields("--seeds 1 --nodes 1 --faults none --no-shrink " + c.flags)
+		code, out, err := command(t.Context(), append(words, path+".lua")...)
+		if code != c.code || !strings.Contains(out+err, c.text) {
+			t.Errorf("%+v: got %d %s%s", c, code, out, err)
+		}
+	}
+}

@@ -1,0 +1,34 @@
+package sim
+
+// feature is a feature of machines or clients whose use a checker has judged.
+type feature uint8
+
+const (
+	featureLanguage5  feature = iota // a world began in this version of the language
+	featureLanguage6                 // likewise
+	featureLanguage7                 // likewise
+	featureValue                     // a state.value was written
+	featureOrdered                   // the orders by value and by field differed from that by key
+	featureScanned                   // a scan took several steps
+	featureExpired                   // a row expired, with the rows that it owned
+	featureOwned                     // a query read the last change of a row and the map within it
+	featureRenamed                   // a row moved, with the rows that it owned
+	featureUser                      // a command was applied for a user
+	featureForbidden                 // allow refused a command
+	featureKeyed                     // a command with a key was applied
+	featureRemembered                // a key was answered with its recorded result
+	featurePushed                    // a push replaced the script
+	featureUpgraded                  // the same script went on in a newer version of the language
+	featureRolledBack                // a rollback replaced the script
+	featureDowngraded                // a rollback returned to an older version of the language
+	features          = iota
+)
+
+var featureNames = [features]string{
+	"language 5", "language 6", "language 7", "value written", "orders by value and field",
+	"scan in steps", "row expired", "changes and map within a row", "row renamed",
+	"command of a user", "forbidden by allow", "command with a key", "result of a key repeated",
+	"script pushed", "language upgraded", "script rolled back", "language rolled back",
+}
+
+func (w *World) countFeature(f feature) { w.Coverage.features[f]++ }
