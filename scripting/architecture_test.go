@@ -29,7 +29,7 @@ end } }`
 func TestEveryArchitectureAgrees(t *testing.T) {
 	for version, want := range map[uint32]string{
 		6: "211007 steps, 1828413 bytes, digest da9b11e2a0d37fcf, last cb40769223e923fc2b <nil>",
-		7: "314293 steps, 1842453 bytes, digest c699c64b18066185, last cb40769223e923fc2b <nil>",
+		7: "274213 steps, 1842453 bytes, digest c699c64b18066185, last cb40769223e923fc2b <nil>",
 	} {
 		if got := runAgreed(t, version); got != want {
 			t.Errorf("language %d:\ngot  %s\nwant %s", version, got, want)

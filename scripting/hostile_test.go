@@ -65,7 +65,9 @@ func (c chunk) testHostile(t *testing.T) {
 		return
 	}
 	text := hostileBefore + c.script + hostileAfter
-	if want := c.want["fails"]; strings.Contains(want, "2000000") || strings.Contains(want, "MiB") {
+	want := c.want["fails"]
+	paysStack := c.language >= 7 && strings.Contains(want, "stack overflow")
+	if paysStack || strings.Contains(want, "2000000") || strings.Contains(want, "MiB") {
 		text = strings.Replace(text, fewSteps, "", 1)
 	}
 	src := Source{Name: "test.lua", Text: []byte(text)}

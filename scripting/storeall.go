@@ -51,7 +51,7 @@ func (m *Machine) readItems(o *opened) bool {
 		return false
 	}
 	s.Reset() // the usage of the call before
-	if !s.Take(o.all.Steps+mapSteps(head.Len), script.TableCost+head.Len*script.PairCost) {
+	if !s.Take(o.all.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
 		return false
 	}
 	m.items = m.items[:0]
@@ -96,7 +96,7 @@ func (m *Machine) write(q *state.Sought, val []byte) {
 }
 
 // mapSteps is the price of decoding a map of n pairs with short keys, and of iterating over it.
-func mapSteps(n int) int { return n + n/8 }
+func mapSteps(s *script.Script, n int) int { return s.MapSteps(n) + n/8 }
 
 // items are the pairs of an encoded map that have not been read yet.
 type items struct {

@@ -80,9 +80,9 @@ func (f *Frame) callClosure(c *closure, at, n int) *Frame {
 // those in use.
 func (f *Frame) checkStack(g *Frame, registers int) {
 	vm := f.vm
-	height := g.height + int64(registers)*valueBytes + int64(vm.nested)*callHeight
-	if height > vm.paidHeight || g.depth+vm.nested > MaxDepth {
-		f.deepen(g.depth, height)
+	height := g.height + int64(vm.nested)*callHeight
+	if height > vm.paid.height || registers > vm.paid.registers || g.depth+vm.nested > MaxDepth {
+		f.deepen(g.depth, stackSize{height, registers})
 	}
 }
 
@@ -160,6 +160,7 @@ func (f *Frame) callNested(fn Value, at, n int) []Value {
 		return f.callAll(fn, at, n, &location{line: f.line})
 	}
 	vm.nested++
+	f.surcharge(1)
 	f.checkStack(f, f.base+at+n)
 	out := f.callAll(fn, at, n, &location{line: f.line})
 	vm.nested--
@@ -212,7 +213,7 @@ func (f *Frame) protected(fn Value, args []Value) (out []Value) {
 			panic(p)
 		}
 	}()
-	f.surcharge(2 + len(args)/stepItems)
+	f.surcharge(len(args) / stepItems)
 	results := f.Call(fn, args...)
 	n := len(results)
 	f.surcharge(n / stepItems)

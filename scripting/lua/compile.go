@@ -156,7 +156,7 @@ func (c *compiler) function(
 	p := &proto{
 		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses,
 		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes,
-		body: wide(f.parameters, run), height: callHeight + int64(f.maxNesting)*nestingHeight,
+		body: wide(f.parameters+len(boxed), run), height: callHeight + int64(f.maxNesting)*nestingHeight,
 	}
 	if f.outer != nil {
 		f.outer.addInner(p)

@@ -11,15 +11,21 @@ import (
 // results, on every architecture and in every later release. The costs decide which commands exceed
 // their limits and fail, so they are part of the version of the language. -record writes a new sum.
 func TestCostsNeverChange(t *testing.T) {
-	const recorded = "testdata/costs.sum"
+	old := []string{"statements", "calls", "grammar"}
+	checkCosts(t, 6, "testdata/costs.sum", old...)
+	checkCosts(t, 6, "testdata/conversions6.sum", "conversions")
+	checkCosts(t, 7, "testdata/costs7.sum", append(old, "conversions")...)
+}
+
+func checkCosts(t *testing.T, version uint32, recorded string, of ...string) {
 	sum := crc32.NewIEEE()
-	for _, kind := range []string{"statements", "calls", "grammar"} {
+	for _, kind := range of {
 		for seed := range uint64(40) {
 			p, err := Compile(File{Name: "cost.lua", Text: []byte(kinds[kind](seed))})
 			if err != nil {
 				t.Fatal(err)
 			}
-			fmt.Fprintln(sum, outcome(t, p))
+			fmt.Fprintln(sum, outcomeIn(t, version, p))
 		}
 	}
 	got := fmt.Sprintf("%08x\n", sum.Sum32())
@@ -29,6 +35,6 @@ func TestCostsNeverChange(t *testing.T) {
 		}
 	}
 	if want, err := os.ReadFile(recorded); err != nil || got != string(want) {
-		t.Errorf("got %s, want %s, error %v", got, want, err)
+		t.Errorf("%s: got %s, want %s, error %v", recorded, got, want, err)
 	}
 }

@@ -16,7 +16,12 @@ var fewer = Limits{Steps: 100_000, Bytes: 4 << 20}
 // if the interpreter itself fails.
 func outcome(t *testing.T, p *Program) string {
 	t.Helper()
-	vm := New(fewer)
+	return outcomeIn(t, newest, p)
+}
+
+func outcomeIn(t *testing.T, version uint32, p *Program) string {
+	t.Helper()
+	vm := RulesOf(version).New(fewer)
 	vm.Seed(1, true)
 	result, err := vm.Load(p)
 	var raised *Error
@@ -86,7 +91,7 @@ func FuzzLibraries(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s, pattern, replacement string, n float64) {
 		ends := [2]string{}
 		for i := range ends {
-			vm := New(fewer)
+			vm := RulesOf(newest).New(fewer)
 			vm.Seed(1, true)
 			vm.program, vm.loading = p, true
 			vm.globals = make([]Value, len(p.globals))

@@ -97,7 +97,7 @@ func (w *Writes) Error() string {
 // Assignments returns the assignments to frozen variables in all functions that are reachable from
 // v.
 func Assignments(v Value) (all []Writes) {
-	seen := map[Value]bool{}
+	seen, writes := map[Value]bool{}, map[*proto][]write{}
 	for open := []Value{v}; len(open) > 0; {
 		v := open[len(open)-1]
 		if open = open[:len(open)-1]; seen[v] {
@@ -114,7 +114,10 @@ func Assignments(v Value) (all []Writes) {
 		case v.n == tagClosure:
 			seen[v] = true
 			c := v.closure()
-			for _, w := range c.proto.allWrites() {
+			if _, ok := writes[c.proto]; !ok {
+				writes[c.proto] = c.proto.allWrites()
+			}
+			for _, w := range writes[c.proto] {
 				if w.up < 0 || c.upvalues[w.up].cell().frozen {
 					all = append(all, Writes{c.proto.file.name, w.line, w.name, w.up < 0})
 				}

@@ -30,7 +30,7 @@ func (f *Frame) matcher(s, pattern string) *matcher {
 	if len(pattern) > maxPattern {
 		f.Raisef("a pattern of more than %d bytes", maxPattern)
 	}
-	f.surcharge(2)
+	f.surcharge(1)
 	m := &matcher{f: f, s: s, p: pattern, anchored: strings.HasPrefix(pattern, "^")}
 	if m.anchored {
 		m.first = 1

@@ -10,10 +10,10 @@ import (
 // measures them.
 
 const (
-	allocBytes = 32 // bytes of tables and functions that are allocated for one step
+	allocBytes = 64 // bytes of tables and functions that are allocated for one step
 	slowBytes  = 16 // bytes that are examined one by one for one step
 	slowItems  = 2  // values that are converted or looked up for one step
-	seriesCost = 8  // steps of a logarithm or an exponential function
+	seriesCost = 4  // steps of a logarithm or an exponential function
 
 	// The height of a call is an estimate of the stack of the goroutine, in bytes.
 	callHeight    = 1 << 10  // for each call, with a host function that makes it
@@ -51,16 +51,26 @@ func wide(n int, run stmt) stmt {
 	}
 }
 
-// deepen checks the limits for a call from f that has this depth and height. The stack is charged
-// once, when it first reaches a height, because it is used again.
-func (f *Frame) deepen(depth int, height int64) {
-	vm := f.vm
-	if depth+vm.nested > MaxDepth {
+// stackSize is the size of both stacks of a VM.
+type stackSize struct {
+	height    int64 // see callHeight
+	registers int
+}
+
+// deepen checks the limits for a call from f that has this depth, and needs stacks of this size.
+// They are charged once, when they first reach a size, because they are used again.
+func (f *Frame) deepen(depth int, size stackSize) {
+	paid := &f.vm.paid
+	if depth+f.vm.nested > MaxDepth {
 		f.abort("stack overflow")
 	}
-	if more := height - vm.paidHeight; more > 0 {
-		vm.paidHeight = height
+	if more := size.height - paid.height; more > 0 {
+		paid.height = size.height
 		f.Charge(int(more/growHeight), int(more))
+	}
+	if more := size.registers - paid.registers; more > 0 {
+		paid.registers = size.registers
+		f.Charge(more, 2*more*int(valueBytes)) // their room doubles
 	}
 }
 
@@ -69,7 +79,7 @@ func formatSteps(x float64) int {
 	if x == math.Trunc(x) && math.Abs(x) < 1<<63 {
 		return 1
 	}
-	return 4
+	return 3
 }
 
 // powSteps returns the price of Pow.
@@ -90,7 +100,7 @@ func fmodSteps(x, y float64) int { return max(0, biasedExponent(x)-biasedExponen
 // each other character but white space, and for converting numbers. Comments and strings count as
 // code, so that the price is known without parsing.
 func compileSteps(text string) (steps, bytes int) {
-	const tokenSteps, tokenBytes, conversions = 24, 256, 3
+	const tokenSteps, tokenBytes, conversions = 20, 192, 3
 	isWord := func(c byte) bool { return c == '_' || c >= 0x80 || numeral.Digit(c) < 36 }
 	converted := 0 // the end of the last numeral
 	for i := range len(text) {

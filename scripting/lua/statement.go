@@ -53,7 +53,7 @@ func (c *compiler) localStmt(s *ast.LocalAssignStmt) stmt {
 			boxed = append(boxed, v.register)
 		}
 	}
-	return wide(len(s.Names), func(f *Frame) signal {
+	return wide(len(s.Names)+len(boxed), func(f *Frame) signal {
 		fill(f)
 		for _, r := range boxed {
 			f.r[r] = f.newCell(f.r[r])

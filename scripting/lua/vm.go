@@ -49,7 +49,7 @@ type VM struct {
 	result        Value            // of the script
 	pcallDepth    int              // nested calls of pcall
 	nested        int              // running built-in functions that built-in functions have called
-	paidHeight    int64            // the height up to which the stack is paid for
+	paid          stackSize        // that has been charged
 	raisedHeight  int64            // of the frame that raised the error
 	loading       bool
 	random        uint64
@@ -107,8 +107,8 @@ func (r Rules) New(limits Limits) *VM {
 func (vm *VM) reset() {
 	vm.steps, vm.memory, vm.exceeded = vm.limits.Steps, vm.limits.Bytes, ""
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
-	if vm.paidHeight = math.MaxInt64; vm.rules.WorstCasePrices {
-		vm.paidHeight = freeHeight
+	if vm.paid = (stackSize{math.MaxInt64, math.MaxInt}); vm.rules.WorstCasePrices {
+		vm.paid = stackSize{freeHeight, initialRegisters}
 	}
 	vm.chunks.beginCall()
 	// A stack overflow at the entry of a function reports the line that its frame had before.

@@ -83,8 +83,8 @@ func appendNumber(dst []byte, f float64) ([]byte, error) {
 	return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
 }
 
-// escapes maps the letter after a backslash to its character.
-var escapes = map[byte]byte{
+// escapes maps the letter after a backslash to its character, and others to zero.
+var escapes = [256]byte{
 	'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t',
 }
 
@@ -213,8 +213,8 @@ func (d *Scanner) escaped(head string) (string, error) {
 func (d *Scanner) escape() (rune, error) {
 	d.at++
 	if d.at < len(d.Text) && d.Text[d.at] != 'u' {
-		c, ok := escapes[d.Text[d.at]]
-		if !ok {
+		c := escapes[d.Text[d.at]]
+		if c == 0 {
 			return 0, d.Wrong()
 		}
 		d.at++

@@ -48,7 +48,8 @@ func BenchmarkPrices(b *testing.B) {
 				findings[p.name], names = newTrial(b, p, version).audit(), append(names, p.name)
 			}
 		}
-		empty := findings[entries[0].name].nsPerStep
+		empty := min(findings[entries[0].name].nsPerStep, // again, because the load changes
+			newTrial(b, entries[0], version).audit().nsPerStep)
 		slices.SortFunc(names, func(a, b string) int {
 			return cmp.Compare(findings[b].nsPerStep, findings[a].nsPerStep)
 		})

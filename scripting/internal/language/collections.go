@@ -21,14 +21,14 @@ func (s *interpreter) declareValue(f *lua.Frame, args []lua.Value) []lua.Value {
 
 // declare makes a collection: state.map(name) or state.value(name, initial).
 func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua.Value {
-	name := lua.Arg(args, 0)
-	s.surcharge(f, 40+len(s.Collections), 256)
+	name, declared := lua.Arg(args, 0), len(s.Names())
+	s.surcharge(f, 40+declared, 256)
 	switch {
 	case !s.vm.Loading():
 		f.Raisef("state.%s may be used only while the script loads, outside all functions", what)
 	case !name.IsString() || !script.IsName(name.Text()):
 		f.Raisef("state.%s: the name must be letters, digits, _ or -, at most %d", what, state.MaxName)
-	case len(s.Names()) >= state.MaxCollections:
+	case declared >= state.MaxCollections:
 		f.Raisef("more than %d collections", state.MaxCollections)
 	}
 	for _, c := range s.Collections {
@@ -342,12 +342,18 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	if view == nil {
 		f.Raisef("more than %d loops over collections with writes between them", script.MaxIterations)
 	}
+	loop := s.LastLoop()
 	var page []state.Pair
 	next, more := 0, true
 	f.Charge(0, script.PageSize*32)
 	return f.Give(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		if next == len(page) && more {
-			page = view.Page(page[:0], number, lo, hi, script.PageSize)
+			if loop != nil && s.written > 0 {
+				page = s.pageAfterWrites(f, page[:0], loop, number, lo, hi)
+			} else {
+				page = view.Page(page[:0], number, lo, hi, script.PageSize)
+			}
+			s.surcharge(f, len(page)/4, 0)
 			if next, more = 0, len(page) == script.PageSize; more {
 				lo = page[script.PageSize-1].Key + "\x00"
 			}
@@ -360,6 +366,25 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 		v := s.stored(f, page[next-1].Val)
 		return f.Give(keyValue(page[next-1].Key), v)
 	}))
+}
+
+// pageAfterWrites reads the next page of a loop by places. View.Page would pass over all rows that
+// the command has added or deleted, for each loop again.
+func (s *interpreter) pageAfterWrites(
+	f *lua.Frame, dst []state.Pair, loop *script.Loop, number int, lo, hi string,
+) []state.Pair {
+	if loop.IsUndone {
+		s.surcharge(f, s.written, 0)
+		return loop.View.Page(dst, number, lo, hi, script.PageSize)
+	}
+	order := state.Order{Number: number}
+	from, _ := loop.View.Place(order, lo)
+	to := from + script.PageSize
+	if hi != "" {
+		end, _ := loop.View.Place(order, hi)
+		to = min(to, end)
+	}
+	return loop.View.Slice(dst, order, from, to-from, false)
 }
 
 func (s *interpreter) valueMethods() map[string]lua.Native {

@@ -30,6 +30,7 @@ type interpreter struct {
 	row       string                         // the prefix of its keys
 	key       []byte
 	page      []state.Pair
+	written   int                // rows, by the call; only lua.Rules.WorstCasePrices counts them
 	lost      []script.LostField // by the value that is being encoded; see noteLoss
 }
 
@@ -71,6 +72,7 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 		f = s.functions[kind][name]
 	}
 	s.vm.Reset()
+	s.written = 0
 	s.args, s.lost, s.Losses = s.args[:0], nil, nil
 	for range c.Arguments {
 		v, err := s.decode(&c.R, 0)

@@ -59,7 +59,7 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 	}
 	if d.s.Rules.WorstCasePrices {
 		steps, _ := numeral.Steps(d.Rest())
-		if err := d.Spend(steps, 0); err != nil {
+		if err := d.Spend(1+steps, 0); err != nil {
 			return lua.Value{}, err
 		}
 	}

@@ -198,6 +198,7 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 	if c.order.By != "" {
 		val, _ := s.View.Get(c.order.Number, key)
 		f.Charge(len(val)/32, 0)
+		s.surcharge(f, fieldSteps(c.order.By, val), 0)
 		var ok bool
 		if key, ok = state.RankOf(nil, c.order.By, script.Text(key), val); !ok {
 			return f.Give(lua.Value{})

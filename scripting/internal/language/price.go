@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // This file has the prices that lua.Rules.WorstCasePrices adds to those of version 6. `make prices`
@@ -44,18 +45,29 @@ func sortSteps(fields []field) int {
 }
 
 // chargeWrite charges for what a write keeps besides its value: the key, the item, and its entry in
-// the journal. Each further order keeps as much, and reads the old value to find the item.
+// the journal. Each further order keeps as much, and reads the old value to find the item. size is
+// that of the value; zero deletes, and keeps no key.
 func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, size int) {
 	if !s.Rules.WorstCasePrices {
 		return
 	}
-	c, bytes := &s.Collections[number], s.WriteBytes(len(key))
-	f.Charge(len(s.Companions)/fewCollections, bytes)
+	s.written++
+	c, kept := &s.Collections[number], min(size, 1)*len(key)
+	f.Charge(len(s.Companions)/fewCollections, s.WriteBytes(kept))
 	if c.Scan {
-		f.Charge(len(key)/16, bytes)
+		f.Charge(len(key)/64, s.WriteBytes(kept))
 	}
 	if c.Order != "" {
 		old, _ := s.View.Get(number, key)
-		f.Charge(len(key)/16+len(old)/8+size/16, bytes+size)
+		f.Charge(len(key)/32+fieldSteps(c.Order, old), s.WriteBytes(kept)+min(size, state.MaxRanked))
 	}
+}
+
+// fieldSteps returns the price of finding what a stored value is sorted by, besides that of its
+// first bytes. A field may be behind many values of one byte each.
+func fieldSteps(by, val string) int {
+	if by == state.ByValue {
+		return min(len(val), state.MaxRanked) / 32
+	}
+	return max(0, len(val)-256) / 2
 }

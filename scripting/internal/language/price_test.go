@@ -147,6 +147,7 @@ func (t *trial) run(n int, kept lua.Value) lua.Limits {
 	if t.loop.IsNil() {
 		t.load()
 	} else {
+		t.s.written = 0
 		t.must(t.s.vm.Call(t.loop, lua.Number(float64(n)), kept))
 	}
 	return t.s.Used()

@@ -73,7 +73,7 @@ func (s *interpreter) decodeArray(r *value.Reader, n, depth int) (lua.Value, err
 }
 
 func (s *interpreter) decodeMap(r *value.Reader, n, depth int) (lua.Value, error) {
-	if err := s.spend(n, script.TableCost+n*script.PairCost); err != nil {
+	if err := s.spend(s.MapSteps(n), script.TableCost+n*script.PairCost); err != nil {
 		return lua.Value{}, err
 	}
 	t, nils := lua.Map(n), lua.Map(0)
@@ -119,7 +119,7 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 			return nil, script.ErrSize
 		}
 		if depth > 0 || len(v.Text()) > value.MaxSize/2 { // it may be copied in vain
-			if err := s.spendMore(len(v.Text()) / 256); err != nil {
+			if err := s.spendMore(len(v.Text()) / 128); err != nil {
 				return nil, err
 			}
 		}

@@ -209,7 +209,7 @@ func (n number) steps() int {
 	case n.count > wordDigits || size > maxNormal:
 		return shiftSteps(n.count, size) + min(n.count, keptDigits)
 	case n.count > exactDigits || size > exactDigits: // it may be halfway between two numbers
-		return 10
+		return 16
 	}
 	return 0
 }

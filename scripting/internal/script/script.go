@@ -48,7 +48,7 @@ type Script struct {
 	Request *core.Request  // of the query; nil: it is never abandoned
 	MayWait bool           // the caller of the command can wait
 	Wait    *batch.Wait    // set by a command that has ended in order to wait
-	loops   []*state.View
+	loops   []*Loop
 	Wrote   bool   // since the last of loops began
 	Buf     []byte // free for encoding
 
@@ -247,6 +247,9 @@ func (s *Script) Rollback(mark int) {
 		s.Space.Rollback(mark >> markBits)
 		s.Effects.Rollback(mark & (1<<markBits - 1))
 		s.Wrote = true
+		for _, l := range s.loops {
+			l.IsUndone = l.IsUndone || l.mark > mark>>markBits
+		}
 	}
 }
 
@@ -260,11 +263,18 @@ func (s *Script) Result(encoded []byte) core.Result {
 
 // Release ends the loops of a command.
 func (s *Script) Release() {
-	for _, v := range s.loops {
-		v.Release()
+	for _, l := range s.loops {
+		l.View.Release()
 	}
 	clear(s.loops)
 	s.loops, s.Wrote = s.loops[:0], false
+}
+
+// Loop is a view for loops over collections.
+type Loop struct {
+	View     *state.View
+	IsUndone bool // writes that it shows were rolled back, so it must not be asked for places
+	mark     int
 }
 
 // Loop returns a view for a loop. Later writes of the call do not change it. It returns nil beyond
@@ -277,7 +287,15 @@ func (s *Script) Loop() *state.View {
 		if n == MaxIterations {
 			return nil
 		}
-		s.loops, s.Wrote = append(s.loops, s.Space.View()), false
+		s.loops, s.Wrote = append(s.loops, &Loop{View: s.Space.View(), mark: s.Space.Mark()}), false
+	}
+	return s.LastLoop().View
+}
+
+// LastLoop returns the Loop whose view the method Loop has just returned, or nil in a query.
+func (s *Script) LastLoop() *Loop {
+	if s.Space == nil {
+		return nil
 	}
 	return s.loops[len(s.loops)-1]
 }
@@ -298,6 +316,14 @@ func (s *Script) WriteBytes(keyBytes int) int {
 		return 0
 	}
 	return 64 + keyBytes
+}
+
+// MapSteps returns the steps for decoding a map of n pairs. Keys of a large one miss the cache.
+func (s *Script) MapSteps(n int) int {
+	if s.Rules.WorstCasePrices && n > 64 {
+		return 2 * n
+	}
+	return n
 }
 
 // PageSize is the number of pairs that are read at a time.
