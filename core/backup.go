@@ -29,5 +29,5 @@ type BackupStatus struct {
 	Name        string `json:"name,omitempty"`
 	Bytes       int64  `json:"bytes,omitempty"`
 	Failures    uint64 `json:"failures"`        // of this node's attempts since its start
-	Error       string `json:"error,omitempty"` // of its newest attempt
+	Error       string `json:"error,omitempty"` // of its newest attempt, or why backups are late
 }

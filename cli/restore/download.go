@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
@@ -47,26 +49,32 @@ func runURL(ctx context.Context, o Options) error {
 	return run(o)
 }
 
-// newest returns the name of the newest verified backup. It does not choose between clusters: the
-// newer one may have been started empty by mistake.
+// newest returns the name of the verified backup with the highest index. It does not choose between
+// clusters: the newer one may have been started empty by mistake. It does not pass over a file
+// that it cannot read either, since that may be the newest.
 func newest(ctx context.Context, bucket archive.Bucket) (string, error) {
-	list, err := archive.List(ctx, bucket)
+	list, unreadable, err := archive.Newest(ctx, bucket)
 	if err != nil {
 		return "", err
 	}
 	var names []string
-	seen := map[string]bool{}
 	for _, b := range list {
-		if b.Verified && !seen[b.History] {
-			names, seen[b.History] = append(names, b.Name), true
+		names = append(names, b.Name)
+	}
+	choices := strings.Join(names, "\n  ")
+	switch {
+	case len(unreadable) > 0:
+		err := unreadable[slices.Max(slices.Collect(maps.Keys(unreadable)))]
+		if len(names) == 0 {
+			return "", err
 		}
-	}
-	switch len(names) {
-	case 0:
+		return "", fmt.Errorf("%w\nunreadable backups, which may be newer: %d; add a file to the URL. "+
+			"The newest that can be read:\n  %s", err, len(unreadable), choices)
+	case len(names) == 0:
 		return "", fmt.Errorf("%s has no verified backup", bucket)
-	case 1:
-		return names[0], nil
+	case len(names) > 1:
+		return "", exit.Usagef("%s has backups of %d clusters; add a file to the URL. The newest of "+
+			"each:\n  %s", bucket, len(names), choices)
 	}
-	return "", exit.Usagef("%s has backups of %d clusters; add a file to the URL. The newest of "+
-		"each:\n  %s", bucket, len(names), strings.Join(names, "\n  "))
+	return names[0], nil
 }

@@ -7,6 +7,9 @@
 // written after the first was read back and verified; without it a backup does not count. Files
 // with other names are never touched.
 //
+// The time in a name only determines when the next backup is due. Which backup of a history is the
+// newest is determined by the index in its file: see Newest.
+//
 // Read next: schedule.go, and package s3.
 package archive
 
@@ -44,6 +47,7 @@ type Backup struct {
 	History  string // differs between clusters, even if they have the same name
 	Bytes    int64
 	Verified bool
+	Index    core.Index // of its state; zero: the file was not read, as by List, or is unreadable
 }
 
 // newBackup returns the description of a backup that a node begins now.
@@ -61,7 +65,8 @@ func historyOf(s *core.NodeStatus) string {
 	return fmt.Sprintf("%016x", uint64(s.Cluster))
 }
 
-// List returns the backups in a bucket, the newest first.
+// List returns the backups in a bucket by the time in their names, the latest first. That is not
+// the order of their states if a clock was wrong: see Newest.
 func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
 	sizes := map[string]int64{}
 	err = bucket.List(ctx, func(name string, bytes int64) error {
@@ -79,7 +84,10 @@ func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
 			continue
 		}
 		if taken, err := time.Parse(timeLayout, parts[1]); err == nil {
-			list = append(list, Backup{name, taken, parts[2], size, sizes[name+sumExtension] > 0})
+			list = append(list, Backup{
+				Name: name, Time: taken, History: parts[2], Bytes: size,
+				Verified: sizes[name+sumExtension] > 0,
+			})
 		}
 	}
 	slices.SortFunc(list, func(a, b Backup) int { return cmp.Compare(b.Name, a.Name) })

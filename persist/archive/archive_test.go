@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -22,10 +23,13 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
+var midnight = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // node is one of the nodes 1 to 3 of cluster 7.
 type node struct {
 	id, leader core.NodeID
 	err        error
+	index      core.Index // of its state; default: the seconds since the test began, plus 100
 }
 
 func (n node) Status() core.NodeStatus {
@@ -36,9 +40,10 @@ func (n node) Status() core.NodeStatus {
 }
 
 func (n node) Backup(_ context.Context, to io.Writer) error {
+	index := cmp.Or(n.index, 100+core.Index(time.Since(midnight)/time.Second))
 	w, err := backup.NewWriter(to, backup.Meta{
 		Cluster: 7, Node: n.id, Group: core.DefaultGroup, Snapshot: core.SnapshotMeta{
-			Position:   core.Position{Term: 1, Index: 1},
+			Position:   core.Position{Term: 1, Index: index},
 			Membership: core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter, Addr: "a:1"}}},
 		},
 	})

@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 const (
@@ -26,9 +30,11 @@ const (
 	listTime = time.Minute
 	// minSaveTime is the time limit of a backup, unless Schedule.Every is longer.
 	minSaveTime = time.Hour
-	// maxSkew is how far the time of a backup may be ahead. A later one is ignored, because it would
-	// suppress all backups until then.
+	// maxSkew is how far the time of a backup may be ahead. A later one does not count as the backup
+	// of its period, because it would suppress all backups until then.
 	maxSkew = time.Minute
+	// maxIndexReads bounds the files that one listing opens.
+	maxIndexReads = 64
 )
 
 // Schedule says where and how often backups are made.
@@ -66,33 +72,34 @@ type Node interface {
 type Scheduler struct {
 	schedule Schedule
 	log      *slog.Logger
-	ready    time.Time // since when the node knows a leader; zero: it knows none
+	report   *report
 
-	mu     sync.Mutex
-	status core.BackupStatus
+	ready   time.Time             // since when the node knows a leader; zero: it knows none
+	indexes map[string]core.Index // of the backups of the last listing, as far as they were read
+	early   map[string]bool       // those of them that were ever seen before their time
+	dirSeen bool                  // the bucket is a Dir that has existed
 }
 
 // NewScheduler returns the scheduler for a valid schedule.
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
-	status := core.BackupStatus{Destination: s.Bucket.String(), EveryMS: s.Every.Milliseconds()}
-	return &Scheduler{schedule: s, log: log, status: status}
+	return &Scheduler{schedule: s, log: log, report: newReport(s, log)}
 }
 
 // Status describes the backups. It may be called from several goroutines.
-func (s *Scheduler) Status() core.BackupStatus {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.status
-}
+func (s *Scheduler) Status() core.BackupStatus { return s.report.current() }
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context, n Node) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { s.report.watch(ctx) }) // ends with ctx
 	for {
+		s.report.progress()
 		pause, err := s.step(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		s.setError(err)
+		s.report.stepEnded(err)
 		select {
 		case <-ctx.Done():
 			return
@@ -112,22 +119,73 @@ func (s *Scheduler) step(ctx context.Context, n Node) (time.Duration, error) {
 	if s.ready.IsZero() {
 		s.ready = time.Now()
 	}
+	if err := s.checkDir(); err != nil {
+		return maxPause, err
+	}
 	list, err := s.list(ctx, historyOf(&status))
 	if err != nil {
 		return maxPause, err
 	}
-	var last Backup
-	if i := slices.IndexFunc(list, func(b Backup) bool { return b.Verified }); i >= 0 {
-		last = list[i]
+	if err := s.report.found(historyOf(&status), list); err != nil {
+		return maxPause, err
 	}
-	s.setLast(last)
-	if wait := time.Until(s.due(last, rank, members)); wait > 0 {
+	if wait := time.Until(s.due(s.latest(list), rank, members)); wait > 0 {
 		return min(wait, maxPause), nil
 	}
 	if err := s.save(ctx, n, newBackup(&status)); err != nil {
 		return maxPause, err
 	}
 	return maxPause, s.prune(ctx, list)
+}
+
+// checkDir creates the directory of a Dir at the first call. It does not do so again: if a volume
+// is gone, backups would end up on the disk that they are to protect.
+func (s *Scheduler) checkDir() error {
+	dir, ok := s.schedule.Bucket.(Dir)
+	if !ok {
+		return nil
+	}
+	_, err := os.Stat(string(dir))
+	switch {
+	case !errors.Is(err, fs.ErrNotExist):
+		s.dirSeen = s.dirSeen || err == nil
+		return err
+	case s.dirSeen:
+		return fmt.Errorf("the directory %s is gone; mount or create it again", string(dir))
+	}
+	parent := filepath.Dir(filepath.Clean(string(dir)))
+	_, noParent := os.Stat(parent)
+	if err := vfs.OS().MkdirAll(string(dir)); err != nil {
+		return fmt.Errorf("make the directory of backups: %w", err)
+	}
+	s.dirSeen = true
+	s.log.Warn("the directory of backups was missing, and is created", "dir", string(dir))
+	if noParent != nil {
+		s.report.doubt(fmt.Sprintf("%s was missing and was created, so backups may be on the wrong "+
+			"disk; mount the volume if one belongs there, and restart the node", parent))
+	}
+	return nil
+}
+
+// newestOf returns the verified backup with the highest index, or else the latest, or the zero
+// Backup.
+func newestOf(list []Backup) (newest Backup) {
+	for _, b := range list {
+		if b.Verified && (!newest.Verified || b.Index > newest.Index) {
+			newest = b
+		}
+	}
+	return newest
+}
+
+// latest returns the verified backup after which the next is due, or the zero Backup.
+func (s *Scheduler) latest(list []Backup) Backup {
+	for _, b := range list {
+		if b.Verified && !s.early[b.Name] {
+			return b
+		}
+	}
+	return Backup{}
 }
 
 // rankOf returns how many members have their turn before a node, and the number of all members.
@@ -160,15 +218,46 @@ func (s *Scheduler) due(last Backup, rank, members int) time.Time {
 	return start.Add(time.Duration(rank) * turn)
 }
 
-// list returns the backups of this cluster, the newest first.
+// list returns the backups of this cluster, the latest first. It reads the indexes of up to
+// maxIndexReads of them that are new.
 func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
 	list, err := List(ctx, s.schedule.Bucket)
-	return slices.DeleteFunc(list, func(b Backup) bool {
-		return b.History != history || time.Until(b.Time) > maxSkew
-	}), err
+	if err != nil {
+		return nil, err
+	}
+	list = slices.DeleteFunc(list, func(b Backup) bool { return b.History != history })
+	early, unread, end := map[string]bool{}, 0, 0
+	for i := range list {
+		b := &list[i]
+		if s.early[b.Name] || time.Until(b.Time) > maxSkew {
+			early[b.Name] = true
+		}
+		if !b.Verified {
+			continue
+		}
+		if b.Index = s.indexes[b.Name]; b.Index == 0 && unread < maxIndexReads {
+			unread, end = unread+1, i+1
+		}
+	}
+	s.early = early
+	s.readIndexes(ctx, list, end)
+	return list, nil
 }
+
+// readIndexes reads the missing indexes of list[:end], and remembers those of the whole list. A
+// file that cannot be read is tried again at the next listing.
+func (s *Scheduler) readIndexes(ctx context.Context, list []Backup, end int) {
+	readIndexes(ctx, s.bucket(), list[:end])
+	s.indexes = make(map[string]core.Index, len(list))
+	for _, b := range list {
+		s.indexes[b.Name] = b.Index
+	}
+}
+
+// bucket returns the bucket of the schedule, which reports progress.
+func (s *Scheduler) bucket() Bucket { return watchedBucket{s.schedule.Bucket, s.report} }
 
 func (s *Scheduler) saveTime() time.Duration { return max(s.schedule.Every, minSaveTime) }
 
@@ -176,7 +265,7 @@ func (s *Scheduler) saveTime() time.Duration { return max(s.schedule.Every, minS
 func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (err error) {
 	saving, cancel := context.WithTimeout(ctx, s.saveTime())
 	defer cancel()
-	bucket := s.schedule.Bucket
+	bucket := s.bucket()
 	b.Bytes, err = save(saving, bucket, b.Name, func(w io.Writer) error { return n.Backup(saving, w) })
 	if err != nil {
 		removing, cancel := context.WithTimeout(ctx, listTime)
@@ -184,48 +273,31 @@ func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (err error) {
 		_ = remove(removing, bucket, b.Name) // or prune does so later
 		return err
 	}
-	s.setLast(b)
+	s.report.saved(b)
 	s.log.Info("backup is saved and verified", "url", bucket.String()+"/"+b.Name, "bytes", b.Bytes)
 	return nil
 }
 
-// prune deletes those of the backups before a new one that exceed Keep or were abandoned.
+// prune deletes those of the backups before a new one that exceed Keep, the lowest indexes first,
+// and those that were abandoned. A backup whose index cannot be read neither counts nor is deleted.
 func (s *Scheduler) prune(ctx context.Context, older []Backup) error {
 	if s.schedule.Keep == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.saveTime())
 	defer cancel()
-	kept := 1
+	s.readIndexes(ctx, older, len(older))
+	ordered := byIndex(older)
+	surplus := ordered[min(s.schedule.Keep-1, len(ordered)):]
 	for _, b := range older {
-		switch {
-		case b.Verified && kept < s.schedule.Keep:
-			kept++
-		case b.Verified || time.Since(b.Time) > s.saveTime()+maxSkew:
-			if err := remove(ctx, s.schedule.Bucket, b.Name); err != nil {
-				return err
-			}
+		if !b.Verified && time.Since(b.Time) > s.saveTime()+maxSkew {
+			surplus = append(surplus, b)
+		}
+	}
+	for _, b := range surplus {
+		if err := remove(ctx, s.bucket(), b.Name); err != nil {
+			return err
 		}
 	}
 	return nil
-}
-
-func (s *Scheduler) setLast(b Backup) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.status.Last, s.status.Name, s.status.Bytes = 0, b.Name, b.Bytes
-	if b.Name != "" {
-		s.status.Last = b.Time.UnixNano()
-	}
-}
-
-func (s *Scheduler) setError(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.status.Error = ""
-	if err != nil {
-		s.log.Error("backup has failed", "err", err)
-		s.status.Failures++
-		s.status.Error = fmt.Sprintf("%.1024s", err)
-	}
 }

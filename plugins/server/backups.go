@@ -1,16 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 )
 
-// catchUpTime is how long a scheduled backup waits for the node to apply what is committed.
+// catchUpTime is how long a backup waits for the node to apply what is committed.
 const catchUpTime = time.Minute
 
 // scheduleBackups makes the backups of Config.Backup until stop is called.
@@ -26,29 +29,63 @@ type backupSource struct{ *requests.Backups }
 
 // Backup implements archive.Node.
 func (s backupSource) Backup(ctx context.Context, w io.Writer) error {
-	if err := s.catchUp(ctx); err != nil {
-		return fmt.Errorf("catch up with the leader: %w", err)
+	w, err := (&Node{service: s}).catchUp(ctx, w)
+	if err != nil {
+		return err
 	}
 	return s.Save(w, core.DefaultGroup, requests.BackupFormat)
 }
 
 // catchUp commits an empty entry, and waits until this node has applied it. Otherwise a node that
-// lags or is cut off would save an old state as the newest backup.
-func (s backupSource) catchUp(ctx context.Context) error {
+// lags, is cut off or was removed would save an old state. It returns a writer for the backup that
+// refuses a state without that entry, because a resync may set the state back meanwhile.
+func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
-	reply, err := (&Node{service: s}).Do(ctx, core.Request{Kind: core.RequestProbe})
-	for pause := minPause; err == nil; pause = min(2*pause, maxPause) {
-		for _, g := range s.Status().Groups {
-			if g.Group == core.DefaultGroup && g.AppliedIndex >= reply.Index {
-				return nil
+	var at core.Index
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		if at == 0 {
+			reply, err := n.Do(ctx, core.Request{Kind: core.RequestProbe})
+			if err == nil {
+				at = reply.Index
+			} else if !errors.Is(err, core.ErrUnknownOutcome) || ctx.Err() != nil {
+				return nil, fmt.Errorf("catch up with the leader: %w", err)
 			}
+		}
+		g, runs := n.Status().Group(core.DefaultGroup)
+		switch {
+		case !runs:
+			return nil, core.ErrClosed
+		case at != 0 && g.AppliedIndex >= at:
+			return &recentBackup{w, at}, nil
 		}
 		select {
 		case <-ctx.Done():
-			err = ctx.Err()
+			return nil, fmt.Errorf("catch up with the leader: entry %d is applied: %w", g.AppliedIndex,
+				ctx.Err())
 		case <-time.After(pause):
 		}
 	}
-	return err
+}
+
+// recentBackup passes a backup on if its state includes an entry. The first write must have the
+// whole head of the file.
+type recentBackup struct {
+	w       io.Writer
+	atLeast core.Index // zero: the head was checked
+}
+
+// Write implements io.Writer.
+func (b *recentBackup) Write(p []byte) (int, error) {
+	if b.atLeast != 0 {
+		head, err := backup.NewReader(bytes.NewReader(p), "backup")
+		if err != nil {
+			return 0, err
+		}
+		if at := head.Meta().Snapshot.Index; at < b.atLeast {
+			return 0, fmt.Errorf("the state went back to entry %d, want at least %d", at, b.atLeast)
+		}
+		b.atLeast = 0
+	}
+	return b.w.Write(p)
 }

@@ -115,8 +115,14 @@ func (n *Node) Do(ctx context.Context, r core.Request) (core.Reply, error) {
 	})
 }
 
-// Backup writes a copy of the state to w, in the format of persist/backup.
+// Backup writes a copy of the state to w, in the format of persist/backup. The copy has every
+// write that was acknowledged before the call, so Backup fails without a majority, after a minute
+// at most. A core.RequestBackup copies the state as it is.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
+	w, err := n.catchUp(ctx, w)
+	if err != nil {
+		return fmt.Errorf("make backup: %w", err)
+	}
 	piece := core.BackupRequest{Stream: rand.Uint64(), Format: requests.BackupFormat}
 	for ; ; piece.Piece++ {
 		data, err := json.Marshal(piece)

@@ -21,6 +21,9 @@ const backupFormat = 2
 // persist/backup, with all checksums. It reconnects after an error and repeats the request for the
 // missing piece. Each piece may take Config.Timeout; ctx bounds the whole.
 //
+// The node may be behind, cut off or removed. To get every acknowledged write, first send a
+// core.RequestProbe to the endpoint, and wait until the node has applied the index of the reply.
+//
 // Errors: ErrBackup, those of w, and those of Do.
 func (c *Client) Backup(ctx context.Context, endpoint string, w io.Writer) error {
 	c.mu.Lock()

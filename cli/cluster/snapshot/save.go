@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -33,15 +34,16 @@ type Save struct {
 func newSave(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "save", Usage: "save the state to a file", ArgsUsage: "FILE",
-		Description: "Fetches a copy of the present state of a node, including sessions and the\n" +
-			"script. The node continues to serve. The file gets its name only after it was written,\n" +
-			"synced and verified. For standard output, -, it is verified in a temporary file first.\n" +
+		Description: "Fetches a copy of the state, including the script, with every write that was\n" +
+			"acknowledged before. That needs a majority; --from copies one node as it is. The node\n" +
+			"continues to serve. The file gets its name only after it was written, synced and verified.\n" +
+			"For standard output, -, it is verified in a temporary file first; a terminal is refused.\n" +
 			"--timeout applies to each piece.\n\n" +
 			"  raft-client cluster snapshot save monday.snap\n" +
 			"  raft-client cluster snapshot save monday.snap --from 3 --force\n" +
 			"  raft-client cluster snapshot save - | ssh backup 'cat > monday.snap'",
 		Flags: append(connect.Flags(), &cli.Uint64Flag{
-			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy",
+			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
 		}, &cli.BoolFlag{
 			Name: "force", Usage: "replace an existing file", DisableDefaultText: true,
 		}),
@@ -73,17 +75,45 @@ type saved struct {
 
 func (o Save) run(ctx context.Context) error {
 	if o.File == "-" {
+		if f, ok := o.Out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+			return exit.Usagef("standard output is a terminal, which alters bytes; redirect it, and " +
+				"use docker exec or ssh without -t, docker compose exec with -T")
+		}
 		out := o.Out
 		o.Out = o.Err
 		return o.Print(o.pipe(ctx, out))
 	}
-	if _, err := os.Stat(o.File); !o.Force && !errors.Is(err, fs.ErrNotExist) {
-		if err == nil {
-			err = exit.Usagef("%s exists; use --force to replace it", o.File)
-		}
+	if err := o.checkFile(); err != nil {
 		return err
 	}
 	return o.Print(o.save(ctx))
+}
+
+// checkFile returns an error if the backup must not take the name File. Renaming would replace a
+// device, a pipe or /dev/stdout instead of writing to it.
+func (o Save) checkFile() error {
+	info, err := os.Stat(o.File)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular() || isOutput(o.Out, info):
+		return exit.Usagef("%s is not a regular file of its own; - writes to standard output", o.File)
+	case !o.Force:
+		return exit.Usagef("%s exists; use --force to replace it", o.File)
+	}
+	return nil
+}
+
+// isOutput reports whether out writes to a file.
+func isOutput(out io.Writer, file fs.FileInfo) bool {
+	f, ok := out.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && os.SameFile(info, file)
 }
 
 // Text implements connect.Result.
@@ -135,7 +165,7 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 	if err != nil {
 		return backup.Meta{}, err
 	}
-	err = fetch(ctx, s, file)
+	atLeast, err := fetch(ctx, s, file)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -143,6 +173,10 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 	var meta backup.Meta
 	if err == nil {
 		meta, err = backup.Verify(temporary)
+	}
+	if err == nil && meta.Snapshot.Index < atLeast { // the node was restarted or resynced meanwhile
+		err = fmt.Errorf("%w: the state of node %d went back to entry %d, want at least %d",
+			client.ErrBackup, meta.Node, meta.Snapshot.Index, atLeast)
 	}
 	if err == nil {
 		err = os.Rename(temporary, o.File)
@@ -154,18 +188,18 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 }
 
 // fetch copies the state of the node into the file. It starts again, with an empty file, if the
-// node ends the backup.
-func fetch(ctx context.Context, s *connect.Session, file *os.File) (err error) {
+// node ends the backup. atLeast is an entry that the state must include.
+func fetch(ctx context.Context, s *connect.Session, file *os.File) (atLeast core.Index, err error) {
 	for range maxAttempts {
 		if err = file.Truncate(0); err == nil {
 			_, err = file.Seek(0, io.SeekStart)
 		}
 		if err == nil {
-			_, err = s.Backup(ctx, file)
+			atLeast, err = s.Backup(ctx, file)
 		}
 		if !errors.Is(err, client.ErrBackup) {
 			break
 		}
 	}
-	return err
+	return atLeast, err
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -69,7 +70,7 @@ func nodes() map[string]core.NodeStatus {
 	for i, role := range []string{"follower", "leader", "follower"} {
 		id := core.NodeID(i + 1)
 		found[fmt.Sprintf("127.0.0.1:810%d", id)] = core.NodeStatus{
-			Node: id, Groups: []core.GroupStatus{{Group: core.DefaultGroup, Role: role}},
+			Node: id, Groups: []core.GroupStatus{{Group: core.DefaultGroup, Role: role, AppliedIndex: 3}},
 		}
 	}
 	return found
@@ -80,7 +81,7 @@ func TestSaveAsksAndKeepsWhatIsWhole(t *testing.T) {
 	file := sample(t)
 	gone := connecttest.Backup{Content: file[:9], Err: fmt.Errorf("%w: gone", client.ErrBackup)}
 	whole := connecttest.Backup{Content: file}
-	leader, third := "backup at 127.0.0.1:8102", "backup at 127.0.0.1:8103"
+	leader, third := "probe,backup at 127.0.0.1:8102", "backup at 127.0.0.1:8103"
 	for _, c := range []struct {
 		what    string
 		words   []string
@@ -93,10 +94,10 @@ func TestSaveAsksAndKeepsWhatIsWhole(t *testing.T) {
 			"OK file=FILE node=3 index=3 term=1 bytes=", leader},
 		{"a node", []string{"--from", "3", "--output", "json"}, []connecttest.Backup{whole}, exit.OK,
 			`{"file":"FILE","node":"node3","index":3,"term":1,"bytes":`, third},
-		{"it is begun anew", nil, []connecttest.Backup{gone, gone, whole}, exit.OK, "OK file=FILE",
-			leader + "," + leader + "," + leader},
-		{"and in the end given up", nil, []connecttest.Backup{gone}, exit.Failed, "gone",
-			leader + "," + leader + "," + leader},
+		{"it is begun anew", nil, []connecttest.Backup{gone, whole}, exit.OK, "OK file=FILE",
+			leader + "," + leader},
+		{"and in the end given up", []string{"--from", "3"}, []connecttest.Backup{gone}, exit.Failed,
+			"gone", third + "," + third + "," + third},
 		{"damage on the way", nil, []connecttest.Backup{{Content: file[:len(file)-1]}}, exit.Corrupt,
 			`"error":"corrupt"`, leader},
 		{"nobody answers", []string{"--from", "3"}, []connecttest.Backup{{Err: client.ErrUnavailable}},
@@ -134,13 +135,66 @@ func TestSaveReplacesNothingUnlessForced(t *testing.T) {
 		string(must(os.ReadFile(path))) != "data" {
 		t.Errorf("got %+v, and the file is another", got)
 	}
-	cluster.Backups[0].Err = nil
+	cluster.Backups[0].Err, cluster.Calls = nil, nil
 	if got := run(t, cluster, "save", path, "--force"); got.Code != exit.OK ||
 		!bytes.Equal(must(os.ReadFile(path)), cluster.Backups[0].Content) {
 		t.Errorf("got %+v", got)
 	}
 	if got := run(t, &connecttest.Cluster{}, "save", path+"2"); got.Code != exit.Unavailable {
 		t.Errorf("nobody there: got %+v", got)
+	}
+}
+
+// TestSaveHasEveryAcknowledgedWrite, or fails, whatever the only node at hand says of itself.
+func TestSaveHasEveryAcknowledgedWrite(t *testing.T) {
+	file := sample(t) // at entry 3
+	for _, c := range []struct {
+		what, role string
+		applied    core.Index
+		committed  int // entries before the command
+		probe      error
+		want       string
+	}{
+		{"a follower that is up to date", "follower", 3, 2, nil, "OK file="},
+		{"a removed node", "removed", 3, 2, client.ErrUnavailable, "node 3 (removed) may lack"},
+		{"a deposed leader", "leader", 3, 2, core.ErrUnknownOutcome, "with --from 3"},
+		{"a follower that lags", "follower", 3, 9, nil, "it has applied entry 3 of 10"},
+		{"a state that is set back", "follower", 10, 9, nil, "went back to entry 3, want at least 10"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := &connecttest.Cluster{
+				Nodes: map[string]core.NodeStatus{"127.0.0.1:8103": {Node: 3, Groups: []core.GroupStatus{
+					{Group: core.DefaultGroup, Role: c.role, AppliedIndex: c.applied},
+				}}},
+				Calls:   make([]string, c.committed),
+				Answer:  func(string) (any, error) { return nil, c.probe },
+				Backups: []connecttest.Backup{{Content: file}},
+			}
+			path := filepath.Join(t.TempDir(), "FILE")
+			got := run(t, cluster, "save", path)
+			_, missing := os.Stat(path)
+			isOK := strings.HasPrefix(c.want, "OK")
+			if !strings.Contains(got.Out, c.want) || isOK != (got.Code == exit.OK) ||
+				isOK != (missing == nil) {
+				t.Errorf("%s: got %+v and %v, want %q", c.what, got, missing, c.want)
+			}
+			if got := run(t, cluster, "save", path+"2", "--from", "3"); got.Code != exit.OK {
+				t.Errorf("%s, with --from: got %+v", c.what, got)
+			}
+		})
+	}
+}
+
+func TestSaveReplacesOnlyRegularFiles(t *testing.T) {
+	dir := t.TempDir()
+	out := must(os.Create(filepath.Join(dir, "stdout")))
+	defer out.Close()
+	for _, path := range []string{dir, out.Name()} {
+		o := Save{File: path, Force: true}
+		o.Out = out
+		if err := o.checkFile(); !errors.Is(err, exit.ErrUsage) {
+			t.Errorf("%s: got %v", path, err)
+		}
 	}
 }
 

@@ -3,24 +3,12 @@ package connect
 import (
 	"context"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
-
-// Backup writes a copy of the state of Options.Target to w; without a target, that of the leader.
-// It returns the endpoint of the node.
-func (s *Session) Backup(ctx context.Context, w io.Writer) (endpoint string, err error) {
-	if endpoint = s.options.Target; endpoint == "" {
-		if _, endpoint, err = s.findLeader(ctx); err != nil {
-			return "", err
-		}
-	}
-	return endpoint, s.client.Backup(ctx, endpoint, w)
-}
 
 // findLeader asks all endpoints concurrently and returns the status of the leader in the newest
 // term. If there is no leader, it returns that of the node with the newest term. It ignores nodes

@@ -2,11 +2,11 @@ package diagnose
 
 import "time"
 
-// backupFails detects nodes whose newest attempt at a scheduled backup has failed.
+// backupFails detects nodes whose scheduled backups fail, stall or are overdue.
 func backupFails(v *View) (list []Finding) {
 	for _, r := range v.answered() {
 		b := r.Node.Status.Backup
-		if b == nil || b.Error == "" {
+		if b == nil || b.Error == "" || r.Group.Role == "removed" {
 			continue
 		}
 		f := r.finding(Warning, "backup_fails", "backups of node %d to %s fail", r.ID, b.Destination)

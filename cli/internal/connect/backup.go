@@ -1,0 +1,81 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// catchUpPause is the time between two attempts to find a node that is up to date.
+const catchUpPause = 100 * time.Millisecond
+
+// Backup writes a copy of the state of Options.Target to w, whatever its age. Without a target it
+// copies a node that has applied every write acknowledged before the call, the leader if possible.
+// The copy then has to include the entry at atLeast, which the caller checks.
+func (s *Session) Backup(ctx context.Context, w io.Writer) (atLeast core.Index, err error) {
+	endpoint := s.options.Target
+	if endpoint == "" {
+		if endpoint, atLeast, err = s.findCurrent(ctx); err != nil {
+			return 0, err
+		}
+	}
+	return atLeast, s.client.Backup(ctx, endpoint, w)
+}
+
+// findCurrent commits an empty entry through the node that findLeader chooses, and waits until that
+// node has applied it. A node's own status proves nothing: it may be removed or cut off.
+func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Index, err error) {
+	var through string // the endpoint through which the entry at was committed
+	var end time.Time
+	for {
+		var status core.NodeStatus
+		if status, endpoint, err = s.findLeader(ctx); err != nil {
+			return "", 0, err
+		}
+		if end.IsZero() {
+			end = time.Now().Add(s.options.Timeout)
+		}
+		if through != endpoint {
+			var reply client.Reply
+			reply, err = s.client.Do(ctx, client.Request{Kind: core.RequestProbe, Target: endpoint})
+			if core.IsDenied(err) {
+				return "", 0, err
+			}
+			if err == nil {
+				through, at = endpoint, reply.Index
+			}
+			if err == nil && reply.Leader == status.Node { // a leader answers once it has applied it
+				return endpoint, at, nil
+			}
+		}
+		g, _ := status.Group(core.DefaultGroup)
+		switch {
+		case err != nil:
+		case g.AppliedIndex >= at:
+			return endpoint, at, nil
+		default:
+			err = fmt.Errorf("it has applied entry %d of %d", g.AppliedIndex, at)
+		}
+		if time.Until(end) < catchUpPause {
+			return "", 0, notCurrent(status.Node, g.Role, err)
+		}
+		select {
+		case <-ctx.Done():
+			return "", 0, ctx.Err()
+		case <-time.After(catchUpPause):
+		}
+	}
+}
+
+// notCurrent does not wrap the cause, because an unknown outcome of the empty entry does not
+// matter.
+func notCurrent(id core.NodeID, role string, cause error) error {
+	return exit.Mark(fmt.Errorf("node %d (%s) may lack acknowledged writes: %s; name all nodes in "+
+		"--endpoints, or copy it as it is with --from %d", id, role, cause.Error(), id),
+		client.ErrUnavailable)
+}
