@@ -11,6 +11,10 @@ type LogClock struct {
 	since Instant // when time was right
 }
 
+// MaxClockError is how far the wall clock of a leader may differ from the time of the majority, in
+// nanoseconds: 5 s. Beyond it, entries get the time of the majority.
+const MaxClockError = 5_000_000_000
+
 // logClockSlew: while it is ahead, the time of a log runs 1/logClockSlew slower than the clock.
 const logClockSlew = 10
 

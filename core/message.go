@@ -9,8 +9,8 @@ import (
 type MessageKind uint8
 
 // The kinds of message. Each comment names the fields that the kind uses, apart from Group, From,
-// To and Term, and from those of History, Disk and FeatureLevel, which earlier versions leave zero
-// and ignore.
+// To and Term, and from those of History, Disk, FeatureLevel and Wall, which earlier versions leave
+// zero and ignore.
 const (
 	// MsgPreVote asks whether the receiver would vote for the sender (thesis §9.6): Log (last
 	// position of the candidate), Data (the address of the candidate, in case the receiver does not
@@ -152,6 +152,7 @@ func (m Message) String() string {
 		fmt.Fprintf(&b, " level=%d", level)
 		m.SetFeatureLevel(0)
 	}
+	m.SetWall(0)
 	if h := m.History(); h != 0 {
 		fmt.Fprintf(&b, " history=%x", uint64(h))
 		m.SetHistory(0)

@@ -28,6 +28,10 @@ type Protocol struct {
 	Full    []byte   // what a connection is sent when there are too many
 	Address string   // host:port of a listener for this server alone; empty: it shares
 
+	// Probes says that the server also gets connections beyond the limit, so that it can answer
+	// probes of liveness. They have a method IsExcess that returns true, below TLS, and are closed
+	// after a few seconds. The server refuses all other requests on them.
+	Probes bool
 	// Plain is what a connection without TLS is sent if TLS is required; default: a line of text.
 	Plain []byte
 	// ALPN has the names of the protocol in a TLS handshake, the preferred one first. A client that

@@ -217,6 +217,12 @@ type GroupStatus struct {
 	// their two levels apart.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
 
+	// Unready says why reads or writes at this replica would fail now, apart from what Leader and
+	// Quarantined tell. Empty: no reason is known.
+	Unready string `json:"unready,omitempty"`
+	// LogTime is the Entry.Time that the leader would give an entry now; 0 on other replicas.
+	LogTime int64 `json:"log_time_ns,omitempty"`
+
 	// SnapshotFailure says why the newest attempts to take a snapshot have failed; nil: they have
 	// not.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`

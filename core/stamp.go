@@ -1,5 +1,7 @@
 package core
 
+import "math"
+
 // The history and the disks of Raft messages are in fields that the kind does not use otherwise. So
 // every transport carries them, and earlier versions ignore them.
 //
@@ -10,14 +12,17 @@ package core
 //	AppendEntriesReply          -        Offset: the one that answers           -
 //	InstallSnapshot, its chunks Token    -                                      -
 //
-// Likewise, Commit of the three replies has the highest feature level that their sender supports.
+// Likewise, Commit of the three replies describes their sender:
+//
+//	bits 0 to 7    the highest feature level that it supports
+//	bits 8 to 55   its wall clock, in milliseconds since 1970
 
 // FeatureLevel returns the highest level that the sender of a reply supports. It is zero if the
 // sender announces none, as versions without FeatureLevel3 do.
 func (m *Message) FeatureLevel() FeatureLevel {
 	switch m.Kind {
 	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
-		return FeatureLevel(min(m.Commit, 255))
+		return FeatureLevel(m.Commit & 0xff)
 	}
 	return 0
 }
@@ -26,7 +31,25 @@ func (m *Message) FeatureLevel() FeatureLevel {
 func (m *Message) SetFeatureLevel(level FeatureLevel) {
 	switch m.Kind {
 	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
-		m.Commit = Index(level)
+		m.Commit = m.Commit&^0xff | Index(level)
+	}
+}
+
+// Wall returns the wall clock of the sender of a reply in Unix nanoseconds, to the millisecond. It
+// is zero if the sender reports none, as earlier versions do.
+func (m *Message) Wall() int64 {
+	switch m.Kind {
+	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
+		return int64(min(m.Commit>>8, math.MaxInt64/1_000_000)) * 1e6
+	}
+	return 0
+}
+
+// SetWall sets the result of Wall, for the kinds that have a field for it.
+func (m *Message) SetWall(wall int64) {
+	switch m.Kind {
+	case MsgPreVoteReply, MsgVoteReply, MsgAppendReply:
+		m.Commit = m.Commit&0xff | Index(max(wall, 0)/1e6)<<8
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -25,6 +26,8 @@ type Options struct {
 	server.Config
 	File string
 	JSON bool
+	// ResetTime sets a log time that is ahead back to the time at which the backup was made.
+	ResetTime bool
 
 	Procs int // Deprecated: it has no effect.
 }
@@ -42,13 +45,17 @@ func New(s program.Streams) *cli.Command {
 			"  raft-node --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore cluster.snap --cluster copy --id 1 --data /tmp/copy",
-		Flags: append(node.Flags(), program.OutputFlag()),
+		Flags: append(node.Flags(), program.OutputFlag(), &cli.BoolFlag{
+			Name: "reset-time", DisableDefaultText: true,
+			Usage: "if the time of the log is ahead, set it back to when the backup was made",
+		}),
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
 			config, err := node.Options{Streams: s}.Config(c)
 			if err != nil {
 				return err
 			}
 			o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: asJSON}
+			o.ResetTime = c.Bool("reset-time")
 			if strings.Contains(o.File, "://") {
 				return runURL(c.Context, o)
 			}
@@ -78,7 +85,7 @@ func run(o Options) error {
 		return exit.Usagef("--join: a new cluster is begun, there is none to join")
 	}
 	r, err := datadir.Restore(datadir.RestoreRequest{
-		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(),
+		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options,
 		Machine: c.Machine.Name, MachineOptions: c.Machine.Options,
 		Env: plugins.Env{
@@ -89,6 +96,7 @@ func run(o Options) error {
 		return node.ExitError(err)
 	}
 	if !o.JSON {
+		o.warn(r)
 		_, err = fmt.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",
 			o.ID, c.Cluster, c.Dir, r.Meta.Index, r.Meta.Term, r.Meta.Membership, r.Digest)
 		return err
@@ -104,4 +112,16 @@ func run(o Options) error {
 		out.Members = append(out.Members, exit.Node(id))
 	}
 	return connect.PrintJSON(o.Out, out)
+}
+
+// warn says what the operator has yet to do about the new cluster.
+func (o Options) warn(r datadir.Restored) {
+	if r.Ahead > 2*core.MaxClockError {
+		fmt.Fprintf(o.Err, "the time of the log is %v ahead, and stays so without --reset-time\n",
+			r.Ahead.Round(time.Second))
+	}
+	if r.History == 0 {
+		fmt.Fprintln(o.Err, "the backup has the format of the first release; when all nodes run: "+
+			"raft-client cluster upgrade")
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -113,6 +114,32 @@ func TestRestoreSaysWhatIsWrong(t *testing.T) {
 		code, out := runLine(append(c.words, "--data", t.TempDir())...)
 		if code != c.code || !strings.Contains(out, c.says) {
 			t.Errorf("%v: got code %d, %s\nwant code %d, %s", c.words, code, out, c.code, c.says)
+		}
+	}
+}
+
+// TestRestoreDoesNotPassOverAnUnreadableBackup, which may be the newest.
+func TestRestoreDoesNotPassOverAnUnreadableBackup(t *testing.T) {
+	const good, bad = "20260102T000000.000Z-0000000000000007-node1.snap",
+		"20260101T000000.000Z-0000000000000007-node1.snap"
+	content, err := os.ReadFile(file(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := archive.Dir(t.TempDir())
+	for _, c := range []struct {
+		name    string
+		content []byte
+		code    exit.Code
+	}{{good, content, exit.OK}, {bad, content[:20], exit.Corrupt}} {
+		for _, name := range []string{c.name, c.name + ".sha256"} {
+			if err := dir.Put(t.Context(), name, bytes.NewReader(c.content)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		code, out := runLine(dir.String(), "--id", "1", "--cluster", "new", "--data", t.TempDir())
+		if code != c.code || !strings.Contains(out, good) || !strings.Contains(out, c.name) {
+			t.Errorf("with %s: got code %d, %s", c.name, code, out)
 		}
 	}
 }

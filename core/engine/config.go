@@ -81,6 +81,10 @@ type Config struct {
 	// the newest membership in the leader's log, which precedes the request.
 	AdmitAt func(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure
 
+	// Readiness makes the engine report core.GroupStatus.Unready. For that, a follower asks its
+	// leader for a read index once in each election timeout, unless its queries do.
+	Readiness bool
+
 	// MaxForwards bounds the commands passed on to the leader and not yet answered. Default 16,384.
 	MaxForwards int
 

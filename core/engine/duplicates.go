@@ -1,13 +1,18 @@
 package engine
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"math"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // duplicates detects requests that a network delivers more than once. A forwarded request is
 // proposed or refused only once. Later copies are ignored: refusing one would state that the
 // request was not carried out.
 type duplicates struct {
 	startTerm core.Term // the term at the start; an earlier run may have seen its requests
-	windows   map[core.NodeID]*window
+	senders   map[core.NodeID]*sender
 }
 
 // isNew reports whether m is certainly not a duplicate, and records it.
@@ -15,19 +20,53 @@ func (r *duplicates) isNew(m *core.Message) bool {
 	if m.Term <= r.startTerm {
 		return false
 	}
-	w := r.windows[m.From]
-	if w == nil {
-		w = &window{}
-		r.windows[m.From] = w
+	s := r.senders[m.From]
+	if s == nil {
+		s = &sender{window: window{newest: m.Token}}
+		r.senders[m.From] = s
 	}
-	return w.add(m.Token)
+	return s.add(m.Token)
+}
+
+// maxRuns bounds the earlier runs of a node that are remembered. No message is delayed for as many
+// restarts of its sender.
+const maxRuns = 1024
+
+// sender has the received tokens of a node, by run: the upper half of a token. The numbers of runs
+// differ, but need not rise: a new disk takes its first from a clock.
+type sender struct {
+	window  window   // of the run that sent the last new token
+	earlier []uint64 // the newest token of each other run, the least recently used first
+}
+
+// add records a token. It returns false if the token may have been received before.
+func (s *sender) add(token uint64) bool {
+	sameRun := func(other uint64) bool { return other>>32 == token>>32 }
+	if sameRun(s.window.newest) {
+		return s.window.add(token)
+	}
+	next := window{newest: token}
+	if i := slices.IndexFunc(s.earlier, sameRun); i >= 0 {
+		if token <= s.earlier[i] {
+			return false
+		}
+		next.newest = s.earlier[i]
+		for j := range next.bits {
+			next.bits[j] = math.MaxUint64
+		}
+		s.earlier = slices.Delete(s.earlier, i, i+1)
+	} else if len(s.earlier) == maxRuns {
+		s.earlier = slices.Delete(s.earlier, 0, 1)
+	}
+	s.window, s.earlier = next, append(s.earlier, s.window.newest)
+	return s.window.add(token)
 }
 
 // windowTokens is the maximum difference between the newest token and one that is still accepted.
 const windowTokens = 4096
 
-// window is a sequence window: it records which of the newest tokens of a node were received. The
-// tokens of a node increase, also across restarts.
+// window is a sequence window: it records which of the newest tokens of a run were received. The
+// tokens of a run increase.
 //
 // Invariant: for the windowTokens tokens up to newest, bit token%windowTokens of bits is set if the
 // token was received. Older tokens count as received.

@@ -36,7 +36,7 @@ func TestWindowAgainstTwin(t *testing.T) {
 // TestEarlierRunsRequestsArePassedOver: requests of a term that an earlier run of this node may
 // have led are ignored, because that run may have applied them.
 func TestEarlierRunsRequestsArePassedOver(t *testing.T) {
-	r := duplicates{startTerm: 7, windows: map[core.NodeID]*window{}}
+	r := duplicates{startTerm: 7, senders: map[core.NodeID]*sender{}}
 	for _, c := range []struct {
 		from  core.NodeID
 		term  core.Term
@@ -50,5 +50,25 @@ func TestEarlierRunsRequestsArePassedOver(t *testing.T) {
 		if got := r.isNew(&m); got != c.want {
 			t.Errorf("from %d in term %d token %d: got %v, want %v", c.from, c.term, c.token, got, c.want)
 		}
+	}
+}
+
+// TestRunsMayComeInAnyOrder: a token is new once at most, and always if it is the newest of its
+// run.
+func TestRunsMayComeInAnyOrder(t *testing.T) {
+	rng := rand.New(rand.NewSource(1))
+	r := duplicates{senders: map[core.NodeID]*sender{}}
+	came, newest := map[uint64]bool{}, map[uint64]uint64{}
+	for run, step := uint64(9), 0; step < 50_000; step++ {
+		if rng.Intn(10) == 0 {
+			run = uint64(1 + rng.Intn(20))
+		}
+		count := uint64(max(int(newest[run])+3-rng.Intn(8), 1))
+		m := core.Message{From: 2, Term: 1, Token: run<<32 | count}
+		got := r.isNew(&m)
+		if got && came[m.Token] || !got && count > newest[run] {
+			t.Fatalf("step %d: token %d of run %d, newest %d: got %v", step, count, run, newest[run], got)
+		}
+		came[m.Token], newest[run] = came[m.Token] || got, max(newest[run], count)
 	}
 }

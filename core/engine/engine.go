@@ -73,8 +73,9 @@ func (e *Engine) Open(id core.GroupID, st core.State, log raft.Log) error {
 		id: id, node: c.ID, config: &e.config, raft: r,
 		lastHandedOut: st.Snapshot.Index, snapshotSize: st.Snapshot.Size, newestBody: st.Snapshot.Index,
 		writing: &e.writing, short: &e.short,
-		duplicates: duplicates{startTerm: st.Hard.Term, windows: map[core.NodeID]*window{}},
+		duplicates: duplicates{startTerm: st.Hard.Term, senders: map[core.NodeID]*sender{}},
 	}
+	g.readiness.applied = st.Snapshot.Index
 	g.audit.sinceFinding = e.config.DigestTicks
 	g.turn = turn{1, 1} // its snapshot is its own, most likely
 	if st.Snapshot.Index == 0 {
@@ -103,6 +104,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	for _, a := range in.Applied {
 		if g := e.touched(a.Group); g != nil && a.Restores == g.restores {
 			g.raft.Applied(a.Index)
+			g.readiness.applied = a.Index
 		}
 	}
 	for i := range in.Noted {
@@ -193,6 +195,9 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 		g.recordAddr(m)
 		g.raft.Step(*m)
 		g.recordCommit(m, e.moment())
+	case core.MsgAppendReply, core.MsgVoteReply, core.MsgPreVoteReply:
+		g.recordClock(m, e.now)
+		g.raft.Step(*m)
 	default:
 		g.raft.Step(*m)
 	}
@@ -254,6 +259,8 @@ func (e *Engine) tick(now core.Instant, out *Effects) {
 		e.lastTick += interval
 		for _, g := range e.groups {
 			g.raft.Tick()
+			e.tickReadiness(g)
+			g.tickClock(e.moment())
 			g.tickAudit(out)
 			g.tickSaving()
 			g.tickResync(out)

@@ -36,6 +36,7 @@ type group struct {
 	sick           bool             // the disk hangs or is full
 
 	clock         logClock
+	majority      majorityClock
 	batch         []core.Entry // to be proposed
 	batchCalls    []Call
 	batchBytes    int
@@ -53,7 +54,8 @@ type group struct {
 	asked         ring.Ring[read]
 	ready         []read
 
-	fresh freshness
+	fresh     freshness
+	readiness readiness
 
 	saving       saving
 	writing      *int  // groups of this node whose snapshot is being written
@@ -179,7 +181,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	o := &g.out
 	if o.RoleChanged {
 		g.roleChanged(out)
-		g.logTime(e.now, 0) // start the clock of a new leader
+		g.startClock(e.now)
 		out.Roles = append(out.Roles, RoleChange{g.id, o.Role.String(), o.Term, o.Leader})
 	}
 	if o.History != (core.History{}) && g.id == core.DefaultGroup {
@@ -194,8 +196,8 @@ func (e *Engine) effects(g *group, out *Effects) {
 			out.Installed = append(out.Installed, Installed{g.id, at.Position})
 		}
 	}
-	g.route(o.Send, &out.Send, out)
-	g.route(o.AfterWrite, &out.AfterWrite, out)
+	g.route(o.Send, e.wall, &out.Send, out)
+	g.route(o.AfterWrite, e.wall, &out.AfterWrite, out)
 	if o.Restore != nil {
 		g.restore(o.Restore, out)
 	}
@@ -213,7 +215,7 @@ func recorded(u *core.Update) *core.SnapshotMeta {
 
 // route adds raft's messages to the outbox. MsgSnapshot becomes a transfer: the node has to send
 // the body first.
-func (g *group) route(messages []core.Message, box *Outbox, out *Effects) {
+func (g *group) route(messages []core.Message, wall int64, box *Outbox, out *Effects) {
 	for i := range messages {
 		m := &messages[i]
 		addr, ok := g.addr(m.To)
@@ -223,6 +225,8 @@ func (g *group) route(messages []core.Message, box *Outbox, out *Effects) {
 			continue
 		case m.Kind == core.MsgPreVote, m.Kind == core.MsgAppend:
 			m.Data = g.ownAddr()
+		default:
+			m.SetWall(wall)
 		}
 		if ok {
 			box.Add(addr, *m)
@@ -288,7 +292,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 		g.answerUnknown(g.calls.First(), out)
 		g.calls.Pop()
 	}
-	g.lastHandedOut = meta.Index
+	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.turn = turnOf(g.members(), g.node, g.raft.Leader())
 	g.restored()
@@ -330,6 +334,7 @@ func (g *group) workFor(entries []core.Entry) Work {
 // readsEnded handles the reads that raft has confirmed or failed.
 func (g *group) readsEnded(o *raft.Output, out *Effects) {
 	for _, lost := range o.LostReads {
+		g.readiness.readEnded(lost, 0)
 		if r, ok := g.takeRead(lost); ok {
 			for i := range r.requests {
 				err := &core.NotLeaderError{Leader: g.raft.Leader()}
@@ -338,6 +343,7 @@ func (g *group) readsEnded(o *raft.Output, out *Effects) {
 		}
 	}
 	for _, state := range o.Reads {
+		g.readiness.readEnded(state.Token, state.Index)
 		if r, ok := g.takeRead(state.Token); ok {
 			r.index = state.Index
 			if r.index <= g.lastHandedOut {

@@ -157,7 +157,7 @@ func (g *group) tickResync(out *Effects) {
 	s := &g.resync
 	s.asked++
 	leader := g.raft.Leader()
-	if !s.wanted || s.asked < g.config.DigestTicks || g.saving.at != 0 || leader == 0 {
+	if !s.wanted || s.asked < g.config.DigestTicks || g.saving.at != 0 || leader == 0 || g.leads() {
 		return
 	}
 	s.asked = 0

@@ -64,3 +64,26 @@ func TestTimeOfTheLogGoesOn(t *testing.T) {
 	}
 	later("the next leader")
 }
+
+// TestLeaderBesideEarlierVersionsKeepsItsClock: they report none, and one other clock of five is no
+// majority with it.
+func TestLeaderBesideEarlierVersionsKeepsItsClock(t *testing.T) {
+	const day = 24 * 3600e9
+	d := newDesk(t, Config{Node: 1}, 1, 2, 3, 4, 5)
+	g := d.engine.byID[core.DefaultGroup]
+	for _, c := range []struct {
+		from       core.NodeID
+		wall, want int64
+	}{
+		{2, 0, 9 * day}, {3, 2 * day, 9 * day}, {9, day, 9 * day}, {4, day, day}, {5, 3 * day, 2 * day},
+	} {
+		m := core.Message{Kind: core.MsgAppendReply, From: c.from}
+		m.SetFeatureLevel(core.FeatureLevel3)
+		m.SetWall(c.wall)
+		g.recordClock(&m, 0)
+		g.majority.hasAgreed = false
+		if got := g.agreedWall(0, 9*day); got != c.want || m.FeatureLevel() != core.FeatureLevel3 {
+			t.Errorf("after node %d: got %d at level %d, want %d", c.from, got, m.FeatureLevel(), c.want)
+		}
+	}
+}

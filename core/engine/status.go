@@ -7,7 +7,7 @@ import "github.com/tidelock-raft/tidelock/core"
 func (e *Engine) Status() []core.GroupStatus {
 	statuses := make([]core.GroupStatus, 0, len(e.groups))
 	for _, g := range e.groups {
-		statuses = append(statuses, g.status())
+		statuses = append(statuses, g.status(e.moment()))
 	}
 	return statuses
 }
@@ -21,14 +21,17 @@ func (e *Engine) History() core.History {
 }
 
 // StatusOf returns the status of an open group, as in Status.
-func (e *Engine) StatusOf(id core.GroupID) core.GroupStatus { return e.byID[id].status() }
+func (e *Engine) StatusOf(id core.GroupID) core.GroupStatus {
+	return e.byID[id].status(e.moment())
+}
 
-func (g *group) status() core.GroupStatus {
+func (g *group) status(at moment) core.GroupStatus {
 	s := g.raft.Status()
 	status := core.GroupStatus{
 		Group: g.id, Role: s.Role.String(), Term: s.Term, Leader: s.Leader,
 		CommitIndex: s.Commit, AppliedIndex: s.Applied,
 		FirstIndex: s.First, LastIndex: s.Last, SnapshotIndex: s.Snapshot,
+		Unready: g.unready(), LogTime: g.peekLogTime(at),
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
 		FeatureLevel: s.Membership.FeatureLevel(),
 	}

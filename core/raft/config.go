@@ -54,6 +54,10 @@ type Config struct {
 	// a new group begins at the lowest one among the voters that elect its first leader. It needs
 	// Disk. Default: none is announced, and a group stays at core.FeatureLevel2 or below.
 	FeatureLevel core.FeatureLevel
+	// RestoredLevel is the feature level of the backup that the log was restored from. The group
+	// begins at that level if the voters that elect its first leader support it. Default:
+	// core.FeatureLevel2, which every backup with a history has had.
+	RestoredLevel core.FeatureLevel
 	// Lost says that this replica had a log and lost it, so the group exists. While its log is
 	// empty, the replica neither campaigns nor votes for a candidate whose log is empty too.
 	Lost bool

@@ -14,10 +14,10 @@ import (
 // by one entry and then fills it by another. An empty place counts as a voter that never answers.
 // So the majorities before and after each change have a disk in common.
 //
-// The places of a new group go to the disks that elected its first leader: only they can have
-// helped to commit its first entry. An empty place can be filled only by a leader, because nobody
-// else knows whether a disk is new or replaces one that was lost. If too few places are filled to
-// elect a leader, an operator has to vouch for a disk: see Admit.
+// The places of a new or restored group go to the disks that elected its first leader: only they
+// can have helped to commit its first entry. An empty place can be filled only by a leader, because
+// nobody else knows whether a disk is new or replaces one that was lost. If too few places are
+// filled to elect a leader, an operator has to vouch for a disk: see Admit.
 
 // ErrAdmit is returned by Admit if the disk cannot have the place.
 var ErrAdmit = errors.New("raft: disk cannot be admitted")
@@ -119,10 +119,14 @@ func (r *Raft) supportsLevel(p *peer) bool {
 // disks that were admitted and have voted.
 func (r *Raft) firstPlaces() (core.Membership, bool) {
 	m := r.membership()
-	if !m.Placed && (r.config.Disk == 0 || r.log.last != core.Position{}) {
+	named, level := true, r.config.FeatureLevel
+	switch {
+	case m.Placed:
+	case r.config.Disk != 0 && r.isRestored():
+		level = min(level, r.config.RestoredLevel)
+	case r.config.Disk == 0 || r.log.last != core.Position{}:
 		return m, false
 	}
-	named, level := true, r.config.FeatureLevel
 	next := m.Place(func(member core.Member) core.DiskID {
 		p := r.peer(member.ID)
 		if member.Disk != 0 || p.vote != voteGranted {
@@ -135,6 +139,12 @@ func (r *Raft) firstPlaces() (core.Membership, bool) {
 		next = next.AtLevel(level)
 	}
 	return next, named && !next.Equal(m)
+}
+
+// isRestored reports whether the log is still that of a restored backup: it continues a history,
+// has begun none, and has no entries. Like an empty log, it can only win the first election.
+func (r *Raft) isRestored() bool {
+	return r.history.After != 0 && r.history.ID == 0 && r.log.last == r.log.start
 }
 
 // replaceDisk returns the membership with one place emptied or filled, if a disk without a place

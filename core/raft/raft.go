@@ -306,6 +306,9 @@ func (r *Raft) hardState() core.HardState {
 // Role returns the role of this replica.
 func (r *Raft) Role() Role { return r.role }
 
+// LastIndex returns the index of the newest entry in the log.
+func (r *Raft) LastIndex() core.Index { return r.log.last.Index }
+
 // LastTime returns the Entry.Time of the newest entry in a leader's log. On other replicas it may
 // be outdated.
 func (r *Raft) LastTime() int64 { return r.lastTime }

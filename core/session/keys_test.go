@@ -178,3 +178,18 @@ func TestReleasedRejectionsStay(t *testing.T) {
 		t.Errorf("applied %q", inner.commands)
 	}
 }
+
+// TestSetBackLetsKeysAndSessionsExpire in a new history whose time is earlier.
+func TestSetBackLetsKeysAndSessionsExpire(t *testing.T) {
+	w, m := &writer{}, Wrap(&tape{})
+	at := func(time int64, e core.Entry) core.Entry { e.Time = time; return e }
+	apply(t, m, at(900*KeyTime, w.open()), at(900*KeyTime, w.keyed("k", "a")))
+	m.SetBack(KeyTime)
+	if again := restored(t, m, &tape{}); again.Digest() != m.Digest() {
+		t.Errorf("got the digest %d, and %d from a snapshot", m.Digest(), again.Digest())
+	}
+	got := apply(t, m, at(2*KeyTime, w.keyed("k", "a")), at(2*KeyTime+1, w.keyed("k", "a")))
+	if !slices.Equal(got, []string{"1", "2"}) || m.table.oldest != nil {
+		t.Errorf("got %v, and the session %+v", got, m.table.oldest)
+	}
+}

@@ -56,6 +56,23 @@ func Wrap(inner core.StateMachine) *Machine {
 	return m
 }
 
+// SetBack limits the times of all sessions and keys to now, for a state that begins a new history
+// at an earlier time. It changes the digest, so all replicas must start from its result. No
+// snapshot may be open.
+func (m *Machine) SetBack(now int64) {
+	for s := m.table.oldest; s != nil; s = s.newer {
+		m.table.digest ^= s.digest()
+		s.time = min(s.time, now)
+		m.table.digest ^= s.digest()
+	}
+	for _, k := range m.keys.queue {
+		m.keys.digest ^= k.digest
+		k.time = min(k.time, now)
+		k.digest = k.sum()
+		m.keys.digest ^= k.digest
+	}
+}
+
 // Inner returns the wrapped machine.
 func (m *Machine) Inner() core.StateMachine { return m.inner }
 

@@ -29,6 +29,9 @@ type Identity struct {
 	// Lost says that the node had a log, which is lost: see raft.Config. It ends with the next
 	// history.
 	Lost bool `json:"lost,omitzero"`
+
+	// RestoredLevel is the feature level of the backup that the directory was made from.
+	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
 }
 
 // NewIdentity returns the identity of a new data directory.

@@ -37,6 +37,9 @@ type Config struct {
 	APIs   []API          // default: all that are built in
 	Env    plugins.Env    // for the plugins; Clients.MaxConns also bounds each port
 	TLS    *secure.Server // of all ports; default: none
+
+	// Listener takes the place of Listen, such as one in memory. The server closes it.
+	Listener net.Listener
 }
 
 // Server serves the clients of a node.
@@ -67,7 +70,7 @@ func Serve(c Config, service core.Service) (*Server, error) {
 		c.Env.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{config: c}
-	shared, err := s.listen(c.Listen)
+	shared, err := s.listen(c.Listen, c.Listener)
 	for i := 0; err == nil && i < len(c.APIs); i++ {
 		err = s.open(c.APIs[i], shared, service)
 	}
@@ -86,10 +89,12 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) listen(address string) (*port.Port, error) {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("serve clients: %w", err)
+// listen opens a port on l or, if that is nil, at an address.
+func (s *Server) listen(address string, l net.Listener) (_ *port.Port, err error) {
+	if l == nil {
+		if l, err = net.Listen("tcp", address); err != nil {
+			return nil, fmt.Errorf("serve clients: %w", err)
+		}
 	}
 	c := port.Config{MaxConns: s.config.Env.Clients.MaxConns, Logger: s.config.Env.Log}
 	if s.config.TLS != nil {
@@ -108,7 +113,7 @@ func (s *Server) open(a API, on *port.Port, service core.Service) error {
 	}
 	protocol := server.Protocol()
 	if protocol.Address != "" {
-		if on, err = s.listen(protocol.Address); err != nil {
+		if on, err = s.listen(protocol.Address, nil); err != nil {
 			return err
 		}
 		protocol.First = nil

@@ -24,6 +24,13 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	if p.scheduler != nil {
 		s.Backup = new(p.scheduler.Status())
 	}
+	if m, ok := p.made.(readier); ok && !m.Ready() {
+		for i := range s.Groups {
+			if g := &s.Groups[i]; g.Leader != 0 && g.Unready == "" {
+				g.Unready = "no script is installed yet"
+			}
+		}
+	}
 	for i := range s.Peers {
 		s.Peers[i].API = p.apiAddr(s.Peers[i].Node)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -80,7 +81,8 @@ type Config struct {
 	// AllowSameVersion is for development: see scripting.Machine.AllowSameVersion.
 	AllowSameVersion bool
 
-	listen []core.Addr // where each of Transports listens; from Listen
+	listen      []core.Addr  // where each of Transports listens; from Listen
+	apiListener net.Listener // takes the place of APIListen in tests
 }
 
 // Limits of a Config.

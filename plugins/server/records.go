@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"math/rand/v2"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -70,6 +71,9 @@ func (r *records) begin(store core.Store, now time.Time) error {
 	return r.save(next)
 }
 
+// maxRunOffset bounds the random part of the number of a first run.
+const maxRunOffset = 1 << 24
+
 // next returns the runs with a new one. Its number is above those of all earlier runs, even if the
 // clock was set back; and it depends on the clock, so that a node with a new disk does not repeat
 // its old numbers. Errors: core.ErrCorrupt for a file of another data directory.
@@ -85,7 +89,11 @@ func (r *records) next(now time.Time) (nodedir.Runs, error) {
 			nodedir.IdentityName, disk)}
 	}
 	next.Before, next.Disk = next.Last, disk
-	next.Last = max(next.Last+1, node.Incarnation(now))
+	byClock := node.Incarnation(now)
+	if next.Last == 0 && byClock == node.Incarnation(now.Add(time.Second)) {
+		byClock += rand.Uint32N(maxRunOffset) // the clock is out of range: all disks get its bound
+	}
+	next.Last = max(next.Last+1, byClock)
 	return next, nil
 }
 

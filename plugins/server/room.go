@@ -13,7 +13,7 @@ const roomPeriod = time.Second
 // beginRun numbers this run; see records.begin. If the disk is full, it waits for space, because
 // not every service manager restarts a node that exits.
 func (p *parts) beginRun(ctx context.Context) error {
-	err := p.records.begin(p.store, time.Now())
+	err := p.records.begin(p.store, time.Unix(0, p.clock().Wall()))
 	if !vfs.IsFull(err) {
 		return err
 	}
@@ -25,7 +25,7 @@ func (p *parts) beginRun(ctx context.Context) error {
 		case <-ctx.Done():
 			return err
 		case <-ticker.C:
-			err = p.records.begin(p.store, time.Now())
+			err = p.records.begin(p.store, time.Unix(0, p.clock().Wall()))
 		}
 	}
 	return err

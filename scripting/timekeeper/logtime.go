@@ -13,6 +13,9 @@ type logTime struct {
 	wall    Clock
 	began   time.Time // instant zero
 	clock   core.LogClock
+
+	lead   int64 // of the wall clock over the time that the leader stamps; zero: none to speak of
+	origin int64 // the wall clock at instant zero, as of when lead was measured
 }
 
 func newLogTime(m Machine, wall Clock) *logTime {
@@ -20,15 +23,29 @@ func newLogTime(m Machine, wall Clock) *logTime {
 	return &logTime{machine: timed, wall: wall, began: time.Now()}
 }
 
-// reset restarts the estimate from the last command that the machine has applied.
-func (l *logTime) reset() { l.clock = core.LogClock{} }
+// reset restarts the estimate from the command that the machine has just applied. If its time is
+// far behind the wall clock, timers are not due by that clock, and asking would only fill the log.
+func (l *logTime) reset() {
+	l.clock, l.lead = core.LogClock{}, 0
+	if l.machine == nil || l.machine.LastTime() == 0 {
+		return
+	}
+	wall := l.wall.Wall()
+	if lead := wall - l.machine.LastTime(); lead > core.MaxClockError {
+		l.origin, l.lead = wall-int64(time.Since(l.began)), lead
+	}
+}
 
 func (l *logTime) now() int64 {
 	at := core.Instant(time.Since(l.began))
 	if l.machine != nil {
 		l.clock.Saw(at, l.machine.LastTime())
 	}
-	return l.clock.Read(at, l.wall.Wall())
+	wall := l.wall.Wall()
+	if l.lead != 0 && time.Duration(wall-int64(at)-l.origin).Abs() > core.MaxClockError {
+		l.lead = 0 // the clock was set
+	}
+	return l.clock.Read(at, wall-l.lead)
 }
 
 // until returns the duration until a time of the log, but at most maxSleep.

@@ -37,3 +37,25 @@ func TestFiresByTheTimeOfTheLog(t *testing.T) {
 		}
 	})
 }
+
+// TestFastClockThatTheLeaderIgnoresDoesNotSpin: the leader stamps the time of the majority, which
+// is an hour behind the wall clock.
+func TestFastClockThatTheLeaderIgnoresDoesNotSpin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &timed{fake: &fake{leads: true, silent: true, ahead: time.Hour}}
+		k := New(7, m)
+		k.Start(m, m)
+		defer k.Close()
+		m.last.Store(time.Now().UnixNano())
+		m.at(time.Now().Add(10 * time.Second))
+		advance(9999 * time.Millisecond)
+		if asked, _ := m.count(); asked != 1 {
+			t.Errorf("asked %d times before the timer is due, want 1", asked)
+		}
+		m.do(func() { m.silent = false })
+		advance(2 * time.Millisecond)
+		if _, fired := m.count(); fired != 1 {
+			t.Errorf("got %d timers fired, want 1", fired)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -29,6 +30,7 @@ func Checks(s core.NodeStatus, isDraining bool) (checks []Check, isReady bool) {
 		{"leader", g.Leader != 0, "no leader is known"},
 		{"replica", g.CommitIndex-min(g.AppliedIndex, g.CommitIndex) <= maxLag,
 			fmt.Sprintf("entry %d of %d is applied", g.AppliedIndex, g.CommitIndex)},
+		{"requests", g.Unready == "" && g.Role != "removed", cmp.Or(g.Unready, "the node was removed")},
 		{"state", g.Quarantined == nil, "the state differs from that of the majority"},
 		{"disk", s.Disk == nil || s.Disk.State == core.DiskOK, "the disk is not writable"},
 	}

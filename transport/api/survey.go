@@ -69,6 +69,10 @@ func (s *Surveyor) view(ctx context.Context, local core.Service) (*diagnose.View
 
 // self returns the answer of the local node.
 func self(local core.Service) []diagnose.Node {
+	began := time.Now()
 	status := local.Status()
-	return []diagnose.Node{{Endpoint: status.API, ID: status.Node, Status: &status}}
+	n := diagnose.Node{Endpoint: status.API, ID: status.Node, Status: &status}
+	n.Doubt = time.Since(began) / 2
+	n.Skew = time.Unix(0, status.Time).Sub(began.Add(n.Doubt).Round(0))
+	return []diagnose.Node{n}
 }

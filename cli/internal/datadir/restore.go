@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -22,6 +23,8 @@ type RestoreRequest struct {
 	Dir     string // the data directory; it must be empty
 	Cluster string // the name of the new cluster
 	Members core.Membership
+	// ResetTime sets the time of the log back to that at which the backup was made, if it is ahead.
+	ResetTime bool
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -33,6 +36,8 @@ type Restored struct {
 	Meta    core.SnapshotMeta // with the members of the new cluster
 	Digest  uint64            // of the state; zero: the machine has none
 	History core.HistoryID    // of the old cluster; zero: the backup has none
+	Level   core.FeatureLevel // of the old cluster
+	Ahead   time.Duration     // of the time of the log over that at which the backup was made
 }
 
 // Restore creates the data directory of a node of a new cluster from a backup. It first reads the
@@ -55,7 +60,11 @@ func Restore(r RestoreRequest) (Restored, error) {
 			r.Cluster)
 	}
 	done := Restored{Meta: meta.Snapshot, History: meta.History.ID}
-	done.Meta.Membership = r.Members
+	done.Level, done.Meta.Membership = meta.Snapshot.Membership.FeatureLevel(), r.Members
+	if r.ResetTime {
+		done.Meta.Time = min(done.Meta.Time, meta.Taken)
+	}
+	done.Ahead = time.Duration(max(done.Meta.Time-meta.Taken, 0))
 	r.Env.Dir = Place{r.Store, r.Dir}.path()
 	return done, r.create(&done)
 }
@@ -73,6 +82,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	if err = r.write(m.fs, done); err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
+		owner.RestoredLevel = done.Level
 		err = owner.Write(m.fs, r.Dir)
 	}
 	if err != nil {
@@ -93,7 +103,7 @@ func (r *RestoreRequest) write(fsys vfs.FS, done *Restored) error {
 			return closeAll(fmt.Errorf("open snapshots: %w", err), store)
 		}
 	}
-	if err = r.copyBody(snapshots, done.Meta); err == nil {
+	if err = r.copyBody(snapshots, &done.Meta); err == nil {
 		done.Digest, err = r.load(snapshots, done.Meta)
 	}
 	if err == nil {
@@ -104,8 +114,9 @@ func (r *RestoreRequest) write(fsys vfs.FS, done *Restored) error {
 	return closeAll(err, store)
 }
 
-// copyBody copies the state from the backup to a snapshot.
-func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta core.SnapshotMeta) error {
+// copyBody copies the state from the backup to a snapshot. With ResetTime, which changes the state,
+// it updates the size and the checksum in meta.
+func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta *core.SnapshotMeta) error {
 	file, err := os.Open(r.File)
 	if err != nil {
 		return err
@@ -119,15 +130,44 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta core.SnapshotMe
 	if err != nil {
 		return err
 	}
-	if _, err = io.Copy(out, in); err != nil {
+	if r.ResetTime {
+		err = r.copyAtTime(out, in, meta.Time)
+	} else {
+		_, err = io.Copy(out, in)
+	}
+	if read := in.Meta().Snapshot; err == nil &&
+		(read.Size != meta.Size || read.Checksum != meta.Checksum) {
+		err = fmt.Errorf("%s has changed while it was read: %w", r.File, core.ErrCorrupt)
+	}
+	if err != nil {
 		out.Abort()
 		return fmt.Errorf("copy the state: %w", err)
 	}
-	size, checksum, err := out.Commit()
-	if err == nil && (size != meta.Size || checksum != meta.Checksum) {
-		err = fmt.Errorf("%s has changed while it was read: %w", r.File, core.ErrCorrupt)
-	}
+	meta.Size, meta.Checksum, err = out.Commit()
 	return err
+}
+
+// copyAtTime copies a state whose sessions and keys are then no later than now. Later ones would
+// keep all that follow them from expiring.
+func (r *RestoreRequest) copyAtTime(out io.Writer, in io.Reader, now int64) error {
+	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
+	if err != nil {
+		return err
+	}
+	machine := session.Wrap(inner)
+	if err = machine.Restore(in); err == nil {
+		_, err = io.Copy(io.Discard, in) // the checksums follow the state
+	}
+	if err != nil {
+		return closeAll(err, machine)
+	}
+	machine.SetBack(now)
+	snapshot, err := machine.Snapshot()
+	if err == nil {
+		_, err = snapshot.WriteTo(out)
+		snapshot.Release()
+	}
+	return closeAll(err, machine)
 }
 
 // load restores the machine from the snapshot, as the node will, and returns the digest.

@@ -228,7 +228,19 @@ var problems = []struct {
 	{func(w []Node) { groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).CommitIndex = 50, 5000 }, "lagging",
 		"[1]", Error, "cluster resync 1 --plan"},
 	{func(w []Node) {
-		groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).AppliedTime = 49, 11e9
+		groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).AppliedTime = 49, 9e9
+	}, "", "", "", ""},
+	{func(w []Node) { // the leader's clock is ahead, and the entry is new
+		groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).AppliedTime, groupOf(&w[0]).LogTime = 49, 9e9, 9e9
+		w[0].Status.Time, w[0].Skew = 3600e9, time.Hour
+	}, "clock_skew", "[1]", Warning, "timedatectl"},
+	{func(w []Node) { groupOf(&w[1]).AppliedTime = 30 * 86400e9 }, "log_ahead", "[]", Error,
+		"right again in 300 days"},
+	{func(w []Node) { groupOf(&w[0]).LogTime = 20e9 }, "log_ahead", "[]", Warning, "--reset-time"},
+	{func(w []Node) { groupOf(&w[1]).Unready = "slow" }, "not_ready", "[2]", Warning, "once more"},
+	{func(w []Node) { // as earlier versions may after a resync
+		w[0].Status.Peers = append(w[0].Status.Peers,
+			core.PeerStatus{Node: 1, Error: "refused: both have the same node id"})
 	}, "", "", "", ""},
 	{func(w []Node) {
 		groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).AppliedTime, w[0].Status.Time = 49, 11e9, 20e9

@@ -45,6 +45,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
+	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys,
 }
@@ -69,6 +70,7 @@ func (v *View) Findings() []Finding {
 	for _, rule := range rules {
 		findings = append(findings, rule(v)...)
 	}
+	findings = append(findings, notReady(v, findings)...)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
 	})

@@ -118,7 +118,7 @@ func refusedLinks(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		for _, o := range v.Replicas {
 			peer := r.peer(o.ID)
-			if peer == nil || peer.Error == "" || v.foreign(o.ID) != nil ||
+			if peer == nil || peer.Error == "" || o == r || v.foreign(o.ID) != nil ||
 				v.Leader != nil && r != v.Leader {
 				continue
 			}

@@ -51,7 +51,11 @@ func diverged(v *View) []Finding {
 // settled returns the age of the newest entry. After a pause in writes, one missing entry makes a
 // state appear old, so lagging also considers the age of the entry.
 func (v *View) settled() time.Duration {
-	return time.Duration(v.newest.Node.Status.Time - v.newest.Group.AppliedTime)
+	now := v.newest.Node.Status.Time
+	if v.Leader != nil {
+		now = cmp.Or(v.Leader.Group.LogTime, now) // a node's own clock may be wrong
+	}
+	return time.Duration(now - v.newest.Group.AppliedTime)
 }
 
 // isOutdated reports whether a member does not support the feature level of the cluster. The leader
@@ -169,37 +173,6 @@ func versionSkew(v *View) []Finding {
 	f.next("finish the upgrade, one node at a time: raft-client cluster transfer, stop, replace, " +
 		"start")
 	return []Finding{f}
-}
-
-func clockSkew(v *View) (list []Finding) {
-	var timed []*Replica
-	for _, r := range v.answered() {
-		if r.Node.Status.Time != 0 {
-			timed = append(timed, r)
-		}
-	}
-	slices.SortStableFunc(timed, func(a, b *Replica) int {
-		return cmp.Compare(a.Node.Skew, b.Node.Skew)
-	})
-	if len(timed) < 2 {
-		return nil
-	}
-	middle := timed[(len(timed)-1)/2].Node
-	for _, r := range timed {
-		n := r.Node
-		if (n.Skew - middle.Skew).Abs() <= clockDiffer+n.Doubt+middle.Doubt {
-			continue
-		}
-		f := r.finding(Warning, "clock_skew", "the clock of node %d differs from the others by %v; "+
-			"where it leads, entries have its time", r.ID, (n.Skew - middle.Skew).Round(time.Second))
-		f.saw("it says %s", time.Unix(0, n.Status.Time).UTC().Format(time.RFC3339))
-		if ahead := time.Duration(r.Group.AppliedTime - n.Status.Time); ahead > clockDiffer {
-			f.saw("its newest entry is stamped %v later", ahead.Round(time.Second))
-		}
-		f.next("on its machine: timedatectl; chronyc tracking")
-		list = append(list, f)
-	}
-	return list
 }
 
 func scriptMismatch(v *View, r *Replica) *Finding {

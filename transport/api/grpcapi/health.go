@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
 // healthTime is the time between two looks of a health stream.
@@ -27,11 +28,13 @@ var served = []string{
 type health struct {
 	healthpb.UnimplementedHealthServer
 	server *Server
+	pulse  pulse.Pulse
 }
 
 func (h *health) now() *healthpb.HealthCheckResponse {
 	state := healthpb.HealthCheckResponse_NOT_SERVING
-	if _, ok := api.Checks(h.server.service.Status(), h.server.ctx.Err() != nil); ok {
+	s, err := h.pulse.Status(h.server.service)
+	if _, ok := api.Checks(s, h.server.ctx.Err() != nil); ok && err == nil {
 		state = healthpb.HealthCheckResponse_SERVING
 	}
 	return &healthpb.HealthCheckResponse{Status: state}

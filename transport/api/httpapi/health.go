@@ -1,19 +1,35 @@
 package httpapi
 
 import (
+	"context"
+	"net"
 	"net/http"
 
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// live says that the process answers. A restart does not mend what else may be wrong.
+// The paths of probes. They answer every method, because load balancers differ in theirs.
+const (
+	livePath  = "/livez"
+	readyPath = "/readyz"
+)
+
+// live says whether the event loop of the node answers.
 func (x *exchange) live() error {
+	if _, err := x.server.pulse.Status(x.server.service); err != nil {
+		return x.sendJSON(http.StatusServiceUnavailable,
+			map[string]any{"live": false, "message": err.Error()})
+	}
 	return x.sendJSON(http.StatusOK, map[string]bool{"live": true})
 }
 
 // ready says whether the node should get requests.
 func (x *exchange) ready() error {
-	checks, isReady := api.Checks(x.server.service.Status(), x.server.isDraining.Load())
+	s, err := x.server.pulse.Status(x.server.service)
+	checks, isReady := api.Checks(s, x.server.isDraining.Load())
+	if err != nil {
+		checks, isReady = []api.Check{{Name: "running", Message: err.Error()}}, false
+	}
 	status := http.StatusOK
 	if !isReady {
 		x.w.Header().Set("Retry-After", "1")
@@ -23,4 +39,41 @@ func (x *exchange) ready() error {
 		Ready  bool        `json:"ready"`
 		Checks []api.Check `json:"checks"`
 	}{isReady, checks})
+}
+
+// excessKey is a key in the context of a connection beyond the limit.
+type excessKey struct{}
+
+// markExcess is http.Server.ConnContext: see core.Protocol.Probes.
+func markExcess(ctx context.Context, c net.Conn) context.Context {
+	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
+		c = encrypted.NetConn()
+	}
+	if plain, ok := c.(interface{ IsExcess() bool }); ok && plain.IsExcess() {
+		return context.WithValue(ctx, excessKey{}, true)
+	}
+	return ctx
+}
+
+func isExcess(r *http.Request) bool { return r.Context().Value(excessKey{}) != nil }
+
+// limit returns a handler that ends a connection beyond the limit with its first request, and
+// refuses that unless it is for livePath: a node that is full must not be restarted for it.
+func (s *Server) limit(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !isExcess(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Connection", "close")
+		if r.URL.Path == livePath {
+			next.ServeHTTP(w, r)
+			return
+		}
+		s.serve(w, r, func(x *exchange) error {
+			x.w.Header().Set("Retry-After", "1")
+			return problem(http.StatusServiceUnavailable, "busy",
+				"too many connections: see --api-connections")
+		})
+	})
 }

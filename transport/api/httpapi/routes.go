@@ -58,7 +58,11 @@ func table() []route {
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range table() {
-		mux.HandleFunc(r.pattern, func(w http.ResponseWriter, request *http.Request) {
+		pattern := r.pattern
+		if _, path, _ := strings.Cut(pattern, " "); path == livePath || path == readyPath {
+			pattern = path
+		}
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, request *http.Request) {
 			s.serve(w, request, r.guarded)
 		})
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
 // Config has the options of the API.
@@ -59,6 +60,7 @@ type Server struct {
 
 	script atomic.Pointer[knownScript] // the last that describeNow has decoded
 
+	pulse      pulse.Pulse
 	isDraining atomic.Bool
 	mu         sync.Mutex
 	streams    *api.Streams // nil: Serve was not called
@@ -73,7 +75,7 @@ func New(c Config, n Node) (*Server, error) {
 	n.Budget = cmp.Or(n.Budget, core.NewBudget(0))
 	s := &Server{config: c, node: n, guard: g}
 	s.http = http.Server{
-		Handler:           s.protect(s.routes()),
+		Handler: s.limit(s.protect(s.routes())), ConnContext: markExcess,
 		ReadHeaderTimeout: api.HeaderTime, IdleTimeout: api.IdleTime,
 		MaxHeaderBytes: api.MaxHeaderBytes,
 		HTTP2:          &http.HTTP2Config{WriteByteTimeout: api.StallTime},
@@ -85,7 +87,7 @@ func New(c Config, n Node) (*Server, error) {
 // Protocol implements core.Server.
 func (s *Server) Protocol() core.Protocol {
 	return core.Protocol{
-		Name: "HTTP/1.1", Address: s.config.Listen,
+		Name: "HTTP/1.1", Address: s.config.Listen, Probes: true,
 		// GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS, TRACE and CONNECT
 		First: []string{"GE", "HE", "PO", "PU", "PA", "DE", "OP", "TR", "CO"},
 		Full: []byte("HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n" +

@@ -83,6 +83,7 @@ func publicPart(s *core.NodeStatus) core.NodeStatus {
 		part := core.GroupStatus{
 			Group: g.Group, Role: g.Role, Term: g.Term, Leader: g.Leader,
 			CommitIndex: g.CommitIndex, AppliedIndex: g.AppliedIndex, FeatureLevel: g.FeatureLevel,
+			Unready: g.Unready,
 		}
 		if g.Quarantined != nil {
 			part.Quarantined = new(core.Quarantine)

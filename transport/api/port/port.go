@@ -35,6 +35,8 @@ const (
 	firstTime = 5 * time.Second
 	// maxRefused bounds the connections beyond MaxConns that are told why they are refused.
 	maxRefused = 64
+	// probeTime is how long a connection beyond MaxConns is served: see core.Protocol.Probes.
+	probeTime = 5 * time.Second
 	// linger is how long a client that was refused may take to read that and to hang up.
 	linger = time.Second
 	// After an error of Accept the port pauses, from firstPause doubling up to lastPause.
@@ -59,7 +61,7 @@ type Port struct {
 	shares []*share
 	conns  map[*conn]bool // all that are open; true: without a protocol yet
 	remote map[string]int // the number of conns from each address
-	excess int            // of conns, those beyond MaxConns; they take no place while they are refused
+	excess []*conn        // of conns, those beyond MaxConns, the oldest first; they take no place
 	closed bool
 }
 
@@ -100,7 +102,7 @@ func (p *Port) IsOpen(address string) bool {
 func (p *Port) Connections() (open, limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.conns) - p.excess, p.config.MaxConns
+	return len(p.conns) - len(p.excess), p.config.MaxConns
 }
 
 // Close closes the listener, and the connections that have no protocol yet. Others stay open. After
@@ -148,13 +150,17 @@ func (p *Port) Route(link net.Conn) {
 	c := &conn{Conn: link, port: p, from: link.RemoteAddr().String()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.isExcess = len(p.conns)-p.excess >= p.config.MaxConns
-	if p.closed || c.isExcess && p.excess >= maxRefused {
+	if p.closed {
 		_ = link.Close()
 		return
 	}
-	if c.isExcess {
-		p.excess++
+	if c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns; c.isExcess {
+		if len(p.excess) == maxRefused { // silent ones must not keep a probe out
+			oldest := p.excess[0]
+			p.forget(oldest)
+			_ = oldest.Conn.Close()
+		}
+		p.excess = append(p.excess, c)
 	}
 	p.conns[c] = true
 	p.remote[c.from]++
@@ -172,6 +178,9 @@ func (p *Port) route(c *conn) {
 		refuse(link, plainRefusal(s))
 	case s == nil:
 		refuse(link, []byte(p.greeting()))
+	case c.isExcess && s.protocol.Probes && p.settle(c):
+		time.AfterFunc(probeTime, func() { _ = c.Close() })
+		s.take(link)
 	case c.isExcess && isHTTP2(link):
 		refuse(link, GoAway("too many connections: see --api-connections"))
 	case c.isExcess:
@@ -199,8 +208,25 @@ func (p *Port) open(c *conn) (link net.Conn, s *share, err error) {
 func (p *Port) settle(c *conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if _, isOpen := p.conns[c]; !isOpen {
+		return false // it has made room for another
+	}
 	p.conns[c] = false
 	return !p.closed && c.SetDeadline(time.Time{}) == nil
+}
+
+// forget removes a connection that is being closed. The caller holds mu.
+func (p *Port) forget(c *conn) {
+	if _, isOpen := p.conns[c]; !isOpen {
+		return
+	}
+	delete(p.conns, c)
+	if c.isExcess {
+		p.excess = slices.DeleteFunc(p.excess, func(o *conn) bool { return o == c })
+	}
+	if p.remote[c.from]--; p.remote[c.from] == 0 {
+		delete(p.remote, c.from)
+	}
 }
 
 // greeting is for clients that speak none of the protocols.

@@ -101,18 +101,13 @@ func (c *conn) Read(b []byte) (int, error) { return c.head.read(c.Conn, b) }
 // Close implements net.Conn.
 func (c *conn) Close() error {
 	c.port.mu.Lock()
-	if _, isOpen := c.port.conns[c]; isOpen {
-		if c.isExcess {
-			c.port.excess--
-		}
-		if c.port.remote[c.from]--; c.port.remote[c.from] == 0 {
-			delete(c.port.remote, c.from)
-		}
-	}
-	delete(c.port.conns, c)
+	c.port.forget(c)
 	c.port.mu.Unlock()
 	return c.Conn.Close()
 }
+
+// IsExcess reports whether the connection is beyond the limit: see core.Protocol.Probes.
+func (c *conn) IsExcess() bool { return c.isExcess }
 
 // CloseWrite closes the sending side, if the connection has two.
 func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }

@@ -1,0 +1,91 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// maxBehind is how long a replica that is ready may take to apply an entry, in nanoseconds.
+const maxBehind = 2_000_000_000
+
+// readiness tracks whether requests at a replica would succeed. Times are ticks since the start.
+//
+// A follower cannot tell from heartbeats that its own messages are lost, or that those of the
+// leader are long under way. So it probes: it asks for a read index, as a query would.
+type readiness struct {
+	ticks int
+
+	probe    uint64 // token of the probe under way; zero: none
+	answered int    // when the last probe was answered
+
+	applied   core.Index
+	committed core.Index // the newest read index
+	first     core.Index // what had to be applied when a leader was first reached; zero: none was
+
+	goal    core.Index // the newest entry that was known at goalSet
+	goalSet int
+	took    int // to reach the goal before
+}
+
+// newestKnown returns the index of the newest entry that this replica has or knows to be committed.
+func (g *group) newestKnown() core.Index {
+	return max(g.readiness.committed, g.fresh.commit, g.raft.LastIndex())
+}
+
+// tickReadiness starts a probe if one is due, and measures how long entries take to be applied:
+// whenever the goal is reached, the newest known entry becomes the next. That includes the time to
+// commit it.
+func (e *Engine) tickReadiness(g *group) {
+	r := &g.readiness
+	if !g.config.Readiness {
+		return
+	}
+	r.ticks++
+	if newest := g.newestKnown(); r.applied >= min(r.goal, newest) {
+		r.goal, r.goalSet, r.took = newest, r.ticks, r.ticks-r.goalSet
+	}
+	switch election := g.config.Raft.ElectionTicks; {
+	case g.leads():
+		r.answered, r.first = r.ticks, cmp.Or(r.first, g.raft.LastIndex())
+	case r.probe != 0 || g.raft.Leader() == 0:
+	case r.first == 0 || r.ticks-r.answered >= election:
+		if token := e.token(); g.raft.Read(token) == nil {
+			r.probe = token
+		}
+	}
+}
+
+// readEnded records the end of a read, which may be the probe. index is zero if the read failed.
+func (r *readiness) readEnded(token uint64, index core.Index) {
+	if token == r.probe {
+		r.probe = 0
+	}
+	if index != 0 {
+		r.answered, r.committed, r.first = r.ticks, max(r.committed, index), cmp.Or(r.first, index)
+	}
+}
+
+// unready returns core.GroupStatus.Unready.
+func (g *group) unready() string {
+	r, leader, newest := &g.readiness, g.raft.Leader(), g.newestKnown()
+	_, isMember := g.members().Find(g.node)
+	behind := int64(max(r.took, r.ticks-r.goalSet)) * g.config.Tick
+	isSilent := r.ticks-r.answered > 3*g.config.Raft.ElectionTicks
+	switch {
+	case !g.config.Readiness:
+	case g.raft.Removed():
+		return "the node was removed"
+	case leader == 0 || g.quarantine != nil:
+	case r.applied < newest && behind > maxBehind:
+		return fmt.Sprintf("entry %d of %d is applied, %d s behind", r.applied, newest, behind/1e9)
+	case !g.leads() && !isMember:
+		return "the node is no member according to its log"
+	case !g.leads() && (leader == g.unreachable || isSilent):
+		return fmt.Sprintf("the leader, node %d, does not answer in time", leader)
+	case r.first == 0 || r.applied < min(r.first, newest):
+		return fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
+	}
+	return ""
+}

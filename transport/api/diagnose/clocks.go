@@ -1,0 +1,92 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// logLead is how far the time of the log may be ahead. A leader stamps up to half of it.
+const logLead = 2 * time.Duration(core.MaxClockError)
+
+// clocks returns the replicas that report their clocks, the earliest first, and the node in the
+// middle, which is nil if there are none.
+func (v *View) clocks() (timed []*Replica, middle *Node) {
+	for _, r := range v.answered() {
+		if r.Node.Status.Time != 0 {
+			timed = append(timed, r)
+		}
+	}
+	if len(timed) == 0 {
+		return nil, nil
+	}
+	slices.SortStableFunc(timed, func(a, b *Replica) int {
+		return cmp.Compare(a.Node.Skew, b.Node.Skew)
+	})
+	return timed, timed[(len(timed)-1)/2].Node
+}
+
+func clockSkew(v *View) (list []Finding) {
+	timed, middle := v.clocks()
+	for _, r := range timed {
+		n := r.Node
+		if (n.Skew - middle.Skew).Abs() <= clockDiffer+n.Doubt+middle.Doubt {
+			continue
+		}
+		f := r.finding(Warning, "clock_skew", "the clock of node %d differs from the others by %v",
+			r.ID, (n.Skew - middle.Skew).Round(time.Second))
+		f.saw("it says %s", time.Unix(0, n.Status.Time).UTC().Format(time.RFC3339))
+		if ahead := time.Duration(r.Group.AppliedTime - n.Status.Time); ahead > clockDiffer {
+			f.saw("its newest entry is stamped %v later", ahead.Round(time.Second))
+		}
+		f.next("on its machine: timedatectl; chronyc tracking")
+		list = append(list, f)
+	}
+	return list
+}
+
+// logAhead detects a log whose time is ahead of the clocks of most nodes. With an even number it
+// takes the later of the two in the middle: otherwise one slow clock would be taken for the time.
+func logAhead(v *View) []Finding {
+	timed, _ := v.clocks()
+	if len(timed) == 0 {
+		return nil
+	}
+	clock := timed[len(timed)/2].Node
+	var ahead time.Duration
+	var stamp int64
+	for _, r := range timed {
+		at := max(r.Group.LogTime, r.Group.AppliedTime)
+		lead := time.Duration(at-r.Node.Status.Time) + r.Node.Skew - clock.Skew
+		if at != 0 && lead > max(ahead, logLead+r.Node.Doubt+clock.Doubt) {
+			ahead, stamp = lead, at
+		}
+	}
+	if ahead == 0 {
+		return nil
+	}
+	severity := Warning
+	if ahead > time.Minute {
+		severity = Error
+	}
+	f := finding(severity, "log_ahead", nil, "the time of the log is %v ahead of the clocks: timers "+
+		"and dates of expiry come early", ahead.Round(time.Second))
+	f.saw("the log says %s, node %d says %s", time.Unix(0, stamp).UTC().Format(time.RFC3339),
+		clock.ID, time.Unix(0, clock.Status.Time).UTC().Format(time.RFC3339))
+	f.next("on all machines: timedatectl; a clock was ahead, or the clocks are behind now")
+	f.next("wait: the log runs a tenth slower, and is right again in %s", catchUpTime(ahead))
+	f.next("or begin a new history, once the clocks are right and clients are stopped: raft-client " +
+		"cluster snapshot save FILE; for each node: tidelock restore FILE --reset-time --cluster NAME …")
+	return []Finding{f}
+}
+
+// catchUpTime formats how long the clocks take to reach a log that is so far ahead.
+func catchUpTime(ahead time.Duration) string {
+	if days := 10 * ahead.Hours() / 24; days >= 2 {
+		return fmt.Sprintf("%.0f days", days)
+	}
+	return (10 * ahead).Round(time.Second).String()
+}

@@ -1,0 +1,30 @@
+package diagnose
+
+import "slices"
+
+// notReady detects nodes that say that requests would fail there, where no other finding gives
+// the cause. So a report is never empty while a node is not ready.
+func notReady(v *View, others []Finding) (list []Finding) {
+	if v.Leader == nil && v.RemoteLeader == nil {
+		return nil // the other findings say why there is none
+	}
+	for _, r := range v.answered() {
+		reason := r.Group.Unready
+		if reason == "" && r.Group.Leader == 0 {
+			reason = "it knows no leader"
+		}
+		isExplained := slices.ContainsFunc(others, func(f Finding) bool {
+			return slices.Contains(f.Nodes, r.ID) && (f.Severity == Error || f.Cause == "removed" ||
+				f.Cause == "not_promoted" || f.Cause == "not_counted")
+		})
+		if reason == "" || isExplained {
+			continue
+		}
+		f := r.finding(Warning, "not_ready", "requests at node %d would fail now", r.ID)
+		f.saw("%s", reason)
+		f.next("raft-client cluster why, once more in a few seconds; if it stays so, look at the " +
+			"load of its machine and at its network to the leader")
+		list = append(list, f)
+	}
+	return list
+}
