@@ -158,7 +158,7 @@ func (m Membership) Enter(next []Member) Membership {
 		}
 		at, stays := slices.BinarySearchFunc(joint, old.ID, memberByID)
 		if !stays {
-			joint = slices.Insert(joint, at, Member{ID: old.ID, Addr: old.Addr})
+			joint = slices.Insert(joint, at, Member{ID: old.ID, Addr: old.Addr, API: old.API})
 		}
 		joint[at].Role |= Outgoing
 		joint[at].Disk = old.Disk

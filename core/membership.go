@@ -36,6 +36,9 @@ type Member struct {
 	// Disk is the disk that has the place of this voter or outgoing voter in a placed membership.
 	// Zero: the place is empty, and counts as a voter that never answers.
 	Disk DiskID
+
+	// API is the address at which clients reach the node, as it has announced it. Empty: unknown.
+	API string
 }
 
 // Membership is the set of members of a group. A Membership must not be modified.
@@ -51,6 +54,7 @@ type Member struct {
 //  6. Only voters and outgoing voters of a placed membership have a disk. More than half of the
 //     places of each set are filled, because nothing could be committed otherwise.
 //  7. Level is zero, or above FeatureLevel2 in a placed membership.
+//  8. A member has an API only from FeatureLevel3 on. With Addr, it is at most MaxAddrBytes-2 long.
 type Membership struct {
 	Members []Member
 	Retired Retired
@@ -87,6 +91,9 @@ func (m Membership) Check() error {
 		case len(member.Addr) > MaxAddrBytes:
 			return fmt.Errorf("%w: address of node %d has %d bytes, limit %d",
 				ErrMembership, member.ID, len(member.Addr), MaxAddrBytes)
+		}
+		if err := m.checkAPI(member); err != nil {
+			return err
 		}
 		last = member.ID
 		if member.Role&Voter != 0 {
@@ -166,9 +173,11 @@ func list(ids []NodeID) string {
 //	level   1 byte                    if it has a Level
 //	then for each member
 //	id      uvarint
-//	role    1 byte
+//	role    1 byte                    plus 128 if the member has an API
 //	length  uvarint                   of the address, ≤ MaxAddrBytes
 //	addr    length bytes
+//	length  uvarint                   of the API, if the member has one
+//	api     length bytes
 //	disk    8 bytes, little endian    of voters and outgoing voters, if the membership is placed
 //	then, if any id is retired
 //	floor   uvarint
@@ -192,9 +201,11 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 	}
 	for _, member := range m.Members {
 		dst = binary.AppendUvarint(dst, uint64(member.ID))
-		dst = append(dst, byte(member.Role))
+		if dst = append(dst, byte(member.Role)); member.API != "" {
+			dst[len(dst)-1] |= apiFollows
+		}
 		dst = binary.AppendUvarint(dst, uint64(len(member.Addr)))
-		dst = append(dst, member.Addr...)
+		dst = appendAPI(append(dst, member.Addr...), member.API)
 		if m.Placed && member.Role&seated != 0 {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(member.Disk))
 		}
@@ -248,7 +259,7 @@ func decodeMember(src []byte, placed bool) (Member, []byte, error) {
 	if len(src) == 0 {
 		return Member{}, nil, errors.New("cut short before role")
 	}
-	role := Role(src[0])
+	role, hasAPI := Role(src[0]&^apiFollows), src[0]&apiFollows != 0
 	length, src, err := uvarint(src[1:], MaxAddrBytes)
 	if err != nil {
 		return Member{}, nil, fmt.Errorf("address length: %w", err)
@@ -257,7 +268,10 @@ func decodeMember(src []byte, placed bool) (Member, []byte, error) {
 		return Member{}, nil, errors.New("cut short inside address")
 	}
 	member := Member{ID: NodeID(id), Role: role, Addr: Addr(src[:length])}
-	if src = src[length:]; placed && role&seated != 0 {
+	if src = src[length:]; hasAPI {
+		member.API, src, err = decodeAPI(src)
+	}
+	if err == nil && placed && role&seated != 0 {
 		member.Disk, src, err = decodeDisk(src)
 	}
 	return member, src, err

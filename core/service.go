@@ -264,6 +264,8 @@ type MemberStatus struct {
 	Place string `json:"place,omitempty"`
 	// FeatureLevel is the highest that the member has announced to the leader. Zero: none.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
+	// API is where clients reach the member. Empty: the membership does not say.
+	API string `json:"api,omitempty"`
 }
 
 // What MemberStatus.Place says of a voter that does not count.

@@ -29,6 +29,7 @@ type Options struct {
 	Connections int           // of clients; default: that of a port
 	DrainDelay  time.Duration
 
+	members    []string // addresses in the history before, if any; Nodes may all have been replaced
 	log        *slog.Logger
 	security   security
 	newMonitor func() (*monitor.Monitor, error)

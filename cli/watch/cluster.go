@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
+// statusPause is the time between two requests for the members.
+const statusPause = time.Second
+
 // cluster is a core.Service for queries over the client of the command. It numbers the endpoints
 // from 1 on, and takes these numbers for the ids of nodes.
 type cluster struct {
@@ -24,6 +28,9 @@ type cluster struct {
 	running sync.WaitGroup
 
 	answered atomic.Pointer[string] // the endpoint that has answered last
+
+	mu       sync.Mutex
+	numbered []string // all endpoints so far
 }
 
 // greet sends one query that lists nothing, so that a watch which cannot begin fails like other
@@ -41,12 +48,40 @@ func (c *cluster) greet() error {
 	return err
 }
 
-// list returns the numbers of the endpoints.
+// list returns the numbers of the endpoints that the client uses now.
 func (c *cluster) list() (nodes []core.NodeID) {
-	for i := range c.options.Endpoints {
-		nodes = append(nodes, core.NodeID(i+1))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, address := range c.endpoints() {
+		if !slices.Contains(c.numbered, address) {
+			c.numbered = append(c.numbered, address)
+		}
+		nodes = append(nodes, core.NodeID(slices.Index(c.numbered, address)+1))
 	}
 	return nodes
+}
+
+// endpoints returns those of the flags, and those that the client has learned.
+func (c *cluster) endpoints() (addresses []string) {
+	if learner, ok := c.client.(interface{ Endpoints() []string }); ok {
+		return learner.Endpoints()
+	}
+	for _, e := range c.options.Endpoints {
+		addresses = append(addresses, e.Address)
+	}
+	return addresses
+}
+
+// followMembers reads a status every statusPause until ctx ends. From it, the client learns the
+// addresses of new members.
+func (c *cluster) followMembers() {
+	for c.ctx.Err() == nil {
+		c.Status()
+		select {
+		case <-time.After(statusPause):
+		case <-c.ctx.Done():
+		}
+	}
 }
 
 // Submit implements core.Service.
@@ -67,7 +102,9 @@ func (c *cluster) query(r core.Request) (client.Reply, error) {
 		defer cancel()
 	}
 	if r.Node != 0 {
-		target = c.options.Endpoints[r.Node-1].Address
+		c.mu.Lock()
+		target = c.numbered[r.Node-1]
+		c.mu.Unlock()
 	}
 	reply, err := c.client.Do(ctx, client.Request{
 		Kind: core.RequestQuery, Level: r.Level, AtLeast: r.AtLeast, Data: r.Data, Target: target,

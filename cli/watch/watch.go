@@ -119,6 +119,7 @@ func run(ctx context.Context, o Options) error {
 func follow(ctx context.Context, o Options, nodes *cluster) error {
 	var service core.Service = nodes
 	if o.Target == "" {
+		nodes.running.Go(nodes.followMembers) // ends with ctx
 		relay := api.NewRelay(nodes, nodes.list)
 		defer relay.Close()
 		service = relay

@@ -38,6 +38,9 @@ func (g *group) startChange(data []byte, wall int64, c Call, out *Effects) {
 	case !status.Counted || !status.ReadyToRead:
 		g.refuse(&c, core.ErrBusy, out) // elected too recently to know who answers
 		return
+	case g.change == nil && !g.raft.Settled() && g.changesOnlyAPIs(status):
+		g.refuse(&c, core.ErrBusy, out) // no operator has asked for that change, and it ends at once
+		return
 	case g.change != nil || !g.raft.Settled():
 		g.fail(&c, codePending, "another change is under way: "+status.Membership.String(), out)
 		return
@@ -60,6 +63,14 @@ func (g *group) startChange(data []byte, wall int64, c Call, out *Effects) {
 	default:
 		g.proposeChange(first, wall, pendingChange{c, encoded}, out)
 	}
+}
+
+// changesOnlyAPIs reports whether the newest membership differs from the committed one, and only in
+// addresses for clients.
+func (g *group) changesOnlyAPIs(s raft.Status) bool {
+	committed, none := g.raft.MembershipAt(s.Commit), func(core.Member) string { return "" }
+	return !committed.Equal(s.Membership) &&
+		committed.WithAPIs(none).Equal(s.Membership.WithAPIs(none))
 }
 
 // proposeChange proposes the first membership of a change. Raft completes the change.

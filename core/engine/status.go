@@ -37,7 +37,7 @@ func (g *group) status(at moment) core.GroupStatus {
 	}
 	for _, p := range s.Peers {
 		m := core.MemberStatus{
-			ID: p.ID, Addr: p.Member.Addr, Role: roleName(p.Member.Role),
+			ID: p.ID, Addr: p.Member.Addr, API: p.Member.API, Role: roleName(p.Member.Role),
 			Outgoing: p.Member.Role&core.Outgoing != 0,
 			Disk:     p.Member.Disk, Place: placeProblem(s.Membership, &p),
 		}

@@ -58,6 +58,9 @@ type Config struct {
 	// begins at that level if the voters that elect its first leader support it. Default:
 	// core.FeatureLevel2, which every backup with a history has had.
 	RestoredLevel core.FeatureLevel
+	// API is the address at which clients reach this node. From core.FeatureLevel3 on, the leader
+	// writes it into the membership. Default: none is announced.
+	API string
 	// Lost says that this replica had a log and lost it, so the group exists. While its log is
 	// empty, the replica neither campaigns nor votes for a candidate whose log is empty too.
 	Lost bool

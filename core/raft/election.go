@@ -143,6 +143,7 @@ func (r *Raft) recordVote(m core.Message) {
 		return // an answer to another disk of this node does not count
 	}
 	p.vote, p.disk, p.level = voteGranted, m.Disk(), m.FeatureLevel()
+	p.recordAPI(&m)
 	r.updateCounts(p)
 	if m.Reject || !r.voteCounts(r.membership(), p.member, p.disk) {
 		p.vote = voteRejected
@@ -280,7 +281,7 @@ func (r *Raft) becomeLeader() {
 		}
 		*p = peer{id: p.id, member: p.member, disk: p.disk, level: p.level, next: r.log.last.Index + 1}
 		if p.id == r.config.ID {
-			p.match = r.log.durable
+			p.match, p.api = r.log.durable, r.config.API
 		}
 		r.updateCounts(p)
 	}

@@ -103,6 +103,7 @@ func (r *Raft) updatePeers() {
 		}
 		if member.ID == r.config.ID {
 			p.match, p.disk, p.level = r.log.durable, r.config.Disk, r.config.FeatureLevel
+			p.api = r.config.API
 		}
 		p.member = member
 		r.updateCounts(&p)

@@ -271,6 +271,7 @@ func (r *Raft) address(m *core.Message) {
 	case core.MsgPreVoteReply, core.MsgVoteReply, core.MsgAppendReply:
 		m.SetDisk(r.config.Disk)
 		m.SetFeatureLevel(r.config.FeatureLevel)
+		r.announceAPI(m)
 	}
 	if m.Term == 0 {
 		m.Term = r.term

@@ -22,6 +22,7 @@ type peer struct {
 	counts bool        // its votes and acknowledgements count: see updateCounts
 
 	level core.FeatureLevel // that it announced last, or is assumed to support; zero: none
+	api   string            // that it announced last; empty: none
 
 	state        PeerState
 	match        core.Index  // the last entry known to be durable there and equal to ours

@@ -136,7 +136,7 @@ func (r *Raft) firstPlaces() (core.Membership, bool) {
 		return p.disk
 	})
 	if !m.Placed {
-		next = next.AtLevel(level)
+		next = r.withAPIs(next.AtLevel(level))
 	}
 	return next, named && !next.Equal(m)
 }

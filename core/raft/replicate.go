@@ -242,6 +242,7 @@ func (r *Raft) handleAppendReply(m core.Message) {
 		return
 	}
 	p.active, p.priority, p.level = true, m.Token, m.FeatureLevel()
+	p.recordAPI(&m)
 	if m.Round > p.confirmedRound {
 		p.confirmedRound = m.Round
 		r.confirmReads()

@@ -38,8 +38,8 @@ type Config struct {
 	Env    plugins.Env    // for the plugins; Clients.MaxConns also bounds each port
 	TLS    *secure.Server // of all ports; default: none
 
-	// Listener takes the place of Listen, such as one in memory. The server closes it.
-	Listener net.Listener
+	// Open opens the listener of a port; default net.Listen.
+	Open func(network, address string) (net.Listener, error)
 }
 
 // Server serves the clients of a node.
@@ -69,8 +69,11 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	if c.Env.Log == nil {
 		c.Env.Log = slog.New(slog.DiscardHandler)
 	}
+	if c.Open == nil {
+		c.Open = net.Listen
+	}
 	s := &Server{config: c}
-	shared, err := s.listen(c.Listen, c.Listener)
+	shared, err := s.listen(c.Listen)
 	for i := 0; err == nil && i < len(c.APIs); i++ {
 		err = s.open(c.APIs[i], shared, service)
 	}
@@ -89,12 +92,10 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	return s, nil
 }
 
-// listen opens a port on l or, if that is nil, at an address.
-func (s *Server) listen(address string, l net.Listener) (_ *port.Port, err error) {
-	if l == nil {
-		if l, err = net.Listen("tcp", address); err != nil {
-			return nil, fmt.Errorf("serve clients: %w", err)
-		}
+func (s *Server) listen(address string) (*port.Port, error) {
+	l, err := s.config.Open("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("serve clients: %w", err)
 	}
 	c := port.Config{MaxConns: s.config.Env.Clients.MaxConns, Logger: s.config.Env.Log}
 	if s.config.TLS != nil {
@@ -113,7 +114,7 @@ func (s *Server) open(a API, on *port.Port, service core.Service) error {
 	}
 	protocol := server.Protocol()
 	if protocol.Address != "" {
-		if on, err = s.listen(protocol.Address, nil); err != nil {
+		if on, err = s.listen(protocol.Address); err != nil {
 			return err
 		}
 		protocol.First = nil

@@ -2,12 +2,15 @@ package server
 
 import (
 	"fmt"
+	"net"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	_ "github.com/tidelock-raft/tidelock/transport/api/native" // raft-client needs it
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -25,7 +28,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 		APIAddr: p.apiAddr, History: p.records.history, Guard: p.guard, Monitor: p.Monitor,
 		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
 	}
-	c := clients.Config{Listen: p.APIListen, Listener: p.apiListener, Env: env, TLS: p.tls}
+	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.openAPI}
 	for _, choice := range p.APIs {
 		c.APIs = append(c.APIs, clients.API(choice))
 	}
@@ -65,4 +68,45 @@ func (s *machineService) Describe() core.Description {
 		s.last.Store(&labelled{label, d})
 	}
 	return d
+}
+
+// announcedAPI returns the address for clients that the membership is to have. It is empty if the
+// system chooses the port.
+func (c Config) announcedAPI() string {
+	if _, port, _ := net.SplitHostPort(c.APIListen); port == "0" {
+		return ""
+	}
+	return c.clientsAt()
+}
+
+// apiAddr returns the address of a node for clients; empty: unknown. One that the configuration
+// names for a peer counts first, then that in the membership, then the default.
+func (p *parts) apiAddr(id core.NodeID) string {
+	if id == p.ID {
+		if hostOf(p.APIListen) == "" {
+			return ""
+		}
+		return p.APIListen
+	}
+	var configured Peer
+	for _, peer := range p.Peers {
+		if peer.ID == id {
+			configured = peer
+		}
+	}
+	if members := p.members.Load(); members != nil {
+		for _, m := range *members {
+			if m.ID == id && m.API != "" && m.API != configured.API && !configured.namesAPI() {
+				return m.API
+			}
+		}
+	}
+	return configured.API
+}
+
+// namesAPI reports whether a peer has another address for clients than its default.
+func (p Peer) namesAPI() bool {
+	host, port, err := net.SplitHostPort(p.API)
+	n, _ := strconv.Atoi(port)
+	return err == nil && (n != defaults.APIPort+int(p.ID) || host != hostOf(p.Addr))
 }

@@ -81,8 +81,10 @@ type Config struct {
 	// AllowSameVersion is for development: see scripting.Machine.AllowSameVersion.
 	AllowSameVersion bool
 
-	listen      []core.Addr  // where each of Transports listens; from Listen
-	apiListener net.Listener // takes the place of APIListen in tests
+	listen []core.Addr // where each of Transports listens; from Listen
+
+	// openAPI replaces net.Listen for the ports of clients, in tests.
+	openAPI func(network, address string) (net.Listener, error)
 }
 
 // Limits of a Config.

@@ -83,6 +83,7 @@ func (p *parts) membersChanged(state core.State) (bool, error) {
 			return false, fmt.Errorf("read members: %w", err)
 		}
 		members = members.Place(func(core.Member) core.DiskID { return 0 })
+		members = members.WithAPIs(func(core.Member) string { return "" })
 		if members.Placed, members.Level = false, 0; !members.Equal(state.Snapshot.Membership) {
 			return true, nil
 		}

@@ -93,6 +93,7 @@ func (p *parts) nodeConfig() node.Config {
 				Lost:           owner.Lost,
 				RestoredLevel:  owner.RestoredLevel,
 				FeatureLevel:   core.NewestFeatureLevel(),
+				API:            p.announcedAPI(),
 			},
 			ClockDriftPPM:   p.ClockDrift,
 			AdmitAt:         p.admitUser,
@@ -105,22 +106,6 @@ func (p *parts) nodeConfig() node.Config {
 		Snapshots: p.snapshots, Machine: p.machine, Log: p.Log, Clock: p.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,
 	}
-}
-
-// apiAddr returns the address of a node for clients; empty: unknown.
-func (p *parts) apiAddr(id core.NodeID) string {
-	if id == p.ID {
-		if hostOf(p.APIListen) == "" {
-			return ""
-		}
-		return p.APIListen
-	}
-	for _, peer := range p.Peers {
-		if peer.ID == id {
-			return peer.API
-		}
-	}
-	return ""
 }
 
 // logAudit logs the last recovery without a quorum, if there was one.

@@ -63,8 +63,28 @@ func (s *Surveyor) view(ctx context.Context, local core.Service) (*diagnose.View
 	nodes := diagnose.Ask(ctx, s.statusAt, s.endpoints)
 	if len(nodes) == 0 {
 		nodes = self(local)
+	} else {
+		nodes = append(nodes, diagnose.Ask(ctx, s.statusAt, successors(local, nodes))...)
 	}
 	return diagnose.NewView(diagnose.Complete(ctx, s.statusAt, nodes)), ctx.Err()
+}
+
+// successors returns the members that a gateway knows, if none of them is among the nodes that have
+// answered: those that it was given have been replaced.
+func successors(local core.Service, nodes []diagnose.Node) (members []diagnose.Node) {
+	g, _ := local.Status().Group(core.DefaultGroup)
+	for _, m := range g.Members {
+		at := slices.IndexFunc(nodes, func(n diagnose.Node) bool {
+			return n.ID == m.ID || n.Endpoint == m.API
+		})
+		switch {
+		case at >= 0 && nodes[at].Status != nil:
+			return nil
+		case at < 0 && m.API != "":
+			members = append(members, diagnose.Node{Endpoint: m.API, ID: m.ID})
+		}
+	}
+	return members
 }
 
 // self returns the answer of the local node.

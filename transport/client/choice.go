@@ -169,7 +169,7 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 	c.mu.Lock()
 	epoch := c.endpoints.epoch
 	for _, e := range c.endpoints.rotation {
-		if e.configured && !e.connected() && e.dialing == nil && !c.isClosing {
+		if e.hasVote() && !e.connected() && e.dialing == nil && !c.isClosing {
 			c.startDial(e)
 		}
 	}
@@ -201,7 +201,7 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	var missing int
 	for _, e := range b.rotation {
 		switch {
-		case !e.configured:
+		case !e.hasVote():
 		case e.connected():
 			origins = append(origins, e.conn.origin)
 		case e.dialing != nil:

@@ -139,7 +139,9 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 	return status, fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// Endpoints lists the known endpoints: first those of Config, then those learned from replies.
+// Endpoints lists the known endpoints: first those of Config, then those of leaders that replies
+// have named, and of members that a status has named. So a program that calls Status from time to
+// time keeps reaching a cluster whose nodes are replaced.
 func (c *Client) Endpoints() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

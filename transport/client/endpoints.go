@@ -31,6 +31,7 @@ var errTooMany = errors.New("client: too many endpoints")
 type endpoint struct {
 	address    string
 	configured bool        // by Config
+	member     core.NodeID // whose address it is according to a membership; zero: none
 	found      uint64      // value of endpoints.searches when it was last used
 	node       core.NodeID // the node that was there last; zero: unknown
 	conn       *conn       // the newest connection, which may have failed; or nil
@@ -122,13 +123,18 @@ func (b *endpoints) forget() bool {
 	if oldest == nil {
 		return false
 	}
-	b.direct.Store(nil)
 	delete(b.byAddress, oldest.address)
-	maps.DeleteFunc(b.leaders, func(_ core.GroupID, e *endpoint) bool { return e == oldest })
-	home := b.rotation[b.home]
-	b.rotation = slices.DeleteFunc(b.rotation, func(e *endpoint) bool { return e == oldest })
-	b.home = max(0, slices.Index(b.rotation, home))
+	b.retire(oldest)
 	return true
+}
+
+// retire takes an endpoint that is not of Config out of the rotation.
+func (b *endpoints) retire(old *endpoint) {
+	b.direct.Store(nil)
+	maps.DeleteFunc(b.leaders, func(_ core.GroupID, e *endpoint) bool { return e == old })
+	home := b.rotation[b.home]
+	b.rotation = slices.DeleteFunc(b.rotation, func(e *endpoint) bool { return e == old })
+	b.home = max(0, slices.Index(b.rotation, home))
 }
 
 // connected reports whether there is a live connection.
@@ -327,6 +333,7 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 		e.node = conn.welcome.Node
 		conn.onOrigin = func(o Origin) error { return c.originChanged(e, conn, o) }
 		conn.accepted = c.endpoints.isChosen && c.endpoints.checkOrigin(e, conn) == nil
+		c.endpoints.adopt(e)
 		c.running.Go(conn.write) // these end when the connection fails
 		c.running.Go(conn.read)
 	}

@@ -371,5 +371,6 @@ func (c *Client) statusOf(ctx context.Context, address string) (status core.Node
 		return status, fmt.Errorf("%s: decode status: %w", address, err)
 	}
 	c.isAccessOff.Store(!status.Access)
+	c.followMembers(&status)
 	return status, err
 }

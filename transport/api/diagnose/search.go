@@ -46,7 +46,7 @@ func Find(
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	var places []Node
-	usual := clientAddresses(nil, core.MemberStatus{ID: m.ID, Addr: m.Addr})
+	usual := clientAddresses(nil, core.MemberStatus{ID: m.ID, Addr: m.Addr, API: m.API})
 	for _, address := range slices.Compact(append(usual, endpoints...)) {
 		places = append(places, Node{Endpoint: address, ID: m.ID,
 			Status: &core.NodeStatus{Cluster: cluster}})
@@ -93,11 +93,12 @@ func absent(nodes []Node, asked map[string]bool) (places []Node) {
 	return places
 }
 
-// clientAddresses returns the addresses at which a member may listen for clients: those in
-// --peer-apis of other nodes, its host with the same difference between the ports as on other
-// nodes, and its host with the default port.
+// clientAddresses returns the addresses at which a member may listen for clients: that in the
+// membership, those in --peer-apis of other nodes, its host with the same difference between the
+// ports as on other nodes, and its host with the default port.
 func clientAddresses(nodes []Node, m core.MemberStatus) (list []string) {
 	host, port, ok := splitAddress(string(m.Addr))
+	list = append(list, m.API)
 	for i := range nodes {
 		if nodes[i].Status == nil {
 			continue

@@ -71,7 +71,8 @@ func (c *conn) guardedStatus(r statusRequest) {
 	c.Replied(r.id, reply)
 }
 
-// publicPart returns what a gateway or a probe needs to know whether a node is ready, and leads.
+// publicPart returns what a gateway or a probe needs to know whether a node is ready and leads,
+// and where clients reach the other members.
 func publicPart(s *core.NodeStatus) core.NodeStatus {
 	public := core.NodeStatus{
 		Node: s.Node, Cluster: s.Cluster, ClusterName: s.ClusterName, History: s.History, Access: true,
@@ -87,6 +88,11 @@ func publicPart(s *core.NodeStatus) core.NodeStatus {
 		}
 		if g.Quarantined != nil {
 			part.Quarantined = new(core.Quarantine)
+		}
+		for _, m := range g.Members {
+			if m.API != "" {
+				part.Members = append(part.Members, core.MemberStatus{ID: m.ID, API: m.API})
+			}
 		}
 		public.Groups = append(public.Groups, part)
 	}

@@ -242,7 +242,7 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 func unplaced(m core.Membership) core.Membership {
 	m = m.Place(func(core.Member) core.DiskID { return 0 })
 	m.Placed, m.Level = false, 0
-	return m
+	return m.WithAPIs(func(core.Member) string { return "" })
 }
 
 // Write implements io.Writer.
