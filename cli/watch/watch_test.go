@@ -42,6 +42,7 @@ type replicas struct {
 	happen         func(r *replicas) error
 	asked          []client.Request
 	client         connect.Client // used by the command
+	said           string         // on standard error
 }
 
 func newReplicas(t *testing.T) *replicas {
@@ -136,6 +137,7 @@ func (r *replicas) watch(words ...string) ([]line, exit.Code) {
 	}}
 	root := &cli.Command{Name: "prog", Subcommands: []*cli.Command{New(env)}}
 	code := program.Run(context.Background(), s, root, append([]string{"prog", "watch"}, words...))
+	r.said = text.String()
 	var lines []line
 	decoder := json.NewDecoder(strings.NewReader(out.String()))
 	for decoder.More() {

@@ -1,0 +1,46 @@
+package main
+
+// streams breaks streams, and the way in which clients follow the members of a cluster.
+var streams = []Mutant{
+	{
+		Name: "the first message of a stream has no position", File: "transport/api/watch.go",
+		Old:  "w.hasCaughtUp = true\n\t\treturn w.yield(Event{Kind: Alive, Next: w.at})",
+		New:  "w.hasCaughtUp = true\n\t\treturn w.yield(Event{Kind: Alive})",
+		Test: "TestStreamHasAPositionFromItsFirstMessageOn", Package: "plugins/server",
+	}, {
+		Name: "a stream says alive without a leader", File: "transport/api/stall.go",
+		Old:  "r.Level, r.MaxStale, r.Local = core.Linearizable, 0, false",
+		New:  "r.Level, r.MaxStale, r.Local = core.Stale, 0, false",
+		Test: "TestStreamsEndWithoutALeader", Package: "plugins/server",
+	}, {
+		Name: "a stream continues at a position of another history", File: "transport/api/place.go",
+		Old:  "return p.History == 0 || p.History == h.ID ||",
+		New:  "return p.History == 0 || h.ID != 0 ||",
+		Test: "TestStreamsTellOfAnotherHistory", Package: "plugins/server",
+	}, {
+		Name: "a shared stream is charged to its first connection", File: "transport/api/tail.go",
+		Old:  "return new(c.Key())",
+		New:  "return c",
+		Test: "TestSharedQueryIsChargedToNoConnection", Package: "plugins/server",
+	}, {
+		Name: "a restarted node keeps no changes for streams", File: "transport/api/relay.go",
+		Old:  "if !isPaused {",
+		New:  "if !isPaused && isOver {",
+		Test: "TestOrderlyRestartsLoseNothingAtAGateway", Package: "plugins/server",
+	}, {
+		Name: "a stream of keys at a gateway asks one node only", File: "transport/api/relay.go",
+		Old:  "q.limit > 0 && !p.hasAllFrom(q.at)",
+		New:  "q.limit < 0 && !p.hasAllFrom(q.at)",
+		Test: "TestGatewayFindsTheNodeThatHasTheChanges", Package: "plugins/server",
+	}, {
+		Name: "a client does not follow the members", File: "transport/client/members.go",
+		Old:  `if m.API == "" || b.reaches(m) {`,
+		New:  `if m.API != "" || b.reaches(m) {`,
+		Test: "TestGatewayFollowsTheMembers", Package: "plugins/server",
+	}, {
+		Name: "a client address stays in the membership after a move", File: "core/raft/change.go",
+		Old:  "} else if r.hasNewAPI() {",
+		New:  "} else if r.hasNewAPI() && false {",
+		Test: "TestMembershipHasTheAddressesForClients", Package: "plugins/server",
+	},
+}
