@@ -47,7 +47,7 @@ type Mutant struct {
 // lists has all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
-	health, streams,
+	requests, health, streams,
 }
 
 // Time limits of one mutant.
