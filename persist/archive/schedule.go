@@ -74,15 +74,21 @@ type Scheduler struct {
 	log      *slog.Logger
 	report   *report
 
-	ready   time.Time             // since when the node knows a leader; zero: it knows none
-	indexes map[string]core.Index // of the backups of the last listing, as far as they were read
-	early   map[string]bool       // those of them that were ever seen before their time
-	dirSeen bool                  // the bucket is a Dir that has existed
+	*listing // a pointer, because released programs may compare a Scheduler
+
+	ready   time.Time // since when the node knows a leader; zero: it knows none
+	dirSeen bool      // the bucket is a Dir that has existed
+}
+
+// listing has what a Scheduler knows of the backups that it has listed last.
+type listing struct {
+	indexes map[string]core.Index // as far as they were read
+	early   map[string]bool       // those that were ever seen before their time
 }
 
 // NewScheduler returns the scheduler for a valid schedule.
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
-	return &Scheduler{schedule: s, log: log, report: newReport(s, log)}
+	return &Scheduler{schedule: s, log: log, report: newReport(s, log), listing: &listing{}}
 }
 
 // Status describes the backups. It may be called from several goroutines.

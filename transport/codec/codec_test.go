@@ -54,7 +54,7 @@ func TestSamplesHaveNoZeroField(t *testing.T) {
 		unsent := strings.HasSuffix(path, ".Entries.Client")
 		// What only a placed membership has is in transporttest.PlacedSample.
 		placed := strings.HasSuffix(path, ".Placed") || strings.HasSuffix(path, ".Disk") ||
-			strings.HasSuffix(path, ".Level")
+			strings.HasSuffix(path, ".Level") || strings.HasSuffix(path, ".API")
 		if v.IsZero() && !unsent && !placed {
 			t.Errorf("%s is zero", path)
 		}

@@ -17,13 +17,13 @@ func Samples(from, to core.NodeID) []core.Message {
 	return samples
 }
 
-// PlacedSample returns a message whose snapshot has a placed membership with a feature level. It is
-// not part of Samples, which earlier versions can decode, too.
+// PlacedSample returns a message whose snapshot has a placed membership with a feature level and
+// addresses for clients. It is not part of Samples, which earlier versions can decode, too.
 func PlacedSample(from, to core.NodeID) core.Message {
 	m := sample(core.MsgSnapshotChunk, from, to)
 	m.Snapshot.Membership = m.Snapshot.Membership.Place(func(o core.Member) core.DiskID {
 		return core.DiskID(o.ID) << 60
-	}).AtLevel(core.NewestFeatureLevel())
+	}).AtLevel(core.NewestFeatureLevel()).WithAPIs(func(core.Member) string { return "clients:1" })
 	return m
 }
 
