@@ -14,12 +14,13 @@ import (
 const FormatVersion = latest
 
 const (
-	magic      = "tideback"
-	version    = 1 // of a file without a history, which earlier versions can read, too
-	latest     = 2
-	fixedBytes = 16
-	sumBytes   = 4
-	endBytes   = 4 + 8 + 8
+	magic       = "tideback"
+	version     = 1 // of a file without a history, which earlier versions can read, too
+	withHistory = 2
+	latest      = 3 // as 2, with a feature level in the membership
+	fixedBytes  = 16
+	sumBytes    = 4
+	endBytes    = 4 + 8 + 8
 
 	maxFields  = 64 << 10
 	blockBytes = 64 << 10
@@ -78,7 +79,9 @@ func (m Meta) head() ([]byte, error) {
 	}
 	format := uint32(version)
 	if h := m.History; h.ID != 0 {
-		format = latest
+		if format = withHistory; m.Snapshot.Membership.Level != 0 {
+			format = latest
+		}
 		fields = little.AppendUint64(little.AppendUint64(fields, uint64(h.ID)), uint64(h.After))
 		fields = little.AppendUint64(fields, uint64(h.From))
 	}
@@ -94,7 +97,7 @@ func (m Meta) head() ([]byte, error) {
 // bytes.
 func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 	words := 4
-	if format == latest {
+	if format >= withHistory {
 		words = 7
 	}
 	if len(src) < 8*words {
@@ -105,7 +108,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 		Cluster: core.ClusterID(word(0)), Node: core.NodeID(word(1)),
 		Group: core.GroupID(word(2)), Taken: int64(word(3)),
 	}
-	if format == latest {
+	if format >= withHistory {
 		m.History = core.History{
 			ID: core.HistoryID(word(4)), After: core.HistoryID(word(5)), From: core.Index(word(6)),
 		}

@@ -21,7 +21,7 @@ const (
 	// maxWhole is the number of complete backups whose last piece can be requested again.
 	maxWhole = 16
 	// BackupFormat is the newest version of the file that this node writes.
-	BackupFormat = 2
+	BackupFormat = 3
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -217,9 +217,8 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 		Cluster: status.Cluster, Node: status.Node, Group: g, Taken: time.Now().UnixNano(),
 		Version: short(status.Version), Snapshot: meta,
 	}
-	if format < BackupFormat {
-		m.Snapshot.Membership = unplaced(meta.Membership)
-	} else if status.History != nil {
+	m.Snapshot.Membership = readableIn(format, meta.Membership)
+	if format >= 2 && status.History != nil {
 		m.History = *status.History
 	}
 	for _, group := range status.Groups {
@@ -237,12 +236,18 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	return w.Close()
 }
 
-// unplaced returns m without the disks of its voters, which earlier versions cannot read. A
-// restored cluster has other members, and does not need them.
-func unplaced(m core.Membership) core.Membership {
-	m = m.Place(func(core.Member) core.DiskID { return 0 })
-	m.Placed, m.Level = false, 0
-	return m.WithAPIs(func(core.Member) string { return "" })
+// readableIn returns m without what the readers of a version of the file cannot decode: before 3
+// the feature level and the addresses for clients, before 2 the disks too.
+func readableIn(format int, m core.Membership) core.Membership {
+	if format < 3 {
+		m.Level = 0
+		m = m.WithAPIs(func(core.Member) string { return "" })
+	}
+	if format < 2 {
+		m = m.Place(func(core.Member) core.DiskID { return 0 })
+		m.Placed = false
+	}
+	return m
 }
 
 // Write implements io.Writer.

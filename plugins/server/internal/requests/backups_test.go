@@ -98,8 +98,12 @@ func TestBackupIsToldInPieces(t *testing.T) {
 func TestEarlierClientsGetNoDisks(t *testing.T) {
 	placed := frozenMeta
 	placed.Membership = placed.Membership.Place(func(core.Member) core.DiskID { return 7 })
+	disks := placed.Membership
+	placed.Membership = disks.AtLevel(core.FeatureLevel3).WithAPIs(func(core.Member) string {
+		return "clients:1"
+	})
 	for format, want := range map[int]core.Membership{
-		0: frozenMeta.Membership, 2: placed.Membership,
+		0: frozenMeta.Membership, 2: disks, 3: placed.Membership,
 	} {
 		b := NewBackups(inner{}, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 			return placed, &frozen{content: []byte("body")}, nil
