@@ -73,7 +73,8 @@ func (c *checker) value(depth int) error {
 	return c.pairs(t.Len, depth)
 }
 
-// pairs reads the pairs of a map: keys ascend, are not 1..n, and no value is nil.
+// pairs reads the pairs of a map: keys ascend and are not 1..n. A value may be nil, because scripts
+// store json.null so.
 func (c *checker) pairs(n, depth int) error {
 	if n == 0 {
 		return fmt.Errorf("%w: an empty map is written as an empty array", ErrInvalid)
@@ -93,9 +94,6 @@ func (c *checker) pairs(n, depth int) error {
 		}
 		sequence = sequence && key.Kind == Number && key.Number == float64(i+1)
 		last = key
-		if c.r.More() && c.src[c.r.pos] == msgpack.CodeNil {
-			return fmt.Errorf("%w: nil in a map", ErrInvalid)
-		}
 		if err := c.value(depth + 1); err != nil {
 			return err
 		}

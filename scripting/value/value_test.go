@@ -70,8 +70,8 @@ func TestCheckRefusesEveryOtherForm(t *testing.T) {
 		"binary": "c40161", "wide array": "dc0001c0", "empty map": "80", "wide map": "de0001a161c0",
 		"array as map": "820102" + "0203", "keys out of order": "82a16201a16102",
 		"key twice": "82a16101a16102", "integer behind string": "82a161010102",
-		"nil in a map": "81a161c0",
-		"boolean key":  "81c301", "fraction as key": "81cb3fe000000000000001", "extension": "d40000",
+
+		"boolean key": "81c301", "fraction as key": "81cb3fe000000000000001", "extension": "d40000",
 		"integer beyond 2^53": "cf0020000000000001", "cut string": "a261", "cut map": "81a161",
 		"huge array": "ddffffffff", "huge string": "dbffffffff", "too deep": "91" + deep,
 		"long key": "81da1001" + strings.Repeat("61", 4097) + "01",
