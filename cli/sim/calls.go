@@ -46,6 +46,10 @@ func (c *watcher) Started(h *sim.Host) {
 			}
 		}
 	})
+	h.Machine.OnLostKeys(func(l scripting.LostKeys) {
+		c.w.Fail(ruleCrash, "%s: a table has lost keys in this version of the language: %s", l.Place,
+			strings.Join(l.Fields, " "))
+	})
 }
 
 // Ended implements sim.Observer.

@@ -9,10 +9,12 @@ import (
 )
 
 // IsCrash reports whether a failure is one that a script cannot choose with fail: an error of Lua,
-// a limit, or the call of a function that does not exist. The failure may be nil.
+// a limit, or the call of a function that does not exist or takes another number of arguments. The
+// failure may be nil.
 func IsCrash(f *core.Failure) bool {
 	return f != nil && (f.Code == scripting.Error || f.Code == scripting.Limit ||
-		f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery)
+		f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery ||
+		f.Code == scripting.BadArguments && miscounted.MatchString(f.Message))
 }
 
 // timerTopic is the topic of events about timers whose command failed.
@@ -20,10 +22,11 @@ const timerTopic = "@timer"
 
 // miscounted matches the messages of the machine for a wrong number of arguments. Their code does
 // not identify them, because scripts may use it too.
-var miscounted = regexp.MustCompile(`^[\w-]+ (takes|needs) \d+ arguments, got \d+$`)
+var miscounted = regexp.MustCompile(
+	`^[\w-]+ (takes|needs) \d+ arguments, got \d+$|^got \d+ arguments, want at most \d+; usage: `)
 
 // TimerCrash returns an error if an event reports a timer whose command has crashed, as IsCrash
-// defines it, or was given a wrong number of arguments. For other events it returns nil.
+// defines it. For other events it returns nil.
 func TimerCrash(e scripting.Event) error {
 	if e.Topic != timerTopic {
 		return nil
@@ -34,7 +37,7 @@ func TimerCrash(e scripting.Event) error {
 	}
 	fields, _ := decoded.(map[string]any)
 	f := &core.Failure{Code: fmt.Sprint(fields["code"]), Message: fmt.Sprint(fields["message"])}
-	if !IsCrash(f) && (f.Code != scripting.BadArguments || !miscounted.MatchString(f.Message)) {
+	if !IsCrash(f) {
 		return nil
 	}
 	return fmt.Errorf("the timer of %s crashed: %w", fields["command"], f)

@@ -37,10 +37,11 @@ func TestRandomGivesNoFalseComfort(t *testing.T) {
 
 		`{"add", 1}, {"third"}`: {"third crashed: error: fragile.lua:8: ", " of 100 calls and 0 timers",
 			"enough:\n" + strings.Repeat("    t.call(\"add\", 1)\n", 3) + `    t.call("third")`},
-		`{"add", 1}, {"spin"}`:   {"spin crashed: limit: "},
-		`{"add", 1}, {"broken"}`: {"broken crashed: error: fragile.lua:16: ", `t.query("broken")`},
-		`{"add", 1}, {"ad", 1}`:  {"ad crashed: unknown_command"},
-		`{"add", -1}`:            {"the invariant returned false"},
+		`{"add", 1}, {"spin"}`:    {"spin crashed: limit: "},
+		`{"add", 1}, {"broken"}`:  {"broken crashed: error: fragile.lua:16: ", `t.query("broken")`},
+		`{"add", 1}, {"ad", 1}`:   {"ad crashed: unknown_command"},
+		`{"add", 1}, {"spin", 1}`: {"spin crashed: bad_arguments"},
+		`{"add", -1}`:             {"the invariant returned false"},
 		`{"guarded", true, user = "ann"}`: {"100 of 100 calls",
 			"t.as_user(\"ann\")\n    t.call(\"guarded\", true)"},
 		`{"later", 5, "boom"}`: {"the timer of boom crashed: error: fragile.lua:14: boom",
@@ -77,6 +78,7 @@ func TestTimerThatCrashesFailsTheTest(t *testing.T) {
 		crash + `t.equal(#t.events "@timer", 1)`: false,
 
 		`t.call("later", 5, "refuse") t.advance(5)`: false,
+		`t.call("later", 0, "boom")`:                true,
 	} {
 		err := runOne(t, fragile, "return { tests = { x = function(t) "+body+" end } }")
 		if (err != nil) != fails || fails && !strings.Contains(err.Error(), "timer of boom crashed") {
@@ -85,14 +87,23 @@ func TestTimerThatCrashesFailsTheTest(t *testing.T) {
 	}
 }
 
+func TestPcallHidesNoBrokenInvariant(t *testing.T) {
+	err := runOne(t, fragile, `return { tests = { x = function(t) pcall(t.call, "add", -1) end } }`)
+	if err == nil || !strings.Contains(err.Error(), "the invariant does not hold") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // TestLanguageIsChosen runs tests that pass in some versions of the language only.
 func TestLanguageIsChosen(t *testing.T) {
 	machine := source("m.lua", `return { name = "m", version = 1, commands = {
   count = function(list) return select("#", unpack(list)) end,
   gaps = function() return { { "a", nil, "c", x = 1 } } end,
+  holed = function() local t = { 1, 2, 3, x = 1 } t[2] = nil return t end,
   keys = function(set) local n = 0 for _ in pairs(set) do n = n + 1 end return n end,
 } }`)
 	for body, passes := range map[string][3]bool{
+		`t.call("holed")`: {true, false, true},
 		`t.equal(t.call("count", { "mail", nil, { id = 1 } }), 3)`:       {true, false, false},
 		`t.equal(t.call("count", { "mail", nil, { id = 1 } }), 1)`:       {false, true, true},
 		`t.equal(t.call("count", { "mail", json.null, { id = 1 } }), 3)`: {true, true, true},

@@ -2,6 +2,7 @@ package luatest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -81,12 +82,20 @@ func (f *File) Run(test Test, print func(line string)) error {
 		}
 		return failure
 	}
-	if len(r.crashes) > 0 {
-		return &Failure{fmt.Sprintf("%s:%d", f.Path, test.Line), fmt.Sprintf(
-			"%v\ncrashed timers: %d; a test that expects them reads t.events(%q)", r.crashes[0],
-			len(r.crashes), timerTopic)}
+	if err := r.finish(); err != nil {
+		return &Failure{fmt.Sprintf("%s:%d", f.Path, test.Line), err.Error()}
 	}
 	return nil
+}
+
+// finish fires the timers that are due when a test ends, and returns what the test has overlooked.
+func (r *run) finish() error {
+	err := r.advance(r.now, func(core.Entry, core.Result) error { return r.invariant() })
+	if err = cmp.Or(r.broken, err); err == nil && len(r.crashes) > 0 {
+		err = fmt.Errorf("%v\ncrashed timers: %d; a test that expects them reads t.events(%q)",
+			r.crashes[0], len(r.crashes), timerTopic)
+	}
+	return err
 }
 
 // The price of calls of the machine, in steps of the test.

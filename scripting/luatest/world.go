@@ -2,7 +2,9 @@ package luatest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -33,6 +35,7 @@ type world struct {
 	user    string
 	events  []scripting.Event
 	crashes []error // of timers, until they are reported or a test has read them
+	broken  error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
 }
 
 // newWorld returns a world with a new machine.
@@ -55,6 +58,10 @@ func (w *world) renew() error {
 				w.crashes = append(w.crashes, err)
 			}
 		}
+	})
+	m.OnLostKeys(func(l scripting.LostKeys) {
+		w.broken = cmp.Or(w.broken, fmt.Errorf("%s: a table has lost keys in this version of the "+
+			"language: %s", l.Place, strings.Join(l.Fields, " ")))
 	})
 	w.close()
 	w.machine = m
@@ -168,10 +175,10 @@ func (w *world) restore() error {
 	return err
 }
 
-// invariant runs the invariant of the machine.
+// invariant runs the invariant of the machine, and returns w.broken.
 func (w *world) invariant() error {
-	if f := w.machine.Invariant(); f != nil {
-		return fmt.Errorf("the invariant does not hold: %w", f)
+	if f := w.machine.Invariant(); f != nil && w.broken == nil {
+		w.broken = fmt.Errorf("the invariant does not hold: %w", f)
 	}
-	return nil
+	return w.broken
 }
