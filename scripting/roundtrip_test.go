@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,11 @@ import (
 func dumped(v any) string {
 	var parts []string
 	add := func(k, x any) { parts = append(parts, dumped(k)+"="+dumped(x)) }
+	field := func(k, x any) {
+		if x != nil {
+			add(k, x)
+		}
+	}
 	switch v := v.(type) {
 	case string:
 		return "'" + v + "'"
@@ -24,11 +30,11 @@ func dumped(v any) string {
 		}
 	case map[string]any:
 		for k, x := range v {
-			add(k, x)
+			field(k, x)
 		}
 	case map[any]any:
 		for k, x := range v {
-			add(k, x)
+			field(k, x)
 		}
 	default:
 		return fmt.Sprint(v)
@@ -47,14 +53,18 @@ func decoded(t *testing.T, r core.Result) any {
 }
 
 // roundTrips runs random tables through a machine. For each, it calls judge with the table and with
-// what came back by each way.
-func roundTrips(t *testing.T, m *Machine, judge func(want string, back map[string]any)) {
+// what came back by each way. The snapshot, with rows, events and a timer, must be accepted.
+func roundTrips(t *testing.T, m *Machine, nulls bool, judge func(string, map[string]any)) {
 	var event []byte
 	m.OnEvents(func(events []Event) { event = events[0].Value })
 	for i := core.Index(1); i < 6000; i += 2 {
-		results := apply(t, m, []core.Entry{
-			commandEntry(i, encode(t, "run")), commandEntry(i+1, Fire()),
-		})
+		results := apply(t, m, []core.Entry{commandEntry(i, encode(t, "run", nulls))})
+		if i%60 == 1 {
+			if err := m.Restore(bytes.NewReader(snapshotOf(t, m))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		apply(t, m, []core.Entry{commandEntry(i+1, Fire())})
 		parts := decoded(t, results[0]).([]any)
 		back := maps.Clone(parts[2].(map[string]any))
 		back["result"] = dumped(parts[1])
@@ -68,7 +78,7 @@ func TestTablesComeBackEqual(t *testing.T) {
 	m := newMachine(t, readSource(t, "testdata/properties/roundtrip.lua"))
 	m.OnLostKeys(func(lost LostKeys) { t.Errorf("got %+v", lost) })
 	ways := map[string]int{}
-	roundTrips(t, m, func(want string, back map[string]any) {
+	roundTrips(t, m, true, func(want string, back map[string]any) {
 		for way, got := range back {
 			if ways[way]++; got != want {
 				t.Fatalf("by %s: got %s, want %s", way, got, want)
@@ -90,7 +100,7 @@ func TestVersion6ReportsEveryLoss(t *testing.T) {
 		"value": "row one ", "msgpack": "msgpack.pack  ", "json": "json.encode  ",
 		"event": "event  ", "timer": "timer  ", "result": "result  ",
 	}
-	roundTrips(t, m, func(want string, back map[string]any) {
+	roundTrips(t, m, false, func(want string, back map[string]any) {
 		for way, got := range back {
 			if reported[reports[way]] != (got != want) {
 				t.Fatalf("by %s: got %s for %s, and the reports %v", way, got, want, reported)

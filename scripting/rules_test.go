@@ -90,6 +90,7 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 	for i, want := range []string{
 		`{"1":true,"3":true,"7":true}`, `read-only`, `read-only`, `200000 steps`, `200000 steps`,
 		`stack overflow`, `200000 steps`, `["0x0000ff","16"]`, `,false]`, `no such order`,
+		`cannot hold all digits`, `[false,`,
 	} {
 		if !strings.Contains(got[i], want) {
 			t.Errorf("call %d: got %s, want %s", i+1, got[i], want)
@@ -99,6 +100,16 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 	apply(t, m, []core.Entry{commandEntry(1, encode(t, "fill")), commandEntry(2, encode(t, "drop"))})
 	if _, due := m.NextTimer(); !due {
 		t.Error("no entry is due to free the rows")
+	}
+}
+
+// TestNullInAMapIsRestored: version 6 has written such snapshots, and could not read them.
+func TestNullInAMapIsRestored(t *testing.T) {
+	m := machineIn(t, readSource(t, recordedDir+"switches.lua"), Language)
+	apply(t, m, []core.Entry{commandEntry(1, encode(t, "null"))})
+	before := m.Digest()
+	if err := m.Restore(bytes.NewReader(snapshotOf(t, m))); err != nil || m.Digest() != before {
+		t.Errorf("got %v and the digest %x, want %x", err, m.Digest(), before)
 	}
 }
 

@@ -58,6 +58,7 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		src := scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
 		switch fmt.Sprint(running["language"]) {
 		case fmt.Sprint(scripting.NewestLanguage):
+			fmt.Fprintln(o.Err, "nothing to do: the script runs in the newest version already")
 			return printUpgraded(o.Options, running, scripting.NewestLanguage)
 		case fmt.Sprint(language):
 			return &refusal{s.upgradeFirst(ctx)}

@@ -40,6 +40,14 @@ type Rules struct {
 	// ErrorMessages reports an error that is a table by its field message. Otherwise the message
 	// is lost unless the table has a valid code too.
 	ErrorMessages bool
+
+	// ExactSums makes the method add of maps fail if a number cannot hold all digits of the sum.
+	// Otherwise it rounds sums with a fraction.
+	ExactSums bool
+
+	// NullDeletes makes json.null as the whole value of a row delete the row, as nil does. Otherwise
+	// the row exists and has no value.
+	NullDeletes bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -56,6 +64,8 @@ func RulesOf(version uint32) Rules {
 		ExactConversions: since7,
 		ExactIntegers:    since7,
 		ErrorMessages:    since7,
+		ExactSums:        since7,
+		NullDeletes:      since7,
 	}
 }
 

@@ -41,7 +41,7 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 	if !isWhole(old) || !isWhole(n) {
 		s.surcharge(f, decimalSteps, 0)
 	}
-	sum, err := sumOf(old, n)
+	sum, err := s.sumOf(old, n)
 	if err != nil {
 		f.Raisef("add %s to '%s': %s", shownValue(n), shownValue(args[1]), err)
 	}
@@ -53,8 +53,8 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 func isWhole(v lua.Value) bool { return v.IsNumber() && v.Float() == math.Trunc(v.Float()) }
 
 // sumOf adds n to old. The sum is text if old is.
-func sumOf(old, n lua.Value) (lua.Value, error) {
-	if old.IsNumber() && n.IsNumber() {
+func (s *interpreter) sumOf(old, n lua.Value) (lua.Value, error) {
+	if old.IsNumber() && n.IsNumber() && (!s.Rules.ExactSums || isWhole(old) && isWhole(n)) {
 		sum, err := addNumbers(old.Float(), n.Float())
 		return lua.Number(sum), err
 	}
@@ -65,6 +65,9 @@ func sumOf(old, n lua.Value) (lua.Value, error) {
 	x, err := strconv.ParseFloat(text, 64)
 	if err == nil {
 		x, err = addNumbers(x, 0)
+	}
+	if err == nil && s.Rules.ExactSums && strconv.FormatFloat(x, 'f', -1, 64) != text {
+		err = errRounded
 	}
 	return lua.Number(x), err
 }

@@ -117,9 +117,12 @@ func (s *interpreter) appendKey(f *lua.Frame, dst []byte, k lua.Value) []byte {
 	return nil
 }
 
-// encoded encodes a value for storing. The result is valid until the next call.
+// encoded encodes a value for storing. The result is valid until the next call; nil deletes.
 func (s *interpreter) encoded(f *lua.Frame, v lua.Value) []byte {
-	b, err := s.encode(s.Buf[:0], v, 0)
+	if v == s.null && s.Rules.NullDeletes {
+		return nil
+	}
+	b, err := s.encodeAt(f, s.Buf[:0], v, 0)
 	if err != nil {
 		s.raise(f, "this value cannot be stored: ", err)
 	}

@@ -19,6 +19,8 @@ var (
 	errOverflow  = errors.New("overflow: the sum is not within 64 bits")
 	errInexact   = errors.New("overflow: from 2^53 on a number loses count; keep it as text, \"1\" " +
 		"instead of 1")
+	errRounded = errors.New("a number cannot hold all digits of the sum; keep it as text, or let " +
+		"it be rounded by m:set(key, m:get(key) + n)")
 )
 
 // unit is 10^maxPlaces, as which parseDecimal returns 1.

@@ -27,7 +27,7 @@ func (s *interpreter) emit(f *lua.Frame, args []lua.Value) []lua.Value {
 			effects.MaxTopic)
 	}
 	val := value.AppendString(value.AppendArray(s.Buf[:0], 2), topic.Text())
-	val, err := s.encode(val, lua.Arg(args, 1), 1)
+	val, err := s.encodeAt(f, val, lua.Arg(args, 1), 1)
 	if err != nil {
 		s.raise(f, "emit: this value cannot be stored: ", err)
 	}
@@ -64,7 +64,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 	call := value.AppendString(value.AppendArray(s.Buf[:0], 1+arguments), name)
 	for i := range arguments {
 		var err error
-		if call, err = s.encode(call, args[2+i], 1); err != nil {
+		if call, err = s.encodeAt(f, call, args[2+i], 1); err != nil {
 			s.raise(f, fmt.Sprintf("timer.at: argument %d of %s: ", i+1, name), err)
 		}
 	}

@@ -40,7 +40,7 @@ func (s *interpreter) defineFormats() {
 // writes returns a library function that encodes its argument as a string.
 func (s *interpreter) writes(name string, write func(canonical []byte) ([]byte, error)) lua.Native {
 	return func(f *lua.Frame, args []lua.Value) []lua.Value {
-		canonical, err := s.encode(s.Buf[:0], lua.Arg(args, 0), 0)
+		canonical, err := s.encodeAt(f, s.Buf[:0], lua.Arg(args, 0), 0)
 		if err != nil {
 			s.raise(f, name+": ", err)
 		}

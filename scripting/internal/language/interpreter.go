@@ -30,6 +30,7 @@ type interpreter struct {
 	row       string                         // the prefix of its keys
 	key       []byte
 	page      []state.Pair
+	copied    int                // bytes of strings, by the current encodeAt
 	written   int                // rows, by the call; only lua.Rules.WorstCasePrices counts them
 	lost      []script.LostField // by the value that is being encoded; see noteLoss
 }

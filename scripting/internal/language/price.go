@@ -32,6 +32,17 @@ func (s *interpreter) spendMore(steps int) error {
 	return s.spend(steps, 0)
 }
 
+// encodeAt is encode for a function of the host. If the value cannot be encoded, it charges for the
+// strings that were copied, whose memory is not used again.
+func (s *interpreter) encodeAt(f *lua.Frame, dst []byte, v lua.Value, depth int) ([]byte, error) {
+	s.copied = 0
+	dst, err := s.encode(dst, v, depth)
+	if err != nil {
+		s.surcharge(f, s.copied/16, s.copied)
+	}
+	return dst, err
+}
+
 // sortSteps returns the price of sorting the fields of a table, and of copying their keys.
 func sortSteps(fields []field) int {
 	size := 0

@@ -123,7 +123,7 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 				return nil, err
 			}
 		}
-		dst = value.AppendString(dst, v.Text())
+		dst, s.copied = value.AppendString(dst, v.Text()), s.copied+len(v.Text())
 	case lua.KindTable:
 		if dst, err = s.encodeTable(dst, v.Table(), depth); err != nil {
 			return nil, err

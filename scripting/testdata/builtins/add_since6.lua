@@ -6,7 +6,7 @@ kv:set("n", 2^53 - 2)                                       --:
 kv:add("n", 1), kv:get("n") == 2^53                         --: 9007199254740991, false
 kv:add("n", 1)                                              --: error: add 1 to 'n': overflow: from 2^53 on a number loses count; keep it as text
 kv:set("n", 1e-300)
-kv:add("n", 1e-300) == 2e-300                               --: true
+kv:add("n", 1e-300) == 2e-300                               --: true --7: error: at most 17 digits
 kv:set("t", "9007199254740993")                             --:
 kv:add("t", 2), kv:add("t", "-1"), kv:get("t")              --: "9007199254740995", "9007199254740994", "9007199254740994"
 kv:set("t", "9223372036854775806")                          --:
@@ -28,3 +28,8 @@ kv:add("x", 1/0)                                            --: error: overflow
 scores:add("ann", 5), scores:add("bo", 3)                   --: 5, 3
 scores:add("bo", 3)                                         --: 6
 scores:keys{by = "value"}                                   --: {"ann", "bo"}
+
+kv:set("n", 1e14) kv:set("m", 1e8)
+kv:add("n", 0.01) > 1e14                                      --: true --7: error: cannot hold all digits
+kv:add("m", "0.000000001")                                    --: 100000000 --7: error: cannot hold all digits
+kv:add("m", 0.25), kv:add("m", -0.25)                         --: 100000000.25, 100000000

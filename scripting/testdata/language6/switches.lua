@@ -37,6 +37,11 @@ end
 function cases.format() return { ("%#08x"):format(255), tostring(tonumber("+0x10")) } end
 function cases.integers() return { ctx.random(2 ^ 40), (pcall(select, 2 ^ 40)) } end
 function cases.error_table() error({ message = "no such order" }) end
+function cases.sum() seen:set("sum", 1e8) return seen:add("sum", 1e-9) end
+function cases.null()
+  seen:set("empty", json.null)
+  return { seen:has("empty"), { field = json.null } }
+end
 function cases.fill()
   owners:set("board", true)
   local rows = owned:of("board")

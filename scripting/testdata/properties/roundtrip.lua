@@ -2,12 +2,17 @@
 local rows, one = state.map("rows"), state.value("one")
 local inner = state.map("inner", { of = rows })
 
--- dump describes a value by pairs alone, so it does not depend on the encoder.
+-- dump describes a value by pairs alone, so it does not depend on the encoder. json.null counts in
+-- a list, and elsewhere is nil.
 local function dump(v)
   if type(v) == "string" then return "'" .. v .. "'" end
-  if type(v) ~= "table" then return tostring(v) end
-  local parts = {}
-  for k, x in pairs(v) do parts[#parts + 1] = dump(k) .. "=" .. dump(x) end
+  if type(v) ~= "table" then return v == json.null and "<nil>" or tostring(v) end
+  local parts, others = {}, 0
+  for _ in pairs(v) do others = others + 1 end
+  for _ in ipairs(v) do others = others - 1 end
+  for k, x in pairs(v) do
+    if x ~= json.null or others == 0 then parts[#parts + 1] = dump(k) .. "=" .. dump(x) end
+  end
   table.sort(parts)
   return "{" .. table.concat(parts, ",") .. "}"
 end
@@ -30,10 +35,11 @@ local function key()
   return ({ 0, -1, 2 ^ 31, 2 ^ 53, 100 })[math.random(5)]
 end
 
-local function build(depth)
+local function build(depth, nulls)
   local function value()
     local kind = math.random(8)
-    if kind == 1 and depth > 0 then return build(depth - 1) end
+    if kind == 1 and depth > 0 then return build(depth - 1, nulls) end
+    if kind == 5 and nulls then return json.null end
     return ({ true, false, "text", 0.5 })[kind] or kind ~= 2 and math.random(9)
   end
   local t = starts[math.random(#starts)]()
@@ -51,8 +57,8 @@ end
 local commands = {}
 
 -- run returns the dump of a table, the table, and the dumps of what came back by each way.
-function commands.run()
-  local t, back = build(2), {}
+function commands.run(nulls)
+  local t, back = build(2, nulls), {}
   rows:set("row", t) back.set = dump(rows:get("row"))
   rows:set_all({ all = t }) back.set_all = dump(rows:get("all"))
   inner:of("row"):set(1, t) back.within = dump(inner:of("row"):get(1))
