@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -158,13 +159,14 @@ func TestRestartChangesNothingInExamples(t *testing.T) {
 
 // TestRestartChangesNothingAfterKnownTraps has the histories in which replicas once differed.
 func TestRestartChangesNothingAfterKnownTraps(t *testing.T) {
-	const overflow = `local function wide(...)
-	    return 1 + wide(...) end
+	overflow := `local function fat() local a` + strings.Repeat(", a", 190) + `
+	    return 1 + fat() end
+	  local function wide(n, ...) return 1 + (n == 0 and fat() or wide(n - 1, ...)) end
 	  local function deep(n)
 	    if n == 0 then return 0 end
 	    return 1 + deep(n - 1) end
-	  function before() return deep(500) end
-	  function after() return wide(unpack({}, 1, 5000)) end`
+	  function before() return deep(1990) end
+	  function after() return wide(60, unpack({}, 1, 5000)) end`
 	const cache = `local function pad(i) compile("--" .. i .. (" "):rep(200000), {}) end
 	  function before(i) pad(i) end
 	  function after()

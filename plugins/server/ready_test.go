@@ -39,7 +39,7 @@ func TestNodeBehindASlowLinkIsNotReady(t *testing.T) {
 func TestNodeThatCatchesUpIsNotReady(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, b *bubble) {
 		b.stop(3)
-		for range 20 {
+		for range 60 { // more than the leader sends before it waits for replies
 			if _, err := b.hosts[1].Call(t.Context(), "put", "k", strings.Repeat("x", 6e5)); err != nil {
 				t.Fatal(err)
 			}
@@ -47,12 +47,12 @@ func TestNodeThatCatchesUpIsNotReady(t *testing.T) {
 		all := b.group(1).CommitIndex
 		b.hosts[3].delay.Store(int64(30 * time.Millisecond))
 		b.start(3)
-		for range 100 {
+		for range 500 {
 			status, _ := b.http(3, "GET", "/readyz", "")
 			if has := b.group(3).AppliedIndex; status == http.StatusOK && has < all {
 				t.Fatalf("ready at entry %d of %d", has, all)
 			}
-			b.pass(50 * time.Millisecond)
+			b.pass(10 * time.Millisecond)
 		}
 		b.wantReady(3, "")
 	})

@@ -22,8 +22,9 @@ var machine = []Mutant{
 		New: "space.Reorder(other.Orders())",
 	}, {
 		Name: "a rollback keeps the newer language", File: "scripting/lifecycle.go",
-		Old: "before.text}, before.language,",
-		New: "before.text}, running.Language,",
+		Old:  "before.text}, before.language,",
+		New:  "before.text}, running.Language,",
+		Test: "TestUpgrade", Package: "scripting",
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",
 		Old: "m.effects.Replace(events)",
