@@ -332,6 +332,10 @@ func TestLostBeginsBehindWhatWasSeenToBeEmpty(t *testing.T) {
 // TestWatchOfKeysPrintsEveryChange watches keys during random writes, and then during more writes
 // than the replicas keep. Two replicas answer in turn, and one lags.
 func TestWatchOfKeysPrintsEveryChange(t *testing.T) {
+	synctest.Test(t, printsEveryChange) // in real time, a slow answer ends the stream
+}
+
+func printsEveryChange(t *testing.T) {
 	r := newReplicas(t)
 	r.call("put", "a-old", "0")
 	rng := rand.New(rand.NewPCG(1, 2))

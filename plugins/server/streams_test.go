@@ -81,6 +81,9 @@ func TestStreamsEndWithoutALeader(t *testing.T) {
 		for _, s := range atGateway[:3] {
 			s.want(0, "2 alive")
 		}
+		if t.Failed() {
+			return // the other streams may never end
+		}
 		for range cap(ended) {
 			if err := <-ended; status.Code(err) != codes.Unavailable {
 				t.Errorf("gRPC: got %v, want UNAVAILABLE", err)
