@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,7 +60,7 @@ func init() {
 
 // inBubble runs a test on a cluster of size nodes, once all are ready. adjust may be nil.
 func inBubble(t *testing.T, size int, adjust func(*Config), test func(*testing.T, *bubble)) {
-	synctest.Test(t, func(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
 		b := &bubble{t, t.TempDir(), size, memory.NewNetwork(), map[core.NodeID]*bubbleHost{}, adjust}
 		bubbles.Store(b.dir, b)
 		defer bubbles.Delete(b.dir)
@@ -135,6 +136,7 @@ func (b *bubble) do(id core.NodeID, kind core.RequestKind, data string) core.Rep
 	if err != nil {
 		b.t.Fatalf("node %d: %v", id, err)
 	}
+	synctest.Wait() // for the status of all nodes, which follows the reply
 	return reply
 }
 
@@ -261,3 +263,10 @@ func (l *pipeListener) Close() error {
 }
 
 func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
+// inVirtualTime is synctest.Test on one processor. With several, the race detector of Go 1.26 can
+// crash in a bubble that has many timers: https://go.dev/issue/78156.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, test)
+}

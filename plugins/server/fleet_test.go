@@ -55,7 +55,7 @@ type fleet struct {
 func withFleet(t *testing.T, size core.NodeID, test func(f *fleet)) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "teller.lua"), teller)
-	synctest.Test(t, func(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
 		f := &fleet{
 			t: t, dir: dir, network: dir,
 			nodes: map[core.NodeID]*Node{}, listeners: map[string]*bufconn.Listener{},
