@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -19,7 +20,7 @@ func Attach(vm *lua.VM) *Values { return language.Attach(vm) }
 func CompileLua(src Source) (*lua.Program, error) {
 	p, err := language.Compile(src.Name, src.Text, lua.RulesOf(NewestLanguage))
 	if err != nil {
-		return nil, sandbox.Explain(src.Name, src.Text, err)
+		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
 	return p.(language.Program).Program, nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 // Finding is an error or a warning about a line of a script.
@@ -32,17 +32,17 @@ func CheckIn(src Source, language uint32) []Finding {
 		}
 	}
 	program, err := compile(src, language)
-	add(sandbox.Problems(sandbox.Explain(src.Name, src.Text, err)), false)
+	add(bundle.Problems(bundle.Explain(src.Name, src.Text, err)), false)
 	if program != nil {
 		s, err := program.Load()
 		if s != nil || len(found) == 0 { // otherwise the error follows from those found already
-			add(sandbox.Problems(err), false)
+			add(bundle.Problems(err), false)
 		}
 		if s != nil {
 			add(s.Warnings(), true)
 			add(typeWarnings(s, src.Text), true)
 			add(lateRequires(src), true)
-			add(sandbox.Foreign(src.Name, src.Text), true)
+			add(bundle.Foreign(src.Name, src.Text), true)
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Finding) int {
@@ -57,4 +57,4 @@ func CheckIn(src Source, language uint32) []Finding {
 // Foreign returns a warning for each file of a script that has a string that is not valid UTF-8.
 // The script can run, but the file was probably saved in another encoding. Check returns the same
 // warnings.
-func Foreign(src Source) []*ScriptError { return sandbox.Foreign(src.Name, src.Text) }
+func Foreign(src Source) []*ScriptError { return bundle.Foreign(src.Name, src.Text) }

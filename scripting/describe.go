@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -77,7 +77,7 @@ func (i *installedScript) describedBy(s *script.Script) core.Description {
 
 // describeScript describes a loaded script, and returns the annotations that it cannot use.
 func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptError) {
-	sources, _ := sandbox.Unbundle(text) // it was loaded
+	sources, _ := bundle.Unbundle(text) // it was loaded
 	r := describer{script: s, sources: sources, files: map[string]comments.File{},
 		known: map[declaration]core.Function{}}
 	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
@@ -95,7 +95,7 @@ func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptE
 // function thousands of names.
 type describer struct {
 	script   *script.Script
-	sources  []sandbox.File
+	sources  []bundle.File
 	files    map[string]comments.File
 	known    map[declaration]core.Function
 	problems []*ScriptError
@@ -140,7 +140,7 @@ func (r *describer) file(name string) comments.File {
 }
 
 // fileOf returns the source of a module, or of the script itself.
-func fileOf(files []sandbox.File, name string) []byte {
+func fileOf(files []bundle.File, name string) []byte {
 	if len(files) == 0 {
 		return nil
 	}

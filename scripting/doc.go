@@ -11,6 +11,7 @@
 //	value               the encoding of commands, results and stored values
 //	lua                 the interpreter of the current version of the language
 //	sandbox             the interpreter of version 5, with which the first release began; frozen
+//	internal/bundle     the text of scripts: their files, and errors by file and line
 //	internal/script     what scripts of all versions of the language share
 //	internal/language   what scripts of version 6 and later can use besides Lua
 //	internal/language5  the same for version 5; frozen

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -96,7 +96,7 @@ func EncodeRehearseIn(src Source, language uint32) ([]byte, error) {
 
 // source reads a script and the version of its language.
 func (a *arguments) source() (Source, uint32) {
-	src := Source{Name: a.text(maxFile), Text: []byte(a.text(sandbox.MaxSource))}
+	src := Source{Name: a.text(maxFile), Text: []byte(a.text(bundle.MaxSource))}
 	return src, a.whole()
 }
 

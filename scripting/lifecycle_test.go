@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // shop is a machine of a version: collections, and what migrate and rollback do.
@@ -232,7 +232,7 @@ func TestFailedPushLeavesNoTrace(t *testing.T) {
 		"name":     {Default(), "refused: kv.lua: this machine is kv, the one that runs is shop"},
 		"kind":     {shop(2, mapA+` state.map("v")`, ""), "refused: 'v' is a map in one version"},
 		"crowd":    {shop(2, mapA+crowd.String(), ""), "refused: state: too many collections"},
-		"too long": {Source{"s.lua", make([]byte, sandbox.MaxSource+1)}, "bad_arguments: @push: "},
+		"too long": {Source{"s.lua", make([]byte, bundle.MaxSource+1)}, "bad_arguments: @push: "},
 	} {
 		t.Run(what, func(t *testing.T) {
 			l.wantNoTrace(pushOver(t, l.Machine, c.src), c.want)
@@ -268,11 +268,11 @@ func TestHistoryIsBounded(t *testing.T) {
 	if l.Version() != 4 {
 		t.Errorf("got version %d, want 4", l.Version())
 	}
-	padding := "--" + strings.Repeat("x", sandbox.MaxSource-2000) + "\n"
+	padding := "--" + strings.Repeat("x", bundle.MaxSource-2000) + "\n"
 	for version := 5; version <= 12; version++ {
 		l.want(pushOver(t, l.Machine, shop(version, padding+mapA, "")), `{"hash":"`)
 	}
-	if got := len(l.installed.Load().previous); got != MaxPastBytes/sandbox.MaxSource {
+	if got := len(l.installed.Load().previous); got != MaxPastBytes/bundle.MaxSource {
 		t.Errorf("got %d long scripts in the history", got)
 	}
 	if err := newLiving(t, Default()).Restore(bytes.NewReader(snapshotOf(t, l.Machine))); err != nil {

@@ -10,15 +10,15 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // ScriptError is why a script was refused; every error of New is one.
-type ScriptError = sandbox.ScriptError
+type ScriptError = bundle.ScriptError
 
 // Source is the text of a script and the name of its file.
 type Source struct {
@@ -101,7 +101,7 @@ func New(src Source, c Config) (*Machine, error) {
 	m := withoutScript(src, c)
 	first, s, err := loadScript(src, m.config.Language, m.config.Readers)
 	if err != nil {
-		return nil, sandbox.Explain(src.Name, src.Text, err)
+		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
 	m.activate(first.installAt(0, nil), s, s.NewSpace())
 	return m, nil
@@ -114,7 +114,7 @@ func NewEmpty(local Source, c Config) (*Machine, error) {
 	m := withoutScript(local, c)
 	if _, _, err := loadScript(local, NewestLanguage, 1); err != nil {
 		if _, _, old := loadScript(local, OldestLanguage, 1); old != nil {
-			return nil, sandbox.Explain(local.Name, local.Text, err)
+			return nil, bundle.Explain(local.Name, local.Text, err)
 		}
 	}
 	none := &installedScript{Identity: Identity{Language: OldestLanguage}, readers: m.config.Readers}

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -200,7 +200,7 @@ func second(_ []byte, err error) error { return err }
 
 func TestSourcesAreBounded(t *testing.T) {
 	for what, c := range map[string]struct{ text, want string }{
-		"large":      {strings.Repeat(" ", sandbox.MaxSource+1), "the script has 262145 bytes"},
+		"large":      {strings.Repeat(" ", bundle.MaxSource+1), "the script has 262145 bytes"},
 		"braces":     {"return " + strings.Repeat("{", 1e5), "levels of nesting"},
 		"brackets":   {"return " + strings.Repeat("(", 101) + "1", "levels of nesting"},
 		"functions":  {strings.Repeat("return function() ", 101), "levels of nesting"},

@@ -7,13 +7,13 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
 
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 // lateRequires returns a warning for each require within a function. The script must have compiled,
 // which limits the depth of its syntax trees.
 func lateRequires(src Source) (all []*ScriptError) {
-	files, _ := sandbox.Unbundle(src.Text)
+	files, _ := bundle.Unbundle(src.Text)
 	for i, f := range files {
 		name := f.Module + ".lua"
 		if i == 0 {

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
@@ -28,7 +28,7 @@ const magic = "TLOCKLUA"
 //	      index                   8, of the entry that installed it
 //	      version                 4
 //	      version of the language 4, only if the newest is not OldestLanguage
-//	      length of the text      4, at most sandbox.MaxSource
+//	      length of the text      4, at most bundle.MaxSource
 //	      the text
 //	    the collections           see state.View.WriteTo
 func (i *installedScript) appendHead(dst []byte) []byte {
@@ -185,7 +185,7 @@ func (e *scriptVersion) read(in *bufio.Reader, newest uint32) error {
 		e.language = binary.LittleEndian.Uint32(fixed[12:])
 	}
 	size := binary.LittleEndian.Uint32(fixed[len(fixed)-4:])
-	if size > sandbox.MaxSource {
+	if size > bundle.MaxSource {
 		return fmt.Errorf("restore: %w: a script of %d bytes", core.ErrCorrupt, size)
 	}
 	e.text = make([]byte, size)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
@@ -36,10 +37,10 @@ func ReadSource(path string) (Source, error) {
 // withModules returns the source of a script with the modules that it requires from dir.
 func withModules(file string, text []byte, dir fs.FS) (Source, error) {
 	src := Source{Name: file}
-	files, size, known := []sandbox.File{{Text: text}}, len(text), map[string]bool{}
-	for i := 0; i < len(files) && size <= sandbox.MaxSource; i++ {
+	files, size, known := []bundle.File{{Text: text}}, len(text), map[string]bool{}
+	for i := 0; i < len(files) && size <= bundle.MaxSource; i++ {
 		for _, name := range sandbox.Requires(files[i].Module+".lua", files[i].Text) {
-			if known[name] || len(files) > sandbox.MaxModules {
+			if known[name] || len(files) > bundle.MaxModules {
 				continue
 			}
 			known[name] = true
@@ -50,11 +51,11 @@ func withModules(file string, text []byte, dir fs.FS) (Source, error) {
 			case err != nil:
 				return src, fmt.Errorf("read module %s: %w", name, err)
 			}
-			files, size = append(files, sandbox.File{Module: name, Text: text}), size+len(text)
+			files, size = append(files, bundle.File{Module: name, Text: text}), size+len(text)
 		}
 	}
 	if src.Text = text; len(files) > 1 {
-		src.Text = sandbox.Bundle(files)
+		src.Text = bundle.Bundle(files)
 	}
 	return src, nil
 }
@@ -65,6 +66,6 @@ func readFile(file fs.File, err error) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(plain.NewReader(file), sandbox.MaxSource+1))
-	return sandbox.Typed(text), err
+	text, err := io.ReadAll(io.LimitReader(plain.NewReader(file), bundle.MaxSource+1))
+	return bundle.Typed(text), err
 }

@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 const (
@@ -123,7 +123,7 @@ func TestSourceOfOneFileIsTheFile(t *testing.T) {
 }
 
 func TestSourcesThatCannotRun(t *testing.T) {
-	long := "return '" + strings.Repeat("x", sandbox.MaxSource/2) + "'"
+	long := "return '" + strings.Repeat("x", bundle.MaxSource/2) + "'"
 	for what, c := range map[string]struct {
 		files []string
 		want  string

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 var twinPrograms = flag.Int("twins", 12, "the number of random programs of the restart twin")
@@ -113,7 +113,7 @@ func randomMachine(rng *rand.Rand, language uint32) scripting.Source {
 	b.WriteString(`return {name = "twin", version = 1, commands = c, queries = q,
 	  limits = {steps = 10000000, bytes = 128 * 2 ^ 20},
 	  allow = function(user, command, k) return user ~= "bob" or k ~= 5 end}`)
-	return scripting.Source{Name: "twin.lua", Text: sandbox.Bundle([]sandbox.File{
+	return scripting.Source{Name: "twin.lua", Text: bundle.Bundle([]bundle.File{
 		{Text: []byte(b.String())},
 		{Module: "counter", Text: []byte(twinModule)}, {Module: "held", Text: []byte(twinModule)},
 	})}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
@@ -184,7 +184,7 @@ func TestRestartChangesNothingAfterKnownTraps(t *testing.T) {
 	}{"overflow": {overflow, 6}, "cache": {cache, 6}, "module": {module, 7}} {
 		text := c.text + `
 		  return {name = "trap", version = 1, commands = {before = before, after = after}}`
-		src := scripting.Source{Name: "trap.lua", Text: sandbox.Bundle([]sandbox.File{
+		src := scripting.Source{Name: "trap.lua", Text: bundle.Bundle([]bundle.File{
 			{Text: []byte(text)}, {Module: "counter", Text: []byte(twinModule)},
 		})}
 		for language := c.since; language <= scripting.NewestLanguage; language++ {

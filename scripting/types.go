@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -28,7 +28,7 @@ type typedFunction struct {
 
 // newTypeTable returns nil for a script without TypesDirective.
 func newTypeTable(s *script.Script, text []byte) *typeTable {
-	if files, _ := sandbox.Unbundle(text); !comments.HasDirective(fileOf(files, "")) {
+	if files, _ := bundle.Unbundle(text); !comments.HasDirective(fileOf(files, "")) {
 		return nil
 	}
 	table := &typeTable{{}, {}}

@@ -4,9 +4,9 @@ import (
 	"path"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Line has the counters of the statements that begin in a line of the machine.
@@ -23,7 +23,7 @@ type Line struct {
 
 // Lines adds up a profile of the machine by line, in the order of the source.
 func (f *File) Lines(p *lua.Profile) (lines []Line) {
-	files, _ := sandbox.Unbundle(f.Machine.Text) // New has read the bundle
+	files, _ := bundle.Unbundle(f.Machine.Text) // New has read the bundle
 	texts := map[string]comments.File{}
 	for _, file := range files {
 		texts[file.Module] = comments.Split(file.Text)

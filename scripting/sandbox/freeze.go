@@ -167,9 +167,9 @@ func (w *walk) value(value lua.LValue) {
 func (w *walk) function(f *lua.LFunction) {
 	for i, line := range w.assigned(f.Proto) {
 		if line > 0 {
-			w.problems = append(w.problems, &ScriptError{f.Proto.SourceName, line, fmt.Sprintf(
+			w.problems = append(w.problems, errorAt(f.Proto.SourceName, line, fmt.Sprintf(
 				"assignment to '%s', a variable from outside the function that would outlive the "+
-					"command; keep what must last in state.map or state.value", f.Proto.DbgUpvalues[i])})
+					"command; keep what must last in state.map or state.value", f.Proto.DbgUpvalues[i])))
 		}
 	}
 	for _, upvalue := range f.Upvalues {

@@ -25,6 +25,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 // Version names the language as a whole: VM, compiler, libraries, limits. Replicas of different
@@ -33,77 +35,11 @@ const Version = 5
 
 // The bounds of a source, checked before it is compiled.
 const (
-	MaxSource   = 256 << 10 // bytes
-	MaxNesting  = 100       // brackets, blocks and operators within each other
-	MaxLiterals = 8 << 10   // different names, numbers and strings
-	maxCode     = 1 << 16   // instructions in one function: jumps stay within their field
+	MaxSource   = bundle.MaxSource // bytes
+	MaxNesting  = 100              // brackets, blocks and operators within each other
+	MaxLiterals = 8 << 10          // different names, numbers and strings
+	maxCode     = 1 << 16          // instructions in one function: jumps stay within their field
 )
-
-// ScriptError is why a script is refused: what is wrong at which line, and what to do instead.
-type ScriptError struct {
-	File    string
-	Line    int // zero: it is the script as a whole
-	Message string
-}
-
-// Error reads file:line: message.
-func (e *ScriptError) Error() string {
-	if e.Line == 0 {
-		return e.File + ": " + e.Message
-	}
-	return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Message)
-}
-
-// Refusals is the error of a script with more than one thing wrong with it.
-type Refusals []*ScriptError
-
-// Error has a line for each.
-func (r Refusals) Error() string {
-	lines := make([]string, len(r))
-	for i, e := range r {
-		lines[i] = e.Error()
-	}
-	return strings.Join(lines, "\n")
-}
-
-// Unwrap lists them: errors.As finds the first.
-func (r Refusals) Unwrap() []error {
-	list := make([]error, len(r))
-	for i, e := range r {
-		list[i] = e
-	}
-	return list
-}
-
-// Problems lists what an error of Compile or Load says; none for nil.
-func Problems(err error) []*ScriptError {
-	var one *ScriptError
-	var many Refusals
-	switch {
-	case errors.As(err, &many):
-		return many
-	case errors.As(err, &one):
-		return []*ScriptError{one}
-	}
-	return nil
-}
-
-// Join makes one error of problems, without those that come twice; nil of none.
-func Join(problems []*ScriptError) error {
-	seen := map[ScriptError]bool{}
-	problems = slices.DeleteFunc(problems, func(e *ScriptError) bool {
-		twice := seen[*e]
-		seen[*e] = true
-		return twice
-	})
-	switch len(problems) {
-	case 0:
-		return nil
-	case 1:
-		return problems[0]
-	}
-	return Refusals(problems)
-}
 
 // Program is a script that has been judged and compiled. It may be loaded by many VMs at once.
 type Program struct {
@@ -212,7 +148,11 @@ func eachFunction(f *lua.FunctionProto, do func(*lua.FunctionProto)) {
 }
 
 func (p *Program) refuse(line int, format string, args ...any) *ScriptError {
-	return &ScriptError{p.file, max(0, line), fmt.Sprintf(format, args...)}
+	return errorAt(p.file, max(0, line), fmt.Sprintf(format, args...))
+}
+
+func errorAt(file string, line int, message string) *ScriptError {
+	return &ScriptError{File: file, Line: line, Message: message}
 }
 
 func (p *Program) parse(text []byte) (chunk []ast.Stmt, err error) {

@@ -15,8 +15,8 @@ import (
 // their constants one by one.
 func scan(file string, text []byte) error {
 	if len(text) > MaxSource {
-		return &ScriptError{file, 0, fmt.Sprintf("the script has %d bytes, at most %d are allowed",
-			len(text), MaxSource)}
+		return errorAt(file, 0, fmt.Sprintf("the script has %d bytes, at most %d are allowed",
+			len(text), MaxSource))
 	}
 	s, lexer := parse.NewScanner(bytes.NewReader(text), file), &parse.Lexer{}
 	depth, literals := 0, map[string]bool{}
@@ -24,15 +24,15 @@ func scan(file string, text []byte) error {
 		tok, err := s.Scan(lexer)
 		var bad *parse.Error
 		if errors.As(err, &bad) {
-			return &ScriptError{file, max(0, bad.Pos.Line),
-				fmt.Sprintf("%s near '%s'", bad.Message, bad.Token)}
+			return errorAt(file, max(0, bad.Pos.Line),
+				fmt.Sprintf("%s near '%s'", bad.Message, bad.Token))
 		}
 		lexer.PrevTokenType = tok.Type
 		switch tok.Type {
 		case parse.EOF:
 			return nil
 		case parse.TGoto, parse.T2Colon:
-			return &ScriptError{file, tok.Pos.Line, "goto is not in Lua 5.1; use a loop or a function"}
+			return errorAt(file, tok.Pos.Line, "goto is not in Lua 5.1; use a loop or a function")
 		case '(', '[', '{', parse.TFunction, parse.TDo, parse.TThen, parse.TRepeat:
 			depth++
 		case ')', ']', '}', parse.TEnd, parse.TUntil, parse.TElseIf:
@@ -44,15 +44,15 @@ func scan(file string, text []byte) error {
 			return errNesting(file, tok.Pos.Line)
 		}
 		if len(literals) > MaxLiterals {
-			return &ScriptError{file, tok.Pos.Line, fmt.Sprintf(
-				"more than %d different names, numbers and strings; keep data in state.map", MaxLiterals)}
+			return errorAt(file, tok.Pos.Line, fmt.Sprintf(
+				"more than %d different names, numbers and strings; keep data in state.map", MaxLiterals))
 		}
 	}
 }
 
 func errNesting(file string, line int) error {
-	return &ScriptError{file, line, fmt.Sprintf(
-		"more than %d levels of nesting; split the expression or the function", MaxNesting)}
+	return errorAt(file, line, fmt.Sprintf(
+		"more than %d levels of nesting; split the expression or the function", MaxNesting))
 }
 
 // judgeTree bounds the depth of the syntax tree, which chains of operators, calls and elseif make

@@ -226,8 +226,8 @@ func (p *Problem) scriptError(program *Program) error {
 		rest, ok := strings.CutPrefix(p.Text(), unit.file+":")
 		head, tail, _ := strings.Cut(rest, ":")
 		if line, err := strconv.Atoi(head); ok && err == nil {
-			return &ScriptError{unit.file, line, strings.TrimSpace(tail)}
+			return errorAt(unit.file, line, strings.TrimSpace(tail))
 		}
 	}
-	return &ScriptError{program.file, 0, p.Text()}
+	return errorAt(program.file, 0, p.Text())
 }

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -299,7 +299,7 @@ func (d *Scanner) skip(set string, n int) (skipped int) {
 // errKey returns the error for a table that has the number n as a key but is not an array.
 func errKey(n float64) error {
 	return fmt.Errorf("a key is the number %s; the keys of an object are strings, and those of an "+
-		"array 1 to n", sandbox.FormatNumber(n))
+		"array 1 to n", lua.FormatNumber(n))
 }
 
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -5,15 +5,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Warnings implements script.Interpreter.
-func (s *interpreter) Warnings() (all []*sandbox.ScriptError) {
+func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 	warn := func(file string, line int, message string) {
-		all = append(all, &sandbox.ScriptError{File: file, Line: line, Message: message})
+		all = append(all, &bundle.ScriptError{File: file, Line: line, Message: message})
 	}
 	used := map[int]bool{}
 	for o := range s.vm.Objects() {

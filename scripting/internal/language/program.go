@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
@@ -17,7 +17,7 @@ type Program struct {
 	rules lua.Rules
 }
 
-// Compile checks and compiles a script. Every error is a *sandbox.ScriptError, or several joined.
+// Compile checks and compiles a script. Every error is a *bundle.ScriptError, or several joined.
 func Compile(name string, text []byte, rules lua.Rules) (script.Program, error) {
 	return CompileProfiled(name, text, rules, nil)
 }
@@ -26,9 +26,9 @@ func Compile(name string, text []byte, rules lua.Rules) (script.Program, error) 
 func CompileProfiled(
 	name string, text []byte, rules lua.Rules, profile *lua.Profile,
 ) (script.Program, error) {
-	files, err := sandbox.Unbundle(text)
+	files, err := bundle.Unbundle(text)
 	if err != nil {
-		return nil, &sandbox.ScriptError{File: name, Message: err.Error()}
+		return nil, &bundle.ScriptError{File: name, Message: err.Error()}
 	}
 	all := make([]lua.File, len(files))
 	for i, f := range files {
@@ -43,9 +43,9 @@ func CompileProfiled(
 	return Program{p, rules}, nil
 }
 
-// scriptErrors turns the errors of package lua into *sandbox.ScriptError.
+// scriptErrors turns the errors of package lua into *bundle.ScriptError.
 func scriptErrors(err error) error {
-	var all []*sandbox.ScriptError
+	var all []*bundle.ScriptError
 	var each func(error)
 	each = func(err error) {
 		if joined, ok := err.(interface{ Unwrap() []error }); ok {
@@ -56,17 +56,17 @@ func scriptErrors(err error) error {
 		}
 		var bad *lua.SyntaxError
 		if errors.As(err, &bad) {
-			all = append(all, &sandbox.ScriptError{File: bad.File, Line: bad.Line, Message: bad.Message})
+			all = append(all, &bundle.ScriptError{File: bad.File, Line: bad.Line, Message: bad.Message})
 		}
 	}
 	each(err)
-	return sandbox.Join(all)
+	return bundle.Join(all)
 }
 
 // Reject implements script.Program.
 func (p Program) Reject(message string) error {
 	file, line := p.End()
-	return &sandbox.ScriptError{File: file, Line: line, Message: message}
+	return &bundle.ScriptError{File: file, Line: line, Message: message}
 }
 
 // Load implements script.Program.
@@ -75,7 +75,7 @@ func (p Program) Load() (*script.Script, error) {
 	result, err := s.vm.Load(p.Program)
 	if err != nil {
 		file, line, message := p.Place(err)
-		return nil, &sandbox.ScriptError{File: file, Line: line, Message: message}
+		return nil, &bundle.ScriptError{File: file, Line: line, Message: message}
 	}
 	d := definition{s: s, p: p.Program, result: result}
 	if err := d.read(); err != nil {
@@ -94,12 +94,12 @@ type definition struct {
 	s        *interpreter
 	p        *lua.Program
 	result   lua.Value
-	problems []*sandbox.ScriptError
+	problems []*bundle.ScriptError
 }
 
 func (d *definition) refuse(format string, args ...any) {
 	file, line := d.p.End()
-	d.problems = append(d.problems, &sandbox.ScriptError{File: file, Line: line,
+	d.problems = append(d.problems, &bundle.ScriptError{File: file, Line: line,
 		Message: fmt.Sprintf(format, args...)})
 }
 
@@ -108,7 +108,7 @@ func (d *definition) read() error {
 	if t == nil {
 		d.refuse("the script returns %s; it must return a table like "+
 			"{name = ..., version = 1, commands = {...}, queries = {...}}", kindOf(d.result))
-		return sandbox.Join(d.problems)
+		return bundle.Join(d.problems)
 	}
 	for k, v := range t.All {
 		d.field(k, v)
@@ -124,9 +124,9 @@ func (d *definition) read() error {
 	}
 	for _, w := range lua.Assignments(d.result) {
 		d.problems = append(d.problems,
-			&sandbox.ScriptError{File: w.File, Line: w.Line, Message: w.Error()})
+			&bundle.ScriptError{File: w.File, Line: w.Line, Message: w.Error()})
 	}
-	return sandbox.Join(d.problems)
+	return bundle.Join(d.problems)
 }
 
 func (d *definition) field(k, v lua.Value) {
@@ -211,7 +211,7 @@ func (d *definition) limits(v lua.Value) {
 			lua.DefaultLimits().Steps, lua.DefaultLimits().Bytes)
 		return
 	}
-	limits := sandbox.Limits(lua.DefaultLimits())
+	limits := lua.DefaultLimits()
 	for k, v := range t.All {
 		n := v.Float()
 		whole := v.IsNumber() && n == float64(int64(n))
@@ -225,11 +225,27 @@ func (d *definition) limits(v lua.Value) {
 			return
 		}
 	}
-	if err := limits.Validate(); err != nil {
+	if err := checkLimits(limits); err != nil {
 		d.refuse("limits: %v", err)
 		return
 	}
-	d.s.vm.Limit(lua.Limits(limits))
+	d.s.vm.Limit(limits)
+}
+
+// The range of the limits that a script may set.
+const (
+	minSteps, maxSteps = 1_000, 50_000_000
+	minBytes, maxBytes = 64 << 10, 512 << 20
+)
+
+func checkLimits(l lua.Limits) error {
+	if l.Steps < minSteps || l.Steps > maxSteps {
+		return fmt.Errorf("steps must be from %d to %d, got %d", minSteps, maxSteps, l.Steps)
+	}
+	if l.Bytes < minBytes || l.Bytes > maxBytes {
+		return fmt.Errorf("bytes must be from %d to %d, got %d", minBytes, maxBytes, l.Bytes)
+	}
+	return nil
 }
 
 func kindOf(v lua.Value) string {

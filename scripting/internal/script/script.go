@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -87,7 +87,7 @@ type Interpreter interface {
 	// are not known.
 	Declared(kind Kind, name string) (file string, line int, parameters []string)
 	// Warnings returns probable mistakes that Load accepts.
-	Warnings() []*sandbox.ScriptError
+	Warnings() []*bundle.ScriptError
 }
 
 // Program is a script that has been compiled for one version of the language.

@@ -1,4 +1,4 @@
-package sandbox
+package bundle
 
 import (
 	"bytes"
@@ -11,15 +11,15 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
 
-// Typed returns a script that was read from a file as Compile takes it. A first line that begins
+// Typed returns a script that was read from a file as compilers take it. A first line that begins
 // with # becomes a comment, as in lua itself. Outside of strings and comments, spaces that are none
-// of ASCII become spaces, and characters that cannot be seen are dropped. A script that Compile
-// takes anyway stays as it is, byte by byte.
+// of ASCII become spaces, and characters that cannot be seen are dropped. A script that compiles
+// anyway stays as it is, byte by byte.
 func Typed(text []byte) []byte {
 	if bytes.HasPrefix(text, []byte("#")) {
 		text = append([]byte("--"), text...)
 	}
-	if !bytes.ContainsFunc(text, isTyped) || bytes.HasPrefix(text, []byte(bundleMagic)) {
+	if !bytes.ContainsFunc(text, isTyped) || bytes.HasPrefix(text, []byte(Magic)) {
 		return text
 	}
 	clean := make([]byte, 0, len(text))
@@ -89,8 +89,8 @@ func longEnd(text []byte, i int) int {
 	return len(text)
 }
 
-// Explain returns the error of Compile for people who have the script before them: where it is a
-// character that Lua does not know, it names that and what to write instead. It is not for errors
+// Explain returns the error of a compiler for people who have the script before them: where it is
+// a character that Lua does not know, it names that and what to write instead. It is not for errors
 // that are replicated, which have to read alike in all versions.
 func Explain(file string, text []byte, err error) error {
 	problems := slices.Clone(Problems(err))

@@ -1,8 +1,11 @@
-package sandbox
+package bundle_test
 
 import (
 	"bytes"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // TestTyped: what is typed or pasted outside of strings and comments reads as it is meant.
@@ -18,7 +21,7 @@ func TestTyped(t *testing.T) {
 		"return t[\u00a01] -- caf\xe9":            "return t[ 1] -- caf\xe9",
 		"return 'caf\xe9'\r\n":                    "return 'caf\xe9'\r\n",
 	} {
-		if got := string(Typed([]byte(text))); got != want {
+		if got := string(bundle.Typed([]byte(text))); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -37,20 +40,20 @@ func TestExplainNamesTheCharacter(t *testing.T) {
 		"return (1 'é'":       "m.lua:1: syntax error near 'é'",
 		"return é, require 1": "m.lua:1: Lua does not know é (U+00E9)",
 	} {
-		_, err := Compile("m.lua", []byte(text))
-		if got := Explain("m.lua", []byte(text), err); got == nil || got.Error() != want {
+		_, err := sandbox.Compile("m.lua", []byte(text))
+		if got := bundle.Explain("m.lua", []byte(text), err); got == nil || got.Error() != want {
 			t.Errorf("%q: got %v, want %s", text, got, want)
 		}
 	}
-	bundle := Bundle([]File{
-		{Text: []byte(`local a = require "a" return a`)}, {"a", []byte("return ‘x’")},
+	both := bundle.Bundle([]bundle.File{
+		{Text: []byte(`local a = require "a" return a`)}, {Module: "a", Text: []byte("return ‘x’")},
 	})
-	_, err := Compile("m.lua", bundle)
+	_, err := sandbox.Compile("m.lua", both)
 	want := "a.lua:1: Lua does not know ‘ (U+2018); write '"
-	if got := Explain("m.lua", bundle, err); got == nil || got.Error() != want {
+	if got := bundle.Explain("m.lua", both, err); got == nil || got.Error() != want {
 		t.Errorf("in a module: got %v, want %s", got, want)
 	}
-	if err := Explain("m.lua", []byte("return 1"), nil); err != nil {
+	if err := bundle.Explain("m.lua", []byte("return 1"), nil); err != nil {
 		t.Errorf("nothing is wrong: got %v", err)
 	}
 }
@@ -64,8 +67,9 @@ func FuzzTyped(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if _, err := Compile("m.lua", text); err == nil && !bytes.Equal(Typed(text), text) {
-			t.Errorf("got %q of %q", Typed(text), text)
+		if _, err := sandbox.Compile("m.lua", text); err == nil &&
+			!bytes.Equal(bundle.Typed(text), text) {
+			t.Errorf("got %q of %q", bundle.Typed(text), text)
 		}
 	})
 }

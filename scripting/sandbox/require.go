@@ -2,105 +2,21 @@ package sandbox
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
-
-// The bounds of what a script requires. All its files together are a source of at most MaxSource.
-const (
-	MaxModules    = 256
-	MaxModuleName = 64
-)
-
-// File is one of the files that make a program.
-type File struct {
-	Module string // what require calls it; empty: it is the script itself
-	Text   []byte
-}
-
-// bundleMagic begins a source that is more than one file:
-//
-//	-- tidelock bundle 1
-//	-- main LENGTH
-//	the script, LENGTH bytes, and a line feed
-//	-- module NAME LENGTH         as often as there are modules, by ascending name
-//	its text, and a line feed
-//
-// The same files make the same bytes, and nothing else reads as them.
-const bundleMagic = "-- tidelock bundle 1\n"
-
-// Bundle makes one source of a script, which comes first, and the modules that it requires. A
-// script without modules is its own source.
-func Bundle(files []File) []byte {
-	if len(files) == 1 && !bytes.HasPrefix(files[0].Text, []byte(bundleMagic)) {
-		return files[0].Text
-	}
-	modules := slices.SortedFunc(slices.Values(files[1:]), func(a, b File) int {
-		return strings.Compare(a.Module, b.Module)
-	})
-	b := fmt.Appendf([]byte(bundleMagic), "-- main %d\n%s\n", len(files[0].Text), files[0].Text)
-	for _, m := range modules {
-		b = fmt.Appendf(b, "-- module %s %d\n%s\n", m.Module, len(m.Text), m.Text)
-	}
-	return b
-}
-
-// Unbundle is the inverse of Bundle: the script, and then its modules by ascending name, which
-// share the memory of text. The error says what is wrong, for people.
-func Unbundle(text []byte) ([]File, error) {
-	if !bytes.HasPrefix(text, []byte(bundleMagic)) {
-		return []File{{Text: text}}, nil
-	}
-	var files []File
-	for rest := text[len(bundleMagic):]; len(rest) > 0; {
-		head, body, _ := bytes.Cut(rest, []byte("\n"))
-		words := strings.Split(string(head[:min(len(head), 2*MaxModuleName)]), " ")
-		size, err := strconv.Atoi(words[len(words)-1])
-		if err != nil || size < 0 || size >= len(body) || len(files) > MaxModules {
-			return nil, fmt.Errorf("the bundle is damaged at byte %d", len(text)-len(rest))
-		}
-		f := File{Text: body[:size]}
-		if len(words) == 4 {
-			f.Module = words[2]
-		}
-		if (len(files) == 0) != (f.Module == "") || f.Module != "" && !IsModule(f.Module) ||
-			len(files) > 1 && f.Module <= files[len(files)-1].Module {
-			return nil, fmt.Errorf("the bundle has no business with '%s' at byte %d", f.Module,
-				len(text)-len(rest))
-		}
-		files, rest = append(files, f), body[size+1:]
-	}
-	if len(files) == 0 || !bytes.Equal(Bundle(files), text) {
-		return nil, fmt.Errorf("the bundle is not in its canonical form")
-	}
-	return files, nil
-}
-
-// IsModule reports whether a script may require a module of this name: names of small letters,
-// digits and _, with slashes between them.
-func IsModule(name string) bool {
-	if len(name) > MaxModuleName {
-		return false
-	}
-	for _, part := range strings.Split(name, "/") {
-		if part == "" || strings.Trim(part, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-			return false
-		}
-	}
-	return true
-}
 
 // Requires lists the names that a file requires, in no special order. Of a file that does not
 // parse it lists none: Compile will say why.
 func Requires(file string, text []byte) []string {
 	p := &Program{file: file}
-	if bytes.HasPrefix(text, []byte(bundleMagic)) || scan(file, text) != nil {
+	if bytes.HasPrefix(text, []byte(bundle.Magic)) || scan(file, text) != nil {
 		return nil
 	}
 	if _, err := p.parse(text); err != nil {
