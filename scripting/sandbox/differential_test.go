@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/luagen"
 )
 
 // With -lua PATH and -record the results of real Lua 5.1 are written down again; with -lua PATH
@@ -69,7 +71,7 @@ func TestEqualsRealLua(t *testing.T) {
 		for from := 0; from < *programs; from += batch {
 			var sources []string
 			for i := from; i < from+batch; i++ {
-				sources = append(sources, generate(*first+uint64(i)))
+				sources = append(sources, luagen.Basic(*first+uint64(i)))
 			}
 			want = append(want, runReal(t, sources)...)
 		}
@@ -88,7 +90,7 @@ func TestEqualsRealLua(t *testing.T) {
 	different := 0
 	for i, w := range want {
 		seed := *first + uint64(i)
-		source := generate(seed)
+		source := luagen.Basic(seed)
 		got := runHere(source)
 		if sum(got) == w {
 			continue

@@ -1,4 +1,6 @@
-package lua
+// Package luagen writes random Lua programs, which the tests of the interpreters compare with
+// Lua 5.1. Their results are recorded by seed, so a seed must keep its program.
+package luagen
 
 import (
 	"fmt"
@@ -19,11 +21,17 @@ type generator struct {
 	depth  int
 	size   int // statements left
 	vararg bool
+	isFull bool // another is used too
 }
 
-// generate writes the program of a seed.
-func generate(seed uint64) string {
-	g := &generator{rng: rand.New(rand.NewPCG(seed, 51)), size: 40}
+// Program returns the program of a seed.
+func Program(seed uint64) string { return generate(seed, true) }
+
+// Basic is Program without the constructs of several lines, for version 5 of the language.
+func Basic(seed uint64) string { return generate(seed, false) }
+
+func generate(seed uint64, isFull bool) string {
+	g := &generator{rng: rand.New(rand.NewPCG(seed, 51)), size: 40, isFull: isFull}
 	g.b.WriteString("local out, fuel, t = {}, 300, {1, 2, 3, k = 4}\n")
 	g.b.WriteString("local function n(x) return tonumber(x) or 0 end\n")
 	g.b.WriteString("local function s(x) return string.sub(tostring(x), 1, 12) end\n")
@@ -74,7 +82,7 @@ func (g *generator) statement() {
 		g.assign()
 		return
 	}
-	if g.rng.IntN(4) == 0 {
+	if g.isFull && g.rng.IntN(4) == 0 {
 		g.another()
 		return
 	}
