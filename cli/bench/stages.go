@@ -46,8 +46,9 @@ func stages(before, after []core.NodeStatus) []Stage {
 }
 
 func stage(a core.NodeStatus, b *core.WorkStatus) Stage {
+	g, _ := a.Group(core.DefaultGroup)
 	s := Stage{
-		Node: a.Node, Leads: a.Groups[0].Leader == a.Node,
+		Node: a.Node, Leads: g.Leader == a.Node,
 		Writes: a.Work.Writes - b.Writes, Applies: a.Work.Applies - b.Applies,
 	}
 	if n := float64(s.Writes); n > 0 {

@@ -197,19 +197,16 @@ func (s *Scheduler) latest(list []Backup) Backup {
 // rankOf returns how many members have their turn before a node, and the number of all members.
 // That is 0 if the node cannot make a backup now.
 func rankOf(s *core.NodeStatus) (rank, members int) {
-	for _, g := range s.Groups {
-		if g.Group != core.DefaultGroup || g.Leader == 0 || g.AppliedIndex == 0 ||
-			g.Quarantined != nil || g.Role == "removed" {
-			continue
-		}
-		for _, m := range g.Members {
-			if m.ID != g.Leader && (m.ID < s.Node || s.Node == g.Leader) {
-				rank++
-			}
-		}
-		members = len(g.Members)
+	g, _ := s.Group(core.DefaultGroup)
+	if g.Leader == 0 || g.AppliedIndex == 0 || g.Quarantined != nil || g.Role == "removed" {
+		return 0, 0
 	}
-	return rank, members
+	for _, m := range g.Members {
+		if m.ID != g.Leader && (m.ID < s.Node || s.Node == g.Leader) {
+			rank++
+		}
+	}
+	return rank, len(g.Members)
 }
 
 // due returns the turn of a node after the last backup, which is zero if there is none.

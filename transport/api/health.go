@@ -19,12 +19,7 @@ type Check struct {
 
 // Checks returns the conditions of a node that should get requests, and whether all hold.
 func Checks(s core.NodeStatus, isDraining bool) (checks []Check, isReady bool) {
-	var g core.GroupStatus // of a node that has stopped
-	for _, group := range s.Groups {
-		if group.Group == core.DefaultGroup {
-			g = group
-		}
-	}
+	g, _ := s.Group(core.DefaultGroup) // zero for a node that has stopped
 	checks = []Check{
 		{"running", !isDraining && len(s.Groups) > 0, "the node is stopping"},
 		{"leader", g.Leader != 0, "no leader is known"},

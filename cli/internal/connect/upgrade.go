@@ -16,8 +16,9 @@ func (s *Session) Upgrade(ctx context.Context, plan bool) (core.ChangeReport, cl
 	report, reply, err := s.Change(ctx, core.Change{Level: core.NewestFeatureLevel(), Plan: plan})
 	if f := (*core.Failure)(nil); errors.As(err, &f) && strings.Contains(f.Message, `"level"`) {
 		leader := "the leader" // it does not know the field
-		if s, err := s.Status(ctx); err == nil && len(s.Groups) > 0 && s.Groups[0].Leader != 0 {
-			leader = fmt.Sprintf("node %d, the leader,", s.Groups[0].Leader)
+		status, _ := s.Status(ctx) // without it, the leader is not named
+		if g, _ := status.Group(core.DefaultGroup); g.Leader != 0 {
+			leader = fmt.Sprintf("node %d, the leader,", g.Leader)
 		}
 		err = &core.Failure{Code: f.Code, Message: leader + " runs an earlier version"}
 	}

@@ -110,7 +110,7 @@ func describe(s core.NodeStatus) string {
 			return fmt.Sprintf("node %d is not ready: %s", s.Node, check.Message)
 		}
 	}
-	g := s.Groups[0] // a node without groups is not ready
+	g, _ := s.Group(core.DefaultGroup) // a node without it is not ready
 	if g.Leader == s.Node {
 		return fmt.Sprintf("node %d leads in term %d", s.Node, g.Term)
 	}

@@ -112,10 +112,8 @@ func rankOf(s core.NodeStatus, own client.Origin) rank {
 	if _, isReady := api.Checks(s, false); !isReady {
 		return notReady
 	}
-	for _, g := range s.Groups {
-		if g.Group == core.DefaultGroup && g.Leader == s.Node {
-			return leading
-		}
+	if g, _ := s.Group(core.DefaultGroup); g.Leader == s.Node {
+		return leading
 	}
 	return ready
 }

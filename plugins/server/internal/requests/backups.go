@@ -221,11 +221,8 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	if format >= 2 && status.History != nil {
 		m.History = *status.History
 	}
-	for _, group := range status.Groups {
-		if group.Group == g {
-			m.Machine = short(group.Machine)
-		}
-	}
+	group, _ := status.Group(g)
+	m.Machine = short(group.Machine)
 	w, err := backup.NewWriter(to, m)
 	if err != nil {
 		return err
