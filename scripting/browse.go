@@ -10,16 +10,13 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The queries that read the state of any script, without running it.
 const (
-	// collectionsQuery has no arguments. It answers {name, rows} for each collection.
-	collectionsQuery = "@collections"
-	// rowsQuery is @rows(collection, prefix, cursor, limit). It answers {next, rows}: pairs of key and
-	// value by ascending key, and the cursor of the next page if there is one. An empty prefix matches
-	// all keys, another only strings. The first page has an empty cursor.
-	rowsQuery = "@rows"
+	collectionsQuery = names.Collections
+	rowsQuery        = names.Rows
 )
 
 // maxCursor bounds a cursor, which is a key of package state in base64.

@@ -12,13 +12,13 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Describe implements core.Describer: it describes the script that runs now.
 func (m *Machine) Describe() core.Description { return m.installed.Load().description() }
 
-// describeQuery takes no arguments and returns the core.Description as a string of JSON.
-const describeQuery = "@describe"
+const describeQuery = names.Describe
 
 // describe answers describeQuery.
 func (v *view) describe(a *arguments) core.Result {

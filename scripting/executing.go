@@ -7,10 +7,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // expiryName stands for the deletion of expired rows before an entry.
-const expiryName = "@expiry"
+const expiryName = names.Expiry
 
 // executing tells other goroutines what Apply does. It reads no clock, which would cost each
 // command more than the lock: whoever wants to know how long an entry takes looks repeatedly.

@@ -10,16 +10,17 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The reserved calls that install, replace and describe scripts.
 const (
-	installCommand  = "@install"  // file, text, language
-	pushCommand     = "@push"     // file, text, language, hash of the running script
-	rollbackCommand = "@rollback" // hash of the running script
-	upgradeCommand  = "@upgrade"  // language, hash of the running script
-	scriptQuery     = "@script"   // nothing
-	rehearseQuery   = "@rehearse" // file, text, language
+	installCommand  = names.Install
+	pushCommand     = names.Push
+	rollbackCommand = names.Rollback
+	upgradeCommand  = names.Upgrade
+	scriptQuery     = names.Script
+	rehearseQuery   = names.Rehearse
 )
 
 // The codes of failures of these calls, and NoScript of all others while there is none.

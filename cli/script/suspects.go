@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // suspectsPage is the number of rows that one query reads.
@@ -58,7 +59,7 @@ func (s session) listSuspects(ctx context.Context, o connect.Options) error {
 
 // eachRow calls f for the rows of all collections.
 func (s session) eachRow(ctx context.Context, f func(name string, key, value any) error) error {
-	data, err := scripting.EncodeCall("@collections")
+	data, err := scripting.EncodeCall(reserved.Collections)
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,7 @@ func (s session) eachRow(ctx context.Context, f func(name string, key, value any
 
 func (s session) eachRowOf(ctx context.Context, name string, f func(string, any, any) error) error {
 	for cursor, more := "", true; more; {
-		data, err := scripting.EncodeCall("@rows", name, "", cursor, suspectsPage)
+		data, err := scripting.EncodeCall(reserved.Rows, name, "", cursor, suspectsPage)
 		page, err := s.query(ctx, data, err)
 		if err != nil {
 			return err

@@ -5,11 +5,14 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // DescribeQuery returns the query that a Lua machine answers with a string, its core.Description in
 // JSON.
-func DescribeQuery() []byte { return value.AppendString(value.AppendArray(nil, 1), "@describe") }
+func DescribeQuery() []byte {
+	return value.AppendString(value.AppendArray(nil, 1), reserved.Describe)
+}
 
 // Description is a core.Description as clients see it. Its JSON form is stable.
 type Description struct {

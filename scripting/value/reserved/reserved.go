@@ -1,9 +1,10 @@
-// Package reserved names the queries by which streams read a Lua machine. No script can declare a
-// name that begins with @.
+// Package reserved names the calls of a Lua machine that other packages make or recognize. No
+// script can declare a name that begins with @.
 //
-// Package scripting answers these queries, and transport/api reads the answers.
+// Package scripting answers these calls.
 package reserved
 
+// The queries by which streams read a machine.
 const (
 	// Events reads the events that the machine has kept: @events(topic, index, limit, number). It
 	// answers {first, events, next}. The events, each {index, number, topic, value}, begin at that
@@ -22,3 +23,31 @@ const (
 	// or nil if the tag still holds.
 	Follow = "@follow"
 )
+
+// The queries that read any machine without running its script.
+const (
+	// Describe has no arguments. It answers the core.Description as a string of JSON.
+	Describe = "@describe"
+
+	// Collections has no arguments. It answers {name, rows} for each collection.
+	Collections = "@collections"
+
+	// Rows is @rows(collection, prefix, cursor, limit). It answers {next, rows}: pairs of key and
+	// value by ascending key, and the cursor of the next page if there is one. An empty prefix matches
+	// all keys, another only strings. The first page has an empty cursor.
+	Rows = "@rows"
+)
+
+// The calls that install, replace and describe scripts. Package scripting has their encoders.
+const (
+	Install  = "@install"  // command: file, text, language
+	Push     = "@push"     // command: file, text, language, hash of the running script
+	Rollback = "@rollback" // command: hash of the running script
+	Upgrade  = "@upgrade"  // command: language, hash of the running script
+	Script   = "@script"   // query without arguments
+	Rehearse = "@rehearse" // query: file, text, language
+)
+
+// Expiry is no call. In reports of long commands it names the deletion of expired rows before an
+// entry.
+const Expiry = "@expiry"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // pricedLanguage is the first version of the language whose steps bound the time of a command.
@@ -60,9 +61,9 @@ func (o *culprit) finding() Finding {
 		}
 	}
 	switch language := o.newest[0].Language; {
-	case o.function == "@expiry":
+	case o.function == reserved.Expiry:
 		f.next("many rows have expired at once: spread their times")
-	case o.function == "@push" || o.function == "@rollback":
+	case o.function == reserved.Push || o.function == reserved.Rollback:
 		f.next("migrate a large state in parts, by commands of the new version; a new order of a " +
 			"large map takes long as well")
 	case language < pricedLanguage:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -14,7 +15,8 @@ func (x *exchange) collections() error {
 	if err := x.only(); err != nil {
 		return err
 	}
-	return x.answer(core.RequestQuery, value.AppendString(value.AppendArray(nil, 1), "@collections"))
+	data := value.AppendString(value.AppendArray(nil, 1), reserved.Collections)
+	return x.answer(core.RequestQuery, data)
 }
 
 // rows answers with a page of the rows of a collection.
@@ -26,7 +28,7 @@ func (x *exchange) rows() error {
 	if err != nil {
 		return api.Malformed("limit must be a positive integer, got %q", x.params.Get("limit"))
 	}
-	data := value.AppendString(value.AppendArray(nil, 5), "@rows")
+	data := value.AppendString(value.AppendArray(nil, 5), reserved.Rows)
 	data = value.AppendString(data, x.request.PathValue("collection"))
 	data = value.AppendString(data, x.params.Get("prefix"))
 	data = value.AppendString(data, x.params.Get("cursor"))
