@@ -53,7 +53,7 @@ func (n *nemesis) transfer(r *rand.Rand) (heal func(), whom string) {
 	ctx, cancel := context.WithTimeout(context.Background(), adminTime)
 	defer cancel()
 	begin := time.Since(n.start)
-	leads, _, err := n.cluster.admin.Transfer(ctx, to)
+	leads, _, err := n.cluster.Admin.Transfer(ctx, to)
 	if err != nil {
 		n.record(event{"transfer that fails", err.Error(), begin, time.Since(n.start)})
 		return nil, ""
@@ -64,7 +64,7 @@ func (n *nemesis) transfer(r *rand.Rand) (heal func(), whom string) {
 // role returns the role of a node according to the leader: empty if it is not a member, and "?" if
 // it is unknown, as between elections and in a joint membership.
 func (n *nemesis) role(id core.NodeID) string {
-	leader, s := n.cluster.status()
+	leader, s := n.cluster.Leader()
 	if leader == nil || slices.ContainsFunc(s.Members, func(m core.MemberStatus) bool {
 		return m.Outgoing
 	}) {
@@ -88,7 +88,7 @@ func (n *nemesis) changeRole(step core.ChangeStep, roles ...string) {
 		ctx, cancel := context.WithTimeout(context.Background(), adminTime)
 		defer cancel()
 		// Refused, unknown or done: the next check of the role shows it.
-		_, _, _ = n.cluster.admin.Change(ctx, core.Change{
+		_, _, _ = n.cluster.Admin.Change(ctx, core.Change{
 			Steps: []core.ChangeStep{step}, Force: step.Op == core.ChangeDemote, // tolerates fewer failures
 		})
 		return false
@@ -107,7 +107,7 @@ func (n *nemesis) demote(r *rand.Rand) (heal func(), whom string) {
 // replace adds a node, and removes another permanently when the new one is a voter.
 func (n *nemesis) replace(r *rand.Rand) (heal func(), whom string) {
 	old := anyNode(n, r)[0]
-	fresh := n.cluster.newcomer()
+	fresh := n.cluster.add("--join", n.cluster.Places())
 	if fresh == nil {
 		return nil, ""
 	}
@@ -124,7 +124,7 @@ func (n *nemesis) replace(r *rand.Rand) (heal func(), whom string) {
 
 // push installs the next version of the script, and reports whether it is running.
 func (n *nemesis) push() bool {
-	if leader, s := n.cluster.status(); leader == nil || strings.Contains(s.Machine, "v2") {
+	if leader, s := n.cluster.Leader(); leader == nil || strings.Contains(s.Machine, "v2") {
 		return leader != nil
 	}
 	next := scripting.Source{Name: "chaos.lua", Text: []byte(machine)}
@@ -161,7 +161,7 @@ func (n *nemesis) tryPush(next scripting.Source) error {
 }
 
 func (n *nemesis) ask(ctx context.Context, r client.Request) (map[string]any, error) {
-	reply, err := n.cluster.admin.Do(ctx, r)
+	reply, err := n.cluster.Admin.Do(ctx, r)
 	if failure := new(core.Failure); errors.As(err, &failure) && failure.Code != "version" &&
 		failure.Code != "outdated" {
 		return nil, fmt.Errorf("push a script: %w", err)

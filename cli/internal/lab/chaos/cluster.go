@@ -1,13 +1,13 @@
 package main
 
 import (
+	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
-	"syscall"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/core"
@@ -21,111 +21,68 @@ var machine string
 // so that clients can have all endpoints.
 const maxNodes = 16
 
-// cluster has the node processes, the network between them, and a client for administration.
+// cluster is a cluster with a network of proxies between its nodes.
 type cluster struct {
-	name    string
-	script  string // the value of --script
-	places  []testcluster.Place
+	*testcluster.Cluster
+	program string
+	flags   []string // of all nodes
 	network *network
-	admin   *client.Client
 
 	mu       sync.Mutex
-	nodes    []*testcluster.Node // nodes[:used] are or were members; the others can be added
-	used     int
 	findings []error // unexpected events
 }
 
-// newCluster starts the nodes of a cluster.
-func newCluster(dir string, o options) (_ *cluster, err error) {
-	c := &cluster{
-		name: fmt.Sprintf("chaos-%d", o.seed), script: filepath.Join(dir, "chaos.lua"),
-		network: newNetwork(),
-	}
-	if err = os.WriteFile(c.script, []byte(machine), 0o600); err != nil {
+// newCluster starts the nodes of a cluster, and waits for a leader.
+func newCluster(ctx context.Context, dir string, o options) (_ *cluster, err error) {
+	name, script := fmt.Sprintf("chaos-%d", o.seed), filepath.Join(dir, "chaos.lua")
+	if err = os.WriteFile(script, []byte(machine), 0o600); err != nil {
 		return nil, err
 	}
 	if o.redis {
-		c.script = "redis"
+		script = "redis"
 	}
-	if c.places, err = testcluster.Ports(dir, maxNodes); err != nil {
+	places, err := testcluster.Ports(dir, maxNodes)
+	if err != nil {
 		return nil, err
 	}
-	if c.admin, err = client.New(c.config()); err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			c.close()
-		}
-	}()
-	for i := range c.places {
-		p := &c.places[i]
+	c := &cluster{program: o.node, network: newNetwork(), flags: []string{
+		"--cluster", name, "--script", script, "--snapshot-entries", "2000",
+		"--store.wal.segment", "1MiB", "--clock-drift", "1000",
+	}}
+	for i, p := range places {
 		proxy, err := c.network.open(p.ID, p.Listen)
 		if err != nil {
+			c.network.close()
 			return nil, err
 		}
-		p.Addr = proxy.address()
-		c.nodes = append(c.nodes, &testcluster.Node{Place: *p, Program: o.node})
+		places[i].Addr = proxy.address()
 	}
-	c.used = nodes
-	for _, n := range c.nodes[:nodes] {
-		n.Args = c.flags(n, "--peers", c.places[:nodes])
-		if err = n.Start(); err != nil {
-			return nil, err
-		}
+	c.Cluster, err = testcluster.New(places, client.Config{Cluster: core.ClusterIDOf(name)})
+	if err != nil {
+		c.network.close()
+		return nil, err
+	}
+	for range nodes {
+		err = errors.Join(err, c.add("--peers", places[:nodes]).Start())
+	}
+	if err == nil {
+		_, err = c.AwaitLeader(ctx)
+	}
+	if err != nil {
+		c.close()
+		return nil, err
 	}
 	return c, nil
 }
 
-// config returns the configuration of all clients.
-func (c *cluster) config() client.Config {
-	config := client.Config{Cluster: core.ClusterIDOf(c.name)}
-	for _, p := range c.places {
-		config.Endpoints = append(config.Endpoints, p.API)
+// add returns a new node that is not started, or nil if there are maxNodes. how is --peers or
+// --join. Nodes have one to three threads.
+func (c *cluster) add(how string, others []testcluster.Place) *testcluster.Node {
+	n := c.Add(c.program)
+	if n != nil {
+		n.Args = append(n.Flags(how, others), "--procs", fmt.Sprint(1+n.ID%3))
+		n.Args = append(n.Args, c.flags...)
 	}
-	return config
-}
-
-// flags returns the flags of a node; how is --peers or --join. Nodes have one to three threads.
-func (c *cluster) flags(n *testcluster.Node, how string, others []testcluster.Place) []string {
-	return append(n.Flags(how, others), "--cluster", c.name, "--script", c.script,
-		"--snapshot-entries", "2000", "--store.wal.segment", "1MiB", "--clock-drift", "1000",
-		"--procs", fmt.Sprint(1+n.ID%3))
-}
-
-// members returns the nodes that were not removed.
-func (c *cluster) members() []*testcluster.Node {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(c.nodes[:c.used]),
-		(*testcluster.Node).IsRemoved)
-}
-
-// newcomer returns an unused node, which is not started, or nil if there are maxNodes.
-func (c *cluster) newcomer() *testcluster.Node {
-	var present []testcluster.Place
-	for _, n := range c.members() {
-		present = append(present, n.Place)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.used == maxNodes {
-		return nil
-	}
-	n := c.nodes[c.used]
-	n.Args = c.flags(n, "--join", present)
-	c.used++
-	return n
-}
-
-// status returns the leader in the newest term and its status, or nil.
-func (c *cluster) status() (leader *testcluster.Node, s core.GroupStatus) {
-	return testcluster.Leader(c.admin, c.members())
-}
-
-// leader returns the leader in the newest term, or nil.
-func (c *cluster) leader() *testcluster.Node {
-	n, _ := c.status()
 	return n
 }
 
@@ -138,16 +95,8 @@ func (c *cluster) finding(err error) {
 	}
 }
 
-// stop shuts down all nodes cleanly.
-func (c *cluster) stop() {
-	for _, n := range c.members() {
-		c.finding(n.Stop(syscall.SIGTERM))
-	}
-}
-
 // close kills the remaining processes.
 func (c *cluster) close() {
-	c.finding(testcluster.Kill(c.members()))
+	c.finding(c.Close())
 	c.network.close()
-	_ = c.admin.Close()
 }

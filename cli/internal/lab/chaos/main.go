@@ -91,7 +91,7 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 		}
 	}
 	fmt.Fprintf(o.out, "seed %d: %d nodes, %d clients, %v\n", o.seed, nodes, o.clients, o.duration)
-	c, err := newCluster(dir, o)
+	c, err := newCluster(ctx, dir, o)
 	if err != nil {
 		return false, err
 	}
@@ -106,10 +106,6 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 // runFaults runs the clients and the faults, heals all faults, and collects the data for the
 // checks.
 func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
-	led := func() bool { return c.leader() != nil }
-	if err := testcluster.Await(ctx, "a leader", led); err != nil {
-		return nil, err
-	}
 	w, n := newWorkload(c, o), newNemesis(c, o)
 	working, stopClients := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopClients()
@@ -141,6 +137,6 @@ func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
 		r.finals = finals
 		r.verdicts.Fail("last reads", err)
 	}
-	c.stop()
+	c.finding(c.Stop(syscall.SIGTERM))
 	return r, ctx.Err()
 }

@@ -61,7 +61,7 @@ func (n *nemesis) run(ctx context.Context) {
 	lanes.Go(func() { n.lane(ctx, 2, networkFaults) })
 	lanes.Go(func() { n.administer(ctx, 3) })
 	lanes.Wait()
-	for _, one := range n.cluster.members() {
+	for _, one := range n.cluster.Members() {
 		n.cluster.finding(one.Start())
 	}
 }
@@ -117,7 +117,7 @@ func (n *nemesis) record(e event) {
 type choice func(n *nemesis, r *rand.Rand) []*testcluster.Node
 
 func allNodes(n *nemesis, r *rand.Rand) []*testcluster.Node {
-	list := n.cluster.members()
+	list := n.cluster.Members()
 	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list
 }
@@ -131,7 +131,7 @@ func majority(n *nemesis, r *rand.Rand) []*testcluster.Node {
 
 // leaders returns the leader, if there is one.
 func leaders(n *nemesis, _ *rand.Rand) []*testcluster.Node {
-	if l := n.cluster.leader(); l != nil {
+	if l, _ := n.cluster.Leader(); l != nil {
 		return []*testcluster.Node{l}
 	}
 	return nil

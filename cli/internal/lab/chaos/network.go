@@ -68,7 +68,7 @@ func across(some, others []*testcluster.Node) []link {
 
 // rest returns the members without one.
 func (n *nemesis) rest(one *testcluster.Node) []*testcluster.Node {
-	return slices.DeleteFunc(n.cluster.members(), func(other *testcluster.Node) bool {
+	return slices.DeleteFunc(n.cluster.Members(), func(other *testcluster.Node) bool {
 		return other == one
 	})
 }
@@ -122,7 +122,7 @@ func cutting(which selection) injection {
 func slowing(of choice) injection {
 	return func(n *nemesis, r *rand.Rand) (func(), string) {
 		list, rules := of(n, r), map[link]rule{}
-		for _, l := range across(list, n.cluster.members()) {
+		for _, l := range across(list, n.cluster.Members()) {
 			rules[l] = rule{delay: between(r, 5*time.Millisecond, 200*time.Millisecond)}
 		}
 		n.cluster.network.set(rules)
@@ -135,7 +135,7 @@ const resetPause = 300 * time.Millisecond
 
 // resetting closes all connections repeatedly.
 func resetting(n *nemesis, _ *rand.Rand) (func(), string) {
-	all, rules := n.cluster.members(), map[link]rule{}
+	all, rules := n.cluster.Members(), map[link]rule{}
 	for _, l := range across(all, all) {
 		rules[l] = rule{cut: true, reset: true}
 	}

@@ -28,7 +28,7 @@ const (
 func (w *workload) redisClient(ctx context.Context, number int) {
 	r := rand.New(rand.NewPCG(w.options.seed, uint64(1000+number)))
 	connect := func() *redis.Client {
-		members := w.cluster.members()
+		members := w.cluster.Members()
 		return dialRedis(members[r.IntN(len(members))].API, 2+number%2)
 	}
 	c, last := connect(), operation{}

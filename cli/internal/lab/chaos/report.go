@@ -33,13 +33,13 @@ type report struct {
 // settle waits until all nodes have applied the same index. It reports whether their states and
 // scripts are equal.
 func (r *report) settle(ctx context.Context) bool {
-	s, err := testcluster.Agree(ctx, r.workload.cluster.admin, r.workload.cluster.members())
+	s, err := r.workload.cluster.Agree(ctx)
 	if r.verdicts.Fail("agreement", err) {
 		return false
 	}
 	took := (r.workload.now() - r.healed).Round(time.Millisecond)
 	r.verdicts.Pass("agreement", "%d nodes, index %d, digest %016x, %s, %v after all was healed",
-		len(r.workload.cluster.members()), s.AppliedIndex, s.Digest, s.Machine, took)
+		len(r.workload.cluster.Members()), s.AppliedIndex, s.Digest, s.Machine, took)
 	return true
 }
 

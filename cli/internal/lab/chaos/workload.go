@@ -101,7 +101,7 @@ func (w *workload) history() []operation {
 
 // client runs one client until ctx ends.
 func (w *workload) client(ctx context.Context, number int) {
-	config := w.cluster.config()
+	config := w.cluster.Config()
 	config.NoSession = number%4 == 3
 	config.Seed = w.options.seed + uint64(number) + 1
 	c, err := client.New(config)
@@ -144,7 +144,7 @@ func (w *workload) draw(r *rand.Rand, known map[string]string, value string) ope
 			core.Linearizable, core.Linearizable, core.Lease, core.Stale,
 		}[r.IntN(4)]
 		if r.IntN(2) == 0 { // any node, possibly a deposed leader
-			members := w.cluster.members()
+			members := w.cluster.Members()
 			o.Target = members[r.IntN(len(members))].API
 		}
 	}
@@ -232,12 +232,12 @@ func text(value any) string {
 
 // readAll reads the final value of every key in a history, and returns these reads.
 func (w *workload) readAll(ctx context.Context, history []operation) ([]operation, error) {
-	c, err := client.New(w.cluster.config())
+	c, err := client.New(w.cluster.Config())
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	r := dialRedis(w.cluster.members()[0].API, 2) // connects when it is used
+	r := dialRedis(w.cluster.Members()[0].API, 2) // connects when it is used
 	defer r.Close()
 	done := map[string]bool{}
 	var finals []operation

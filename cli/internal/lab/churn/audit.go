@@ -50,7 +50,7 @@ func (c *cluster) query(
 	if err != nil {
 		return nil, err
 	}
-	reply, err := c.admin.Do(ctx, client.Request{
+	reply, err := c.Admin.Do(ctx, client.Request{
 		Kind: core.RequestQuery, Level: core.Stale, Data: data, Target: n.API, Local: true,
 	})
 	if err != nil {

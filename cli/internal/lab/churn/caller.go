@@ -29,7 +29,7 @@ type caller interface {
 type goClient struct{ *client.Client }
 
 func newGoClient(c *cluster) (caller, error) {
-	connected, err := client.New(c.config())
+	connected, err := client.New(c.Config())
 	return goClient{connected}, err
 }
 

@@ -91,11 +91,11 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 		first, todo = o.from, upgrade(o.from, dir)
 		flags = append(flags, "--snapshot-entries", "2000") // so that logs are cut
 	}
-	c, err := newCluster(dir, first, flags...)
+	c, err := newCluster(ctx, dir, first, flags...)
 	if err != nil {
 		return false, err
 	}
-	defer c.close()
+	defer c.Close()
 	l, err := newLoad(c, o.clients, o.from)
 	if err != nil {
 		return false, err

@@ -50,10 +50,10 @@ func (r *report) perform(ctx context.Context) {
 // judge compares the nodes with each other and with the answers to the clients.
 func (r *report) judge(ctx context.Context) {
 	c := r.cluster
-	s, err := testcluster.Agree(ctx, c.admin, c.nodes)
-	r.verdicts.Judge("agreement", err, "%d nodes, index %d, digest %016x", len(c.nodes),
+	s, err := c.Agree(ctx)
+	r.verdicts.Judge("agreement", err, "%d nodes, index %d, digest %016x", len(c.Members()),
 		s.AppliedIndex, s.Digest)
-	for _, n := range c.nodes {
+	for _, n := range c.Members() {
 		ledger, err := c.read(ctx, n)
 		acked := 0
 		if err == nil {
@@ -64,11 +64,7 @@ func (r *report) judge(ctx context.Context) {
 	}
 	reads, err := linearizable(r.load.writers)
 	r.verdicts.Judge("order", err, "%d reads and all writes are linearizable", reads)
-	var ends error
-	for _, n := range c.nodes {
-		ends = errors.Join(ends, n.Stop(syscall.SIGTERM))
-	}
-	r.verdicts.Judge("end", ends, "all nodes stopped in order")
+	r.verdicts.Judge("end", c.Stop(syscall.SIGTERM), "all nodes stopped in order")
 }
 
 // print prints the table and the verdicts, and reports whether all checks passed.

@@ -42,8 +42,7 @@ var steps = []step{
 
 // add adds a node, and starts it with the command that `cluster add` prints.
 func add(ctx context.Context, c *cluster) error {
-	n := &testcluster.Node{Place: c.places[c.used], Program: raftNode(c.dir)}
-	c.used++
+	n := c.Add(raftNode(c.dir))
 	output, err := c.command(ctx, "cluster", "add", fmt.Sprint(n.ID), n.Addr, "--output", "json")
 	if err != nil {
 		return err
@@ -53,7 +52,6 @@ func add(ctx context.Context, c *cluster) error {
 		return fmt.Errorf("cluster add: %v: %s", err, output)
 	}
 	n.Args = slices.Concat(strings.Fields(added.Start)[1:], c.flags, []string{"--data", n.Dir})
-	c.nodes = append(c.nodes, n)
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -62,7 +60,8 @@ func add(ctx context.Context, c *cluster) error {
 
 // transfer transfers leadership to the newest node.
 func transfer(ctx context.Context, c *cluster) error {
-	_, err := c.command(ctx, "cluster", "transfer", fmt.Sprint(c.nodes[len(c.nodes)-1].ID))
+	nodes := c.Members()
+	_, err := c.command(ctx, "cluster", "transfer", fmt.Sprint(nodes[len(nodes)-1].ID))
 	return err
 }
 
@@ -71,7 +70,7 @@ type action func(ctx context.Context, c *cluster, n *testcluster.Node) error
 
 func onLeader(do action) func(context.Context, *cluster) error {
 	return func(ctx context.Context, c *cluster) error {
-		leader := c.leader()
+		leader, _ := c.Leader()
 		if leader == nil {
 			return errors.New("nobody leads")
 		}
@@ -82,8 +81,8 @@ func onLeader(do action) func(context.Context, *cluster) error {
 // onFollower applies an action to the oldest follower.
 func onFollower(do action) func(context.Context, *cluster) error {
 	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
-		i := slices.IndexFunc(c.nodes, func(n *testcluster.Node) bool { return n != leader })
-		return do(ctx, c, c.nodes[i])
+		i := slices.IndexFunc(c.Members(), func(n *testcluster.Node) bool { return n != leader })
+		return do(ctx, c, c.Members()[i])
 	})
 }
 
@@ -92,23 +91,24 @@ func kill(ctx context.Context, c *cluster, n *testcluster.Node) error {
 	if err := n.Stop(syscall.SIGKILL); err != nil {
 		return err
 	}
-	return testcluster.Await(ctx, "a leader", func() bool { return c.leader() != nil })
+	_, err := c.AwaitLeader(ctx)
+	return err
 }
 
 // removeDead removes the killed node after the leader has noticed its failure. Before that, the
 // leader would refuse, because the change reduces the number of tolerated failures.
 func removeDead(ctx context.Context, c *cluster) error {
-	i := slices.IndexFunc(c.nodes, func(n *testcluster.Node) bool { return !n.IsRunning() })
-	dead := c.nodes[i]
+	i := slices.IndexFunc(c.Members(), func(n *testcluster.Node) bool { return !n.IsRunning() })
+	dead := c.Members()[i]
 	if err := testcluster.Await(ctx, fmt.Sprintf("node %d is missed", dead.ID), func() bool {
-		leader, s := c.status()
+		leader, s := c.Leader()
 		return leader != nil && slices.ContainsFunc(s.Members, func(m core.MemberStatus) bool {
 			return m.ID == dead.ID && !m.Alive
 		})
 	}); err != nil {
 		return err
 	}
-	c.nodes = slices.Delete(c.nodes, i, i+1)
+	dead.Retire()
 	_, err := c.command(ctx, "cluster", "remove", fmt.Sprint(dead.ID))
 	return err
 }
@@ -123,7 +123,7 @@ func remove(ctx context.Context, c *cluster, n *testcluster.Node) error {
 	if err != nil {
 		return err
 	}
-	c.nodes = slices.DeleteFunc(c.nodes, func(other *testcluster.Node) bool { return other == n })
+	n.Retire()
 	if err := testcluster.Await(ctx, fmt.Sprintf("node %d is out", n.ID), c.hasVoters); err != nil {
 		return errors.Join(err, n.Stop(syscall.SIGKILL))
 	}
@@ -154,8 +154,8 @@ func move(ctx context.Context, c *cluster, n *testcluster.Node) error {
 // committed entries.
 func (c *cluster) awaitFollower(ctx context.Context, n *testcluster.Node) error {
 	return testcluster.Await(ctx, fmt.Sprintf("node %d follows", n.ID), func() bool {
-		leader, s := c.status()
-		own, ok := testcluster.Status(c.admin, n)
+		leader, s := c.Leader()
+		own, ok := c.Status(n)
 		return leader != nil && ok && own.Leader == s.Leader && own.AppliedIndex+10000 > s.CommitIndex
 	})
 }

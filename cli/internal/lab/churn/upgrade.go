@@ -30,7 +30,7 @@ func upgrade(released, today string) []step {
 	return []step{
 		{"today's commands", func(ctx context.Context, c *cluster) error {
 			err := commands(today)(ctx, c)
-			_, s := c.status()
+			_, s := c.Leader()
 			before = scripting.LanguageOf(s)
 			return err
 		}, false},
@@ -61,7 +61,7 @@ func upgrade(released, today string) []step {
 func change(programs string, end action) func(context.Context, *cluster) error {
 	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
 		changed := leader
-		for _, n := range c.nodes {
+		for _, n := range c.Members() {
 			if n != leader && n.Program != raftNode(programs) {
 				changed = n
 			}
@@ -85,7 +85,7 @@ func stop(_ context.Context, _ *cluster, n *testcluster.Node) error {
 // miss stops a node until the leader has discarded entries that the node needs, and therefore has
 // to send a snapshot.
 func miss(ctx context.Context, c *cluster, n *testcluster.Node) error {
-	before, ok := testcluster.Status(c.admin, n)
+	before, ok := c.Status(n)
 	if !ok {
 		return fmt.Errorf("node %d does not answer", n.ID)
 	}
@@ -101,9 +101,9 @@ func miss(ctx context.Context, c *cluster, n *testcluster.Node) error {
 	return testcluster.Await(ctx, "the log to be cut", func() bool {
 		for range fillers {
 			window <- struct{}{}
-			c.admin.Go(context.Background(), client.Request{Data: data}, done)
+			c.Admin.Go(context.Background(), client.Request{Data: data}, done)
 		}
-		leader, s := c.status()
+		leader, s := c.Leader()
 		return leader != nil && s.FirstIndex > before.LastIndex
 	})
 }
@@ -111,7 +111,7 @@ func miss(ctx context.Context, c *cluster, n *testcluster.Node) error {
 // lead transfers leadership to a node with these programs.
 func lead(programs string) func(context.Context, *cluster) error {
 	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
-		for _, n := range c.nodes {
+		for _, n := range c.Members() {
 			if n != leader && n.Program == raftNode(programs) {
 				_, err := c.command(ctx, "cluster", "transfer", fmt.Sprint(n.ID))
 				return err
@@ -169,7 +169,7 @@ func refuseUpgrades(ctx context.Context, c *cluster) error {
 			return fmt.Errorf("raft-client %s beside released nodes: %s", words, output)
 		}
 		text := err.Error()
-		if !slices.ContainsFunc(c.nodes, func(n *testcluster.Node) bool {
+		if !slices.ContainsFunc(c.Members(), func(n *testcluster.Node) bool {
 			return n.Program != raftNode(c.dir) && strings.Contains(text, fmt.Sprintf("node %d", n.ID))
 		}) || !strings.Contains(text, "earlier version") {
 			return fmt.Errorf("no released node is named: %w", err)

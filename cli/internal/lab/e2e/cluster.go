@@ -140,17 +140,17 @@ func (o Outcome) Want(t *testing.T, code exit.Code, contains string) {
 }
 
 // Status returns the status of every node that answers, by its id.
-func (c *Cluster) Status(t *testing.T) map[core.NodeID]core.GroupStatus {
+func (c *Cluster) Status(t *testing.T) testcluster.View {
 	t.Helper()
 	var rows []struct{ Status *core.NodeStatus }
 	o := c.Client(t, "status", "--output", "json", "--timeout", "1s")
 	if err := json.Unmarshal([]byte(o.Out), &rows); err != nil {
 		t.Fatalf("status: %v: %s%s", err, o.Out, o.Err)
 	}
-	found := make(map[core.NodeID]core.GroupStatus)
+	found := testcluster.View{}
 	for _, row := range rows {
-		if row.Status != nil && len(row.Status.Groups) > 0 {
-			found[row.Status.Node] = row.Status.Groups[0]
+		if row.Status != nil {
+			found.Add(*row.Status)
 		}
 	}
 	return found
@@ -179,30 +179,11 @@ func (c *Cluster) Leader(t *testing.T) (leader core.NodeID) {
 				return false
 			}
 		}
-		leader = leaderOf(found)
+		leader = found.Leader()
 		c.bootstrapped = c.bootstrapped || leader != 0
 		return leader != 0
 	})
 	return leader
-}
-
-// leaderOf returns the leader that a majority of the present voters follows, or zero.
-func leaderOf(found map[core.NodeID]core.GroupStatus) core.NodeID {
-	for id, g := range found {
-		voters, followers := 0, 0
-		for _, m := range g.Members {
-			if m.Role == "voter" {
-				voters++
-				if found[m.ID].Leader == id {
-					followers++
-				}
-			}
-		}
-		if g.Role == "leader" && 2*followers > voters {
-			return id
-		}
-	}
-	return 0
 }
 
 // Settled waits until n nodes have applied all committed entries, and checks that their states are
@@ -210,21 +191,10 @@ func leaderOf(found map[core.NodeID]core.GroupStatus) core.NodeID {
 func (c *Cluster) Settled(t *testing.T, n int) {
 	t.Helper()
 	Eventually(t, fmt.Sprintf("%d nodes at the same index", n), func() bool {
-		var commit core.Index
-		at := make(map[core.Index]map[uint64]int)
-		for _, g := range c.Status(t) {
-			commit = max(commit, g.CommitIndex)
-			if at[g.AppliedIndex] == nil {
-				at[g.AppliedIndex] = make(map[uint64]int)
-			}
-			at[g.AppliedIndex][g.Digest]++
+		settled, err := c.Status(t).Settled()
+		if err != nil {
+			t.Fatal(err)
 		}
-		if len(at[commit]) > 1 {
-			t.Fatalf("states differ at index %d: %v", commit, at[commit])
-		}
-		for _, count := range at[commit] {
-			return count >= n
-		}
-		return false
+		return len(settled) >= n
 	})
 }

@@ -41,14 +41,14 @@ func dial(t *testing.T, address string, protocol int) *redis.Client {
 }
 
 func (s *servers) testCopy(t *testing.T) {
-	ours, theirs := dial(t, s.nodes[0].API, 3), dial(t, s.redisAddress, 3)
+	ours, theirs := dial(t, s.Members()[0].API, 3), dial(t, s.redisAddress, 3)
 	err := theirs.Eval(t.Context(), `redis.call('flushall') for i = 1, 1200 do
 		redis.call('rpush', 'L', i) redis.call('hset', 'H', i, -i) redis.call('sadd', 'S', i)
 		redis.call('zadd', 'Z', i / 7, i) end
 		redis.call('xadd', 'X', '*', 'f', 'v')
 		return redis.call('setex', 'T', 9000, '\0\255')`, nil).Err()
 	out, failed := exec.Command(python, "../../../../examples/redis/copy_keys.py",
-		"redis://"+s.redisAddress, "redis://"+s.nodes[0].API).CombinedOutput()
+		"redis://"+s.redisAddress, "redis://"+s.Members()[0].API).CombinedOutput()
 	if err != nil || failed == nil ||
 		!strings.HasSuffix(string(out), "stream\n5 keys copied, 1 failed\n") {
 		t.Fatalf("got %v, %v, %s", err, failed, out)
@@ -65,11 +65,11 @@ type round func() (int64, error)
 // testClients kills the leader while three clients work at the other nodes. None may get an error,
 // and each counter must go up in steps of one.
 func (s *servers) testClients(t *testing.T) {
-	leader, err := s.leader(t.Context())
+	leader, err := s.AwaitLeader(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, b := s.nodes[leader.ID%3].API, s.nodes[(leader.ID+1)%3].API
+	a, b := s.Members()[leader.ID%3].API, s.Members()[(leader.ID+1)%3].API
 	var warm, working sync.WaitGroup
 	var isKilled atomic.Bool
 	for name, next := range map[string]round{

@@ -58,7 +58,7 @@ func run(parent string, requests int) error {
 		for _, load := range loads {
 			flags := fmt.Sprintf("--csv -r 100000 -t %s -c %d -P %d -n %d", command, load.connections,
 				load.pipeline, requests*load.factor)
-			leader, err := s.leader(ctx)
+			leader, err := s.AwaitLeader(ctx)
 			if err != nil {
 				return err
 			}

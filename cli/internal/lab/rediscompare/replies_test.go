@@ -31,7 +31,7 @@ func (s *servers) testReplies(t *testing.T) {
 	}
 	forms := strings.FieldsFunc(string(text), func(r rune) bool { return r == ';' || r == '\n' })
 	for protocol := 2; protocol <= 3; protocol++ {
-		ours, theirs := dial(t, s.nodes[0].API, protocol), dial(t, s.redisAddress, protocol)
+		ours, theirs := dial(t, s.Members()[0].API, protocol), dial(t, s.redisAddress, protocol)
 		r := rand.New(rand.NewPCG(1, uint64(protocol)))
 		for range 300 {
 			lines := []string{"flushall", "set t1 5", "hset h1 a 1 b x", "rpush l1 a b a 1", "sadd s1 a b 1",

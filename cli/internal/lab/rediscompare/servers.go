@@ -14,8 +14,7 @@ import (
 
 // servers are a cluster of three nodes and a redis-server, on free ports of 127.0.0.1.
 type servers struct {
-	nodes        []*testcluster.Node
-	admin        *client.Client
+	*testcluster.Cluster
 	redis        *testcluster.Process
 	redisAddress string
 }
@@ -37,12 +36,11 @@ func (s *servers) start(dir string) error {
 	if s.redis, err = testcluster.Start(redis); err != nil {
 		return err
 	}
-	s.nodes, err = testcluster.Launch(filepath.Join(dir, "raft-node"), places[:3], "--script", "redis",
-		"--api.redis.timeout", "1m")
-	if err != nil {
+	if s.Cluster, err = testcluster.New(places[:3], client.Config{}); err != nil {
 		return err
 	}
-	if s.admin, err = client.New(client.Config{Endpoints: []string{places[0].API}}); err != nil {
+	if err = s.Launch(context.Background(), filepath.Join(dir, "raft-node"), 3, "--script", "redis",
+		"--api.redis.timeout", "1m"); err != nil {
 		return err
 	}
 	return testcluster.Await(context.Background(), "answers of all servers", func() bool {
@@ -53,18 +51,9 @@ func (s *servers) start(dir string) error {
 	})
 }
 
-func (s *servers) leader(ctx context.Context) (n *testcluster.Node, err error) {
-	err = testcluster.Await(ctx, "a leader", func() bool {
-		n, _ = testcluster.Leader(s.admin, s.nodes)
-		return n != nil
-	})
-	return n, err
-}
-
 func (s *servers) stop() {
-	_ = testcluster.Kill(s.nodes)
-	if s.admin != nil {
-		_ = s.admin.Close()
+	if s.Cluster != nil {
+		_ = s.Close()
 	}
 	if s.redis != nil {
 		_ = s.redis.Signal(syscall.SIGTERM)

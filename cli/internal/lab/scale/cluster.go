@@ -15,12 +15,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// cluster has node processes and a shared client.
+// cluster is a cluster that is measured. All load goes through its one client.
 type cluster struct {
-	*client.Client
+	*testcluster.Cluster
 	options
-	nodes []*testcluster.Node
-	bare  map[*testcluster.Node]float64 // the memory of each process without data
+	bare map[*testcluster.Node]float64 // the memory of each process without data
 }
 
 // newCluster starts n nodes and waits until they have a leader and a script.
@@ -30,47 +29,30 @@ func newCluster(ctx context.Context, o options, n int, flags ...string) (*cluste
 	if err != nil {
 		return nil, err
 	}
-	places := testcluster.Hosts(dir, n)
-	config := client.Config{Timeout: patience}
-	for _, p := range places {
-		config.Endpoints = append(config.Endpoints, p.API)
-	}
-	if c.Client, err = client.New(config); err != nil {
+	c.Cluster, err = testcluster.New(testcluster.Hosts(dir, n), client.Config{Timeout: patience})
+	if err != nil {
 		return nil, err
 	}
-	if c.nodes, err = testcluster.Launch(o.raftNode, places, flags...); err != nil {
-		return nil, errors.Join(err, c.close())
+	if err = c.Launch(ctx, o.raftNode, n, flags...); err != nil {
+		return nil, err
 	}
 	if err = testcluster.Await(ctx, "a leader that all follow, and a script", func() bool {
-		_, s := testcluster.Leader(c, c.nodes)
+		_, s := c.Leader()
 		return s.AppliedIndex > 0 && s.AppliedIndex == s.LastIndex && c.level(s.AppliedIndex) &&
-			get(c.Client, client.Request{}) == nil
+			get(c.Admin, client.Request{}) == nil
 	}); err != nil {
-		return nil, errors.Join(err, c.close())
+		return nil, errors.Join(err, c.Close())
 	}
-	for _, n := range c.nodes {
+	for _, n := range c.Members() {
 		c.bare[n] = resident(n.PID())
 	}
 	return c, nil
 }
 
-func (c *cluster) close() error {
-	return errors.Join(testcluster.Kill(c.nodes), c.Client.Close())
-}
-
-// leader returns the leader, or an error if there is none.
-func (c *cluster) leader() (*testcluster.Node, error) {
-	leader, _ := testcluster.Leader(c, c.nodes)
-	if leader == nil {
-		return nil, errors.New("nobody leads")
-	}
-	return leader, nil
-}
-
 // level reports whether all nodes have applied the index.
 func (c *cluster) level(at core.Index) bool {
-	for _, n := range c.nodes {
-		if s, ok := testcluster.Status(c, n); !ok || s.AppliedIndex < at {
+	for _, n := range c.Members() {
+		if s, ok := c.Status(n); !ok || s.AppliedIndex < at {
 			return false
 		}
 	}
@@ -78,7 +60,7 @@ func (c *cluster) level(at core.Index) bool {
 }
 
 func (c *cluster) processes() (ids []int) {
-	for _, n := range c.nodes {
+	for _, n := range c.Members() {
 		ids = append(ids, n.PID())
 	}
 	return ids
@@ -88,12 +70,12 @@ func (c *cluster) processes() (ids []int) {
 func (c *cluster) measure(ctx context.Context, clients int, d time.Duration, one request) (
 	figures, error,
 ) {
-	leader, err := c.leader()
+	steady := context.WithoutCancel(ctx) // ctx may end before the measurement begins
+	leader, err := c.AwaitLeader(steady)
 	if err != nil {
 		return figures{}, err
 	}
-	steady := context.WithoutCancel(ctx) // ctx may end before the measurement begins
-	before, err := c.Status(steady, leader.API)
+	before, err := c.Admin.Status(steady, leader.API)
 	if err != nil {
 		return figures{}, err
 	}
@@ -103,7 +85,7 @@ func (c *cluster) measure(ctx context.Context, clients int, d time.Duration, one
 		return f, err
 	}
 	s := w.read()
-	after, err := c.Status(steady, leader.API)
+	after, err := c.Admin.Status(steady, leader.API)
 	if err != nil {
 		return f, err
 	}
@@ -117,7 +99,7 @@ func (c *cluster) measure(ctx context.Context, clients int, d time.Duration, one
 func (c *cluster) put(keys, size int) request {
 	value := strings.Repeat("v", size)
 	return func(_ int, random *rand.Rand) error {
-		return write(c.Client, random.IntN(keys), value)
+		return write(c.Admin, random.IntN(keys), value)
 	}
 }
 

@@ -39,7 +39,7 @@ func measureConnections(ctx context.Context, o options) (string, error) {
 			_ = one.Close() // the measurement is complete
 		}
 	}
-	if err = errors.Join(err, c.close()); err != nil {
+	if err = errors.Join(err, c.Close()); err != nil {
 		return "", err
 	}
 	return note + text, nil
@@ -50,7 +50,7 @@ func measureConnections(ctx context.Context, o options) (string, error) {
 func measureCrowd(ctx context.Context, c *cluster, n int) (
 	crowd []*client.Client, text string, err error,
 ) {
-	leader, err := c.leader()
+	leader, err := c.AwaitLeader(ctx)
 	if err != nil {
 		return nil, "", err
 	}

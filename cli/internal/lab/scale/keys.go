@@ -79,13 +79,13 @@ func manyKeys(ctx context.Context, o options, n int) (k keyFigures, err error) {
 	if err != nil {
 		return k, err
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer func() { err = errors.Join(err, c.Close()) }()
 	began := time.Now()
 	if err = c.fill(ctx, n); err != nil {
 		return k, err
 	}
 	k.load = time.Since(began)
-	for _, one := range c.nodes {
+	for _, one := range c.Members() {
 		k.memory = max(k.memory, (resident(one.PID())-c.bare[one])/float64(n))
 	}
 	one := c.put(n, valueBytes)
@@ -95,7 +95,7 @@ func manyKeys(ctx context.Context, o options, n int) (k keyFigures, err error) {
 	if k.during, err = c.whileSnapshot(ctx, one); err != nil {
 		return k, err
 	}
-	for _, p := range c.nodes {
+	for _, p := range c.Members() {
 		took, bytes := snapshotOf(p)
 		k.snapshot, k.bytes = max(k.snapshot, took), max(k.bytes, bytes)
 	}
@@ -117,7 +117,7 @@ func (c *cluster) fill(ctx context.Context, n int) error {
 	if err := c.all(ctx, calls); err != nil {
 		return err
 	}
-	_, err := testcluster.Agree(ctx, c, c.nodes)
+	_, err := c.Agree(ctx)
 	return err
 }
 
@@ -132,7 +132,7 @@ func (c *cluster) all(ctx context.Context, calls [][]byte) error {
 	for _, data := range calls {
 		slots <- struct{}{}
 		running.Go(func() { // ended by its answer, or ctx
-			if _, err := c.Do(ctx, client.Request{Data: data}); err != nil {
+			if _, err := c.Admin.Do(ctx, client.Request{Data: data}); err != nil {
 				mu.Lock()
 				failed = errors.Join(failed, err)
 				mu.Unlock()
@@ -164,7 +164,7 @@ func (c *cluster) whileSnapshot(ctx context.Context, one request) (figures, erro
 	go func() { // ends with Await, which has a timeout
 		defer stop()
 		waited <- testcluster.Await(ctx, "a snapshot of every node", func() bool {
-			for _, p := range c.nodes {
+			for _, p := range c.Members() {
 				if took, _ := snapshotOf(p); took == 0 {
 					return false
 				}
@@ -198,8 +198,8 @@ func snapshotOf(n *testcluster.Node) (took time.Duration, bytes float64) {
 
 // restart kills a follower, and measures the time from its start until it has caught up.
 func (c *cluster) restart(ctx context.Context) (time.Duration, error) {
-	leader, s := testcluster.Leader(c, c.nodes)
-	for _, n := range c.nodes {
+	leader, s := c.Leader()
+	for _, n := range c.Members() {
 		if n == leader {
 			continue
 		}
@@ -211,7 +211,7 @@ func (c *cluster) restart(ctx context.Context) (time.Duration, error) {
 			return 0, err
 		}
 		err := testcluster.Await(ctx, "the node that was started again", func() bool {
-			own, ok := testcluster.Status(c, n)
+			own, ok := c.Status(n)
 			return ok && own.AppliedIndex >= s.CommitIndex
 		})
 		return time.Since(began), err

@@ -48,7 +48,7 @@ func nodesLap(ctx context.Context, o options, n int, laps map[[2]int][]figures) 
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer func() { err = errors.Join(err, c.Close()) }()
 	for _, clients := range o.clients {
 		if _, err := c.measure(ctx, clients, warmUp, c.put(fewKeys, fewBytes)); err != nil {
 			return err

@@ -43,7 +43,7 @@ func valuesLap(ctx context.Context, o options, size int) (f figures, err error) 
 	if err != nil {
 		return f, err
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer func() { err = errors.Join(err, c.Close()) }()
 	one := c.put(min(fewKeys, max(maxState/size, 1)), size)
 	if _, err = c.measure(ctx, valueLoad, warmUp, one); err != nil {
 		return f, err

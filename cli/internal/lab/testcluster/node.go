@@ -98,28 +98,6 @@ type Node struct {
 	removed bool
 }
 
-// Launch starts a node at each place, with additional flags for all. After an error, none is
-// running.
-func Launch(program string, places []Place, flags ...string) ([]*Node, error) {
-	var nodes []*Node
-	for _, p := range places {
-		n := &Node{Place: p, Program: program, Args: append(p.Flags("--peers", places), flags...)}
-		if err := n.Start(); err != nil {
-			return nil, errors.Join(err, Kill(nodes))
-		}
-		nodes = append(nodes, n)
-	}
-	return nodes, nil
-}
-
-// Kill stops nodes with SIGKILL.
-func Kill(nodes []*Node) (err error) {
-	for _, n := range nodes {
-		err = errors.Join(err, n.Stop(syscall.SIGKILL))
-	}
-	return err
-}
-
 // Log returns the name of the file with the output of the node.
 func (n *Node) Log() string { return n.Dir + ".log" }
 
@@ -172,15 +150,20 @@ func (n *Node) Stop(s syscall.Signal) error {
 	return nil
 }
 
-// Remove kills the process for good: Start does nothing afterwards.
-func (n *Node) Remove() error {
+// Retire marks the node as removed: it is no member, and Start does nothing. Its process goes on.
+func (n *Node) Retire() {
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	n.removed = true
-	n.mu.Unlock()
+}
+
+// Remove retires the node and kills its process.
+func (n *Node) Remove() error {
+	n.Retire()
 	return n.Stop(syscall.SIGKILL)
 }
 
-// IsRemoved reports whether Remove was called.
+// IsRemoved reports whether the node was retired.
 func (n *Node) IsRemoved() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

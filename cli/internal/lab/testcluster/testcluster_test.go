@@ -13,38 +13,40 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// group maps the addresses of nodes to the status of their group. Nodes that are down are missing.
-type group map[string]core.GroupStatus
-
-func nodes(addresses ...string) (list []*Node) {
-	for _, address := range addresses {
-		list = append(list, &Node{Place: Place{API: address}})
-	}
-	return list
-}
-
-func (g group) Status(_ context.Context, address string) (core.NodeStatus, error) {
-	if s, ok := g[address]; ok {
-		return core.NodeStatus{Groups: []core.GroupStatus{s}}, nil
-	}
-	return core.NodeStatus{}, errors.New("silent")
-}
-
-func TestNewestLeaderLeads(t *testing.T) {
-	all := nodes("a", "b", "c", "d")
-	g := group{
-		"a": {Role: "leader", Term: 3}, "b": {Role: "leader", Term: 5}, "c": {Role: "follower", Term: 7},
-	}
-	for range 2 {
-		if n, s := Leader(g, all); n == nil || n.API != "b" || s.Term != 5 {
-			t.Errorf("got %v of term %d, want b of term 5", n, s.Term)
+// TestLeaderIsWhomTheVotersFollow also has nodes that are not voters and follow others.
+func TestLeaderIsWhomTheVotersFollow(t *testing.T) {
+	voters := func(ids ...core.NodeID) (list []core.MemberStatus) {
+		for _, id := range ids {
+			list = append(list, core.MemberStatus{ID: id, Role: "voter"})
 		}
-		slices.Reverse(all)
+		return append(list, core.MemberStatus{ID: 9, Role: "learner"})
 	}
-	if n, _ := Leader(g, nodes("c", "d")); n != nil {
-		t.Errorf("got %v, and nobody leads", n)
+	follow := core.GroupStatus{Leader: 5}
+	for name, test := range map[string]struct {
+		members []core.MemberStatus
+		follow  []core.NodeID // besides itself
+		want    core.NodeID
+	}{
+		"all":                  {voters(4, 5, 6), []core.NodeID{4, 6, 9}, 5},
+		"a majority":           {voters(4, 5, 6), []core.NodeID{6}, 5},
+		"half":                 {voters(4, 5), nil, 0},
+		"who was removed":      {voters(4, 5, 6), []core.NodeID{1, 2, 3}, 0},
+		"who does not vote":    {voters(4, 5, 6), []core.NodeID{9}, 0},
+		"few nodes are voters": {voters(5), nil, 5},
+	} {
+		found := View{
+			1: {Leader: 1, Role: "removed"}, 2: {}, 3: {}, 4: {}, 6: {},
+			5: {Leader: 5, Role: "leader", Members: test.members},
+		}
+		for _, id := range test.follow {
+			found[id] = follow
+		}
+		if got := found.Leader(); got != test.want {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
+		}
 	}
 }
 
@@ -53,8 +55,8 @@ func TestAgreementIsAboutEverything(t *testing.T) {
 	good := core.GroupStatus{AppliedIndex: 9, CommitIndex: 9, Digest: 5, Machine: "kv v1"}
 	for want, change := range map[string]func(*core.GroupStatus){
 		"":                            func(*core.GroupStatus) {},
-		"at index 9: digests 6 and 5": func(s *core.GroupStatus) { s.Digest = 6 },
-		"machines kv v2 and kv v1":    func(s *core.GroupStatus) { s.Machine = "kv v2" },
+		"at index 9: digests 5 and 6": func(s *core.GroupStatus) { s.Digest = 6 },
+		"digest 5, machines kv v":     func(s *core.GroupStatus) { s.Machine = "kv v2" },
 		"same index: not within 2m0s": func(s *core.GroupStatus) {
 			s.AppliedIndex, s.CommitIndex = 8, 8
 		},
@@ -63,7 +65,7 @@ func TestAgreementIsAboutEverything(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			other := good
 			change(&other)
-			_, err := Agree(t.Context(), group{"a": good, "b": other}, nodes("a", "b"))
+			_, err := agree(t.Context(), 2, func() View { return View{1: good, 2: other} })
 			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
@@ -173,7 +175,12 @@ func TestNodeIsStartedAgain(t *testing.T) {
 
 // TestLaunchStartsAllOrNone has a program that does not exist.
 func TestLaunchStartsAllOrNone(t *testing.T) {
-	if nodes, err := Launch("/nowhere", Hosts(t.TempDir(), 2)); err == nil || nodes != nil {
-		t.Errorf("got %v, %v", nodes, err)
+	c, err := New(Hosts(t.TempDir(), 2), client.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.Launch(t.Context(), "/nowhere", 2)
+	if err == nil || slices.ContainsFunc(c.Members(), (*Node).IsRunning) {
+		t.Errorf("got %v, %v", c.Members(), err)
 	}
 }

@@ -1,0 +1,167 @@
+package testcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// Cluster has node processes and a client of them. It is safe for concurrent use.
+type Cluster struct {
+	Admin *client.Client
+
+	places []Place // of all nodes that are ever added
+	config client.Config
+
+	mu    sync.Mutex
+	nodes []*Node // nodes[i] is at places[i]; removed ones are included
+}
+
+// New returns a cluster without nodes. Its clients have config, and the addresses of all places.
+func New(places []Place, config client.Config) (c *Cluster, err error) {
+	for _, p := range places {
+		config.Endpoints = append(config.Endpoints, p.API)
+	}
+	c = &Cluster{places: places, config: config}
+	c.Admin, err = client.New(config)
+	return c, err
+}
+
+// Config returns the configuration of a client.
+func (c *Cluster) Config() client.Config { return c.config }
+
+// Launch starts the first n nodes, each with additional flags, and waits for a leader. After an
+// error the cluster is closed.
+func (c *Cluster) Launch(ctx context.Context, program string, n int, flags ...string) (err error) {
+	for i := 0; i < n && err == nil; i++ {
+		node := c.Add(program)
+		node.Args = append(node.Flags("--peers", c.places[:n]), flags...)
+		err = node.Start()
+	}
+	if err == nil {
+		_, err = c.AwaitLeader(ctx)
+	}
+	if err != nil {
+		return errors.Join(err, c.Close())
+	}
+	return nil
+}
+
+// Add returns a node at the next unused place, or nil if there is none. The node counts among the
+// Members. It has no Args and is not started.
+func (c *Cluster) Add(program string) *Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.nodes) == len(c.places) {
+		return nil
+	}
+	n := &Node{Place: c.places[len(c.nodes)], Program: program}
+	c.nodes = append(c.nodes, n)
+	return n
+}
+
+// Members returns the nodes that were not removed, the oldest first.
+func (c *Cluster) Members() []*Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(c.nodes), (*Node).IsRemoved)
+}
+
+// Places returns the places of the Members.
+func (c *Cluster) Places() (places []Place) {
+	for _, n := range c.Members() {
+		places = append(places, n.Place)
+	}
+	return places
+}
+
+// Status returns the status of the group at a node, if it answers.
+func (c *Cluster) Status(n *Node) (core.GroupStatus, bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), silence)
+	defer cancel()
+	s, err := c.Admin.Status(ctx, n.API)
+	if err != nil {
+		return core.GroupStatus{}, false
+	}
+	return s.Group(core.DefaultGroup)
+}
+
+// View asks all members at once for their status.
+func (c *Cluster) View() View {
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	v := View{}
+	for _, n := range c.Members() {
+		asking.Go(func() { // ends within silence
+			if g, ok := c.Status(n); ok {
+				mu.Lock()
+				defer mu.Unlock()
+				v[n.ID] = g
+			}
+		})
+	}
+	asking.Wait()
+	return v
+}
+
+// Leader returns the leader that a majority follows and its status, or nil.
+func (c *Cluster) Leader() (*Node, core.GroupStatus) {
+	v := c.View()
+	id := v.Leader()
+	for _, n := range c.Members() {
+		if n.ID == id {
+			return n, v[id]
+		}
+	}
+	return nil, core.GroupStatus{}
+}
+
+// AwaitLeader waits until there is a Leader.
+func (c *Cluster) AwaitLeader(ctx context.Context) (leader *Node, err error) {
+	err = Await(ctx, "a leader", func() bool {
+		leader, _ = c.Leader()
+		return leader != nil
+	})
+	return leader, err
+}
+
+// Agree waits until all members have applied all committed entries, and compares their states and
+// machines. It returns the status of one of them.
+func (c *Cluster) Agree(ctx context.Context) (core.GroupStatus, error) {
+	return agree(ctx, len(c.Members()), c.View)
+}
+
+func agree(ctx context.Context, n int, view func() View) (core.GroupStatus, error) {
+	var list []core.GroupStatus
+	var differ error
+	if err := Await(ctx, "all nodes at the same index", func() bool {
+		list, differ = view().Settled()
+		return len(list) == n || differ != nil
+	}); err != nil || differ != nil {
+		return core.GroupStatus{}, errors.Join(err, differ)
+	}
+	for _, s := range list {
+		if s.Digest == 0 || s.Machine != list[0].Machine {
+			return s, fmt.Errorf("at index %d: digest %x, machines %s and %s", s.AppliedIndex, s.Digest,
+				s.Machine, list[0].Machine)
+		}
+	}
+	return list[0], nil
+}
+
+// Stop stops all members with a signal; see Node.Stop.
+func (c *Cluster) Stop(s syscall.Signal) (err error) {
+	for _, n := range c.Members() {
+		err = errors.Join(err, n.Stop(s))
+	}
+	return err
+}
+
+// Close kills the members and closes Admin.
+func (c *Cluster) Close() error { return errors.Join(c.Stop(syscall.SIGKILL), c.Admin.Close()) }
