@@ -15,7 +15,7 @@ import (
 func (s *Session) Upgrade(ctx context.Context, plan bool) (core.ChangeReport, client.Reply, error) {
 	report, reply, err := s.Change(ctx, core.Change{Level: core.NewestFeatureLevel(), Plan: plan})
 	if f := (*core.Failure)(nil); errors.As(err, &f) && strings.Contains(f.Message, `"level"`) {
-		leader := "the leader" // it does not know the field
+		leader := "the leader"     // it does not know the field
 		status, _ := s.Status(ctx) // without it, the leader is not named
 		if g, _ := status.Group(core.DefaultGroup); g.Leader != 0 {
 			leader = fmt.Sprintf("node %d, the leader,", g.Leader)
