@@ -200,6 +200,31 @@ func TestOrderlyRestartsLoseNothingAtAGateway(t *testing.T) {
 	})
 }
 
+// TestRestartedNodesKeepChangesForAGateway stops the only node that has run since a stream began,
+// while the client of the stream is behind.
+func TestRestartedNodesKeepChangesForAGateway(t *testing.T) {
+	for last := core.NodeID(1); last <= 3; last++ {
+		withFleet(t, 3, func(f *fleet) {
+			f.serveGateway(1, 2, 3)
+			s := f.tap(gatewayAddr+keysPath, "")
+			for _, id := range []core.NodeID{last%3 + 1, (last+1)%3 + 1} {
+				f.stop(id)
+				f.start(id, nil)
+				f.pass(2 * time.Second)
+			}
+			f.put("k", 1)
+			s.wantCount(1)
+			s.close()
+			for i := range 5 {
+				f.put("k", i+1)
+			}
+			f.stop(last)
+			f.pass(2 * time.Second)
+			f.tap(gatewayAddr+keysPath, s.id).wantCount(5)
+		})
+	}
+}
+
 // TestGatewayFindsTheNodeThatHasTheChanges resumes a stream when one node only has its changes.
 func TestGatewayFindsTheNodeThatHasTheChanges(t *testing.T) {
 	for has := range core.NodeID(3) {

@@ -26,7 +26,7 @@ var streams = []Mutant{
 		Name: "a restarted node keeps no changes for streams", File: "transport/api/relay.go",
 		Old:  "if !isPaused {",
 		New:  "if !isPaused && isOver {",
-		Test: "TestOrderlyRestartsLoseNothingAtAGateway", Package: "plugins/server",
+		Test: "TestRestartedNodesKeepChangesForAGateway", Package: "plugins/server",
 	}, {
 		Name: "a stream of keys at a gateway asks one node only", File: "transport/api/relay.go",
 		Old:  "q.limit > 0 && !p.hasAllFrom(q.at)",
