@@ -1,0 +1,176 @@
+package rules
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"time"
+)
+
+// Protocol is the way in which a client talks to the cluster.
+type Protocol string
+
+// The protocols.
+const (
+	Native Protocol = "native"
+	HTTP   Protocol = "HTTP"
+	GRPC   Protocol = "gRPC"
+	Redis  Protocol = "Redis"
+)
+
+var protocols = []Protocol{Native, HTTP, GRPC, Redis}
+
+// Request is a call of a function of the script.
+type Request struct {
+	Function string
+	Args     []string // in JSON; other text only by Native and Redis
+	Names    []string // of Args, only by HTTP; nil: they are positional
+	IsQuery  bool
+	IsStale  bool   // of a query; Redis ignores it
+	Key      string // lets a command be repeated; only HTTP and gRPC send it
+	Token    string // default: that of the clients
+	Options  string // added to the URL as it is, by HTTP
+
+	ID   string // of the write that the request asks for; empty: it is none
+	Want Want
+}
+
+// Want says what a request has to lead to. Each field belongs to one rule.
+type Want struct {
+	Meaning string    // if it succeeds: the result, or the meaning of its record
+	Refusal bool      // it must not succeed, in any state
+	Since   time.Time // when a change was requested, now acknowledged, by which it must not be refused
+	Doubt   bool      // it is refused, and that depends on the replicated state
+}
+
+// Outcome is what a client may conclude from a reply.
+type Outcome string
+
+// The outcomes.
+const (
+	Done    Outcome = "done"
+	Refused Outcome = "refused"   // not carried out, and repeating it is of no use
+	Later   Outcome = "try again" // not carried out
+	Unknown Outcome = "unknown"
+)
+
+// Reply is the answer to a request.
+type Reply struct {
+	Outcome  Outcome
+	Text     string // the result, or the error
+	MayCache bool   // an answer by HTTP does not forbid that
+}
+
+// Call is a request with its reply.
+type Call struct {
+	Span
+	Via Protocol
+	At  Node
+	Request
+	Reply
+	Record Record // Text, of a write or of the query head that is Done
+}
+
+// String describes the call.
+func (c Call) String() string {
+	return fmt.Sprintf("%s%v by %s at %v: %s, %q", c.Function, c.Args, c.Via, c.At, c.Outcome, c.Text)
+}
+
+// outcomeOf returns the outcome for the HTTP status of an error.
+func outcomeOf(status int, isUnknown bool) Outcome {
+	switch {
+	case isUnknown || status == http.StatusInternalServerError:
+		return Unknown
+	case status >= http.StatusInternalServerError || status == http.StatusMisdirectedRequest:
+		return Later
+	}
+	return Refused
+}
+
+// link is a client of one protocol for one address. It makes one call at a time, and connects
+// whenever it needs to.
+type link interface {
+	call(ctx context.Context, r Request) Reply
+	close()
+}
+
+// The time that a node has for a call, and the additional time for which a client waits.
+const (
+	callTime  = 2 * time.Second
+	graceTime = 500 * time.Millisecond
+)
+
+// caller makes calls, one at a time, and keeps its connections open.
+type caller struct {
+	w     *Workload
+	r     *rand.Rand
+	links map[route]link
+}
+
+type route struct {
+	via     Protocol
+	address string
+}
+
+func (w *Workload) newCaller(r *rand.Rand) *caller { return &caller{w, r, map[route]link{}} }
+
+func (c *caller) close() {
+	for _, l := range c.links {
+		l.close()
+	}
+}
+
+// call makes a call and records it.
+func (c *caller) call(via Protocol, at Node, r Request) Call {
+	l := c.links[route{via, at.API}]
+	if l == nil {
+		l = c.open(via, at.API)
+		c.links[route{via, at.API}] = l
+	}
+	r.Token = cmp.Or(r.Token, c.w.token)
+	ctx, cancel := context.WithTimeout(context.Background(), callTime+graceTime+c.w.config.Slack)
+	defer cancel()
+	call := Call{Span: Span{Begin: time.Now()}, Via: via, At: at, Request: r}
+	if call.Reply = l.call(ctx, r); call.Outcome == Done && (r.ID != "" || r.Function == "head") {
+		call.Record = parseRecord(call.Text)
+	}
+	c.w.note(func(h *History) {
+		call.End = time.Now()
+		h.Calls = append(h.Calls, call)
+	})
+	return call
+}
+
+func (c *caller) open(via Protocol, address string) link {
+	switch via {
+	case Native:
+		return &nativeLink{w: c.w, address: address, seed: c.r.Uint64()}
+	case GRPC:
+		return &grpcLink{w: c.w, address: address}
+	case Redis:
+		return &redisLink{w: c.w, address: address}
+	}
+	return c.w.openHTTP(address)
+}
+
+// anywhere returns a node or, as often as two nodes, the gateway.
+func (c *caller) anywhere() Node {
+	p := c.w.period()
+	return pick(c.r, append(p.targets(), p.Gateway))
+}
+
+// newID returns an id that no other write has.
+func (w *Workload) newID() string { return fmt.Sprint("id", w.ids.Add(1)) }
+
+func quoted(text string) string { return `"` + text + `"` }
+
+// write returns the request for a new write with a note in JSON.
+func (w *Workload) write(note string) Request {
+	id := w.newID()
+	return Request{Function: "write", Args: []string{quoted(id), note}, ID: id}
+}
+
+// read returns the request for the newest write.
+func read() Request { return Request{Function: "head", IsQuery: true} }

@@ -1,0 +1,127 @@
+package rules
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/script"
+	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/cli/watch"
+	native "github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// Operate runs raft-client in this process, as an admin, and returns its standard output. Unless
+// the words have --endpoints, it is given all nodes. The error has the output, too.
+func (w *Workload) Operate(ctx context.Context, words ...string) (string, error) {
+	var out strings.Builder
+	if err := w.run(ctx, &out, words); err != nil {
+		return out.String(), fmt.Errorf("%w %s", err, strings.TrimSpace(out.String()))
+	}
+	return out.String(), nil
+}
+
+func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error {
+	line := append([]string{"raft-client"}, words...)
+	line = append(line, "--timeout", (callTime + w.config.Slack).String())
+	if !slices.Contains(words, "--endpoints") {
+		line = append(line, "--endpoints", w.period().endpoints())
+	}
+	if w.tokenFile != "" {
+		line = append(line, "--token-file", w.tokenFile)
+	}
+	w.parsing.Lock() // the library that parses flags writes to global variables
+	parsed := sync.OnceFunc(w.parsing.Unlock)
+	defer parsed()
+	var complaints strings.Builder
+	env := connect.Env{
+		Streams: program.Streams{In: strings.NewReader(""), Out: out, Err: &complaints},
+		Connect: func(c native.Config) (connect.Client, error) {
+			parsed()
+			c.Dial, c.Seed = w.config.Dial, w.config.Seed+uint64(w.ids.Add(1))
+			return connect.Dial(c)
+		},
+	}
+	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
+		cluster.New(env), script.New(env), watch.New(env))}
+	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {
+		return fmt.Errorf("%s: exit code %d: %s", strings.Join(words, " "), code, complaints.String())
+	}
+	return nil
+}
+
+// setUp waits for the cluster and its gateway, turns access control on, and saves a first backup.
+func (w *Workload) setUp() error {
+	ctx := context.Background()
+	c := w.newCaller(rand.New(rand.NewPCG(w.config.Seed, 1)))
+	defer c.close()
+	if _, err := c.insist(w.period().Gateway, func() Request { return w.write("0") }); err != nil {
+		return err
+	}
+	if w.config.Access {
+		if err := w.enableAccess(ctx); err != nil {
+			return err
+		}
+	}
+	return insist(func() error { return w.saveBackup(ctx, w.period().endpoints()) })
+}
+
+func (w *Workload) enableAccess(ctx context.Context) error {
+	root, err := w.addUser(ctx, "root", "admin")
+	if err != nil {
+		return err
+	}
+	if w.token, err = w.addUser(ctx, "app", "write"); err != nil {
+		return err
+	}
+	if w.tokenFile, err = w.writeFile("root.token", root); err != nil {
+		return err
+	}
+	_, err = w.Operate(ctx, "access", "enable")
+	return err
+}
+
+// addUser adds a user, and returns a token that never expires, whatever the clocks say.
+func (w *Workload) addUser(ctx context.Context, name, role string) (token string, err error) {
+	if _, err = w.Operate(ctx, "user", "add", name, "--role", role, "--no-password"); err == nil {
+		token, err = w.Operate(ctx, "token", "create", name, "--expires", "0")
+	}
+	return strings.TrimSpace(token), err
+}
+
+// push installs the next version of the script.
+func (w *Workload) push(ctx context.Context) (version int, err error) {
+	w.note(func(h *History) {
+		h.Pushes = append(h.Pushes, time.Now())
+		version = len(h.Pushes) + 1
+	})
+	if version > maxVersion {
+		return version, errors.New("no version is left")
+	}
+	file, err := w.writeFile(fmt.Sprintf("ledger%d.lua", version), Script(version))
+	if err == nil {
+		_, err = w.Operate(ctx, "script", "push", file)
+	}
+	return version, err
+}
+
+func (w *Workload) writeFile(name, text string) (path string, err error) {
+	path = filepath.Join(w.config.Dir, name)
+	err = os.WriteFile(path, []byte(text), 0o600)
+	w.mishap(err)
+	return path, err
+}

@@ -1,0 +1,98 @@
+// Package rules holds a cluster to the rules above the core of docs/architecture.md. A Workload
+// runs clients of all protocols and an operator against the cluster, and records what they see. One
+// checker for each rule then compares that History with the Truth about the faults.
+//
+// The package injects no faults and starts no node. Package whole does that in virtual time, and
+// command chaos with real processes:
+//
+//	w, err := rules.Start(config, truth) // the nodes run Script(1)
+//	w.Tell(truth)                        // before each fault, and before it is healed
+//	verdicts := w.Finish().Check()       // after all is healed
+//
+// Read next: truth.go, history.go, and a rule such as rule4_ready.go.
+package rules
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// rule is a promise of the product, with the clients that put it to the test.
+type rule struct {
+	name, says string
+	// clients run until their context ends, each with random numbers of its own.
+	clients []client
+	// probe, if set, runs whenever the truth has settled, and again every probePause.
+	probe client
+	check func(*History, *Verdict)
+}
+
+type client func(*Workload, context.Context, *rand.Rand)
+
+// all returns the rules. Each has a file of its own.
+func all() []rule {
+	return []rule{
+		ledgerRule(), meaningRule(), backupRule(), streamRule(), readyRule(), refusalRule(),
+		followRule(), findingRule(),
+	}
+}
+
+// maxViolations bounds the violations that a Verdict keeps.
+const maxViolations = 5
+
+// Verdict is the result of one checker.
+type Verdict struct {
+	Rule, Says string
+	Judged     map[string]int // how many observations of each kind were compared with the rule
+	Violations []string       // the first ones
+
+	start time.Time
+}
+
+// Check runs all checkers.
+func (h *History) Check() []Verdict {
+	var verdicts []Verdict
+	for _, r := range all() {
+		v := Verdict{Rule: r.name, Says: r.says, Judged: map[string]int{}, start: h.Start}
+		r.check(h, &v)
+		verdicts = append(verdicts, v)
+	}
+	return verdicts
+}
+
+// Err returns the violations with the sentence of the rule, or nil.
+func (v Verdict) Err() error {
+	if len(v.Violations) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s\n  %s", v.Says, strings.Join(v.Violations, "\n  "))
+}
+
+// Summary lists what was judged.
+func (v Verdict) Summary() string {
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(v.Judged)) {
+		parts = append(parts, fmt.Sprint(v.Judged[kind], " ", kind))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// judge counts an observation of some kind, and records a violation unless the rule holds.
+func (v *Verdict) judge(kind string, holds bool, at time.Time, format string, args ...any) {
+	v.Judged[kind]++
+	if !holds {
+		v.fail(at, format, args...)
+	}
+}
+
+func (v *Verdict) fail(at time.Time, format string, args ...any) {
+	if len(v.Violations) < maxViolations {
+		v.Violations = append(v.Violations,
+			fmt.Sprintf("%.3fs: %s", at.Sub(v.start).Seconds(), fmt.Sprintf(format, args...)))
+	}
+}

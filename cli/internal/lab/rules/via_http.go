@@ -1,0 +1,161 @@
+package rules
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// httpLink is a link by HTTP.
+type httpLink struct {
+	address   string
+	transport *http.Transport
+}
+
+func (w *Workload) openHTTP(address string) *httpLink {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, callTime+w.config.Slack) // it outlives the request
+		defer cancel()
+		return w.config.Dial(ctx, address)
+	}
+	return &httpLink{address, &http.Transport{DialContext: dial, DisableCompression: true}}
+}
+
+func (l *httpLink) close() { l.transport.CloseIdleConnections() }
+
+// send sends a request with those headers that are not empty. The caller closes the body.
+func (l *httpLink) send(
+	ctx context.Context, method, path, body string, headers map[string]string,
+) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+l.address+path,
+		strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	r.GetBody = nil // or the transport repeats a request with a key, and hides the first attempt
+	for name, text := range headers {
+		if text != "" {
+			r.Header.Set(name, text)
+		}
+	}
+	return l.transport.RoundTrip(r)
+}
+
+func bearer(token string) string {
+	if token == "" {
+		return ""
+	}
+	return "Bearer " + token
+}
+
+// status returns the status of the answer to a request without credentials, or zero.
+func (l *httpLink) status(ctx context.Context, method, path string) (status int, text string) {
+	response, err := l.send(ctx, method, path, "", nil)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body) // only for messages
+	return response.StatusCode, strings.TrimSpace(string(body))
+}
+
+func (l *httpLink) call(ctx context.Context, r Request) Reply {
+	headers := map[string]string{
+		"Authorization": bearer(r.Token), "Idempotency-Key": r.Key, "Raft-Timeout": callTime.String(),
+	}
+	if r.IsStale {
+		headers["Raft-Read"] = "stale"
+	}
+	method, path, body := encodeHTTP(r)
+	response, err := l.send(ctx, method, path, body, headers)
+	if err != nil {
+		return Reply{Outcome: Unknown, Text: err.Error()}
+	}
+	defer response.Body.Close()
+	var answer struct {
+		api.Body
+		Value string
+	}
+	text, err := io.ReadAll(response.Body)
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	reply := Reply{Done, answer.Value, response.Header.Get("Cache-Control") != "no-store"}
+	if err != nil {
+		reply.Outcome, reply.Text = Unknown, err.Error()
+	} else if response.StatusCode != http.StatusOK {
+		reply.Outcome = outcomeOf(response.StatusCode, answer.Outcome == "unknown")
+		reply.Text = fmt.Sprint(response.StatusCode, " ", answer.Error, ": ", answer.Message)
+	}
+	return reply
+}
+
+// encodeHTTP puts the named arguments of a query into the URL, and all others into the body.
+func encodeHTTP(r Request) (method, path, body string) {
+	path = "/v1/commands/" + r.Function + "?" + r.Options
+	if r.IsQuery {
+		path = "/v1/queries/" + r.Function + "?" + r.Options
+	}
+	if r.Names == nil {
+		return http.MethodPost, path, "[" + strings.Join(r.Args, ",") + "]"
+	}
+	fields, parameters := make([]string, len(r.Args)), url.Values{}
+	for i, name := range r.Names {
+		fields[i] = quoted(name) + ":" + r.Args[i]
+		parameters.Set(name+":", r.Args[i])
+	}
+	if r.IsQuery {
+		return http.MethodGet, path + parameters.Encode(), ""
+	}
+	return http.MethodPost, path, "{" + strings.Join(fields, ",") + "}"
+}
+
+var streamPaths = map[Subject]string{
+	Events: "/v1/watch/written", Keys: "/v1/watch-keys/w", Answers: "/v1/queries/head?follow",
+}
+
+// streamHTTP is a streamer of server-sent events.
+func (w *Workload) streamHTTP(ctx context.Context, s subscription, yield func(Message)) error {
+	l := w.openHTTP(s.at.API)
+	defer l.close()
+	response, err := l.send(ctx, http.MethodGet, streamPaths[s.subject], "",
+		map[string]string{"Authorization": bearer(w.token), "Last-Event-ID": s.from})
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(response.Body) // only for the message
+		err := fmt.Errorf("%s: %s", response.Status, text)
+		return refusedIf(outcomeOf(response.StatusCode, false) == Refused, err)
+	}
+	m := Message{Kind: News}
+	for lines := bufio.NewReader(response.Body); ; {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		switch field, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": "); field {
+		case "event":
+			m.Kind = Kind(text)
+		case "id":
+			m.ID = text
+		case "data":
+			var data struct{ Value string }
+			if err := json.Unmarshal([]byte(text), &data); err != nil || m.Kind == "refused" {
+				return refusedIf(true, fmt.Errorf("message %s", text))
+			}
+			m.Record = parseRecord(data.Value)
+			yield(m)
+			m = Message{Kind: News}
+		}
+	}
+}
