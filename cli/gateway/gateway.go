@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/front"
 	"github.com/tidelock-raft/tidelock/cli/internal/logqueue"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -29,7 +30,6 @@ type Options struct {
 	Connections int           // of clients; default: that of a port
 	DrainDelay  time.Duration
 
-	members    []string // addresses in the history before, if any; Nodes may all have been replaced
 	log        *slog.Logger
 	security   security
 	newMonitor func() (*monitor.Monitor, error)
@@ -60,7 +60,11 @@ func unattended(s program.Streams, c *cli.Context) error {
 	if err == nil {
 		slog.SetDefault(o.log)
 		defer garbage.Tend(1)()
-		err = run(c.Context, o)
+		err = front.Run(c.Context, front.Config{
+			Listen: o.Listen, Nodes: o.Nodes, APIs: o.APIs, Connections: o.Connections,
+			DrainDelay: o.DrainDelay, TLS: o.security.server, Client: o.security.clientConfig(),
+			Log: o.log, NewMonitor: o.newMonitor, Watch: o.security.watch,
+		})
 	}
 	if err == nil {
 		return nil

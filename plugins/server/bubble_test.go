@@ -94,7 +94,7 @@ func (b *bubble) start(id core.NodeID) {
 	c := Config{
 		ID: id, Dir: b.dirOf(id), Listen: string(addrIn(id)), Seed: 1, Clock: h.clock,
 		Priority: min(int(id)-1, 1), APIs: []Plugin{{Name: "http"}},
-		openAPI:    func(string, string) (net.Listener, error) { return h.port, nil },
+		ListenAPI:  func(string, string) (net.Listener, error) { return h.port, nil },
 		Transports: []Plugin{{"bubble", map[string]string{"dir": b.dir}}},
 	}
 	for peer := core.NodeID(1); int(peer) <= b.size; peer++ {

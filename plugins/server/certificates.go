@@ -11,10 +11,10 @@ import (
 )
 
 // DialNodes returns the function by which this node connects to the APIs of the others, for the
-// field Dial of a client's Config. It returns nil without APITLS.
+// field Dial of a client's Config. It returns DialAPI if that is set, or without APITLS.
 func (c Config) DialNodes() func(ctx context.Context, address string) (net.Conn, error) {
-	if !c.APITLS.Enabled() {
-		return nil
+	if c.DialAPI != nil || !c.APITLS.Enabled() {
+		return c.DialAPI
 	}
 	var authorities []string
 	for _, transport := range c.Transports {

@@ -28,7 +28,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 		APIAddr: p.apiAddr, History: p.records.history, Guard: p.guard, Monitor: p.Monitor,
 		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
 	}
-	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.openAPI}
+	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.ListenAPI}
 	for _, choice := range p.APIs {
 		c.APIs = append(c.APIs, clients.API(choice))
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -80,11 +81,13 @@ type Config struct {
 	StoreFS vfs.FS
 	// AllowSameVersion is for development: see scripting.Machine.AllowSameVersion.
 	AllowSameVersion bool
+	// ListenAPI opens the ports for clients, on a network of the program's own; default net.Listen.
+	ListenAPI func(network, address string) (net.Listener, error)
+	// DialAPI connects to that port of another node, to ask for its status; default TCP, and TLS
+	// according to APITLS.
+	DialAPI func(ctx context.Context, address string) (net.Conn, error)
 
 	listen []core.Addr // where each of Transports listens; from Listen
-
-	// openAPI replaces net.Listen for the ports of clients, in tests.
-	openAPI func(network, address string) (net.Listener, error)
 }
 
 // Limits of a Config.

@@ -99,7 +99,7 @@ func (f *fleet) start(id core.NodeID, change func(*Config)) {
 		Listen: peerAddr(id), APIListen: clientAddr(id), Tick: 50 * time.Millisecond,
 		Transports: []Plugin{{"memory", map[string]string{"network": f.network}}},
 		Machine:    Plugin{Options: map[string]string{"script": filepath.Join(f.dir, "teller.lua")}},
-		openAPI:    f.listen,
+		ListenAPI:  f.listen,
 	}
 	if change != nil {
 		change(&c)

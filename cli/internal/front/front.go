@@ -1,21 +1,48 @@
-package gateway
+// Package front runs a gateway in front of a cluster, through all histories of that cluster. It
+// knows neither flags nor signals: see cli/gateway.
+//
+// Read next: transport/api/gateway.
+package front
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/gateway"
 	"github.com/tidelock-raft/tidelock/transport/client"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
+
+// Config describes a gateway.
+type Config struct {
+	Listen      string
+	Nodes       []connect.Endpoint
+	APIs        []clients.API  // default: all
+	Connections int            // of clients; default: that of a port
+	DrainDelay  time.Duration  // between the end of the context and that of serving
+	TLS         *secure.Server // towards clients; default none
+	Client      client.Config  // towards nodes, without endpoints
+	Log         *slog.Logger
+
+	// Open opens the listener of a port; default net.Listen.
+	Open func(network, address string) (net.Listener, error)
+	// NewMonitor returns the monitor for one history.
+	NewMonitor func() (*monitor.Monitor, error)
+	// Watch, if set, starts what runs beside the server of one history until ctx ends.
+	Watch func(ctx context.Context, s core.Service, api *clients.Server) (wait func())
+}
 
 // membersPause is the time between two looks at the members.
 const membersPause = time.Second
@@ -26,24 +53,25 @@ type service struct {
 	api.RemoteDescriber
 }
 
-// run serves until ctx ends.
-func run(ctx context.Context, o Options) (err error) {
+// Run serves until ctx ends.
+func Run(ctx context.Context, o Config) (err error) {
+	var members []string // addresses in the history before; Nodes may all have been replaced
 	for err == nil && ctx.Err() == nil {
-		o.members, err = serve(ctx, o)
+		members, err = serve(ctx, o, members)
 	}
 	return err
 }
 
 // serve serves one history of the cluster, and returns the addresses of its last members.
-func serve(ctx context.Context, o Options) (members []string, err error) {
-	config, ids := o.security.clientConfig(), map[string]core.NodeID{}
+func serve(ctx context.Context, o Config, former []string) (members []string, err error) {
+	config, ids := o.Client, map[string]core.NodeID{}
 	for _, n := range o.Nodes {
 		ids[n.Address] = n.ID
 		config.Endpoints = append(config.Endpoints, n.Address)
 	}
 	room := max(client.MaxEndpoints-len(config.Endpoints), 0)
-	config.Endpoints = append(config.Endpoints, o.members[:min(len(o.members), room)]...)
-	monitor, err := o.newMonitor()
+	config.Endpoints = append(config.Endpoints, former[:min(len(former), room)]...)
+	monitor, err := o.NewMonitor()
 	if err != nil {
 		return nil, err
 	}
@@ -54,8 +82,8 @@ func serve(ctx context.Context, o Options) (members []string, err error) {
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
 	server, err := clients.Serve(clients.Config{
-		Listen: o.Listen, APIs: o.APIs, TLS: o.security.server,
-		Env: plugins.Env{Log: o.log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
+		Listen: o.Listen, APIs: o.APIs, TLS: o.TLS, Open: o.Open,
+		Env: plugins.Env{Log: o.Log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
 			MaxConns: o.Connections, MaxRequestBytes: engine.MaxCommandBytes, Monitor: monitor,
 			Guard: g, History: g.History, StatusAt: config.StatusAt, Endpoints: ids,
 		}},
@@ -64,14 +92,16 @@ func serve(ctx context.Context, o Options) (members []string, err error) {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	defer o.security.watch(ctx, g, server)()
+	if o.Watch != nil {
+		defer o.Watch(ctx, g, server)()
+	}
 	defer cancel()
-	o.log.Info("gateway is running", "clients", server.Addr(), "nodes", config.Endpoints)
-	if members = logMembers(ctx, g, o.log); ctx.Err() == nil {
-		o.log.Warn("the cluster was restored or recovered; closing the connections of clients")
+	o.Log.Info("gateway is running", "clients", server.Addr(), "nodes", config.Endpoints)
+	if members = logMembers(ctx, g, o.Log); ctx.Err() == nil {
+		o.Log.Warn("the cluster was restored or recovered; closing the connections of clients")
 	} else {
 		g.Leave()
-		o.log.Info("gateway is stopping", "after", o.DrainDelay)
+		o.Log.Info("gateway is stopping", "after", o.DrainDelay)
 		time.Sleep(o.DrainDelay)
 	}
 	return members, server.Close()
