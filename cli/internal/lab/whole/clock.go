@@ -1,0 +1,36 @@
+package whole
+
+import (
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// clock is the clock of a host. Its time of day can be set, and it can block the event loop.
+type clock struct {
+	origin time.Time
+	ahead  atomic.Int64
+	hang   atomic.Pointer[chan struct{}] // closed at the end of a hang; nil: there is none
+}
+
+func newClock() *clock { return &clock{origin: time.Now().Add(-1)} }
+
+// Wall implements core.Clock.
+func (c *clock) Wall() int64 { return time.Now().UnixNano() + c.ahead.Load() }
+
+// Now implements core.Clock. It blocks only the goroutine of the loop. Others that run the handler
+// would make that one wait for a mutex, and virtual time would stand still.
+func (c *clock) Now() core.Instant {
+	if hang := c.hang.Load(); hang != nil {
+		var caller [1]uintptr
+		runtime.Callers(2, caller[:])
+		frame, _ := runtime.CallersFrames(caller[:]).Next()
+		if strings.HasSuffix(frame.Function, "core/node.(*Node).run") {
+			<-*hang
+		}
+	}
+	return core.Instant(time.Since(c.origin))
+}

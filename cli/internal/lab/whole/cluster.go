@@ -1,0 +1,187 @@
+// Package whole runs whole nodes and a gateway in one process, in the virtual time of
+// testing/synctest and on a network in memory. They are the code of raft-node and tidelock gateway
+// with its defaults, except for the length of a segment of the log. Data directories are real.
+//
+// A test drives a Cluster step by step. RunSeed draws faults for one, and has package rules judge
+// what its clients see.
+//
+// Read next: host.go, seed.go, faults.go, and docs/testing.md.
+package whole
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/front"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/memnet"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/monitor"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// Options describe a cluster.
+type Options struct {
+	Nodes   int // they have the ids from 1 on
+	Seed    uint64
+	Latency time.Duration        // of the network; see memnet.New
+	Script  string               // the source of the machine; default kv
+	Adjust  func(*server.Config) // if set, changes the configuration of each node that starts
+	Log     slog.Handler         // of all processes; default none
+}
+
+// Cluster is a cluster in virtual time. One goroutine uses it; only Dial is for all.
+type Cluster struct {
+	*memnet.Network
+	Dir string // for the files of the test
+
+	t       *testing.T
+	options Options
+	name    string
+	script  string // its file; empty: none
+	hosts   map[core.NodeID]*Host
+	clients *memnet.Process
+	gateway *gateway // nil: none runs
+	dying   sync.WaitGroup
+}
+
+// GatewayAddr is where the gateway listens.
+const GatewayAddr = "10.0.1.1:8001"
+
+// lingerTime is longer than all timers that outlive a connection.
+const lingerTime = 3 * time.Minute
+
+// Run starts the nodes of a new cluster, runs a test, and stops all that runs. The test fails if a
+// goroutine is left.
+func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
+	dir := tempDir(t)
+	// With several processors, the race detector of Go 1.26 can crash in a bubble that has many
+	// timers: https://go.dev/issue/78156. One is also faster.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)))
+		c := &Cluster{
+			Network: memnet.New(o.Seed, o.Latency), Dir: dir, t: t, options: o, name: defaults.Cluster,
+			hosts: map[core.NodeID]*Host{},
+		}
+		c.clients = c.Network.Start(netip.MustParseAddr("10.0.2.1"))
+		if o.Script != "" {
+			c.script = dir + "/machine.lua"
+			c.check(os.WriteFile(c.script, []byte(o.Script), 0o600))
+		}
+		defer c.close()
+		var ids []core.NodeID
+		for i := range o.Nodes {
+			ids = append(ids, core.NodeID(i+1))
+		}
+		for _, id := range ids {
+			c.Host(id).Peers = ids
+			c.Host(id).Start()
+		}
+		test(t, c)
+	})
+}
+
+// tempDir returns a directory in memory if the system has one: virtual time stands still during a
+// sync, so a disk would only make the test slow.
+func tempDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "tidelock-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+func (c *Cluster) close() {
+	c.Heal()
+	c.clients.Kill()
+	c.KillGateway()
+	for _, h := range c.hosts {
+		h.Kill()
+	}
+	c.dying.Wait()
+	time.Sleep(lingerTime)
+}
+
+// check ends the test after an error.
+func (c *Cluster) check(err error) {
+	if err != nil {
+		c.t.Helper()
+		c.t.Fatal(err)
+	}
+}
+
+// Pass lets time pass, and waits until all goroutines are blocked.
+func (c *Cluster) Pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// Dial connects a client to an address.
+func (c *Cluster) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return c.clients.Dial(ctx, address)
+}
+
+func (c *Cluster) logger() *slog.Logger {
+	if c.options.Log == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.New(c.options.Log)
+}
+
+// gateway is the process of a gateway.
+type gateway struct {
+	process *memnet.Process
+	stop    context.CancelFunc
+	done    chan error
+}
+
+// StartGateway starts a gateway that is given some nodes. It listens once it has asked them.
+func (c *Cluster) StartGateway(ids ...core.NodeID) {
+	ctx, stop := context.WithCancel(context.Background())
+	g := &gateway{c.Network.Start(netip.MustParseAddrPort(GatewayAddr).Addr()), stop, make(chan error)}
+	config := front.Config{
+		Listen: GatewayAddr, Open: g.process.Listen, Log: c.logger().With("node", "gateway"),
+		Client:     client.Config{Dial: g.process.Dial, Seed: c.options.Seed + 1},
+		NewMonitor: func() (*monitor.Monitor, error) { return monitor.New(monitor.Config{}) },
+	}
+	for _, id := range ids {
+		config.Nodes = append(config.Nodes, connect.Endpoint{ID: id, Address: c.Host(id).API})
+	}
+	c.gateway = g
+	go func() { g.done <- front.Run(ctx, config) }() // ended by StopGateway and KillGateway
+	synctest.Wait()
+}
+
+// StopGateway stops the gateway in order.
+func (c *Cluster) StopGateway() {
+	g := c.gateway
+	c.gateway = nil
+	g.stop()
+	if err := <-g.done; err != nil {
+		c.check(fmt.Errorf("gateway: %w", err))
+	}
+	g.process.Kill()
+}
+
+// KillGateway ends the gateway at once, if it runs.
+func (c *Cluster) KillGateway() {
+	if g := c.gateway; g != nil {
+		c.gateway = nil
+		g.process.Kill()
+		g.stop()
+		c.dying.Go(func() { <-g.done }) // its errors are those of a process without a network
+	}
+}

@@ -1,0 +1,200 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/memnet"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/restore"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/monitor"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	_ "github.com/tidelock-raft/tidelock/plugins/standard" // the plugins of raft-node
+	"github.com/tidelock-raft/tidelock/transport/tcp"
+)
+
+// segmentBytes is the length of a segment of the log, which Kill copies.
+const segmentBytes = "64KiB"
+
+// Host is the computer of a node.
+type Host struct {
+	*server.Node // nil while it does not run
+
+	ID    core.NodeID
+	IP    netip.Addr
+	API   string        // for clients; it follows neither from the id nor from Addr
+	Peers []core.NodeID // of a new cluster, or those to join; it may have ID
+	Join  bool
+
+	cluster *Cluster
+	clock   *clock
+	process *memnet.Process
+	disks   int // counts its data directories
+}
+
+// Host returns the host of a node, which is new if the id is.
+func (c *Cluster) Host(id core.NodeID) *Host {
+	if c.hosts[id] == nil {
+		ip := netip.AddrFrom4([4]byte{10, 0, 0, byte(id)})
+		c.hosts[id] = &Host{
+			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c, clock: newClock(),
+		}
+	}
+	return c.hosts[id]
+}
+
+// PeerAddr returns the address of the node for its peers.
+func (h *Host) PeerAddr() string { return fmt.Sprint(h.IP, ":", 9000+h.ID) }
+
+func (h *Host) dir() string {
+	return filepath.Join(h.cluster.Dir, fmt.Sprintf("node%d.%d", h.ID, h.disks))
+}
+
+func (h *Host) peers() (peers []server.Peer) {
+	for _, id := range h.Peers {
+		if id != h.ID {
+			peers = append(peers, server.Peer{ID: id, Addr: h.cluster.Host(id).PeerAddr()})
+		}
+	}
+	return peers
+}
+
+// processRegistry has the processes of nodes that are starting, by their data directories.
+var processRegistry sync.Map
+
+// linkOptions are the options of the transport memnet, which is tcp on a memnet.Network.
+type linkOptions struct {
+	Dir string `help:"data directory of the node"`
+}
+
+func init() { plugins.RegisterTransport("memnet", openTransport) }
+
+func openTransport(e plugins.Env, o linkOptions) (core.Transport, error) {
+	found, _ := processRegistry.LoadAndDelete(o.Dir)
+	process := found.(*memnet.Process)
+	listener, err := process.Listen("tcp", string(e.Listen))
+	if err != nil {
+		return nil, err
+	}
+	return tcp.Open(tcp.Config{
+		Node: e.Node, Cluster: e.Cluster, Seed: e.Seed, Logger: e.Log, Verifier: e.Verifier,
+		APIAddr: e.Clients.APIAddr, Listener: listener, Dial: process.Dial,
+	}, e.Inbox)
+}
+
+// Start starts the node on the data that it had before, if any.
+func (h *Host) Start() {
+	c := h.cluster
+	c.t.Helper()
+	m, err := monitor.New(monitor.Config{Node: h.ID})
+	c.check(err)
+	h.process = c.Network.Start(h.IP)
+	processRegistry.Store(h.dir(), h.process)
+	config := server.Config{
+		ID: h.ID, Cluster: c.name, Dir: h.dir(), Peers: h.peers(), Join: h.Join,
+		Listen: h.PeerAddr(), APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
+		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.dir()}}},
+		Store:      server.Plugin{Options: map[string]string{"segment": segmentBytes}},
+		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
+	}
+	if c.script != "" {
+		config.Machine.Options = map[string]string{"script": c.script}
+	}
+	if c.options.Adjust != nil {
+		c.options.Adjust(&config)
+	}
+	if h.Node, err = server.Start(context.Background(), config); err != nil {
+		c.check(fmt.Errorf("start node %d: %w", h.ID, err))
+	}
+}
+
+// Stop stops the node in order.
+func (h *Host) Stop() {
+	h.cluster.t.Helper()
+	err := h.Close()
+	h.process.Kill()
+	if h.Node = nil; err != nil {
+		h.cluster.check(fmt.Errorf("node %d: %w", h.ID, err))
+	}
+}
+
+// Kill ends the node at once, if it runs. Its goroutines end later, without a network and on a
+// directory that no longer counts: the host continues with a copy.
+func (h *Host) Kill() {
+	n, dir := h.Node, h.dir()
+	if n == nil {
+		return
+	}
+	synctest.Wait()
+	select {
+	case <-n.Done():
+		h.cluster.t.Errorf("node %d has stopped by itself: %v", h.ID, n.Close())
+	default:
+	}
+	h.Node, h.disks = nil, h.disks+1
+	err := os.CopyFS(h.dir(), os.DirFS(dir))
+	h.process.Kill()
+	h.Resume()
+	h.cluster.dying.Go(func() { // ends with the node
+		_ = n.Close() // its errors are those of a process without a network
+		_ = os.RemoveAll(dir)
+	})
+	h.cluster.check(err)
+}
+
+// LoseDisk gives a node that does not run an empty data directory.
+func (h *Host) LoseDisk() { h.disks++ }
+
+// SetClock sets how far the time of day of the host is ahead.
+func (h *Host) SetClock(ahead time.Duration) { h.clock.ahead.Store(int64(ahead)) }
+
+// Hang blocks the event loop of the node from its next tick on, until Resume.
+func (h *Host) Hang() { h.clock.hang.Store(new(make(chan struct{}))) }
+
+// Resume ends Hang.
+func (h *Host) Resume() {
+	if hang := h.clock.hang.Swap(nil); hang != nil {
+		close(*hang)
+	}
+}
+
+// Group returns the status of the group at a node that runs.
+func (h *Host) Group() core.GroupStatus {
+	g, _ := h.Status().Group(core.DefaultGroup)
+	return g
+}
+
+// Restore gives the cluster a new name, and nodes that do not run the data of a backup, by tidelock
+// restore with further flags.
+func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) {
+	c.name += "+"
+	for _, id := range ids {
+		h := c.Host(id)
+		h.Peers, h.Join = ids, false
+		h.LoseDisk()
+		var peers []string
+		for _, p := range h.peers() {
+			peers = append(peers, fmt.Sprintf("%d=%s", p.ID, p.Addr))
+		}
+		var out strings.Builder
+		s := program.Streams{Out: &out, Err: &out}
+		if program.Run(context.Background(), s, restore.New(s), append([]string{
+			"restore", file, "--cluster", c.name, "--id", fmt.Sprint(id), "--data", h.dir(),
+			"--listen", h.PeerAddr(), "--peers", strings.Join(peers, ","),
+			"--store.wal.segment", segmentBytes,
+		}, flags...)) != exit.OK {
+			c.check(errors.New(out.String()))
+		}
+	}
+}

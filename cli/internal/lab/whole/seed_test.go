@@ -1,0 +1,55 @@
+package whole
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+)
+
+var (
+	first   = flag.Uint64("whole.first", 1, "the first seed")
+	seeds   = flag.Uint64("whole.seeds", 6, "the number of seeds")
+	verbose = flag.Bool("whole.log", false, "print the faults, and the logs of nodes and gateway")
+)
+
+func TestSeeds(t *testing.T) {
+	var log slog.Handler
+	if *verbose {
+		log = slog.NewTextHandler(os.Stdout, nil)
+	}
+	judged, injected := map[string]map[string]int{}, map[string]int{}
+	for seed := *first; seed < *first+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			result := RunSeed(t, seed, log)
+			add(injected, result.Faults)
+			for _, v := range result.Verdicts {
+				if judged[v.Rule] == nil {
+					judged[v.Rule] = map[string]int{}
+				}
+				if add(judged[v.Rule], v.Judged); v.Err() != nil {
+					t.Errorf("rule %s: %v", v.Rule, v.Err())
+				}
+			}
+			if t.Failed() || *verbose {
+				t.Logf("%sagain: make whole SEED=%d SEEDS=1", result.Story, seed)
+			}
+		})
+	}
+	fmt.Printf("%d seeds from %d on\nfaults: %s\n", *seeds, *first,
+		rules.Verdict{Judged: injected}.Summary())
+	for _, rule := range slices.Sorted(maps.Keys(judged)) {
+		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
+	}
+}
+
+func add(sums, counts map[string]int) {
+	for name, n := range counts {
+		sums[name] += n
+	}
+}
