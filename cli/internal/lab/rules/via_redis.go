@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // redisLink is a link by the protocol of Redis. A client library would repeat commands by itself,
@@ -63,6 +65,9 @@ func redisOutcome(err error) Outcome {
 
 // login connects and sends a token, as far as that is needed.
 func (l *redisLink) login(ctx context.Context, token string) (err error) {
+	if l.conn != nil && !l.isOpen() {
+		l.close()
+	}
 	if l.conn == nil {
 		conn, err := l.w.config.Dial(ctx, l.address)
 		if err != nil {
@@ -77,6 +82,13 @@ func (l *redisLink) login(ctx context.Context, token string) (err error) {
 		}
 	}
 	return err
+}
+
+// isOpen reports whether the server has kept an idle connection, as libraries check.
+func (l *redisLink) isOpen() bool {
+	_ = l.conn.SetReadDeadline(time.Now().Add(100 * time.Microsecond)) // or Peek fails
+	_, err := l.in.Peek(1)
+	return errors.Is(err, os.ErrDeadlineExceeded) && l.conn.SetReadDeadline(time.Time{}) == nil
 }
 
 // exchange sends a command and reads one reply.
