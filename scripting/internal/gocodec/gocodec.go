@@ -1,0 +1,162 @@
+// Package gocodec converts Go values with github.com/vmihailenco/msgpack/v5. The library encodes
+// and decodes; this package stands between its bytes and those of package value:
+//
+//	Go value -> inspect -> library -> normalize -> canonical value
+//	value    -> fit     -> library -> toUTC     -> Go value
+//
+// The state of a machine takes the same way without the limits of a value; see State.
+//
+// Read next: scripting/value/govalue for the rules as users see them.
+package gocodec
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	library "github.com/vmihailenco/msgpack/v5"
+
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// AppendArgument appends the canonical form of v as a script gets it. Tables cannot hold nil, so
+// fields that are nil are left out, and a nil in a map is an error.
+func AppendArgument(dst []byte, v any) ([]byte, error) { return appendValue(dst, v, true) }
+
+// AppendResult appends the canonical form of v, with every nil in its place.
+func AppendResult(dst []byte, v any) ([]byte, error) { return appendValue(dst, v, false) }
+
+func appendValue(dst []byte, v any, dropsNil bool) ([]byte, error) {
+	if v == nil {
+		return value.AppendNil(dst), nil
+	}
+	addressable := reflect.New(reflect.TypeOf(v)).Elem() // for encoders with a pointer receiver
+	addressable.Set(reflect.ValueOf(v))
+	if err := inspect(addressable, dropsNil, 0); err != nil {
+		return nil, err
+	}
+	return encode(dst, addressable, normalizer{dropsNil: dropsNil})
+}
+
+// encode appends what the library makes of v, after n has normalized it.
+func encode(dst []byte, v reflect.Value, n normalizer) ([]byte, error) {
+	var buf bytes.Buffer
+	if err := guarded(func() error { return library.NewEncoder(&buf).EncodeValue(v) }); err != nil {
+		return nil, err
+	}
+	return n.append(dst, buf.Bytes())
+}
+
+// DecodeResult decodes the value that fills src as a t. It skips fields that t lacks, and takes nil
+// for the zero value of any type.
+func DecodeResult(src []byte, t reflect.Type) (reflect.Value, error) {
+	return decodeValue(src, t, false)
+}
+
+// DecodeArgument is DecodeResult that refuses unknown fields, and nil for a type without nil. The
+// error depends only on src and t.
+func DecodeArgument(src []byte, t reflect.Type) (reflect.Value, error) {
+	return decodeValue(src, t, true)
+}
+
+func decodeValue(src []byte, t reflect.Type, isStrict bool) (reflect.Value, error) {
+	f := fitter{isStrict: isStrict}
+	fitted, err := f.run(src, t)
+	if err != nil {
+		return reflect.Value{}, err
+	}
+	v, err := decode(fitted, t)
+	if err != nil { // of a custom decoder: find its place
+		f.triesDecoders = true
+		if _, placed := f.run(src, t); placed != nil {
+			err = placed
+		}
+		return reflect.Value{}, err
+	}
+	if f.hasTime {
+		toUTC(v)
+	}
+	return v, nil
+}
+
+// decode has the library decode src, whose lengths and depth are checked, into a new t.
+func decode(src []byte, t reflect.Type) (reflect.Value, error) {
+	d := library.NewDecoder(bytes.NewReader(src))
+	d.SetMapDecoder(decodeTable)
+	v := reflect.New(t).Elem()
+	return v, guarded(func() error { return d.DecodeValue(v) })
+}
+
+// decodeTable decodes a map into an interface, with the types of value.ToAny.
+func decodeTable(d *library.Decoder) (any, error) {
+	pairs, err := d.DecodeUntypedMap()
+	named := make(map[string]any, len(pairs))
+	for k, v := range pairs {
+		name, ok := k.(string)
+		if !ok {
+			return pairs, err
+		}
+		named[name] = v
+	}
+	return named, err
+}
+
+// guarded calls the library, which panics for some types that it does not support.
+func guarded(call func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = refuse("msgpack: %v", p)
+		}
+	}()
+	if err = call(); err != nil {
+		return &placedError{err: err}
+	}
+	return nil
+}
+
+// maxSteps is the number of steps of a path that an error names.
+const maxSteps = 12
+
+// placedError is a value.ErrInvalid with the path to its place in a value.
+type placedError struct {
+	steps []string // such as .name or [2]; the innermost first
+	err   error
+}
+
+func refuse(format string, args ...any) error {
+	return &placedError{err: fmt.Errorf(format, args...)}
+}
+
+// within adds a step to the path of an error of this package.
+func within(step string, err error) error {
+	if e, ok := err.(*placedError); ok {
+		e.steps = append(e.steps, step)
+	}
+	return err
+}
+
+func (e *placedError) Error() string {
+	if len(e.steps) == 0 {
+		return e.err.Error()
+	}
+	steps := slices.Clone(e.steps)
+	if slices.Reverse(steps); len(steps) > maxSteps {
+		steps = append(steps[:maxSteps], "…")
+	}
+	return strings.TrimPrefix(strings.Join(steps, ""), ".") + ": " + e.err.Error()
+}
+
+func (e *placedError) Unwrap() []error { return []error{value.ErrInvalid, e.err} }
+
+// stepTo returns the step of a path for a key.
+func stepTo(key value.Token) string {
+	if key.Kind == value.String {
+		return fmt.Sprintf(".%.64s", key.Bytes)
+	}
+	return fmt.Sprintf("[%.0f]", key.Number)
+}
+
+// stepAt returns the step of a path for an index, counted from zero as in Go.
+func stepAt(i int) string { return fmt.Sprintf("[%d]", i) }

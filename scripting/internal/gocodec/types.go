@@ -1,0 +1,134 @@
+package gocodec
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	library "github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/tagparser/v2"
+)
+
+var (
+	timeType   = reflect.TypeFor[time.Time]()
+	anyType    = reflect.TypeFor[any]()
+	numberType = reflect.TypeFor[json.Number]()
+)
+
+// The interfaces by which a type encodes and decodes itself.
+var (
+	encoders = []reflect.Type{
+		reflect.TypeFor[library.CustomEncoder](), reflect.TypeFor[library.Marshaler](),
+		reflect.TypeFor[encoding.BinaryMarshaler](), reflect.TypeFor[encoding.TextMarshaler](),
+	}
+	decoders = []reflect.Type{
+		reflect.TypeFor[library.CustomDecoder](), reflect.TypeFor[library.Unmarshaler](),
+		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+	}
+)
+
+// layout is how the library treats a type. The library does not export that.
+type layout struct {
+	hasEncoder, hasDecoder bool // of its own; never for a pointer or an interface
+
+	fields  []field // of a struct, with those that are inlined, in the order of an array
+	byName  map[string]field
+	isArray bool // the struct has the option as_array
+}
+
+type field struct {
+	name       string
+	index      []int
+	typ        reflect.Type
+	omitsEmpty bool
+}
+
+// layoutsRegistry has the *layout of each reflect.Type that was asked for.
+var layoutsRegistry sync.Map
+
+func layoutOf(t reflect.Type) *layout {
+	if l, ok := layoutsRegistry.Load(t); ok {
+		return l.(*layout)
+	}
+	l, implements := &layout{byName: map[string]field{}}, reflect.PointerTo(t).Implements
+	l.hasEncoder = slices.ContainsFunc(encoders, implements)
+	l.hasDecoder = slices.ContainsFunc(decoders, implements)
+	if t.Kind() == reflect.Struct {
+		l.addFields(t)
+	}
+	layoutsRegistry.Store(t, l)
+	return l
+}
+
+// addFields follows getFields of the library.
+func (l *layout) addFields(t reflect.Type) {
+	omitsAll := false
+	for s := range t.Fields() {
+		tag := tagOf(s)
+		if s.Name == "_msgpack" {
+			l.isArray = tag.HasOption("as_array") || tag.HasOption("asArray")
+			omitsAll = tag.HasOption("omitempty")
+		}
+		if tag.Name == "-" || !s.IsExported() && !s.Anonymous {
+			continue
+		}
+		f := field{cmp.Or(tag.Name, s.Name), s.Index, s.Type, omitsAll || tag.HasOption("omitempty")}
+		if !s.Anonymous || tag.HasOption("noinline") || !l.inline(f, tag.HasOption("inline")) {
+			l.fields = append(l.fields, f)
+		}
+		l.byName[f.name] = f
+		if alias, ok := tag.Options["alias"]; ok {
+			l.byName[alias] = f
+		}
+	}
+}
+
+// inline adds the fields of an embedded struct, and reports whether it has. Unless it is forced to,
+// it does not if the struct has an encoding of its own, or a name that is taken.
+func (l *layout) inline(embedded field, isForced bool) bool {
+	t := embedded.typ
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	inner := layoutOf(t)
+	isTaken := func(f field) bool { return l.byName[f.name].typ != nil }
+	if t.Kind() != reflect.Struct ||
+		!isForced && (inner.hasEncoder || inner.hasDecoder || slices.ContainsFunc(inner.fields, isTaken)) {
+		return false
+	}
+	for _, f := range inner.fields {
+		if !isTaken(f) {
+			f.index = slices.Concat(embedded.index, f.index)
+			l.fields, l.byName[f.name] = append(l.fields, f), f
+		}
+	}
+	return true
+}
+
+func tagOf(f reflect.StructField) *tagparser.Tag { return tagparser.Parse(f.Tag.Get("msgpack")) }
+
+// HasNil reports whether nil is a value of t.
+func HasNil(t reflect.Type) bool {
+	k := t.Kind()
+	return k == reflect.Pointer || k == reflect.Interface || k == reflect.Slice || k == reflect.Map
+}
+
+// isBytes reports whether the library encodes t as a string of bytes.
+func isBytes(t reflect.Type) bool {
+	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) && t.Elem().Kind() == reflect.Uint8
+}
+
+// isScalar reports whether t is a boolean, a number or a string.
+func isScalar(t reflect.Type) bool {
+	return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String && t != numberType
+}
+
+func isInteger(t reflect.Type) bool { return t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64 }
+
+func isFloat(t reflect.Type) bool {
+	return t.Kind() == reflect.Float32 || t.Kind() == reflect.Float64
+}
