@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,13 +15,11 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
-
-// stallPause is the time before a watch that has stalled is continued.
-const stallPause = 100 * time.Millisecond
 
 // Options are the options of watch.
 type Options struct {
@@ -98,55 +95,71 @@ func run(ctx context.Context, o Options) error {
 		return o.Report(err, 0)
 	}
 	defer c.Close()
-	watching, cancel := context.WithCancelCause(ctx)
-	nodes := &cluster{options: o, client: c, ctx: watching, fail: cancel}
-	if err = nodes.greet(); err == nil {
-		err = follow(watching, o, nodes)
+	if err = greet(ctx, o, c); err == nil {
+		remote := api.NewRemote(nodes{c, o}, o.Target)
+		defer remote.Close()
+		err = remote.Run(ctx, func(ctx context.Context, s *api.Streams) error {
+			return follow(ctx, o, s)
+		})
 	}
-	if watching.Err() != nil {
-		err = context.Cause(watching)
-	}
-	cancel(nil)
-	nodes.running.Wait()
 	if errors.Is(err, errEnough) || ctx.Err() != nil {
 		return nil
 	}
 	return o.Report(err, 0)
 }
 
+// greet sends one query that lists nothing, so that a watch which cannot begin fails like other
+// commands do.
+func greet(ctx context.Context, o Options, c connect.Client) error {
+	data, err := scripting.EncodeCall(o.Query, o.Topic, 0, 0)
+	if err != nil {
+		return exit.Mark(err, exit.ErrUsage)
+	}
+	r := client.Request{Kind: core.RequestQuery, Level: core.Linearizable, Data: data}
+	if r.Target = o.Target; r.Target != "" {
+		r.Level = core.Stale // it may have what --from asks for, even without a leader
+	}
+	_, err = c.Do(ctx, r)
+	return err
+}
+
+// nodes is an api.RemoteClient.
+type nodes struct {
+	connect.Client
+	options Options
+}
+
+// Endpoints returns those of the flags, and those that the client has learned.
+func (n nodes) Endpoints() (addresses []string) {
+	if learner, ok := n.Client.(api.RemoteClient); ok {
+		return learner.Endpoints()
+	}
+	for _, e := range n.options.Endpoints {
+		addresses = append(addresses, e.Address)
+	}
+	return addresses
+}
+
 // follow prints events until there is an error. While no node can tell whether there are any, it
 // says so and tries again. With a target, there is no other node to try.
-func follow(ctx context.Context, o Options, nodes *cluster) error {
-	var service core.Service = nodes
-	if o.Target == "" {
-		nodes.running.Go(nodes.followMembers) // ends with ctx
-		relay := api.NewRelay(nodes, nodes.list)
-		defer relay.Close()
-		service = relay
-	}
-	streams := api.NewStreams(service)
-	defer streams.Close()
-	t := api.Topic{Keys: o.Query == reserved.Changes, From: o.From}
+func follow(ctx context.Context, o Options, streams *api.Streams) error {
+	p, t := printer{options: o}, api.Topic{Keys: o.Query == reserved.Changes, From: o.From}
 	t.Name, _ = o.Topic.(string)
-	for p := (printer{options: o}); ; {
-		err := streams.Watch(ctx, t, func(e api.Event) error {
+	return api.Resume(ctx, func() error {
+		return streams.Watch(ctx, t, func(e api.Event) error {
 			t.From = e.Next
 			return p.print(e)
 		})
-		switch {
-		case !errors.Is(err, api.ErrStalled):
-			return err
-		case o.Target != "":
+	}, func(err error) error {
+		if o.Target != "" {
 			return exit.Mark(err, client.ErrUnavailable)
-		case !p.isStalled:
+		}
+		if !p.isStalled {
 			p.isStalled = true
 			fmt.Fprintf(o.Err, "watch: %v; trying again\n", err)
 		}
-		select {
-		case <-time.After(stallPause):
-		case <-ctx.Done():
-		}
-	}
+		return nil
+	})
 }
 
 // printer prints a stream.
@@ -168,7 +181,7 @@ func (p *printer) print(e api.Event) error {
 		return connect.PrintJSON(p.options.Out,
 			map[string]any{"lost": map[string]any{"from": e.First, "to": e.Last}})
 	}
-	v, err := scripting.DecodeValue(e.Value)
+	v, err := govalue.Decode[any](e.Value)
 	if err != nil {
 		return fmt.Errorf("decode event: %w", err)
 	}

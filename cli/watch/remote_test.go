@@ -41,6 +41,9 @@ func TestWatchSaysThatItStalls(t *testing.T) {
 	}
 }
 
+// statusPause is the time between two requests of an api.Remote for the members.
+const statusPause = time.Second
+
 // learner is a client that finds a third node by a status, after which the other two are gone.
 type learner struct {
 	*replicas
