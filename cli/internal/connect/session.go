@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -172,7 +173,7 @@ func (s *Session) Ask(
 	if err != nil {
 		return nil, reply, err
 	}
-	value, err := scripting.DecodeValue(reply.Value)
+	value, err := govalue.Decode[any](reply.Value)
 	if err != nil {
 		return nil, reply, fmt.Errorf("decode reply of %s: %w", reply.Endpoint, err)
 	}
