@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"runtime/debug"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -73,33 +75,75 @@ func (m *machine) query(t *engine.Work) error {
 	return nil
 }
 
-// answer answers queries from a view of the state at an index.
+// answer answers queries from a view of the state at an index. A query that panics fails: its
+// client would otherwise repeat it at one node after the other, and end them all.
 func (m *machine) answer(
 	queries []core.Request, view core.View, leader core.NodeID, index core.Index,
 ) {
-	needsUser := m.sm.Access().Policy.Enabled // a query may have waited since it was off
-	answered := func(i int, r core.Result) {
-		if needsUser && queries[i].User == "" {
-			r = core.Result{Failure: access.Anonymous()}
-		}
-		reply := core.Reply{Result: r, Index: index, Leader: leader}
-		if r.Failure != nil && queries[i].IsAbandoned() { // which may be why it has failed
-			reply = core.Reply{Leader: leader, Err: context.DeadlineExceeded}
-		}
-		queries[i].Caller.Replied(queries[i].Token, reply)
-	}
-	if all, ok := view.(core.BatchView); ok {
-		all.QueryAll(queries, answered)
-	} else {
-		for i := range queries {
-			if q := &queries[i]; q.Data == nil && q.User == access.NodeUser {
-				answered(i, core.Result{}) // the node has only waited for the state
-				continue
-			}
-			answered(i, view.Query(queries[i].Data))
+	a := answering{queries: queries, leader: leader, index: index}
+	a.needsUser = m.sm.Access().Policy.Enabled // a query may have waited since it was off
+	for size := len(queries); a.done < len(queries); size = 1 {
+		// A batch may have panicked for any of its open queries, so each is then run by itself.
+		if p := a.run(view, size, m.handler.config.Log); p != nil && size == 1 && a.done == a.lo {
+			a.answered(0, core.Result{Failure: &core.Failure{
+				Code: "error", Message: fmt.Sprintf("the query has panicked: %v", p),
+			}})
 		}
 	}
 	m.handler.answered(queries)
+}
+
+// answering is a list of queries that are answered in order.
+type answering struct {
+	queries   []core.Request
+	leader    core.NodeID
+	index     core.Index
+	needsUser bool
+
+	lo, done   int  // the first query of run, and the first without an answer
+	isReplying bool // a panic is that of a caller, not of the machine
+}
+
+// run answers the next n queries. It logs and returns the value of a panic of the machine.
+func (a *answering) run(view core.View, n int, log *slog.Logger) (p any) {
+	defer func() {
+		if a.isReplying {
+			return
+		}
+		if p = recover(); p != nil && n == 1 {
+			log.Error("a query has panicked", "panic", p, "stack", string(debug.Stack()))
+		}
+	}()
+	a.lo = a.done
+	queries := a.queries[a.lo : a.lo+n]
+	if all, ok := view.(core.BatchView); ok {
+		all.QueryAll(queries, a.answered)
+		a.done = a.lo + n
+		return nil
+	}
+	for i := range queries {
+		if q := &queries[i]; q.Data == nil && q.User == access.NodeUser {
+			a.answered(i, core.Result{}) // the node has only waited for the state
+		} else {
+			a.answered(i, view.Query(q.Data))
+		}
+	}
+	return nil
+}
+
+// answered replies to query i of run.
+func (a *answering) answered(i int, r core.Result) {
+	q := &a.queries[a.lo+i]
+	a.done, a.isReplying = a.lo+i+1, true
+	if a.needsUser && q.User == "" {
+		r = core.Result{Failure: access.Anonymous()}
+	}
+	reply := core.Reply{Result: r, Index: a.index, Leader: a.leader}
+	if r.Failure != nil && q.IsAbandoned() { // which may be why it has failed
+		reply = core.Reply{Leader: a.leader, Err: context.DeadlineExceeded}
+	}
+	q.Caller.Replied(q.Token, reply)
+	a.isReplying = false
 }
 
 // inTurn adapts a machine without views: its queries are answered between two calls of Apply.
