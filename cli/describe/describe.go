@@ -75,7 +75,9 @@ func Fetch(ctx context.Context, o connect.Options) (d core.Description, err erro
 	defer s.Close()
 	answer, reply, err := s.Ask(ctx, core.RequestQuery, api.DescribeQuery())
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownQuery {
-		return fromSource(ctx, s)
+		if d, sourceErr := fromSource(ctx, s); !errors.Is(sourceErr, errNoScript) {
+			return d, sourceErr
+		}
 	}
 	if err != nil {
 		return d, err
@@ -87,6 +89,9 @@ func Fetch(ctx context.Context, o connect.Options) (d core.Description, err erro
 	return d, nil
 }
 
+// errNoScript is returned by fromSource for a machine in Go.
+var errNoScript = errors.New("describe: the machine has no script")
+
 // fromSource describes the script of a node of the first released version, which cannot do so.
 func fromSource(ctx context.Context, s *connect.Session) (d core.Description, err error) {
 	query, err := scripting.EncodeScript()
@@ -94,11 +99,15 @@ func fromSource(ctx context.Context, s *connect.Session) (d core.Description, er
 		return d, err
 	}
 	answer, _, err := s.Ask(ctx, core.RequestQuery, query)
-	if err != nil {
+	if _, isRefused := errors.AsType[*core.Failure](err); err != nil && !isRefused ||
+		core.IsDenied(err) {
 		return d, err
 	}
 	fields, _ := answer.(map[string]any)
-	text, _ := fields["source"].(string)
+	text, ok := fields["source"].(string)
+	if !ok {
+		return d, errNoScript
+	}
 	m, err := scripting.New(scripting.Source{Name: "script", Text: []byte(text)}, scripting.Config{})
 	if err != nil {
 		return d, err

@@ -47,7 +47,11 @@ func PrintFunctions(w io.Writer, functions []core.Function) error {
 		if f.IsQuery {
 			kind = "query"
 		}
-		fmt.Fprintf(table, "%s %s, at %s:%d\n", kind, f.Signature(), f.File, f.Line)
+		place := ""
+		if f.File != "" {
+			place = fmt.Sprintf(", at %s:%d", f.File, f.Line)
+		}
+		fmt.Fprintf(table, "%s %s%s\n", kind, f.Signature(), place)
 		if f.Doc != "" {
 			fmt.Fprintln(table, f.Doc)
 		}

@@ -15,7 +15,8 @@ import (
 //	dispatcher           passes it on by its kind, to one of
 //	  requests.Logs        a page of the log
 //	  requests.Backups     a piece of a backup
-//	  timekeeper.Punctual  all others: holds queries back while rows are overdue; then node.Node
+//	  described            all others: answers @describe, if the machine does not; then
+//	  timekeeper.Punctual  holds queries back while rows are overdue; then node.Node
 type layers struct {
 	clients core.Service // for the APIs
 	program core.Service // for the program that runs the node, which needs no credentials
@@ -31,6 +32,9 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	d.machine, _ = p.made.(readier)
 	if m, ok := p.made.(timekeeper.Expiring); ok {
 		d.node = timekeeper.NewPunctual(n, core.DefaultGroup, m, p.clock())
+	}
+	if _, knowsReserved := p.made.(guard.Namer); !knowsReserved {
+		d.node = described{d.node, p.made}
 	}
 	l.logs = requests.NewLogs(d.Status, p.store, p.snapshots)
 	l.backups = requests.NewBackups(d, n.Freeze)
