@@ -165,10 +165,17 @@ func (m *machine) count() {
 	}
 }
 
+// costlyDigester is a machine whose digest may take too long to compute after each batch. While it
+// does, the status has none; those at checkpoints are compared all the same.
+type costlyDigester interface{ IsDigestCostly() bool }
+
 // publish reports the applied index to the engine, and updates the digest for the status.
 func (m *machine) publish() {
 	m.refreshName()
-	m.digest, m.stamp = m.sm.Digest(), m.time
+	m.digest, m.stamp = 0, m.time
+	if d, ok := m.sm.Inner().(costlyDigester); !ok || !d.IsDigestCostly() {
+		m.digest = m.sm.Digest()
+	}
 	m.sessions, m.commandKeys = m.sm.Len(), m.sm.Keys()
 	applied := engine.Applied{Group: m.group, Restores: m.restores, Index: m.at.Index}
 	m.handler.completed.Applied = append(m.handler.completed.Applied, applied)

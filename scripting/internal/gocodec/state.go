@@ -13,6 +13,7 @@ type State struct {
 	typ         reflect.Type
 	isRecursive bool // a value may refer to itself
 	hasTime     bool
+	hasPointer  bool
 }
 
 // NewState returns the State of a type. It refuses a type that would not be decoded as it was
@@ -44,6 +45,7 @@ func (s *State) check(t reflect.Type, open map[reflect.Type]bool) error {
 		}
 		return s.check(t.Elem(), open)
 	case k == reflect.Pointer, k == reflect.Slice, k == reflect.Array:
+		s.hasPointer = s.hasPointer || k == reflect.Pointer
 		return s.check(t.Elem(), open)
 	case k == reflect.Struct:
 		return s.checkFields(t, open)
@@ -94,6 +96,53 @@ func (s *State) Encode(v reflect.Value) ([]byte, error) {
 		}
 	}
 	return encode(nil, v, normalizer{isExact: true})
+}
+
+// CheckShared returns an error if a state that Encode accepts has two pointers to one value. Decode
+// makes two values of it.
+func (s *State) CheckShared(v reflect.Value) error {
+	if !s.hasPointer {
+		return nil
+	}
+	return pointers{}.add(v)
+}
+
+// pointers is a set of pointers. A struct and its first field differ by their type.
+type pointers map[pointer]bool
+
+type pointer struct {
+	address uintptr
+	typ     reflect.Type
+}
+
+// add adds the pointers in v, up to the first that was there before.
+func (seen pointers) add(v reflect.Value) error {
+	switch t := v.Type(); {
+	case isScalar(t) || t == timeType || layoutOf(t).hasEncoder:
+	case t.Kind() == reflect.Pointer:
+		if v.IsNil() || t.Elem().Size() == 0 {
+			return nil
+		}
+		p := pointer{v.Pointer(), t}
+		if seen[p] {
+			return refuse("two pointers to one %v", t.Elem())
+		}
+		seen[p] = true
+		return seen.add(v.Elem())
+	case t.Kind() == reflect.Struct:
+		for _, f := range layoutOf(t).fields {
+			if err := seen.add(v.FieldByIndex(f.index)); err != nil {
+				return within("."+f.name, err)
+			}
+		}
+	case !isScalar(t.Elem()):
+		for _, element := range v.Seq2() {
+			if err := seen.add(element); err != nil {
+				return within("[…]", err)
+			}
+		}
+	}
+	return nil
 }
 
 // Decode returns a new, addressable state from a result of Encode. A field that the type no longer

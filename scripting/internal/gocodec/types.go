@@ -96,8 +96,8 @@ func (l *layout) inline(embedded field, isForced bool) bool {
 	}
 	inner := layoutOf(t)
 	isTaken := func(f field) bool { return l.byName[f.name].typ != nil }
-	if t.Kind() != reflect.Struct ||
-		!isForced && (inner.hasEncoder || inner.hasDecoder || slices.ContainsFunc(inner.fields, isTaken)) {
+	isApart := inner.hasEncoder || inner.hasDecoder || slices.ContainsFunc(inner.fields, isTaken)
+	if t.Kind() != reflect.Struct || isApart && !isForced {
 		return false
 	}
 	for _, f := range inner.fields {

@@ -34,7 +34,9 @@ func Example() {
 // cents has a custom encoding, with pointer receivers.
 type cents struct{ n int }
 
-func (c *cents) EncodeMsgpack(e *msgpack.Encoder) error { return e.EncodeString(fmt.Sprint(c.n, "c")) }
+func (c *cents) EncodeMsgpack(e *msgpack.Encoder) error {
+	return e.EncodeString(fmt.Sprint(c.n, "c"))
+}
 
 func (c *cents) DecodeMsgpack(d *msgpack.Decoder) error {
 	text, err := d.DecodeString()

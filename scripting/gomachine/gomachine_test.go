@@ -1,0 +1,304 @@
+package gomachine_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"math"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/machinetest"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/gomachine"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
+)
+
+func Example() {
+	m, err := gomachine.New(gomachine.Spec{
+		Name: "sum", State: 0,
+		Commands: map[string]any{"add(n)": func(sum *int, n int) int { *sum += n; return *sum }},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	call, _ := scripting.EncodeCall("add", 5)
+	results, _ := m.Apply(nil, []core.Entry{{Data: call}, {Data: call}})
+	fmt.Println(govalue.Decode[int](results[1].Value))
+	// Output: 10 <nil>
+}
+
+func TestMain(m *testing.M) {
+	slog.SetDefault(slog.New(slog.DiscardHandler))
+	m.Run()
+}
+
+type account struct {
+	Balance int64     `msgpack:"balance"`
+	Opened  time.Time `msgpack:"opened"`
+	Tags    []string  `msgpack:"tags"`
+}
+
+type bank struct {
+	Accounts map[int]*account
+	Empty    map[string]bool
+	Self     *bank
+}
+
+var errOverdrawn = &core.Failure{Code: "overdrawn"}
+
+func (b *bank) add(ctx gomachine.Context, id int, amount int32) (*account, error) {
+	if b.Accounts[id] == nil {
+		b.Accounts[id] = &account{Opened: ctx.Time}
+	}
+	a := b.Accounts[id]
+	if a.Balance += int64(amount); a.Balance < 0 {
+		return nil, fmt.Errorf("%w: by %d", errOverdrawn, -a.Balance)
+	}
+	return a, nil
+}
+
+func open() (core.StateMachine, error) {
+	return gomachine.New(gomachine.Spec{
+		Name: "bank", State: bank{Accounts: map[int]*account{}, Empty: map[string]bool{}},
+		Commands: map[string]any{
+			"add(id, amount) pays in.": (*bank).add,
+			"close(id)":                func(b *bank, id int) { delete(b.Accounts, id) },
+			"put(id, account)":         func(b *bank, id int, a account) { b.Accounts[id] = &a },
+			"fill(n)": func(b *bank, n int) {
+				for i := range n {
+					b.Accounts[-i] = &account{Balance: math.MaxInt64, Opened: time.Unix(1, 1).UTC()}
+				}
+			},
+			"panic": func(b *bank) { clear(b.Accounts); panic(b) },
+			"huge":  func(b *bank) uint64 { clear(b.Accounts); return math.MaxUint64 },
+			"plain": func(b *bank) error { clear(b.Accounts); return errors.New("no") },
+			"knot":  func(b *bank) { b.Self = b },
+			"share": func(b *bank) { b.Accounts[1] = new(account); b.Accounts[2] = b.Accounts[1] },
+			"who":   func(_ *bank, ctx gomachine.Context) string { return fmt.Sprint(ctx) },
+		},
+		Queries: map[string]any{
+			"all":      func(b *bank) map[int]*account { return b.Accounts },
+			"get(id)":  func(b *bank, id int) int64 { return b.Accounts[id].Balance },
+			"show(id)": func(b *bank, id int) string { return fmt.Sprint(b.Accounts[id], b.Empty != nil) },
+		},
+	})
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func call(name string, args ...any) []byte { return must(scripting.EncodeCall(name, args...)) }
+
+func apply(m core.StateMachine, name string, args ...any) string {
+	return show(must(m.Apply(nil, []core.Entry{{Data: call(name, args...)}}))[0])
+}
+
+func show(r core.Result) string {
+	if r.Failure != nil {
+		return r.Failure.Error()
+	}
+	return fmt.Sprint(must(govalue.Decode[any](r.Value)))
+}
+
+func bytesOf(m core.StateMachine) []byte {
+	var b bytes.Buffer
+	must(must(m.Snapshot()).WriteTo(&b))
+	return b.Bytes()
+}
+
+func TestConformance(t *testing.T) {
+	s := machinetest.Subject{Open: open, Queries: [][]byte{call("all"), call("get", 3)}}
+	for i := range 40 {
+		s.Commands = append(s.Commands, call("add", i*7%20, 5-i%9), call("close", i%3*i))
+	}
+	s.Commands = append(s.Commands, call("panic"), call("huge"), call("plain"), call("add", "x"))
+	machinetest.Run(t, s)
+}
+
+// TestFailedCommandsChangeNothing runs with a state that is encoded after each command, and with
+// one that is not.
+func TestFailedCommandsChangeNothing(t *testing.T) {
+	for _, size := range []int{0, 500} {
+		m, twin := must(open()), must(open())
+		apply(m, "fill", size)
+		apply(twin, "fill", size)
+		for _, c := range []struct {
+			got  func() string
+			want string
+		}{
+			{func() string { return apply(m, "add", 2, -7) }, "overdrawn: by 7"},
+			{func() string { return apply(m, "plain") }, "error: no"},
+			{func() string { return apply(m, "panic") }, "error: the command panic has panicked; it was"},
+			{func() string { return apply(m, "huge") }, "error: the command huge has a result that cannot"},
+		} {
+			apply(m, "add", 1, 5)
+			apply(twin, "add", 1, 5)
+			if got := c.got(); !strings.HasPrefix(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		}
+		if isCostly := m.(interface{ IsDigestCostly() bool }).IsDigestCostly(); isCostly != (size > 0) {
+			t.Errorf("%d accounts: the digest is costly: %t", size, isCostly)
+		}
+		if !bytes.Equal(bytesOf(m), bytesOf(twin)) ||
+			m.(core.Digester).Digest() != twin.(core.Digester).Digest() {
+			t.Errorf("%d accounts: the state differs from one without failures", size)
+		}
+	}
+}
+
+func TestRestoreIsExact(t *testing.T) {
+	m, restored := must(open()), must(open())
+	apply(m, "fill", 1)
+	snapshot := bytesOf(m)
+	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
+		t.Fatal(err)
+	}
+	want := "&{9223372036854775807 1970-01-01 00:00:01.000000001 +0000 UTC []} true"
+	if got := show(restored.Query(call("show", 0))); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for _, s := range []gomachine.Spec{
+		{Name: "other", State: bank{}}, {Name: "bank", State: struct{ Empty map[string]bool }{}},
+	} {
+		if err := must(gomachine.New(s)).Restore(bytes.NewReader(snapshot)); err == nil {
+			t.Errorf("%+v has read the snapshot", s)
+		}
+	}
+}
+
+func TestSnapshotHasItsFormat(t *testing.T) {
+	m := must(gomachine.New(gomachine.Spec{Name: "m", State: map[string]int{"b": 2, "a": 1}}))
+	want := "tidelock go 1 m\n\x19\xf2\xa1\xaa\x96\x70\x88\x4f\x82\xa1a\x01\xa1b\x02"
+	if got := string(bytesOf(m)); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestStateThatRefersToItselfStopsTheMachine(t *testing.T) {
+	_, err := must(open()).Apply(nil, []core.Entry{{Data: call("knot")}})
+	if err == nil || !strings.Contains(err.Error(), "refers to itself") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestSharedPointersAreLoggedOnce(t *testing.T) {
+	var log bytes.Buffer
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	m := must(open())
+	if apply(m, "fill", 3); log.Len() > 0 {
+		t.Errorf("without shared pointers: got %s", &log)
+	}
+	apply(m, "share")
+	apply(m, "share")
+	if strings.Count(log.String(), "two pointers to one gomachine_test.account") != 1 {
+		t.Errorf("got %s", &log)
+	}
+}
+
+func TestRefusalsAreWords(t *testing.T) {
+	m := must(open())
+	for _, c := range [][2]string{
+		{apply(m, "add", 1), "bad_arguments: add: amount is missing"},
+		{apply(m, "add", 1, nil), "bad_arguments: add: amount: nil does not fit into int32"},
+		{apply(m, "add", 1, 1<<31), "bad_arguments: add: amount: 2147483648 does not fit into int32"},
+		{apply(m, "close", 1, 2), "bad_arguments: close(id: integer) takes 1 arguments, got 2"},
+		{apply(m, "put", 1, map[string]any{"x": 1}), `bad_arguments: put: account: ` +
+			`gomachine_test.account has no field "x"`},
+		{apply(m, "all"), `unknown_command: bank has no command "all"; it is a query`},
+		{apply(m, "@push"), "unknown_command: the machine bank is written in Go, and has no script"},
+		{show(m.Query(call("x"))), `unknown_query: bank has no query "x"; it has: all, get, show`},
+		{show(m.Query(call("get", 1))), "error: the query get has panicked: runtime error: " +
+			"invalid memory address or nil pointer dereference"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}
+
+func TestCommandsKnowTheirCallAndHaveActions(t *testing.T) {
+	m := must(open())
+	e := core.Entry{Position: core.Position{Index: 7}, Time: 1_002_999_999, Data: call("who")}
+	results := must(m.(core.UserApplier).ApplyAs(nil, []core.Entry{e}, []string{"ann"}))
+	if got, want := show(results[0]), "{1970-01-01 00:00:01.002 +0000 UTC 7 ann}"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	got, _ := m.(interface {
+		ActionOf([]byte, bool) (core.Action, string)
+	}).ActionOf(call("add"), false)
+	if want := (core.Action{Kind: access.Command, Name: "add"}); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDescriptionHasTheGoTypes(t *testing.T) {
+	d := must(open()).(core.Describer).Describe()
+	add, _ := d.Find("add", false)
+	put, _ := d.Find("put", false)
+	got := []string{add.Signature(), add.Doc, add.Result.Type, add.File, put.Annotation(1).Type}
+	if want := []string{
+		"add(id: integer, amount: integer)", "pays in.",
+		"{ balance: integer, opened: integer, tags: string[]? }?", "gomachine_test.go",
+		"{ balance: integer?, opened: integer?, tags: string[]? }",
+	}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNewNamesTheMistake(t *testing.T) {
+	type hidden struct{ n int }
+	type sparse struct {
+		M map[int]int `msgpack:",omitempty"`
+	}
+	query := func(signature string, f any) gomachine.Spec {
+		return gomachine.Spec{State: 0, Queries: map[string]any{signature: f}}
+	}
+	for want, s := range map[string]gomachine.Spec{
+		"it is nil":                     {},
+		"A.n: the field would be lost":  {State: struct{ A []hidden }{[]hidden{{n: 1}}}},
+		"would hold another type":       {State: map[string]any{}},
+		"M: with omitempty":             {State: sparse{}},
+		"a signature is":                query("a(b", func(*int) {}),
+		"want a function":               query("a", 1),
+		"must be *int":                  query("a", func(int) {}),
+		"names 0 parameters":            query("a", func(*int, int) {}),
+		"parameter b comes twice":       query("a(b, b)", func(*int, int, int) {}),
+		"a query has no Context":        query("a", func(*int, gomachine.Context) {}),
+		"a client cannot send a error":  query("a(b)", func(*int, error) {}),
+		"must return a result, an erro": query("a", func(*int) *core.Failure { return nil }),
+	} {
+		s.Name = "m"
+		if _, err := gomachine.New(s); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+// BenchmarkCommand applies one command at a time to a state of 10,000 accounts.
+func BenchmarkCommand(b *testing.B) {
+	for name, amount := range map[string]int{"succeeds": 1, "fails": -1} {
+		b.Run(name, func(b *testing.B) {
+			m, e := must(open()), []core.Entry{{Data: call("add", 1, amount)}}
+			apply(m, "fill", 10_000)
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if must(m.Apply(nil, e)); i%256 == 0 { // as at a checkpoint
+					m.(core.Digester).Digest()
+				}
+			}
+		})
+	}
+}

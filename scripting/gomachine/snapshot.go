@@ -1,0 +1,109 @@
+package gomachine
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// A snapshot is
+//
+//	"tidelock go 1 "   format
+//	name, "\n"         of the machine
+//	8 bytes            the digest of the state, big-endian
+//	the rest           the state in MessagePack; the pairs of maps and structs ascend by their bytes
+const format = "tidelock go 1 "
+
+// flush encodes the state, if it has changed.
+func (m *machine) flush() error {
+	if len(m.journal) == 0 {
+		return nil
+	}
+	if err := m.save(); err != nil {
+		return fmt.Errorf("encode state of machine %s: %w", m.description.Name, err)
+	}
+	return nil
+}
+
+func (m *machine) save() error {
+	saved, err := m.codec.Encode(m.state)
+	if err != nil {
+		return err
+	}
+	m.saved, m.digest, m.journal, m.journalBytes = saved, digestOf(saved), nil, 0
+	if m.hasWarned {
+		return nil
+	}
+	// It does no harm if the value never changes, so this is no reason to stop all nodes.
+	if err := m.codec.CheckShared(m.state); err != nil {
+		m.hasWarned = true
+		m.log.Error("the state shares a value, of which a failed command or a restart makes two; "+
+			"store it once, and its key elsewhere", "machine", m.description.Name, "err", err)
+	}
+	return nil
+}
+
+// digestOf is never zero, because zero is not compared.
+func digestOf(state []byte) uint64 {
+	sum := sha256.Sum256(state)
+	return binary.BigEndian.Uint64(sum[:]) | 1
+}
+
+// Digest implements core.Digester. If the state cannot be encoded, it logs why and is zero; Apply
+// fails for the same reason within maxJournal commands.
+func (m *machine) Digest() uint64 {
+	if err := m.flush(); err != nil {
+		m.log.Error("no digest", "err", err)
+		return 0
+	}
+	return m.digest
+}
+
+// IsDigestCostly reports whether Digest would encode the state. The node then calls it only where
+// digests are compared.
+func (m *machine) IsDigestCostly() bool { return len(m.journal) > 0 }
+
+func (m *machine) header() []byte { return []byte(format + m.description.Name + "\n") }
+
+// Snapshot implements core.StateMachine.
+func (m *machine) Snapshot() (core.Snapshot, error) {
+	if err := m.flush(); err != nil {
+		return nil, err
+	}
+	return snapshot{binary.BigEndian.AppendUint64(m.header(), m.digest), m.saved}, nil
+}
+
+type snapshot struct{ head, state []byte }
+
+func (s snapshot) WriteTo(w io.Writer) (int64, error) {
+	return io.Copy(w, io.MultiReader(bytes.NewReader(s.head), bytes.NewReader(s.state)))
+}
+
+func (snapshot) Release() {}
+
+// Restore implements core.StateMachine.
+func (m *machine) Restore(r io.Reader) error {
+	data, err := io.ReadAll(r)
+	if err != nil {
+		return fmt.Errorf("read snapshot: %w", err)
+	}
+	corrupt := func(err error) error {
+		return &core.CorruptError{Path: "state of machine " + m.description.Name, Offset: -1, Err: err}
+	}
+	rest, ok := bytes.CutPrefix(data, m.header())
+	if !ok {
+		return corrupt(fmt.Errorf("it begins with %.40q, want %q", data, m.header()))
+	}
+	if len(rest) < 8 || binary.BigEndian.Uint64(rest) != digestOf(rest[8:]) {
+		return corrupt(errors.New("it does not match its digest"))
+	}
+	if m.state, err = m.codec.Decode(rest[8:]); err != nil {
+		return fmt.Errorf("the state of machine %s does not fit its Go type: %w", m.description.Name, err)
+	}
+	return m.save() // the type may have gained fields
+}
