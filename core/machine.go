@@ -13,7 +13,8 @@ type StateMachine interface {
 	// error this replica stops. Entry.Data is read-only and may be kept.
 	Apply(dst []Result, entries []Entry) ([]Result, error)
 
-	// Query answers a read-only request from the present state.
+	// Query answers a read-only request from the present state. If it panics, the node answers with
+	// a Failure and goes on.
 	Query(request []byte) Result
 
 	// Snapshot returns the present state without waiting; later commands do not change it. Equal
@@ -110,3 +111,9 @@ type Failure struct {
 
 // Error makes a Failure an error that reads "code: message".
 func (f *Failure) Error() string { return f.Code + ": " + f.Message }
+
+// Is reports whether target is a *Failure with the same code, whatever its message.
+func (f *Failure) Is(target error) bool {
+	other, ok := target.(*Failure)
+	return ok && f != nil && other != nil && other.Code == f.Code
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -12,11 +13,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// Node is a running node. It implements core.Service for requests of all kinds. Its methods may be
-// called from several goroutines.
+// Node is a running node. It implements core.Service for requests of all kinds, and tidelock.Conn.
+// Its methods may be called from several goroutines.
 type Node struct {
 	service core.Service // nil until the node serves clients
 	addr    string
@@ -69,12 +72,14 @@ func (n *Node) Submit(requests []core.Request) { n.service.Submit(requests) }
 // Status implements core.Service.
 func (n *Node) Status() core.NodeStatus { return n.service.Status() }
 
-// Call calls a command of a Lua machine, and returns its result.
+// Call calls a command of the machine, and returns its result. Arguments may be structs and other
+// typed values. For a typed result, and for streams, pass the node to the functions of package
+// transport/tidelock.
 func (n *Node) Call(ctx context.Context, command string, args ...any) (any, error) {
 	return n.call(ctx, core.RequestCommand, command, args)
 }
 
-// Query calls a query of a Lua machine, and returns its result. It sees every command that was
+// Query calls a query of the machine, and returns its result. It sees every command that was
 // answered before.
 func (n *Node) Query(ctx context.Context, query string, args ...any) (any, error) {
 	return n.call(ctx, core.RequestQuery, query, args)
@@ -84,7 +89,12 @@ func (n *Node) call(
 	ctx context.Context, kind core.RequestKind, name string, args []any,
 ) (any, error) {
 	data, err := scripting.EncodeCall(name, args...)
-	if err != nil {
+	switch { // EncodeCall comes first, because it takes a json.Number, and drops nil from a map
+	case errors.Is(err, value.ErrInvalid) && kind == core.RequestQuery:
+		return tidelock.Query[any](ctx, n, name, args...)
+	case errors.Is(err, value.ErrInvalid):
+		return tidelock.Call[any](ctx, n, name, args...)
+	case err != nil:
 		return nil, err
 	}
 	reply, err := n.Do(ctx, core.Request{Kind: kind, Data: data})

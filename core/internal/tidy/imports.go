@@ -101,6 +101,8 @@ var arrows = []arrow{
 	{"plugins/clients", []string{"core!", "plugins!", "transport/api", "transport/secure"}, false},
 	{"plugins", []string{"core!", "persist/vfs!"}, false},
 	{"transport/client", []string{"core!", "core/access", "core/session", "transport"}, true},
+	{"transport/tidelock", []string{"core!", "transport/api!", "transport/client", "scripting/value"},
+		false},
 	{"transport/api/redisapi", []string{"core!", "core/session", "transport", "scripting/value"},
 		true},
 	{"transport/api", []string{"core!", "core/access",
@@ -110,6 +112,7 @@ var arrows = []arrow{
 	{"persist", []string{"core!"}, true},
 	{"scripting", []string{"core!", "core/access", "core/msgpack"}, true},
 	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
+	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},
 	{"examples", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 }
 

@@ -1,0 +1,33 @@
+package examples
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestGoPageShowsCodeThatRuns checks that each block of Go or Lua in docs/go.md is a part of a file
+// that tests run.
+func TestGoPageShowsCodeThatRuns(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	tested := words(read("orders/main.go") + read("orders/main_test.go") + read("orders/shop.lua") +
+		read("stock/main.go") + read("../transport/tidelock/example_test.go"))
+	blocks := regexp.MustCompile("(?s)```(?:go|lua)\n(.*?)```").
+		FindAllStringSubmatch(read("../docs/go.md"), -1)
+	for _, block := range blocks {
+		if !strings.Contains(tested, words(block[1])) {
+			t.Errorf("no test runs\n%s", block[1])
+		}
+	}
+	if len(blocks) < 5 {
+		t.Errorf("found only %d blocks", len(blocks))
+	}
+}

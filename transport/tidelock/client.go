@@ -1,0 +1,111 @@
+package tidelock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// Config has the endpoints, the timeouts, the credentials and the TLS settings of a Client.
+type Config = client.Config
+
+// Client is a connection to a cluster. It finds the leader and repeats requests, until the deadline
+// of their context or else for Config.Timeout. It may be used by several goroutines, and one is
+// enough for a program.
+type Client struct {
+	client *client.Client
+
+	mu     sync.Mutex
+	remote *sharedRemote // for new streams; nil: there is no stream
+}
+
+// sharedRemote serves several streams with one waiting query.
+type sharedRemote struct {
+	*api.Remote
+	users int // guarded by Client.mu
+}
+
+// Dial connects to a cluster, given the addresses for clients of some of its nodes, as in
+// "a:8101,b:8102". It waits until a node answers; ctx bounds only that.
+func Dial(ctx context.Context, endpoints string) (*Client, error) {
+	var c Config
+	for address := range strings.SplitSeq(endpoints, ",") {
+		if _, rest, hasID := strings.Cut(address, "="); hasID { // as in --endpoints of raft-client
+			address = rest
+		}
+		address = strings.TrimSpace(address)
+		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
+			return nil, fmt.Errorf("tidelock: an endpoint must be HOST:PORT, got %q", address)
+		}
+		c.Endpoints = append(c.Endpoints, address)
+	}
+	return DialConfig(ctx, c)
+}
+
+// DialConfig is Dial with a configuration. Wrong credentials are a *Failure with the code
+// unauthenticated.
+func DialConfig(ctx context.Context, config Config) (*Client, error) {
+	c, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := c.Do(ctx, client.Request{
+		Kind: core.RequestQuery, Level: core.Stale, Data: api.DescribeQuery(),
+	})
+	if f, ok := errors.AsType[*Failure](err); err != nil && (!ok || f.Code == "unauthenticated") {
+		return nil, errors.Join(err, c.Close())
+	}
+	_, _ = c.Status(ctx, reply.Endpoint) // names the other members, if the user may read it
+	return &Client{client: c}, nil
+}
+
+// Do implements Conn. It uses Group, Kind, Level, AtLeast, MaxStale, Data, Credentials and Trace of
+// the request. Errors are those of client.Client.Do.
+func (c *Client) Do(ctx context.Context, r core.Request) (core.Reply, error) {
+	reply, err := c.client.Do(ctx, client.Request{
+		Group: r.Group, Kind: r.Kind, Level: r.Level, AtLeast: r.AtLeast, Data: r.Data,
+		MaxStale: time.Duration(r.MaxStale), Credentials: r.Credentials, Trace: r.Trace,
+	})
+	result := core.Result{Value: reply.Value}
+	result.Failure, _ = errors.AsType[*Failure](err)
+	return core.Reply{Result: result, Index: reply.Index, Leader: reply.Leader}, err
+}
+
+// Close closes the connections. Commands under way fail with ErrUnknownOutcome; queries and streams
+// end with core.ErrClosed.
+func (c *Client) Close() error { return c.client.Close() }
+
+// stream implements streamer.
+func (c *Client) stream(ctx context.Context, read reader) error {
+	c.mu.Lock()
+	if c.remote == nil || c.remote.Err() != nil {
+		c.remote = &sharedRemote{Remote: api.NewRemote(c.client, "")}
+	}
+	r := c.remote
+	r.users++
+	c.mu.Unlock()
+	defer c.leave(r)
+	return r.Run(ctx, read)
+}
+
+// leave closes r after its last stream.
+func (c *Client) leave(r *sharedRemote) {
+	c.mu.Lock()
+	r.users--
+	isLast := r.users == 0
+	if isLast && c.remote == r {
+		c.remote = nil
+	}
+	c.mu.Unlock()
+	if isLast {
+		r.Close()
+	}
+}

@@ -1,0 +1,157 @@
+package tidelock_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	_ "github.com/tidelock-raft/tidelock/plugins/standard"
+	"github.com/tidelock-raft/tidelock/transport/tidelock"
+)
+
+type Order struct {
+	ID    int    `msgpack:"id,omitempty"`
+	Item  string `msgpack:"item"`
+	Count int    `msgpack:"count"`
+}
+
+// startShop starts a node with the machine shop, which has 100 of each item.
+func startShop() (ctx context.Context, node *server.Node, stop func()) {
+	dir, err := os.MkdirTemp("", "")
+	if err == nil {
+		node, err = server.Start(context.Background(), server.Config{
+			ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
+			Machine: server.Plugin{Options: map[string]string{"script": "../../examples/orders/shop.lua"}},
+		})
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	return context.Background(), node, func() { _, _ = node.Close(), os.RemoveAll(dir) }
+}
+
+func Example() {
+	ctx, node, stop := startShop()
+	defer stop()
+
+	c, err := tidelock.Dial(ctx, node.Addr())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Println(tidelock.Call[Order](ctx, c, "place", Order{Item: "tea", Count: 2}))
+	fmt.Println(tidelock.Query[int](ctx, c, "sold", "tea"))
+	// Output:
+	// {1 tea 2} <nil>
+	// 2 <nil>
+}
+
+func ExampleDialConfig() {
+	ctx, node, stop := startShop()
+	defer stop()
+	endpoints, token := []string{node.Addr()}, "ignored while access control is off"
+
+	c, err := tidelock.DialConfig(ctx, tidelock.Config{
+		Endpoints: endpoints, Credentials: &core.Credentials{Token: token},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Println(tidelock.Query[*int](ctx, c, "sold", "tea"))
+	// Output: <nil> <nil>
+}
+
+func ExampleCall() {
+	ctx, c, stop := startShop()
+	defer stop()
+
+	_, err := tidelock.Call[Order](ctx, c, "place", Order{Item: "tea", Count: 1000})
+	if f, ok := errors.AsType[*tidelock.Failure](err); ok {
+		fmt.Println(f.Code, "/", f.Message)
+	}
+	// Output: sold_out / not enough tea
+}
+
+// stale reads what a node holds, without a round to the majority.
+type stale struct{ *tidelock.Client }
+
+func (s stale) Do(ctx context.Context, r core.Request) (core.Reply, error) {
+	r.Level = core.Stale
+	return s.Client.Do(ctx, r)
+}
+
+func ExampleQuery_stale() {
+	ctx, node, stop := startShop()
+	defer stop()
+
+	c, err := tidelock.Dial(ctx, node.Addr())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Println(tidelock.Query[int](ctx, stale{c}, "sold", "tea"))
+	// Output: 0 <nil>
+}
+
+func ExampleWatch() {
+	ctx, c, stop := startShop()
+	defer stop()
+
+	events := tidelock.Watch[Order](ctx, c, "placed")
+	fmt.Println(tidelock.Call[Order](ctx, c, "place", Order{Item: "tea", Count: 2}))
+	for event, err := range events {
+		fmt.Println(event.Topic, event.Value, err)
+		break
+	}
+	// Output:
+	// {1 tea 2} <nil>
+	// placed {1 tea 2} <nil>
+}
+
+func ExampleWatchFrom() {
+	ctx, c, stop := startShop()
+	defer stop()
+	if _, err := tidelock.Call[any](ctx, c, "place", Order{Item: "tea", Count: 2}); err != nil {
+		log.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ship := func(o Order) { fmt.Println("shipping", o); cancel() }
+	log := log.New(os.Stdout, "", 0)
+
+	position := "1" // from the first entry of the log on
+	for event, err := range tidelock.WatchFrom[Order](ctx, c, "placed", position) {
+		if err != nil {
+			log.Print(err) // the loop ends by itself if the watch cannot go on
+			continue
+		}
+		ship(event.Value)
+		position = event.Next // store it, to continue here after a restart
+	}
+	// Output:
+	// shipping {1 tea 2}
+	// context canceled
+}
+
+func ExampleFollow() {
+	ctx, c, stop := startShop()
+	defer stop()
+
+	for sold, err := range tidelock.Follow[int](ctx, c, "sold", "tea") {
+		if fmt.Println(sold, err); sold >= 2 {
+			break
+		}
+		if _, err := tidelock.Call[any](ctx, c, "place", Order{Item: "tea", Count: 1}); err != nil {
+			log.Fatal(err)
+		}
+	}
+	// Output:
+	// 0 <nil>
+	// 1 <nil>
+	// 2 <nil>
+}
