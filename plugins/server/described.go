@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 
@@ -27,9 +26,10 @@ func (d described) Submit(requests []core.Request) {
 		if r.Kind != core.RequestQuery {
 			continue
 		}
-		if bytes.Equal(r.Data, api.DescribeQuery()) {
+		switch nameOf(r.Data) {
+		case reserved.Describe:
 			requests[i].Caller = mending{r.Caller, d.describe}
-		} else if name := nameOf(r.Data); name == reserved.Events || name == reserved.Changes {
+		case reserved.Events, reserved.Changes:
 			requests[i].Caller = mending{r.Caller, refuseEvents}
 		}
 	}

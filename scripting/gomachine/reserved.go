@@ -16,8 +16,9 @@ import (
 // lacks says what the reserved calls of a Lua machine are for.
 var lacks = map[string]string{
 	reserved.Events: "events", reserved.Changes: "keys to watch", batch.Name: "batches",
-	"@collections": "collections", "@rows": "collections", "@script": "script", "@push": "script",
-	"@install": "script", "@rehearse": "script", "@rollback": "script", "@upgrade": "script",
+	reserved.Collections: "collections", reserved.Rows: "collections",
+	reserved.Script: "script", reserved.Push: "script", reserved.Install: "script",
+	reserved.Rehearse: "script", reserved.Rollback: "script", reserved.Upgrade: "script",
 }
 
 // other answers a call of a name that no function has.
@@ -26,7 +27,7 @@ func (m *machine) other(name string, isQuery bool) core.Result {
 	if isQuery {
 		code = script.UnknownQuery
 	}
-	if name == "@describe" && isQuery {
+	if name == reserved.Describe && isQuery {
 		text, _ := json.Marshal(m.description) // has only strings and numbers
 		return core.Result{Value: value.AppendString(nil, text)}
 	}
