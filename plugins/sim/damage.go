@@ -56,12 +56,19 @@ func (w *World) canLose(h *Host) bool {
 // majority of the disks is left, and no other disk is empty, as two hosts with empty disks could
 // bootstrap the group again.
 func (w *World) canLoseDisk(h *Host) bool {
-	return !h.damaged && w.pendingChanges == 0 && !slices.ContainsFunc(w.Hosts, func(o *Host) bool {
+	if h.damaged || h.isSoleFounder() {
+		return false
+	}
+	return w.pendingChanges == 0 && !slices.ContainsFunc(w.Hosts, func(o *Host) bool {
 		return o != h && w.oracle.disk(o.ID).last() == core.Position{}
 	}) && isQuorum(w.memberships(), func(id core.NodeID) bool {
 		return id != h.ID && !w.Host(id).damaged
 	})
 }
+
+// isSoleFounder reports whether the host began the group alone. It knows no peers, so on an empty
+// disk it would begin another history.
+func (h *Host) isSoleFounder() bool { return len(h.bootstrap.Members) == 1 }
 
 func drawDamage(d *drawer, f *Fault) {
 	f.Node, f.Number = d.host(), d.rng.Uint64()
@@ -202,7 +209,7 @@ func wipe(h *Host, number uint64) bool {
 // last vote is left.
 func (h *Host) refillable(term core.Term) bool {
 	member, _ := h.w.oracle.membership.Find(h.ID)
-	if int(h.ID) > h.w.Options.Nodes || member.Role&core.Voter == 0 {
+	if int(h.ID) > h.w.Options.Nodes || member.Role&core.Voter == 0 || h.isSoleFounder() {
 		return false
 	}
 	return !slices.ContainsFunc(h.w.Hosts, func(o *Host) bool {

@@ -125,6 +125,7 @@ func (h *Host) open() error {
 	settings := h.w.Options.Engine
 	settings.Node, settings.Incarnation = h.ID, h.incarnation
 	settings.Raft.Seed = h.w.schedule.Uint64()
+	settings.Readiness, settings.Raft.API = true, h.api() // as in every server
 	if h.namesDisk {
 		settings.Disk, settings.History = h.diskID, h.history
 		settings.Raft.FeatureLevel = core.NewestFeatureLevel()
@@ -147,6 +148,9 @@ func (h *Host) open() error {
 	h.handler.Connect(h)
 	return nil
 }
+
+// api returns the address for clients that the node announces. It changes when the host moves.
+func (h *Host) api() string { return "api-" + string(h.addr) }
 
 // Kill ends the process. The disk keeps all writes, synced or not.
 func (h *Host) Kill() { h.stop(StopKill); h.Disk = h.Disk.Kill() }

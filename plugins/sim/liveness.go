@@ -46,6 +46,9 @@ func (w *World) healAndCheck() error {
 	if err := w.converge(all); err != nil {
 		return err
 	}
+	if err := w.becomeReady(all); err != nil {
+		return err
+	}
 	w.tell(func(o Observer) { o.Checkpoint() })
 	return w.Err()
 }
@@ -154,6 +157,25 @@ func (w *World) converge(hosts []*Host) error {
 			}
 		}
 		return true
+	})
+}
+
+// becomeReady waits until the members among the hosts report that they are ready, and until the
+// membership has their present addresses for clients, if its feature level allows that.
+func (w *World) becomeReady(hosts []*Host) error {
+	if err := w.Until(patience, "readiness of every healed member", func() bool {
+		return !slices.ContainsFunc(w.membersOf(hosts), func(h *Host) bool {
+			return !h.Up() || h.Status().Leader == 0 || h.Status().Unready != ""
+		})
+	}); err != nil {
+		return err
+	}
+	return w.Until(patience, "address for clients of every healed member", func() bool {
+		now := w.oracle.membership
+		return now.Level < core.FeatureLevel3 || !slices.ContainsFunc(hosts, func(h *Host) bool {
+			m, isMember := now.Find(h.ID)
+			return isMember && m.API != h.api()
+		})
 	})
 }
 

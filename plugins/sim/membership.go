@@ -23,6 +23,7 @@ func (w *World) addHost(addr core.Addr) *Host {
 	h.bootstrap = core.Membership{Retired: w.oracle.membership.Retired}
 	for _, m := range w.oracle.membership.Members {
 		m.Disk = 0 // --join names nodes, not their disks
+		m.API = "" // a node learns these from the log
 		h.bootstrap.Members = append(h.bootstrap.Members, m)
 	}
 	h.bootstrap.Members = append(h.bootstrap.Members,

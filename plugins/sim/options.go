@@ -19,7 +19,8 @@ type Options struct {
 	// Clients is the number of clients. Each has one operation at a time. Default 4.
 	Clients int
 	// Engine configures every node. Default: election timeouts of 0.2 to 0.4 s, heartbeats every 40
-	// ms, and frequent snapshots and checkpoints.
+	// ms, and frequent snapshots and checkpoints. Readiness and Raft.API are always set, as in a
+	// server.
 	Engine engine.Config
 	// SegmentBytes is the length of a segment of the log. Default 16 KiB.
 	SegmentBytes int64

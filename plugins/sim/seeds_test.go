@@ -40,6 +40,7 @@ var kept = []struct {
 	{2001349, "the simulator expected a leader to stay that received no messages"},
 	{500191, "a checker took a leader that committed and stepped down in one step for a follower"},
 	{70099, "a late reply about a replaced disk made a leader step down"},
+	{165, "the simulator let a sole founder begin the group again on an empty disk"},
 	{1223, "not recorded"}, {1000096, "not recorded"}, {1000430, "not recorded"},
 	{1000456, "not recorded"},
 }

@@ -3,6 +3,10 @@ package main
 // health breaks what a node says about backups, readiness and clocks.
 var health = []Mutant{
 	{
+		Name: "a probe of readiness that failed is never repeated", File: "core/engine/readiness.go",
+		Old: "if token == r.probe {",
+		New: "if token == r.probe && index != 0 {",
+	}, {
 		Name: "a backup by the program does not wait for acknowledged writes",
 		File: "plugins/server/backups.go",
 		Old:  "var at core.Index\n",

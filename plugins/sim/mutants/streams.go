@@ -42,5 +42,9 @@ var streams = []Mutant{
 		Old:  "} else if r.hasNewAPI() {",
 		New:  "} else if r.hasNewAPI() && false {",
 		Test: "TestMembershipHasTheAddressesForClients", Package: "plugins/server",
+	}, {
+		Name: "a follower does not announce its address for clients", File: "core/raft/apis.go",
+		Old: "self.member.API != r.config.API {",
+		New: "self.member.API == r.config.API {",
 	},
 }
