@@ -3,7 +3,6 @@ package access
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -141,14 +140,14 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 		return nil, refusal(CodeInvalid, "%v", err)
 	}
 	next := *p
-	next.Index, next.users = e.Index, maps.Clone(p.users)
+	next.Index = e.Index
 	if c.Op == Enable || c.Op == Disable {
 		next.Enabled = c.Op == Enable
 	} else if f := next.edit(c, e); f != nil {
 		return nil, f
 	}
 	switch {
-	case !next.Enabled || next.hasAdmin():
+	case !next.Enabled || next.admins > 0:
 		return &next, nil
 	case c.Op == Enable:
 		return nil, refusal(CodeNoAdmin,
@@ -159,7 +158,7 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 
 // edit carries out an operation on one user.
 func (p *Policy) edit(c *Change, e *core.Entry) *core.Failure {
-	old := p.users[c.User]
+	old := p.User(c.User)
 	if c.Op == RevokeToken {
 		if old = p.ownerOf(c.TokenID); old == nil {
 			return refusal(CodeNotFound, "there is no token %s", c.TokenID)
@@ -168,7 +167,7 @@ func (p *Policy) edit(c *Change, e *core.Entry) *core.Failure {
 	switch {
 	case c.Op == AddUser && old != nil:
 		return refusal(CodeExists, "user %s exists already", c.User)
-	case c.Op == AddUser && len(p.users) >= MaxUsers:
+	case c.Op == AddUser && p.count >= MaxUsers:
 		return refusal(CodeInvalid, "a cluster has at most %d users", MaxUsers)
 	case c.Op == AddUser:
 		old = &User{Name: c.User}
@@ -193,14 +192,7 @@ func (p *Policy) edit(c *Change, e *core.Entry) *core.Failure {
 }
 
 // ownerOf returns the only user who has a token with this ID, or nil.
-func (p *Policy) ownerOf(id string) *User {
-	for _, u := range p.users {
-		if slices.ContainsFunc(u.Tokens, func(t Token) bool { return t.ID() == id }) {
-			return u
-		}
-	}
-	return nil
-}
+func (p *Policy) ownerOf(id string) *User { return p.User(lookup(p.owners, id)) }
 
 func (c *Change) grant(u *User, _ *core.Entry) *core.Failure {
 	for _, g := range c.Grants {

@@ -2,7 +2,6 @@ package access
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,13 +26,16 @@ const (
 // IsBuiltIn reports whether a name is NodeUser or RecoveryUser.
 func IsBuiltIn(name string) bool { return name == NodeUser || name == RecoveryUser }
 
-// Policy has the users of a group. Neither it nor its users are modified: a change makes a copy.
-// The zero value is that of a group that has never had a user.
+// Policy has the users of a group. Neither it nor its users are modified: a change makes a copy,
+// which shares the other users. The zero value is that of a group that has never had a user.
 type Policy struct {
 	Enabled bool
 	Index   core.Index // of the entry that changed it last
-	users   map[string]*User
-	digest  uint64 // the XOR of the digests of the users
+	users   *trie[*User]
+	owners  *trie[string] // the names of users, by the IDs of their tokens
+	count   int           // of users
+	admins  int           // users whose role Admin has no limit
+	digest  uint64        // the XOR of the digests of the users
 }
 
 // User is a user. Its JSON form is part of the format of snapshots.
@@ -67,11 +69,11 @@ func (e QuotaError) Error() string { return string(e) }
 func (e QuotaError) Is(target error) bool { return target == ErrQuota || target == core.ErrBusy }
 
 // User returns a user, or nil.
-func (p *Policy) User(name string) *User { return p.users[name] }
+func (p *Policy) User(name string) *User { return lookup(p.users, name) }
 
 // Users returns all users, sorted by name.
 func (p *Policy) Users() []*User {
-	return slices.SortedFunc(maps.Values(p.users), func(a, b *User) int {
+	return slices.SortedFunc(p.users.values(), func(a, b *User) int {
 		return strings.Compare(a.Name, b.Name)
 	})
 }
@@ -81,33 +83,39 @@ func (p *Policy) Upholds(user string, checked core.Index) bool {
 	if !p.Enabled || IsBuiltIn(user) {
 		return true
 	}
-	u := p.users[user]
+	u := p.User(user)
 	return u != nil && u.Since <= checked && checked <= p.Index
 }
 
 // set replaces a user in a policy that is not shared yet; nil removes the user.
 func (p *Policy) set(name string, u *User) {
-	if old := p.users[name]; old != nil {
-		p.digest ^= digestOf(old)
-		delete(p.users, name)
-	}
-	if u == nil {
-		return
-	}
-	if p.users == nil {
-		p.users = map[string]*User{}
-	}
-	p.users[name] = u
-	p.digest ^= digestOf(u)
-}
-
-func (p *Policy) hasAdmin() bool {
-	for _, u := range p.users {
-		if slices.Contains(u.Grants, Grant{Role: Admin}) {
-			return true
+	before, after := p.tally(p.User(name), -1), p.tally(u, 1)
+	p.users = p.users.with(name, u)
+	for _, id := range before {
+		if !slices.Contains(after, id) {
+			p.owners = p.owners.with(id, "")
 		}
 	}
-	return false
+	for _, id := range after {
+		if !slices.Contains(before, id) {
+			p.owners = p.owners.with(id, name)
+		}
+	}
+}
+
+// tally adds a user, who may be nil, to the totals n times, and returns the IDs of the tokens.
+func (p *Policy) tally(u *User, n int) (ids []string) {
+	if u == nil {
+		return nil
+	}
+	p.count, p.digest = p.count+n, p.digest^digestOf(u)
+	if slices.Contains(u.Grants, Grant{Role: Admin}) {
+		p.admins += n
+	}
+	for _, t := range u.Tokens {
+		ids = append(ids, t.ID())
+	}
+	return ids
 }
 
 // IsName reports whether a user can have this name.

@@ -42,7 +42,7 @@ type TokenSummary struct {
 
 // Summaries describes all users, sorted by name.
 func (p *Policy) Summaries() []Summary {
-	all := make([]Summary, 0, len(p.users))
+	all := make([]Summary, 0, p.count)
 	for _, u := range p.Users() {
 		s := Summary{Name: u.Name, Grants: u.Grants, HasPassword: u.Password != nil, Quota: u.Quota}
 		for _, t := range u.Tokens {

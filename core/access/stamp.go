@@ -87,7 +87,7 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 	if !hasUser || !hasNote || len(user) > MaxName {
 		return Stamp{}, nil, false
 	}
-	if u := p.users[string(user)]; u != nil {
+	if u := lookup(p.users, user); u != nil {
 		s.User = u.Name
 	} else {
 		s.User = string(user)

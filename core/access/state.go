@@ -78,7 +78,7 @@ type head struct {
 func (s *State) Parts() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		p := s.Policy
-		more := yield(Encode(head{p.Enabled, p.Index, uint(len(p.users)), uint(len(s.Trail))}))
+		more := yield(Encode(head{p.Enabled, p.Index, uint(p.count), uint(len(s.Trail))}))
 		for _, u := range p.Users() {
 			more = more && yield(Encode(u))
 		}
