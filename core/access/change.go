@@ -36,6 +36,9 @@ type Change struct {
 	Quota    Quota     `json:"quota,omitzero"`
 	Token    *Token    `json:"token,omitempty"`
 	TokenID  string    `json:"token_id,omitempty"`
+	// Level is the feature level of the group from core.FeatureLevel3 on, and zero before. The node
+	// sets it, not the client.
+	Level core.FeatureLevel `json:"level,omitempty"`
 }
 
 // The codes of failures of a Change.
@@ -142,7 +145,9 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 	next := *p
 	next.Index = e.Index
 	if c.Op == Enable || c.Op == Disable {
-		next.Enabled = c.Op == Enable
+		if next.Enabled = c.Op == Enable; next.Enabled && !p.Enabled {
+			next.began = p.birth(c, e)
+		}
 	} else if f := next.edit(c, e); f != nil {
 		return nil, f
 	}
@@ -154,6 +159,15 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 			"there is no admin; raft-client user add NAME --role admin adds one")
 	}
 	return nil, refusal(CodeNoAdmin, "%s is the last admin, and access control is on", c.User)
+}
+
+// birth returns the index of a change for MayOwn, or zero if the group can have nodes that keep
+// none. One that has such an index has no such nodes, even while a restore has lowered its level.
+func (p *Policy) birth(c *Change, e *core.Entry) core.Index {
+	if c.Level < core.FeatureLevel3 && p.began == 0 {
+		return 0
+	}
+	return e.Index
 }
 
 // edit carries out an operation on one user.
@@ -170,7 +184,7 @@ func (p *Policy) edit(c *Change, e *core.Entry) *core.Failure {
 	case c.Op == AddUser && p.count >= MaxUsers:
 		return refusal(CodeInvalid, "a cluster has at most %d users", MaxUsers)
 	case c.Op == AddUser:
-		old = &User{Name: c.User}
+		old = &User{Name: c.User, Added: p.birth(c, e)}
 	case old == nil:
 		return refusal(CodeNotFound, "there is no user %s", c.User)
 	case c.Op == CreateToken && p.ownerOf(c.Token.ID()) != nil:

@@ -31,6 +31,7 @@ func IsBuiltIn(name string) bool { return name == NodeUser || name == RecoveryUs
 type Policy struct {
 	Enabled bool
 	Index   core.Index // of the entry that changed it last
+	began   core.Index // the entry that last turned it on; zero before core.FeatureLevel3
 	users   *trie[*User]
 	owners  *trie[string] // the names of users, by the IDs of their tokens
 	count   int           // of users
@@ -47,6 +48,8 @@ type User struct {
 	Quota    Quota     `json:"quota,omitzero"`
 	// Since is the entry that added the user, or last took a right or a secret away.
 	Since core.Index `json:"since"`
+	// Added is the entry that added the user. It is zero if that was before core.FeatureLevel3.
+	Added core.Index `json:"added,omitempty"`
 }
 
 // Quota limits what a user takes of each node. Zero means no limit.
@@ -85,6 +88,17 @@ func (p *Policy) Upholds(user string, checked core.Index) bool {
 	}
 	u := p.User(user)
 	return u != nil && u.Since <= checked && checked <= p.Index
+}
+
+// MayOwn reports whether a session or a key that an entry has created can belong to the user who
+// has a name now. It cannot if the entry precedes the user, or the last time that access control
+// was turned on: somebody else may have created it. The empty name is that of everybody.
+func (p *Policy) MayOwn(user string, created core.Index) bool {
+	if user == "" {
+		return true
+	}
+	u := p.User(user)
+	return created > p.began && (u == nil || created > u.Added)
 }
 
 // set replaces a user in a policy that is not shared yet; nil removes the user.

@@ -62,7 +62,8 @@ func (s *State) Digest() uint64 {
 	if s.Policy.Enabled {
 		head++
 	}
-	return head*0x9e3779b97f4a7c15 ^ s.Policy.digest ^ s.digest
+	began := uint64(s.Policy.began) * 0xd6e8feb86659fd93
+	return head*0x9e3779b97f4a7c15 ^ began ^ s.Policy.digest ^ s.digest
 }
 
 // head is the first part of an encoded State.
@@ -71,14 +72,15 @@ type head struct {
 	Index   core.Index `json:"index"`
 	Users   uint       `json:"users"`
 	Records uint       `json:"records"`
+	Began   core.Index `json:"began,omitempty"`
 }
 
-// Parts encodes the state as documents of JSON: {"enabled","index","users","records"}, so many of
-// User, ascending by name, and so many of Record.
+// Parts encodes the state as documents of JSON: {"enabled","index","users","records","began"}, so
+// many of User, ascending by name, and so many of Record. "began" is left out if it is zero.
 func (s *State) Parts() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		p := s.Policy
-		more := yield(Encode(head{p.Enabled, p.Index, uint(p.count), uint(len(s.Trail))}))
+		more := yield(Encode(head{p.Enabled, p.Index, uint(p.count), uint(len(s.Trail)), p.began}))
 		for _, u := range p.Users() {
 			more = more && yield(Encode(u))
 		}
@@ -98,7 +100,7 @@ func ReadState(next func() []byte) (*State, error) {
 		return nil, fmt.Errorf("%d users and %d audit records, at most %d and %d", h.Users, h.Records,
 			MaxUsers, MaxRecords)
 	}
-	p, last := &Policy{Enabled: h.Enabled, Index: h.Index}, ""
+	p, last := &Policy{Enabled: h.Enabled, Index: h.Index, began: h.Began}, ""
 	for i := range h.Users {
 		u := new(User)
 		err := decode(next(), u)

@@ -18,7 +18,7 @@
 // of kind core.EntrySession have a Header before the command.
 //
 // Machine also keeps the state of core/access. While access control is on, an access.Stamp precedes
-// the header or the command, and sessions and keys belong to its user.
+// the header or the command, and sessions and keys belong to its user; see access.Policy.MayOwn.
 //
 // Start with Machine.Apply, then read table.go, keys.go and users.go.
 package session

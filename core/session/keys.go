@@ -35,7 +35,8 @@ const (
 // keyTable holds the keys of the last hour.
 //
 // Invariants:
-//  1. queue has the keys in the order of their first use, and byName has the same keys.
+//  1. queue has the keys in the order of their first use, and byName has the newest of each
+//     name. A name comes again if its user may not own the earlier key.
 //  2. bytes is the sum of the sizes of all keys, digest the XOR of their digests.
 //  3. older is the part of bytes of the keys whose index is in an earlier block than that of the
 //     newest key. A block has evictEvery indexes.
@@ -82,6 +83,12 @@ func (m *Machine) applyKeyed(
 	}
 	t, name, sum := &m.keys, h.Key, hashOf(command)
 	k, isNewBlock := t.byName[name], !t.inNewestBlock(e.Index)
+	if k != nil && !m.mayOwn(user, k.index) {
+		if err := m.flush(dst); err != nil { // setResult needs it in byName
+			return dst, err
+		}
+		k = nil
+	}
 	if k != nil && k.command != sum {
 		return append(dst, failure(CodeKeyReused,
 			"the key was used for another command, or for other arguments")), nil
@@ -152,7 +159,9 @@ func (t *keyTable) expire(now int64) {
 		}
 		t.bytes -= k.size()
 		t.digest ^= k.digest
-		delete(t.byName, k.name)
+		if t.byName[k.name] == k {
+			delete(t.byName, k.name)
+		}
 	}
 	if n == 0 {
 		return

@@ -139,7 +139,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 	}
 	s := m.table.byID[h.Session]
 	switch {
-	case s == nil || !m.table.claim(s, user):
+	case s == nil || !m.mayOwn(user, core.Index(s.id)) || !m.table.claim(s, user):
 		return append(dst, failure(CodeExpired, "no such session, or not any more")), nil
 	case h.Op == OpClose:
 		m.table.forget(s)

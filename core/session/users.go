@@ -96,8 +96,14 @@ func (m *Machine) applyStaged() ([]core.Result, error) {
 	return inner.ApplyAs(m.results[:0], m.staged, m.users)
 }
 
-// claim reports whether a user may use a session. A session belongs to the first user who does:
-// others could read its results, or use up its sequence numbers.
+// mayOwn reports whether the session or the key that an entry has created can be that of a user.
+func (m *Machine) mayOwn(user string, created core.Index) bool {
+	return m.Access().Policy.MayOwn(user, created)
+}
+
+// claim reports whether a session has the name of a user: others could read its results, or use up
+// its sequence numbers. A session without a name gets that of its first user. From
+// core.FeatureLevel3 on, mayOwn lets that be only the user who opens it.
 func (t *table) claim(s *session, user string) bool {
 	if user != "" && s.user == "" {
 		t.digest ^= s.digest()

@@ -22,7 +22,11 @@ func as(user string, checked core.Index, note string, e core.Entry) core.Entry {
 }
 
 func (w *writer) change(op access.Op, user string) core.Entry {
-	c := access.Change{Op: op, User: user, Grants: []access.Grant{{Role: access.Admin}}}
+	return w.changeAt(0, op, user)
+}
+
+func (w *writer) changeAt(level core.FeatureLevel, op access.Op, user string) core.Entry {
+	c := access.Change{Op: op, User: user, Grants: []access.Grant{{Role: access.Admin}}, Level: level}
 	s := access.Stamp{Content: access.OfChange, User: access.NodeUser, Note: string(op)}
 	return w.entry(core.EntrySession, append(s.Append(nil), access.Encode(c)...))
 }
@@ -60,8 +64,9 @@ func usersLog() (entries []core.Entry, results []string) {
 	return entries, results
 }
 
-func TestChangeOfAccessTakesEffectAtItsIndex(t *testing.T) {
-	entries, want := usersLog()
+// applyBothWays checks the results of a log, in one batch and with a restore after each entry.
+func applyBothWays(t *testing.T, entries []core.Entry, want []string) *Machine {
+	t.Helper()
 	together, stepped := Wrap(&tape{}), Wrap(&tape{})
 	if got := apply(t, together, entries...); !slices.Equal(got, want) {
 		t.Errorf("in one batch:\n got %v\nwant %v", got, want)
@@ -75,9 +80,63 @@ func TestChangeOfAccessTakesEffectAtItsIndex(t *testing.T) {
 	if !bytes.Equal(body(t, together), body(t, stepped)) || together.Digest() != stepped.Digest() {
 		t.Error("the state depends on batches or restores")
 	}
-	trail := stepped.Access().Trail
+	return stepped
+}
+
+func TestChangeOfAccessTakesEffectAtItsIndex(t *testing.T) {
+	entries, want := usersLog()
+	trail := applyBothWays(t, entries, want).Access().Trail
 	if r := trail[4]; len(trail) != 6 || r.Index != 20 || r.User != "ann" || r.Failure != "refused" {
 		t.Errorf("got the trail %v", trail)
+	}
+}
+
+// ownersLog returns a log in which a name is given again, with its results at level 3 and before.
+func ownersLog(level core.FeatureLevel) (entries []core.Entry, results []string) {
+	w, done := &writer{}, show(core.Result{})
+	add := func(e core.Entry, now, before string) {
+		if level < core.FeatureLevel3 {
+			now = before
+		}
+		entries, results = append(entries, e), append(results, now)
+	}
+	change := func(op access.Op, user string) { add(w.changeAt(level, op, user), done, done) }
+	change(access.AddUser, "root")
+	change(access.AddUser, "ann")
+	add(w.open(), "id3", "id3")
+	add(w.call(3, 1, 0, "a"), "1", "1")
+	add(w.keyed("early", "a"), "2", "2") // in the name of ann, by anybody
+	change(access.Enable, "")            // index 6
+	add(as("ann", 6, "", w.call(3, 1, 0, "a")), CodeExpired, "1")
+	add(as("ann", 6, "", w.open()), "id8", "id8")
+	add(as("ann", 6, "", w.call(8, 1, 0, "a")), "3", "3")
+	add(as("ann", 6, "", w.keyed("k", "a")), "4", "4")
+	change(access.SetPassword, "ann")
+	change(access.Enable, "") // index 12; it is on already
+	add(as("ann", 12, "", w.call(8, 1, 0, "a")), "3", "3")
+	add(as("ann", 12, "", w.keyed("k", "a")), "4", "4")
+	add(as("ann", 12, "", w.keyed("pending", "a")), "5", "5")
+	change(access.RemoveUser, "ann")
+	change(access.AddUser, "ann") // index 17
+	add(as("ann", 17, "", w.keyed("pending", "b")), "6", CodeKeyReused)
+	add(as("ann", 17, "", w.call(8, 1, 0, "a")), CodeExpired, "3")
+	add(as("ann", 17, "", w.in(Header{Op: OpClose, Session: 8}, "")), CodeExpired, done)
+	add(as("ann", 17, "", w.keyed("early", "a")), "7", "2")
+	add(as("ann", 17, "", w.keyed("k", "a")), "8", "4")
+	w.index = 11 + KeyTime/1e9 // the first k expires, the second does not
+	add(as("ann", 17, "", w.keyed("k", "a")), "8", "6")
+	return entries, results
+}
+
+func TestSessionsAndKeysBelongToAUserNotToAName(t *testing.T) {
+	entries, want := ownersLog(core.FeatureLevel3)
+	applyBothWays(t, entries, want)
+}
+
+func TestLogBeforeLevel3ReplaysAsReleased(t *testing.T) {
+	entries, want := ownersLog(0)
+	if got := applyBothWays(t, entries, want).Digest(); got != 0xd61be31f0517fac0 {
+		t.Errorf("got the digest %#x", got)
 	}
 }
 

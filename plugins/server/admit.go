@@ -66,12 +66,7 @@ func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *
 func (p *parts) admitUser(
 	level core.FeatureLevel, kind core.RequestKind, data []byte,
 ) (f *core.Failure) {
-	if level == core.FeatureLevel1 {
-		f = p.guard.AdmitBesideEarlier(kind, data)
-	} else {
-		f = p.guard.Admit(kind, data)
-	}
-	if f != nil {
+	if f = p.guard.AdmitAt(level, kind, data); f != nil {
 		return f
 	}
 	kind, data = p.guard.Unstamped(kind, data)

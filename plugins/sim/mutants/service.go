@@ -56,6 +56,16 @@ var service = []Mutant{
 		Old: "m.applyAs(dst, &e, stamp.User)",
 		New: `m.applyAs(dst, &e, "")`,
 	}, {
+		Name: "a new user gets the sessions and keys of a removed one", File: "core/access/policy.go",
+		Old:  "(u == nil || created > u.Added)",
+		New:  "(u == nil || created > 0)",
+		Test: "TestSessionsAndKeysBelongToAUserNotToAName", Package: "core/session",
+	}, {
+		Name: "a user gets a session from before access control", File: "core/access/policy.go",
+		Old:  "return created > p.began && ",
+		New:  "return created > 0 && ",
+		Test: "TestSessionsAndKeysBelongToAUserNotToAName", Package: "core/session",
+	}, {
 		Name: "a restored snapshot lacks the sessions", File: "core/session/snapshot.go",
 		Old: "\tm.table = t\n",
 		New: "\t_ = t\n",

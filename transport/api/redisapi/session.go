@@ -38,8 +38,16 @@ func (s *clientSession) query(data []byte) (core.Reply, error) {
 
 // command carries out a command. It does not keep data.
 func (s *clientSession) command(data []byte) (core.Reply, error) {
-	isNew := s.id == 0
-	if isNew {
+	reply, err := s.attempt(data)
+	if codeOf(err) == session.CodeExpired { // even a new one, if access control was just turned on
+		return s.attempt(data)
+	}
+	return reply, err
+}
+
+// attempt sends a command in the session, which it opens if there is none.
+func (s *clientSession) attempt(data []byte) (core.Reply, error) {
+	if s.id == 0 {
 		switch err := s.open(); {
 		case codeOf(err) == core.CodeForbidden: // the refusal of the command itself names it
 			return s.send(core.RequestCommand, bytes.Clone(data), api.Retry{})
@@ -59,11 +67,8 @@ func (s *clientSession) command(data []byte) (core.Reply, error) {
 	if code == session.CodeExpired {
 		s.id = 0
 	}
-	switch {
-	case wasUnknown && (reply.Index == 0 || code == "" || s.id == 0 || core.IsDenied(err)):
+	if wasUnknown && (reply.Index == 0 || code == "" || s.id == 0 || core.IsDenied(err)) {
 		return reply, core.ErrUnknownOutcome
-	case s.id == 0 && !isNew:
-		return s.command(data)
 	}
 	return reply, err
 }

@@ -97,6 +97,7 @@ func (b *batch) pass(c *call, in *intent) {
 	r.Caller, r.User, r.Credentials = c, c.user, nil
 	switch {
 	case in.access.Change != nil:
+		in.access.Change.Level = levelOfChanges(b.guard.group().FeatureLevel)
 		c.stamp(&r, access.OfChange, access.Encode(in.access.Change))
 	case r.Kind == core.RequestAccess:
 		b.guard.read(c, in.access)

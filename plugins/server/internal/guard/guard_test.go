@@ -177,6 +177,26 @@ func TestStampsNeedAnUpgrade(t *testing.T) {
 	})
 }
 
+func TestChangeHasTheFormOfTheLevel(t *testing.T) {
+	inWorld(t, func(w *world) {
+		for i, level := range []core.FeatureLevel{core.FeatureLevel2, core.FeatureLevel3} {
+			w.level = level
+			name := fmt.Sprint("user", i)
+			w.want(nil, changeOf(access.Change{Op: access.AddUser, User: name, Level: 9}), "ok")
+			if got := w.guard.policy().User(name).Added; (got != 0) != (level == core.FeatureLevel3) {
+				w.t.Errorf("level %d: the user was added at %d", level, got)
+			}
+			entry, other := w.log[len(w.log)-1].Data, core.FeatureLevel3-core.FeatureLevel(i)
+			if f := w.guard.AdmitAt(level, core.RequestStamped, entry); f != nil {
+				w.t.Errorf("level %d: got %v", level, f)
+			}
+			if f := w.guard.AdmitAt(other, core.RequestStamped, entry); f == nil {
+				w.t.Errorf("a leader at level %d admits a change of level %d", other, level)
+			}
+		}
+	})
+}
+
 func TestPatternsHoldForStreams(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.change(access.Change{Op: access.AddUser, User: "ann", Grants: []access.Grant{

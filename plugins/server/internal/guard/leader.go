@@ -1,6 +1,8 @@
 package guard
 
 import (
+	"encoding/json"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -41,6 +43,35 @@ func (g *Guard) AdmitBesideEarlier(kind core.RequestKind, data []byte) *core.Fai
 		return access.NotUpgraded()
 	}
 	return g.Admit(kind, data)
+}
+
+// AdmitAt is Admit or AdmitBesideEarlier, by the feature level of the group. It also refuses a
+// change of access that a node has made for another level; that node catches up and makes it again.
+func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
+	admit := g.Admit
+	if level == core.FeatureLevel1 {
+		admit = g.AdmitBesideEarlier
+	}
+	if f := admit(kind, data); f != nil || kind != core.RequestStamped {
+		return f
+	}
+	s, content, _ := g.config.State().Policy.DecodeStamp(data)
+	if s.Content != access.OfChange {
+		return nil
+	}
+	var c access.Change
+	if json.Unmarshal(content, &c) == nil && c.Level != levelOfChanges(level) {
+		return access.Outdated()
+	}
+	return nil
+}
+
+// levelOfChanges returns access.Change.Level for a group at a feature level.
+func levelOfChanges(level core.FeatureLevel) core.FeatureLevel {
+	if level < core.FeatureLevel3 {
+		return 0
+	}
+	return level
 }
 
 // Unstamped returns a request as the client has sent it. The kind is zero if it has no command.

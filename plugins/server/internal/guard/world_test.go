@@ -28,6 +28,7 @@ type world struct {
 	machine  *session.Machine
 	log      []core.Entry
 	applied  int
+	level    core.FeatureLevel
 	isCutOff bool           // there is no leader
 	parked   []core.Request // queries with AtLeast
 }
@@ -125,7 +126,7 @@ func (w *world) Status() core.NodeStatus {
 	defer w.mu.Unlock()
 	return core.NodeStatus{Groups: []core.GroupStatus{{
 		Group: core.DefaultGroup, Role: "leader", AppliedIndex: core.Index(w.applied),
-		LastIndex: core.Index(len(w.log)),
+		LastIndex: core.Index(len(w.log)), FeatureLevel: w.level,
 	}}}
 }
 
