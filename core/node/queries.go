@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // admit returns how many of the queries there is room for, and counts them as waiting.
@@ -135,7 +136,7 @@ func (a *answering) run(view core.View, n int, log *slog.Logger) (p any) {
 func (a *answering) answered(i int, r core.Result) {
 	q := &a.queries[a.lo+i]
 	a.done, a.isReplying = a.lo+i+1, true
-	if a.needsUser && q.User == "" {
+	if r = session.Escape(r); a.needsUser && q.User == "" {
 		r = core.Result{Failure: access.Anonymous()}
 	}
 	reply := core.Reply{Result: r, Index: a.index, Leader: a.leader}

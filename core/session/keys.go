@@ -99,7 +99,7 @@ func (m *Machine) applyKeyed(
 		}
 	}
 	if k != nil {
-		return append(dst, k.result), nil
+		return append(dst, escapeRecorded(k.result)), nil
 	}
 	settled := t.older
 	if isNewBlock {

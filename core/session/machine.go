@@ -39,6 +39,8 @@ type Machine struct {
 	users   []string     // of staged, up to the last that has one; empty beyond its length
 	results []core.Result
 	access  atomic.Pointer[access.State]
+
+	lastFailure *core.Failure // of the last command of the last flush, before Escape
 }
 
 // target is the destination of the result of a staged command.
@@ -82,7 +84,7 @@ func (m *Machine) Len() int { return len(m.table.byID) }
 // Apply implements core.StateMachine for entries of the kinds EntryCommand and EntrySession.
 func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
 	if onlyCommands(entries) && !m.Access().Policy.Enabled {
-		return m.inner.Apply(dst, entries)
+		return m.applyPlain(dst, entries)
 	}
 	var err error
 	for i := range entries {
@@ -99,6 +101,17 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		}
 	}
 	return dst, m.flush(dst)
+}
+
+// applyPlain applies commands that have neither a session nor a user.
+func (m *Machine) applyPlain(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	all, err := m.inner.Apply(dst, entries)
+	for i := len(dst); i < len(all); i++ {
+		if all[i].Failure != nil {
+			all[i] = Escape(all[i])
+		}
+	}
+	return all, err
 }
 
 func onlyCommands(entries []core.Entry) bool {
@@ -168,7 +181,7 @@ func (m *Machine) applyCommand(
 		}
 	}
 	if found {
-		return append(dst, s.replies[i].result), nil
+		return append(dst, escapeRecorded(s.replies[i].result)), nil
 	}
 	m.table.addPending(s, i, h.Sequence)
 	m.stage(e, command, user, target{index: len(dst), session: s, sequence: h.Sequence})
@@ -209,8 +222,9 @@ func (m *Machine) flush(dst []core.Result) error {
 			results[i] = limitResult(results[i])
 			m.keys.setResult(t.key, results[i])
 		}
-		dst[t.index] = results[i]
+		dst[t.index] = escapeRecorded(results[i])
 	}
+	m.lastFailure = results[len(results)-1].Failure
 	clear(results)
 	clear(m.staged)
 	clear(m.targets)
@@ -227,7 +241,7 @@ func limitResult(r core.Result) core.Result {
 	case f != nil:
 		r.Value = nil // a snapshot stores only one of the two
 	case len(r.Value) > MaxValueBytes:
-		return failure(CodeReply, fmt.Sprintf("carried out, but the reply has %d bytes, limit %d",
+		return failure(CodeReply, fmt.Sprintf(replyTooLarge+"%d bytes, limit %d",
 			len(r.Value), MaxValueBytes))
 	}
 	return r
@@ -238,7 +252,7 @@ func failure(code, message string) core.Result {
 }
 
 // Query implements core.StateMachine.
-func (m *Machine) Query(request []byte) core.Result { return m.inner.Query(request) }
+func (m *Machine) Query(request []byte) core.Result { return Escape(m.inner.Query(request)) }
 
 // Close implements core.StateMachine.
 func (m *Machine) Close() error { return m.inner.Close() }

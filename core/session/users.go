@@ -58,7 +58,7 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 	if err := m.flush(dst); err != nil {
 		return dst, err
 	}
-	m.record(policy, stamp, &e, dst[len(dst)-1].Failure)
+	m.record(policy, stamp, &e, m.lastFailure)
 	return dst, nil
 }
 

@@ -45,11 +45,11 @@ var service = []Mutant{
 		New: "\tm.time = meta.Time\n",
 	}, {
 		Name: "a session executes a repeated command again", File: "core/session/machine.go",
-		Old: "\tif found {\n\t\treturn append(dst, s.replies[i].result), nil\n\t}\n",
+		Old: "\tif found {\n\t\treturn append(dst, escapeRecorded(s.replies[i].result)), nil\n\t}\n",
 		New: "",
 	}, {
 		Name: "a key executes a repeated command again", File: "core/session/keys.go",
-		Old: "\tif k != nil {\n\t\treturn append(dst, k.result), nil\n\t}\n",
+		Old: "\tif k != nil {\n\t\treturn append(dst, escapeRecorded(k.result)), nil\n\t}\n",
 		New: "",
 	}, {
 		Name: "a command loses its user", File: "core/session/users.go",

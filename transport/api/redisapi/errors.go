@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -53,7 +54,14 @@ func isUnknownCall(err error) bool {
 // errorCodes has the codes of failures that are not just written in capitals.
 var errorCodes = map[string]string{
 	"error": "ERR", "limit": "ERR", "bad_arguments": "ERR", "unknown_command": "ERR",
-	"unknown_query": "ERR", "no_script": "LOADING", core.CodeForbidden: "NOPERM",
+	"unknown_query": "ERR", core.CodeForbidden: "NOPERM",
+}
+
+// ownCodes are the codes on which clients act: they repeat the command, log in again, or go to
+// another server. That of a failure gets the prefix MACHINE_ if it is among them.
+var ownCodes = []string{
+	"TRYAGAIN", "UNKNOWN", "LOADING", "NOAUTH", "WRONGPASS", "NOPERM", "NOPROTO", "EXECABORT",
+	"MOVED", "ASK", "REDIRECT", "CLUSTERDOWN", "MASTERDOWN", "READONLY",
 }
 
 // errorText returns the reply for an error. Clients repeat a command after TRYAGAIN, so that is
@@ -66,7 +74,11 @@ func errorText(err error) string {
 		if f.Code == core.CodeUnauthenticated {
 			return "NOAUTH Authentication required."
 		}
-		return cmp.Or(errorCodes[f.Code], strings.ToUpper(f.Code)) + " " + f.Message
+		code := strings.ToUpper(f.Code)
+		if slices.Contains(ownCodes, code) {
+			code = "MACHINE_" + code
+		}
+		return cmp.Or(errorCodes[f.Code], code) + " " + f.Message
 	}
 	switch carried := api.OutcomeOf(err).Carried; {
 	case carried == api.Perhaps:

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -25,7 +26,7 @@ func (c *conn) ok() error {
 func (c *conn) reply(f *function, result core.Result) {
 	switch {
 	case result.Failure != nil:
-		c.w.error(errorText(c.recheck(f, result.Failure)))
+		c.w.error(errorText(c.recheck(f, session.Escape(result).Failure))) // it may be from a batch
 	case string(result.Value) == encodedOK && !f.IsQuery && (!f.isRedis || f.Name == "put"):
 		c.w.status("OK")
 	case f.Name == "get" && string(result.Value) != encodedNil: // clients expect a string

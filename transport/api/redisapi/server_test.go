@@ -206,3 +206,13 @@ return { name = "typed", version = 1, commands = {
 			"*2 $1 1 :2 -ERR …usage: … *2 $1 c :3")
 	})
 }
+
+func TestCodeOfAScriptIsNotTakenForOneOfTheAPI(t *testing.T) {
+	src := scripting.Source{Name: "m.lua", Text: []byte(`return { name = "m", version = 1,
+		commands = { c = function(code) fail(code, "mine") end } }`)}
+	with(t, src, scripting.NewestLanguage, func(n *node) {
+		n.dial().say("c tryagain; c unknown; c unauthenticated; c session_expired; c no_script",
+			"-MACHINE_TRYAGAIN mine -MACHINE_UNKNOWN mine -MACHINE_UNAUTHENTICATED mine "+
+				"-MACHINE_SESSION_EXPIRED mine -NO_SCRIPT mine")
+	})
+}
