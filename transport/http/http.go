@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/browser"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
@@ -338,6 +339,9 @@ func (s *server) counted(do http.HandlerFunc) http.HandlerFunc {
 func (s *server) handshake(w http.ResponseWriter, r *http.Request) (*link.Conn, link.Answer, bool) {
 	conn := r.Context().Value(connKey{}).(*link.Conn)
 	h, err := parseIdentity(r.Header)
+	if browser.MayHaveSent(r) { // after DNS rebinding, a page can set the headers of a node
+		err = errors.New("this port is for nodes, not for browsers")
+	}
 	if err != nil {
 		w.Header().Set("Connection", "close")
 		fail(w, http.StatusBadRequest, err)

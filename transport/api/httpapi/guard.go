@@ -1,14 +1,17 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/internal/browser"
 )
 
 // privateNames are the ends of names that nobody can register, so that no stranger has a web page
@@ -21,7 +24,8 @@ var privateNames = []string{
 // to a node that the browser can reach.
 //
 //   - A page of another origin may not change anything, and not read answers, unless Config.Origins
-//     has its origin.
+//     has its origin. Browsers name the origin of a POST, but not always that of a GET: see
+//     isForeignWrite.
 //   - A page whose own name points to the node (DNS rebinding) has the same origin for the browser.
 //     So a request must have an address, a private name or one of Config.Hosts as its Host. Under
 //     TLS the browser has compared the name with the certificate instead.
@@ -51,10 +55,10 @@ func newGuard(c Config, address string) (*guard, error) {
 func (s *Server) protect(next http.Handler) http.Handler {
 	g := s.guard
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Cache-Control", "no-store") // or a cache would answer reads, and GET /del
+		w.Header().Set("Cache-Control", "no-store")         // or a cache would answer reads, and GET /del
+		w.Header().Set("X-Content-Type-Options", "nosniff") // no stored value is a script or a style
 		origin := r.Header.Get("Origin")
-		isAllowed := origin != "" && (slices.Contains(g.origins, origin) ||
-			slices.Contains(g.origins, "*"))
+		isAllowed := origin != "" && g.allows(origin)
 		if len(g.origins) > 0 {
 			w.Header().Set("Vary", "Origin")
 		}
@@ -95,15 +99,38 @@ func (g *guard) check(r *http.Request, isAllowed bool) error {
 		return problem(http.StatusForbidden, "host",
 			"%s is not a name of this node; --api.http.hosts adds it", r.Host)
 	}
-	if r.URL.Path == "/del" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
-		r = r.Clone(r.Context())
-		r.Method = http.MethodPost // it changes something
-	}
-	if err := g.crossOrigin.Check(r); err != nil && !isAllowed {
-		return problem(http.StatusForbidden, "origin",
-			"a page of another origin may not do this; --api.http.origins allows it")
+	if !isAllowed && (g.crossOrigin.Check(r) != nil || g.isForeignWrite(r)) {
+		return problem(http.StatusForbidden, "origin", "a page of another origin may not do this, "+
+			"nor a browser that does not name the page; --api.http.origins allows an origin")
 	}
 	return nil
+}
+
+// isForeignWrite reports whether a request is a GET or HEAD that writes to the log, from a browser
+// that does not show that it comes from a page of this node or of an allowed origin.
+func (g *guard) isForeignWrite(r *http.Request) bool {
+	isProbe := r.URL.Path == "/v1/cluster/health"
+	if r.Method != http.MethodGet && r.Method != http.MethodHead || r.URL.Path != "/del" && !isProbe {
+		return false
+	}
+	site, page := r.Header.Get("Sec-Fetch-Site"), cmp.Or(r.Header.Get("Origin"), r.Referer())
+	switch u, err := url.Parse(page); {
+	case site == "same-origin":
+		return false
+	case site == "none": // the user has entered this address, or one that redirects to it
+		return !isProbe
+	case page == "":
+		return browser.HasSent(r)
+	case err != nil:
+		return true
+	default:
+		return !g.allows(u.Scheme+"://"+u.Host) && (site != "" || u.Host != r.Host)
+	}
+}
+
+// allows reports whether pages of an origin may use the API.
+func (g *guard) allows(origin string) bool {
+	return slices.Contains(g.origins, origin) || slices.Contains(g.origins, "*")
 }
 
 // serves reports whether a Host header names this node, or an address.

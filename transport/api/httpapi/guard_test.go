@@ -17,6 +17,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/httpapi"
 )
 
+const firefox = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
+
 func TestPagesOfOtherOriginsNeedLeave(t *testing.T) {
 	m, err := scripting.New(scripting.Default(), scripting.Config{Readers: 1})
 	if err != nil {
@@ -35,6 +37,20 @@ func TestPagesOfOtherOriginsNeedLeave(t *testing.T) {
 		{"POST", "/set?key=a&value=1", nil, 200, ""},
 		{"POST", "/set?key=a&value=1", []string{"Origin: https://evil.example"}, 403, ""},
 		{"GET", "/del?key=a", []string{"Sec-Fetch-Site: cross-site"}, 403, ""},
+		{"HEAD", "/del?key=a", []string{"Sec-Fetch-Site: same-site"}, 403, ""},
+		{"GET", "/del?key=a", []string{"Sec-Fetch-Site: none"}, 403, ""},
+		{"GET", "/del?key=a", []string{"Origin: null"}, 403, ""},
+		{"GET", "/del?key=a", []string{"Referer: http://evil.example/"}, 403, ""},
+		{"GET", "/%64el?key=a", []string{firefox}, 403, ""},
+		{"HEAD", "/del?key=a", []string{"Accept-Language: en"}, 403, ""},
+		{"GET", "/v1/cluster/health", []string{firefox}, 403, ""},
+		{"GET", "/get?key=a", []string{firefox}, 200, ""},
+		{"GET", "/del?key=b", nil, 200, ""},
+		{"GET", "/del?key=b", []string{"Accept-Language: *", "Sec-Fetch-Mode: cors"}, 200, ""},
+		{"GET", "/del?key=b", []string{"User-Agent: Mozilla/5.0 (Linux) PowerShell/7.4"}, 200, ""},
+		{"GET", "/del?key=b", []string{firefox, "Sec-Fetch-Site: same-origin"}, 200, ""},
+		{"GET", "/del?key=b", []string{firefox, "Referer: " + url + "/ui"}, 200, ""},
+		{"GET", "/del?key=b", []string{firefox, "Referer: https://app.example/a"}, 200, ""},
 		{"GET", "/get?key=a", []string{"Origin: https://evil.example"}, 200, ""},
 		{"POST", "/set?key=a&value=1", []string{"Origin: https://app.example",
 			"Sec-Fetch-Site: cross-site"}, 200, "https://app.example"},

@@ -13,7 +13,7 @@ type route struct {
 	handle  func(x *exchange) error
 }
 
-// table returns all routes. The guard treats GET /del as a POST, since it changes something.
+// table returns all routes. A GET that writes to the log must be known to guard.isForeignWrite.
 func table() []route {
 	return []route{
 		{"POST /v1/commands/{name}", (*exchange).command},

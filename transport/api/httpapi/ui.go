@@ -40,7 +40,6 @@ func (x *exchange) page() error {
 	tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256(content))
 	header := x.w.Header()
 	header.Set("Content-Security-Policy", pagePolicy)
-	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Cache-Control", "no-cache") // an upgrade changes the files under the same names
 	header.Set("ETag", tag)
 	_ = x.control.SetWriteDeadline(time.Now().Add(2 * api.StallTime)) // as in send

@@ -62,6 +62,8 @@ func checkFirstLine(b []byte) error {
 	switch {
 	case len(line) > maxInlineBytes:
 		return protocolError(fmt.Sprintf("too big inline request, at most %d bytes", maxInlineBytes))
+	case b[0] != '*' && isOtherProtocol(line):
+		return protocolError("this is HTTP, TLS or another protocol, not that of Redis")
 	case b[0] == '$':
 		return protocolError("expected '*', got '$'")
 	case b[0] == '*' && len(line) > len("*9999\r"):
@@ -71,6 +73,17 @@ func checkFirstLine(b []byte) error {
 		}
 	}
 	return nil
+}
+
+// isOtherProtocol reports whether a line begins something that a web page can make a browser send,
+// and in which the page can place commands: a request of HTTP, whose method may be SET, or a binary
+// message of TLS or TURN.
+func isOtherProtocol(line []byte) bool {
+	if len(line) > 0 && line[0] < ' ' && line[0] != '\t' && line[0] != '\r' {
+		return true
+	}
+	_, target, _ := bytes.Cut(line, []byte(" "))
+	return bytes.HasPrefix(target, []byte("/")) && bytes.HasSuffix(target, []byte(" HTTP/1.1\r"))
 }
 
 func (in *input) parse() (isComplete bool, err error) {

@@ -169,7 +169,10 @@ func TestInputHasLimits(t *testing.T) {
 		} {
 			n.dial().say(input, "-ERR Protocol error: "+want+" EOF")
 		}
-		n.dial().say("POST / HTTP/1.1; Host: x; set web 1", "-ERR unknown … EOF")
+		for _, first := range []string{"POST / HTTP/1.1", "SET /web HTTP/1.1", "\x16\x03", "\x00\x03"} {
+			n.dial().say(first+"; set web 1", "-ERR Protocol error: this is HTTP… EOF")
+		}
+		n.dial().say("POST / HTTP/1.0; Host: x; set web 1", "-ERR unknown … EOF")
 		c := n.dial()
 		c.say(array("set", "k", strings.Repeat("x", 3<<20))+"dbsize", "-ERR the command has … :0")
 		c.say(array(strings.Fields("rpush l"+strings.Repeat(" x", 10000))...), ":10000")
