@@ -31,6 +31,9 @@ func (g *Gateway) DescribeFor(ctx context.Context) (core.Description, error) {
 			return last.Description, nil
 		}
 	}
+	if err := g.awaitPassword(ctx); err != nil {
+		return core.Description{}, err
+	}
 	next := &description{asked: time.Now()}
 	ctx, cancel := context.WithTimeout(ctx, api.DefaultTimeout)
 	defer cancel()

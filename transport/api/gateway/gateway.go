@@ -20,10 +20,11 @@ import (
 
 // Gateway is a core.Service, a core.Guard and an api.RemoteDescriber for one history of a cluster.
 type Gateway struct {
-	client  *client.Client
-	relay   *api.Relay // over routed
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	client    *client.Client
+	relay     *api.Relay // over routed
+	passwords *passwords
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
 
 	view        atomic.Pointer[view]
 	turn        atomic.Uint64 // counts the reads that are spread
@@ -41,13 +42,24 @@ func New(config client.Config) (*Gateway, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	g := &Gateway{client: c, cancel: cancel, restored: make(chan struct{})}
 	g.relay = api.NewRelay(routed{g}, func() []core.NodeID { return g.view.Load().ids })
+	g.passwords = newPasswords(ctx, c.Guard())
 	g.poll(ctx)
 	g.running.Go(func() { g.watch(ctx) }) // ends with Close
 	return g, nil
 }
 
 // Submit implements core.Service.
-func (g *Gateway) Submit(requests []core.Request) { g.relay.Submit(requests) }
+func (g *Gateway) Submit(requests []core.Request) {
+	from := 0
+	for i := range requests {
+		if g.hasPassword(requests[i].Credentials) {
+			g.relay.Submit(requests[from:i])
+			g.submitWithPassword(requests[i])
+			from = i + 1
+		}
+	}
+	g.relay.Submit(requests[from:])
+}
 
 // routed is a service that sends each request to one node.
 type routed struct{ *Gateway }
@@ -96,6 +108,9 @@ func (g *Gateway) Status() core.NodeStatus {
 
 // StatusFor implements core.Guard. It asks the node of Status, and the others if that fails.
 func (g *Gateway) StatusFor(ctx context.Context) (core.NodeStatus, error) {
+	if err := g.awaitPassword(ctx); err != nil {
+		return core.NodeStatus{}, err
+	}
 	from := core.CredentialsOf(ctx)
 	if from == nil {
 		from = new(core.Credentials) // or the request would be the gateway's own
@@ -110,6 +125,9 @@ func (g *Gateway) StatusFor(ctx context.Context) (core.NodeStatus, error) {
 
 // Authorize implements core.Guard.
 func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
+	if err := g.awaitPassword(ctx); err != nil {
+		return err
+	}
 	return g.client.Guard().Authorize(ctx, a)
 }
 

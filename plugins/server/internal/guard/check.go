@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
 // batch checks calls by one policy, and submits together those that are allowed.
@@ -51,7 +52,7 @@ func (b *batch) add(c *call) {
 		c.fail(&core.Failure{Code: access.CodeInvalid, Message: malformed.Error()})
 	case err == nil:
 		b.pass(c, &in)
-	case err == errHashing:
+	case err == login.ErrWaiting:
 	case core.IsDenied(err) && !c.isCurrent:
 		c.confirm()
 	default:
@@ -100,7 +101,7 @@ func (b *batch) pass(c *call, in *intent) {
 		in.access.Change.Level = levelOfChanges(b.guard.group().FeatureLevel)
 		c.stamp(&r, access.OfChange, access.Encode(in.access.Change))
 	case r.Kind == core.RequestAccess:
-		b.guard.read(c, in.access)
+		b.read(c, in.access)
 		return
 	case !b.policy.Enabled:
 		c.note = ""
@@ -195,10 +196,12 @@ func intentOfAccess(data []byte) (intent, error) {
 }
 
 // read answers a core.RequestAccess that changes nothing.
-func (g *Guard) read(c *call, r access.Request) {
+func (b *batch) read(c *call, r access.Request) {
+	g := b.guard
 	var value any
 	switch {
-	case c.retried > 0 && !c.policy.Enabled && g.group().AppliedIndex == 0:
+	case c.retried > 0 && !c.policy.Enabled && !b.isRecovery(c.request.Credentials) &&
+		(g.group().AppliedIndex == 0 || !c.isCurrent && g.mayBeEnabledInLog()):
 		c.tryAgain() // a new node does not know whether there are users
 		return
 	case r.Check != nil && (c.policy.Enabled || c.retried > 0):

@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
 // Config has the parts of the node. All are required.
@@ -48,7 +49,7 @@ type Guard struct {
 	config    Config
 	namer     Namer                         // may be nil
 	logged    atomic.Pointer[access.Policy] // of the log at the start; nil once that is applied
-	passwords passwords
+	passwords *login.Queue[*call]
 	quotas    quotas
 	retries   retries
 	buffers   sync.Pool // of *[]core.Request
@@ -64,6 +65,7 @@ type Guard struct {
 // changes of access hold before the node has applied them again.
 func New(c Config) (*Guard, error) {
 	g := &Guard{config: c}
+	g.passwords = g.newPasswords()
 	g.namer, _ = c.Machine.(Namer)
 	g.buffers.New = func() any { return new([]core.Request) }
 	g.unchecked.New = func() any { return &unchecked{guard: g} }
@@ -148,9 +150,10 @@ func (g *Guard) Status() core.NodeStatus {
 	return s
 }
 
-// Authorize implements core.Guard.
+// Authorize implements core.Guard. Profiles, messages and the configuration do not come from the
+// state, so a node without one has them too: it first finds out whether access control is on.
 func (g *Guard) Authorize(ctx context.Context, a core.Action) error {
-	if !g.policy().Enabled {
+	if !g.policy().Enabled && a != access.Operation("debug") {
 		return nil
 	}
 	reply := ask(ctx, g, core.Request{

@@ -253,6 +253,52 @@ func TestPasswordsAndTokens(t *testing.T) {
 	})
 }
 
+func TestThrottlingDoesNotTellWhichUsersExist(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.addUser("ann", access.Read)
+		w.enable()
+		guess := func(user string, password int, want string) {
+			w.want(&core.Credentials{User: user, Password: fmt.Sprint(password), Address: "a:1"}, read, want)
+		}
+		for _, user := range []string{"nobody", "ann"} {
+			for i := range guessBurst {
+				guess(user, i, "unauthenticated")
+			}
+			guess(user, guessBurst, "too many wrong passwords")
+		}
+		guess("root", 0, "unauthenticated")
+		guess("nobody-else", 0, "unauthenticated")
+	})
+}
+
+func TestNodeWithoutStateServesNoProfiles(t *testing.T) {
+	inWorld(t, func(w *world) {
+		want := func(from *core.Credentials, want string) {
+			w.t.Helper()
+			err := w.guard.Authorize(core.WithCredentials(w.t.Context(), from), access.Operation("debug"))
+			if !strings.HasPrefix(fmt.Sprint(err), want) {
+				w.t.Errorf("got %v, want %s", err, want)
+			}
+		}
+		w.isCutOff = true
+		want(nil, "<nil>") // its state says that access control is off
+		w.change(access.Change{Op: access.Enable})
+		want(nil, undecided) // its log does not
+		log := w.log
+		w.log = nil
+		w.restart()
+		want(nil, undecided)
+		path, err := nodedir.WriteRecoveryToken(vfs.OS(), w.dir, w.Wall())
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		token, _ := os.ReadFile(path)
+		want(&core.Credentials{Token: strings.TrimSpace(string(token))}, "<nil>")
+		w.log, w.isCutOff = log, false
+		want(nil, "unauthenticated")
+	})
+}
+
 func TestQuotas(t *testing.T) {
 	inWorld(t, func(w *world) {
 		ann, bob := w.addUser("ann", access.Read), w.addUser("bob", access.Read)

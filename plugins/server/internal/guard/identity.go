@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// authenticate returns the user whom the credentials of a call prove. After errHashing, the call
-// waits and is checked again.
+// authenticate returns the user whom the credentials of a call prove. After login.ErrWaiting, the
+// call waits and is checked again.
 func (b *batch) authenticate(c *call) (*access.User, error) {
 	switch from := c.request.Credentials; {
 	case from == nil:
@@ -23,7 +23,7 @@ func (b *batch) authenticate(c *call) (*access.User, error) {
 		return u, nil
 	case from.User != "":
 		u := b.policy.User(from.User)
-		return u, b.guard.checkPassword(c, u, b.now)
+		return u, b.guard.checkPassword(c, u)
 	case from.Certificate != "":
 		return b.userOfCertificate(from)
 	}

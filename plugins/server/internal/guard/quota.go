@@ -10,6 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
+// maxUsages bounds the usages, which outlast their users. Beyond it, all begin at zero again.
+const maxUsages = 2 * access.MaxUsers
+
 // quotas has the usage of the users who have a quota.
 type quotas struct {
 	mu     sync.Mutex
@@ -53,7 +56,10 @@ func (g *Guard) charge(c *call, user *access.User, now core.Instant, n int) erro
 	u := g.quotas.byUser[user.Name]
 	if u == nil {
 		u = &usage{connections: map[string]bool{}}
-		put(&g.quotas.byUser, user.Name, u)
+		if g.quotas.byUser == nil || len(g.quotas.byUser) >= maxUsages {
+			g.quotas.byUser = map[string]*usage{}
+		}
+		g.quotas.byUser[user.Name] = u
 	}
 	size, held := int64(len(c.request.Data)), u.bytes.Load()
 	switch {

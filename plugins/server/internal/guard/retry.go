@@ -34,12 +34,6 @@ func (b *backlog) add(c *call) bool {
 	return true
 }
 
-func (b *backlog) remove(calls []*call) {
-	for _, c := range calls {
-		b.calls, b.bytes = b.calls-1, b.bytes-len(c.request.Data)
-	}
-}
-
 // retries has the calls that wait for the node to catch up.
 type retries struct {
 	mu        sync.Mutex
