@@ -49,6 +49,7 @@ type Guard struct {
 	config    Config
 	namer     Namer                         // may be nil
 	logged    atomic.Pointer[access.Policy] // of the log at the start; nil once that is applied
+	wasReady  atomic.Bool                   // the node has been up to date since its start
 	passwords *login.Queue[*call]
 	quotas    quotas
 	retries   retries
@@ -83,6 +84,7 @@ func New(c Config) (*Guard, error) {
 // Start is called once the node has started.
 func (g *Guard) Start() {
 	g.spawn(g.awaitReplay)
+	g.spawn(g.awaitReady)
 	g.spawn(g.recordRecovery)
 }
 
@@ -153,7 +155,8 @@ func (g *Guard) Status() core.NodeStatus {
 // Authorize implements core.Guard. Profiles, messages and the configuration do not come from the
 // state, so a node without one has them too: it first finds out whether access control is on.
 func (g *Guard) Authorize(ctx context.Context, a core.Action) error {
-	if !g.policy().Enabled && a != access.Operation("debug") {
+	if wasReady := g.wasReady.Load(); !g.policy().Enabled &&
+		(wasReady || a != access.Operation("debug")) {
 		return nil
 	}
 	reply := ask(ctx, g, core.Request{

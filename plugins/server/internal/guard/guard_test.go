@@ -299,6 +299,17 @@ func TestNodeWithoutStateServesNoProfiles(t *testing.T) {
 	})
 }
 
+func TestNodeThatHangsServesProfiles(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.guard.Start()
+		pass(time.Second)
+		w.guard.config.Service = nil
+		if err := w.guard.Authorize(w.t.Context(), access.Operation("debug")); err != nil {
+			w.t.Error(err)
+		}
+	})
+}
+
 func TestQuotas(t *testing.T) {
 	inWorld(t, func(w *world) {
 		ann, bob := w.addUser("ann", access.Read), w.addUser("bob", access.Read)

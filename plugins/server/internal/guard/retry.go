@@ -137,6 +137,15 @@ func (g *Guard) awaitReplay() {
 	}
 }
 
+// awaitReady sets wasReady. From then on Authorize needs no status, which a node that hangs does
+// not give.
+func (g *Guard) awaitReady() {
+	for !g.wasReady.Load() && g.pause() {
+		s := g.group()
+		g.wasReady.Store(s.AppliedIndex > 0 && s.Leader != 0 && s.Unready == "")
+	}
+}
+
 // mayBeEnabledInLog reports whether entries or a snapshot that the node has stored and not applied
 // may turn access control on. It reads the disk.
 func (g *Guard) mayBeEnabledInLog() bool {

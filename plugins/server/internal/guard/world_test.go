@@ -125,7 +125,7 @@ func (w *world) Status() core.NodeStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return core.NodeStatus{Groups: []core.GroupStatus{{
-		Group: core.DefaultGroup, Role: "leader", AppliedIndex: core.Index(w.applied),
+		Group: core.DefaultGroup, Role: "leader", Leader: 1, AppliedIndex: core.Index(w.applied),
 		LastIndex: core.Index(len(w.log)), FeatureLevel: w.level,
 	}}}
 }
