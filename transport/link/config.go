@@ -21,6 +21,7 @@ type Config struct {
 	Listen  string       // host:port; port 0 lets the system choose
 	Limits  codec.Limits // of messages; the same at all nodes
 	TLS     secure.Files // none: no TLS, and node ids are trusted
+	TLSMode secure.Mode  // secure.Optional also connects to nodes without TLS; default: required
 	Version uint16       // of the protocol; default Version
 	Seed    uint64       // for the jitter of back-offs
 	Logger  *slog.Logger // default: none
@@ -67,7 +68,7 @@ func (c Config) Validate() error {
 		c.RetryMax) < 0:
 		return errors.New("a duration in Config is negative")
 	}
-	return nil
+	return secure.Peers{Files: c.TLS, Mode: c.TLSMode}.CheckMode()
 }
 
 func (c Config) orDefaults() Config {

@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// Conn is a connection, encrypted if TLS is configured.
+// Conn is a connection, encrypted if both sides have TLS.
 type Conn struct {
 	net.Conn       // for reading and writing; pass it instead of Conn to keep writev
 	t              *Transport
@@ -28,8 +27,8 @@ type Conn struct {
 
 var errHandshakeTimeout = errors.New("link: handshake took too long")
 
-// Dial connects to a node. With TLS, it verifies the certificate of the node before it returns.
-func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
+// dial connects to a node, with or without TLS.
+func (t *Transport) dial(ctx context.Context, to Target, encrypt bool) (*Conn, error) {
 	raw, err := t.config.Dial(ctx, string(to.Addr))
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
@@ -42,7 +41,7 @@ func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 	}
 	t.dialled[c] = struct{}{}
 	t.mu.Unlock()
-	if err = c.authenticate(ctx, to.Node); err != nil {
+	if err = c.authenticate(ctx, to.Node, encrypt); err != nil {
 		c.abort()
 		t.remove(c)
 		return nil, fmt.Errorf("handshake: %w", err)
@@ -50,15 +49,12 @@ func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 	return c, nil
 }
 
-// authenticate makes the TLS handshake of a dialled connection and verifies that the other side is
-// node to.
-func (c *Conn) authenticate(ctx context.Context, to core.NodeID) error {
-	if c.t.identity != nil {
-		encrypted := tls.Client(socket.Wrap(c.raw), c.t.identity.Client(to, c.t.protocol.ALPN...))
-		if err := encrypted.HandshakeContext(ctx); err != nil {
+// authenticate verifies that the other side of a dialled connection is node to.
+func (c *Conn) authenticate(ctx context.Context, to core.NodeID, encrypt bool) error {
+	if encrypt {
+		if err := c.encryptDialled(ctx, to); err != nil {
 			return err
 		}
-		c.Conn = encrypted
 	}
 	if c.t.config.Verify != nil {
 		return c.t.config.Verify(c.Conn, to)
@@ -130,13 +126,15 @@ func (c *Conn) isBoundTo(h Hello) bool {
 
 // verify checks that the connection's certificate names the node.
 func (c *Conn) verify(node core.NodeID) error {
+	conn := c.raw
 	if encrypted, ok := c.Conn.(*tls.Conn); ok {
 		if err := secure.Verify(encrypted.ConnectionState(), node); err != nil {
 			return err
 		}
+		conn = encrypted
 	}
 	if c.t.config.Verify != nil {
-		return c.t.config.Verify(c.Conn, node)
+		return c.t.config.Verify(conn, node)
 	}
 	return nil
 }
@@ -308,13 +306,11 @@ func (t *Transport) admit(raw net.Conn) *Conn {
 func (l *listener) handshake(c *Conn) {
 	t := l.t
 	if t.identity != nil {
-		encrypted := tls.Server(socket.Wrap(c.raw), t.identity.Server(t.protocol.ALPN...))
-		if err := encrypted.HandshakeContext(t.ctx); err != nil {
+		if err := c.encryptAccepted(); err != nil {
 			c.Ended(fmt.Errorf("handshake: %w", err))
 			_ = c.Close() // unused, so the error is irrelevant
 			return
 		}
-		c.Conn = encrypted
 	}
 	select {
 	case l.ready <- c:

@@ -14,6 +14,7 @@ type Options struct {
 	TLSCert string `option:"tls.cert" help:"file with this node's certificate, for node-ID"`
 	TLSKey  string `option:"tls.key" help:"file with its private key"`
 	TLSCA   string `option:"tls.ca" help:"file with the authorities that sign for nodes"`
+	TLSMode string `option:"tls.mode" help:"as --transport.tls.mode, for this transport"`
 
 	QueueMessages    int           `help:"messages for a peer, in each of two queues" default:"16384"`
 	QueueBytes       plugins.Bytes `help:"bytes for a peer, in each of two queues" default:"32MiB"`
@@ -25,8 +26,10 @@ type Options struct {
 	RetryMax         time.Duration `help:"longest pause between attempts to connect" default:"1s"`
 }
 
-func (o Options) files() secure.Files {
-	return secure.Files{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA}
+func (o Options) tls() secure.Peers {
+	return secure.Peers{
+		Files: secure.Files{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA}, Mode: secure.Mode(o.TLSMode),
+	}
 }
 
 // Validate checks that all limits are positive, because Config takes zero for the default, and
@@ -38,7 +41,7 @@ func (o Options) Validate() error {
 	if d := min(o.HandshakeTimeout, o.WriteTimeout, o.IdleTimeout, o.RetryMin, o.RetryMax); d <= 0 {
 		return fmt.Errorf("a duration is %v, want more than 0", d)
 	}
-	return o.files().Validate()
+	return o.tls().Validate()
 }
 
 // Plugin converts a transport's Open for plugins.RegisterTransport.
@@ -48,7 +51,7 @@ func Plugin(
 	return func(e plugins.Env, o Options) (core.Transport, error) {
 		return open(Config{
 			Node: e.Node, Cluster: e.Cluster, Listen: string(e.Listen), Seed: e.Seed, Logger: e.Log,
-			TLS: o.files(), Verifier: e.Verifier, APIAddr: e.Clients.APIAddr,
+			TLS: o.tls().Files, TLSMode: o.tls().Mode, Verifier: e.Verifier, APIAddr: e.Clients.APIAddr,
 			QueueMessages: o.QueueMessages, QueueBytes: int(o.QueueBytes), MaxInbound: o.MaxInbound,
 			HandshakeTimeout: o.HandshakeTimeout, WriteTimeout: o.WriteTimeout,
 			IdleTimeout: o.IdleTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,

@@ -30,6 +30,9 @@
 // that the certificate names. A connection counts against Config.MaxPending until its hello is
 // accepted, at most for Config.HandshakeTimeout, and against Config.MaxInbound until it is closed.
 //
+// The mode secure.Optional is for turning TLS on or off while nodes restart, and protects nothing.
+// The first bytes of an accepted connection decide whether it has TLS. A dialler tries TLS first.
+//
 // With Config.Verifier, nodes also exchange the ids of their history, disk and run
 // (core.PeerIdentity), and each may refuse the other because of them.
 package link

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/link"
@@ -93,8 +94,8 @@ func readAnswer(r io.Reader) (a link.Answer, identity bool, err error) {
 	}, buf[12]&flagIdentity != 0, nil
 }
 
-// readMagic fills buf. If the magic is wrong, it returns errMagic or errHTTP without waiting for
-// the rest.
+// readMagic fills buf. If the magic is wrong, it returns errMagic, errHTTP or errTLS without
+// waiting for the rest.
 func readMagic(r io.Reader, buf []byte) error {
 	if _, err := io.ReadFull(r, buf[:len(magic)]); err != nil {
 		return err
@@ -102,6 +103,8 @@ func readMagic(r io.Reader, buf []byte) error {
 	switch begin := string(buf[:len(magic)]); {
 	case isHTTP(begin):
 		return errHTTP
+	case strings.HasPrefix(begin, tlsHandshake):
+		return errTLS
 	case begin != magic:
 		return errMagic
 	}

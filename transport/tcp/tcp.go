@@ -3,6 +3,7 @@ package tcp
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -50,7 +51,7 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 		conn: conn, out: socket.Wrap(conn.Conn), config: t.Config(),
 		batch: codec.NewBatch(t.Config().Limits),
 	}
-	if t.Config().TLS.Enabled() {
+	if _, encrypted := conn.Conn.(*tls.Conn); encrypted {
 		s.buffer = bufio.NewWriterSize(conn.Conn, tlsBufferBytes)
 	}
 	return s, nil
@@ -149,6 +150,8 @@ func welcome(t *Transport, conn *link.Conn) (refused bool, err error) {
 	h, identity, err := readHello(conn)
 	if errors.Is(err, errHTTP) {
 		err = errors.Join(err, answerHTTP(t, conn))
+	} else if errors.Is(err, errTLS) {
+		err = errors.Join(err, answerStranger(conn, noTLS))
 	}
 	if err != nil {
 		return false, fmt.Errorf("handshake: %w", err)

@@ -51,6 +51,8 @@ func Run(t *testing.T, open Open) {
 		"ImpostorsAreRefused":                impostors,
 		"ServerOfAnotherNodeIsRefused":       wrongServer,
 		"NewCertificatesAreUsed":             reload,
+		"OptionalTLSReachesEveryMode":        optionalTLS,
+		"TLSIsNotGivenUp":                    noFallback,
 		"SilentStrangersAreBounded":          silentStrangers,
 		"DeafPeerIsGivenUp":                  unresponsivePeer,
 		"FrozenSenderIsGivenUp":              frozenSender,
