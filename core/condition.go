@@ -45,6 +45,14 @@ type PeerStatus struct {
 	API     string `json:"api,omitempty"`   // its address for clients, if known
 }
 
+// PeerPort describes where a transport of a node listens for peers.
+type PeerPort struct {
+	Transport string `json:"transport"`
+	Addr      Addr   `json:"addr"`
+	TLS       string `json:"tls"`               // off, optional or required
+	Exposed   bool   `json:"exposed,omitempty"` // other machines can connect
+}
+
 // CertificateStatus describes a file of certificates: the node's own, or those of its authorities.
 type CertificateStatus struct {
 	File  string `json:"file"`

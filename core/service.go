@@ -172,6 +172,9 @@ type NodeStatus struct {
 
 	Access bool `json:"access,omitempty"` // access control is on
 
+	PeerPorts []PeerPort `json:"peer_ports,omitempty"` // earlier versions report none
+	Insecure  bool       `json:"insecure,omitempty"`   // its operator wants no warnings of open ports
+
 	Clients *ClientsStatus `json:"clients,omitempty"` // in what a node tells its clients
 
 	History *History `json:"history,omitempty"` // of the cluster; absent until it is known

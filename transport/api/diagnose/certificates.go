@@ -8,7 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// wrongCertificate detects refused, expiring and missing certificates.
+// wrongCertificate detects refused and expiring certificates.
 func wrongCertificate(v *View) []Finding {
 	list := ownCertificates(v)
 	var left []brokenLink
@@ -106,15 +106,8 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 		}
 	}
 	for _, r := range about {
-		if r.reportsCertificates() && !r.hasCertificates() {
-			f.Text = fmt.Sprintf("node %d runs without TLS, and others with it", r.ID)
-			f.saw("node %d has no certificate", r.ID)
-			f.next("raft-node --id %d …: as it was started before, with the flags for tls.cert, tls.key "+
-				"and tls.ca as the others have them", r.ID)
-			continue
-		}
 		where := "the file of its flag for tls.cert"
-		if r.reportsCertificates() {
+		if r.reportsCertificates() && r.hasCertificates() {
 			where = r.peerCertificates()[0].File
 			f.saw("node %d has %s", r.ID, where)
 		}

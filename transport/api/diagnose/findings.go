@@ -38,8 +38,8 @@ const (
 
 // rules detect one problem each. The most severe come first.
 var rules = []func(*View) []Finding{
-	nobodyAnswers, otherEntries, noQuorum, wrongTransport, wrongCertificate, unresolvedName,
-	partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
+	nobodyAnswers, otherEntries, noQuorum, wrongTransport, tlsMismatch, wrongCertificate,
+	unresolvedName, partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	longCommands,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
@@ -47,7 +47,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded, lostKeys,
+	notUpgraded, lostKeys, openPeerPorts, optionalTLS,
 }
 
 // each returns a rule that checks some replicas one by one.

@@ -72,16 +72,15 @@ func (v *View) brokenLinks() (list []brokenLink) {
 	return list
 }
 
-// aboutCertificates reports whether the certificates are the reason: the transport's error is about
-// them, or only one of the nodes uses TLS with its peers.
+// aboutCertificates reports whether the certificates are the reason: both nodes have TLS, and the
+// transport's error is about them.
 func (o *brokenLink) aboutCertificates() bool {
 	for _, sign := range []string{"x509: ", "tls: ", "secure: certificate"} {
 		if strings.Contains(o.text, sign) {
-			return true
+			return !o.lacksTLS()
 		}
 	}
-	return o.from.reportsCertificates() && o.to.reportsCertificates() &&
-		o.from.hasCertificates() != o.to.hasCertificates()
+	return false
 }
 
 // reportsCertificates reports whether the status of the replica includes its certificates, if any.
@@ -125,7 +124,7 @@ func (o *brokenLink) refused() bool {
 func (v *View) explained(a, b *Replica) bool {
 	for _, o := range v.brokenLinks() {
 		if (o.to == a && (b == nil || o.from == b) || o.to == b && o.from == a) &&
-			(o.aboutCertificates() || o.name() != "" || b != nil && o.refused()) {
+			(o.lacksTLS() || o.aboutCertificates() || o.name() != "" || b != nil && o.refused()) {
 			return true
 		}
 	}

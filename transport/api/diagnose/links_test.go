@@ -52,7 +52,21 @@ func withCertificates(w []Node, ends time.Duration, ids ...core.NodeID) {
 	}
 }
 
+// listening makes nodes report a port for peers.
+func listening(w []Node, tls string, exposed bool, ids ...core.NodeID) {
+	for i := range w {
+		w[i].Status.Transport = "tcp"
+	}
+	for _, id := range ids {
+		s := w[id-1].Status
+		s.PeerPorts = []core.PeerPort{
+			{Transport: "tcp", Addr: core.Addr(fmt.Sprint("h:", id)), TLS: tls, Exposed: exposed},
+		}
+	}
+}
+
 const (
+	notTLS  = "handshake: no answer in TLS: tls: first record does not look like a TLS handshake"
 	foreign = "handshake: tls: failed to verify certificate: x509: certificate signed by unknown " +
 		"authority"
 	unknown = "dial: dial tcp: lookup kc on 127.0.0.1:53: no such host"
@@ -86,7 +100,38 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 			withCertificates(w, year, 1, 2)
 			cut(w, 1, 3, "handshake: connection reset by peer", "handshake: EOF")
 			cut(w, 2, 3, "", "handshake: EOF")
-		}, "wrong_certificate[3]", "node 3 runs without TLS"},
+		}, "tls_mismatch[3]", "there is no TLS on node 3, and the others require it"},
+		"the others have no TLS": {func(w []Node) {
+			withCertificates(w, year, 3)
+			cut(w, 1, 3, "handshake: EOF", notTLS)
+		}, "tls_mismatch[3]", "raft-node --id 3 --transport.tls.mode optional"},
+		"the others have no TLS, and no leader": {func(w []Node) {
+			electing(w)
+			withCertificates(w, year, 3)
+			cut(w, 1, 3, "handshake: EOF", notTLS)
+			cut(w, 2, 3, "handshake: EOF", notTLS)
+		}, "tls_mismatch[3]", "TLS is required by node 3, and the others have no TLS"},
+		"no TLS on one that does not answer": {func(w []Node) {
+			withCertificates(w, year, 1, 2)
+			silent(w, 3)
+			w[0].Status.Peers[1].Error = notTLS
+		}, "tls_mismatch[3]", "there is no TLS on node 3"},
+		"optional TLS is not the cause of a partition": {func(w []Node) {
+			withCertificates(w, year, 3)
+			listening(w, "optional", false, 3)
+			cut(w, 1, 3, "dial: i/o timeout", "dial: i/o timeout")
+		}, "partition[1 3] tls_optional[3]", "first give certificates to node 1, node 2"},
+		"foreign certificate in the mode optional": {func(w []Node) {
+			withCertificates(w, year, 1, 3)
+			listening(w, "optional", false, 1, 3)
+			cut(w, 1, 3, foreign, foreign)
+		}, "wrong_certificate[3] tls_optional[1 3]", "refuse each other's certificates"},
+		"open ports": {func(w []Node) {
+			listening(w, "off", true, 1, 2, 3)
+			w[1].Status.Insecure = true
+		}, "open_peer_port[1 3]", "node 3 accepts peers without a certificate at h:3"},
+		"ports of this machine": {func(w []Node) { listening(w, "off", false, 1, 2, 3) }, "", ""},
+		"ports with TLS":        {func(w []Node) { listening(w, "required", true, 1, 2, 3) }, "", ""},
 		"expired, and still connected": {func(w []Node) {
 			withCertificates(w, year, 1, 2, 3)
 			w[1].Status.Certificates[0].Error = "has expired at noon"

@@ -1,0 +1,138 @@
+package diagnose
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// tlsFlags are the flags that turn on TLS between nodes.
+const tlsFlags = "--transport.tls.cert FILE --transport.tls.key FILE --transport.tls.ca FILE"
+
+// tlsMode returns the mode of TLS of the replica for a transport, or "" if that is unknown.
+func (r *Replica) tlsMode(transport string) secure.Mode {
+	if !r.reportsCertificates() {
+		return ""
+	}
+	for _, port := range r.Node.Status.PeerPorts {
+		if port.Transport == transport {
+			return secure.Mode(port.TLS)
+		}
+	}
+	if r.hasCertificates() {
+		return secure.Required // earlier versions have no other mode
+	}
+	return secure.Off
+}
+
+// mismatch returns the two ends of a link if one requires TLS and the other has none.
+func (o *brokenLink) mismatch() (strict, plain *Replica) {
+	transport := o.from.Node.TransportTo(o.to.Member.Addr)
+	switch from, to := o.from.tlsMode(transport), o.to.tlsMode(transport); {
+	case from == secure.Off && to == secure.Required:
+		return o.to, o.from
+	case from == secure.Required && to == secure.Off,
+		to == "" && strings.Contains(o.text, "does not look like a TLS handshake"):
+		return o.from, o.to
+	}
+	return nil, nil
+}
+
+// lacksTLS reports whether the link is broken because one end has no TLS.
+func (o *brokenLink) lacksTLS() bool {
+	strict, _ := o.mismatch()
+	return strict != nil
+}
+
+// tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side
+// that differs from the leader, or else the smaller one.
+func tlsMismatch(v *View) []Finding {
+	links := slices.DeleteFunc(v.brokenLinks(), func(o brokenLink) bool { return !o.lacksTLS() })
+	if len(links) == 0 {
+		return nil
+	}
+	var strict, plain []*Replica
+	for _, r := range v.Replicas {
+		for _, o := range links {
+			if a, b := o.mismatch(); a == r && !slices.Contains(strict, r) {
+				strict = append(strict, r)
+			} else if b == r && !slices.Contains(plain, r) {
+				plain = append(plain, r)
+			}
+		}
+	}
+	var f Finding
+	if slices.Contains(plain, v.Leader) || v.Leader == nil && len(strict) < len(plain) {
+		f = finding(Error, "tls_mismatch", strict, "TLS is required by %s, and the others have no TLS",
+			names(strict))
+		for _, r := range strict {
+			f.next("raft-node --id %d --transport.tls.mode optional …: as it was started before, until "+
+				"all nodes have certificates", r.ID)
+		}
+	} else {
+		f = finding(Error, "tls_mismatch", plain, "there is no TLS on %s, and the others require it",
+			names(plain))
+		for _, r := range plain {
+			f.next("raft-node --id %d %s …: otherwise as it was started before", r.ID, tlsFlags)
+		}
+	}
+	f.saw("with TLS: %s; without: %s", names(strict), names(plain))
+	for _, o := range links {
+		if o.text != "" {
+			f.saw("node %d cannot send to node %d: %s", o.from.ID, o.to.ID, o.text)
+		}
+	}
+	return []Finding{f}
+}
+
+// openPeerPorts detects ports without TLS that other machines can reach.
+func openPeerPorts(v *View) []Finding {
+	about, seen := v.withPorts(secure.Off)
+	if len(about) == 0 {
+		return nil
+	}
+	f := finding(Warning, "open_peer_port", about, "the port for peers of %s has no TLS: anyone who "+
+		"reaches it can read and change all data, even with access control", names(about))
+	f.Evidence = seen
+	f.next("restart the nodes one by one with %s --transport.tls.mode optional, and then again "+
+		"without the mode; tidelock certs makes the files", tlsFlags)
+	f.next("or, if a firewall admits only the nodes: silence this with --insecure")
+	return []Finding{f}
+}
+
+// optionalTLS detects nodes that have certificates, and still accept peers without.
+func optionalTLS(v *View) []Finding {
+	about, seen := v.withPorts(secure.Optional)
+	if len(about) == 0 {
+		return nil
+	}
+	f := finding(Warning, "tls_optional", about, "TLS between nodes is optional on %s: anyone who "+
+		"reaches the port for peers can read and change all data", names(about))
+	f.Evidence = seen
+	lacking := slices.DeleteFunc(slices.Clone(v.answered()), (*Replica).hasCertificates)
+	if len(lacking) > 0 {
+		f.next("first give certificates to %s, in the mode optional", names(lacking))
+	}
+	f.next("when all nodes have certificates: restart them one by one without --transport.tls.mode")
+	return []Finding{f}
+}
+
+// withPorts returns the replicas that have a port in a mode, and a description of each port. It
+// omits nodes that run with --insecure, and ports without TLS that only their own machine reaches.
+func (v *View) withPorts(mode secure.Mode) (about []*Replica, seen []string) {
+	var f Finding
+	for _, r := range v.answered() {
+		for _, port := range r.Node.Status.PeerPorts {
+			if r.Node.Status.Insecure || port.TLS != string(mode) || mode == secure.Off && !port.Exposed {
+				continue
+			}
+			f.saw("node %d accepts peers without a certificate at %s, by %s", r.ID, port.Addr,
+				port.Transport)
+			if !slices.Contains(about, r) {
+				about = append(about, r)
+			}
+		}
+	}
+	return about, f.Evidence
+}
