@@ -41,6 +41,8 @@ var flagNames = map[server.Field]string{
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",
 	"SnapshotBytes": "snapshot-bytes", "Backup": "backup",
+	"PeerTLS.Cert": "transport.tls.cert", "PeerTLS.Key": "transport.tls.key",
+	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
 }
 
 func flagOf(f server.Field) string { return "--" + flagNames[f] }

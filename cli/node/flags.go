@@ -3,17 +3,20 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // flags are the flags of every node. Each has an environment variable: RAFT_ and its name.
@@ -77,7 +80,7 @@ func flags() []cli.Flag {
 		},
 		number("procs", 0, "one per processor; 1 if this host has more nodes than that",
 			"`NUMBER` of threads that run Go code"),
-	}, append(monitored.Flags(), tlsflags.Server()...)...)
+	}, slices.Concat(monitored.Flags(), tlsflags.Transport(), tlsflags.Server())...)
 }
 
 // text returns a flag of a string. shown describes a default that is no value.
@@ -162,6 +165,30 @@ func choice(c *cli.Context, kind plugins.Kind, name string) server.Plugin {
 		}
 	}
 	return chosen
+}
+
+// checkUnusedTLS returns an error if a transport that does not run has a certificate, and one that
+// runs has none: the flags would promise TLS that the node does not have.
+func checkUnusedTLS(c *cli.Context, config server.Config) error {
+	plain := slices.IndexFunc(config.Transports, func(p server.Plugin) bool {
+		return p.Options["tls.cert"] == "" && p.Options["tls.mode"] != string(secure.Off)
+	})
+	if plain < 0 || config.PeerTLS != (secure.Peers{}) {
+		return nil
+	}
+	for _, p := range plugins.List(plugins.Transport) {
+		runs := slices.ContainsFunc(config.Transports, func(t server.Plugin) bool {
+			return t.Name == p.Name
+		})
+		for _, option := range []string{"tls.cert", "tls.key", "tls.ca"} {
+			if name := flagName(p.Kind, p.Name, option); !runs && c.String(name) != "" {
+				return exit.Usagef("--%s is for transport %s only, and transport %s would run without "+
+					"TLS; use --transport.tls.cert, .key and .ca, which serve all transports, or give TLS "+
+					"up with --transport.tls.mode off", name, p.Name, config.Transports[plain].Name)
+			}
+		}
+	}
+	return nil
 }
 
 // warnOfBytes logs the strings of a script that are not UTF-8. Other errors of the script are

@@ -87,6 +87,10 @@ func (o Options) config(c *settings) (server.Config, error) {
 		Machine:    choice(c.Context, plugins.Machine, c.String("machine")),
 		APIs:       apis(c.Context),
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
+		PeerTLS: tlsflags.Peers(c.Context),
+	}
+	if err := checkUnusedTLS(c.Context, config); err != nil {
+		return config, err
 	}
 	if script := c.String("script"); script != "" {
 		config.Machine.Options["script"] = script

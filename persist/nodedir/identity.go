@@ -32,7 +32,20 @@ type Identity struct {
 
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
+
+	// PeerTLS says which transports had TLS at the last start; empty: none. Earlier versions ignore
+	// it, and drop it when they write the file.
+	PeerTLS Coverage `json:"peer_tls,omitzero"`
 }
+
+// Coverage says how many of the transports of a node have TLS.
+type Coverage string
+
+// The coverages other than none.
+const (
+	SomeTransports Coverage = "some"
+	AllTransports  Coverage = "all"
+)
 
 // NewIdentity returns the identity of a new data directory.
 func NewIdentity(node core.NodeID, cluster, store string) Identity {

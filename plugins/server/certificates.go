@@ -18,7 +18,7 @@ func (c Config) DialNodes() func(ctx context.Context, address string) (net.Conn,
 	}
 	var authorities []string
 	for _, transport := range c.Transports {
-		authorities = append(authorities, transport.Options["tls.ca"])
+		authorities = append(authorities, c.tlsOf(transport).CA)
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		return c.APITLS.DialNode(ctx, address, authorities)

@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,9 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())
+	if ports := p.ports.Load(); ports != nil {
+		s.PeerPorts, s.Insecure = slices.Clone(*ports), p.Insecure
+	}
 	if p.scheduler != nil {
 		s.Backup = new(p.scheduler.Status())
 	}

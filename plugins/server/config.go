@@ -50,9 +50,14 @@ type Config struct {
 
 	APIConnections int // maximum of clients; default 16384, or 3/4 of the files that may be open
 
-	APITLS   secure.API       // TLS for clients; default none, whatever the options of Transports
+	// PeerTLS is TLS between nodes; default none. It sets the options tls.cert, tls.key, tls.ca and
+	// tls.mode of all Transports that do not set them; a transport without them is an error. A node
+	// that had TLS at its last start needs the mode secure.Off to start without.
+	PeerTLS secure.Peers
+
+	APITLS   secure.API       // TLS for clients; default none, whatever PeerTLS is
 	Reload   <-chan os.Signal // each signal makes the node read and log its certificates
-	Insecure bool             // no warning if other machines may connect without access control
+	Insecure bool             // no warnings of ports without access control or TLS
 
 	Backup *archive.Schedule // of backups that the node makes by itself; default none
 

@@ -51,6 +51,9 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if err != nil {
 		return advise(err, c.Dir)
 	}
+	if err := c.checkTLSKept(records.identity().PeerTLS); err != nil {
+		return err
+	}
 	if c.StoreFS == nil {
 		c.StoreFS = tracker{fsys, records.files}
 	}
@@ -82,6 +85,7 @@ type parts struct {
 	guard   *guard.Guard                        // set before the node starts
 	served  atomic.Pointer[clients.Server]      // nil: not yet
 	members atomic.Pointer[[]core.MemberStatus] // nil: not yet known
+	ports   atomic.Pointer[[]core.PeerPort]     // nil: not yet open
 }
 
 func openParts(c Config, fsys vfs.FS) (*parts, error) {
@@ -113,7 +117,7 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 	}
 	p.transport = func(inbox core.Inbox) (core.Transport, error) {
 		env.Verifier, env.Clients = p.verifier(), &plugins.Clients{APIAddr: p.apiAddr}
-		return c.openTransport(env, inbox)
+		return p.openPeerPorts(env, inbox)
 	}
 	return p, nil
 }
@@ -124,8 +128,12 @@ func checkPlugins(c Config) error {
 	if err := c.APITLS.Validate(); err != nil {
 		return mismatch("APITLS", "TLS for clients: %w", err)
 	}
+	if err := c.checkPeerTLS(); err != nil {
+		return err
+	}
 	for _, transport := range c.Transports {
-		if err := plugins.Validate(plugins.Transport, transport.Name, transport.Options); err != nil {
+		err := plugins.Validate(plugins.Transport, transport.Name, c.optionsOf(transport))
+		if err != nil {
 			return err
 		}
 	}

@@ -29,6 +29,9 @@ func (c Config) sharedFlags() map[string]string {
 	say("api.tls.key", c.APITLS.Key, "")
 	say("api.tls.ca", c.APITLS.CA, "")
 	say("api.tls.mode", string(c.APITLS.Mode), "")
+	for option, value := range c.sharedOptions() {
+		flags["transport."+option] = value
+	}
 	if c.Backup != nil {
 		say("backup", c.Backup.URL, "")
 	}
@@ -52,11 +55,7 @@ func (c Config) sharedFlags() map[string]string {
 func (c Config) certificates(now time.Time) (list []core.CertificateStatus) {
 	seen := map[secure.Files]bool{}
 	for _, transport := range c.Transports {
-		files := secure.Files{
-			Cert: transport.Options["tls.cert"], Key: transport.Options["tls.key"],
-			CA: transport.Options["tls.ca"],
-		}
-		if !seen[files] {
+		if files := c.tlsOf(transport).Files; !seen[files] {
 			seen[files] = true
 			list = append(list, files.Inspect(c.ID, now)...)
 		}

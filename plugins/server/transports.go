@@ -25,8 +25,27 @@ func (c Config) peersAt() string {
 	return text
 }
 
-// openTransport opens all transports, as one.
-func (c Config) openTransport(env plugins.Env, inbox core.Inbox) (core.Transport, error) {
+// openPeerPorts opens the transports, records whether they have TLS, and warns if they do not.
+func (p *parts) openPeerPorts(env plugins.Env, inbox core.Inbox) (core.Transport, error) {
+	var ports []core.PeerPort
+	transport, err := p.openTransport(env, inbox, func(port core.PeerPort) {
+		ports = append(ports, port)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := p.records.recordTLS(p.tlsCoverage()); err != nil {
+		return nil, closeAll(err, transport)
+	}
+	p.ports.Store(&ports)
+	p.warnOfOpenPorts(ports)
+	return transport, nil
+}
+
+// openTransport opens all transports, as one. It calls listening for each.
+func (c Config) openTransport(
+	env plugins.Env, inbox core.Inbox, listening func(core.PeerPort),
+) (core.Transport, error) {
 	var parts []multi.Part
 	for i, plugin := range c.Transports {
 		env := env
@@ -37,7 +56,11 @@ func (c Config) openTransport(env plugins.Env, inbox core.Inbox) (core.Transport
 		parts = append(parts, multi.Part{
 			Name: plugin.Name, Open: func(inbox core.Inbox) (core.Transport, error) {
 				env.Inbox = inbox
-				return plugins.OpenTransport(plugin.Name, env, plugin.Options)
+				opened, err := plugins.OpenTransport(plugin.Name, env, c.optionsOf(plugin))
+				if err == nil {
+					listening(c.portOf(plugin, env.Listen, opened))
+				}
+				return opened, err
 			},
 		})
 	}

@@ -1,5 +1,4 @@
-// Package tlsflags has the flags for TLS between clients and nodes. Those for TLS between nodes are
-// options of the transports.
+// Package tlsflags has the flags for TLS between clients and nodes, and between nodes.
 package tlsflags
 
 import (
@@ -22,15 +21,31 @@ func Server() []cli.Flag {
 			"requires a certificate; or optional, which also serves clients without TLS"),
 		&cli.BoolFlag{
 			Name: "insecure", EnvVars: []string{"RAFT_INSECURE"},
-			Usage: "do not warn if other machines may connect and there is no access control",
+			Usage: "do not warn of ports that are open without access control or TLS",
 		},
 	}
 }
 
 // API returns the values of the flags for TLS among those of Server.
 func API(c *cli.Context) secure.API {
-	mode := strings.ToLower(strings.TrimSpace(c.String("api.tls.mode")))
-	return secure.API{Files: files(c, "api.tls"), Mode: secure.Mode(mode)}
+	return secure.API{Files: files(c, "api.tls"), Mode: mode(c, "api.tls")}
+}
+
+// Transport returns the flags of a node for TLS with its peers.
+func Transport() []cli.Flag {
+	return []cli.Flag{
+		text("transport.tls.cert", "no TLS",
+			"`FILE` with the certificate, for node-ID, that peers are shown by all transports"),
+		text("transport.tls.key", "", "`FILE` with its private key"),
+		text("transport.tls.ca", "", "`FILE` with the authorities that sign for nodes"),
+		text("transport.tls.mode", "required", "`MODE` of TLS between nodes: required; optional, which "+
+			"also connects to nodes without TLS; or off, which lets a node that had TLS start without"),
+	}
+}
+
+// Peers returns the values of the flags of Transport.
+func Peers(c *cli.Context) secure.Peers {
+	return secure.Peers{Files: files(c, "transport.tls"), Mode: mode(c, "transport.tls")}
 }
 
 // Client returns the flags of a command that connects to nodes.
@@ -59,6 +74,10 @@ func Dialer(c *cli.Context, log *slog.Logger) (*secure.Dialer, error) {
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
 	return d, nil
+}
+
+func mode(c *cli.Context, prefix string) secure.Mode {
+	return secure.Mode(strings.ToLower(strings.TrimSpace(c.String(prefix + ".mode"))))
 }
 
 func files(c *cli.Context, prefix string) secure.Files {
