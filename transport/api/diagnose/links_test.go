@@ -73,28 +73,15 @@ const (
 	year    = 365 * 24 * time.Hour
 )
 
-// TestWhyNodesDoNotHearEachOther compares all findings, formatted as cause[nodes], except
-// no_leader.
-func TestWhyNodesDoNotHearEachOther(t *testing.T) {
-	for name, c := range map[string]struct {
-		wrong       func(w []Node)
-		found, text string
-	}{
-		"foreign certificate": {func(w []Node) {
-			electing(w)
-			withCertificates(w, year, 1, 2, 3)
-			cut(w, 1, 3, foreign, foreign)
-			cut(w, 2, 3, foreign, foreign)
-		}, "wrong_certificate[3]", "signed by the authority of the others, into /c/node-3.pem"},
-		"foreign certificate of a follower, among earlier versions": {func(w []Node) {
-			cut(w, 1, 2, foreign, foreign)
-		}, "wrong_certificate[2]", "put a certificate for the name node-2"},
-		"authorities of their own": {func(w []Node) {
-			electing(w)
-			cut(w, 1, 2, foreign, foreign)
-			cut(w, 1, 3, foreign, foreign)
-			cut(w, 2, 3, foreign, foreign)
-		}, "wrong_certificate[1 2 3]", "node 1, node 2, node 3 and others refuse"},
+// linkCase is a fault with all its findings but no_leader, as cause[nodes], and a part of their
+// text.
+type linkCase struct {
+	wrong       func(w []Node)
+	found, text string
+}
+
+func TestWhyTellsStatesOfTLSApart(t *testing.T) {
+	checkLinks(t, map[string]linkCase{
 		"no certificate": {func(w []Node) {
 			electing(w)
 			withCertificates(w, year, 1, 2)
@@ -132,6 +119,26 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 		}, "open_peer_port[1 3]", "node 3 accepts peers without a certificate at h:3"},
 		"ports of this machine": {func(w []Node) { listening(w, "off", false, 1, 2, 3) }, "", ""},
 		"ports with TLS":        {func(w []Node) { listening(w, "required", true, 1, 2, 3) }, "", ""},
+	})
+}
+
+func TestWhyNodesDoNotHearEachOther(t *testing.T) {
+	checkLinks(t, map[string]linkCase{
+		"foreign certificate": {func(w []Node) {
+			electing(w)
+			withCertificates(w, year, 1, 2, 3)
+			cut(w, 1, 3, foreign, foreign)
+			cut(w, 2, 3, foreign, foreign)
+		}, "wrong_certificate[3]", "signed by the authority of the others, into /c/node-3.pem"},
+		"foreign certificate of a follower, among earlier versions": {func(w []Node) {
+			cut(w, 1, 2, foreign, foreign)
+		}, "wrong_certificate[2]", "put a certificate for the name node-2"},
+		"authorities of their own": {func(w []Node) {
+			electing(w)
+			cut(w, 1, 2, foreign, foreign)
+			cut(w, 1, 3, foreign, foreign)
+			cut(w, 2, 3, foreign, foreign)
+		}, "wrong_certificate[1 2 3]", "node 1, node 2, node 3 and others refuse"},
 		"expired, and still connected": {func(w []Node) {
 			withCertificates(w, year, 1, 2, 3)
 			w[1].Status.Certificates[0].Error = "has expired at noon"
@@ -160,7 +167,12 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 		"another version": {func(w []Node) {
 			cut(w, 1, 2, "refused: another protocol version", "")
 		}, "version_skew[2]", "update the program"},
-	} {
+	})
+}
+
+func checkLinks(t *testing.T, cases map[string]linkCase) {
+	t.Helper()
+	for name, c := range cases {
 		w := healthyNodes()
 		c.wrong(w)
 		var found []string
