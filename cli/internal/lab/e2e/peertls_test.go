@@ -9,6 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
+// peerCertificates returns a directory with certificates of three nodes that do not expire soon.
+func peerCertificates(t *testing.T) string {
+	dir := makeCertificates(t)
+	runCerts(t, dir, "node 1 2 3")
+	return dir
+}
+
 // peerTLS returns the flags that give a node its certificate for all transports.
 func peerTLS(certs string, n *Node) []string {
 	return tlsFlags("transport.tls", certs, fmt.Sprintf("node-%d", n.ID))
@@ -35,7 +42,7 @@ func (c *Cluster) awaitWhy(t *testing.T, code exit.Code, text string) {
 // TestPeerTLSIsTurnedOnUnderLoad takes the steps in docs/tls.md while 16 clients write. No write
 // may fail or be lost.
 func TestPeerTLSIsTurnedOnUnderLoad(t *testing.T) {
-	certs := makeCertificates(t)
+	certs := peerCertificates(t)
 	for _, transport := range []string{"tcp", "grpc", "http"} {
 		t.Run(transport, func(t *testing.T) {
 			c := programs.Cluster(t, 3, "--script", tallyScript(t), "--transport", transport)
@@ -70,7 +77,7 @@ func TestPeerTLSIsTurnedOnUnderLoad(t *testing.T) {
 
 // TestPeerTLSIsOnlyGivenUpOnRequest also has a node that requires TLS before the others have it.
 func TestPeerTLSIsOnlyGivenUpOnRequest(t *testing.T) {
-	certs := makeCertificates(t)
+	certs := peerCertificates(t)
 	c := programs.Cluster(t, 3)
 	c.Leader(t)
 	n := c.Node(3)
