@@ -1,6 +1,9 @@
 package core
 
-import "errors"
+import (
+	"errors"
+	"hash/fnv"
+)
 
 // PeerIdentity is what a node reports about itself, apart from its ID, when a connection is made.
 // Zero fields are unknown, as in earlier versions, and are not checked.
@@ -16,6 +19,18 @@ type PeerIdentity struct {
 	// older copy.
 	HeardDisk DiskID `json:"heard_disk,omitzero"`
 	HeardRun  uint32 `json:"heard_run,omitzero"`
+
+	Machine MachineID `json:"machine,omitzero"` // that applies its log
+}
+
+// MachineID identifies a kind of StateMachine.
+type MachineID uint32
+
+// MachineIDOf returns the id of the machine plugin with this name: FNV-1a of 32 bits, and 1 for 0.
+func MachineIDOf(name string) MachineID {
+	hash := fnv.New32a()
+	_, _ = hash.Write([]byte(name)) // never fails
+	return max(MachineID(hash.Sum32()), 1)
 }
 
 // PeerVerifier decides with which nodes a node communicates. A Transport that has one exchanges
@@ -25,8 +40,8 @@ type PeerVerifier interface {
 	Identity(to NodeID) PeerIdentity
 
 	// VerifyPeer decides whether to accept messages from a peer. It returns nil once it has durably
-	// recorded the run of the peer. Errors: ErrOtherHistory, ErrSetBack, ErrRunsTwice, and any
-	// other for a temporary failure.
+	// recorded the run of the peer. Errors: ErrOtherHistory, ErrSetBack, ErrRunsTwice,
+	// ErrOtherMachine, and any other for a temporary failure.
 	//
 	// The peer may be a copy of a node that is still running. So ask, unless it is nil, connects to
 	// the address where the node is expected, and returns the identity of the node that answers.
@@ -44,6 +59,8 @@ var (
 	ErrSetBack = errors.New("core: the node's disk was set back to an older state")
 	// ErrRunsTwice is returned for a peer while another process answers as the same node.
 	ErrRunsTwice = errors.New("core: another process runs as the same node")
+	// ErrOtherMachine is returned for a peer that runs another machine.
+	ErrOtherMachine = errors.New("core: the nodes run different machines")
 )
 
 // SameHistory reports whether two nodes may belong to the same history, as far as both know theirs.

@@ -40,7 +40,7 @@ var flagNames = map[server.Field]string{
 	"APIListen": "api-listen", "APIConnections": "api-connections", "Transports": "transport",
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",
-	"SnapshotBytes": "snapshot-bytes", "Backup": "backup",
+	"SnapshotBytes": "snapshot-bytes", "Backup": "backup", "Machine": "machine",
 	"PeerTLS.Cert": "transport.tls.cert", "PeerTLS.Key": "transport.tls.key",
 	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
 }

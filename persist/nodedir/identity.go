@@ -23,6 +23,10 @@ type Identity struct {
 	Cluster string      `json:"cluster"`
 	Store   string      `json:"store"` // another store would find an empty log, and vote again
 
+	// Machine is the plugin whose commands and snapshots the directory holds. It is empty until a
+	// machine has read the data of an earlier version.
+	Machine string `json:"machine,omitempty"`
+
 	Disk         core.DiskID `json:"disk,omitzero"`
 	core.History             // of the log, once it is known
 

@@ -2,7 +2,7 @@
 // what its node has promised:
 //
 //	lock              held by the process that uses the directory
-//	identity.json     the node, its cluster, its store and its disk id
+//	identity.json     the node, its cluster, its store, its machine and its disk id
 //	incarnation.json  the numbers of its runs and of its peers' runs, and the end of its log
 //	recovered.json    the audit of the last recovery without a quorum
 //

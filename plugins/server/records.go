@@ -25,6 +25,8 @@ type records struct {
 	store string      // directory of the store's files, if it has any
 	files *storeFiles // those that the store uses
 
+	machine string // the name of the one that runs
+
 	mu    sync.Mutex
 	owner nodedir.Identity
 	runs  nodedir.Runs
@@ -36,7 +38,7 @@ type records struct {
 // openRecords claims the data directory for the node. If the log has had entries, it checks that
 // the store still has files: the store would create new ones. Errors: as claim.
 func openRecords(fsys vfs.FS, c Config) (*records, error) {
-	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
+	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), machine: c.Machine.Name, held: heldFiles{}}
 	r.files = newStoreFiles(r.store)
 	var err error
 	if r.owner, err = claim(fsys, c); err != nil {
@@ -54,8 +56,8 @@ func openRecords(fsys vfs.FS, c Config) (*records, error) {
 	return r, err
 }
 
-// begin checks that the log is the one that the directory has held, and numbers this run. The
-// number is durable before any peer learns it. Errors: core.ErrCorrupt.
+// begin checks that the log is the one that the directory has held, records the machine, and
+// numbers this run. The number is durable before any peer learns it. Errors: core.ErrCorrupt.
 func (r *records) begin(store core.Store, now time.Time) error {
 	next, err := r.next(now)
 	if err != nil {
@@ -67,6 +69,12 @@ func (r *records) begin(store core.Store, now time.Time) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if owner := r.owner; owner.Machine != r.machine {
+		owner.Machine = r.machine
+		if err := r.setOwner(owner); err != nil {
+			return err
+		}
+	}
 	next.Disk = r.owner.Disk // check may have renewed it
 	return r.save(next)
 }

@@ -19,6 +19,9 @@ import (
 func (p *parts) run(ctx context.Context, started func(core.Service, string)) error {
 	err := errors.Join(p.checkMembers(), p.logAudit())
 	if err == nil {
+		err = p.checkMachine()
+	}
+	if err == nil {
 		err = p.beginRun(ctx)
 	}
 	if err == nil {

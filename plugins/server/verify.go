@@ -55,6 +55,7 @@ func (v *verifier) Identity(to core.NodeID) core.PeerIdentity {
 	return core.PeerIdentity{
 		History: v.owner.History.ID, After: v.owner.After, Disk: v.owner.Disk, Run: v.runs.Last,
 		Before: v.runs.Before, HeardDisk: heard.Disk, HeardRun: heard.Run,
+		Machine: core.MachineIDOf(v.machine),
 	}
 }
 
@@ -67,6 +68,9 @@ func (v *verifier) VerifyPeer(
 		v.stranger(peer, own, is)
 		return fmt.Errorf("%w: %s, node %d has %s", core.ErrOtherHistory, historyText(own), peer,
 			historyText(is))
+	}
+	if is.Machine != 0 && is.Machine != own.Machine {
+		return v.otherMachine(peer, is)
 	}
 	if err := v.forgotten(peer, own, is); err != nil {
 		return err
@@ -135,6 +139,17 @@ func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
 	}
 }
 
+// otherMachine returns the refusal of a peer with another machine. It stops this node if the peer
+// belongs to the cluster to join, and this node has not joined it yet.
+func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity) error {
+	text := fmt.Sprintf("this node runs machine %s, node %d %s", v.machine, peer,
+		machineText(is.Machine))
+	if slices.Contains(v.join, peer) && v.identity().History.ID == 0 {
+		v.end(invalid("Machine", ": %s", text))
+	}
+	return fmt.Errorf("%w: %s", core.ErrOtherMachine, text)
+}
+
 // historyText describes the history of a node.
 func historyText(is core.PeerIdentity) string {
 	if is.History == 0 {
@@ -150,6 +165,8 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 	switch {
 	case errors.Is(reason, core.ErrOtherHistory):
 		v.stranger(by, own, is)
+	case errors.Is(reason, core.ErrOtherMachine):
+		_ = v.otherMachine(by, is) // the transport reports the refusal
 	case errors.Is(reason, core.ErrRunsTwice):
 		v.end(nodedir.Corrupt(fmt.Errorf("another process runs as this node: node %d reaches it at the "+
 			"node's address. Stop one of them, and never use two copies of a data directory; this "+

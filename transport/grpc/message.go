@@ -65,6 +65,7 @@ func toIdentity(is core.PeerIdentity) *peerpb.Identity {
 	return &peerpb.Identity{
 		History: uint64(is.History), After: uint64(is.After), Disk: uint64(is.Disk), Run: is.Run,
 		Before: is.Before, HeardDisk: uint64(is.HeardDisk), HeardRun: is.HeardRun,
+		Machine: uint32(is.Machine),
 	}
 }
 
@@ -73,6 +74,7 @@ func fromIdentity(is *peerpb.Identity) core.PeerIdentity {
 		History: core.HistoryID(is.GetHistory()), After: core.HistoryID(is.GetAfter()),
 		Disk: core.DiskID(is.GetDisk()), Run: is.GetRun(), Before: is.GetBefore(),
 		HeardDisk: core.DiskID(is.GetHeardDisk()), HeardRun: is.GetHeardRun(),
+		Machine: core.MachineID(is.GetMachine()),
 	}
 }
 

@@ -47,19 +47,22 @@ const (
 	OtherHistory // this one and those below require Config.Verifier
 	SetBack
 	RunsTwice
+	OtherMachine
 )
 
 var statusText = map[Status]string{
 	Accepted: "accepted", WrongVersion: "another protocol version", WrongCluster: "another cluster",
 	WrongNode: "another node has this address", SameNode: "both have the same node id",
 	NotVerified: "identity not verified", OtherHistory: "the logs have different histories",
-	SetBack:   "the disk was set back to an older state, or a copy of it runs",
-	RunsTwice: "another process runs as the same node",
+	SetBack:      "the disk was set back to an older state, or a copy of it runs",
+	RunsTwice:    "another process runs as the same node",
+	OtherMachine: "the nodes run different machines",
 }
 
 // reasons are the errors of a core.PeerVerifier for the statuses that it decides.
 var reasons = map[Status]error{
 	OtherHistory: core.ErrOtherHistory, SetBack: core.ErrSetBack, RunsTwice: core.ErrRunsTwice,
+	OtherMachine: core.ErrOtherMachine,
 }
 
 // statusOf returns the status for an error of a core.PeerVerifier.

@@ -32,7 +32,7 @@
 //	         28  before      4        the previous run
 //	         32  heard disk  8        the newest run of the other node known to this one
 //	         40  heard run   4
-//	         44  zero        4
+//	         44  machine     4        core.MachineIDOf its name
 //
 //	verdict   0  status      2        as in the answer
 //	          2  zero        6

@@ -21,7 +21,7 @@ func appendIdentity(dst []byte, is core.PeerIdentity) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, is.Run)
 	dst = binary.BigEndian.AppendUint32(dst, is.Before)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(is.HeardDisk))
-	return binary.BigEndian.AppendUint64(dst, uint64(is.HeardRun)<<32)
+	return binary.BigEndian.AppendUint64(dst, uint64(is.HeardRun)<<32|uint64(is.Machine))
 }
 
 func decodeIdentity(src []byte) core.PeerIdentity {
@@ -30,7 +30,7 @@ func decodeIdentity(src []byte) core.PeerIdentity {
 	return core.PeerIdentity{
 		History: core.HistoryID(number(0)), After: core.HistoryID(number(8)),
 		Disk: core.DiskID(number(16)), Run: short(24), Before: short(28),
-		HeardDisk: core.DiskID(number(32)), HeardRun: short(40),
+		HeardDisk: core.DiskID(number(32)), HeardRun: short(40), Machine: core.MachineID(short(44)),
 	}
 }
 

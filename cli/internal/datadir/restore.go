@@ -82,7 +82,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	if err = r.write(m.fs, done); err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
-		owner.RestoredLevel = done.Level
+		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
 		err = owner.Write(m.fs, r.Dir)
 	}
 	if err != nil {

@@ -110,6 +110,8 @@ var refusals = []struct{ text, cause, next string }{
 	{"the disk was set back", "set_back", "on the machine of node %d: bring the newest copy of its " +
 		"data directory back, or: tidelock rejoin DIR"},
 	{"another process runs", "runs_twice", "stop one of the two processes that run as node %d"},
+	{"the nodes run different machines", "other_machine", "raft-node --id %d --machine NAME …: with " +
+		"the NAME of the others"},
 	{"identity not verified", "wrong_certificate", "give node %d a certificate that names it"},
 }
 

@@ -43,6 +43,7 @@ const (
 	Status_STATUS_OTHER_HISTORY Status = 6
 	Status_STATUS_SET_BACK      Status = 7
 	Status_STATUS_RUNS_TWICE    Status = 8
+	Status_STATUS_OTHER_MACHINE Status = 9
 )
 
 // Enum value maps for Status.
@@ -57,6 +58,7 @@ var (
 		6: "STATUS_OTHER_HISTORY",
 		7: "STATUS_SET_BACK",
 		8: "STATUS_RUNS_TWICE",
+		9: "STATUS_OTHER_MACHINE",
 	}
 	Status_value = map[string]int32{
 		"STATUS_ACCEPTED":      0,
@@ -68,6 +70,7 @@ var (
 		"STATUS_OTHER_HISTORY": 6,
 		"STATUS_SET_BACK":      7,
 		"STATUS_RUNS_TWICE":    8,
+		"STATUS_OTHER_MACHINE": 9,
 	}
 )
 
@@ -544,6 +547,7 @@ type Identity struct {
 	Before        uint32                 `protobuf:"fixed32,5,opt,name=before,proto3" json:"before,omitempty"`                        // the previous run
 	HeardDisk     uint64                 `protobuf:"fixed64,6,opt,name=heard_disk,json=heardDisk,proto3" json:"heard_disk,omitempty"` // the newest run of the other node known to this one
 	HeardRun      uint32                 `protobuf:"fixed32,7,opt,name=heard_run,json=heardRun,proto3" json:"heard_run,omitempty"`
+	Machine       uint32                 `protobuf:"fixed32,8,opt,name=machine,proto3" json:"machine,omitempty"` // FNV-1a of the name of its plugin
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -623,6 +627,13 @@ func (x *Identity) GetHeardDisk() uint64 {
 func (x *Identity) GetHeardRun() uint32 {
 	if x != nil {
 		return x.HeardRun
+	}
+	return 0
+}
+
+func (x *Identity) GetMachine() uint32 {
+	if x != nil {
+		return x.Machine
 	}
 	return 0
 }
@@ -1022,7 +1033,7 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"\acluster\x18\x03 \x01(\x04R\acluster\x12\x12\n" +
 	"\x04node\x18\x04 \x01(\x04R\x04node\x12 \n" +
 	"\vincarnation\x18\x05 \x01(\x06R\vincarnation\x126\n" +
-	"\bidentity\x18\x06 \x01(\v2\x1a.tidelock.peer.v1.IdentityR\bidentity\"\xb4\x01\n" +
+	"\bidentity\x18\x06 \x01(\v2\x1a.tidelock.peer.v1.IdentityR\bidentity\"\xce\x01\n" +
 	"\bIdentity\x12\x18\n" +
 	"\ahistory\x18\x01 \x01(\x06R\ahistory\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x06R\x05after\x12\x12\n" +
@@ -1031,7 +1042,8 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"\x06before\x18\x05 \x01(\aR\x06before\x12\x1d\n" +
 	"\n" +
 	"heard_disk\x18\x06 \x01(\x06R\theardDisk\x12\x1b\n" +
-	"\theard_run\x18\a \x01(\aR\bheardRun\"\xea\x03\n" +
+	"\theard_run\x18\a \x01(\aR\bheardRun\x12\x18\n" +
+	"\amachine\x18\b \x01(\aR\amachine\"\xea\x03\n" +
 	"\aMessage\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.tidelock.peer.v1.KindR\x04kind\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\x04R\x05group\x12\x12\n" +
@@ -1066,7 +1078,7 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"membership\x18\x03 \x01(\fR\n" +
 	"membership\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x03R\x04size\x12\x1a\n" +
-	"\bchecksum\x18\x05 \x01(\x06R\bchecksum*\xdd\x01\n" +
+	"\bchecksum\x18\x05 \x01(\x06R\bchecksum*\xf7\x01\n" +
 	"\x06Status\x12\x13\n" +
 	"\x0fSTATUS_ACCEPTED\x10\x00\x12\x18\n" +
 	"\x14STATUS_WRONG_VERSION\x10\x01\x12\x18\n" +
@@ -1076,7 +1088,8 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"\x13STATUS_NOT_VERIFIED\x10\x05\x12\x18\n" +
 	"\x14STATUS_OTHER_HISTORY\x10\x06\x12\x13\n" +
 	"\x0fSTATUS_SET_BACK\x10\a\x12\x15\n" +
-	"\x11STATUS_RUNS_TWICE\x10\b*\xb5\x03\n" +
+	"\x11STATUS_RUNS_TWICE\x10\b\x12\x18\n" +
+	"\x14STATUS_OTHER_MACHINE\x10\t*\xb5\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_PRE_VOTE\x10\x01\x12\x17\n" +

@@ -76,6 +76,7 @@ func full(n uint64) core.PeerIdentity {
 	return core.PeerIdentity{
 		History: core.HistoryID(n), After: core.HistoryID(n + 1), Disk: core.DiskID(n + 2),
 		Run: uint32(n + 3), Before: uint32(n + 4), HeardDisk: core.DiskID(n + 5),
+		Machine: core.MachineID(n + 6),
 	}
 }
 
@@ -95,7 +96,9 @@ func identities(t *testing.T, open Open) {
 
 // refusals checks that a refused node receives the reason and that nothing is delivered.
 func refusals(t *testing.T, open Open) {
-	for _, reason := range []error{core.ErrOtherHistory, core.ErrSetBack, core.ErrRunsTwice} {
+	for _, reason := range []error{
+		core.ErrOtherHistory, core.ErrSetBack, core.ErrRunsTwice, core.ErrOtherMachine,
+	} {
 		one := &verifier{PeerIdentity: full(10)}
 		two := &verifier{PeerIdentity: full(20), verdict: reason}
 		from := start(t, open, link.Config{Node: 1, Verifier: one})

@@ -1,0 +1,119 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// checkMachine checks that the data of the directory are those of the configured machine. Another
+// machine would run on them, and replace them at its next snapshot. A log without entries fits any
+// machine, so that a node which its peers have refused can be started again with the right one.
+// Errors: *ConfigError, and those of the store and the snapshots.
+func (p *parts) checkMachine() error {
+	recorded := p.records.identity().Machine
+	if recorded == p.Machine.Name {
+		return nil
+	}
+	state, err := p.store.State(core.DefaultGroup)
+	switch {
+	case errors.Is(err, core.ErrNoGroup), err == nil && state.Last.Index == 0:
+		return nil
+	case err != nil:
+		return fmt.Errorf("read the log: %w", err)
+	}
+	path := filepath.Join(p.Dir, nodedir.IdentityName)
+	if recorded != "" {
+		return mismatch("Machine", "%s: the data belong to machine %s, this node was to run %s; set "+
+			"%s to %s", path, recorded, p.Machine.Name, Field("Machine"), recorded)
+	}
+	err = p.recognize(state)
+	if doubt, ok := errors.AsType[doubt](err); ok {
+		return mismatch("Machine", "%s names no machine, and the data do not look like those of machine "+
+			"%s: %s. Set %s to the machine that wrote them; if that is %s, add \"machine\": %q to the file",
+			path, p.Machine.Name, string(doubt), Field("Machine"), p.Machine.Name, p.Machine.Name)
+	}
+	return err
+}
+
+// doubt is a reason to believe that data belong to another machine.
+type doubt string
+
+func (d doubt) Error() string { return string(d) }
+
+// scripted is the Lua machine, or one that embeds it.
+type scripted interface {
+	readier
+	Local() scripting.Source
+}
+
+// recognize lets the configured machine read the data of an earlier version, which did not record
+// its machine. A machine in Go may accept any bytes, so the Lua machine must not recognize them,
+// too. Errors: doubt.
+func (p *parts) recognize(state core.State) error {
+	machine, err := plugins.OpenMachine(p.Machine.Name, p.env(), p.Machine.Options)
+	if err != nil {
+		return err
+	}
+	if _, ok := machine.(scripted); ok {
+		return closeAll(p.try(&trial{StateMachine: machine}, state), machine)
+	}
+	lua, err := scripting.NewEmpty(scripting.KV(), scripting.Config{})
+	if err != nil {
+		return closeAll(err, machine)
+	}
+	t := &trial{StateMachine: lua}
+	if err = p.try(t, state); err == nil && t.hasData || errors.Is(err, scripting.ErrLanguage) {
+		return closeAll(doubt("they are those of a Lua script"), lua, machine)
+	}
+	return closeAll(p.try(&trial{StateMachine: machine}, state), lua, machine)
+}
+
+// try lets a machine read the snapshot or, if there is none, the log up to the first command that
+// it understands. Errors: doubt.
+func (p *parts) try(t *trial, state core.State) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = doubt(fmt.Sprintf("it panics on them (%v)", r))
+		}
+	}()
+	if state.Snapshot.Size == 0 {
+		return t.replay(p.store, state)
+	}
+	body, err := p.snapshots.Open(core.DefaultGroup, state.Snapshot.Position)
+	if err != nil {
+		return fmt.Errorf("open snapshot %v: %w", state.Snapshot.Position, err)
+	}
+	defer body.Close()
+	if err = t.restore(io.NewSectionReader(body, 0, body.Size())); err == nil {
+		return nil
+	}
+	if _, damage := io.Copy(io.Discard, io.NewSectionReader(body, 0, body.Size())); damage != nil {
+		return fmt.Errorf("read snapshot %v: %w", state.Snapshot.Position, damage)
+	}
+	return doubtOf("it cannot read the snapshot", err)
+}
+
+// doubtOf converts an error of a machine to a doubt, unless a newer program could go on.
+func doubtOf(what string, err error) error {
+	if _, ok := errors.AsType[doubt](err); ok || errors.Is(err, scripting.ErrLanguage) {
+		return err
+	}
+	return doubt(fmt.Sprintf("%s (%v)", what, err))
+}
+
+// machineText names the machine of a peer, if this program has it.
+func machineText(id core.MachineID) string {
+	for _, p := range plugins.List(plugins.Machine) {
+		if core.MachineIDOf(p.Name) == id {
+			return "machine " + p.Name
+		}
+	}
+	return "a machine that is not built into this program"
+}
