@@ -12,8 +12,9 @@ import (
 // FormatVersion is the newest version of the format of keys and values.
 const FormatVersion = version
 
-// The map has three kinds of keys, in this order: the format, the groups, and the entries by group
-// and index. Integers are big endian in keys, and little endian in values.
+// The map has four kinds of keys, in this order: the format, the groups, the entries by group and
+// index, and the list of strays. Integers are big endian in keys, and little endian in
+// values.
 //
 //	key                           value
 //	0                             format  magic 8 "tidekey\n", version 4 (1), sum 4
@@ -21,16 +22,20 @@ const FormatVersion = version
 //	                                      last term 8, last index 8,
 //	                                      snapshot (core.SnapshotMeta.AppendBinary), sum 4
 //	2, group 8, index 8           entry   term 8, time 8, kind 1, data, sum 4
+//	3                             strays  any number of (group 8, lo 8, hi 8), sum 4
 //
 // A sum is the CRC-32C of the key and of the value before the sum, so that a value does not verify
 // under another key. The state of a group has the range of its entries, so that a lost one is
-// detected.
+// detected. The list of strays exists only during a large Write (pieces.go). If the process ends
+// then, earlier versions refuse the map until this one has opened it.
 const (
 	magic      = "tidekey\n"
 	version    = 1
 	keyFormat  = 0
 	keyState   = 1
 	keyEntry   = 2
+	keyStrays  = 3
+	spanBytes  = 3 * 8
 	stateKey   = 1 + 8
 	entryKey   = 1 + 8 + 8
 	sumBytes   = 4
@@ -54,6 +59,7 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 	little     = binary.LittleEndian
 	formatKey  = []byte{keyFormat}
+	straysKey  = []byte{keyStrays}
 )
 
 func appendStateKey(dst []byte, g core.GroupID) []byte {
@@ -63,11 +69,6 @@ func appendStateKey(dst []byte, g core.GroupID) []byte {
 func appendEntryKey(dst []byte, g core.GroupID, i core.Index) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, keyEntry), uint64(g))
 	return binary.BigEndian.AppendUint64(dst, uint64(i))
-}
-
-// behindGroup returns a key above all entries of a group.
-func behindGroup(g core.GroupID) []byte {
-	return append(appendEntryKey(nil, g, 1<<64-1), 0)
 }
 
 // parseKey decodes the key of a state or an entry. i is zero for a state.
@@ -180,4 +181,33 @@ func decodeEntry(key, value []byte) (core.Entry, error) {
 		Kind:     core.EntryKind(body[16]),
 		Data:     body[entryFixed:],
 	}, nil
+}
+
+func appendStrays(dst []byte, strays []span) []byte {
+	start := len(dst)
+	for _, s := range strays {
+		for _, v := range [...]uint64{uint64(s.group), uint64(s.lo), uint64(s.hi)} {
+			dst = little.AppendUint64(dst, v)
+		}
+	}
+	return appendSum(dst, start, straysKey)
+}
+
+func decodeStrays(value []byte) (strays []span, err error) {
+	body, err := checked(straysKey, value, spanBytes)
+	if err != nil {
+		return nil, err
+	}
+	for ; len(body) >= spanBytes; body = body[spanBytes:] {
+		s := span{core.GroupID(little.Uint64(body)), core.Index(little.Uint64(body[8:])),
+			core.Index(little.Uint64(body[16:]))}
+		if s.lo >= s.hi {
+			return nil, fmt.Errorf("the range from %d to %d is empty", s.lo, s.hi)
+		}
+		strays = append(strays, s)
+	}
+	if len(body) > 0 {
+		return nil, errShort
+	}
+	return strays, nil
 }

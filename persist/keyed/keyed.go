@@ -1,7 +1,9 @@
 package keyed
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,10 +15,20 @@ import (
 type Tree interface {
 	// View calls do with the last committed state.
 	View(do func(View) error) error
-	// Commit makes the changes of do durable atomically. It is not called again after an error.
+	// Commit makes the changes of do durable atomically. It is not called again after an error,
+	// except after core.ErrFull, which says that there is no room and that nothing has changed.
 	Commit(do func(Batch) error) error
 	// Close releases all resources. No other call follows or is under way.
 	Close() error
+}
+
+// RangeTree is a Tree that takes a Commit of any size, and deletes a range at the cost of one key.
+// It gets one Commit for each Write. Other trees get a large Write in pieces of at most 8192 keys
+// and about 4 MiB.
+type RangeTree interface {
+	Tree
+	// DeletesRanges marks the type. It is not called.
+	DeletesRanges()
 }
 
 // View is a snapshot of the map. The slices that it returns are read-only and valid until Tree.View
@@ -51,11 +63,14 @@ type Store struct {
 	tree           Tree
 	path           string
 	maxRecordBytes int
+	whole          bool // tree is a RangeTree
 
 	// writing is held by Write and Close, and guards the fields below it.
 	writing sync.Mutex
 	plan    change.Plan
 	arena   arena
+	pairs   []pair // memory for the entries of a Write
+	strays  []span // as listed in the tree
 	failed  error
 
 	// mu is held for reading during uses of the tree, and for writing by Close.
@@ -73,9 +88,13 @@ func Open(tree Tree, path string, maxRecordBytes int) (*Store, error) {
 		maxRecordBytes = DefaultRecordBytes
 	}
 	s := &Store{tree: tree, path: path, maxRecordBytes: min(maxRecordBytes, MaxRecordBytes)}
+	_, s.whole = tree.(RangeTree)
 	empty, err := s.verify()
 	if err == nil && empty {
 		err = tree.Commit(func(b Batch) error { return b.Put(formatKey, appendFormat(nil)) })
+	}
+	if err == nil {
+		err = unlessFull(s.sweep())
 	}
 	if err != nil {
 		return nil, err
@@ -84,10 +103,22 @@ func Open(tree Tree, path string, maxRecordBytes int) (*Store, error) {
 }
 
 // verify reads the whole tree. It checks that every group has exactly the entries in the range of
-// its state, and that there are no other keys.
+// its state, and that there are no other keys but strays.
 func (s *Store) verify() (empty bool, err error) {
 	v := verification{states: map[core.GroupID]core.State{}, last: map[core.GroupID]core.Position{}}
-	err = s.tree.View(func(view View) error { return view.Scan(nil, nil, v.visit) })
+	err = s.tree.View(func(view View) error {
+		list, err := view.Get(straysKey)
+		if err != nil {
+			return err
+		}
+		var damage error // reported after that of the format
+		if list != nil {
+			v.strays, damage = decodeStrays(list)
+		}
+		v.listed = damaged("list of strays", damage)
+		return view.Scan(nil, nil, v.visit)
+	})
+	s.strays = v.strays
 	if err == nil && v.keys > 0 {
 		err = v.complete()
 	}
@@ -96,6 +127,8 @@ func (s *Store) verify() (empty bool, err error) {
 
 type verification struct {
 	keys   int
+	strays []span
+	listed error // damage of the list of strays
 	states map[core.GroupID]core.State
 	last   map[core.GroupID]core.Position // of the entries seen
 }
@@ -106,7 +139,10 @@ func (v *verification) visit(key, value []byte) (bool, error) {
 		if string(key) != string(formatKey) {
 			return false, damaged("format", ErrForeign)
 		}
-		return true, damaged("", checkFormat(value))
+		return true, cmp.Or(damaged("", checkFormat(value)), v.listed)
+	}
+	if string(key) == string(straysKey) {
+		return true, nil
 	}
 	g, i, err := parseKey(key)
 	if err != nil {
@@ -116,6 +152,9 @@ func (v *verification) visit(key, value []byte) (bool, error) {
 		st, err := decodeState(key, value)
 		v.states[g], v.last[g] = st, st.Start
 		return true, damaged(stateOf(g), err)
+	}
+	if slices.ContainsFunc(v.strays, func(s span) bool { return s.has(g, i) }) {
+		return true, nil
 	}
 	e, err := decodeEntry(key, value)
 	if _, known := v.states[g]; err == nil && !known {

@@ -2,12 +2,14 @@ package keyed
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/internal/change"
 )
 
-// Write implements core.Store: one Commit, whatever the number of groups and entries.
+// Write implements core.Store: one Commit, whatever the number of groups, unless it adds or deletes
+// more than one piece of entries.
 func (s *Store) Write(batch []core.Update) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -30,22 +32,26 @@ func (s *Store) Write(batch []core.Update) error {
 		return err
 	}
 	s.arena.reset()
-	err := s.tree.Commit(func(b Batch) error { return s.put(b, batch) })
-	if err != nil {
-		s.failed = fmt.Errorf("write to %s: %w", s.path, err)
+	if err := s.sweep(); err != nil {
+		return err
 	}
-	return s.failed
+	if err := s.apply(batch, h.logs); err != nil {
+		return err
+	}
+	return unlessFull(s.sweep())
 }
 
 // holder provides the stored state for the plan. It records failed reads, which the plan would take
 // for missing groups.
 type holder struct {
 	s      *Store
+	logs   []span // of the groups of the batch, before it
 	failed error
 }
 
 func (h *holder) State(g core.GroupID) (core.State, error) {
 	st, err := h.s.State(g)
+	h.logs = append(h.logs, spanOf(g, &st))
 	return st, h.record(err)
 }
 
@@ -78,46 +84,64 @@ func (s *Store) checkLengths(batch []core.Update) error {
 	return nil
 }
 
-// put adds the changes of a planned batch: first the entries of each update, then the resulting
-// states.
-func (s *Store) put(b Batch, batch []core.Update) error {
-	for i := range batch {
-		if err := s.putLog(b, &batch[i], i); err != nil {
-			return err
-		}
+// apply commits a planned batch, whose groups had the entries in before. It may leave strays.
+func (s *Store) apply(batch []core.Update, before []span) error {
+	var fresh, dropped []span
+	for _, old := range before {
+		now := s.planned(old.group)
+		fresh, dropped = now.appendWithout(fresh, old), old.appendWithout(dropped, now)
 	}
-	for i := range batch {
-		if err := s.putState(b, batch[i].Group); err != nil {
-			return err
-		}
+	added, replacing := s.encode(batch, before)
+	defer clear(added) // they point into the arena
+	added, err := s.stage(added, fresh)
+	if err != nil {
+		return err
 	}
-	return nil
+	deleted, strays := s.split(dropped)
+	return s.commit(deleted, strays, func(b Batch) error {
+		err := put(b, replacing)
+		if err == nil {
+			err = put(b, added)
+		}
+		for i := 0; i < len(before) && err == nil; i++ {
+			err = s.putState(b, before[i].group)
+		}
+		return err
+	})
 }
 
-func (s *Store) putLog(b Batch, u *core.Update, i int) error {
-	if u.Remove || u.Install != nil {
-		if err := b.DeleteRange(s.entryKey(u.Group, 0), behindGroup(u.Group)); err != nil {
-			return err
+// planned returns the entries that a group has after the batch.
+func (s *Store) planned(g core.GroupID) span {
+	st, _ := s.plan.State(g) // zero if it is removed
+	return spanOf(g, &st)
+}
+
+// encode returns the entries of a batch that outlast it, in its order: those with a new index, and
+// those that replace an entry.
+func (s *Store) encode(batch []core.Update, before []span) (added, replacing []pair) {
+	added = s.pairs[:0]
+	for i := range batch {
+		g := batch[i].Group
+		now := s.planned(g)
+		old := before[slices.IndexFunc(before, func(s span) bool { return s.group == g })]
+		for j := range batch[i].Entries {
+			e := &batch[i].Entries[j]
+			if !now.has(g, e.Index) {
+				continue
+			}
+			p := pair{key: s.entryKey(g, e.Index)}
+			p.value = s.arena.add(func(dst []byte) []byte { return appendEntry(dst, p.key, e) })
+			if old.has(g, e.Index) {
+				replacing = append(replacing, p)
+			} else {
+				added = append(added, p)
+			}
 		}
 	}
-	for j := range u.Entries {
-		e := &u.Entries[j]
-		key := s.entryKey(u.Group, e.Index)
-		value := s.arena.add(func(dst []byte) []byte { return appendEntry(dst, key, e) })
-		if err := b.Put(key, value); err != nil {
-			return err
-		}
+	if s.pairs = added; len(added) > pieceKeys {
+		s.pairs = nil
 	}
-	if n := len(u.Entries); n > 0 && u.Entries[n-1].Index < s.plan.Last(i) {
-		lo, hi := u.Entries[n-1].Index+1, s.plan.Last(i)+1
-		if err := b.DeleteRange(s.entryKey(u.Group, lo), s.entryKey(u.Group, hi)); err != nil {
-			return err
-		}
-	}
-	if start := s.plan.Start(i).Index; u.Compact != 0 && u.Compact == start {
-		return b.DeleteRange(s.entryKey(u.Group, 0), s.entryKey(u.Group, start+1))
-	}
-	return nil
+	return added, replacing
 }
 
 func (s *Store) putState(b Batch, g core.GroupID) error {
