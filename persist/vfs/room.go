@@ -13,3 +13,7 @@ func IsFull(err error) bool {
 		errors.Is(err, syscall.EFBIG) ||
 		slices.ContainsFunc(fullErrors, func(full error) bool { return errors.Is(err, full) })
 }
+
+// Space returns the bytes that are free for this process in the machine's file system at dir, and
+// the size of that file system. Zeros mean that they are unknown, as on other systems than Linux.
+func Space(dir string) (free, size uint64) { return space(dir) }

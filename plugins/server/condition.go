@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -15,7 +16,7 @@ import (
 func (p *parts) status(n core.Service) core.NodeStatus {
 	s := n.Status()
 	if s.Disk != nil {
-		s.Disk.FreeBytes, s.Disk.SizeBytes = diskSpace(p.Dir)
+		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(p.Dir)
 	}
 	s.Script, s.LongCommands = p.scriptStatus(), p.long.status(time.Now())
 	s.LostKeys = p.lostKeys.status(p.made)

@@ -5,11 +5,15 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
-// endingStore is a store that records the last entry when it is closed.
+// endingStore is a store that records the last entry when it is closed, and explains a full disk.
 type endingStore struct {
 	core.Store
+	disk diskGuard
 	last *core.Position // nil until Close succeeds
 }
+
+// Write implements core.Store.
+func (s *endingStore) Write(batch []core.Update) error { return s.disk.write(s.Store, batch) }
 
 // Close implements core.Store.
 func (s *endingStore) Close() error {

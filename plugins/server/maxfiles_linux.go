@@ -5,17 +5,6 @@ import (
 	"syscall"
 )
 
-// diskSpace returns the space that is free for this process in a file system, and the size of the
-// file system. Zeros mean that they are unknown.
-func diskSpace(dir string) (free, size uint64) {
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, 0
-	}
-	unit := uint64(s.Bsize)
-	return s.Bavail * unit, s.Blocks * unit
-}
-
 // maxFiles returns the limit of open files of this process.
 func maxFiles() int {
 	var r syscall.Rlimit

@@ -95,7 +95,8 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 		return nil, err
 	}
 	p := &parts{
-		Config: c, store: store, ended: &endingStore{Store: store}, ending: make(chan error, 1),
+		Config: c, store: store, ending: make(chan error, 1),
+		ended: &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}},
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)

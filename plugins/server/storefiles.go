@@ -17,12 +17,17 @@ type storeFiles struct {
 	vfs.FS
 	dir string // of the store; files elsewhere are not tracked
 
+	untracked openFiles // for a store that uses no file through this file system
+
 	mu    sync.Mutex          // held during an operation, so that files agrees with the directory
 	files map[string]vfs.File // by path, with the newest handle for writing, if any
 }
 
 func newStoreFiles(dir string) *storeFiles {
-	return &storeFiles{FS: vfs.OS(), dir: filepath.Clean(dir), files: map[string]vfs.File{}}
+	return &storeFiles{
+		FS: vfs.OS(), dir: filepath.Clean(dir), untracked: openFiles{dir: dir},
+		files: map[string]vfs.File{},
+	}
 }
 
 // tracker is the vfs.Tracker that a store gets. Tracking is the store's choice, because one that
@@ -113,6 +118,9 @@ func isBelow(path, dir string) bool {
 func (s *storeFiles) check() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.files) == 0 {
+		return s.untracked.check()
+	}
 	for path, writer := range s.files {
 		var was os.FileInfo
 		if open, ok := writer.(interface{ Stat() (os.FileInfo, error) }); ok {
