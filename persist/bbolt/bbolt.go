@@ -1,6 +1,6 @@
 // Package bbolt implements core.Store in one bbolt file: a copy-on-write B+tree.
 //
-// A Write is one transaction, whatever the number of groups and entries in it. bbolt writes the
+// A Write is one transaction, unless persist/keyed divides a large one. bbolt writes the
 // changed pages to free space and syncs, then writes and syncs the meta page that points to them.
 // That is two syncs and whole pages, where persist/wal needs one sync and only the bytes of the
 // records. In return there is one file, in a format that many tools can read. The file never
@@ -29,6 +29,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -100,14 +101,14 @@ func open(dir string, c Config) (core.Store, error) {
 		return nil, errors.Join(err, lock.Close())
 	}
 	t.lock = lock
-	store, err := keyed.Open(t, path, c.MaxRecordBytes)
+	log, err := keyed.Open(t, path, c.MaxRecordBytes)
 	if err == nil {
 		err = t.Commit(noChanges) // makes the state that is read from now on durable
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.release())
 	}
-	return store, nil
+	return store{log, t}, nil
 }
 
 // openTree opens the file. If there is none, it first creates it under a temporary name.
@@ -188,6 +189,7 @@ type tree struct {
 	absolute string // path, independent of the working directory
 	lock     io.Closer
 	failed   bool
+	short    atomic.Bool // the last transaction has found no room
 }
 
 // guard runs code that reads the mapped file. It converts page faults and panics of bbolt, which
@@ -235,10 +237,12 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 			return do(batch{b})
 		})
 	})
-	if err == nil {
+	if err = markFull(err); err == nil {
 		err = t.checkPath()
 	}
-	t.failed = t.failed || err != nil
+	isFull := errors.Is(err, core.ErrFull)
+	t.short.Store(isFull)
+	t.failed = t.failed || err != nil && !isFull
 	return err
 }
 

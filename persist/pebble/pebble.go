@@ -25,6 +25,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	db "github.com/cockroachdb/pebble"
 
@@ -50,6 +51,8 @@ type Config struct {
 	CacheBytes int64
 	// MemtableBytes is the size of a memtable, which is then written to a table. Default 16 MiB.
 	MemtableBytes int
+
+	space func(dir string) (free, size uint64) // nil: vfs.Space
 }
 
 // Open opens the store in a directory, and creates both if needed. It locks the store against other
@@ -75,14 +78,17 @@ func open(fsys ours.FS, dir string, c Config) (core.Store, error) {
 	if err := t.open(c); err != nil {
 		return nil, errors.Join(err, t.abandon())
 	}
-	store, err := keyed.Open(t, dir, c.MaxRecordBytes)
+	log, err := keyed.Open(t, dir, c.MaxRecordBytes)
 	if err == nil {
 		err = t.finish()
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.Close())
 	}
-	return store, nil
+	if t.space = c.space; t.space == nil {
+		t.space = ours.Space
+	}
+	return store{log, t}, nil
 }
 
 // tree is a keyed.Tree.
@@ -92,6 +98,10 @@ type tree struct {
 	dir   string
 	lock  io.Closer
 	made  bool
+
+	space         func(dir string) (free, size uint64) // nil until the store is open
+	memtableBytes uint64
+	short         atomic.Bool // see store.Short
 
 	mu      sync.Mutex
 	failure error         // the first error, after which the store writes no more
@@ -105,6 +115,7 @@ func (t *tree) open(c Config) error {
 	if c.MemtableBytes == 0 {
 		c.MemtableBytes = defaultMemtableBytes
 	}
+	t.memtableBytes = uint64(c.MemtableBytes)
 	exists, err := t.prepare()
 	if err != nil {
 		return err
@@ -200,8 +211,12 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 		return err
 	}
 	b := t.db.NewBatch()
-	err := do(batch{b})
+	changes := &batch{b: b}
+	err := do(changes)
 	if err == nil {
+		if full := t.checkRoom(b, changes.deletes); full != nil {
+			return errors.Join(full, b.Close())
+		}
 		err = t.run(func() error { return t.db.Apply(b, db.Sync) })
 	}
 	if err == nil {
@@ -212,6 +227,9 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 	}
 	return b.Close()
 }
+
+// DeletesRanges implements keyed.RangeTree.
+func (*tree) DeletesRanges() {}
 
 // Close implements keyed.Tree.
 func (t *tree) Close() error {
@@ -252,10 +270,16 @@ func (v *view) Scan(lo, hi []byte, do func(key, value []byte) (bool, error)) err
 	return v.i.Error()
 }
 
-type batch struct{ b *db.Batch }
+type batch struct {
+	b       *db.Batch
+	deletes bool
+}
 
 // Put implements keyed.Batch.
-func (b batch) Put(key, value []byte) error { return b.b.Set(key, value, nil) }
+func (b *batch) Put(key, value []byte) error { return b.b.Set(key, value, nil) }
 
 // DeleteRange implements keyed.Batch.
-func (b batch) DeleteRange(lo, hi []byte) error { return b.b.DeleteRange(lo, hi, nil) }
+func (b *batch) DeleteRange(lo, hi []byte) error {
+	b.deletes = true
+	return b.b.DeleteRange(lo, hi, nil)
+}
