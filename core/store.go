@@ -35,6 +35,9 @@ type Update struct {
 // Write is called by one goroutine at a time. The other methods may run in parallel with it and
 // with each other. They see either all of an Update or nothing of it, and all of it once Write has
 // returned.
+//
+// While a store is open, no other can be opened on its files. A store that is opened after Close
+// has all that was written. One Update may add tens of megabytes, and delete a whole log.
 type Store interface {
 	// Groups lists the groups in the store, ascending.
 	Groups() ([]GroupID, error)

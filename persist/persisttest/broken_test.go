@@ -2,6 +2,7 @@ package persisttest_test
 
 import (
 	"errors"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -153,4 +154,18 @@ func shrugs(fs vfs.FS, dir string) (core.Store, error) {
 		return openWAL(fs, dir+"-new")
 	}
 	return s, err
+}
+
+type lockless struct{ vfs.FS }
+
+func (lockless) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
+
+// limited deletes at most 200,000 entries at once.
+type limited struct{ core.Store }
+
+func (s limited) Write(batch []core.Update) error {
+	if st, err := s.State(batch[0].Group); err == nil && batch[0].Compact > st.Start.Index+200_000 {
+		return errors.New("the transaction is too big")
+	}
+	return s.Store.Write(batch)
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,7 +14,7 @@ import (
 )
 
 var crashRules = []rule{
-	{"Reopen", "When Write returns nil, everything is synced.", checkReopen},
+	{"Reopen", "A store that is opened after Close has all that was written.", checkReopen},
 	{"PowerCut", "Write makes the batch durable. After a crash each Update is either complete " +
 		"or absent, and none is present without those before it.", checkPowerCut},
 	{"PowerCutAfterWrite", "When Write returns nil, everything is synced.",
@@ -34,7 +35,7 @@ var errPower = errors.New("the power is cut")
 
 func checkReopen(b *bench) error {
 	if b.Volatile {
-		return ErrNotApplicable
+		return errVolatile
 	}
 	m, err := tenEntries(b)
 	if err != nil {
@@ -130,21 +131,30 @@ func (b *bench) onFreshDisk(seed uint64, hook func(vfs.Op) error, check func(*be
 	return err
 }
 
-// crashable returns ErrNotApplicable for a store that never writes to the given file system, or is
-// volatile.
+// crashable returns ErrNotApplicable for a store that is volatile, or does not write its log to the
+// given file system. It may use that for its directory or its lock.
 func (b *bench) crashable() error {
+	if b.Volatile {
+		return errVolatile
+	}
 	dir, err := os.MkdirTemp(b.dir, "probe-")
 	if err != nil {
 		return err
 	}
-	counter := &countdown{}
-	probe := &bench{Subject: b.Subject, disk: vfs.NewMemory(1), hook: counter.hook, dir: dir}
+	var writes atomic.Int64
+	probe := &bench{Subject: b.Subject, disk: vfs.NewMemory(1), dir: dir, hook: func(op vfs.Op) error {
+		if op.Kind == vfs.OpWrite {
+			writes.Add(1)
+		}
+		return nil
+	}}
 	if err := probe.open(); err != nil {
 		return err
 	}
+	writes.Store(0)
 	err = errors.Join(probe.write(begin(1)), probe.store.Close())
-	if err == nil && (counter.left() == 0 || b.Volatile) {
-		err = ErrNotApplicable
+	if err == nil && writes.Load() == 0 {
+		err = errOwnFiles
 	}
 	return err
 }
@@ -268,7 +278,9 @@ func (closed) Close() error { return core.ErrClosed }
 
 // checkPowerCutAfterWrite loses all unsynced changes after each Write.
 func checkPowerCutAfterWrite(b *bench) error {
-	if err := b.crashable(); err != nil {
+	if err := b.crashable(); errors.Is(err, errOwnFiles) {
+		return b.insist(checkRealSyncs)
+	} else if err != nil {
 		return err
 	}
 	h := newHistory(1)
@@ -335,6 +347,9 @@ func (b *bench) onFreshDiskOr(seed uint64, hook func(vfs.Op) error, check func(*
 // checkPoisoned makes every operation fail once, without effect, or for some writes halfway. After
 // an error the store must be poisoned.
 func checkPoisoned(b *bench) error {
+	if errors.Is(b.crashable(), errOwnFiles) {
+		return checkRealErrors(b)
+	}
 	faults := []error{syscall.EIO, syscall.ENOSPC, &vfs.Short{Bytes: 40, Err: syscall.EIO}}
 	return b.everyOperation(func(h *history, seed uint64, at int) error {
 		fault := &countdown{at: at, fault: faults[at%len(faults)]}

@@ -167,6 +167,9 @@ func checkRot(b *bench) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", place, err)
 		}
+		if place == "" && n == 0 {
+			return notApplicable("the store has no files in its directory")
+		}
 		if place == "" {
 			return nil
 		}

@@ -10,7 +10,8 @@
 //
 // If a store does all I/O on the given vfs.FS, the suite also simulates disk errors and power cuts
 // at every operation. A store with other I/O uses the directory, which exists on the machine's file
-// system, and skips these checks.
+// system. On Linux the suite still sees which of its pages are synced, and makes its open files
+// fail; the other checks with faults return ErrNotApplicable.
 //
 // The package checks behaviour, not speed.
 package persisttest
@@ -45,9 +46,24 @@ type Check struct {
 	Run func(Subject) error
 }
 
-// ErrNotApplicable is returned by checks that do not apply to a store: those with crashes, if it
-// ignores the file system or is volatile.
+// ErrNotApplicable matches the error of a check that has exercised nothing, such as one with
+// crashes if the store ignores the file system or is volatile. That error says why.
 var ErrNotApplicable = errors.New("persisttest: the check does not apply to this store")
+
+// unchecked is an ErrNotApplicable with its reason.
+type unchecked string
+
+func (u unchecked) Error() string      { return string(u) }
+func (unchecked) Is(target error) bool { return target == ErrNotApplicable }
+
+const (
+	errVolatile unchecked = "the store is volatile"
+	errOwnFiles unchecked = "the store does not use Env.FS, so no simulated disk can be put under it"
+)
+
+func notApplicable(format string, args ...any) error {
+	return unchecked(fmt.Sprintf(format, args...))
+}
 
 // Run checks a store, one subtest for each rule.
 func Run(t *testing.T, s Subject) {
@@ -59,7 +75,7 @@ func runChecks(t *testing.T, checks []Check, s Subject) {
 		t.Run(c.Name, func(t *testing.T) {
 			err := c.Run(s)
 			if errors.Is(err, ErrNotApplicable) {
-				t.Log(err)
+				t.Log("not checked:", err)
 			} else if err != nil {
 				t.Errorf("%v\nThe contract says: %s", err, c.Rule)
 			}
@@ -70,7 +86,7 @@ func runChecks(t *testing.T, checks []Check, s Subject) {
 // Checks returns all checks of a core.Store.
 func Checks() []Check {
 	var list []Check
-	for _, group := range [][]rule{readRules, writeRules, crashRules, diskRules} {
+	for _, group := range [][]rule{readRules, writeRules, crashRules, diskRules, useRules} {
 		for _, r := range group {
 			list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(s Subject) error {
 				return withBench(s, r.check)
@@ -89,7 +105,7 @@ type rule struct {
 // bench is the environment of a check.
 type bench struct {
 	Subject
-	disk  *vfs.Memory
+	disk  *vfs.Memory        // nil: the machine's file system
 	hook  func(vfs.Op) error // called before every operation of the store; nil: none
 	dir   string
 	store core.Store
@@ -115,12 +131,15 @@ func withBench(s Subject, check func(*bench) error) (err error) {
 
 // open opens the store on the current disk.
 func (b *bench) open() error {
-	fs := vfs.NewFaulty(b.disk, func(op vfs.Op) error {
-		if b.hook == nil {
-			return nil
-		}
-		return b.hook(op)
-	})
+	fs := vfs.OS()
+	if b.disk != nil {
+		fs = vfs.NewFaulty(b.disk, func(op vfs.Op) error {
+			if b.hook == nil {
+				return nil
+			}
+			return b.hook(op)
+		})
+	}
 	store, err := b.Open(fs, b.dir)
 	if err != nil {
 		return fmt.Errorf("open: %w", err)

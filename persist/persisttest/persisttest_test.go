@@ -240,6 +240,10 @@ func TestBrokenStoresAreFound(t *testing.T) {
 			wrapped(func(s store) store { return goesOn{s} })},
 		"does not wait for the disk": {"SlowDisk",
 			wrapped(func(s store) store { return &asynchronous{Store: s} })},
+		"takes no lock": {"Lock", persisttest.Subject{Open: func(fs vfs.FS, dir string) (store, error) {
+			return openWAL(lockless{fs}, dir)
+		}}},
+		"limits its transactions":  {"RealSizes", inMemory(func(s store) store { return limited{s} })},
 		"forgets who was removed":  {"Twin", changing(forgetsRetired)},
 		"begins anew when damaged": {"Rot", persisttest.Subject{Open: shrugs}},
 	} {

@@ -270,8 +270,11 @@ func checkCommitPowerCut(s *snapshotBench) error {
 			err = keep(k, 1, at(i), randomBody(70_000*int(i)))
 			committed[i] = err == nil
 		}
-		if cut.at == n || s.Volatile {
-			return ErrNotApplicable
+		if s.Volatile {
+			return errVolatile
+		}
+		if cut.at == n {
+			return errOwnFiles
 		}
 		fresh.bench.disk, fresh.bench.hook = fresh.bench.disk.Crash(), nil
 		if err := fresh.survived(committed); err != nil {
