@@ -4,17 +4,19 @@
 //	transporttest.Suite{Open: open}.Run(t)
 //
 // Each Check has the sentence of core/transport.go that it enforces, and prints it when it fails.
-// The suite causes no network faults except by closing nodes; a transport's own tests have to cover
-// them.
+// Run causes no network faults except by closing nodes. OptionChecks has the checks of TLS,
+// identities and silent networks.
 package transporttest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Node describes a node to open.
@@ -22,6 +24,11 @@ type Node struct {
 	ID      core.NodeID
 	Cluster core.ClusterID
 	Addr    core.Addr // empty: any; else the address of an earlier node that was closed
+
+	// Only OptionChecks set the other fields.
+	Verifier core.PeerVerifier
+	TLS      secure.Files
+	Timeouts Timeouts
 }
 
 // Open opens a node's transport and returns it with its address. Nodes of one suite must be able to
@@ -85,14 +92,16 @@ func (s Suite) Run(t *testing.T) {
 	}
 }
 
-// Verify runs one check. The error has the broken rule and what was observed.
+// Verify runs one check. The error has the broken rule and what was observed, or is
+// ErrNotApplicable.
 func (s Suite) Verify(c Check) error {
 	s.Patience = cmp.Or(s.Patience, 20*time.Second)
 	s.Quiet = cmp.Or(s.Quiet, 150*time.Millisecond)
 	w := &world{suite: s}
 	defer w.close()
-	if err := c.run(w); err != nil {
+	err := c.run(w)
+	if err != nil && !errors.Is(err, ErrNotApplicable) {
 		return fmt.Errorf("broken rule: %s\n%w", c.Rule, err)
 	}
-	return nil
+	return err
 }

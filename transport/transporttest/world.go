@@ -3,6 +3,7 @@ package transporttest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -17,7 +18,8 @@ const cluster core.ClusterID = 77
 type world struct {
 	suite  Suite
 	nodes  []*node
-	probes uint64 // the number of messages that connect has sent
+	held   []io.Closer // relays and sockets
+	probes uint64      // the number of messages that connect has sent
 }
 
 // node is an open transport with its inbox.
@@ -76,9 +78,12 @@ func (w *world) connect(a, b *node) error {
 }
 
 func (w *world) close() {
+	for _, c := range w.held { // first, because a broken transport may wait for them
+		_ = c.Close() // they hold no data
+	}
 	for _, n := range w.nodes {
 		n.release()
-		_ = n.Close() // other checks test the result of Close
+		_ = w.within("Close", func() { _ = n.Close() }) // other checks test Close
 	}
 }
 
