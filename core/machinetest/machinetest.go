@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -95,6 +96,9 @@ func (s Subject) Verify(c Check) error {
 	if err == nil {
 		err = c.run(b)
 	}
+	if err == nil {
+		err = b.exercised(c)
+	}
 	for _, m := range b.opened {
 		err = errors.Join(err, m.Close())
 	}
@@ -102,6 +106,45 @@ func (s Subject) Verify(c Check) error {
 		return fmt.Errorf("broken rule: %s\n%w", c.Rule, err)
 	}
 	return err
+}
+
+// exercised returns ErrNotApplicable if a check has passed on calls that could not make it fail:
+// commands that all fail or leave the state as it is, or no query with an answer.
+func (b *bench) exercised(c Check) error {
+	if c.Name == "Nonsense" || c.Name == "FailureLeavesNoTrace" { // they are about refusals
+		return nil
+	}
+	m, err := b.open()
+	if err != nil {
+		return err
+	}
+	// Checks that begin half-way need a change in the second half.
+	entries, from := b.entries(), 0
+	if c.from == half {
+		from = len(b.Commands) / 2
+	}
+	_, err = apply(m, entries[:from], 7)
+	before, failed := state(m)
+	if err = errors.Join(err, failed); err != nil {
+		return err
+	}
+	changes, answers := false, false
+	for i := from; i < len(entries) && !(changes && answers); i++ {
+		if _, err := apply(m, entries[i:i+1], 1); err != nil {
+			return err
+		}
+		changes = changes || same("", m, before) != nil
+		answers = answers ||
+			slices.ContainsFunc(b.Queries, func(q []byte) bool { return m.Query(q).Failure == nil })
+	}
+	switch {
+	case !changes:
+		return fmt.Errorf("%w: none of its commands from number %d on changes the state",
+			ErrNotApplicable, from+1)
+	case !answers && (c.Name == "QueryReads" || c.Name == "View"):
+		return fmt.Errorf("%w: none of its queries succeeds", ErrNotApplicable)
+	}
+	return nil
 }
 
 // bench is what one check works with: a machine, and what it is to go on with.

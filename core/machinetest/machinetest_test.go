@@ -250,3 +250,15 @@ func TestOptionalChecksDoNotApplyToABareMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsThatAllFailProveLittle(t *testing.T) {
+	s := subject("")
+	s.Commands, s.Queries = [][]byte{[]byte("?"), []byte("??")}, nil
+	for _, c := range machinetest.Checks() {
+		err := s.Verify(c)
+		if aboutRefusals := c.Name == "Nonsense" || c.Name == "FailureLeavesNoTrace"; aboutRefusals ==
+			errors.Is(err, machinetest.ErrNotApplicable) {
+			t.Errorf("%s: got %v", c.Name, err)
+		}
+	}
+}
