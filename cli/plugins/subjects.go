@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -24,10 +27,56 @@ import (
 func transportChecks(s subject) ([]check, error) {
 	suite := transporttest.Suite{Open: s.openTransport}
 	var list []check
-	for _, c := range transporttest.Checks() {
-		list = append(list, check{c.Name, c.Rule, func() error { return suite.Verify(c) }})
+	for _, c := range append(transporttest.Checks(), transporttest.OptionChecks()...) {
+		list = append(list, check{c.Name, c.Rule, func() error {
+			err := suite.Verify(c)
+			if errors.Is(err, errNoTLS) {
+				return exit.Mark(errNoTLS, errNotApplicable)
+			}
+			return marked(err, transporttest.ErrNotApplicable)
+		}})
 	}
 	return list, nil
+}
+
+// marked adds errNotApplicable to an error that is the one by which a suite says so.
+func marked(err, notApplicable error) error {
+	if errors.Is(err, notApplicable) {
+		return exit.Mark(err, errNotApplicable)
+	}
+	return err
+}
+
+// errNoTLS is returned for a node with TLS of a transport without the options for it.
+var errNoTLS = errors.New("the transport has no options tls.cert, tls.key and tls.ca")
+
+// optionsFor returns the options of a transport for a node: those of the user, and what the check
+// asks for, by the names of link.Options.
+func (s subject) optionsFor(n transporttest.Node) (map[string]string, error) {
+	options := maps.Clone(s.options)
+	has := func(names ...string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool {
+			return !slices.ContainsFunc(s.known, func(o plugins.Option) bool { return o.Name == name })
+		})
+	}
+	if n.TLS.Enabled() {
+		if !has("tls.cert", "tls.key", "tls.ca") {
+			return nil, errNoTLS
+		}
+		options["tls.cert"], options["tls.key"], options["tls.ca"] = n.TLS.Cert, n.TLS.Key, n.TLS.CA
+	}
+	timeouts := map[string]time.Duration{
+		"handshake-timeout": n.Timeouts.Handshake, "write-timeout": n.Timeouts.Write,
+		"idle-timeout": n.Timeouts.Idle,
+	}
+	if has(slices.Collect(maps.Keys(timeouts))...) { // else one may do the work of another
+		for name, d := range timeouts {
+			if d != 0 {
+				options[name] = d.String()
+			}
+		}
+	}
+	return options, nil
 }
 
 // attempts is the number of ports to try, because other programs may take a free port meanwhile.
@@ -35,6 +84,10 @@ const attempts = 50
 
 func (s subject) openTransport(n transporttest.Node, inbox core.Inbox,
 ) (transport core.Transport, addr core.Addr, err error) {
+	options, err := s.optionsFor(n)
+	if err != nil {
+		return nil, "", err
+	}
 	for range attempts {
 		if addr = n.Addr; addr == "" {
 			if addr, err = freeAddr(); err != nil {
@@ -43,7 +96,8 @@ func (s subject) openTransport(n transporttest.Node, inbox core.Inbox,
 		}
 		transport, err = plugins.OpenTransport(s.name, plugins.Env{
 			Node: n.ID, Cluster: n.Cluster, Inbox: inbox, Listen: addr, Seed: uint64(n.ID),
-		}, s.options)
+			Verifier: n.Verifier,
+		}, options)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			break
 		}
@@ -97,19 +151,11 @@ func storeChecks(s subject) ([]check, error) {
 			}, Volatile: forgets,
 		})...)
 	}
-	why := errors.New("the store does not use the file system in Env.FS")
-	if forgets {
-		why = errors.New("the store is volatile")
-	}
 	all := persisttest.Subject{Open: s.openStore, Volatile: forgets, Background: true}
 	var list []check
 	for _, c := range checks {
 		list = append(list, check{c.Name, c.Rule, func() error {
-			err := c.Run(all)
-			if errors.Is(err, persisttest.ErrNotApplicable) {
-				err = exit.Mark(why, errNotApplicable)
-			}
-			return err
+			return marked(c.Run(all), persisttest.ErrNotApplicable)
 		}})
 	}
 	return list, nil
@@ -148,11 +194,7 @@ func machineChecks(s subject) ([]check, error) {
 	var list []check
 	for _, c := range machinetest.Checks() {
 		list = append(list, check{c.Name, c.Rule, func() error {
-			err := suite.Verify(c)
-			if errors.Is(err, machinetest.ErrNotApplicable) {
-				err = exit.Mark(err, errNotApplicable)
-			}
-			return err
+			return marked(suite.Verify(c), machinetest.ErrNotApplicable)
 		}})
 	}
 	return list, m.Close()

@@ -28,7 +28,7 @@ type result string
 const (
 	pass    result = "PASS"
 	fail    result = "FAIL"
-	skipped result = "skipped"
+	skipped result = "skipped" // "not checked" in text
 )
 
 // verdict and report are the output in JSON.
@@ -51,8 +51,9 @@ func (o Options) verify() *cli.Command {
 	return &cli.Command{
 		Name: "verify", Usage: "check that a plugin obeys its contract", ArgsUsage: "NAME",
 		Description: "Runs the conformance suite for the kind of the plugin, with crashes and disk\n" +
-			"faults, and prints PASS, FAIL or skipped for each rule of the contract. The grade is A\n" +
-			"if all checks pass, B if some are skipped, and F if one fails; the exit code is then 5.\n" +
+			"faults, and prints PASS or FAIL for each rule of the contract, or \"not checked\" with\n" +
+			"the reason if the check has exercised nothing. The grade is A if all checks pass, B if\n" +
+			"some rules are not checked, and F if one fails; the exit code is then 5.\n" +
 			"The checks run in this process, on 127.0.0.1 and in temporary directories. Set small\n" +
 			"limits to make a store reach them often.\n\n" +
 			"  tidelock plugins verify tcp\n" +
@@ -79,7 +80,7 @@ func (o Options) verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return o.runChecks(p, subject{p.Name, options, c.String("calls")})
+			return o.runChecks(p, subject{p.Name, p.Options, options, c.String("calls")})
 		},
 	}
 }
@@ -87,6 +88,7 @@ func (o Options) verify() *cli.Command {
 // subject is a plugin that is opened by name.
 type subject struct {
 	name    string
+	known   []plugins.Option
 	options map[string]string
 	calls   string
 }
@@ -126,8 +128,8 @@ func (o Options) runChecks(p plugins.Plugin, s subject) error {
 	if o.JSON {
 		err = connect.PrintJSON(o.Out, r)
 	} else {
-		_, err = fmt.Fprintf(o.Out, "%s %s: grade %s: %d passed, %d failed, %d skipped\n", r.Kind,
-			r.Name, r.Grade, r.Results[pass], r.Results[fail], r.Results[skipped])
+		_, err = fmt.Fprintf(o.Out, "%s %s: grade %s: %d passed, %d failed, %d not checked\n",
+			r.Kind, r.Name, r.Grade, r.Results[pass], r.Results[fail], r.Results[skipped])
 	}
 	if err == nil && r.Grade == "F" {
 		err = exit.Reported(exit.Mark(errors.New("the plugin violates its contract"), exit.ErrUnhealthy))
@@ -157,7 +159,11 @@ func (c check) recovered() (err error) {
 
 // print prints a verdict as text, with the reason below if the check did not pass.
 func (v verdict) print(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "%-8s%-21s %s\n", v.Result, v.Check, v.Rule)
+	head := fmt.Sprintf("%-8s%s", v.Result, v.Check)
+	if v.Result == skipped {
+		head = "not checked " + v.Check
+	}
+	_, err := fmt.Fprintf(w, "%-29s %s\n", head, v.Rule)
 	if err == nil && v.Reason != "" {
 		_, err = fmt.Fprintf(w, "        %s\n", v.Reason)
 	}

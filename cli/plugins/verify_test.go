@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,10 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/wal"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/link"
 	"github.com/tidelock-raft/tidelock/transport/memory"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+	"github.com/tidelock-raft/tidelock/transport/tcp"
 )
 
 // The broken plugins: each breaks one rule.
@@ -25,6 +29,11 @@ func init() {
 			memory.Config{Node: e.Node, Cluster: e.Cluster, Addr: e.Listen}, e.Inbox)
 		return &endless{t}, err
 	})
+	plugins.RegisterTransport("blind", link.Plugin(
+		func(c link.Config, inbox core.Inbox) (*link.Transport, error) {
+			c.TLS, c.Verifier = secure.Files{}, nil
+			return tcp.Open(c, inbox)
+		}))
 	plugins.RegisterStore("forgetful", func(plugins.Env, struct{}) (core.Store, error) {
 		return struct{ core.Store }{stored.New()}, nil
 	})
@@ -74,7 +83,7 @@ func (d *dice) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, er
 func TestVerifyNamesTheRuleThatABrokenPluginBreaks(t *testing.T) {
 	for name, want := range map[string]string{
 		"endless":   "FAIL    CloseTwice            A second Close returns ErrClosed.",
-		"forgetful": "FAIL    Reopen                When Write returns nil, everything is synced.",
+		"forgetful": "FAIL    Reopen                A store that is opened after Close has all that",
 		"hasty":     "FAIL    PowerCutAfterWrite    When Write returns nil, everything is synced.",
 		"dice": "FAIL    Deterministic         A StateMachine is a deterministic automaton over " +
 			"commands.",
@@ -91,7 +100,7 @@ func TestVerifyNamesTheRuleThatABrokenPluginBreaks(t *testing.T) {
 
 func TestVerifyGradesWhatIsBuiltIn(t *testing.T) {
 	for name, grade := range map[string]string{
-		"wal": "A", "store.memory": "B", "transport.memory": "A", "lua": "A",
+		"wal": "A", "store.memory": "B", "transport.memory": "B", "lua": "A",
 	} {
 		words := []string{"verify", name, "--output", "json"}
 		if name == "wal" {
@@ -124,6 +133,38 @@ func TestVerifyCallsAMachineAsTold(t *testing.T) {
 	if code != exit.OK || !strings.Contains(out, "grade B") ||
 		!strings.Contains(out, "none of its commands fails") {
 		t.Errorf("got code %d, %s", code, out)
+	}
+}
+
+// TestVerifyGivesATransportItsOptions opens one that has those of package link, and drops them.
+func TestVerifyGivesATransportItsOptions(t *testing.T) {
+	for name, want := range map[string]map[string]result{
+		"tcp":    {"TLS": pass, "Identities": pass, "SilentPeer": pass},
+		"blind":  {"TLS": fail, "Identities": fail},
+		"memory": {"TLS": skipped, "Identities": pass, "SilentPeer": skipped},
+	} {
+		all := plugins.List(plugins.Transport)
+		p := all[slices.IndexFunc(all, func(p plugins.Plugin) bool { return p.Name == name })]
+		checks, _ := transportChecks(subject{name: name, known: p.Options, options: map[string]string{}})
+		for _, c := range checks {
+			if want[c.name] == "" {
+				continue
+			}
+			if v := c.verdict(); v.Result != want[c.name] {
+				t.Errorf("%s: got %+v, want %s", name, v, want[c.name])
+			}
+		}
+	}
+}
+
+func TestVerifyPassesNoCheckThatItsCallsDoNotExercise(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "calls.jsonl")
+	if err := os.WriteFile(path, []byte(`["put","x",1]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, out, _ := runLine(t, "verify", "lua", "--calls", path)
+	if !strings.Contains(out, "not checked QueryReads") || !strings.Contains(out, " not checked\n") {
+		t.Errorf("got %s", out)
 	}
 }
 
