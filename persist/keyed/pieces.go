@@ -36,7 +36,9 @@ func spanOf(g core.GroupID, st *core.State) span {
 	return span{g, st.Start.Index + 1, st.Last.Index + 1}
 }
 
-func (s span) has(g core.GroupID, i core.Index) bool { return g == s.group && s.lo <= i && i < s.hi }
+func (s span) has(g core.GroupID, i core.Index) bool {
+	return g == s.group && s.lo <= i && i < s.hi
+}
 
 // appendWithout appends the parts of s that are not in t, a span of the same group.
 func (s span) appendWithout(dst []span, t span) []span {

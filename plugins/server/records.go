@@ -38,8 +38,8 @@ type records struct {
 // openRecords claims the data directory for the node. If the log has had entries, it checks that
 // the store still has files: the store would create new ones. Errors: as claim.
 func openRecords(fsys vfs.FS, c Config) (*records, error) {
-	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), machine: c.Machine.Name, held: heldFiles{}}
-	r.files = newStoreFiles(r.store)
+	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
+	r.files, r.machine = newStoreFiles(r.store), c.Machine.Name
 	var err error
 	if r.owner, err = claim(fsys, c); err != nil {
 		return nil, err
