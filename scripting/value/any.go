@@ -143,8 +143,8 @@ func anyKey(k any) (Token, error) {
 }
 
 // ToAny reads one value that fills src: nil, bool, string, int64 or float64, []any, map[string]any;
-// a map with a key that is no string is a map[any]any with int64 keys for its integers. Errors wrap
-// ErrInvalid.
+// a map with a key that is no string is a map[any]any with int64 keys for its integers. Tables may nest
+// MaxAnswerDepth deep. Errors wrap ErrInvalid.
 func ToAny(src []byte) (any, error) {
 	r := NewReader(src)
 	v, err := toAny(&r, 0)
@@ -159,8 +159,8 @@ func toAny(r *Reader, depth int) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if depth >= MaxDepth && (t.Kind == Array || t.Kind == Map) {
-		return nil, errDeep()
+	if depth >= MaxAnswerDepth && (t.Kind == Array || t.Kind == Map) {
+		return nil, fmt.Errorf("%w: tables nest deeper than %d", ErrInvalid, MaxAnswerDepth)
 	}
 	switch t.Kind {
 	case Bool:

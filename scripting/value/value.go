@@ -32,6 +32,10 @@ const (
 	MaxInteger = 1 << 53 // a float64 cannot represent all integers beyond it
 )
 
+// MaxAnswerDepth is the depth to which results are read. An answer of the machine itself, such as a
+// page of events, has tables of its own around values of MaxDepth.
+const MaxAnswerDepth = MaxDepth + 6
+
 // ErrInvalid is wrapped by all errors of a Reader, of Check and of FromAny.
 var ErrInvalid = errors.New("value: invalid encoding")
 

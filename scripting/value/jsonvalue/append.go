@@ -47,7 +47,7 @@ func (w *writer) value(dst []byte, depth int) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	if depth > value.MaxDepth+pageDepth {
+	if depth > value.MaxAnswerDepth {
 		return dst, fmt.Errorf("%w: tables nest too deeply", value.ErrInvalid)
 	}
 	switch t.Kind {
@@ -64,10 +64,6 @@ func (w *writer) value(dst []byte, depth int) ([]byte, error) {
 	}
 	return append(dst, "null"...), nil
 }
-
-// pageDepth is the number of levels that an answer of the machine itself, such as a page of events,
-// may add around its values.
-const pageDepth = 4
 
 func (w *writer) array(dst []byte, n, depth int) (_ []byte, err error) {
 	dst = append(dst, '[')
