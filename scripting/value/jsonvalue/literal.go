@@ -17,8 +17,11 @@ const maxValidDepth = 10_000
 // string. JSON that has no value, such as an object with a key twice, is a *SyntaxError.
 //
 // Unlike Parse, Literal accepts the integer 2^53, which the command line prints with its digits.
-func Literal(dst, word []byte) ([]byte, error) {
-	p := parser{text: word, takesMaxInteger: true}
+func Literal(dst, word []byte) ([]byte, error) { return Limit(0).Literal(dst, word) }
+
+// Literal is the function Literal within the limit, which holds for words that are JSON.
+func (l Limit) Literal(dst, word []byte) ([]byte, error) {
+	p := parser{text: word, takesMaxInteger: true, limit: l, start: len(dst)}
 	if strings.IndexByte(`-0123456789tfn"[{`, p.peek()) < 0 {
 		return value.AppendString(dst, word), nil
 	}

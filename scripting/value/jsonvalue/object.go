@@ -14,6 +14,9 @@ type member struct {
 	at              int // of the key in the text
 }
 
+// memberBytes is the size of a member.
+const memberBytes = 32
+
 // encodedNil is what value.AppendNil appends.
 const encodedNil = 0xc0
 
@@ -203,6 +206,9 @@ func (p *parser) bytes(dst []byte) ([]byte, error) {
 	data, err := base64.RawStdEncoding.AppendDecode(nil, text)
 	if err != nil {
 		return dst, p.fail(at, "invalid base64")
+	}
+	if err := p.checkRoom(dst, len(data)); err != nil {
+		return dst, err
 	}
 	return value.AppendString(dst, data), nil
 }

@@ -26,14 +26,14 @@ func (e *SyntaxError) Error() string {
 // The text is UTF-8 and may begin with a byte-order mark. A key that comes twice in an object is an
 // error, and so are tables beyond value.MaxDepth. A member that is null is left out; null in an
 // array stays in its place. The caller bounds the length of the text.
-func Parse(dst, text []byte) ([]byte, error) { return parse(dst, text, 0) }
+func Parse(dst, text []byte) ([]byte, error) { return Limit(0).parse(dst, text, 0) }
 
 // Arguments is Parse for the arguments of a call, an array or an object with their names: each
 // argument may be as deep as a value.
-func Arguments(dst, text []byte) ([]byte, error) { return parse(dst, text, -1) }
+func Arguments(dst, text []byte) ([]byte, error) { return Limit(0).Arguments(dst, text) }
 
-func parse(dst, text []byte, depth int) ([]byte, error) {
-	p := parser{text: text}
+func (l Limit) parse(dst, text []byte, depth int) ([]byte, error) {
+	p := parser{text: text, limit: l, start: len(dst)}
 	switch {
 	case bytes.HasPrefix(text, []byte("\xef\xbb\xbf")):
 		p.text = text[3:]
@@ -57,6 +57,9 @@ type parser struct {
 	text []byte
 	at   int
 	buf  []byte // of strings with escapes
+
+	limit Limit
+	start int // of the value in dst
 
 	takesMaxInteger bool
 	isTooDeep       bool // reading has failed at value.MaxDepth
@@ -103,9 +106,15 @@ func (p *parser) take(c byte) bool {
 }
 
 func (p *parser) value(dst []byte, depth int) ([]byte, error) {
+	if err := p.checkRoom(dst, 1); err != nil {
+		return dst, err
+	}
 	switch c := p.peek(); {
 	case c == '"':
 		s, err := p.string()
+		if err := p.checkRoom(dst, len(s)); err != nil {
+			return dst, err
+		}
 		return value.AppendString(dst, s), err
 	case c == '-' || c >= '0' && c <= '9':
 		return p.number(dst)
