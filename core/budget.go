@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"runtime/debug"
 	"sync/atomic"
 )
@@ -8,30 +9,57 @@ import (
 const (
 	// The bounds of the default limit of a Budget.
 	minBudgetBytes, maxBudgetBytes = 32 << 20, 256 << 20
-	// SmallBytes is the size up to which a request or reply is served even if a Budget is exceeded.
+	// SmallBytes is the size up to which a request or reply is served when larger ones are refused.
 	SmallBytes = 64 << 10
 )
 
 // Budget counts the memory that the clients of all APIs of a process hold together: replies that
-// they have not read, and requests that are not finished. Each API counts its own, and refuses or
-// drops clients while the limit is exceeded. The methods may be called from several goroutines.
+// they have not read, and requests that are not finished. An API counts its own by a Hold for each
+// request or connection. The methods may be called from several goroutines.
 type Budget struct {
-	limit int64
-	used  atomic.Int64
+	limit    int64
+	refusal  error
+	used     atomic.Int64
+	refusals atomic.Uint64
 }
 
 // NewBudget returns a budget with a limit. The default, for zero, is a quarter of the memory limit
 // of the runtime, at least 32 MiB and at most 256 MiB.
 func NewBudget(limitBytes int) *Budget {
-	if limitBytes > 0 {
-		return &Budget{limit: int64(limitBytes)}
+	limit := int64(limitBytes)
+	if limit <= 0 {
+		memory := debug.SetMemoryLimit(-1) // returns the limit without changing it
+		limit = min(max(memory/4, minBudgetBytes), maxBudgetBytes)
 	}
-	memory := debug.SetMemoryLimit(-1) // returns the limit without changing it
-	return &Budget{limit: min(max(memory/4, minBudgetBytes), maxBudgetBytes)}
+	return &Budget{limit: limit, refusal: fmt.Errorf("%w: the requests and unread replies of all "+
+		"clients would hold more than %d bytes", ErrBusy, limit)}
 }
 
 // Add counts n more bytes, or fewer if n is negative, and returns the bytes in use.
 func (b *Budget) Add(n int) int64 { return b.used.Add(int64(n)) }
+
+// TryAdd counts n more bytes, unless more than most would then be in use.
+func (b *Budget) TryAdd(n int, most int64) bool {
+	for {
+		used := b.used.Load()
+		if used+int64(n) > most {
+			b.refusals.Add(1)
+			return false
+		}
+		if b.used.CompareAndSwap(used, used+int64(n)) {
+			return true
+		}
+	}
+}
+
+// Refusal returns the ErrBusy for a client that gets no room. It is the same value each time.
+func (b *Budget) Refusal() error { return b.refusal }
+
+// Refusals returns how often TryAdd has failed.
+func (b *Budget) Refusals() uint64 { return b.refusals.Load() }
+
+// IsShort reports whether more than 3/4 of the limit is in use. APIs then drop slow clients.
+func (b *Budget) IsShort() bool { return b.Used() > b.limit/4*3 }
 
 // Used returns the bytes in use.
 func (b *Budget) Used() int64 { return b.used.Load() }

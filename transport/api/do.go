@@ -48,7 +48,7 @@ func doForClient(
 	if r.Credentials == nil {
 		r.Credentials = core.CredentialsOf(ctx)
 	}
-	reply, err := new(Sender).Do(ctx, s, r, retry)
+	reply, err := (&Sender{Hold: holdOf(ctx)}).Do(ctx, s, r, retry)
 	if n := len(reply.Result.Value); err == nil && n > MaxReplyBytes {
 		reply.Result.Value = nil
 		err = fmt.Errorf("%w: %d bytes, at most %d", ErrReplyTooLarge, n, MaxReplyBytes)
@@ -86,8 +86,13 @@ type Sender struct {
 	// HasLeft, if set, reports whether the client has left although the context has not ended. The
 	// service may call it from any goroutine while a query runs, and end the query; see core.Leaver.
 	HasLeft func() bool
+	// Hold, if set, counts the value of each reply, which is refused as by TakeReply if there is no
+	// room. Such a request is not repeated. The owner releases the Hold. The data of a request that
+	// gets no answer in time counts in its budget for as long as the service has it.
+	Hold *core.Hold
 
-	caller     core.Caller // passes replies to answer
+	counted    *countedAnswer // the caller, if there is a budget
+	caller     core.Caller    // passes replies to answer
 	request    [1]core.Request
 	answer     answer      // nil: none yet, or a reply may still arrive on the last one
 	timer      *time.Timer // for Retry.Timeout
@@ -115,6 +120,9 @@ func (s *Sender) Do(
 			return reply, nil
 		}
 		s.wasUnknown = s.wasUnknown || errors.Is(err, core.ErrUnknownOutcome)
+		if s.counted != nil && err == s.counted.budget.Refusal() {
+			return reply, err
+		}
 		if !retry.repeats(err) || retry.Reserve > 0 && !t.has(pause+retry.Reserve) {
 			return reply, err
 		}
@@ -140,10 +148,10 @@ func (s *Sender) WasUnknown() bool { return s.wasUnknown }
 // attempt submits a request once and waits for the answer.
 func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, error) {
 	if s.answer == nil {
-		s.answer = make(answer, 1)
-		if s.caller = s.answer; s.HasLeft != nil {
-			s.caller = watchedAnswer{s.answer, s.HasLeft}
-		}
+		s.newCaller()
+	}
+	if s.counted != nil {
+		s.counted.kind = r.Kind
 	}
 	if r.Caller = s.caller; !t.end.IsZero() {
 		r.Deadline = t.end.UnixNano()
@@ -153,19 +161,53 @@ func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, 
 	s.request[0] = core.Request{}
 	select {
 	case reply := <-s.answer:
-		return reply, errorOf(&reply)
+		return s.received(reply)
 	case <-s.expiry(t):
 	case <-t.ctx.Done():
 	}
-	if !s.answer.put(core.Reply{}) { // both were ready
-		reply := <-s.answer
-		return reply, errorOf(&reply)
+	if !s.abandon(len(r.Data)) { // both were ready
+		return s.received(<-s.answer)
 	}
-	s.answer = nil
 	if isReading(r.Kind) {
 		return core.Reply{}, t.err()
 	}
 	return core.Reply{}, unansweredError{t.err()}
+}
+
+func (s *Sender) newCaller() {
+	s.answer = make(answer, 1)
+	switch watched := (watchedAnswer{s.answer, s.HasLeft}); {
+	case s.Hold != nil && s.Hold.Budget != nil:
+		s.counted = &countedAnswer{watchedAnswer: watched, budget: s.Hold.Budget}
+		s.caller = s.counted
+	case s.HasLeft != nil:
+		s.caller = watched
+	default:
+		s.caller = s.answer
+	}
+}
+
+// received moves the bytes of a reply into Hold.
+func (s *Sender) received(reply core.Reply) (core.Reply, error) {
+	if s.counted != nil {
+		s.Hold.Set(s.Hold.Bytes() + s.counted.reply.Bytes())
+		s.counted.reply.Release()
+	}
+	return reply, errorOf(&reply)
+}
+
+// abandon stops waiting for a request of n bytes. It returns false if the reply has come.
+func (s *Sender) abandon(n int) bool {
+	if s.counted != nil {
+		s.counted.request = n
+	}
+	if !s.answer.put(core.Reply{}) {
+		return false
+	}
+	if s.answer = nil; s.counted != nil {
+		s.counted.budget.Add(n)
+	}
+	return true
 }
 
 // expiry returns a channel that receives at the deadline, or nil if the context ends by then.
@@ -208,7 +250,9 @@ type watchedAnswer struct {
 }
 
 // HasLeft implements core.Leaver.
-func (a watchedAnswer) HasLeft(token uint64) bool { return a.answer.HasLeft(token) || a.hasLeft() }
+func (a watchedAnswer) HasLeft(token uint64) bool {
+	return a.answer.HasLeft(token) || a.hasLeft != nil && a.hasLeft()
+}
 
 // isReading reports whether a request of this kind changes nothing.
 func isReading(k core.RequestKind) bool {

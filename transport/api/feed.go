@@ -56,7 +56,9 @@ func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (
 		f = &feed{request: r, cancel: cancel}
 		f.newest.Store(&update{tagged: first, replaced: make(chan struct{})})
 		if s.feeds[key] = f; life.Err() == nil {
-			s.running.Go(func() { f.run(life, s) }) // ends with its last client, and with Close
+			life, held := withOwnHold(life, ctx)
+			held.Set(len(first.Value))
+			s.running.Go(func() { f.run(life, s, held) }) // ends with its last client, and with Close
 		}
 	}
 	f.clients++
@@ -72,8 +74,10 @@ func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (
 	}
 }
 
-// run publishes an update whenever the service has applied more, at most once in followRest.
-func (f *feed) run(ctx context.Context, s *Streams) {
+// run publishes an update whenever the service has applied more, at most once in followRest. held
+// is the Hold of ctx, and counts the newest answer.
+func (f *feed) run(ctx context.Context, s *Streams, held *core.Hold) {
+	defer held.Release()
 	for last := f.newest.Load(); last.err == nil; last = f.newest.Load() {
 		select {
 		case <-time.After(followRest):
@@ -88,6 +92,7 @@ func (f *feed) run(ctx context.Context, s *Streams) {
 		r.Level, r.MaxStale, r.AtLeast = core.Stale, 0, max(last.Version.Index, s.newest())
 		next.tagged, next.err = s.refresh(ctx, r, last.tagged, AliveTime)
 		f.newest.Store(next)
+		held.Set(len(next.Value))
 		close(last.replaced)
 	}
 }
@@ -103,7 +108,7 @@ func (s *Streams) refresh(
 		unlessSame.Data = value.AppendString(unlessSame.Data, text)
 	}
 	reply, err := patiently(ctx, s.service, unlessSame, limit)
-	if errors.Is(err, ErrStalled) {
+	if errors.Is(err, ErrStalled) || isOverBudget(ctx, err) {
 		return next, err
 	}
 	if err != nil { // the query fails, or the machine has no reserved.Follow

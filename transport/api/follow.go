@@ -53,6 +53,8 @@ func (s *Streams) Follow(
 ) error {
 	ctx, stop := s.join(ctx)
 	defer stop()
+	ctx, held := withOwnHold(ctx, ctx) // counts the answer that is being yielded
+	defer held.Release()
 	if seen != (Version{}) { // its index may be one of another history, so it cannot be waited for
 		r = linearizable(r)
 	}
@@ -67,9 +69,10 @@ func (s *Streams) Follow(
 	defer alive.Stop()
 	var read *update
 	for err = c.deliver(tagged{Answer: first}); err == nil; {
+		held.Release()
 		if u := f.newest.Load(); u != read {
 			if read, err = u, u.err; err == nil && u.Version.Index >= c.last.Version.Index {
-				err = c.deliver(u.tagged)
+				err = c.deliverShared(u.tagged, held)
 			}
 			continue
 		}
@@ -97,6 +100,17 @@ func (c *follower) deliver(a tagged) error {
 		return c.yield(a.Answer)
 	}
 	return nil
+}
+
+// deliverShared is deliver for an answer of a feed. A slow client keeps it after the feed has
+// replaced it, so it counts for each client.
+func (c *follower) deliverShared(a tagged, held *core.Hold) error {
+	if n := len(a.Value); a.Version.Hash != c.last.Version.Hash {
+		if err := held.Take(n, n); err != nil {
+			return err
+		}
+	}
+	return c.deliver(a)
 }
 
 // confirm yields the outcome of a linearizable query: news, or that there is none.

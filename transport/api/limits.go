@@ -7,6 +7,7 @@ import "time"
 const (
 	HeaderTime     = 10 * time.Second // for the headers of a request
 	StallTime      = 10 * time.Second // between two parts of a request, and for each write
+	SlowTime       = 2 * time.Second  // for 64 KiB of either, while core.Budget.IsShort
 	IdleTime       = 2 * time.Minute  // between two requests of a connection
 	AliveTime      = 10 * time.Second // between two signs of life of a stream
 	DefaultTimeout = 5 * time.Second  // for an outcome

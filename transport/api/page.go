@@ -34,6 +34,9 @@ func (p *page) hasAllFrom(at Place) bool {
 // beginsAt reports whether the first event of the page is the one at a place.
 func (p *page) beginsAt(at Place) bool { return len(p.events) > 0 && p.events[0].at == at }
 
+// eventBytes is the size of an event without its value.
+const eventBytes = 48
+
 type event struct {
 	at    Place
 	value []byte

@@ -29,6 +29,8 @@ func patiently(
 	switch {
 	case err == nil || isFinal(err):
 		return reply, err
+	case isOverBudget(ctx, err): // the client is to wait, not the stream with its memory
+		return reply, err
 	case ctx.Err() != nil:
 		return reply, ctx.Err()
 	}
@@ -41,6 +43,12 @@ func isFinal(err error) bool {
 	return isRefused || errors.Is(err, core.ErrClosed) || errors.Is(err, ErrReplyTooLarge) ||
 		errors.Is(err, client.ErrReplyTooLarge) || errors.Is(err, core.ErrTooLarge) ||
 		errors.Is(err, ErrWrongNode) || errors.Is(err, client.ErrRestored)
+}
+
+// isOverBudget reports whether the Hold of ctx had no room for a reply.
+func isOverBudget(ctx context.Context, err error) bool {
+	h := holdOf(ctx)
+	return h != nil && h.Budget != nil && err == h.Budget.Refusal()
 }
 
 // linearizable returns a query whose answer proves that the node is in touch with a leader, and has

@@ -47,6 +47,8 @@ func (s *Streams) Watch(ctx context.Context, t Topic, yield func(Event) error) e
 	ctx, stop := s.join(ctx)
 	defer stop()
 	w := watcher{streams: s, topic: t, at: Place{Index: t.From.Index, Number: t.From.Number}}
+	ctx, w.page = withOwnHold(ctx, ctx)
+	defer w.page.Release()
 	w.yield = func(e Event) error {
 		e.Next.History = w.named
 		return yield(e)
@@ -66,6 +68,7 @@ type watcher struct {
 	topic   Topic
 	yield   func(Event) error
 	alive   *time.Ticker
+	page    *core.Hold // counts the page that is being yielded
 
 	at      Place      // everything before it was yielded; it has no History
 	applied core.Index // as of the last page
@@ -105,6 +108,7 @@ func (w *watcher) begin(ctx context.Context) error {
 
 // step reads and yields one page, and waits if that was the last one.
 func (w *watcher) step(ctx context.Context) error {
+	w.page.Release()
 	r := w.request(w.at, pageSize)
 	isProof := w.isDue
 	select {
@@ -143,6 +147,7 @@ func (w *watcher) step(ctx context.Context) error {
 
 // idle waits until there may be more, or Alive is due.
 func (w *watcher) idle(ctx context.Context) error {
+	w.page.Release()
 	select {
 	case <-w.streams.beyond(ctx, w.applied):
 	case <-w.alive.C:
@@ -204,9 +209,11 @@ func (w *watcher) request(at Place, limit int) core.Request {
 
 // ask reads a page.
 func (w *watcher) ask(ctx context.Context, r core.Request) (page, error) {
-	return readPage(ctx, func() (core.Reply, error) {
+	p, err := readPage(ctx, func() (core.Reply, error) {
 		return patiently(ctx, w.streams.service, r, stallTime)
 	})
+	w.page.Set(w.page.Bytes() + cap(p.events)*eventBytes)
+	return p, err
 }
 
 // learnHistory reads the history of the cluster. It returns an error if that is another one now.
