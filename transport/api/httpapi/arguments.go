@@ -2,12 +2,22 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+const (
+	// maxNamed bounds the arguments with names. No function has more parameters.
+	maxNamed = 256
+	// callCopies is how often the arguments are copied on their way to the service: into the plain
+	// call, the named one, and the one with a key or the frame that a gateway sends.
+	callCopies = 3
 )
 
 // arguments are those of a call, each in canonical form: in order, or by the names of parameters.
@@ -19,6 +29,7 @@ type arguments struct {
 
 // arguments reads the arguments of the request, from its body or else from its URL.
 func (x *exchange) arguments() (a arguments, err error) {
+	before := x.hold.Bytes()
 	text, err := x.body()
 	if err != nil {
 		return a, err
@@ -29,10 +40,26 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if x.only() != nil {
 		return a, api.Malformed("arguments are in the body or in the URL, not in both")
 	}
-	data, err := jsonvalue.Arguments(nil, text)
-	if err != nil {
+	limit := jsonvalue.Limit(x.server.node.MaxRequestBytes)
+	if err := x.hold.Take(limit.Cost(text), len(text)); err != nil {
+		return a, err
+	}
+	data, err := limit.Arguments(nil, text)
+	if errors.Is(err, core.ErrTooLarge) {
+		return a, err
+	} else if err != nil {
 		return a, api.Malformed("arguments: %v", err)
 	}
+	size := len(text)
+	x.hold.Set(before + cap(data)) // the text is garbage
+	if err := x.hold.Take(callCopies*len(data), size); err != nil {
+		return a, err
+	}
+	return splitArguments(data)
+}
+
+// splitArguments finds the arguments in an encoded array or map.
+func splitArguments(data []byte) (a arguments, err error) {
 	r := value.NewReader(data)
 	head, err := r.Next()
 	switch {
@@ -42,6 +69,8 @@ func (x *exchange) arguments() (a arguments, err error) {
 		return arguments{count: head.Len, list: data[r.Pos():]}, nil
 	case head.Kind != value.Map:
 		return a, api.Malformed("arguments must be an array, or an object with the names of parameters")
+	case head.Len > maxNamed:
+		return a, api.Malformed("%d named arguments, at most %d", head.Len, maxNamed)
 	}
 	for range head.Len {
 		key, err := r.Next()

@@ -121,7 +121,7 @@ type knownScript struct {
 
 // describeNow describes the script by a linearizable query, whose time counts for the request.
 func (x *exchange) describeNow() (core.Description, error) {
-	ctx, cancel := x.options.Context(x.request.Context())
+	ctx, cancel := x.options.Context(x.counted(x.request.Context()))
 	defer cancel()
 	reply, err := new(api.Options).Do(ctx, x.server.service, core.RequestQuery, api.DescribeQuery())
 	if end, ok := ctx.Deadline(); ok {

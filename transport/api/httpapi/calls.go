@@ -15,6 +15,9 @@ import (
 // followMark is the parameter, without a value, that makes a query a stream.
 const followMark = "follow"
 
+// freeBytes is the size up to which an answer is not refused: the refusal would be no smaller.
+const freeBytes = 256
+
 // command calls a command of the machine.
 func (x *exchange) command() error {
 	name, a, err := x.call()
@@ -22,7 +25,11 @@ func (x *exchange) command() error {
 		return err
 	}
 	if a.named != nil {
-		return x.sendValue(x.doNamed(byname.Call{Function: name, Arguments: a.named}))
+		reply, err := x.doNamed(byname.Call{Function: name, Arguments: a.named})
+		if err != nil {
+			return err
+		}
+		return x.sendValue(core.RequestCommand, reply)
 	}
 	return x.answer(core.RequestCommand, a.inOrder(name))
 }
@@ -83,22 +90,38 @@ func keyValue(kind core.RequestKind, name string, parameters ...string) func(*ex
 
 // answer carries out a call and writes {"value":…,"index":…}.
 func (x *exchange) answer(kind core.RequestKind, data []byte) error {
-	return x.sendValue(x.do(kind, data))
-}
-
-// sendValue writes the value of a reply, or returns its error.
-func (x *exchange) sendValue(reply core.Reply, err error) error {
+	reply, err := x.do(kind, data)
 	if err != nil {
 		return err
 	}
-	body, err := appendValue(make([]byte, 0, 64+2*len(reply.Result.Value)), reply.Result.Value,
-		reply.Index)
+	return x.sendValue(kind, reply)
+}
+
+// sendValue writes the value of a reply.
+func (x *exchange) sendValue(kind core.RequestKind, reply core.Reply) error {
+	body, err := x.bufferFor(kind, reply.Result.Value)
+	if err == nil {
+		body, err = appendValue(body, reply.Result.Value, reply.Index)
+	}
 	if err != nil {
 		return err
 	}
 	x.w.Header().Set("Raft-Index", strconv.FormatUint(uint64(reply.Index), 10))
 	x.send(http.StatusOK, append(body, '\n'))
 	return nil
+}
+
+// bufferFor returns a buffer with room for the JSON of a value and what surrounds it, counted in
+// the budget.
+func (x *exchange) bufferFor(kind core.RequestKind, value []byte) ([]byte, error) {
+	const frameBytes = len(`{"value":,"index":18446744073709551615}` + "\n")
+	size := frameBytes + jsonvalue.Size(value)
+	if size > freeBytes {
+		if err := api.TakeReply(&x.hold, kind, size, len(value)); err != nil {
+			return nil, err
+		}
+	}
+	return make([]byte, 0, size), nil
 }
 
 // appendValue appends {"value":…,"index":…}.

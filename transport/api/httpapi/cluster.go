@@ -16,6 +16,9 @@ func (x *exchange) sendJSON(status int, document any) error {
 	if err := encoder.Encode(document); err != nil {
 		return err
 	}
+	if status == http.StatusOK {
+		return x.sendDocument(jsonType, text.Bytes())
+	}
 	x.send(status, text.Bytes())
 	return nil
 }
@@ -39,7 +42,10 @@ func cluster(operation string) func(*exchange) error {
 		if err != nil {
 			return err
 		}
-		x.send(http.StatusOK, append(bytes.Clone(answer), '\n'))
+		if answer = append(bytes.Clone(answer), '\n'); x.request.Method != http.MethodPost {
+			return x.sendDocument(jsonType, answer)
+		}
+		x.send(http.StatusOK, answer)
 		return nil
 	}
 }

@@ -1,15 +1,13 @@
 package httpapi
 
 import (
-	"cmp"
-	"errors"
+	"context"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -21,6 +19,10 @@ const (
 	partBytes = 64 << 10
 	// maxIDBytes bounds the id of a request.
 	maxIDBytes = 255
+	// fieldBytes is the memory for a header or a parameter, beside its text.
+	fieldBytes = 64
+	// streamBytes is the memory for a request of HTTP/2, mostly its stack.
+	streamBytes = 16 << 10
 )
 
 // exchange is a request and its answer.
@@ -31,7 +33,9 @@ type exchange struct {
 	request *http.Request
 	params  url.Values // of the URL
 	options api.Options
-	held    int // bytes counted in Node.Budget
+
+	hold      core.Hold // in Node.Budget
+	hasUnread bool      // the body was refused before its end
 }
 
 // serve runs handle and writes its error, if any.
@@ -40,20 +44,53 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 	if r.ContentLength != 0 { // the handler may not read the body
 		_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	}
-	defer func() { x.hold(-x.held) }()
-	err := x.readHeaders()
+	x.hold.Budget = s.node.Budget
+	defer x.hold.Release()
+	err := x.admit()
+	if err == nil {
+		err = x.readHeaders()
+	}
 	if err == nil {
 		err = handle(x)
 	}
-	if err != nil {
-		x.fail(err)
+	if err == nil {
+		return
+	}
+	if x.hasUnread { // or net/http would not send the answer before the body is discarded
+		_ = x.control.EnableFullDuplex()
+		if r.ProtoMajor == 1 {
+			x.w.Header().Set("Connection", "close")
+		}
+		x.hold.Release()
+	}
+	if x.fail(err); x.hasUnread {
+		x.discardBody()
 	}
 }
 
-// hold counts memory that the request needs until it ends.
-func (x *exchange) hold(bytes int) {
-	x.held += bytes
-	x.server.node.Budget.Add(bytes)
+// admit counts what net/http and readHeaders keep of a request. A connection of HTTP/1.1 has one
+// request, whose goroutine is part of it.
+func (x *exchange) admit() error {
+	r := x.request
+	size := 2*len(r.RequestURI) + fieldBytes*strings.Count(r.URL.RawQuery, "&")
+	for name, values := range r.Header {
+		for _, v := range values {
+			size += fieldBytes + len(name) + len(v)
+		}
+	}
+	if r.ProtoMajor > 1 && r.URL.Path != livePath && r.URL.Path != readyPath {
+		return x.hold.Take(size+streamBytes, size)
+	}
+	return x.hold.Take(size, size)
+}
+
+// patience returns the time for the next part of a body or an answer: the usual one, or less for a
+// request that holds memory while that is short.
+func (x *exchange) patience(usual time.Duration) time.Duration {
+	if x.hold.Bytes() > 2*streamBytes && x.hold.Budget.IsShort() {
+		return api.SlowTime
+	}
+	return usual
 }
 
 // readHeaders reads what the client says beside its arguments: headers, and parameters of the URL
@@ -93,57 +130,37 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
 			len(data), most)
 	}
-	reply, err := x.options.Do(ctx, x.server.service, kind, data)
-	return reply, cmp.Or(err, api.CheckReply(x.server.node.Budget, kind, reply))
+	return x.options.Do(x.counted(ctx), x.server.service, kind, data)
 }
 
-// body reads the whole body. Each read may take api.StallTime.
-func (x *exchange) body() ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(bodyReader{x}, api.MaxBodyBytes+1))
-	var late net.Error
-	switch {
-	case errors.As(err, &late) && late.Timeout():
-		x.w.Header().Set("Connection", "close")
-		return nil, problem(http.StatusRequestTimeout, "stalled", "no byte of the body came for %v",
-			api.StallTime)
-	case errors.Is(err, core.ErrBusy):
-		return nil, err
-	case err != nil:
-		return nil, api.Malformed("read body: %v", err)
-	case len(data) > api.MaxBodyBytes:
-		return nil, fmt.Errorf("%w: a body has at most %d bytes", core.ErrTooLarge, api.MaxBodyBytes)
-	}
-	return data, x.control.SetReadDeadline(time.Time{}) // or the context would end by it
-}
-
-// bodyReader reads the body with a deadline for each read.
-type bodyReader struct{ x *exchange }
-
-// Read implements io.Reader.
-func (r bodyReader) Read(p []byte) (int, error) {
-	if r.x.request.ContentLength != 0 {
-		if err := r.x.control.SetReadDeadline(time.Now().Add(api.StallTime)); err != nil {
-			return 0, err
-		}
-	}
-	n, err := r.x.request.Body.Read(p)
-	r.x.hold(n)
-	return n, cmp.Or(api.CheckBudget(r.x.server.node.Budget, r.x.held), err)
+// counted returns a context with which the replies of the service count in the budget.
+func (x *exchange) counted(ctx context.Context) context.Context {
+	return api.WithHold(ctx, &x.hold)
 }
 
 // send writes a whole answer in JSON.
 func (x *exchange) send(status int, body []byte) { x.sendAs(status, jsonType, body) }
 
+// sendDocument is sendAs for the answer to a request that has changed nothing, if the budget has
+// room for it. Such documents are small, or their size does not depend on the client.
+func (x *exchange) sendDocument(contentType string, body []byte) error {
+	if err := x.hold.Overdraw(cap(body), len(body)); err != nil { // they matter most under load
+		return err
+	}
+	x.sendAs(http.StatusOK, contentType, body)
+	return nil
+}
+
 // sendAs writes a whole answer. An error of writing ends the connection by itself.
 func (x *exchange) sendAs(status int, contentType string, body []byte) {
-	x.hold(cap(body))
+	x.hold.Set(min(x.hold.Bytes(), 2*streamBytes) + cap(body)) // arguments and reply are garbage
 	header := x.w.Header()
 	header.Set("Content-Type", contentType)
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	x.w.WriteHeader(status)
 	for part := range slices.Chunk(body, partBytes) {
 		// If the handler has not read the body, net/http does before it writes: another StallTime.
-		_ = x.control.SetWriteDeadline(time.Now().Add(2 * api.StallTime))
+		_ = x.control.SetWriteDeadline(time.Now().Add(x.patience(2 * api.StallTime)))
 		if _, err := x.w.Write(part); err != nil {
 			return
 		}

@@ -22,6 +22,9 @@ const (
 	profileType = "application/octet-stream"
 )
 
+// reportBytes is counted while the monitor builds an answer.
+const reportBytes = 256 << 10
+
 // Monitor has the methods of plugins.Monitor whose results the API serves.
 type Monitor interface {
 	// Metrics returns the answer to /metrics.
@@ -39,10 +42,10 @@ func report(contentType string, method func(Monitor) ([]byte, error)) func(*exch
 			return err
 		}
 		body, err := method(x.server.node.Monitor)
-		if err == nil {
-			x.sendAs(http.StatusOK, contentType, body)
+		if err != nil {
+			return err
 		}
-		return err
+		return x.sendDocument(contentType, body)
 	}
 }
 
@@ -52,10 +55,7 @@ func (x *exchange) checkMonitor() error {
 		return problem(http.StatusNotFound, "no_route",
 			"no route %s: this program has not set server.Config.Monitor", x.request.URL.Path)
 	}
-	if budget := x.server.node.Budget; budget.IsFarExceeded() { // metrics matter most under load
-		return api.CheckBudget(budget, api.MaxReplyBytes)
-	}
-	return nil
+	return x.hold.Overdraw(reportBytes, 0) // metrics matter most under load
 }
 
 // profile sends a profile, with the names and parameters that go tool pprof expects. Importing
@@ -84,10 +84,10 @@ func (x *exchange) profile() error {
 		err = problem(http.StatusNotFound, "no_route",
 			"no profile %q; profiles: profile, heap, allocs, goroutine", name)
 	}
-	if err == nil {
-		x.sendAs(http.StatusOK, contentType, body.Bytes())
+	if err != nil {
+		return err
 	}
-	return err
+	return x.sendDocument(contentType, body.Bytes())
 }
 
 // profileProcessors writes a CPU profile. It ends early if the client is gone.

@@ -24,6 +24,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
+// connWindow bounds what net/http buffers for a connection of HTTP/2 before it is counted.
+const connWindow = 256 << 10
+
 // Config has the options of the API.
 type Config struct {
 	Listen  string   `help:"address of its own, host:port, instead of the one of all APIs"`
@@ -78,8 +81,11 @@ func New(c Config, n Node) (*Server, error) {
 		Handler: s.limit(s.protect(s.routes())), ConnContext: markExcess,
 		ReadHeaderTimeout: api.HeaderTime, IdleTimeout: api.IdleTime,
 		MaxHeaderBytes: api.MaxHeaderBytes,
-		HTTP2:          &http.HTTP2Config{WriteByteTimeout: api.StallTime},
-		ErrorLog:       slog.NewLogLogger(n.Log.Handler(), slog.LevelDebug),
+		HTTP2: &http.HTTP2Config{
+			WriteByteTimeout: api.StallTime, MaxReadFrameSize: 16 << 10,
+			MaxReceiveBufferPerConnection: connWindow, MaxReceiveBufferPerStream: connWindow,
+		},
+		ErrorLog: slog.NewLogLogger(n.Log.Handler(), slog.LevelDebug),
 	}
 	return s, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -19,51 +20,54 @@ const retryMS = 1000
 type stream struct {
 	*exchange
 	hasBegun bool
-	text     []byte
 }
 
 // event writes one event. Without a name it is a message; without an id the last one stays.
 func (s *stream) event(name, id string, data []byte) error {
-	if err := api.CheckBudget(s.server.node.Budget, len(data)); err != nil {
-		return err // the client connects again, and continues with this event
+	var head []byte
+	if name != "" {
+		head = fmt.Appendf(head, "event: %s\n", name)
 	}
-	s.hold(len(data))
-	defer s.release(len(data))
-	return s.write(func(dst []byte) []byte {
-		if name != "" {
-			dst = fmt.Appendf(dst, "event: %s\n", name)
-		}
-		if id != "" {
-			dst = fmt.Appendf(dst, "id: %s\n", id)
-		}
-		return fmt.Appendf(dst, "data: %s\n\n", data)
-	})
+	if id != "" {
+		head = fmt.Appendf(head, "id: %s\n", id)
+	}
+	return s.write(append(head, "data: "...), data, []byte("\n\n"))
 }
 
-// write sends the lines that add appends.
-func (s *stream) write(add func(dst []byte) []byte) error {
-	s.text = s.text[:0]
+// message writes an event with the JSON that convert appends for a value. If the budget has no room
+// for it, the stream ends; the client connects again, and continues with this event.
+func (s *stream) message(id string, value []byte, convert func(dst []byte) ([]byte, error)) error {
+	defer s.hold.Set(s.hold.Bytes())
+	text, err := s.bufferFor(core.RequestQuery, value)
+	if err == nil {
+		text, err = convert(text)
+	}
+	if err != nil {
+		return err
+	}
+	return s.event("", id, text)
+}
+
+// write sends texts.
+func (s *stream) write(texts ...[]byte) error {
 	if !s.hasBegun {
 		s.begin()
+		texts = slices.Insert(texts, 0, fmt.Appendf(nil, "retry: %d\n\n", retryMS))
 	}
-	s.text = add(s.text)
-	if err := s.control.SetWriteDeadline(time.Now().Add(api.StallTime)); err != nil {
-		return err
-	}
-	if _, err := s.w.Write(s.text); err != nil {
-		return err
+	for _, text := range texts {
+		for part := range slices.Chunk(text, partBytes) {
+			if err := s.control.SetWriteDeadline(time.Now().Add(s.patience(api.StallTime))); err != nil {
+				return err
+			}
+			if _, err := s.w.Write(part); err != nil {
+				return err
+			}
+		}
 	}
 	if err := s.control.Flush(); err != nil {
 		return err
 	}
 	return s.control.SetWriteDeadline(time.Time{}) // in HTTP/2 it would also end an idle stream
-}
-
-// release ends the hold of an event of n bytes, and frees a large buffer.
-func (s *stream) release(n int) {
-	if s.hold(-n); cap(s.text) > core.SmallBytes {
-		s.text = nil
-	}
 }
 
 func (s *stream) begin() {
@@ -73,7 +77,6 @@ func (s *stream) begin() {
 	header.Set("Cache-Control", "no-cache, no-transform")
 	header.Set("X-Accel-Buffering", "no") // or nginx keeps events back
 	s.w.WriteHeader(http.StatusOK)
-	s.text = fmt.Appendf(s.text, "retry: %d\n\n", retryMS)
 }
 
 // end returns the error to report to the client. It returns nil if the stream has begun, because
@@ -83,9 +86,10 @@ func (s *stream) end(err error) error {
 		_, body := explain(err)
 		_ = s.event("refused", "", body[:len(body)-1]) // the stream ends in any case
 	}
-	if errors.Is(err, api.ErrStalled) && (s.hasBegun || s.isForEventSource()) {
+	mayResume := errors.Is(err, api.ErrStalled) || errors.Is(err, core.ErrBusy)
+	if mayResume && (s.hasBegun || s.isForEventSource()) {
 		_, body := explain(err)
-		_ = s.write(func(dst []byte) []byte { return fmt.Appendf(dst, ": %s\n", body) }) // a comment
+		_ = s.write(fmt.Appendf(nil, ": %s\n", body)) // a comment
 	}
 	if s.hasBegun || errors.Is(err, context.Canceled) {
 		return nil
@@ -131,7 +135,7 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 		return err
 	}
 	s := &stream{exchange: x}
-	return s.end(x.server.streams.Watch(x.request.Context(), t, func(e api.Event) error {
+	return s.end(x.server.streams.Watch(x.counted(x.request.Context()), t, func(e api.Event) error {
 		id := e.Next.String()
 		switch e.Kind {
 		case api.Alive:
@@ -139,11 +143,9 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 		case api.Lost:
 			return s.event("lost", id, fmt.Appendf(nil, `{"from":%d,"to":%d}`, e.First, e.Last))
 		}
-		text, err := jsonvalue.Append(nil, e.Value)
-		if err != nil {
-			return err
-		}
-		return s.event("", id, text)
+		return s.message(id, e.Value, func(dst []byte) ([]byte, error) {
+			return jsonvalue.Append(dst, e.Value)
+		})
 	}))
 }
 
@@ -157,7 +159,7 @@ func (x *exchange) follow(data []byte) (err error) {
 	}
 	s := &stream{exchange: x}
 	request := x.options.Request(core.RequestQuery, data)
-	return s.end(x.server.streams.Follow(x.request.Context(), request, seen,
+	return s.end(x.server.streams.Follow(x.counted(x.request.Context()), request, seen,
 		func(a api.Answer) error {
 			switch {
 			case a.Failure != nil && !s.hasBegun:
@@ -168,10 +170,8 @@ func (x *exchange) follow(data []byte) (err error) {
 			case a.Value == nil:
 				return s.event("alive", a.Version.String(), []byte("{}"))
 			}
-			text, err := appendValue(nil, a.Value, a.Version.Index)
-			if err != nil {
-				return err
-			}
-			return s.event("", a.Version.String(), text)
+			return s.message(a.Version.String(), a.Value, func(dst []byte) ([]byte, error) {
+				return appendValue(dst, a.Value, a.Version.Index)
+			})
 		}))
 }

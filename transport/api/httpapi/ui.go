@@ -37,6 +37,9 @@ func (x *exchange) page() error {
 	if err != nil {
 		return problem(http.StatusNotFound, "no_route", "the page has no file %s", name)
 	}
+	if err := x.hold.Take(len(content), len(content)); err != nil {
+		return err
+	}
 	tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256(content))
 	header := x.w.Header()
 	header.Set("Content-Security-Policy", pagePolicy)

@@ -1,0 +1,87 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// firstBytes is the first size of the buffer for a body, unless the body is known to be shorter.
+const firstBytes = 2 << 10
+
+var errLargeBody = fmt.Errorf("%w: a body has at most %d bytes", core.ErrTooLarge, api.MaxBodyBytes)
+
+// body reads the whole body, and counts it in the budget.
+func (x *exchange) body() ([]byte, error) {
+	data, err := x.readBody()
+	late, isNet := errors.AsType[net.Error](err)
+	switch {
+	case err == nil:
+		return data, x.control.SetReadDeadline(time.Time{}) // or the context would end by it
+	case isNet && late.Timeout():
+		x.w.Header().Set("Connection", "close")
+		return nil, problem(http.StatusRequestTimeout, "stalled", "no byte of the body came for %v, "+
+			"or less than %d bytes in %v while memory is short", api.StallTime, partBytes, api.SlowTime)
+	case errors.Is(err, core.ErrBusy) || errors.Is(err, core.ErrTooLarge):
+		x.hasUnread = true
+		return nil, err
+	}
+	return nil, api.Malformed("read body: %v", err)
+}
+
+// readBody reads into a buffer that grows with the bytes that have arrived, not with the length
+// that the client claims.
+func (x *exchange) readBody() (data []byte, err error) {
+	claimed, most := x.request.ContentLength, api.MaxBodyBytes
+	switch {
+	case claimed == 0:
+		return nil, nil
+	case claimed > api.MaxBodyBytes:
+		return nil, errLargeBody
+	case claimed > 0:
+		most = int(claimed)
+	}
+	for due := 0; err == nil && len(data) <= most; {
+		if len(data) == cap(data) {
+			size := min(max(4*len(data), firstBytes), most+1) // one more, to see the end
+			if err := x.hold.Take(size, max(size-1, int(claimed))); err != nil {
+				return nil, err
+			}
+			data = append(make([]byte, 0, size), data...)
+			x.hold.Set(x.hold.Bytes() - len(data))
+		}
+		if patience := x.patience(api.StallTime); patience == api.StallTime || len(data) >= due {
+			if err := x.control.SetReadDeadline(time.Now().Add(patience)); err != nil {
+				return nil, err
+			}
+			due = len(data) + partBytes
+		}
+		var n int
+		n, err = x.request.Body.Read(data[len(data):cap(data)])
+		data = data[:len(data)+n]
+	}
+	switch {
+	case len(data) > most:
+		return nil, errLargeBody
+	case err == io.EOF:
+		return data, nil
+	}
+	return nil, err
+}
+
+// discardBody reads the rest of a body that was refused. Many clients read no answer until they
+// have sent it all, and a connection that is closed before is reset.
+func (x *exchange) discardBody() {
+	if x.request.ProtoMajor > 1 {
+		return
+	}
+	_ = x.control.Flush()
+	_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
+	_, _ = io.CopyN(io.Discard, x.request.Body, 2*api.MaxBodyBytes)
+}
