@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
@@ -20,7 +19,11 @@ func identify(ctx context.Context) context.Context {
 		return ctx
 	}
 	var state *tls.ConnectionState
-	if info, ok := client.AuthInfo.(credentials.TLSInfo); ok {
+	auth := client.AuthInfo
+	if own, ok := auth.(connInfo); ok {
+		auth = own.AuthInfo
+	}
+	if info, ok := auth.(credentials.TLSInfo); ok {
 		state = &info.State
 	}
 	from := api.Credentials(metadata.ValueFromIncomingContext(ctx, "authorization"), state)
@@ -29,12 +32,3 @@ func identify(ctx context.Context) context.Context {
 	}
 	return core.WithCredentials(ctx, from)
 }
-
-// identified is a stream whose context has the credentials of the client.
-type identified struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-// Context implements grpc.ServerStream.
-func (s identified) Context() context.Context { return s.ctx }

@@ -1,70 +1,188 @@
 package grpcapi
 
 import (
+	"context"
+	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
+	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	protocodec "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// codec is gRPC's codec, but counts large messages in a budget until they are sent. gRPC queues a
-// message and returns, so the end of a handler does not tell when that is.
-type codec struct {
-	encoding.CodecV2
-	budget *core.Budget
+const (
+	// callBytes is the memory for a call in progress, mostly its stack.
+	callBytes = 16 << 10
+	// queuedBytes is what gRPC keeps of a call until its reply is sent, without the metadata.
+	queuedBytes = 2 << 10
+	// fieldBytes is the memory for a value of metadata, beside its text.
+	fieldBytes = 64
+)
+
+// account counts the messages of a connection until they are sent. gRPC queues a message and
+// returns, so the end of a handler does not tell when that is.
+type account struct {
+	drop    func()       // ends the connection
+	calls   atomic.Int64 // in progress
+	written atomic.Int64 // bytes
+
+	mu        sync.Mutex
+	unsent    core.Hold
+	isClosed  bool
+	isWatched bool // dropIfSlow is due
 }
 
-func newCodec(b *core.Budget) codec { return codec{encoding.GetCodecV2(protocodec.Name), b} }
-
-// Marshal implements encoding.CodecV2.
-func (c codec) Marshal(v any) (mem.BufferSlice, error) {
-	data, err := c.CodecV2.Marshal(v)
-	n := data.Len()
-	if err != nil || n <= core.SmallBytes {
-		return data, err
+// add counts n more bytes that are unsent, or fewer.
+func (a *account) add(n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.isClosed {
+		return
 	}
-	c.budget.Add(n)
-	release := sync.OnceFunc(func() { c.budget.Add(-n) })
-	whole := data.MaterializeToBuffer(mem.DefaultBufferPool()) // does not copy a single buffer
-	data.Free()
-	bytes := new(whole.ReadOnlyData())
-	// gRPC does not free all buffers of a connection that fails.
-	runtime.AddCleanup(bytes, func(f func()) { f() }, release)
-	return mem.BufferSlice{mem.NewBuffer(bytes, onFree(func() { release(); whole.Free() }))}, nil
+	if a.unsent.Set(a.unsent.Bytes() + n); n > 0 && !a.isWatched {
+		a.watch()
+	}
 }
 
-// onFree is the pool of one buffer. It is called when that is freed.
-type onFree func()
+// watch schedules dropIfSlow if much is unsent. The caller holds mu.
+func (a *account) watch() {
+	if a.isWatched = a.unsent.Bytes() > 2*callBytes; a.isWatched {
+		before := a.written.Load()
+		time.AfterFunc(api.SlowTime, func() { a.dropIfSlow(before) })
+	}
+}
+
+// dropIfSlow ends a connection that has taken less than partBytes in api.SlowTime, if the budget is
+// short. gRPC has no other way to take a message back.
+func (a *account) dropIfSlow(before int64) {
+	a.mu.Lock()
+	a.watch()
+	isSlow := a.isWatched && a.written.Load()-before < partBytes && a.unsent.Budget.IsShort()
+	a.mu.Unlock()
+	if isSlow {
+		a.drop()
+	}
+}
+
+// isIdle reports whether the connection has no call and no unsent message.
+func (a *account) isIdle() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unsent.Bytes() == 0 && a.calls.Load() == 0
+}
+
+// close frees all: gRPC does not free the messages of a connection that has failed.
+func (a *account) close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isClosed = true
+	a.unsent.Release()
+}
+
+// queue returns a buffer with data, which counts with n more bytes until gRPC frees it.
+func (a *account) queue(data []byte, n int) mem.Buffer {
+	q := &queued{account: a, bytes: cap(data) + n}
+	a.add(q.bytes)
+	// gRPC does not free a message whose call is cancelled while it is being queued.
+	q.cleanup = runtime.AddCleanup(&data, (*queued).release, q)
+	return mem.NewBuffer(&data, q)
+}
+
+// queued is the pool of one buffer, to learn when that is freed.
+type queued struct {
+	account *account
+	bytes   int
+	cleanup runtime.Cleanup
+	isFree  atomic.Bool
+}
 
 // Get implements mem.BufferPool.
-func (onFree) Get(n int) *[]byte { return new(make([]byte, n)) }
+func (*queued) Get(n int) *[]byte { return new(make([]byte, n)) }
 
 // Put implements mem.BufferPool.
-func (f onFree) Put(*[]byte) { f() }
-
-// budgeted is a stream that refuses large messages while a budget is exceeded.
-type budgeted struct {
-	grpc.ServerStream
-	budget *core.Budget
+func (q *queued) Put(*[]byte) {
+	q.cleanup.Stop()
+	q.release()
 }
 
-// SendMsg implements grpc.ServerStream.
-func (s budgeted) SendMsg(m any) error {
-	if err := api.CheckBudget(s.budget, sizeOf(m)); err != nil {
-		return err
+func (q *queued) release() {
+	if !q.isFree.Swap(true) {
+		q.account.add(-q.bytes)
 	}
-	return s.ServerStream.SendMsg(m)
 }
 
-// sizeOf returns the encoded size of a message.
-func sizeOf(v any) int {
-	m, _ := v.(proto.Message)
-	return proto.Size(m)
+// accountedConn is a connection with its account.
+type accountedConn struct {
+	net.Conn
+	account *account
+}
+
+// Write implements net.Conn.
+func (c accountedConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	c.account.written.Add(int64(n))
+	return n, err
+}
+
+// Close implements net.Conn.
+func (c accountedConn) Close() error {
+	c.account.close()
+	return c.Conn.Close()
+}
+
+// admission is a call that was counted when its metadata arrived.
+type admission struct {
+	account  *account
+	metadata int // bytes
+	hold     core.Hold
+	stop     func() bool // of the function that releases a call without a handler
+}
+
+type admissionKey struct{}
+
+// tap admits a call before gRPC starts a goroutine for it. A refusal here cannot have trailers.
+func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
+	client, _ := peer.FromContext(ctx)
+	a := client.AuthInfo.(connInfo).account
+	admitted, err := s.admit(ctx, a, call.Header, a.isIdle())
+	if err != nil {
+		return ctx, status.Error(codes.Unavailable, err.Error())
+	}
+	return admitted, nil
+}
+
+// admit counts a call until its handler returns or ctx ends. The only call of a connection is a part
+// of that, so each client gets a small request through.
+func (s *Server) admit(
+	ctx context.Context, a *account, metadata map[string][]string, isOnly bool,
+) (context.Context, error) {
+	call := &admission{account: a, hold: core.Hold{Budget: s.node.Budget}}
+	for name, values := range metadata {
+		for _, v := range values {
+			call.metadata += fieldBytes + len(name) + len(v)
+		}
+	}
+	n := call.metadata
+	if !isOnly {
+		n += callBytes
+	}
+	if err := call.hold.Take(n, call.metadata); err != nil {
+		return ctx, err
+	}
+	a.calls.Add(1)
+	call.stop = context.AfterFunc(ctx, call.release)
+	return context.WithValue(ctx, admissionKey{}, call), nil
+}
+
+func (c *admission) release() {
+	c.hold.Release()
+	c.account.calls.Add(-1)
 }

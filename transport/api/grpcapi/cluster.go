@@ -2,15 +2,21 @@ package grpcapi
 
 import (
 	"context"
+	"encoding/json"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 )
+
+// machine implements the methods of the service Machine that are not in the table direct.
+type machine struct {
+	apipb.UnimplementedMachineServer
+	server *Server
+}
 
 // Status describes this node.
 func (m *machine) Status(ctx context.Context, _ *emptypb.Empty) (*structpb.Struct, error) {
@@ -21,13 +27,13 @@ func (m *machine) Status(ctx context.Context, _ *emptypb.Empty) (*structpb.Struc
 func (m *machine) Cluster(ctx context.Context, r *apipb.ClusterRequest) (*structpb.Struct, error) {
 	var arguments []byte
 	if a := r.GetArguments(); a != nil {
-		arguments = appendJSON(nil, structpb.NewStructValue(a))
+		var err error
+		if arguments, err = json.Marshal(a.AsMap()); err != nil {
+			return nil, api.Malformed("arguments: %v", err)
+		}
 	}
 	c := api.Cluster{Service: m.server.service, Surveyor: m.server.node.Surveyor,
-		Guard: m.server.node.Guard,
-		Submit: func(kind core.RequestKind, data []byte) (core.Reply, error) {
-			return m.server.do(ctx, kind, data)
-		}}
+		Guard: m.server.node.Guard, Submit: exchangeOf(ctx).do}
 	text, err := c.Do(ctx, r.GetOperation(), arguments)
 	if err != nil {
 		return nil, err

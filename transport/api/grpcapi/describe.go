@@ -15,7 +15,7 @@ import (
 
 // Describe lists the commands and queries of the machine.
 func (m *machine) Describe(ctx context.Context, _ *emptypb.Empty) (*structpb.Struct, error) {
-	reply, err := m.server.do(ctx, core.RequestQuery, api.DescribeQuery())
+	reply, err := exchangeOf(ctx).do(core.RequestQuery, api.DescribeQuery())
 	if err != nil {
 		return nil, err
 	}

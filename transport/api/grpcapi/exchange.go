@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -34,39 +35,56 @@ type statusError struct {
 // Error returns the message.
 func (e *statusError) Error() string { return e.message }
 
-// answer is the interceptor of calls with one answer.
-func (s *Server) answer(
-	ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
-) (reply any, err error) {
-	size := sizeOf(request)
-	s.node.Budget.Add(size)
-	defer s.node.Budget.Add(-size)
-	if err = api.CheckBudget(s.node.Budget, size); err == nil {
-		ctx = identify(ctx)
-		err = api.Guarded(ctx, s.node.Guard, info.FullMethod, func() (err error) {
-			reply, err = handle(ctx, request)
-			return err
-		})
-	}
-	return reply, s.explain(ctx, info.FullMethod, err)
+// exchange is a call with its request and its answers. Only its handler uses it. It is the
+// grpc.ServerStream of handlers with generated types.
+type exchange struct {
+	grpc.ServerStream
+	server    *Server
+	method    string
+	takesMany bool            // the client may send several messages
+	ctx       context.Context // with the credentials of the client, and with hold
+	call      *admission
+	hold      core.Hold
+	kind      core.RequestKind // of the last request to the service
 }
 
-// stream is the interceptor of streams.
-func (s *Server) stream(
-	server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
+type exchangeKey struct{}
+
+// Context implements grpc.ServerStream. exchangeOf finds x in the result.
+func (x *exchange) Context() context.Context { return context.WithValue(x.ctx, exchangeKey{}, x) }
+
+func exchangeOf(ctx context.Context) *exchange { return ctx.Value(exchangeKey{}).(*exchange) }
+
+// serve runs the handler of a method by the rule of its route, and returns the status.
+func (s *Server) serve(
+	stream grpc.ServerStream, method string, d *grpc.StreamDesc, handle func(*exchange) error,
 ) error {
-	ctx := identify(stream.Context())
-	err := api.Guarded(ctx, s.node.Guard, info.FullMethod, func() error {
-		return handle(server, budgeted{identified{stream, ctx}, s.node.Budget})
-	})
-	if s.ctx.Err() != nil && stream.Context().Err() == nil {
+	ctx := stream.Context()
+	x := &exchange{
+		ServerStream: stream, server: s, method: method, takesMany: d.ClientStreams,
+		call: ctx.Value(admissionKey{}).(*admission), hold: core.Hold{Budget: s.node.Budget},
+		kind: core.RequestQuery,
+	}
+	if x.call.stop() {
+		defer x.call.release()
+	}
+	defer x.hold.Release()
+	x.ctx = api.WithHold(identify(ctx), &x.hold)
+	// gRPC would compress the answer to a compressed request, into a buffer that is not counted.
+	err := grpc.SetSendCompressor(ctx, encoding.Identity)
+	if err == nil {
+		err = api.Guarded(x.ctx, s.node.Guard, method, func() error { return handle(x) })
+	}
+	if d.ServerStreams && s.ctx.Err() != nil && ctx.Err() == nil {
 		err = core.ErrClosed
 	}
-	return s.explain(stream.Context(), info.FullMethod, err)
+	return x.explain(err)
 }
 
-// explain returns the status for an error, and sets the trailers.
-func (s *Server) explain(ctx context.Context, method string, err error) error {
+// explain returns the status for an error, and sets the trailers. It may be called from any
+// goroutine.
+func (x *exchange) explain(err error) error {
+	s, ctx, method := x.server, x.ctx, x.method
 	if _, isStatus := status.FromError(err); isStatus {
 		return err
 	}
@@ -132,7 +150,8 @@ func within(ctx context.Context, o api.Options) (context.Context, context.Cancel
 }
 
 // do carries a request out within the client's time.
-func (s *Server) do(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error) {
+func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
+	s, ctx := x.server, x.ctx
 	o, err := s.optionsOf(ctx)
 	if err != nil {
 		return core.Reply{}, err
@@ -143,6 +162,6 @@ func (s *Server) do(ctx context.Context, kind core.RequestKind, data []byte) (co
 	}
 	ctx, cancel := within(ctx, o)
 	defer cancel()
-	reply, err := o.Do(ctx, s.service, kind, data)
-	return reply, cmp.Or(err, api.CheckReply(s.node.Budget, kind, reply))
+	x.kind = kind
+	return o.Do(ctx, s.service, kind, data)
 }

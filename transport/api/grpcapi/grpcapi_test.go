@@ -81,7 +81,7 @@ func TestWhatCannotBeSentIsRefused(t *testing.T) {
 	for want, v := range map[string]*structpb.Value{
 		"argument 1: integer 9007199254740992": valueOf(t, 1<<53),
 		"argument 1: a key that comes twice":   valueOf(t, map[string]any{"@key": 1, "@@key": 2}),
-		"argument 1: the text ends":            {},
+		"argument 1: a value without a kind":   {},
 	} {
 		_, err := apipb.NewMachineClient(c).Call(t.Context(), &apipb.Request{
 			Name: "echo", Args: []*structpb.Value{v},

@@ -45,7 +45,7 @@ func (h *health) Check(
 	_ context.Context, r *healthpb.HealthCheckRequest,
 ) (*healthpb.HealthCheckResponse, error) {
 	if !slices.Contains(served, r.GetService()) {
-		return nil, status.Errorf(codes.NotFound, "no service %q", r.GetService())
+		return nil, status.Errorf(codes.NotFound, "no service %.255q", r.GetService())
 	}
 	return h.now(), nil
 }

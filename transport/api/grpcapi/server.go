@@ -1,10 +1,12 @@
 // Package grpcapi serves a machine over gRPC: commands and queries by name, events and followed
 // queries as streams, health and reflection. Package apipb has the protocol.
 //
-// The handlers return the errors of package api. An interceptor turns them into the status and the
-// trailers that clients get, by the table of that package.
+// The handlers return the errors of package api. exchange turns them into the status and the
+// trailers that clients get, by the table of that package. It also reads and writes all messages,
+// and counts them in the budget of all clients. Values of the machine are converted from and to the
+// wire format of protobuf directly.
 //
-// Read next: calls.go, and docs/grpc.md for clients.
+// Read next: methods.go and calls.go, and docs/grpc.md for clients.
 package grpcapi
 
 import (
@@ -35,6 +37,8 @@ const (
 	// The windows of flow control, in bytes. To size them itself, gRPC sends a ping for each request
 	// that is alone on its connection.
 	streamWindow, connWindow = 64 << 10, 4 << 20
+	// readBytes is the buffer that each connection reads into. Larger frames bypass it.
+	readBytes = 8 << 10
 	// maxAge is the age at which a client is asked to connect again, ±10 %, so that new nodes get
 	// their share of the clients. Streams may go on for api.MaxTimeout.
 	maxAge = 30 * time.Minute
@@ -88,11 +92,10 @@ func New(c Config, n Node) *Server {
 // newGRPC returns a gRPC server with all services.
 func (s *Server) newGRPC() *grpc.Server {
 	g := grpc.NewServer(
-		grpc.Creds(portCredentials{insecure.NewCredentials()}),
-		grpc.ForceServerCodecV2(newCodec(s.node.Budget)),
-		grpc.UnaryInterceptor(s.answer), grpc.StreamInterceptor(s.stream),
+		grpc.Creds(portCredentials{insecure.NewCredentials(), s.node.Budget}),
+		grpc.ForceServerCodecV2(codec{}), grpc.InTapHandle(s.tap), grpc.ReadBufferSize(readBytes),
 		grpc.ConnectionTimeout(api.HeaderTime), grpc.MaxHeaderListSize(api.MaxHeaderBytes),
-		grpc.MaxRecvMsgSize(api.MaxBodyBytes), grpc.MaxConcurrentStreams(maxCalls),
+		grpc.MaxConcurrentStreams(maxCalls),
 		grpc.WaitForHandlers(true), grpc.NumStreamWorkers(workers),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
@@ -103,10 +106,11 @@ func (s *Server) newGRPC() *grpc.Server {
 			MinTime: minPingTime, PermitWithoutStream: true,
 		}),
 	)
-	apipb.RegisterMachineServer(g, &machine{server: s})
-	apipb.RegisterKeyValueServer(g, &keyValue{server: s})
-	healthpb.RegisterHealthServer(g, &health{server: s})
-	reflection.Register(g)
+	r := registrar{g, s}
+	apipb.RegisterMachineServer(r, &machine{server: s})
+	apipb.RegisterKeyValueServer(r, apipb.UnimplementedKeyValueServer{}) // all are in direct
+	healthpb.RegisterHealthServer(r, &health{server: s})
+	reflection.Register(r)
 	return g
 }
 

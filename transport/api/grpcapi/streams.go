@@ -1,24 +1,22 @@
 package grpcapi
 
 import (
-	"google.golang.org/grpc"
-
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 )
 
-// Follow streams the answers to a query that differ from the one before.
-func (m *machine) Follow(r *apipb.Request, out grpc.ServerStreamingServer[apipb.Answer]) error {
-	o, err := m.server.optionsOf(out.Context())
+// follow is Machine.Follow. It streams the answers to a query that differ from the one before.
+func (x *exchange) follow() error {
+	data, err := x.encode((*encoder).request)
 	if err != nil {
 		return err
 	}
-	data, err := encodeCall(r.GetName(), r.GetArgs()...)
+	o, err := x.server.optionsOf(x.ctx)
 	if err != nil {
 		return err
 	}
-	return m.server.streams.Follow(out.Context(), o.Request(core.RequestQuery, data), api.Version{},
+	return x.server.streams.Follow(x.ctx, o.Request(core.RequestQuery, data), api.Version{},
 		func(a api.Answer) error {
 			switch {
 			case a.Failure != nil:
@@ -26,17 +24,17 @@ func (m *machine) Follow(r *apipb.Request, out grpc.ServerStreamingServer[apipb.
 			case a.Value == nil: // gRPC's pings say that the server is there
 				return nil
 			}
-			answer, err := answerOf(a.Value, a.Version.Index)
-			if err != nil {
-				return err
-			}
-			return out.Send(answer)
+			return x.sendAnswer(a.Value, a.Version.Index)
 		})
 }
 
-// Watch streams events, or changes of keys.
-func (m *machine) Watch(r *apipb.WatchRequest, out grpc.ServerStreamingServer[apipb.Event]) error {
-	if _, err := m.server.optionsOf(out.Context()); err != nil {
+// watch is Machine.Watch. It streams events, or changes of keys.
+func (x *exchange) watch() error {
+	r := new(apipb.WatchRequest)
+	if err := x.RecvMsg(r); err != nil {
+		return err
+	}
+	if _, err := x.server.optionsOf(x.ctx); err != nil {
 		return err
 	}
 	t := api.Topic{Name: r.GetTopic()}
@@ -52,15 +50,15 @@ func (m *machine) Watch(r *apipb.WatchRequest, out grpc.ServerStreamingServer[ap
 			return err
 		}
 	}
-	if err := api.Denial(out.Context(), m.server.node.Guard, t.Action()); err != nil {
+	if err := api.Denial(x.ctx, x.server.node.Guard, t.Action()); err != nil {
 		return err
 	}
 	hasBegun, isEarly := false, false
-	return m.server.streams.Watch(out.Context(), t, func(e api.Event) (err error) {
+	return x.server.streams.Watch(x.ctx, t, func(e api.Event) error {
 		// Clients rely on one message without news at the start, so it is sent before the backlog.
 		switch {
 		case !hasBegun && e.Kind != api.Alive:
-			if err := out.Send(&apipb.Event{Id: t.From.String()}); err != nil {
+			if err := x.SendMsg(&apipb.Event{Id: t.From.String()}); err != nil {
 				return err
 			}
 			isEarly = true
@@ -74,10 +72,15 @@ func (m *machine) Watch(r *apipb.WatchRequest, out grpc.ServerStreamingServer[ap
 		case api.Lost:
 			event.Lost = &apipb.Lost{From: uint64(e.First), To: uint64(e.Last)}
 		case api.Happened:
-			if event.Event, err = decode(e.Value); err != nil {
-				return err
-			}
+			return x.sendEvent(event.Id, e.Value)
 		}
-		return out.Send(event)
+		return x.SendMsg(event)
+	})
+}
+
+// sendEvent sends an Event with a value.
+func (x *exchange) sendEvent(id string, v []byte) error {
+	return x.send(headBytes+len(id)+wireSize(v), len(v), func(dst []byte) ([]byte, error) {
+		return appendValue(appendBytes(dst, eventID, id), eventValue, v)
 	})
 }

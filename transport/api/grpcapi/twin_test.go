@@ -1,20 +1,25 @@
 package grpcapi
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"strconv"
 	"strings"
+	"testing"
 
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 )
 
-// encodeCall encodes the call of a function of the machine.
+// encodeCall is the dumb twin of encoder: it encodes a call by way of a tree and JSON.
 func encodeCall(name string, args ...*structpb.Value) ([]byte, error) {
 	if strings.HasPrefix(name, "@") {
 		return nil, api.Malformed("%s is a call of the machine itself", name)
@@ -84,7 +89,7 @@ func appendNumber(dst []byte, f float64) []byte {
 	return strconv.AppendFloat(dst, f, 'g', -1, 64)
 }
 
-// decode returns a value of the machine, which is canonical.
+// decode is the dumb twin of appendValue.
 func decode(canonical []byte) (*structpb.Value, error) {
 	text, err := jsonvalue.Append(nil, canonical)
 	if err != nil {
@@ -92,4 +97,101 @@ func decode(canonical []byte) (*structpb.Value, error) {
 	}
 	v := new(structpb.Value)
 	return v, protojson.Unmarshal(text, v)
+}
+
+// samples are arguments in JSON, valid and not.
+var samples = []string{
+	`null`, `true`, `-0`, `1.5`, `9007199254740991`, `9007199254740992`, `-1e20`, `1e21`, `""`, `"é\n"`,
+	`[]`, `{}`, `[null,[1,"x"],{}]`, `{"b":1,"a":{"c":null},"":[]}`, `{"@key":1,"@@key":2}`,
+	`{"@@bytes":"x"}`, `{"@bytes":"/w=="}`, `{"@bytes":"eA"}`, `{"@bytes":"!"}`, `{"@bytes":1}`,
+	`{"@bytes":"x","other":null}`, `{"@number":"nan"}`, `{"@number":"-inf"}`, `{"@number":"1"}`,
+	`{"@map":[]}`, `{"@map":{}}`, `{"@map":[[2,"b"],[1,"a"],[3,null]]}`, `{"@map":[[1,1],[1,2]]}`,
+	`{"@map":[[7,{"@map":[[{"@bytes":"/w=="},1],["@x",2]]}],["k",[]]]}`, `{"@map":[[1.5,1]]}`,
+	`{"@map":[[[],1]]}`, `{"@map":[[null,1]]}`, `{"@map":[[1]]}`, `{"@map":[[1,2,3]]}`, `{"@map":["x"]}`,
+	`{"` + strings.Repeat("k", value.MaxKey) + `":1}`, `{"k` + strings.Repeat("k", value.MaxKey) + `":1}`,
+	`[{"a":"` + strings.Repeat("x", 20_000) + `"},{"@bytes":"` + strings.Repeat("/", 400) + `"}]`,
+	strings.Repeat("[", 32) + `{"@number":"inf"}` + strings.Repeat("]", 32),
+	strings.Repeat("[", 32) + `{"@map":[]}` + strings.Repeat("]", 32),
+	strings.Repeat(`{"a":`, 32) + "1" + strings.Repeat("}", 32),
+	strings.Repeat(`{"a":`, 33) + "1" + strings.Repeat("}", 33),
+}
+
+// FuzzValuesAreConvertedAsByJSON compares both directions with their twins.
+func FuzzValuesAreConvertedAsByJSON(f *testing.F) {
+	for _, text := range samples {
+		v := new(structpb.Value)
+		if err := protojson.Unmarshal([]byte(text), v); err != nil {
+			f.Fatal(err)
+		}
+		message, _ := proto.Marshal(&apipb.Request{Name: "f", Args: []*structpb.Value{v}})
+		f.Add(message)
+	}
+	f.Fuzz(func(t *testing.T, message []byte) {
+		convert(message) // any bytes are safe
+		request := new(apipb.Request)
+		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(message, request) != nil {
+			return
+		}
+		for _, argument := range request.GetArgs() {
+			if strings.Contains(argument.String(), "values:{}") {
+				return // the twin drops the only element of a list if it has no kind
+			}
+		}
+		message, _ = proto.Marshal(request)
+		got, err := convert(message)
+		want, wantErr := encodeCall(request.GetName(), request.GetArgs()...)
+		if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, want) {
+			t.Fatalf("%v: got %x, %v, want %x, %v", request, got, err, want, wantErr)
+		}
+		if err == nil {
+			compareAnswers(t, got)
+		}
+	})
+}
+
+func convert(message []byte) ([]byte, error) {
+	e := encoder{most: api.MaxBodyBytes, hold: new(core.Hold)}
+	err := e.request(message)
+	return e.data, err
+}
+
+func compareAnswers(t *testing.T, canonical []byte) {
+	message, err := appendValue(nil, answerValue, canonical)
+	got := new(apipb.Answer)
+	if err == nil {
+		err = proto.Unmarshal(message, got)
+	}
+	want, wantErr := decode(canonical)
+	if err != nil || wantErr != nil || !proto.Equal(got.GetValue(), want) {
+		t.Fatalf("%x: got %v, %v, want %v, %v", canonical, got, err, want, wantErr)
+	}
+	if bound := wireSize(canonical); len(message) > bound {
+		t.Fatalf("%x has %d bytes, more than its bound of %d", canonical, len(message), bound)
+	}
+	text, _ := jsonvalue.Append(nil, canonical)
+	if bound := jsonvalue.Size(canonical); len(text) > bound {
+		t.Fatalf("%s has %d bytes, more than its bound of %d", text, len(text), bound)
+	}
+}
+
+// TestConversionBuildsNoTree converts a list of small records.
+func TestConversionBuildsNoTree(t *testing.T) {
+	records := `[` + strings.Repeat(`{"a":true},`, 9999) + `{"a":true}]`
+	v := new(structpb.Value)
+	if err := protojson.Unmarshal([]byte(records), v); err != nil {
+		t.Fatal(err)
+	}
+	message, _ := proto.Marshal(&apipb.Request{Name: "f", Args: []*structpb.Value{v}})
+	e := encoder{most: api.MaxBodyBytes, hold: new(core.Hold), data: make([]byte, 0, len(message))}
+	answer := make([]byte, 0, 2*len(message))
+	allocations := testing.AllocsPerRun(1, func() {
+		e.data = e.data[:0]
+		err := e.request(message)
+		if _, failed := appendValue(answer, answerValue, e.data); err != nil || failed != nil {
+			t.Error(err, failed)
+		}
+	})
+	if allocations > 2 {
+		t.Errorf("got %v allocations for 10,000 records, want none for each", allocations)
+	}
 }
