@@ -8,14 +8,23 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 const (
 	// ownBytes are the bytes of a connection's buffers that do not count. Most connections never need
 	// more, and so never update the budget.
-	ownBytes = 64 << 10
-	// stallTime is the time without progress after which a client is slow, however little it holds.
-	stallTime = 100 * time.Millisecond
+	ownBytes = 16 << 10
+	// stepBytes is the unit in which a connection counts, so that few requests change the count.
+	stepBytes = 8 << 10
+	// requestBytes is the memory for a request in flight, beside its data.
+	requestBytes = 256
+	// freeBytes is the size up to which a reply is not refused: the refusal would be no smaller.
+	freeBytes = 256
+	// lookPause is the longest time until the server notices that another API was refused memory.
+	lookPause = time.Second
+	// stallTime is the time without progress after which a client is slow.
+	stallTime = 500 * time.Millisecond
 	// dropPause is the time between two searches for slow clients.
 	dropPause = 10 * time.Millisecond
 )
@@ -25,43 +34,130 @@ const DefaultMaxHeldBytes = 256 << 20
 
 var errSlowest = errors.New("client is the slowest while all clients exceed their buffer limit")
 
-// budget bounds the buffers of all connections together, with those of other APIs: queued replies
-// and partly received requests.
-//
-// Beyond limit, dropSlowClients drops the slowest clients until 1/4 of limit is free. Until it has,
-// a connection that queues more than keptBytes while used > 5/4·limit is dropped at once.
+// budget bounds the buffers of all connections together, with those of other APIs: queued replies,
+// and requests from their first byte to their reply. What does not fit is refused, see core.Hold.
+// After a refusal, dropSlowClients drops the slowest clients until 1/4 of limit is free.
 type budget struct {
 	*core.Budget
 	dropped atomic.Uint64 // clients
-	full    chan struct{} // holds one element when used may exceed limit
+	full    chan struct{} // holds one element when the budget may be full
 }
 
-// add adds n, which may be negative, to the used bytes.
-func (b *budget) add(n int) {
-	if b.Add(n) > b.Limit() && n > 0 {
-		select {
-		case b.full <- struct{}{}:
-		default:
-		}
+// wake makes dropSlowClients look at the connections.
+func (b *budget) wake() {
+	select {
+	case b.full <- struct{}{}:
+	default:
 	}
+}
+
+// counted returns what the connection counts in the budget if it has n more bytes.
+func (c *conn) counted(n int) int {
+	n += c.pendingRoom + cap(c.out) + cap(c.spare) + c.writing + c.arriving + c.asked
+	return max(0, n-ownBytes+stepBytes-1) / stepBytes * stepBytes
 }
 
 // updateBudget updates the budget with the current size of the connection's buffers.
 func (c *conn) updateBudget() {
-	held := max(0, c.pending+cap(c.out)+cap(c.spare)+c.writing+c.arriving-ownBytes)
-	if held != c.held {
-		c.server.budget.add(held - c.held)
-		c.held = held
+	before := c.held.Bytes()
+	if n := c.counted(0); n != before {
+		c.held.Set(n)
+		if b := &c.server.budget; n > before && b.Used() > b.Limit() {
+			b.wake()
+		}
 	}
 }
 
-// dropSlowClients drops the slowest clients whenever the budget is exceeded.
+// take counts n more bytes for a request or reply of a size, until the next updateBudget. kind is
+// that of the request which is answered, and core.RequestQuery if nothing was carried out.
+func (c *conn) take(kind core.RequestKind, n, size int) error {
+	more := c.counted(n) - c.held.Bytes()
+	if more <= 0 {
+		return nil
+	}
+	err := api.TakeReply(&c.held, kind, more, size)
+	if b := &c.server.budget; err != nil || b.Used() > b.Limit() {
+		b.wake()
+	}
+	return err
+}
+
+// Grow implements wire.Meter.
+func (c *conn) Grow(n, size int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.take(core.RequestQuery, n-c.arriving, size)
+	if err == nil {
+		c.arriving, c.grewAt = n, time.Now()
+	}
+	return err
+}
+
+// IsShort implements wire.Meter. Idle connections keep no buffers beyond half of the budget.
+func (c *conn) IsShort() bool { return c.server.budget.Used() > c.server.budget.Limit()/2 }
+
+// caller is the core.Caller of the requests of a connection that count alike.
+type caller struct {
+	*conn
+	kind  core.RequestKind // core.RequestQuery for all that change nothing
+	bytes int
+}
+
+// sizeClasses are the sizes of data up to which requests share a caller, and so allocate none.
+var sizeClasses = [...]int{128, 512, sharedBytes}
+
+// callerFor returns the caller of a request. Its data counts twice: the service makes an entry or a
+// frame of it.
+func (c *conn) callerFor(r *core.Request) *caller {
+	kind, callers := core.RequestCommand, &c.callers[0]
+	if r.Kind == core.RequestQuery || r.Kind == core.RequestBackup || r.Kind == core.RequestLog {
+		kind, callers = core.RequestQuery, &c.callers[1]
+	}
+	for i, size := range sizeClasses {
+		if len(r.Data) <= size {
+			if callers[i].conn == nil {
+				callers[i] = caller{c, kind, requestBytes + 2*size}
+			}
+			return &callers[i]
+		}
+	}
+	return &caller{c, kind, requestBytes + 2*len(r.Data)}
+}
+
+// admitBatch counts the requests of the batch until their replies, and moves those for which there
+// is no room to the answers. The caller holds mu.
+func (c *conn) admitBatch() {
+	n := 0
+	for i := range c.batch {
+		r := &c.batch[i]
+		to := c.callerFor(r)
+		if err := c.take(core.RequestQuery, to.bytes, len(r.Data)); err != nil {
+			c.answers = append(c.answers, c.encode(r.Token, core.Reply{Err: err}))
+			continue
+		}
+		c.asked += to.bytes
+		r.Caller = to
+		c.batch[n] = *r
+		n++
+	}
+	clear(c.batch[n:])
+	c.batch = c.batch[:n]
+}
+
+// dropSlowClients drops the slowest clients whenever the budget is exceeded, or has refused a
+// client of any API.
 func (s *Server) dropSlowClients() {
-	for {
+	look := time.NewTicker(lookPause)
+	defer look.Stop()
+	for refusals := s.budget.Refusals(); ; {
 		select {
 		case <-s.closing:
 			return
 		case <-s.budget.full:
+		case <-look.C:
+		}
+		if now := s.budget.Refusals(); now != refusals || s.budget.Used() > s.budget.Limit() {
+			refusals = now
 			s.dropSlowest()
 		}
 		select {
@@ -91,7 +187,7 @@ func (s *Server) dropSlowest() {
 		usages[i].held, usages[i].since = usages[i].conn.usage()
 	}
 	usages = slices.DeleteFunc(usages, func(b usage) bool {
-		return b.held == 0 || b.since.IsZero() || b.held < keptBytes && now.Sub(b.since) < stallTime
+		return b.held == 0 || b.since.IsZero() || now.Sub(b.since) < stallTime
 	})
 	slices.SortFunc(usages, func(a, b usage) int {
 		return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held))
@@ -121,8 +217,8 @@ func (c *conn) usage() (held int, since time.Time) {
 	switch {
 	case c.writing > 0:
 		since = c.wroteAt
-	case c.arriving > ownBytes:
+	case c.isPartial && c.arriving > ownBytes:
 		since = c.grewAt
 	}
-	return c.held, since
+	return c.held.Bytes(), since
 }

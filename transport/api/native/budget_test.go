@@ -108,8 +108,8 @@ func TestRequestsThatDoNotArriveAreBounded(t *testing.T) {
 			_, _ = connect().Write(half)
 			<-time.After(time.Second)
 		}
-		if got := clientsOf(t, healthy); got.Dropped < 10 || got.HeldBytes > 4<<20 {
-			t.Errorf("got %+v, want most dropped, and no more than 4 MiB", got)
+		if got := clientsOf(t, healthy); got.Dropped < 4 || got.HeldBytes > 4<<20 {
+			t.Errorf("got %+v, want those dropped that were not refused, and no more than 4 MiB", got)
 		}
 		healthy.send(command(1, "some"))
 		if r := healthy.next(); r.Outcome != wire.OutcomeOK {

@@ -48,9 +48,9 @@ type Config struct {
 	// MaxPendingBytes bounds the queued replies of a connection, which is closed beyond it. Default
 	// 64 MiB.
 	MaxPendingBytes int
-	// MaxHeldBytes bounds the buffers of all connections together: queued replies and partly received
-	// requests. Beyond it, the slowest clients are disconnected. Default: a quarter of the memory
-	// limit of the process (GOMEMLIMIT), at least 32 MiB, at most 256 MiB.
+	// MaxHeldBytes bounds the buffers of all connections together: queued replies and unanswered
+	// requests. Beyond it, they are refused and the slowest clients are disconnected. Default: a
+	// quarter of the memory limit (GOMEMLIMIT), at least 32 MiB, at most 256 MiB.
 	MaxHeldBytes int
 	// Budget replaces MaxHeldBytes by a bound that is shared with other servers.
 	Budget *core.Budget

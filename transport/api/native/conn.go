@@ -18,6 +18,8 @@ const (
 	gatewayID = 1<<63 - 1
 	// maxBatch bounds the requests that are submitted together.
 	maxBatch = 512
+	// fewRequests is the room for requests that a connection keeps while memory is short.
+	fewRequests = 16
 	// sharedBytes is the largest request data that shares a memory block with its batch. Larger data
 	// gets its own block, so that a service that keeps it does not retain the rest of the batch.
 	sharedBytes = 4 << 10
@@ -47,8 +49,7 @@ const (
 	closed                   // the connection is closed
 )
 
-// conn is a connection to a client. It is the core.Caller of its requests, whose tokens are the
-// client's request ids.
+// conn is a connection to a client. The tokens of its requests are the client's request ids.
 //
 // Invariants, under mu:
 //  1. inFlight is the number of requests that were read and whose replies were not written. The
@@ -66,6 +67,7 @@ type conn struct {
 	batch   []core.Request
 	answers []wire.Reply
 	guarded []statusRequest
+	callers [2][len(sizeClasses)]caller // of commands, and of queries
 	from    identity
 	status  *encodedStatus // shared by the status requests of a batch; nil: none yet
 
@@ -87,12 +89,15 @@ type conn struct {
 	cause      error
 	cancelled  map[uint64]bool // ids of OpCancel; at most MaxInFlight
 
-	pending  int       // bytes in full
-	held     int       // bytes counted in the budget, see updateBudget
-	writing  int       // capacity of the buffer that is being written; zero: none
-	wroteAt  time.Time // when the last part of it was begun
-	arriving int       // capacity of the buffer for requests; the reader reads it without mu
-	grewAt   time.Time // when arriving last changed
+	pending     int       // bytes in full
+	pendingRoom int       // capacity of the buffers in full
+	asked       int       // bytes that are counted for the requests which the service has
+	held        core.Hold // see updateBudget
+	writing     int       // capacity of the buffer that is being written; zero: none
+	wroteAt     time.Time // when the last part of it was begun
+	arriving    int       // capacity of the buffer for requests; the reader reads it without mu
+	grewAt      time.Time // when arriving last changed
+	isPartial   bool      // the reader waits for the rest of a request
 }
 
 func newConn(s *Server, link net.Conn) *conn {
@@ -100,6 +105,8 @@ func newConn(s *Server, link net.Conn) *conn {
 	c.work.L, c.room.L = &c.mu, &c.mu
 	c.finalReply = wire.Reply{Outcome: wire.OutcomeClosed}
 	c.frames = wire.NewReader(c, s.config.MaxRequestBytes+wire.MaxHeadBytes+wire.MaxCredentialsBytes)
+	c.frames.SetMeter(c)
+	c.held.Budget = s.budget.Budget
 	return c
 }
 
@@ -120,7 +127,7 @@ func (c *conn) serve() {
 		writer.Wait()
 	}
 	c.close(err)
-	c.resize(0)
+	c.resize(0, false)
 	if errors.Is(c.cause, wire.ErrMalformed) || errors.Is(c.cause, errBacklog) {
 		c.server.config.Logger.Warn("client dropped", "from", c.link.RemoteAddr(), "err", c.cause)
 	}
@@ -240,7 +247,8 @@ func (c *conn) close(cause error) {
 
 func (c *conn) closeLocked(cause error) {
 	if c.enterLocked(closed) {
-		c.cause, c.full, c.out, c.spare, c.pending = cause, nil, nil, nil, 0
+		c.cause, c.full, c.out, c.spare = cause, nil, nil, nil
+		c.pending, c.pendingRoom = 0, 0
 		c.updateBudget()
 		_ = c.link.SetDeadline(time.Unix(1, 0)) // not Close, which may block over TLS
 	}
@@ -256,17 +264,18 @@ func (c *conn) Read(p []byte) (int, error) {
 		}
 		c.limit(finished, c.link.SetReadDeadline, limit)
 	}
-	if size := c.frames.Size(); size != c.arriving {
-		c.resize(size)
+	size := c.frames.Size()
+	if isPartial := c.timed && size > ownBytes; size != c.arriving || isPartial != c.isPartial {
+		c.resize(size, isPartial)
 	}
 	return c.link.Read(p)
 }
 
 // resize records the size of the buffer for requests.
-func (c *conn) resize(size int) {
+func (c *conn) resize(size int, isPartial bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.arriving, c.grewAt = size, time.Now()
+	c.arriving, c.grewAt, c.isPartial = size, time.Now(), isPartial
 	c.updateBudget()
 }
 
@@ -303,6 +312,10 @@ func (c *conn) readBatch(limit int) error {
 	var request wire.Request
 	for n := 0; n < limit && (n == 0 || c.frames.Buffered()); n++ {
 		payload, err := c.frames.Next()
+		if skipped, ok := err.(*wire.SkippedError); ok {
+			c.answers = append(c.answers, c.encode(skipped.ID, core.Reply{Err: skipped.Err}))
+			continue
+		}
 		if err == nil {
 			err = request.Decode(payload)
 		}
@@ -326,7 +339,7 @@ func (c *conn) readBatch(limit int) error {
 		}
 		c.batch = append(c.batch, core.Request{
 			Group: request.Group, Kind: request.Op.Kind(), Level: request.Level,
-			Local: request.Local, Data: request.Data, Token: request.ID, Caller: c,
+			Local: request.Local, Data: request.Data, Token: request.ID,
 			AtLeast: request.AtLeast, MaxStale: request.MaxStale, Credentials: c.from.credentials,
 			Trace: request.Trace,
 		})
@@ -353,26 +366,33 @@ func (c *conn) submit(damage error) {
 	if phase < finished {
 		c.inFlight += len(c.batch) + len(c.answers) + len(c.guarded)
 	}
+	isOpen := damage == nil && phase <= open
+	if isOpen {
+		c.admitBatch()
+	}
+	c.admitGuarded()
 	c.mu.Unlock()
-	if damage != nil || phase > open {
+	if !isOpen {
 		for i := range c.batch {
-			c.reply(&wire.Reply{ID: c.batch[i].Token, Outcome: wire.OutcomeClosed})
+			c.reply(&wire.Reply{ID: c.batch[i].Token, Outcome: wire.OutcomeClosed}, core.RequestQuery, 0)
 		}
 	} else if len(c.batch) > 0 {
 		copyData(c.batch)
 		c.server.service.Submit(c.batch)
 	}
 	for i := range c.answers {
-		c.reply(&c.answers[i])
+		c.reply(&c.answers[i], core.RequestQuery, 0)
 	}
-	for i := 0; i < len(c.guarded) && phase < finished; i++ {
-		r := c.guarded[i]
+	for _, r := range c.guarded {
 		c.server.running.Go(func() { c.guardedStatus(r) }) // ends within StallTimeout
 	}
 	c.guarded = nil
 	clear(c.batch)
 	clear(c.answers)
 	c.batch, c.answers, c.status = c.batch[:0], c.answers[:0], nil
+	if cap(c.batch)+cap(c.answers) > fewRequests && c.IsShort() {
+		c.batch, c.answers = nil, nil
+	}
 }
 
 // copyData copies the data of the batch out of the reader's buffer.

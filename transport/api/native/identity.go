@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -51,6 +52,25 @@ func (c *conn) setCredentials(from core.Credentials) {
 	}
 }
 
+// guardedBytes is the memory for a call of guardedStatus, mostly its stack.
+const guardedBytes = 8 << 10
+
+// admitGuarded is admitBatch for the status requests that the guard has to allow.
+func (c *conn) admitGuarded() {
+	c.guarded = slices.DeleteFunc(c.guarded, func(r statusRequest) bool {
+		if c.phase >= finished {
+			return true
+		}
+		err := c.take(core.RequestQuery, guardedBytes, 0)
+		if err != nil {
+			c.answers = append(c.answers, c.encode(r.id, core.Reply{Err: err}))
+		} else {
+			c.asked += guardedBytes
+		}
+		return err != nil
+	})
+}
+
 // guardedStatus answers a status request while access control is on. It does not block the reader,
 // whose connection may be that of a gateway.
 func (c *conn) guardedStatus(r statusRequest) {
@@ -63,12 +83,13 @@ func (c *conn) guardedStatus(r statusRequest) {
 		reply.Result.Value, reply.Err = json.Marshal(publicPart(&r.status.NodeStatus))
 	} else if errors.Is(err, core.ErrNotLeader) { // the node cannot know whether to refuse
 		public, _ := json.Marshal(publicPart(&r.status.NodeStatus)) // the whole was encoded before
-		c.reply(&wire.Reply{ID: r.id, Outcome: wire.OutcomeBusy, Message: err.Error(), Value: public})
+		c.reply(&wire.Reply{ID: r.id, Outcome: wire.OutcomeBusy, Message: err.Error(), Value: public},
+			core.RequestQuery, guardedBytes)
 		return
 	} else if err != nil {
 		reply = core.Reply{Err: err}
 	}
-	c.Replied(r.id, reply)
+	(&caller{c, core.RequestQuery, guardedBytes}).Replied(r.id, reply)
 }
 
 // publicPart returns what a gateway or a probe needs to know whether a node is ready and leads,

@@ -2,7 +2,6 @@ package native
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -10,12 +9,12 @@ import (
 )
 
 // Replied implements core.Caller.
-func (c *conn) Replied(token uint64, from core.Reply) {
+func (c *caller) Replied(token uint64, from core.Reply) {
 	reply := c.encode(token, from)
 	if reply.Leader != 0 {
 		reply.API = c.server.config.APIAddr(reply.Leader)
 	}
-	c.reply(&reply)
+	c.reply(&reply, c.kind, c.bytes)
 }
 
 // encode converts a reply. It replaces a value beyond MaxReplyBytes by OutcomeReplyTooLarge.
@@ -35,31 +34,64 @@ type replyBuffer struct {
 	replies int
 }
 
-// reply queues a reply for the writer. A reply that would make out larger than partBytes begins a
-// new buffer, so that large replies are not copied when a buffer grows, and each buffer is freed
-// after its write.
-func (c *conn) reply(r *wire.Reply) {
+// reply queues a reply for the writer, or its refusal if the budget has no room for it. The request
+// was of the given kind, and has counted with asked bytes.
+func (c *conn) reply(r *wire.Reply, kind core.RequestKind, asked int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.asked -= asked
 	if c.phase >= finished {
+		c.updateBudget()
 		return
 	}
-	if n := len(c.out); n > 0 && n+len(r.Value) > partBytes {
-		c.full = append(c.full, replyBuffer{c.out, c.packed})
-		c.pending += n
-		c.out, c.packed, c.spare = slices.Grow(c.spare, len(r.Value)+wire.MaxHeadBytes), 0, nil
+	if err := c.makeRoom(r, kind); err != nil {
+		r.Outcome, r.Code, r.Message, r.Value = wire.OutcomeBusy, "", err.Error(), nil
+		if kind != core.RequestQuery {
+			r.Outcome = wire.OutcomeReplyTooLarge
+		}
 	}
 	c.out = r.AppendFrame(c.out)
 	c.packed++
 	c.encoded++
 	c.updateBudget()
-	if n := c.pending + len(c.out); n > c.server.config.MaxPendingBytes ||
-		n > keptBytes && c.server.budget.IsFarExceeded() {
+	if c.pending+len(c.out) > c.server.config.MaxPendingBytes {
 		c.server.budget.dropped.Add(1)
 		c.closeLocked(errBacklog) // interrupts a write under way
 		return
 	}
 	c.work.Signal()
+}
+
+// makeRoom makes room in out for a reply. One that would make out larger than partBytes begins a
+// new buffer, so that large replies are not copied when a buffer grows, and each buffer is freed
+// after its write.
+func (c *conn) makeRoom(r *wire.Reply, kind core.RequestKind) error {
+	size := len(r.Value) + len(r.Code) + len(r.Message)
+	n, used := size+len(r.API)+wire.MaxHeadBytes, len(c.out)
+	if size <= freeBytes && used < partBytes || used+n <= cap(c.out) {
+		return nil
+	}
+	isFull := used > 0 && used+size > partBytes
+	room := max(used+n, min(2*used, partBytes))
+	more := room - cap(c.out)
+	if isFull {
+		room, more = n, n
+	}
+	if size > freeBytes && r.Outcome == wire.OutcomeOK { // an error says what has happened
+		if err := c.take(kind, more, size); err != nil {
+			return err
+		}
+	}
+	if !isFull {
+		c.out = append(make([]byte, 0, room), c.out...)
+		return nil
+	}
+	c.full = append(c.full, replyBuffer{c.out, c.packed})
+	c.pending, c.pendingRoom = c.pending+used, c.pendingRoom+cap(c.out)
+	if c.out, c.packed, c.spare = c.spare, 0, nil; cap(c.out) < room {
+		c.out = make([]byte, 0, room)
+	}
+	return nil
 }
 
 // write writes queued replies until the final reply or the end of the connection.
@@ -96,7 +128,7 @@ func (c *conn) takeBuffer() (p replyBuffer, last bool) {
 		p = c.full[0]
 		c.full[0] = replyBuffer{}
 		c.full = c.full[1:]
-		c.pending -= len(p.buf)
+		c.pending, c.pendingRoom = c.pending-len(p.buf), c.pendingRoom-cap(p.buf)
 	default:
 		if c.phase == draining && c.inFlight == c.encoded {
 			c.out, last = c.finalReply.AppendFrame(c.out), true
@@ -155,7 +187,8 @@ func (c *conn) extendDeadline() bool {
 func (c *conn) written(p replyBuffer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.writing = 0; cap(p.buf) <= keptBytes && c.phase < closed {
+	if c.writing = 0; cap(p.buf) <= keptBytes && c.phase < closed &&
+		(cap(p.buf) <= ownBytes/4 || !c.IsShort()) {
 		c.spare = p.buf[:0]
 	}
 	c.updateBudget()

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+
+	"github.com/tidelock-raft/tidelock/core/msgpack"
 )
 
 // Sizes of a Reader's buffer, in bytes. The buffer starts with startBytes, doubles when it is full,
-// and shrinks to batchBytes after a larger frame.
+// and shrinks to batchBytes after a larger frame, or to startBytes if the Reader has a Meter.
 const (
 	startBytes = 4 << 10
 	batchBytes = 64 << 10
@@ -24,7 +26,30 @@ type Reader struct {
 	limit      int
 	buf        []byte
 	start, end int
+	meter      Meter // nil: none
+	isSkipping bool
 }
+
+// Meter decides about the memory of a Reader.
+type Meter interface {
+	// Grow is called before the buffer grows to n bytes, for a frame of the given size. After an
+	// error, the Reader skips a frame that does not fit, and returns a *SkippedError.
+	Grow(n, size int) error
+	// IsShort reports whether a buffer that is empty is to shrink.
+	IsShort() bool
+}
+
+// SkippedError says that a Reader has discarded a frame. It can go on with the next one.
+type SkippedError struct {
+	ID  uint64 // of the message
+	Err error  // of the Meter
+}
+
+// Error returns the error of the Meter.
+func (e *SkippedError) Error() string { return e.Err.Error() }
+
+// SetMeter makes the Reader ask m for memory.
+func (r *Reader) SetMeter(m Meter) { r.meter = m }
 
 // NewReader returns a Reader of frames whose payloads have at most limit bytes.
 func NewReader(src io.Reader, limit int) *Reader { return &Reader{src: src, limit: limit} }
@@ -43,10 +68,39 @@ func (r *Reader) Next() ([]byte, error) {
 			r.start += headerBytes + n
 			return payload, nil
 		}
-		if err := r.fill(); err != nil {
+		size := r.nextSize()
+		if r.meter != nil && size > max(len(r.buf), startBytes) {
+			err := r.meter.Grow(size, n)
+			if err != nil && r.end-r.start == len(r.buf) {
+				return nil, r.skip(n, err)
+			} else if err != nil {
+				size = len(r.buf)
+			}
+		}
+		if err := r.fill(size); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// skip discards a frame of n bytes whose beginning fills the buffer.
+func (r *Reader) skip(n int, reason error) error {
+	d := msgpack.NewReader(r.buf[r.start+headerBytes : r.end])
+	d.Array(tracedFields)
+	id := d.Uint64()
+	if id == 0 {
+		return fmt.Errorf("%w frame: it has no id", ErrMalformed)
+	}
+	left := headerBytes + n - (r.end - r.start)
+	r.buf, r.start, r.end, r.isSkipping = make([]byte, startBytes), 0, 0, true
+	_, err := io.CopyN(io.Discard, r.src, int64(left))
+	switch r.isSkipping = false; err {
+	case nil:
+		return &SkippedError{id, reason}
+	case io.EOF:
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
 
 // Buffered reports whether Next can return a frame or ErrMalformed without reading.
@@ -56,7 +110,7 @@ func (r *Reader) Buffered() bool {
 }
 
 // Partial reports whether the beginning of a frame has arrived and its end has not.
-func (r *Reader) Partial() bool { return r.end > r.start && !r.Buffered() }
+func (r *Reader) Partial() bool { return r.isSkipping || r.end > r.start && !r.Buffered() }
 
 // Size returns the size of the buffer in bytes.
 func (r *Reader) Size() int { return len(r.buf) }
@@ -70,18 +124,28 @@ func (r *Reader) length() (int, bool) {
 	return int(n), true
 }
 
-// fill makes room in the buffer and reads once.
-func (r *Reader) fill() error {
-	full := r.end == len(r.buf)
-	size := len(r.buf)
-	switch left := r.end - r.start; {
+// nextSize returns the size of the buffer for the next read.
+func (r *Reader) nextSize() int {
+	size, left := len(r.buf), r.end-r.start
+	switch {
 	case size == 0:
-		size = startBytes
-	case left == size, full && size < batchBytes:
-		size *= 2
+		return startBytes
+	case left == 0 && size > startBytes && r.meter != nil && (size > batchBytes || r.meter.IsShort()):
+		return startBytes
+	case left == size && size >= batchBytes:
+		n, _ := r.length()
+		return min(2*size, headerBytes+n)
+	case left == size, r.end == size && size < batchBytes:
+		return 2 * size
 	case size > batchBytes && left < batchBytes && !r.large():
-		size = batchBytes
+		return batchBytes
 	}
+	return size
+}
+
+// fill gives the buffer a size, makes room in it and reads once.
+func (r *Reader) fill(size int) error {
+	full := r.end == len(r.buf)
 	if buf := r.buf; size != len(buf) {
 		r.buf = make([]byte, size)
 		r.end, r.start = copy(r.buf, buf[r.start:r.end]), 0
