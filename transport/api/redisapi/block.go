@@ -37,6 +37,13 @@ type waitingCall struct {
 // block answers a command that has asked to wait, at the entry with this index.
 func (c *conn) block(one *call, wait *batch.Wait, index core.Index) {
 	c.flush()
+	held := c.server.newLasting() // also for what the connection keeps meanwhile
+	size := len(one.data) + len(wait.Topics)*subscriptionBytes + c.work.Bytes() + c.in.hold.Bytes()
+	if err := held.take(size); err != nil { // the command was undone
+		c.w.error(errorText(err))
+		return
+	}
+	defer held.release()
 	w := &waiter{
 		call: waitingCall{c.login.Load().Key(), string(one.data)},
 		turn: make(chan struct{}, 1), unblock: make(chan error, 1),
@@ -60,7 +67,7 @@ func (c *conn) await(w *waiter, one *call, ms int64) (err error) {
 	gone, stop := c.in.watch()
 	defer stop()
 	timeout := time.After(time.Duration(min(cmp.Or(ms, maxBlockMS), maxBlockMS)) * time.Millisecond)
-	for err == nil {
+	for held := c.work.Bytes(); err == nil; c.work.Set(held) {
 		kind := batch.Command
 		select {
 		case <-w.turn:
@@ -80,7 +87,7 @@ func (c *conn) await(w *waiter, one *call, ms int64) (err error) {
 			return failed
 		}
 		if outcomes[0].Wait == nil {
-			c.reply(one.function, outcomes[0].Result)
+			c.answer(one.function, outcomes[0].Result)
 			break
 		}
 		err = c.enlist(w, outcomes[0].Wait.Topics, index)

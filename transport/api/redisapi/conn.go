@@ -2,12 +2,14 @@ package redisapi
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -33,6 +35,11 @@ type conn struct {
 	feeds     map[feedKey]*feed
 	channels  [2]map[string]bool // subscribed names, and patterns
 
+	work       core.Hold // counts the commands that are being answered, and their results
+	queued     lasting   // counts tx
+	subscribed lasting   // counts channels and feeds
+	tracked    lasting   // counts tracker; guarded by hub.mu
+
 	// For any goroutine:
 	isRESP3 atomic.Bool
 	label   atomic.Pointer[string]           // of CLIENT SETNAME
@@ -43,10 +50,14 @@ type conn struct {
 func newConn(s *Server, link net.Conn, id int64) *conn {
 	c := &conn{
 		server: s, id: id, link: link, opened: time.Now(),
-		in:    input{link: link, budget: s.budget, buf: make([]byte, inputBytes)},
+		in:    input{link: link, buf: make([]byte, inputBytes)},
 		out:   output{link: link, budget: s.budget, ready: make(chan struct{}, 1)},
 		feeds: map[feedKey]*feed{}, channels: [2]map[string]bool{{}, {}},
 	}
+	c.in.hold.Budget, c.w.hold.Budget, c.work.Budget = s.budget, s.budget, s.budget
+	c.out.counted.Budget = s.budget
+	c.queued, c.subscribed, c.tracked = s.newLasting(), s.newLasting(), s.newLasting()
+	c.in.earlyHold = s.newLasting()
 	c.hangUp.in, c.hangUp.draining = &c.in, s.draining
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
@@ -64,6 +75,11 @@ func (c *conn) serve() {
 		if err == nil {
 			err = c.answerArrived()
 		}
+		for errors.Is(err, core.ErrBusy) {
+			if err = c.refuse(err); err == nil {
+				err = c.answerArrived()
+			}
+		}
 		if bad, ok := err.(protocolError); ok {
 			c.w.error("ERR " + bad.Error())
 		}
@@ -73,6 +89,8 @@ func (c *conn) serve() {
 	c.leaveFeeds()
 	c.session.close()
 	c.in.close()
+	c.endTransaction()
+	c.w.hold.Release()
 	c.out.close(api.StallTime)
 	writing.Wait()
 }
@@ -89,18 +107,35 @@ func (c *conn) answerArrived() (err error) {
 		if c.dispatch(args); len(c.w.buf) > keptBytes {
 			c.flush()
 		}
+		if len(c.pipeline.calls) == 0 {
+			c.work.Release()
+		}
 	}
 	c.runPipeline()
+	c.work.Release()
 	c.server.processed.Add(n)
 	return err
 }
 
+// refuse answers a command that the budget has no room for, and discards the rest of it.
+func (c *conn) refuse(busy error) error {
+	if err := c.in.skip(); err != nil {
+		return err
+	}
+	c.w.error(errorText(busy))
+	c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen || c.in.wasWatch
+	return nil
+}
+
 // flush sends the replies so far.
 func (c *conn) flush() {
-	if !c.out.send(c.w.buf) {
+	c.w.end()
+	isOpen := false
+	if c.w.buf, isOpen = c.out.send(c.w.buf); !isOpen {
 		c.isDone = true
 	}
-	c.w.buf = reuse(c.w.buf)
+	c.w.start = 0
+	c.w.hold.Set(cap(c.w.buf))
 }
 
 // dispatch answers a command, or adds it to the pipeline or the transaction.
@@ -133,10 +168,20 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 	if !own.takes(len(raw)) {
 		return wrongCount(string(c.name))
 	}
+	isQueued := c.tx.isOpen && own.flags&unqueued == 0
+	if !isQueued {
+		c.runPipeline()
+		c.work.Release()
+	}
+	size := sizeOf(raw)
+	memory := size + len(raw)*argumentBytes
+	if err := c.work.Take(memory, size); err != nil {
+		c.tx.hasFailed = c.tx.hasFailed || string(c.name) == "watch"
+		return err
+	}
 	args := make([]string, len(raw))
-	size := 0
 	for i, arg := range raw {
-		args[i], size = string(arg), size+itemBytes+len(arg)
+		args[i] = string(arg)
 	}
 	run := func() {
 		if err := own.call(c, args); err != nil {
@@ -144,15 +189,17 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 		}
 	}
 	switch {
-	case !c.tx.isOpen || own.flags&unqueued != 0:
-		if c.runPipeline(); !c.isDone {
+	case !isQueued:
+		if !c.isDone {
+			c.w.begin(false) // those that change something have short replies, but for EXEC
 			run()
+			c.w.end()
 		}
 		return nil
 	case own.flags&noTransaction != 0:
 		return errorf("ERR Command not allowed inside a transaction")
 	}
-	return c.enqueue(step{run: run}, size)
+	return c.enqueue(step{run: run}, size+len(raw)*itemBytes, memory)
 }
 
 // dispatchCall is dispatch for a command or query of the machine.
@@ -164,17 +211,31 @@ func (c *conn) dispatchCall(args [][]byte) error {
 	if err != nil {
 		return err
 	}
+	size, limit := sizeOf(args), jsonvalue.Limit(c.server.maxBatchBytes)
+	if err := c.takeForCall(callBytes+c.tracker.cost(args)+f.cost(args, limit), size); err != nil {
+		return err
+	}
 	next := call{function: f, keys: c.tracker.keysOf(f, args)}
 	if c.tx.isOpen {
-		if next.data, err = f.appendCall(nil, args); err != nil {
+		if next.data, err = f.appendCall(nil, args, limit); err != nil {
 			return c.recheck(f, err)
 		}
-		return c.enqueue(step{call: next}, len(next.data))
+		return c.enqueue(step{call: next}, len(next.data), cap(next.data)+c.tracker.cost(args))
 	}
 	if err := c.pipeline.add(next, args, c.server.maxBatchBytes); err != nil {
 		return c.recheck(f, err)
 	}
 	return nil
+}
+
+// takeForCall counts n bytes for a call of a size. Without room, it answers the pipeline first.
+func (c *conn) takeForCall(n, size int) error {
+	if c.work.Take(n, len(c.pipeline.data)+size) == nil {
+		return nil
+	}
+	c.runPipeline()
+	c.work.Release()
+	return c.work.Take(n, size)
 }
 
 func appendLower(dst, name []byte) []byte {

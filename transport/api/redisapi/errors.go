@@ -83,7 +83,9 @@ func errorText(err error) string {
 	switch carried := api.OutcomeOf(err).Carried; {
 	case carried == api.Perhaps:
 		return "UNKNOWN the command may or may not have been carried out: " + err.Error()
-	case carried == api.Yes || errors.Is(err, core.ErrTooLarge):
+	case carried == api.Yes:
+		return "ERR the command was carried out: " + err.Error()
+	case errors.Is(err, core.ErrTooLarge):
 		return "ERR " + err.Error()
 	}
 	return "TRYAGAIN the command was not carried out: " + err.Error()

@@ -17,6 +17,9 @@ import (
 // than two.
 const maxFeeds = 1024
 
+// feedBytes is the memory for a feed, mostly its stack.
+const feedBytes = 16 << 10
+
 // stallPause is the time before a feed that has stalled is read again.
 const stallPause = 100 * time.Millisecond
 
@@ -94,6 +97,9 @@ func (c *conn) feed(key feedKey, after core.Index) (*feed, error) {
 		return nil, errorf("ERR a connection of this user may use at most %d topics", maxFeeds)
 	}
 	reply, err := c.session.query(key.probe())
+	if err == nil && key.topic != "" { // the others are few, and shared
+		err = c.subscribed.take(feedBytes)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +131,7 @@ func (c *conn) leaveFeeds() {
 		}
 	}
 	clear(c.feeds)
+	c.subscribed.release()
 }
 
 // start starts a feed. The caller holds mu.

@@ -56,7 +56,7 @@ func (h *hangUp) hasLeft() bool {
 	default:
 		select {
 		case <-h.gone:
-			h.isGone = h.in.early.Len() < maxEarlyBytes && h.draining.Err() == nil
+			h.isGone = !h.in.isFlooded && h.draining.Err() == nil
 		default:
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // The limits of the input. A command that is too large for a batch gets an error; one that exceeds
@@ -28,22 +29,36 @@ type protocolError string
 
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
+var errLongCommand = protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
+
 // input reads the commands of a connection.
 type input struct {
-	link   net.Conn
-	budget *core.Budget // counts the bytes of buf beyond inputBytes
-	buf    []byte
-	rest   []byte       // the part of buf that is not parsed yet
-	early  bytes.Buffer // what watch has read
-	args   [][]byte
+	link  net.Conn
+	hold  core.Hold // counts buf beyond inputBytes, and args
+	buf   []byte
+	rest  []byte       // the part of buf that is not parsed yet
+	early bytes.Buffer // what watch has read
+	args  [][]byte
+	most  int // number of arguments that hold counts
+
+	earlyHold lasting // counts early
+	isFlooded bool    // watch has stopped reading; it may be read once gone is closed
+	wasWatch  bool    // the command that skip has discarded last may have been WATCH
 }
 
 // next returns the next command that has arrived, or nil. It is valid until the next call of a
-// method other than watch.
+// method other than watch. After a core.ErrBusy, also of fill, the caller has to skip the command.
 func (in *input) next() ([][]byte, error) {
 	for len(in.rest) > 0 {
-		if err := checkFirstLine(in.rest); err != nil {
+		n, err := checkFirstLine(in.rest)
+		if err != nil {
 			return nil, err
+		}
+		if n > in.most {
+			if err := in.hold.Take((n-in.most)*argumentBytes, n*len("$0\r\n\r\n")); err != nil {
+				return nil, err
+			}
+			in.most = n
 		}
 		isComplete, err := in.parse()
 		if err != nil || !isComplete {
@@ -56,23 +71,27 @@ func (in *input) next() ([][]byte, error) {
 	return nil, nil
 }
 
-// checkFirstLine enforces the limits that redcon does not have.
-func checkFirstLine(b []byte) error {
+// checkFirstLine enforces the limits that redcon does not have. It returns the number of arguments
+// of an array that has at least 100.
+func checkFirstLine(b []byte) (int, error) {
 	line, _, _ := bytes.Cut(b, []byte("\n"))
 	switch {
 	case len(line) > maxInlineBytes:
-		return protocolError(fmt.Sprintf("too big inline request, at most %d bytes", maxInlineBytes))
+		return 0, protocolError(fmt.Sprintf("too big inline request, at most %d bytes",
+			maxInlineBytes))
 	case b[0] != '*' && isOtherProtocol(line):
-		return protocolError("this is HTTP, TLS or another protocol, not that of Redis")
+		return 0, protocolError("this is HTTP, TLS or another protocol, not that of Redis")
 	case b[0] == '$':
-		return protocolError("expected '*', got '$'")
-	case b[0] == '*' && len(line) > len("*9999\r"):
-		if n, _ := strconv.Atoi(string(bytes.TrimSpace(line[1:]))); n > 1+batch.MaxArguments {
-			return protocolError(fmt.Sprintf("invalid multibulk length, at most %d arguments",
+		return 0, protocolError("expected '*', got '$'")
+	case b[0] == '*' && len(line) > len("*99\r"):
+		n, _ := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
+		if n > 1+batch.MaxArguments {
+			return 0, protocolError(fmt.Sprintf("invalid multibulk length, at most %d arguments",
 				batch.MaxArguments))
 		}
+		return n, nil
 	}
-	return nil
+	return 0, nil
 }
 
 // isOtherProtocol reports whether a line begins something that a web page can make a browser send,
@@ -103,19 +122,25 @@ func (in *input) parse() (isComplete bool, err error) {
 func (in *input) fill() error {
 	switch n := len(in.rest); {
 	case n == maxInputBytes:
-		return protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
+		return errLongCommand
 	case n == len(in.buf):
-		if !in.budget.Allows(2 * n) {
-			return protocolError(fmt.Sprintf("all clients have more than %d bytes in buffers",
-				in.budget.Limit()))
+		if err := in.hold.Take(n, n); err != nil {
+			return err
 		}
 		in.resize(2 * n)
-	case n < inputBytes && len(in.buf) > inputBytes:
+	case n < inputBytes && len(in.buf) > inputBytes, n == 0 && in.most > 0:
 		in.resize(inputBytes)
+	}
+	if in.hold.Bytes() > 0 { // a client that stalls would keep the memory
+		_ = in.link.SetReadDeadline(time.Now().Add(api.StallTime))
+		defer in.link.SetReadDeadline(time.Time{})
 	}
 	var from io.Reader = in.link
 	if in.early.Len() > 0 {
 		from = &in.early
+	} else if in.early.Cap() > 0 {
+		in.early = bytes.Buffer{}
+		in.earlyHold.release()
 	}
 	kept := copy(in.buf, in.rest)
 	n, err := from.Read(in.buf[kept:])
@@ -127,27 +152,96 @@ func (in *input) fill() error {
 
 // resize replaces the buffer.
 func (in *input) resize(n int) {
-	in.budget.Add(n - len(in.buf))
-	in.buf, in.args = make([]byte, n), nil
+	if n != len(in.buf) {
+		in.buf = make([]byte, n)
+	}
+	in.args, in.most = nil, 0
+	in.hold.Set(n - inputBytes)
 }
 
-func (in *input) close() { in.budget.Add(inputBytes - len(in.buf)) }
+func (in *input) close() {
+	in.hold.Release()
+	in.earlyHold.release()
+}
+
+// skip discards the array that rest begins with, as its bytes arrive.
+func (in *input) skip() error {
+	n, err := in.length('*')
+	total := 0
+	in.wasWatch = false
+	for i := 0; i < n && err == nil; i++ {
+		var size int
+		if size, err = in.length('$'); err != nil {
+			break
+		}
+		if total += size; total > maxInputBytes {
+			return errLongCommand
+		}
+		in.wasWatch = in.wasWatch || i == 0 && size == len("watch") &&
+			(len(in.rest) < size || bytes.EqualFold(in.rest[:size], []byte("watch")))
+		for size += len("\r\n"); size > len(in.rest) && err == nil; err = in.fill() {
+			size, in.rest = size-len(in.rest), nil
+		}
+		if err == nil {
+			in.rest = in.rest[size:]
+		}
+	}
+	return err
+}
+
+// length reads a line that has a mark and a length.
+func (in *input) length(mark byte) (int, error) {
+	for bytes.IndexByte(in.rest, '\n') < 0 && len(in.rest) < headBytes {
+		if err := in.fill(); err != nil {
+			return 0, err
+		}
+	}
+	line, rest, _ := bytes.Cut(in.rest, []byte("\r\n"))
+	digits, hasMark := bytes.CutPrefix(line, []byte{mark})
+	n, err := strconv.ParseUint(string(digits[:min(len(digits), headBytes)]), 10, 31)
+	if !hasMark || err != nil {
+		return 0, protocolError(fmt.Sprintf("expected '%c' and a length", mark))
+	}
+	in.rest = rest
+	return int(n), nil
+}
 
 // maxEarlyBytes is how much a client may send while its command is blocked.
 const maxEarlyBytes = 1 << 20
 
-// watch reads ahead until stop is called. It closes gone if the client hangs up or sends too much.
+// watch reads ahead until stop is called. It closes gone if the client hangs up, or sends more than
+// maxEarlyBytes or than the budget has room for.
 func (in *input) watch() (gone <-chan struct{}, stop func()) {
 	done := make(chan struct{})
 	go func() { // ends with stop
 		defer close(done)
-		_, _ = in.early.ReadFrom(io.LimitReader(in.link, int64(maxEarlyBytes-in.early.Len())))
+		in.isFlooded = in.readAhead()
 	}()
 	return done, func() {
 		in.interrupt()
 		<-done
 		_ = in.link.SetReadDeadline(time.Time{})
 	}
+}
+
+// readAhead reads into early until a read fails, or until it has no room and returns true.
+func (in *input) readAhead() (isFlooded bool) {
+	for in.early.Len() < maxEarlyBytes {
+		if in.early.Available() == 0 {
+			more := max(in.early.Cap(), freeBytes)
+			if in.earlyHold.take(more) != nil {
+				return true
+			}
+			in.early.Grow(more)
+			in.earlyHold.add(in.early.Cap() - in.earlyHold.all.Bytes())
+		}
+		room := in.early.AvailableBuffer()
+		n, err := in.link.Read(room[:min(cap(room), maxEarlyBytes-in.early.Len())])
+		if in.early.Write(room[:n]); err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // interrupt makes reads fail. It may be called from any goroutine.

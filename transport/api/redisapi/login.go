@@ -29,6 +29,7 @@ func (c *conn) logIn(who *core.Credentials) {
 	c.session.close()
 	c.session = clientSession{server: c.server, credentials: who}
 	c.session.sender.HasLeft = c.hangUp.hasLeft
+	c.session.sender.Hold = &c.work
 	c.login.Store(who)
 }
 
@@ -133,7 +134,7 @@ func (c *conn) setVersion(isRESP3 bool) {
 func (c *conn) reset([]string) error {
 	c.leaveFeeds()
 	c.setVersion(false)
-	c.tx = transaction{}
+	c.endTransaction()
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
 	c.w.status("RESET")

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -103,7 +104,7 @@ func (c *conn) machineThat(fits func(*machine) bool) (*machine, error) {
 func (c *conn) find(args [][]byte) (f *function, rest [][]byte, err error) {
 	if string(c.name) == "tidelock.call" && len(args) > 1 {
 		args = args[1:]
-		c.name = appendLower(c.name[:0], args[0])
+		c.name = appendLower(c.name[:0], args[0][:min(len(args[0]), maxShown)])
 	}
 	fits := func(m *machine) bool {
 		if f = m.functions[string(args[0])]; f == nil {
@@ -141,13 +142,34 @@ func (f *function) isText(i int) bool {
 	return declared == "string" || declared == "" && f.isKey(i)
 }
 
-// appendCall appends the encoded call.
-func (f *function) appendCall(dst []byte, args [][]byte) (_ []byte, err error) {
+// cost returns an upper bound of the memory that a call needs until it is answered.
+func (f *function) cost(args [][]byte, limit jsonvalue.Limit) int {
+	size, parsing := len(f.Name)+len(args)*itemBytes, 0
+	for i, arg := range args {
+		if size += len(arg); !f.isRedis && !f.isText(i) {
+			size, parsing = size+len(arg)*5/4, max(parsing, limit.Cost(arg)) // a float may grow
+		}
+	}
+	return parsing + callCopies*min(size, int(limit))
+}
+
+// appendCall appends the encoded call. It stops soon after the limit; the caller checks the size.
+func (f *function) appendCall(
+	dst []byte, args [][]byte, limit jsonvalue.Limit,
+) (_ []byte, err error) {
+	start := len(dst)
 	dst = value.AppendString(value.AppendArray(dst, 1+len(args)), f.Name)
 	for i, arg := range args {
-		if f.isRedis || f.isText(i) {
+		isText := f.isRedis || f.isText(i)
+		if n := len(dst) - start; n > int(limit) || isText && n+len(arg) > 2*int(limit) {
+			return nil, errorf("ERR the command has %d bytes, at most %d", max(n, sizeOf(args)),
+				limit-itemBytes)
+		}
+		if isText {
 			dst = value.AppendString(dst, arg)
-		} else if dst, err = appendTyped(dst, arg); err != nil {
+		} else if dst, err = appendTyped(dst, arg, limit); errors.Is(err, core.ErrTooLarge) {
+			return nil, err
+		} else if err != nil {
 			return nil, &core.Failure{
 				Code: "bad_arguments", Message: fmt.Sprintf("argument %d: %v", i+1, err),
 			}
@@ -158,8 +180,8 @@ func (f *function) appendCall(dst []byte, args [][]byte) (_ []byte, err error) {
 
 // appendTyped appends an argument as jsonvalue.Literal does. Only a number that a reply would spell
 // differently, such as 1.50, stays a string: Redis clients expect to read what they wrote.
-func appendTyped(dst, arg []byte) ([]byte, error) {
-	parsed, err := jsonvalue.Literal(dst, arg)
+func appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, error) {
+	parsed, err := limit.Literal(dst, arg)
 	if err != nil {
 		return nil, err
 	}

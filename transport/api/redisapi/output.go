@@ -14,7 +14,7 @@ const (
 	maxOutputBytes = 64 << 20
 	// keptBytes is the largest buffer that a connection reuses.
 	keptBytes = 64 << 10
-	// A client is slow if it reads less than partBytes in slowTime.
+	// A client is slow if it reads less than partBytes in slowTime, and not all that is queued.
 	partBytes, slowTime = 1 << 20, time.Second
 )
 
@@ -22,17 +22,21 @@ const (
 // read nothing until they have sent their whole pipeline.
 type output struct {
 	link   net.Conn
-	budget *core.Budget  // counts queued, held, and what is being written
+	budget *core.Budget
 	ready  chan struct{} // has room for one signal
 
 	mu        sync.Mutex
-	queued    []byte
+	queued    [][]byte
+	spare     []byte // the next of queued
 	held      []byte // pushes that have to follow the replies in progress
 	isHolding bool
 	isClosed  bool
-	writing   int  // bytes that run has taken from queued
-	parts     int  // written so far
-	isWatched bool // dropIfSlow is due
+	unsent    int       // bytes in queued and held, and those that run has taken and not written
+	room      int       // capacity of queued, and of the buffers that run has taken
+	counted   core.Hold // see count
+	parts     int       // see write
+	written   int       // bytes since parts has changed
+	isWatched bool      // dropIfSlow is due
 }
 
 // hold delays pushes until the next send. So an invalidation follows the value that it is about.
@@ -42,43 +46,87 @@ func (o *output) hold() {
 	o.isHolding = true
 }
 
-// send queues replies, and then the pushes that were held. It reports whether the output is open.
-func (o *output) send(replies []byte) bool {
+// send queues replies, and then the pushes that were held. It returns a buffer for further replies,
+// and reports whether the output is open. The budget has had room for the replies, or they are
+// short. So they end the connection only if its client goes on without reading.
+func (o *output) send(replies []byte) (spare []byte, isOpen bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.admit(len(replies)) {
-		o.queued = append(append(o.queued, replies...), o.held...)
-		if o.held, o.isHolding = nil, false; len(o.queued) > 0 {
-			signal(o.ready)
-		}
+	if o.unsent > keptBytes && o.budget.Used() > o.budget.Limit()/2*3 {
+		o.closeLocked(0)
 	}
-	return !o.isClosed
+	if o.admit(len(replies)) {
+		if len(replies) > keptBytes { // a copy would double it
+			o.enqueue(replies)
+			replies = nil
+		}
+		o.copy(replies)
+		o.copy(o.held)
+		o.held, o.isHolding = nil, false
+		o.count()
+	}
+	return o.reuse(replies), !o.isClosed
+}
+
+// enqueue queues a buffer that belongs to the output from now on. The caller holds mu, as for the
+// next four.
+func (o *output) enqueue(buf []byte) {
+	o.queued, o.room = append(o.queued, buf), o.room+cap(buf)
+	signal(o.ready)
+}
+
+// copy queues a copy of b.
+func (o *output) copy(b []byte) {
+	last := len(o.queued) - 1
+	switch {
+	case len(b) == 0:
+	case last < 0 || len(o.queued[last])+len(b) > max(cap(o.queued[last]), keptBytes):
+		o.enqueue(append(o.spare, b...))
+		o.spare = nil
+	default:
+		o.room -= cap(o.queued[last])
+		o.queued[last] = append(o.queued[last], b...)
+		o.room += cap(o.queued[last])
+	}
+}
+
+// count updates the budget.
+func (o *output) count() { o.counted.Set(o.room + cap(o.held) + cap(o.spare)) }
+
+// reuse is the function reuse, but keeps less once the budget is half full.
+func (o *output) reuse(buf []byte) []byte {
+	if cap(buf) > idleBytes && isHalfFull(o.budget) {
+		return nil
+	}
+	return reuse(buf)
 }
 
 // push queues a message that is not a reply.
 func (o *output) push(message []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.counted.Take(len(message), o.unsent+len(message)) != nil { // it cannot be refused
+		o.closeLocked(0)
+	}
+	defer o.count()
 	switch {
 	case !o.admit(len(message)):
 	case o.isHolding:
 		o.held = append(o.held, message...)
 	default:
-		o.queued = append(o.queued, message...)
-		signal(o.ready)
+		o.copy(message)
 	}
 }
 
-// admit counts n more bytes, or ends the connection if they are too many. The caller holds mu.
+// admit adds n bytes to unsent, or ends the connection if they are too many. The caller holds mu.
 func (o *output) admit(n int) bool {
-	size := len(o.queued) + len(o.held) + n
-	if size > maxOutputBytes || !o.budget.Allows(size) {
+	if o.unsent+n > maxOutputBytes {
 		o.closeLocked(0)
 	}
 	if o.isClosed {
 		return false
 	}
-	if o.budget.Add(n); size > keptBytes && !o.isWatched {
+	if o.unsent += n; o.unsent > idleBytes && !o.isWatched {
 		o.watch()
 	}
 	return true
@@ -93,7 +141,7 @@ func (o *output) watch() {
 
 // dropIfSlow ends the connection if all of the following hold, so that clients that do not read
 // cannot exhaust the budget:
-//   - more than keptBytes are unsent;
+//   - more than idleBytes are unsent;
 //   - o.parts still equals parts, its value slowTime ago;
 //   - more than 3/4 of the budget is in use.
 func (o *output) dropIfSlow(parts int) {
@@ -101,8 +149,8 @@ func (o *output) dropIfSlow(parts int) {
 	defer o.mu.Unlock()
 	o.isWatched = false
 	switch {
-	case o.isClosed || o.writing+len(o.queued)+len(o.held) <= keptBytes:
-	case o.parts == parts && o.budget.Used() > o.budget.Limit()/4*3:
+	case o.isClosed || o.unsent <= idleBytes:
+	case o.parts == parts && o.budget.IsShort():
 		o.closeLocked(0)
 	default:
 		o.watch()
@@ -120,31 +168,41 @@ func (o *output) closeLocked(within time.Duration) {
 	if !o.isClosed {
 		_ = o.link.SetWriteDeadline(time.Now().Add(within))
 	}
-	o.budget.Add(-len(o.held))
+	o.unsent -= len(o.held)
 	o.held, o.isClosed = nil, true
 	signal(o.ready)
 }
 
 // run writes until the output is closed, and then closes the connection.
 func (o *output) run() {
-	var buf []byte
+	var taken [][]byte
 	var err error
 	for isLast := false; !isLast; {
 		<-o.ready
 		o.mu.Lock()
-		buf, o.queued, isLast = o.queued, buf, o.isClosed
-		o.writing = len(buf)
+		taken, o.queued, isLast = o.queued, taken[:0], o.isClosed
 		o.mu.Unlock()
-		if err == nil {
-			err = o.write(buf)
+		for i, buf := range taken {
+			if taken[i] = nil; err == nil {
+				err = o.write(buf)
+			}
+			o.mu.Lock()
+			if o.room -= cap(buf); o.spare == nil {
+				o.spare = o.reuse(buf)
+			}
+			o.count()
+			o.mu.Unlock()
 		}
-		o.budget.Add(-len(buf))
-		buf = reuse(buf)
 	}
+	o.mu.Lock()
+	o.spare = nil
+	o.count()
+	o.mu.Unlock()
 	_ = o.link.Close()
 }
 
-// write writes buf in parts, and records the progress. After an error the output is closed.
+// write writes buf in parts. It counts a part for each partBytes, and whenever all is sent. After
+// an error the output is closed.
 func (o *output) write(buf []byte) error {
 	for part := range slices.Chunk(buf, partBytes) {
 		if _, err := o.link.Write(part); err != nil {
@@ -152,7 +210,10 @@ func (o *output) write(buf []byte) error {
 			return err
 		}
 		o.mu.Lock()
-		o.writing, o.parts = o.writing-len(part), o.parts+1
+		o.unsent, o.written = o.unsent-len(part), o.written+len(part)
+		if o.written >= partBytes || o.unsent == 0 {
+			o.written, o.parts = 0, o.parts+1
+		}
 		o.mu.Unlock()
 	}
 	return nil

@@ -16,7 +16,7 @@ func TestSlowClientIsDroppedOnlyIfTheBudgetIsShort(t *testing.T) {
 		healthy.hear(time.Second, "+OK")
 		_, _ = io.WriteString(slow, "GET big\r\n")
 		<-time.After(10 * slowTime)
-		if got := budget.Used(); got < int64(len(value)) {
+		if got := budget.Used(); got < int64(len(value)-idleBytes) {
 			t.Errorf("%d bytes are counted, want the reply", got)
 		}
 		others := int(budget.Limit()) / 10 * 9
@@ -41,6 +41,6 @@ func TestExceededBudgetAllowsOnlySmallReplies(t *testing.T) {
 		budget.Add(others)
 		defer budget.Add(-others)
 		p.say("STRLEN big", ":200000")
-		p.say("GET big", "EOF")
+		p.say("GET big", "-TRYAGAIN the command was not carried out: …more than 268435456 bytes")
 	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 const (
@@ -43,7 +45,7 @@ type pipeline struct {
 
 // add encodes a call and appends it.
 func (p *pipeline) add(c call, args [][]byte, maxBytes int) error {
-	data, err := c.appendCall(p.data, args)
+	data, err := c.appendCall(p.data, args, jsonvalue.Limit(maxBytes))
 	if err != nil {
 		return err
 	}
@@ -58,7 +60,10 @@ func (p *pipeline) add(c call, args [][]byte, maxBytes int) error {
 func (c *conn) runPipeline() {
 	p, most := &c.pipeline, maxPipelined
 	for calls := p.calls; len(calls) > 0 && !c.isDone; {
+		held := c.work.Bytes()
 		n, err := c.runSome(calls[:min(len(calls), most)])
+		clear(p.outcomes)
+		c.work.Set(held) // the results are in the replies now
 		if n > 1 && mayConcernOne(err) {
 			most = 1 // none has run; each gets its own answer
 			continue
@@ -72,8 +77,10 @@ func (c *conn) runPipeline() {
 	}
 	clear(p.calls)
 	clear(p.items)
-	clear(p.outcomes)
 	p.calls, p.data, p.request = p.calls[:0], reuse(p.data), reuse(p.request)
+	if cap(p.calls)*callBytes+cap(p.data) > idleBytes && isHalfFull(c.server.budget) {
+		*p = pipeline{}
+	}
 }
 
 // mayConcernOne reports whether a batch was refused although some of its calls may be valid.
@@ -104,7 +111,7 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 			c.block(&calls[i], o.Wait, index)
 			return i + 1, nil
 		}
-		c.reply(calls[i].function, o.Result)
+		c.answer(calls[i].function, o.Result)
 	}
 	return len(outcomes), nil
 }
@@ -113,7 +120,7 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 func (c *conn) runPlain(one *call) error {
 	reply, err := c.send(one.data, !one.IsQuery)
 	if err == nil {
-		c.reply(one.function, reply.Result)
+		c.answer(one.function, reply.Result)
 	}
 	return err
 }
@@ -125,9 +132,13 @@ var errCheckFailed = errors.New("redisapi: a check of the batch has failed")
 func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error) {
 	p := &c.pipeline
 	p.request = b.Append(p.request[:0])
+	defer func() { p.request = reuse(p.request) }()
 	writes := slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() })
 	clear(p.outcomes) // or each waiting connection would keep its last reply in memory
 	reply, err := c.send(p.request, writes)
+	if errors.Is(err, api.ErrReplyTooLarge) && !b.IsTransaction { // it may have ended at any call
+		err = fmt.Errorf("%w: %w", core.ErrUnknownOutcome, err)
+	}
 	if err != nil {
 		return nil, 0, err
 	}

@@ -21,6 +21,9 @@ var kindPrefixes = [...]string{byName: "", byPattern: "p"}
 const (
 	maxSubscriptions = 16 << 10 // of a connection
 	maxChannelBytes  = 256      // as of a topic
+	// subscriptionBytes is the memory for a subscription beside its name: three entries in maps, and
+	// a map for the subscribers.
+	subscriptionBytes = 512
 	// readyPrefix begins the topics by which the machine redis wakes blocked commands. Patterns do
 	// not match them.
 	readyPrefix = "__ready__:"
@@ -46,6 +49,14 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 	if c.subscriptions()+len(names) > maxSubscriptions {
 		return errorf("ERR a connection has at most %d subscriptions", maxSubscriptions)
 	}
+	size := 0
+	for _, name := range names {
+		size += subscriptionBytes + len(name)
+	}
+	if err := c.subscribed.take(size); err != nil {
+		return err
+	}
+	defer c.subscribed.free(size) // addSubscription counts those that are new
 	feeds := make([]*feed, len(names))
 	for i, topic := range names {
 		if len(topic) > maxChannelBytes {
@@ -87,7 +98,13 @@ func (c *conn) unsubscribeFrom(kind int, names []string) error {
 	return nil
 }
 
+// confirm writes a confirmation. It is not refused: the subscription has been counted.
 func (c *conn) confirm(what string, name *string) {
+	c.w.begin(true)
+	if name != nil {
+		c.w.buf = slices.Grow(c.w.buf, freeBytes+len(*name))
+		c.w.hold.Set(cap(c.w.buf))
+	}
 	c.w.push(3)
 	if c.w.text(what); name == nil {
 		c.w.null()
@@ -105,13 +122,19 @@ func (c *conn) addSubscription(kind int, name string, s subscription) {
 		h.subscribers[kind][name] = map[*conn]subscription{}
 	}
 	h.subscribers[kind][name][c], c.channels[kind][name] = s, true
+	c.subscribed.add(subscriptionBytes + len(name))
 }
 
 func (c *conn) removeSubscription(kind int, name string) {
 	h := c.server.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(c.channels[kind], name)
+	if c.channels[kind][name] {
+		c.subscribed.free(subscriptionBytes + len(name))
+	}
+	if delete(c.channels[kind], name); len(c.channels[kind]) == 0 {
+		c.channels[kind] = map[string]bool{} // a map does not shrink
+	}
 	if delete(h.subscribers[kind][name], c); len(h.subscribers[kind][name]) == 0 {
 		delete(h.subscribers[kind], name)
 	}
@@ -140,7 +163,7 @@ func (h *hub) publish(f *feed, channel string, e api.Event) {
 	var w writer
 	h.eachReceiver(channel, func(c *conn, s subscription, head ...string) {
 		if s.feed == f && e.Next.Index > s.after {
-			w = writer{w.buf[:0], c.isRESP3.Load()}
+			w = writer{buf: w.buf[:0], isRESP3: c.isRESP3.Load()}
 			w.push(len(head) + 1)
 			w.text(head...)
 			w.bulk(fieldText(e.Value, "value"))
@@ -168,38 +191,44 @@ func (h *hub) dropSubscribers(f *feed) {
 	}
 }
 
-// subscribed returns the number of subscribers of each name or pattern.
-func (h *hub) subscribed(kind int) map[string]int64 {
+// subscribed returns the number of names or patterns that have subscribers.
+func (h *hub) subscribed(kind int) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	counts := map[string]int64{}
-	for name, conns := range h.subscribers[kind] {
-		counts[name] = int64(len(conns))
-	}
-	return counts
+	return len(h.subscribers[kind])
 }
 
 func (c *conn) pubsubChannels(args []string) error {
-	names := slices.Sorted(maps.Keys(c.server.hub.subscribed(byName)))
+	h := c.server.hub
+	size := h.subscribed(byName) * argumentBytes
+	if err := c.work.Take(size, size); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	names := slices.Collect(maps.Keys(h.subscribers[byName]))
+	h.mu.Unlock()
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return len(args) > 0 && !matches(args[0], name)
 	})
+	slices.Sort(names)
 	c.w.array(len(names))
 	c.w.text(names...)
 	return nil
 }
 
 func (c *conn) pubsubNumsub(names []string) error {
-	counts := c.server.hub.subscribed(byName)
+	h := c.server.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	c.w.array(2 * len(names))
 	for _, name := range names {
 		c.w.text(name)
-		c.w.integer(counts[name])
+		c.w.integer(int64(len(h.subscribers[byName][name])))
 	}
 	return nil
 }
 
 func (c *conn) pubsubNumpat([]string) error {
-	c.w.integer(int64(len(c.server.hub.subscribed(byPattern))))
+	c.w.integer(int64(c.server.hub.subscribed(byPattern)))
 	return nil
 }

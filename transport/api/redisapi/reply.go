@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
 // Encoded results.
@@ -22,6 +23,13 @@ func (c *conn) ok() error {
 	return nil
 }
 
+// answer writes the result of a function as a reply of its own.
+func (c *conn) answer(f *function, result core.Result) {
+	c.w.begin(!f.IsQuery)
+	c.reply(f, result)
+	c.w.end()
+}
+
 // reply writes the result of a function.
 func (c *conn) reply(f *function, result core.Result) {
 	switch {
@@ -30,10 +38,22 @@ func (c *conn) reply(f *function, result core.Result) {
 	case string(result.Value) == encodedOK && !f.IsQuery && (!f.isRedis || f.Name == "put"):
 		c.w.status("OK")
 	case f.Name == "get" && string(result.Value) != encodedNil: // clients expect a string
-		c.w.bulk(textOf(result.Value))
+		c.bulkOf(result.Value)
 	default:
 		v := converter{c, value.NewReader(result.Value), f.isRedis}
 		v.convert()
+	}
+}
+
+// bulkOf writes textOf a value.
+func (c *conn) bulkOf(encoded []byte) {
+	r := value.NewReader(encoded)
+	if t, _ := r.Next(); t.Kind == value.String {
+		c.w.bulk(t.Bytes)
+	} else if size := jsonvalue.Size(encoded); c.w.fits(2*size + headBytes) {
+		spare := c.w.buf[cap(c.w.buf)-size : cap(c.w.buf)-size]
+		text, _ := jsonvalue.Append(spare, encoded) // values of the machine are valid
+		c.w.bulk(text)
 	}
 }
 

@@ -54,7 +54,8 @@ type Server struct {
 	machine       atomic.Pointer[machine]
 	hub           *hub
 
-	budget    *core.Budget // counts large inputs and unsent replies
+	budget    *core.Budget // of all clients
+	lasting   *core.Budget // the half of it that lasting may use
 	processed atomic.Int64 // commands
 	blocked   atomic.Int64 // connections
 
@@ -78,6 +79,7 @@ func New(c Config, n Node) *Server {
 		guard: n.Guard, budget: cmp.Or(n.Budget, core.NewBudget(0)),
 		started: time.Now(), conns: map[int64]*conn{}, settings: maps.Clone(ignoredSettings),
 	}
+	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)
 	s.machine.Store(new(machine))
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.ctx, s.cancel = context.WithCancel(context.Background())

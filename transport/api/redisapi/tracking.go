@@ -17,7 +17,8 @@ const (
 	keysCollection = "keys"
 	// invalidations is the channel on which a client of RESP 2 receives those of another connection.
 	invalidations = "__redis__:invalidate"
-	// A connection that tracks more than maxTrackedBytes is told to forget all keys.
+	// A connection that tracks more than maxTrackedBytes, or than the budget has room for, is told to
+	// forget all keys.
 	maxTrackedBytes = 8 << 20
 	trackedOverhead = 32 // bytes for each key
 	maxPrefixes     = 256
@@ -37,6 +38,7 @@ type tracker struct {
 
 	keys  map[string]bool
 	bytes int
+	held  *lasting // counts keys and prefixes
 }
 
 func (c *conn) clientTracking(args []string) error {
@@ -62,7 +64,7 @@ func (c *conn) clientTracking(args []string) error {
 }
 
 func (c *conn) parseTracking(args []string) (*tracker, error) {
-	t := &tracker{to: c, keys: map[string]bool{}}
+	t := &tracker{to: c, held: &c.tracked, keys: map[string]bool{}}
 	flags := map[string]*bool{
 		"bcast": &t.isBroadcast, "optin": &t.isOptIn, "optout": &t.isOptOut, "noloop": new(bool),
 	}
@@ -72,7 +74,8 @@ func (c *conn) parseTracking(args []string) (*tracker, error) {
 			*flags[word] = true
 		case word == "prefix" && i+1 < len(args):
 			i++
-			t.prefixes = append(t.prefixes, args[i][:min(len(args[i]), value.MaxKey+1)])
+			prefix := args[i][:min(len(args[i]), value.MaxKey+1)]
+			t.prefixes = append(t.prefixes, strings.Clone(prefix))
 		case word == "redirect" && i+1 < len(args):
 			i++
 			t.to = c.server.connection(args[i])
@@ -105,6 +108,9 @@ func (c *conn) startTracking(t *tracker) error {
 		return errorf("ERR a connection tracks at most %d prefixes", maxPrefixes)
 	}
 	t.keys, t.bytes = old.keys, old.bytes
+	if err := t.held.take(t.memory() - t.held.all.Bytes()); err != nil {
+		return err
+	}
 	delete(old.feed.trackers, old)
 	c.tracker, t.feed.trackers[t] = t, true
 	return c.ok()
@@ -116,6 +122,7 @@ func (c *conn) stopTracking() {
 		defer c.server.hub.mu.Unlock()
 		delete(t.feed.trackers, t)
 		c.tracker = nil
+		t.held.release()
 	}
 }
 
@@ -126,6 +133,23 @@ func (c *conn) clientCaching(args []string) error {
 	}
 	t.isException = true
 	return c.ok()
+}
+
+// memory returns what the tracker counts in the budget.
+func (t *tracker) memory() int {
+	n := t.bytes + len(t.keys)*trackedOverhead // a map has spare room
+	for _, p := range t.prefixes {
+		n += trackedOverhead + len(p)
+	}
+	return n
+}
+
+// cost returns an upper bound of the memory for keysOf; t may be nil.
+func (t *tracker) cost(args [][]byte) int {
+	if t == nil {
+		return 0
+	}
+	return sizeOf(args) + len(args)*argumentBytes
 }
 
 // keysOf returns the keys to track for a call; t may be nil. Unless the first parameter is called
@@ -158,12 +182,15 @@ func (c *conn) track(keys []string) {
 	c.server.hub.mu.Lock()
 	defer c.server.hub.mu.Unlock()
 	for _, key := range keys {
-		if !t.keys[key] {
-			t.keys[key], t.bytes = true, t.bytes+trackedOverhead+len(key)
+		if t.keys[key] {
+			continue
 		}
-	}
-	if t.bytes > maxTrackedBytes {
-		t.invalidateAll()
+		size := trackedOverhead + len(key)
+		if t.bytes+size > maxTrackedBytes || t.held.take(size+trackedOverhead) != nil {
+			t.invalidateAll() // it follows the reply, and so covers all of these keys
+			return
+		}
+		t.keys[key], t.bytes = true, t.bytes+size
 	}
 }
 
@@ -174,6 +201,7 @@ func (f *feed) invalidate(key string) {
 		if t.keys[key] {
 			delete(t.keys, key)
 			t.bytes -= trackedOverhead + len(key)
+			t.held.free(2*trackedOverhead + len(key))
 			t.send(key)
 		} else if slices.ContainsFunc(t.prefixes, isPrefix) {
 			t.send(key)
@@ -189,6 +217,7 @@ func (f *feed) invalidateAll() {
 
 func (t *tracker) invalidateAll() {
 	t.keys, t.bytes = map[string]bool{}, 0
+	t.held.free(t.held.all.Bytes() - t.memory())
 	t.send()
 }
 

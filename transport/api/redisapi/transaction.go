@@ -26,22 +26,37 @@ type step struct {
 	run func()
 }
 
-// reserve counts items of so many bytes, unless they do not fit into the batch.
-func (c *conn) reserve(items, size int) error {
+// endTransaction forgets the transaction and the watched keys.
+func (c *conn) endTransaction() {
+	c.tx = transaction{}
+	c.queued.release()
+}
+
+// reserve counts items of size bytes that need so much memory, unless they do not fit into the
+// batch or the budget.
+func (c *conn) reserve(items, size, memory int) error {
 	t, most := &c.tx, c.server.maxBatchBytes
 	size += t.bytes + items*itemBytes
 	if size > most || len(t.checks)+len(t.steps)+items > batch.MaxItems {
 		return errorf("ERR a transaction has at most %d commands and %d bytes", batch.MaxItems, most)
 	}
+	if err := c.queued.take(memory + items*callBytes); err != nil {
+		return err
+	}
 	t.bytes = size
 	return nil
 }
 
-func (c *conn) enqueue(s step, size int) error {
-	if err := c.reserve(1, size); err != nil {
+func (c *conn) enqueue(s step, size, memory int) error {
+	if c.tx.hasFailed { // EXEC will run nothing, so nothing needs to be kept
+		c.tx.checks, c.tx.steps = nil, nil
+		c.queued.release()
+	} else if err := c.reserve(1, size, memory); err != nil {
 		return err
+	} else {
+		c.tx.steps = append(c.tx.steps, s)
 	}
-	c.tx.steps = append(c.tx.steps, s)
+	c.w.begin(true)
 	c.w.status("QUEUED")
 	return nil
 }
@@ -63,7 +78,7 @@ func (c *conn) discard([]string) error {
 }
 
 func (c *conn) unwatch([]string) error {
-	c.tx = transaction{}
+	c.endTransaction()
 	return c.ok()
 }
 
@@ -77,6 +92,13 @@ func (c *conn) watch(keys []string) error {
 }
 
 func (c *conn) addCheck(keys []string) error {
+	size := len(keys) * itemBytes
+	for _, key := range keys {
+		size += len(key)
+	}
+	if err := c.work.Take(callCopies*size, size); err != nil {
+		return err
+	}
 	data := value.AppendString(value.AppendArray(nil, 1+len(keys)), watchQuery)
 	for _, key := range keys {
 		data = value.AppendString(data, key)
@@ -89,7 +111,7 @@ func (c *conn) addCheck(keys []string) error {
 	if o.Failure != nil {
 		return o.Failure
 	}
-	if err := c.reserve(2, len(data)+len(o.Value)); err != nil {
+	if err := c.reserve(2, len(data)+len(o.Value), cap(data)+len(o.Value)); err != nil {
 		return err
 	}
 	c.tx.checks = append(c.tx.checks,
@@ -102,8 +124,13 @@ func (c *conn) exec([]string) error {
 	if !t.isOpen {
 		return errorf("ERR EXEC without MULTI")
 	}
-	if c.tx = (transaction{}); t.hasFailed {
+	c.tx = transaction{}
+	defer c.queued.release()
+	if t.hasFailed {
 		return errorf("EXECABORT Transaction discarded because of previous errors.")
+	}
+	if err := c.work.Take((callCopies-1)*t.bytes, t.bytes); err != nil {
+		return err
 	}
 	outcomes, err := c.submitTransaction(&t)
 	if errors.Is(err, errCheckFailed) {
@@ -113,6 +140,7 @@ func (c *conn) exec([]string) error {
 	if err != nil {
 		return err
 	}
+	c.w.begin(true)
 	c.w.array(len(t.steps))
 	for _, s := range t.steps {
 		if len(c.w.buf) > maxOutputBytes {

@@ -1,0 +1,58 @@
+package redisapi
+
+import "github.com/tidelock-raft/tidelock/core"
+
+const (
+	// argumentBytes is the memory for an argument beside its text: a slice, and a string or a key.
+	argumentBytes = 64
+	// callBytes is the memory for a call in a pipeline or a transaction, beside its data.
+	callBytes = 192
+	// callCopies is how often a call is in memory on its way to the service: as it was encoded, in
+	// its batch, with its session, and in the entry or frame that the service makes.
+	callCopies = 4
+)
+
+// lasting counts memory that a client may keep for as long as it likes: a transaction,
+// subscriptions, tracked keys, or a blocked command. All of these together get only half of the
+// budget, so that they cannot keep requests and replies out.
+type lasting struct {
+	all   core.Hold // in the budget of all clients
+	share core.Hold // in Server.lasting
+}
+
+func (s *Server) newLasting() lasting {
+	return lasting{core.Hold{Budget: s.budget}, core.Hold{Budget: s.lasting}}
+}
+
+// take counts n more bytes, or returns a core.ErrBusy.
+func (l *lasting) take(n int) error {
+	size := l.all.Bytes() + n
+	if l.share.Take(n, size) != nil {
+		return l.all.Budget.Refusal()
+	}
+	err := l.all.Take(n, size)
+	l.share.Set(l.all.Bytes())
+	return err
+}
+
+// add counts n more bytes, whether there is room or not.
+func (l *lasting) add(n int) {
+	l.all.Set(l.all.Bytes() + n)
+	l.share.Set(l.all.Bytes())
+}
+
+func (l *lasting) free(n int) { l.add(-n) }
+func (l *lasting) release()   { l.free(l.all.Bytes()) }
+
+// sizeOf returns the bytes of arguments.
+func sizeOf(args [][]byte) (size int) {
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return size
+}
+
+// idleBytes is the largest buffer that a connection keeps for reuse once the budget is half full.
+const idleBytes = 4 << 10
+
+func isHalfFull(b *core.Budget) bool { return b.Used() > b.Limit()/2 }
