@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// Limit reads JSON from clients. It is the largest number of bytes that a text may become; zero: any.
-// Reading ends with a core.ErrTooLarge 1 KiB beyond it. The caller checks the exact size.
+// Limit reads JSON from clients. It is the largest number of bytes that a text may become; zero:
+// any. Reading ends with a core.ErrTooLarge 1 KiB beyond it. The caller checks the size.
 type Limit int
 
 const slackBytes = 1 << 10

@@ -111,12 +111,12 @@ func (e *encoder) number(f float64) error {
 	return nil
 }
 
-var errDeep = invalidf("more than %d tables within each other", value.MaxDepth)
+func errDeep() error { return invalidf("more than %d tables within each other", value.MaxDepth) }
 
 // list appends a ListValue.
 func (e *encoder) list(message []byte, depth int) error {
 	if depth >= value.MaxDepth {
-		return errDeep
+		return errDeep()
 	}
 	n, err := count(message, elementField)
 	if err == nil {
@@ -197,7 +197,7 @@ func (e *encoder) base64(text []byte) error {
 // table appends a table whose members read finds in the n elements of a message.
 func (e *encoder) table(message []byte, n, depth int, read func([]byte) (member, error)) error {
 	if depth >= value.MaxDepth {
-		return errDeep
+		return errDeep()
 	}
 	defer e.hold.Set(e.hold.Bytes())
 	err := e.checkRoom(2 * n)
@@ -285,7 +285,7 @@ func (e *encoder) pairMember(message []byte) (m member, err error) {
 		err = e.hold.Take(cap(key.data), e.size)
 	}
 	_, isInvalid := err.(invalidError)
-	if isInvalid && err != errDeep || errors.Is(err, core.ErrBusy) {
+	if isInvalid && err != errDeep() || errors.Is(err, core.ErrBusy) {
 		return m, err
 	}
 	r := value.NewReader(key.data)

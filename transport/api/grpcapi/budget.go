@@ -159,8 +159,8 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 	return admitted, nil
 }
 
-// admit counts a call until its handler returns or ctx ends. The only call of a connection is a part
-// of that, so each client gets a small request through.
+// admit counts a call until its handler returns or ctx ends. The only call of a connection is a
+// part of that, so each client gets a small request through.
 func (s *Server) admit(
 	ctx context.Context, a *account, metadata map[string][]string, isOnly bool,
 ) (context.Context, error) {

@@ -44,12 +44,13 @@ type source interface {
 	WriteStatus(*status.Status) error // ends the call, and its reads
 }
 
-var (
-	errLargeMessage = fmt.Errorf("%w: a message has at most %d bytes", core.ErrTooLarge,
-		api.MaxBodyBytes)
-	errStalled = &statusError{codes.DeadlineExceeded, "stalled", fmt.Sprintf("less than %d bytes of "+
-		"the request came in %v, or in %v while memory is short", partBytes, api.StallTime, api.SlowTime)}
-)
+var errLargeMessage = fmt.Errorf("%w: a message has at most %d bytes", core.ErrTooLarge,
+	api.MaxBodyBytes)
+
+func errStalled() error {
+	return &statusError{codes.DeadlineExceeded, "stalled", fmt.Sprintf("less than %d bytes of the "+
+		"request came in %v, or in %v while memory is short", partBytes, api.StallTime, api.SlowTime)}
+}
 
 // receive reads the next message, and counts it in the budget as it arrives. Unless the client may
 // send several, it also reads the end of the request.
@@ -59,7 +60,7 @@ func (x *exchange) receive() ([]byte, error) {
 		return nil, errors.New("this version of google.golang.org/grpc cannot read a message in parts")
 	}
 	stall := time.AfterFunc(api.StallTime, func() {
-		_ = from.WriteStatus(status.Convert(x.explain(errStalled)))
+		_ = from.WriteStatus(status.Convert(x.explain(errStalled())))
 	})
 	defer stall.Stop()
 	if x.takesMany {
@@ -89,7 +90,7 @@ func (x *exchange) receive() ([]byte, error) {
 	case err != io.EOF:
 		return nil, x.readError(err)
 	case !stall.Stop(): // the client is told that nothing was carried out
-		return nil, errStalled
+		return nil, errStalled()
 	}
 	return data, nil
 }
@@ -109,7 +110,7 @@ func (x *exchange) readMessage(from source, n uint32, stall *time.Timer) (data [
 		}
 		if size > firstBytes || x.takesMany {
 			if !stall.Stop() && !x.takesMany {
-				return nil, errStalled
+				return nil, errStalled()
 			}
 			stall.Reset(patience)
 		}

@@ -101,14 +101,17 @@ func decode(canonical []byte) (*structpb.Value, error) {
 
 // samples are arguments in JSON, valid and not.
 var samples = []string{
-	`null`, `true`, `-0`, `1.5`, `9007199254740991`, `9007199254740992`, `-1e20`, `1e21`, `""`, `"é\n"`,
+	`null`, `true`, `-0`, `1.5`, `9007199254740991`, `9007199254740992`, `-1e20`, `1e21`, `""`,
+	`"é\n"`,
 	`[]`, `{}`, `[null,[1,"x"],{}]`, `{"b":1,"a":{"c":null},"":[]}`, `{"@key":1,"@@key":2}`,
 	`{"@@bytes":"x"}`, `{"@bytes":"/w=="}`, `{"@bytes":"eA"}`, `{"@bytes":"!"}`, `{"@bytes":1}`,
 	`{"@bytes":"x","other":null}`, `{"@number":"nan"}`, `{"@number":"-inf"}`, `{"@number":"1"}`,
 	`{"@map":[]}`, `{"@map":{}}`, `{"@map":[[2,"b"],[1,"a"],[3,null]]}`, `{"@map":[[1,1],[1,2]]}`,
 	`{"@map":[[7,{"@map":[[{"@bytes":"/w=="},1],["@x",2]]}],["k",[]]]}`, `{"@map":[[1.5,1]]}`,
-	`{"@map":[[[],1]]}`, `{"@map":[[null,1]]}`, `{"@map":[[1]]}`, `{"@map":[[1,2,3]]}`, `{"@map":["x"]}`,
-	`{"` + strings.Repeat("k", value.MaxKey) + `":1}`, `{"k` + strings.Repeat("k", value.MaxKey) + `":1}`,
+	`{"@map":[[[],1]]}`, `{"@map":[[null,1]]}`, `{"@map":[[1]]}`, `{"@map":[[1,2,3]]}`,
+	`{"@map":["x"]}`,
+	`{"` + strings.Repeat("k", value.MaxKey) + `":1}`,
+	`{"k` + strings.Repeat("k", value.MaxKey) + `":1}`,
 	`[{"a":"` + strings.Repeat("x", 20_000) + `"},{"@bytes":"` + strings.Repeat("/", 400) + `"}]`,
 	strings.Repeat("[", 32) + `{"@number":"inf"}` + strings.Repeat("]", 32),
 	strings.Repeat("[", 32) + `{"@map":[]}` + strings.Repeat("]", 32),

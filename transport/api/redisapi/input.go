@@ -29,7 +29,9 @@ type protocolError string
 
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
-var errLongCommand = protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
+func errLongCommand() error {
+	return protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
+}
 
 // input reads the commands of a connection.
 type input struct {
@@ -122,7 +124,7 @@ func (in *input) parse() (isComplete bool, err error) {
 func (in *input) fill() error {
 	switch n := len(in.rest); {
 	case n == maxInputBytes:
-		return errLongCommand
+		return errLongCommand()
 	case n == len(in.buf):
 		if err := in.hold.Take(n, n); err != nil {
 			return err
@@ -175,7 +177,7 @@ func (in *input) skip() error {
 			break
 		}
 		if total += size; total > maxInputBytes {
-			return errLongCommand
+			return errLongCommand()
 		}
 		in.wasWatch = in.wasWatch || i == 0 && size == len("watch") &&
 			(len(in.rest) < size || bytes.EqualFold(in.rest[:size], []byte("watch")))
