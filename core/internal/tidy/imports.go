@@ -103,6 +103,8 @@ var arrows = []arrow{
 	{"transport/client", []string{"core!", "core/access", "core/session", "transport"}, true},
 	{"transport/tidelock", []string{"core!", "transport/api!", "transport/client", "scripting/value"},
 		false},
+	{"transport/api/apitest", []string{"core!", "core/session", "transport", "scripting/value"},
+		false},
 	{"transport/api/redisapi", []string{"core!", "core/session", "transport", "scripting/value"},
 		true},
 	{"transport/api", []string{"core!", "core/access",
