@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +93,11 @@ func dial(
 		return nil, err
 	}
 	hello := wire.Hello{Version: version, Cluster: config.Cluster}
+	stop := context.AfterFunc(ctx, func() { _ = link.SetDeadline(time.Now()) }) // for Close
 	welcome, origin, err := handshake(ctx, link, hello)
+	if !stop() && err == nil {
+		err = ctx.Err()
+	}
 	if err != nil {
 		_ = link.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
@@ -114,7 +119,7 @@ func handshake(
 	ctx context.Context, link net.Conn, hello wire.Hello,
 ) (welcome wire.Welcome, origin wire.Origin, err error) {
 	deadline, _ := ctx.Deadline()
-	if err := link.SetDeadline(deadline); err != nil {
+	if err := cmp.Or(link.SetDeadline(deadline), ctx.Err()); err != nil {
 		return welcome, origin, err
 	}
 	if _, err := link.Write(hello.Append(nil)); err != nil {

@@ -222,6 +222,12 @@ func TestDialFailsWithoutANode(t *testing.T) {
 	if !errors.Is(err, tidelock.ErrUnavailable) {
 		t.Errorf("got %v, want ErrUnavailable", err)
 	}
+	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	config := tidelock.Config{Endpoints: []string{silent.Addr().String()}, DialTimeout: time.Hour}
+	if _, err = tidelock.DialConfig(ctx, config); !errors.Is(err, tidelock.ErrUnavailable) {
+		t.Errorf("with a handshake that outlasts the context: got %v", err)
+	}
 	for _, endpoints := range []string{"", "a", "a:", "a:1,", "http://a:1"} {
 		_, err := tidelock.Dial(ctx, endpoints)
 		if err == nil || !strings.Contains(err.Error(), "HOST:") {
