@@ -34,6 +34,10 @@ func (s *State) check(t reflect.Type, open map[reflect.Type]bool) error {
 	switch l, k := layoutOf(t), t.Kind(); {
 	case t == timeType:
 		s.hasTime = true
+	case l.losesData:
+		return errLosesData(t)
+	case t == numberType:
+		return refuse("a json.Number cannot be stored; use a number or a string")
 	case l.hasEncoder != l.hasDecoder:
 		return refuse("%v needs both an encoder and a decoder of its own, or neither", t)
 	case l.hasEncoder, k == reflect.Bool, k == reflect.String, isInteger(t), isFloat(t):

@@ -19,7 +19,7 @@ var (
 	numberType = reflect.TypeFor[json.Number]()
 )
 
-// The interfaces by which a type encodes and decodes itself.
+// The interfaces by which a type encodes and decodes itself; the library's own come first.
 var (
 	encoders = []reflect.Type{
 		reflect.TypeFor[library.CustomEncoder](), reflect.TypeFor[library.Marshaler](),
@@ -34,6 +34,7 @@ var (
 // layout is how the library treats a type. The library does not export that.
 type layout struct {
 	hasEncoder, hasDecoder bool // of its own; never for a pointer or an interface
+	losesData              bool // see losesData
 
 	fields  []field // of a struct, with those that are inlined, in the order of an array
 	byName  map[string]field
@@ -59,9 +60,26 @@ func layoutOf(t reflect.Type) *layout {
 	l.hasDecoder = slices.ContainsFunc(decoders, implements)
 	if t.Kind() == reflect.Struct {
 		l.addFields(t)
+		l.losesData = losesData(t, l)
 	}
 	layoutsRegistry.Store(t, l)
 	return l
+}
+
+// losesData reports whether a struct is one of two that the library would silently cut down: a
+// time under another name, which has no exported field, and one that embeds a time beside other
+// fields, and so has the encoder of time.Time.
+func losesData(t reflect.Type, l *layout) bool {
+	if t != timeType && t.ConvertibleTo(timeType) {
+		return !l.hasEncoder
+	}
+	f, ok := t.FieldByName("Time")
+	return ok && f.Anonymous && f.Type == timeType && len(l.fields) > 1 && l.hasEncoder &&
+		!slices.ContainsFunc(encoders[:2], reflect.PointerTo(t).Implements)
+}
+
+func errLosesData(t reflect.Type) error {
+	return refuse("a %v would not be encoded whole; give it a named field of type time.Time", t)
 }
 
 // addFields follows getFields of the library.

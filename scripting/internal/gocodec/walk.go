@@ -15,7 +15,11 @@ const maxNesting = 4096
 func inspect(v reflect.Value, dropsNil bool, depth int) error {
 	t := v.Type()
 	switch {
-	case isScalar(t) || layoutOf(t).hasEncoder:
+	case isScalar(t):
+		return nil
+	case layoutOf(t).losesData:
+		return errLosesData(t)
+	case layoutOf(t).hasEncoder:
 		return nil
 	case t == numberType:
 		return refuse("a json.Number would become a string; convert it to a number")

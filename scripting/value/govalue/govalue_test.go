@@ -76,6 +76,13 @@ type point struct {
 	X, Y     uint8
 }
 
+type stamp time.Time
+
+type stamped struct {
+	time.Time
+	N int
+}
+
 type link struct{ Next *link }
 
 // comesBack checks that v is encoded as the JSON in want, and decoded as itself.
@@ -142,6 +149,8 @@ func TestAppendRefusesAndNamesTheField(t *testing.T) {
 		"[1]: the key comes twice":                map[any]int{int8(1): 1, 1.0: 2},
 		"C: a chan int cannot be encoded":         struct{ C chan int }{},
 		"a json.Number would become a string":     []any{json.Number("1")},
+		"stamp would not be encoded whole":        stamp{},
+		"stamped would not be encoded whole":      stamped{},
 		"extension type 5":                        msgpack.RawMessage{0xd4, 5, 0},
 		"an encoder has written less than one va": msgpack.RawMessage{0xdd, 0xff, 0xff, 0xff, 0xff},
 	} {
