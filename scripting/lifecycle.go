@@ -70,6 +70,12 @@ func EncodeRollback(from [sha256.Size]byte) ([]byte, error) {
 	return EncodeCall(rollbackCommand, from[:])
 }
 
+// EncodeRollbackSkipping is EncodeRollback without a call of the function rollback. The script has
+// to run in version 7 of the language or later.
+func EncodeRollbackSkipping(from [sha256.Size]byte) ([]byte, error) {
+	return EncodeCall(rollbackCommand, from[:], true)
+}
+
 // EncodeUpgrade makes the command that lets the script with this hash go on in a newer version of
 // the language, with the same text. All nodes have to know the version. A rollback returns from it.
 func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
@@ -78,7 +84,8 @@ func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
 
 // EncodeScript makes the query that describes the script which runs: a map of name, version, hash
 // (in hexadecimal), index, language, source, and history, an array of maps of version, hash, index
-// and language, the one that a rollback returns to first.
+// and language, the one that a rollback returns to first. It also has those arrays of
+// EncodeProgress that are not empty.
 func EncodeScript() ([]byte, error) { return EncodeCall(scriptQuery) }
 
 // EncodeRehearse makes the query that tries a push on a copy of state and timers, with ctx as of
@@ -97,8 +104,13 @@ func EncodeRehearseIn(src Source, language uint32) ([]byte, error) {
 
 // source reads a script and the version of its language.
 func (a *arguments) source() (Source, uint32) {
-	src := Source{Name: a.text(maxFile), Text: []byte(a.text(bundle.MaxSource))}
+	src := a.file()
 	return src, a.whole()
+}
+
+// file reads the name and the text of a script.
+func (a *arguments) file() Source {
+	return Source{Name: a.text(maxFile), Text: []byte(a.text(bundle.MaxSource))}
 }
 
 // hash reads the hash of a script.
@@ -157,24 +169,24 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 // and the version before replaces it.
 func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	from := a.hash()
+	skips := m.writer.Rules.Additions && a.left > 0 && a.next(value.Bool).Bool
 	running := m.installed.Load()
 	failure := a.end()
 	if failure == nil {
 		failure = running.checkRunning(from)
 	}
-	switch {
-	case failure != nil:
+	if failure == nil {
+		failure = running.checkHistory()
+	}
+	if failure != nil {
 		return core.Result{Failure: failure}, nil
-	case len(running.previous) == 0:
-		return script.Failed(NoHistory, "nothing is kept from before "+running.label), nil
 	}
-	before := &running.previous[0]
-	next, s, err := loadScript(Source{canonical, before.text}, before.language, m.config.Readers)
+	next, s, err := running.loadPrevious()
 	if err != nil {
-		return core.Result{}, fmt.Errorf("load the script of index %d anew: %w", before.index, err)
+		return core.Result{}, err
 	}
-	if m.writer.Has(script.Rollback) && next.Version != running.Version {
-		r := convert(m.writer, e, m.space, m.effects, script.Rollback, next.Version)
+	if m.writer.Has(script.Rollback) && next.Version != running.Version && !skips {
+		r := callWithVersion(m.writer, e, m.space, m.effects, script.Rollback, next.Version)
 		if r.Failure != nil {
 			m.space.Rollback(0)
 			m.effects.Rollback(0)
@@ -182,6 +194,24 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 		}
 	}
 	return m.replaceScript(e, next, s, running.previous[1:])
+}
+
+// checkHistory returns a failure unless there is a script to return to.
+func (i *installedScript) checkHistory() *core.Failure {
+	if len(i.previous) == 0 {
+		return script.Failed(NoHistory, "nothing is kept from before "+i.label).Failure
+	}
+	return nil
+}
+
+// loadPrevious loads the script that a rollback returns to. It has loaded before.
+func (i *installedScript) loadPrevious() (*installedScript, *script.Script, error) {
+	before := &i.previous[0]
+	next, s, err := loadScript(Source{canonical, before.text}, before.language, i.readers)
+	if err != nil {
+		return nil, nil, fmt.Errorf("load the script of index %d anew: %w", before.index, err)
+	}
+	return next, s, nil
 }
 
 // AllowSameVersion lets a push replace the script by one of the same version, without migrate. It
@@ -261,5 +291,6 @@ func (v *view) script(a *arguments) core.Result {
 		})
 	}
 	answer["history"] = past
+	v.addProgress(answer)
 	return reply(answer)
 }

@@ -62,13 +62,16 @@ type Machine struct {
 	live      *state.View // of space
 	effects   *effects.Store
 	expiry    atomic.Int64 // when the next row expires, in milliseconds, or effects.Never
-	freeing   atomic.Bool  // rows wait for @fire to free them
+	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
 	mayFree   int          // rows that the current entry may still free; see freePaced
 	spent     script.Usage // by the last command or query
 	ahead     lookahead
 	items     []item // of the command; see storeAll
 	key       []byte
 	page      []state.Pair
+
+	builds  []build // decoded from buildsName
+	stopped atomic.Pointer[[]string]
 
 	batches batchRun
 	batched opened       // the current call of the batch
@@ -141,6 +144,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	m.writer, m.space, m.live = s, space, space.Live()
 	m.findExpiry()
+	m.builds, _ = buildsIn(m.live) // Restore has checked them
 }
 
 // Ready reports whether a script is installed. It may be called from any goroutine, as Running may,
@@ -250,7 +254,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}
-		if do := commandOf(name); do != nil {
+		if do := m.commandOf(name); do != nil {
 			return do(m, e, a)
 		}
 	}

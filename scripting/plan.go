@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
@@ -100,7 +101,9 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	defer space.Rollback(0)
 	before, after, hidden := map[string]any{}, map[string]any{}, map[string]any{}
 	for name, n := range space.Live().Sizes() {
-		before[name] = n
+		if name != buildsName && !strings.HasSuffix(name, script.Converting) {
+			before[name] = n
+		}
 	}
 	undo, failure := takeState(t.s, e, t.old, space, fx)
 	if failure != nil {
@@ -109,6 +112,9 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	defer undo()
 	declared := t.s.Names()
 	for name, n := range space.Live().Sizes() {
+		if strings.HasSuffix(name, script.Converting) {
+			continue
+		}
 		if slices.Contains(declared, name) {
 			after[name] = n
 		} else {

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -35,10 +36,7 @@ func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
 ) (undo func(), _ *core.Failure) {
 	for _, c := range s.Collections {
-		i := slices.IndexFunc(other.Collections, func(o script.Collection) bool {
-			return o.Name == c.Name
-		})
-		if i >= 0 && other.Collections[i].Single != c.Single {
+		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
 			return nil, script.Failed(Refused, "'"+c.Name+"' is a map in one version and a value in "+
 				"the other; give it another name").Failure
 		}
@@ -46,8 +44,12 @@ func takeState(
 	if why := orphans(s, other, space); why != "" {
 		return nil, script.Failed(Refused, why).Failure
 	}
+	if why := unconverted(s, other, space); why != "" {
+		return nil, script.Failed(Refused, why).Failure
+	}
 	had := space.Names()
 	forgetCompanions(s, space)
+	forgetBuilds(space)
 	unarrange, err := space.Arrange(s.Names())
 	if err != nil {
 		return nil, script.Failed(Refused, err.Error()).Failure
@@ -57,23 +59,28 @@ func takeState(
 		unsort()
 		unarrange()
 	}
+	if failure := indexFault(s, space); failure != nil {
+		undo()
+		return nil, failure
+	}
 	for i, c := range s.Collections {
 		if !slices.Contains(had, c.Name) {
 			space.Set(i, s.Single, c.Initial)
 		}
 	}
+	beginConversions(s, other, space)
 	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
 		return undo, nil
 	}
-	if r := convert(s, e, space, fx, script.Migrate, other.Version); r.Failure != nil {
+	if r := callWithVersion(s, e, space, fx, script.Migrate, other.Version); r.Failure != nil {
 		undo()
 		return nil, r.Failure
 	}
 	return undo, nil
 }
 
-// convert calls migrate or rollback with a version. The caller commits or rolls back.
-func convert(
+// callWithVersion calls migrate or rollback with a version. The caller commits or rolls back.
+func callWithVersion(
 	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, kind script.Kind,
 	version int,
 ) core.Result {
@@ -89,6 +96,25 @@ func convert(
 		return script.Failed(r.Failure.Code, name+": "+r.Failure.Message)
 	}
 	return r
+}
+
+// indexFault returns a failure if rows break the rules of an index of s.
+func indexFault(s *script.Script, space *state.Space) *core.Failure {
+	for i := range s.Collections {
+		c := &s.Collections[i]
+		for _, x := range c.Indexes {
+			switch keys := space.Fault(state.Order{Number: i, By: x.By}); len(keys) {
+			case 1:
+				return script.Failed(Refused, fmt.Sprintf("in the row %s, %s", script.ShownKey(keys[0]),
+					script.UnfitMessage(c, &x))).Failure
+			case 2:
+				return script.Failed(Duplicate, fmt.Sprintf(
+					"the rows %s and %s of '%s' have the same fields in the unique index '%s'",
+					script.ShownKey(keys[0]), script.ShownKey(keys[1]), c.Name, x.Name)).Failure
+			}
+		}
+	}
+	return nil
 }
 
 // orphans returns why s cannot replace another script: owned rows would lose their owner or get

@@ -18,7 +18,15 @@ const reservedMark = '@'
 type command func(m *Machine, e *core.Entry, a *arguments) (core.Result, error)
 
 // commandOf returns the reserved command of this name, or nil.
-func commandOf(name string) command {
+func (m *Machine) commandOf(name string) command {
+	if m.writer.Rules.Additions { // older logs may have these names as unknown commands
+		switch name {
+		case prepareCommand:
+			return (*Machine).prepare
+		case cancelCommand:
+			return (*Machine).cancel
+		}
+	}
 	switch name {
 	case installCommand:
 		return (*Machine).install
@@ -48,6 +56,10 @@ func queryOf(name string) query {
 		return (*view).script
 	case rehearseQuery:
 		return (*view).rehearse
+	case trialQuery:
+		return (*view).tryRows
+	case progressQuery:
+		return (*view).progress
 	case batch.Name:
 		return (*view).batch
 	case eventsQuery:

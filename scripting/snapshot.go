@@ -100,8 +100,9 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return refused(err)
 	}
-	space.Reorder(s.Orders())
-	space.Commit()
+	if err := sortRestored(s, space); err != nil {
+		return refused(err)
+	}
 	events, err := effects.Read(in, script.CheckCall)
 	if err != nil {
 		return refused(err)

@@ -32,9 +32,9 @@ func Fire() []byte { return value.AppendString(value.AppendArray(nil, 1), fireCo
 
 // NextTimer returns when the next timer is due or the next row expires, in milliseconds of log
 // time; ok is false if there is neither. From version 7 of the language on, the time is zero while
-// rows of deleted owners wait for Fire to free them. It may be called from any goroutine.
+// Fire has rows to free, to sort or to convert. It may be called from any goroutine.
 func (m *Machine) NextTimer() (ms int64, ok bool) {
-	if m.freeing.Load() {
+	if m.working.Load() {
 		return 0, true
 	}
 	next := min(m.effects.NextTimer(), m.expiry.Load())
@@ -66,8 +66,9 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.effects.Notify()
-	if is := m.isPaced() && m.IsFreeing(); is != m.freeing.Load() {
-		m.freeing.Store(is)
+	converts := m.watchConversions()
+	if is := converts || m.isBuilding() || m.isPaced() && m.IsFreeing(); is != m.working.Load() {
+		m.working.Store(is)
 	}
 	if next, _ := m.NextTimer(); next != m.nextTold {
 		if m.nextTold = next; m.onTimer != nil {
@@ -78,7 +79,7 @@ func (m *Machine) notify() {
 
 // fire executes the commands of the timers that are due, in order, each as a command of its own. It
 // leaves the rest to the next entry once they have used as many steps as one command may. Then it
-// frees rows; see rowsFired.
+// frees rows, and takes one step of a conversion or else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
@@ -104,6 +105,9 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	if m.isPaced() {
 		m.freePaced(rowsFired)
+	}
+	if !m.stepConversion(e) {
+		m.stepBuild()
 	}
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil

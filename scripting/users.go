@@ -106,7 +106,12 @@ func noteOf(name string, a *arguments) string {
 		src, _ := a.source()
 		hash := sha256.Sum256(src.Text)
 		return fmt.Sprintf("%s %s sha256:%x", verb, src.Name, hash[:6])
-	case rollbackCommand, upgradeCommand:
+	case rollbackCommand:
+		if a.left > 1 {
+			verb += " --skip-function"
+		}
+		return verb
+	case upgradeCommand, prepareCommand, cancelCommand:
 		return verb
 	}
 	return ""

@@ -42,7 +42,9 @@ func pushCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "push", Usage: "install a new version", ArgsUsage: "FILE",
 		Description: "Replaces the running script, on all nodes at the same index of the log. If the\n" +
-			"script is refused or its function migrate fails, nothing changes.\n\n" +
+			"script is refused or its function migrate fails, nothing changes. Before that, the\n" +
+			"functions of convert are tried on all rows, and new indexes are built, while the running\n" +
+			"script goes on.\n\n" +
 			"  raft-client script push kv2.lua\n" +
 			"  raft-client script push kv2.lua --plan   # the same as check",
 		Flags: append(connect.Flags(), planFlag()),
@@ -77,24 +79,48 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 			return err
 		}
 		printWarnings(o.Options, src)
+		c := change{session: s, src: src, language: language, log: o.Err}
 		if o.Plan {
-			report, err := s.tryPush(ctx, src, language)
+			report, err := c.plan(ctx)
 			if err != nil {
-				return err
+				return &refusal{err}
 			}
 			return printReport(o.Options, report)
 		}
-		from, err := s.replaced(ctx, src, language)
-		if err != nil {
-			return err
-		}
-		data, err := scripting.EncodePushIn(src, from, language)
-		installed, err := s.command(ctx, data, err)
+		installed, err := c.push(ctx)
 		if err != nil {
 			return &refusal{err}
 		}
+		if c.converts > 0 {
+			fmt.Fprintf(o.Err, "%d rows are converted in steps; raft-client script show prints the "+
+				"progress\n", c.converts)
+		}
 		return printInstalled(o.Options, installed)
 	})
+}
+
+// plan returns the report of a push that changes nothing.
+func (c *change) plan(ctx context.Context) (answer, error) {
+	try := func() (answer, error) { return c.tryPush(ctx, c.src, c.language) }
+	if c.language < stepsLanguage {
+		return try()
+	}
+	return c.run(ctx, true, try)
+}
+
+// push installs the new version.
+func (c *change) push(ctx context.Context) (_ answer, err error) {
+	push := func() (answer, error) {
+		data, err := scripting.EncodePushIn(c.src, c.from, c.language)
+		return c.command(ctx, data, err)
+	}
+	if c.language >= stepsLanguage {
+		return c.run(ctx, false, push)
+	}
+	if c.from, err = c.replaced(ctx, c.src, c.language); err != nil {
+		return nil, err
+	}
+	return push()
 }
 
 // replaced returns the hash of the script that a push replaces. A user who may push, but not read
@@ -115,9 +141,6 @@ func (s session) replaced(
 	return running.hash(field)
 }
 
-// planLanguage is the first version of the language whose clusters have plans.
-const planLanguage = 7
-
 // tryPush returns the report of a trial of a push.
 func (s session) tryPush(
 	ctx context.Context, src scripting.Source, language uint32,
@@ -132,7 +155,7 @@ func (s session) try(
 	ctx context.Context, src scripting.Source, language uint32, plan []byte, err error,
 ) (answer, error) {
 	kind, data := core.RequestCommand, plan
-	if language < planLanguage {
+	if language < stepsLanguage {
 		kind = core.RequestQuery
 		data, err = scripting.EncodeRehearseIn(src, language)
 	}

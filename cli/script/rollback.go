@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -14,16 +15,20 @@ func rollbackCommand(env connect.Env) *cli.Command {
 		Name: "rollback", Usage: "reinstall the previous version",
 		Description: "Replaces the running script by the previous version. The data stay as they are.\n" +
 			"If the running script has a function rollback, it is called first, so that it can convert\n" +
-			"the data for the previous version.\n\n" +
+			"the data for the previous version. Indexes that only the previous version has are built\n" +
+			"before, and a conversion of rows stops.\n\n" +
 			"  raft-client script rollback",
-		Flags: connect.Flags(),
+		Flags: append(connect.Flags(), &cli.BoolFlag{
+			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
+			Usage: "do not call the function rollback, for example because it fails",
+		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			return rollback(c.Context, common)
+			return rollback(c.Context, common, c.Bool("skip-function"))
 		}),
 	}
 }
 
-func rollback(ctx context.Context, o connect.Options) error {
+func rollback(ctx context.Context, o connect.Options, skips bool) error {
 	return withSession(o, func(s session) error {
 		data, err := scripting.EncodeScript()
 		running, err := s.query(ctx, data, err)
@@ -34,8 +39,24 @@ func rollback(ctx context.Context, o connect.Options) error {
 		if err != nil {
 			return err
 		}
-		data, err = scripting.EncodeRollback(from)
-		installed, err := s.command(ctx, data, err)
+		encode, language := scripting.EncodeRollback, uint32(running.number("language"))
+		if skips {
+			encode = scripting.EncodeRollbackSkipping
+		}
+		last := func() (answer, error) {
+			data, err := encode(from)
+			return s.command(ctx, data, err)
+		}
+		var installed answer
+		switch c := (change{session: s, language: language, log: o.Err}); {
+		case language >= stepsLanguage:
+			installed, err = c.run(ctx, false, last)
+		case skips:
+			err = &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
+				"version 7 of the language; push a version with the old source instead"}
+		default:
+			installed, err = last()
+		}
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,5 @@
 // Package script has the commands that show and change the script of a cluster: show, check, push,
-// rollback, upgrade, suspects.
+// rollback, cancel, upgrade, suspects.
 package script
 
 import (
@@ -28,7 +28,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client script rollback\n" +
 			"  raft-client script upgrade",
 		Subcommands: []*cli.Command{showCommand(env), checkCommand(env), pushCommand(env),
-			rollbackCommand(env), upgradeCommand(env), suspectsCommand(env)},
+			rollbackCommand(env), cancelCommand(env), upgradeCommand(env), suspectsCommand(env)},
 	}
 }
 

@@ -45,6 +45,8 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 				"steps": 12, "memory": 345, "before": map[string]any{"kv": 3, "old": 1},
 				"after": map[string]any{"kv": 3, "n": 1}, "hidden": map[string]any{"old": 1},
 			}, nil
+		case "@trial":
+			return map[string]any{"replaces": hash1, "language": 7}, nil
 		case "@push", "@rollback", "@upgrade":
 			return installed, nil
 		case "change": // only planned
@@ -92,23 +94,24 @@ func TestScriptCommands(t *testing.T) {
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
-		{"check", []string{"check", good}, nil, "@push(plan)", connecttest.Outcome{Out: report}},
-		{"plan", []string{"push", good, "--plan"}, nil, "@push(plan)", connecttest.Outcome{Out: report}},
-		{"check as json", []string{"check", good, "--output", "json"}, nil, "@push(plan)",
+		{"check", []string{"check", good}, nil, "@trial @push(plan)", connecttest.Outcome{Out: report}},
+		{"plan", []string{"push", good, "--plan"}, nil, "@trial @push(plan)",
+			connecttest.Outcome{Out: report}},
+		{"check as json", []string{"check", good, "--output", "json"}, nil, "@trial @push(plan)",
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
 				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +
 				`","steps":12,"version":2}` + "\n"}},
-		{"push", []string{"push", good}, nil, "@script @push", connecttest.Outcome{Out: ok}},
-		{"push as json", []string{"push", "--output", "json", good}, nil, "@script @push",
+		{"push", []string{"push", good}, nil, "@trial @push", connecttest.Outcome{Out: ok}},
+		{"push as json", []string{"push", "--output", "json", good}, nil, "@trial @push",
 			connecttest.Outcome{Out: `{"hash":"22ff","index":9,"name":"kv","version":2}` + "\n"}},
 		{"migrate fails in a plan", []string{"check", good},
-			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@push(plan)",
+			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@trial @push(plan)",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"mine","message":"why"}` + "\n"}},
 		{"migrate fails", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("limit")}, "@script @push",
+			map[string]*core.Failure{"@push": failure("limit")}, "@trial @push",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"limit","message":"why"}` + "\n"}},
 		{"somebody else was first", []string{"push", good},
-			map[string]*core.Failure{"@push": failure("outdated")}, "@script @push",
+			map[string]*core.Failure{"@push": failure("outdated")}, "@trial @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
 		{"rollback", []string{"rollback"}, nil, "@script @rollback", connecttest.Outcome{Out: ok}},
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
@@ -188,7 +191,7 @@ func nameOf(call string) string {
 }
 
 func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
-	for earlier, want := range map[bool]string{false: "@push(plan)", true: "@rehearse"} {
+	for earlier, want := range map[bool]string{false: "@trial @push(plan)", true: "@rehearse"} {
 		cluster := cluster(nil, earlier)
 		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
 		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
@@ -200,7 +203,7 @@ func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
 func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
 	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}}, false)
 	got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-	if want := "@script @push(plan) @push"; got.Code != exit.OK || names(cluster) != want {
+	if want := "@trial @push"; got.Code != exit.OK || names(cluster) != want {
 		t.Errorf("got %+v by %s, want %s", got, names(cluster), want)
 	}
 }

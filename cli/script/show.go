@@ -23,7 +23,8 @@ func showCommand(env connect.Env) *cli.Command {
 		Name: "show", Usage: "show the running script and its earlier versions",
 		Description: "Prints the name, the version and the hash of the running script, and the index\n" +
 			"of the log at which it was installed. The next lines are the earlier versions that script\n" +
-			"rollback can return to, newest first.\n\n" +
+			"rollback can return to, newest first. Then follow the indexes that are being built, and\n" +
+			"the maps whose rows are being converted.\n\n" +
 			"  raft-client script show\n" +
 			"  raft-client script show --source > running.lua",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
@@ -70,5 +71,6 @@ func printScript(w io.Writer, running answer) error {
 			fmt.Fprintf(table, "before\t%v\t%v\t%v\t%v\n", e["version"], e["index"], e["hash"], language)
 		}
 	}
+	defer printProgress(w, running)
 	return table.Flush()
 }

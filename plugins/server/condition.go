@@ -20,6 +20,9 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	}
 	s.Script, s.LongCommands = p.scriptStatus(), p.long.status(time.Now())
 	s.LostKeys = p.lostKeys.status(p.made)
+	if m, ok := p.made.(*scripting.Machine); ok {
+		s.StoppedConversions = m.StoppedConversions()
+	}
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())

@@ -11,6 +11,10 @@
 ---@field changes? boolean the index of the last change of each row is recorded
 ---@field scan? boolean the map can be read in steps
 ---@field of? tidelock.Map each row of that map has a map of its own
+---@field indexes? table<string,tidelock.Index> up to 8 further orders, by name
+
+---@class tidelock.Index: string[]
+---@field unique? boolean no two rows may have the same values in the 1 to 4 listed fields
 
 state = {}
 
@@ -40,9 +44,11 @@ function v:set(value) end
 -- # Maps
 
 ---@class tidelock.Rows
----@field by? string the order: "key", the default, or the declared one
----@field from? string|number the first key or value
----@field to? string|number the last key or value, which is included
+---@field by? string the order: "key", the default, the declared one, or an index
+---@field prefix? (string|number|boolean)[] the values of the first fields of the index
+---@field from? string|number|boolean the first key, or value of the next field
+---@field to? string|number|boolean the last one, which is included
+---@field after? string a cursor that `page` has returned
 ---@field open? "from"|"to"|"both" that end is not included
 ---@field skip? integer how many rows to leave out
 ---@field limit? integer how many rows at most
@@ -103,6 +109,12 @@ function m:last() end
 ---@return any[][]
 function m:range(lo, hi, limit) end
 
+--- Returns the selected rows as `range` does, and a cursor for `after` if `limit` has left rows out.
+---@param rows tidelock.Rows
+---@return any[][]
+---@return string?
+function m:page(rows) end
+
 --- Returns the keys of the rows that `range` returns.
 ---@param lo? tidelock.Key|tidelock.Rows
 ---@param hi? tidelock.Key
@@ -126,14 +138,15 @@ function m:count(rows) end
 ---@return integer
 function m:remove(rows) end
 
---- Returns the key and value at place `i`, counted from 1. The options are `by` and `reverse`.
+--- Returns the key and value at place `i`, counted from 1. The options are `by`, `prefix` and
+--- `reverse`.
 ---@param i integer
 ---@param order? tidelock.Rows
 ---@return tidelock.Key?
 ---@return any
 function m:at(i, order) end
 
---- Returns the place of a key, or nil. The options are `by` and `reverse`.
+--- Returns the place of a key, or nil. The options are `by`, `prefix` and `reverse`.
 ---@param key tidelock.Key
 ---@param order? tidelock.Rows
 ---@return integer?
@@ -185,6 +198,7 @@ function m:scan(cursor, limit) end
 ---@field limits? {steps?:integer,bytes?:integer} what one call may use
 ---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
 ---@field invariant? fun() raises an error if the state is wrong
+---@field convert? table<string,fun(row:any,key:tidelock.Key):any> bring the rows of maps into a new form
 ---@field migrate? fun(from:integer) runs once when this version takes over
 ---@field rollback? fun(to:integer) runs once when an older version takes over again
 

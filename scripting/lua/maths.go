@@ -84,6 +84,12 @@ func modf(f *Frame, args []Value) []Value {
 // Seed sets the seed of math.random. If ok is false, math.random fails.
 func (vm *VM) Seed(seed uint64, ok bool) { vm.random, vm.seeded = seed, ok }
 
+// AllowRandom changes the argument ok of Seed without the seed, and returns its former value.
+func (vm *VM) AllowRandom(ok bool) (was bool) {
+	was, vm.seeded = vm.seeded, ok
+	return was
+}
+
 // random implements math.random.
 func random(f *Frame, args []Value) []Value {
 	if !f.vm.seeded {

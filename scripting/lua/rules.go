@@ -48,6 +48,10 @@ type Rules struct {
 	// NullDeletes makes json.null as the whole value of a row delete the row, as nil does. Otherwise
 	// the row exists and has no value.
 	NullDeletes bool
+
+	// Additions defines the names, options and fields that version 7 adds, and lets messages name
+	// them. Otherwise they are absent, and messages keep their wording.
+	Additions bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -66,6 +70,7 @@ func RulesOf(version uint32) Rules {
 		ErrorMessages:    since7,
 		ExactSums:        since7,
 		NullDeletes:      since7,
+		Additions:        since7,
 	}
 }
 

@@ -4,17 +4,33 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
-	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // ByValue sorts by the value or, if that is a table, by its field of this name. ByHash sorts by a
-// hash of the key: see HashOf. Every other order sorts by the field of its name.
+// hash of the key: see HashOf. ByField and ByFields name the other orders.
 const (
 	ByValue = "value"
 	ByHash  = "\x00hash"
 )
+
+// The names of orders that begin with escape.
+const (
+	escape    = "\x00\x00"
+	byEscaped = escape + "f" // then the name of a field
+	byIndex   = escape + "i" // then the names of fields, each followed by a zero byte
+	byUnique  = escape + "u" // likewise
+)
+
+// ByField returns the order by a field. That is its name, unless it begins with two zero bytes.
+func ByField(name string) string {
+	if strings.HasPrefix(name, escape) {
+		return byEscaped + name
+	}
+	return name
+}
 
 // HashOf returns the rank of a key in the order ByHash: from 1 to 2^52, the same on all nodes.
 func HashOf(key string) float64 {
@@ -25,8 +41,9 @@ func HashOf(key string) float64 {
 // MaxRanked is the maximum length of strings in an order by value.
 const MaxRanked = value.MaxKey
 
-// The first byte of a rank sorts numbers before strings.
+// The first byte of a rank sorts booleans before numbers, and numbers before strings.
 const (
+	boolRank   = 0 // then 0 or 1; only in an order by ByFields
 	numberRank = 1 // then 8 bytes that sort as the numbers do; NaN is the greatest
 	stringRank = 2 // then the string, with 00 ff for each 00, and 00 01 at the end
 )
@@ -71,28 +88,38 @@ func RankOf(dst []byte, by, key, val string) ([]byte, bool) {
 		dst, _ = Rank(dst, value.Token{Kind: value.Number, Number: HashOf(key)})
 		return append(dst, key...), true
 	}
-	r := value.NewReader(raw(val))
-	t, err := r.Next()
-	if err == nil && t.Kind == value.Map {
-		t, err = r.Field(t.Len, by)
-	} else if by != ByValue {
-		return dst, false
+	if isIndex(by) {
+		dst, fit := rankFields(dst, by, val)
+		return append(dst, key...), fit == fits
 	}
-	if err != nil {
-		return dst, false
-	}
-	dst, ok := Rank(dst, t)
+	dst, ok := Rank(dst, fieldOf(val, strings.TrimPrefix(by, byEscaped)))
 	return append(dst, key...), ok
 }
 
-// move moves an item to its new place in an order, before its value changes. The value there is the
-// cell of the item.
-func (s *Space) move(o *collection, at cell, val string) {
-	if o.by == ByHash && val != "" && s.item(at).val != 0 {
+// fieldOf returns the first token of a field of a value, or nil. A value that is not a map is its
+// own field ByValue.
+func fieldOf(val, name string) value.Token {
+	r := value.NewReader(raw(val))
+	t, err := r.Next()
+	if err == nil && t.Kind == value.Map {
+		t, err = r.Field(t.Len, name)
+	} else if name != ByValue {
+		return value.Token{}
+	}
+	if err != nil {
+		return value.Token{}
+	}
+	return t
+}
+
+// move moves an item from the place of its old value in an order to that of the new one. Either may
+// be empty. The value there is the cell of the item.
+func (s *Space) move(o *collection, at cell, old, val string) {
+	if o.by == ByHash && val != "" && old != "" {
 		return // the place depends on the key alone
 	}
 	var room, next [128]byte
-	was, had := RankOf(room[:0], o.by, s.key(at), s.slab.text(s.item(at).val))
+	was, had := RankOf(room[:0], o.by, s.key(at), old)
 	now, has := RankOf(next[:0], o.by, s.key(at), val)
 	if had && has && bytes.Equal(was, now) {
 		return
@@ -103,6 +130,18 @@ func (s *Space) move(o *collection, at cell, val string) {
 	if has {
 		s.enter(o, now, at)
 	}
+	if o.faults == nil {
+		return
+	}
+	if !had || !has {
+		s.noteUnfit(o, s.key(at), val)
+	}
+	if had {
+		s.noteDuplicates(o, was, s.key(at))
+	}
+	if has {
+		s.noteDuplicates(o, now, s.key(at))
+	}
 }
 
 func (s *Space) enter(o *collection, key []byte, at cell) {
@@ -112,60 +151,3 @@ func (s *Space) enter(o *collection, key []byte, at cell) {
 
 // cellOf decodes the item from a value in an order.
 func cellOf(val string) cell { return cell(binary.LittleEndian.Uint64(raw(val))) }
-
-// Reorder gives each collection the orders that by lists for its number, in addition to that of its
-// keys. It keeps existing ones, and builds or removes others in time proportional to the number of
-// items. Rollback reverts the items, and undo the rest. Views remain valid.
-func (s *Space) Reorder(by [][]string) (undo func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	was := make([][]*collection, len(s.collections))
-	all := s.collections
-	for i, c := range all {
-		var want []string
-		if was[i] = c.orders; i < len(by) {
-			want = by[i]
-		}
-		c.orders = nil
-		for _, name := range want {
-			c.orders = append(c.orders, s.orderBy(c, was[i], name))
-		}
-		for _, o := range was[i] {
-			if !slices.Contains(c.orders, o) {
-				s.empty(o)
-			}
-		}
-	}
-	return func() {
-		for i, c := range all {
-			c.orders = was[i]
-		}
-	}
-}
-
-// orderBy returns an existing order of a collection, or a new one with all its items.
-func (s *Space) orderBy(c *collection, there []*collection, by string) *collection {
-	for _, o := range there {
-		if o.by == by {
-			return o
-		}
-	}
-	o := s.newCollection("", 0)
-	o.by = by
-	at := cursor{t: &c.order}
-	for in := at.seek("", forwards); in; in = at.move(forwards) {
-		val := s.slab.text(s.item(at.item()).val)
-		if key, ok := RankOf(nil, by, at.key(), val); ok {
-			s.enter(o, key, at.item())
-		}
-	}
-	return o
-}
-
-// empty removes all items of an order.
-func (s *Space) empty(o *collection) {
-	for o.order.root != nil {
-		key := []byte(s.key(o.order.root.items[0]))
-		s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, nil)
-	}
-}

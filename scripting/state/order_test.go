@@ -14,8 +14,14 @@ import (
 // all are the collections and their other orders.
 func (s *Space) all() (all []*collection) {
 	for _, c := range s.collections {
-		all = append(append(all, c), c.orders...)
+		all = append(all, c)
+		for _, o := range c.orders {
+			if all = append(all, o); o.faults != nil {
+				all = append(all, o.faults)
+			}
+		}
 	}
+	all = append(all, s.dropped...)
 	return all
 }
 

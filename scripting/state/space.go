@@ -37,8 +37,9 @@ type Space struct {
 	journal     []change
 	dead        []cell // cells of rolled back writes, to be freed by Commit
 	dying       []place
-	digest      uint64 // sum of the hashes of all collections and items
-	epoch       uint64 // of new writes; no view has this number yet
+	dropped     []*collection // orders whose items Commit has yet to free
+	digest      uint64        // sum of the hashes of all collections and items
+	epoch       uint64        // of new writes; no view has this number yet
 	random      maphash.Seed
 	spread      uint64 // the bits of a key's hash that are used; tests use few
 
@@ -60,7 +61,11 @@ type collection struct {
 	sum   uint64 // of the hashes of the items
 
 	orders []*collection // each has an item for every item in that order
-	by     string        // the order, if this is such a collection; it is not part of the digest
+
+	// Only for a collection that is an order. It is not part of the digest.
+	by     string
+	sorted string      // it has the items with lesser keys; see Sort
+	faults *collection // of an order by ByFields; see Fault
 }
 
 // item is the head of a cell; the key follows upon flags.
@@ -203,7 +208,9 @@ func (s *Space) setIn(c *collection, q *Sought, val []byte) {
 	}
 	p, it := place{c, at}, s.item(at)
 	for _, o := range c.orders {
-		s.move(o, p.at, text(val))
+		if s.key(at) < o.sorted {
+			s.move(o, at, s.slab.text(it.val), text(val))
+		}
 	}
 	s.journal = append(s.journal, change{place: p, was: it.version})
 	s.keepPast(&s.journal[len(s.journal)-1], it)
@@ -317,9 +324,14 @@ func (s *Space) Commit() {
 }
 
 // settled reports whether there is nothing to commit.
-func (s *Space) settled() bool { return len(s.journal)+len(s.dead)+len(s.dying)+s.stale.n == 0 }
+func (s *Space) settled() bool {
+	return len(s.journal)+len(s.dead)+len(s.dying)+len(s.dropped)+s.stale.n == 0
+}
 
 func (s *Space) commit() {
+	if len(s.dropped) > 0 {
+		s.freeDropped(sweepPerCommit + len(s.journal))
+	}
 	for i := range s.journal {
 		ch := &s.journal[i]
 		if !ch.kept && ch.was.val != 0 {

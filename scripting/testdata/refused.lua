@@ -44,7 +44,7 @@ return { name = "x", version = 1, commands = {function() end} }
 -- refused: 1: commands has a field '1'
 ----
 return { name = "x", version = 1, commands = {f = function() end}, query = {} }
--- refused: 1: has a field 'query'; there are name, version, commands, queries, limits,
+-- refused: 1: has a field 'query'; there are name, version, commands, queries, ... limits,
 ----
 return { name = "x", version = 1, commands = {f = function() end}, queries = 1 }
 -- refused: 1: queries is a number; it must be a table of functions

@@ -26,7 +26,7 @@ func (s *interpreter) add(f *lua.Frame, args []lua.Value) []lua.Value {
 		old = lua.String("0")
 	}
 	if val, ok := s.View.Get(number, key); ok {
-		r := value.NewReader(script.Raw(val))
+		r := value.NewReader(script.Raw(s.current(f, number, script.Text(key), val)))
 		t, _ := r.Next() // what is stored has been checked
 		switch t.Kind {
 		case value.Number:

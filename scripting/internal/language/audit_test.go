@@ -44,7 +44,7 @@ func BenchmarkPrices(b *testing.B) {
 		var names []string
 		entries := readPriced(b)
 		for i, p := range entries {
-			if i == 0 || only.MatchString(p.name) {
+			if i == 0 || only.MatchString(p.name) && p.runsIn(version) {
 				findings[p.name], names = newTrial(b, p, version).audit(), append(names, p.name)
 			}
 		}

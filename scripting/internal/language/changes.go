@@ -68,7 +68,7 @@ func (s *interpreter) scan(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	order := state.Order{Number: number, By: state.ByHash}
 	all, next, last := f.NewTable(0, 0), 0.0, 0.0
-	from := s.border(f, order, lua.Number(float64(cursor)), false)
+	from := s.border(f, choice{order: order, prefix: s.row}, lua.Number(float64(cursor)), false)
 	_, end := s.bounds(order)
 	rest := choice{order: order, at: from, n: end - from}
 	s.each(f, rest, func(p state.Pair) bool {
@@ -77,7 +77,7 @@ func (s *interpreter) scan(f *lua.Frame, args []lua.Value) []lua.Value {
 			next = hash
 			return false
 		}
-		s.appendRow(f, all, p, true)
+		s.appendRow(f, all, number, p, true)
 		last = hash
 		return true
 	})

@@ -45,7 +45,7 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 			s.lost = nil // each interpreter would report it; a scan of the rows finds it
 		}
 	} else {
-		c.MapOptions = s.declaredOptions(f, c.Name, lua.Arg(args, 1))
+		s.declaredOptions(f, &c, lua.Arg(args, 1))
 	}
 	s.Collections = append(s.Collections, c)
 	return f.Give(lua.FromObject(&lua.Object{
@@ -60,6 +60,7 @@ type handle struct{ number int }
 // self returns the number of the collection that a method was called on. If a row owns that map,
 // the method works on the keys with its prefix.
 func (s *interpreter) self(f *lua.Frame, args []lua.Value) int {
+	s.notInConvert(f, "state")
 	s.within, s.row = nil, ""
 	s.surcharge(f, len(s.Companions)/fewCollections, 0)
 	if o := lua.Arg(args, 0).Object(); o != nil {
@@ -78,6 +79,7 @@ func (s *interpreter) self(f *lua.Frame, args []lua.Value) int {
 
 // whole returns the number of the declared collection that a method was called on.
 func (s *interpreter) whole(f *lua.Frame, args []lua.Value) int {
+	s.notInConvert(f, "state")
 	if o := lua.Arg(args, 0).Object(); o != nil {
 		if h, ok := o.Value.(handle); ok {
 			if s.vm.Loading() {
@@ -164,7 +166,7 @@ func (s *interpreter) stored(f *lua.Frame, val string) lua.Value {
 // write stores a value, or deletes the row if it is empty.
 func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.mayWrite(f)
-	s.chargeWrite(f, number, key, len(val))
+	s.chargeWrite(f, number, key, script.Text(val))
 	if c := &s.Collections[number]; c.Order != "" || c.Scan {
 		f.Charge(2*placeSteps+len(val)/16, 0)
 	}
@@ -178,6 +180,7 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
 	s.touch(f, number, key)
+	s.checkIndexes(f, number)
 }
 
 func (s *interpreter) mayWrite(f *lua.Frame) {
@@ -188,10 +191,11 @@ func (s *interpreter) mayWrite(f *lua.Frame) {
 }
 
 func (s *interpreter) mapMethods() map[string]lua.Native {
-	return map[string]lua.Native{
+	methods := map[string]lua.Native{
 		"get": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			val, _ := s.Get(s.self(f, args), s.keyAt(f, args, 1))
-			return f.Give(s.stored(f, val))
+			number, key := s.self(f, args), s.keyAt(f, args, 1)
+			val, _ := s.Get(number, key)
+			return f.Give(s.stored(f, s.current(f, number, script.Text(key), val)))
 		},
 		"has": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			_, ok := s.Get(s.self(f, args), s.keyAt(f, args, 1))
@@ -223,7 +227,7 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 			number := s.self(f, args)
 			lo, hi := s.span(f, nil)
 			s.page = s.View.Page(s.page[:0], number, lo, hi, 1)
-			return s.pair(f, s.page)
+			return s.pair(f, number, s.page)
 		},
 		"last": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			number := s.self(f, args)
@@ -231,19 +235,23 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 				o := state.Order{Number: number}
 				lo, hi := s.bounds(o)
 				s.page = s.View.Slice(s.page[:0], o, hi-1, min(1, hi-lo), false)
-				return s.pair(f, s.page)
+				return s.pair(f, number, s.page)
 			}
 			p, ok := s.View.Last(number)
 			if s.page = s.page[:0]; ok {
 				s.page = append(s.page, p)
 			}
-			return s.pair(f, s.page)
+			return s.pair(f, number, s.page)
 		},
 		"set_all": s.setAll, "range": s.list, "keys": s.listKeys, "pairs": s.pairs,
 		"count": s.count, "remove": s.remove, "at": s.at, "rank": s.rank, "add": s.add,
 		"expire": s.expire, "expires": s.expires,
 		"changed": s.changed, "scan": s.scan, "of": s.of, "rename": s.rename,
 	}
+	if s.Rules.Additions {
+		methods["page"] = s.listPage
+	}
+	return methods
 }
 
 // setAll is m:set_all(items): it stores all items of a table.
@@ -265,12 +273,12 @@ func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 }
 
 // pair returns the key and the value of the first pair, or nil.
-func (s *interpreter) pair(f *lua.Frame, page []state.Pair) []lua.Value {
+func (s *interpreter) pair(f *lua.Frame, number int, page []state.Pair) []lua.Value {
 	f.Charge(10, 0)
 	if len(page) == 0 {
 		return f.Give(lua.Value{})
 	}
-	v := s.stored(f, page[0].Val)
+	v := s.stored(f, s.current(f, number, page[0].Key, page[0].Val))
 	return f.Give(keyValue(page[0].Key), v)
 }
 
@@ -310,7 +318,7 @@ func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.
 		page := s.View.Page(s.page[:0], number, lo, hi, min(limit, script.PageSize))
 		s.page = page
 		for _, p := range page {
-			s.appendRow(f, all, p, values)
+			s.appendRow(f, all, number, p, values)
 		}
 		if len(page) < min(limit, script.PageSize) {
 			break
@@ -322,13 +330,15 @@ func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.
 }
 
 // appendRow appends the key of a pair to a list, or {key, value}.
-func (s *interpreter) appendRow(f *lua.Frame, all *lua.Table, p state.Pair, value bool) {
+func (s *interpreter) appendRow(
+	f *lua.Frame, all *lua.Table, number int, p state.Pair, value bool,
+) {
 	f.Charge(4, len(p.Key))
 	item := keyValue(p.Key)
 	if value {
 		pair := f.NewTable(2, 0)
 		f.Append(pair, item)
-		f.Append(pair, s.stored(f, p.Val))
+		f.Append(pair, s.stored(f, s.current(f, number, p.Key, p.Val)))
 		item = lua.FromTable(pair)
 	}
 	f.Append(all, item)
@@ -337,6 +347,9 @@ func (s *interpreter) appendRow(f *lua.Frame, all *lua.Table, p state.Pair, valu
 // pairs returns an iterator over a range. Later writes do not change what it returns.
 func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := s.self(f, args)
+	if s.Rules.Additions && lua.Arg(args, 1).Table() != nil {
+		f.Raisef("pairs takes the keys lo and hi, and no options; range{...} and page{...} take them")
+	}
 	lo, hi := s.span(f, args)
 	many := len(s.Collections) + len(s.Companions) // the view has a part for each
 	many -= many % fewCollections
@@ -366,7 +379,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 		next++
 		f.Charge(4, 32)
-		v := s.stored(f, page[next-1].Val)
+		v := s.stored(f, s.current(f, number, page[next-1].Key, page[next-1].Val))
 		return f.Give(keyValue(page[next-1].Key), v)
 	}))
 }

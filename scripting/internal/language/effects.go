@@ -12,6 +12,7 @@ import (
 
 // outside returns the effects. It raises an error outside commands.
 func (s *interpreter) outside(f *lua.Frame, name string) *effects.Store {
+	s.notInConvert(f, name)
 	if s.Entry == nil || s.Effects == nil {
 		f.Raisef("%s may be used in commands only", name)
 	}

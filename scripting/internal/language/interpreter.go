@@ -17,22 +17,24 @@ import (
 // interpreter runs scripts on package lua.
 type interpreter struct {
 	*script.Script
-	vm        *lua.VM
-	functions [2]map[string]lua.Value        // commands and queries
-	others    [script.Rollback + 1]lua.Value // invariant, migrate, rollback
-	allow     lua.Value                      // nil: the script has none
-	strict    map[lua.Value]bool             // the functions that were passed to strict
-	maps      *lua.Class                     // of state.map
-	values    *lua.Class                     // of state.value
-	null      lua.Value                      // json.null
-	args      []lua.Value                    // of the call
-	within    *within                        // the map of the current method, if a row owns it
-	row       string                         // the prefix of its keys
-	key       []byte
-	page      []state.Pair
-	copied    int                // bytes of strings, by the current encodeAt
-	written   int                // rows, by the call; only lua.Rules.WorstCasePrices counts them
-	lost      []script.LostField // by the value that is being encoded; see noteLoss
+	vm         *lua.VM
+	functions  [2]map[string]lua.Value        // commands and queries
+	others     [script.Rollback + 1]lua.Value // invariant, migrate, rollback
+	allow      lua.Value                      // nil: the script has none
+	converters []lua.Value                    // the functions of convert, by collection
+	converting bool                           // one of them runs
+	strict     map[lua.Value]bool             // the functions that were passed to strict
+	maps       *lua.Class                     // of state.map
+	values     *lua.Class                     // of state.value
+	null       lua.Value                      // json.null
+	args       []lua.Value                    // of the call
+	within     *within                        // the map of the current method, if a row owns it
+	row        string                         // the prefix of its keys
+	key        []byte
+	page       []state.Pair
+	copied     int                // bytes of strings, by the current encodeAt
+	written    int                // rows, by the call; only lua.Rules.WorstCasePrices counts them
+	lost       []script.LostField // by the value that is being encoded; see noteLoss
 }
 
 // newInterpreter returns an interpreter without a script.
@@ -57,7 +59,7 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	s.vm.Define("sha1", lua.FromNative(sha1Hex))
 	for name, functions := range map[string]map[string]lua.Native{
 		"timer": {"at": s.timerAt, "cancel": s.timerCancel},
-		"ctx":   s.context(),
+		"ctx":   s.withoutConvert("ctx", s.context()),
 		"state": {"map": s.declareMap, "value": s.declareValue},
 	} {
 		s.vm.Define(name, lua.FromTable(s.vm.Library(functions)))
@@ -164,11 +166,16 @@ func (s *interpreter) fail(f *lua.Frame, args []lua.Value) []lua.Value {
 	if len(args) > 1 && !args[1].IsNil() {
 		message = lua.String(f.TextArg(args, 1))
 	}
+	s.raiseFailure(f, code, message)
+	return nil
+}
+
+// raiseFailure raises an error with a code.
+func (s *interpreter) raiseFailure(f *lua.Frame, code, message lua.Value) {
 	t := f.NewTable(0, 2)
 	f.RawSet(t, lua.String("code"), code)
 	f.RawSet(t, lua.String("message"), message)
 	f.Raise(lua.FromTable(t))
-	return nil
 }
 
 // context defines ctx, with which commands read the metadata of their entry.

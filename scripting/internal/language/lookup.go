@@ -17,7 +17,7 @@ func (s *interpreter) findLookups() {
 		if !ok || s.strict[f] || d.Method != "get" || d.Parameters != 1 || !d.Returns {
 			continue
 		}
-		if number, ok := s.mapOf(d.Object); ok {
+		if number, ok := s.mapOf(d.Object); ok && !s.Collections[number].Converts {
 			s.Lookups[name] = number
 		}
 	}
@@ -46,7 +46,10 @@ func (s *interpreter) findStores() {
 		}
 		number, ok := s.mapOf(d.Object)
 		result, err := s.encode(nil, d.Result, 0)
-		if !ok || err != nil || s.Collections[number].MapOptions != (script.MapOptions{}) {
+		if !ok || err != nil {
+			continue
+		}
+		if c := &s.Collections[number]; c.MapOptions != (script.MapOptions{}) || c.Indexes != nil {
 			continue
 		}
 		stores[name] = &script.Store{

@@ -11,13 +11,12 @@ import (
 )
 
 // declaredOptions reads the second argument of state.map.
-func (s *interpreter) declaredOptions(
-	f *lua.Frame, name string, v lua.Value,
-) (o script.MapOptions) {
+func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.Value) {
 	if v.IsNil() {
-		return o
+		return
 	}
-	t := s.fields(f, "state.map", v, "order", "expires", "changes", "scan", "of")
+	known := s.options(5, "order", "expires", "changes", "scan", "of", "indexes")
+	t := s.fields(f, "state.map", v, known...)
 	if by := t.Field("order"); !by.IsNil() {
 		if !by.IsString() || by.Text() == "" || by.Text() == byKey || len(by.Text()) > value.MaxKey {
 			f.Raisef("state.map: order must be \"value\" or the name of a field of the values, not %s; "+
@@ -34,10 +33,24 @@ func (s *interpreter) declaredOptions(
 			f.Raisef("state.map: a map with of cannot have expires or changes; its owner can")
 		}
 	}
-	if room := state.MaxName - len(script.ExpiryTimes); len(o.Companions()) > 0 && len(name) > room {
-		f.Raisef("state.map: the name of a map with expires or changes has at most %d letters", room)
+	if len(o.Companions()) > 0 && len(o.Name) > maxAccompanied {
+		f.Raisef("state.map: the name of a map with expires or changes has at most %d letters",
+			maxAccompanied)
 	}
-	return o
+	if indexes := t.Field("indexes"); !indexes.IsNil() {
+		s.declareIndexes(f, o, indexes)
+	}
+}
+
+// maxAccompanied is the maximum length of the name of a map that has companions.
+const maxAccompanied = state.MaxName - len(script.ExpiryTimes)
+
+// options returns the names of options, of which version 6 of the language has the first old ones.
+func (s *interpreter) options(old int, names ...string) []string {
+	if s.Rules.Additions {
+		return names
+	}
+	return names[:old]
 }
 
 // owner reads the option "of" of state.map. It returns the number of the map that owns the rows of
@@ -48,9 +61,8 @@ func (s *interpreter) owner(f *lua.Frame, v lua.Value) int {
 		f.Raisef("state.map: of must be what another state.map has returned, one without of")
 	}
 	c := &s.Collections[number]
-	if c.Owns = true; len(c.Name)+len(script.ExpiryTimes) > state.MaxName {
-		f.Raisef("state.map: the name of a map that owns others has at most %d letters",
-			state.MaxName-len(script.ExpiryTimes))
+	if c.Owns = true; len(c.Name) > maxAccompanied {
+		f.Raisef("state.map: the name of a map that owns others has at most %d letters", maxAccompanied)
 	}
 	return number
 }

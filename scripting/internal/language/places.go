@@ -20,12 +20,18 @@ type choice struct {
 	order state.Order
 	at, n int
 	back  bool
+
+	index  *script.Index // nil: the order is none
+	prefix string        // of the keys of all its rows in the order: their owner, and fixed fields
+	fixed  int           // fields of the index
+	more   bool          // the limit has left rows out
 }
 
-// choose reads {by, from, to, open, skip, limit, reverse} and finds the range.
+// choose reads the options of a method such as range, and finds the range.
 func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choice {
 	number := s.self(f, args)
-	t := s.fields(f, method, lua.Arg(args, 1), "by", "from", "to", "open", "skip", "limit", "reverse")
+	known := s.options(7, "by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after")
+	t := s.fields(f, method, lua.Arg(args, 1), known...)
 	c := s.orderOf(f, number, t, method)
 	open, openFrom, openTo := t.Field("open"), false, false
 	if !open.IsNil() {
@@ -36,33 +42,44 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 				"range", method)
 		}
 	}
-	lo, hi := s.bounds(c.order)
+	lo, hi := s.boundsOf(c.order, c.prefix)
 	if from := t.Field("from"); !from.IsNil() {
-		lo = s.border(f, c.order, from, openFrom)
+		lo = s.border(f, c, from, openFrom)
 	}
 	if to := t.Field("to"); !to.IsNil() {
-		hi = s.border(f, c.order, to, !openTo)
+		hi = s.border(f, c, to, !openTo)
+	}
+	if after := t.Field("after"); !after.IsNil() && c.back {
+		hi = min(hi, s.placeOfCursor(f, c, after))
+	} else if !after.IsNil() {
+		lo = max(lo, s.placeOfCursor(f, c, after))
 	}
 	c.n = max(0, hi-lo)
 	skip := min(c.n, s.amount(f, t, method, "skip", 0))
-	c.n = min(c.n-skip, s.amount(f, t, method, "limit", math.MaxInt))
+	limit := s.amount(f, t, method, "limit", math.MaxInt)
+	c.n, c.more = min(c.n-skip, limit), c.n-skip > limit
 	if c.at = lo + skip; c.back {
 		c.at = hi - 1 - skip
 	}
 	return c
 }
 
-// orderOf reads {by, reverse}.
+// orderOf reads {by, reverse, prefix}.
 func (s *interpreter) orderOf(f *lua.Frame, number int, t *lua.Table, method string) choice {
-	c := choice{order: state.Order{Number: number}}
-	declared := &s.Collections[number]
-	if by := t.Field("by"); !by.IsNil() && shownValue(by) != byKey {
+	c := choice{order: state.Order{Number: number}, prefix: s.row}
+	declared, by := &s.Collections[number], t.Field("by")
+	if c.index = s.indexOf(f, declared, by, method); c.index != nil {
+		c.order.By = c.index.By
+	} else if !by.IsNil() && shownValue(by) != byKey {
 		if !by.IsString() || by.Text() != declared.Order || declared.Order == "" {
 			f.Raisef("%s: the map '%s' is not ordered by '%s'; declare it as state.map(\"%s\", "+
 				"{order = \"value\"}), or with the name of a field", method, declared.Name, shownValue(by),
 				declared.Name)
 		}
-		c.order.By = declared.Order
+		c.order.By = state.ByField(declared.Order)
+	}
+	if prefix := t.Field("prefix"); !prefix.IsNil() {
+		s.fixFields(f, &c, prefix, method)
 	}
 	c.back = s.flag(f, t, method, "reverse")
 	return c
@@ -70,14 +87,20 @@ func (s *interpreter) orderOf(f *lua.Frame, number int, t *lua.Table, method str
 
 // border returns the number of rows before a key or value, including those that have it if behind
 // is set.
-func (s *interpreter) border(f *lua.Frame, o state.Order, v lua.Value, behind bool) int {
+func (s *interpreter) border(f *lua.Frame, c choice, v lua.Value, behind bool) int {
 	f.Charge(placeSteps, 0)
-	if o.By == "" {
-		s.key = s.appendKey(f, append(s.key[:0], s.row...), v)
+	switch {
+	case c.order.By == "" || c.index != nil && c.fixed == len(c.index.Fields):
+		s.key = s.appendKey(f, append(s.key[:0], c.prefix...), v)
 		if behind {
 			s.key = append(s.key, 0)
 		}
-	} else {
+	case c.index != nil:
+		s.key = s.appendField(f, append(s.key[:0], c.prefix...), v, "from and to")
+		if behind {
+			s.key = append(s.key, state.BehindRank...)
+		}
+	default:
 		var ok bool
 		if s.key, ok = state.Rank(append(s.key[:0], s.row...), scalar(v)); !ok {
 			f.Raisef("an order by value has numbers, and strings of at most %d bytes; from and to must be "+
@@ -88,7 +111,7 @@ func (s *interpreter) border(f *lua.Frame, o state.Order, v lua.Value, behind bo
 			s.key = append(s.key, state.BehindRank...)
 		}
 	}
-	place, _ := s.View.Place(o, script.Text(s.key))
+	place, _ := s.View.Place(c.order, script.Text(s.key))
 	return place
 }
 
@@ -140,8 +163,9 @@ func (s *interpreter) listedChoice(f *lua.Frame, args []lua.Value, values bool) 
 		method = "range"
 	}
 	all := f.NewTable(0, 0)
-	s.each(f, s.choose(f, args, method), func(p state.Pair) bool {
-		s.appendRow(f, all, p, values)
+	c := s.choose(f, args, method)
+	s.each(f, c, func(p state.Pair) bool {
+		s.appendRow(f, all, c.order.Number, p, values)
 		return true
 	})
 	return f.Give(lua.FromTable(all))
@@ -179,7 +203,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 			shownValue(lua.Arg(args, 1)))
 	}
 	f.Charge(placeSteps, 0)
-	lo, hi := s.bounds(c.order)
+	lo, hi := s.boundsOf(c.order, c.prefix)
 	if c.at = lo + int(i) - 1; c.back {
 		c.at = hi - int(i)
 	}
@@ -187,7 +211,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 		c.n = 0
 	}
 	s.page = s.View.Slice(s.page[:0], c.order, c.at, c.n, false)
-	return s.pair(f, s.page)
+	return s.pair(f, c.order.Number, s.page)
 }
 
 // rank is m:rank(key, {by, reverse}): it returns the place of a row, counted from 1, or nil.
@@ -198,28 +222,37 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 	if c.order.By != "" {
 		val, _ := s.View.Get(c.order.Number, key)
 		f.Charge(len(val)/32, 0)
-		s.surcharge(f, fieldSteps(c.order.By, val), 0)
+		s.surcharge(f, c.rankSteps(val), 0)
 		var ok bool
 		if key, ok = state.RankOf(nil, c.order.By, script.Text(key), val); !ok {
 			return f.Give(lua.Value{})
 		}
 	}
 	place, found := s.View.Place(c.order, script.Text(key))
-	if !found {
+	lo, hi := s.boundsOf(c.order, c.prefix)
+	if !found || place < lo || place >= hi {
 		return f.Give(lua.Value{})
 	}
-	lo, hi := s.bounds(c.order)
 	if c.back {
 		return f.Give(lua.Number(float64(hi - place)))
 	}
 	return f.Give(lua.Number(float64(place - lo + 1)))
 }
 
-// ordered reads the optional second argument, {by, reverse}.
+// rankSteps returns the price of finding the place of a stored value in the order.
+func (c *choice) rankSteps(val string) int {
+	if c.index != nil {
+		return (1 + len(c.index.Fields)) * rankSteps(val)
+	}
+	return fieldSteps(c.order.By, val)
+}
+
+// ordered reads the optional second argument, {by, reverse, prefix}.
 func (s *interpreter) ordered(f *lua.Frame, args []lua.Value, method string) choice {
 	number := s.self(f, args)
 	if lua.Arg(args, 2).IsNil() {
-		return choice{order: state.Order{Number: number}}
+		return choice{order: state.Order{Number: number}, prefix: s.row}
 	}
-	return s.orderOf(f, number, s.fields(f, method, args[2], "by", "reverse"), method)
+	known := s.options(2, "by", "reverse", "prefix")
+	return s.orderOf(f, number, s.fields(f, method, args[2], known...), method)
 }

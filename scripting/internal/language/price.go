@@ -3,8 +3,10 @@ package language
 import (
 	"math/bits"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // This file has the prices that lua.Rules.WorstCasePrices adds to those of version 6. `make prices`
@@ -14,6 +16,7 @@ const (
 	tableSteps     = 3  // making a table within another one
 	decimalSteps   = 30 // adding decimal text
 	seekSteps      = 10 // finding the first row of a range
+	indexSteps     = 60 // moving a row in an index, and looking for a duplicate
 	fewCollections = 32 // so many collections cost nothing to go through
 )
 
@@ -56,13 +59,14 @@ func sortSteps(fields []field) int {
 }
 
 // chargeWrite charges for what a write keeps besides its value: the key, the item, and its entry in
-// the journal. Each further order keeps as much, and reads the old value to find the item. size is
-// that of the value; zero deletes, and keeps no key.
-func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, size int) {
+// the journal. Each further order keeps as much, and reads the old value to find the item. An
+// empty value deletes, and keeps no key.
+func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, val string) {
 	if !s.Rules.WorstCasePrices {
 		return
 	}
 	s.written++
+	size := len(val)
 	c, kept := &s.Collections[number], min(size, 1)*len(key)
 	f.Charge(len(s.Companions)/fewCollections, s.WriteBytes(kept))
 	if c.Scan {
@@ -72,6 +76,25 @@ func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, size int
 		old, _ := s.View.Get(number, key)
 		f.Charge(len(key)/32+fieldSteps(c.Order, old), s.WriteBytes(kept)+min(size, state.MaxRanked))
 	}
+	if c.Indexes != nil {
+		old, _ := s.View.Get(number, key)
+		field := rankSteps(old) + rankSteps(val)
+		f.Charge(field, 0)
+		for i := range c.Indexes {
+			n := len(c.Indexes[i].Fields)
+			f.Charge(indexSteps+len(key)/16+n*field, s.WriteBytes(kept)+2*min(size, n*state.MaxRanked))
+		}
+	}
+}
+
+// rankSteps returns the price of finding and copying one field of an index in a stored value. That
+// also pays for counting its tokens here.
+func rankSteps(val string) int {
+	tokens := 0
+	for r := value.NewReader(script.Raw(val)); r.More(); tokens++ {
+		_, _ = r.Next() // what is stored has been checked
+	}
+	return tokens/2 + min(len(val), state.MaxRanked)/16
 }
 
 // fieldSteps returns the price of finding what a stored value is sorted by, besides that of its

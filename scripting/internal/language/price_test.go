@@ -52,8 +52,20 @@ local function array(s) return "[" .. (s .. ","):rep(999) .. s .. "]" end
 local function fill(m) for k = 1, 20000 do m:set(k, k) end return m end
 `
 
+// prelude7 has what the entries that need version 7 may use besides. convert(f) begins a conversion
+// of the map.
+const prelude7 = `
+local indexed = state.map("indexed", {indexes = {abz = {"a", "b", "z"}, z = {"z", unique = true}}})
+`
+
 // priced is an entry of testdata/prices.txt.
 type priced struct{ name, before, statement string }
+
+// needs7 reports whether the entry uses what version 7 adds.
+func (p priced) needs7() bool { return strings.HasPrefix(p.name, "7: ") }
+
+// runsIn reports whether the entry runs in a version of the language.
+func (p priced) runsIn(version uint32) bool { return version >= 7 || !p.needs7() }
 
 func readPriced(tb testing.TB) (all []priced) {
 	text, err := os.ReadFile("testdata/prices.txt")
@@ -91,7 +103,11 @@ type trial struct {
 
 func newTrial(tb testing.TB, p priced, version uint32) *trial {
 	tb.Helper()
-	source := prelude + "return function() " + p.before + ` return function(n, kept) local x
+	source := prelude
+	if p.needs7() {
+		source += prelude7
+	}
+	source += "return function() " + p.before + ` return function(n, kept) local x
 		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
 		else for i = 1, n do ` + p.statement + " end end end end"
 	atLoad := strings.HasPrefix(p.name, "load ")
@@ -113,6 +129,9 @@ func newTrial(tb testing.TB, p priced, version uint32) *trial {
 func (t *trial) prepare() {
 	before := t.load()
 	s := t.s
+	if number := s.Number("indexed"); number >= 0 {
+		s.Collections[number].Converts = true
+	}
 	s.FindCompanions()
 	s.Commands = map[string]script.Signature{"run": {}}
 	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
@@ -131,6 +150,12 @@ func (t *trial) load() lua.Value {
 	t.s.vm.Define("fresh", lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		t.texts++ // a text that compile has not seen
 		return f.Give(lua.String(fmt.Sprintf("--%08d\n", t.texts)))
+	}))
+	t.s.vm.Define("convert", lua.FromNative(func(_ *lua.Frame, args []lua.Value) []lua.Value {
+		t.s.converters = slices.Repeat(args[:1], len(t.s.Collections))
+		at, _ := t.s.Companion(t.s.Number("indexed"), script.Converting)
+		t.s.Space.Set(at, t.s.Single, script.Conversion{}.Encode())
+		return nil
 	}))
 	return t.must(t.s.vm.Load(t.program))
 }
@@ -171,6 +196,9 @@ func TestPricesNeverChange(t *testing.T) {
 		line := p.name
 		t.Run(p.name, func(t *testing.T) {
 			for _, version := range audited {
+				if !p.runsIn(version) {
+					continue
+				}
 				used := newTrial(t, p, version).run(2, lua.Value{})
 				line += fmt.Sprintf(" | %d: %d steps, %d bytes", version, used.Steps, used.Bytes)
 			}
@@ -205,7 +233,7 @@ func TestEveryFunctionIsPriced(t *testing.T) {
 	for _, name := range functions {
 		last := name[strings.LastIndexAny(name, ".:")+1:]
 		if !slices.ContainsFunc(entries, func(p priced) bool {
-			of, _, _ := strings.Cut(strings.TrimPrefix(p.name, "load "), ",")
+			of, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(p.name, "7: "), "load "), ",")
 			return of == name && strings.Contains(p.before+p.statement, last)
 		}) {
 			t.Errorf("testdata/prices.txt has no entry that calls %s", name)

@@ -134,6 +134,9 @@ func (d *definition) field(k, v lua.Value) {
 	if !k.IsString() {
 		name = ""
 	}
+	if d.s.Rules.Additions && d.addedField(name, v) {
+		return
+	}
 	switch name {
 	case "name":
 		if !v.IsString() || !script.IsName(v.Text()) {
@@ -163,9 +166,24 @@ func (d *definition) field(k, v lua.Value) {
 	case "rollback":
 		d.s.others[script.Rollback], _ = d.handler(name, v)
 	default:
+		added := ""
+		if d.s.Rules.Additions {
+			added = "convert, "
+		}
 		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, "+
-			"limits, allow, invariant, migrate and rollback", shownValue(k))
+			"%slimits, allow, invariant, migrate and rollback", shownValue(k), added)
 	}
+}
+
+// addedField reads a field of lua.Rules.Additions, and reports whether it is one.
+func (d *definition) addedField(name string, v lua.Value) bool {
+	switch name {
+	case "convert":
+		d.converters(v)
+	default:
+		return false
+	}
+	return true
 }
 
 // handlers reads a table of functions.

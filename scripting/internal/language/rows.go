@@ -75,11 +75,12 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 	if !ok || bytes.Equal(a, b) {
 		return f.Give(lua.Bool(ok))
 	}
-	s.chargeWrite(f, number, a, 0)
-	s.chargeWrite(f, number, b, len(val))
+	val = s.current(f, number, script.Text(a), val) // b may be behind the cursor of a conversion
+	s.chargeWrite(f, number, a, "")
+	s.chargeWrite(f, number, b, val)
 	s.RemoveRow(s.Space, s.View, number, b)
 	for _, c := range s.Companions {
-		if c.Of != number || c.What == script.DeletedRows {
+		if c.Of != number || !c.HasRowKeys() {
 			continue
 		}
 		if about, ok := s.View.Get(c.At, a); ok {
@@ -95,11 +96,14 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 }
 
 // bounds returns the places where the rows of a map begin and end in an order.
-func (s *interpreter) bounds(o state.Order) (lo, hi int) {
-	if s.row == "" {
+func (s *interpreter) bounds(o state.Order) (lo, hi int) { return s.boundsOf(o, s.row) }
+
+// boundsOf returns the places where the keys with a prefix begin and end in an order.
+func (s *interpreter) boundsOf(o state.Order, prefix string) (lo, hi int) {
+	if prefix == "" {
 		return 0, s.View.Count(o)
 	}
-	lo, _ = s.View.Place(o, s.row)
-	hi, _ = s.View.Place(o, s.row+state.BehindRank)
+	lo, _ = s.View.Place(o, prefix)
+	hi, _ = s.View.Place(o, prefix+state.BehindRank)
 	return lo, hi
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -22,7 +23,11 @@ const (
 	LastChanges   = "@changed" // the index of the last entry that wrote the row
 	RowIDs        = "@row"     // the id of a row that owns others; see RemoveRow
 	DeletedRows   = "@gone"    // ids of deleted rows whose owned rows are not deleted yet
+	Converting    = "@convert" // one Conversion, while rows are left to convert
 )
+
+// HasRowKeys reports whether the keys of the companion are those of the rows of its map.
+func (c Companion) HasRowKeys() bool { return c.What != DeletedRows && c.What != Converting }
 
 // IsCompanion reports whether a collection is a companion.
 func IsCompanion(name string) bool { return strings.Contains(name, CompanionMark) }
@@ -37,6 +42,9 @@ func (o *MapOptions) Companions() (what []string) {
 	}
 	if o.Owns {
 		what = append(what, RowIDs, DeletedRows) // RemoveRow relies on the order
+	}
+	if o.Converts {
+		what = append(what, Converting)
 	}
 	return what
 }
@@ -74,13 +82,10 @@ func (s *Script) Names() []string {
 // Orders returns by what each of these collections is sorted besides its keys.
 func (s *Script) Orders() [][]string {
 	var by [][]string
-	for _, c := range s.Collections {
+	for i := range s.Collections {
 		var orders []string
-		if c.Order != "" {
-			orders = append(orders, c.Order)
-		}
-		if c.Scan {
-			orders = append(orders, state.ByHash)
+		for _, o := range s.Collections[i].Orders() {
+			orders = append(orders, o.By)
 		}
 		by = append(by, orders)
 	}
@@ -92,6 +97,22 @@ func (s *Script) Orders() [][]string {
 		by = append(by, orders)
 	}
 	return by
+}
+
+// Orders returns the orders of a map besides that by key. The order for scans is named "scan".
+func (c *Collection) Orders() (all []Index) {
+	if c.Order != "" {
+		all = append(all, Index{Name: c.Order, By: state.ByField(c.Order)})
+	}
+	if c.Scan {
+		all = append(all, Index{Name: "scan", By: state.ByHash})
+	}
+	return append(all, c.Indexes...)
+}
+
+// Number returns the number of a declared collection, or -1.
+func (s *Script) Number(name string) int {
+	return slices.IndexFunc(s.Collections, func(c Collection) bool { return c.Name == name })
 }
 
 // Companion returns the number of a companion of a map, if it has that companion.
@@ -119,7 +140,7 @@ func RowOf(val string) string {
 func (s *Script) RemoveRow(space *state.Space, view *state.View, number int, key []byte) {
 	space.Set(number, key, nil)
 	for _, c := range s.Companions {
-		if c.Of != number || c.What == DeletedRows {
+		if c.Of != number || !c.HasRowKeys() {
 			continue
 		}
 		if id, ok := view.Get(c.At, key); ok && c.What == RowIDs {

@@ -7,7 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The codes of failures that the machine reports. A script may use BadArguments too.
+// The codes of failures that the machine reports. A script may use BadArguments and Duplicate too.
 const (
 	UnknownCommand = "unknown_command" // the script has no such command
 	UnknownQuery   = "unknown_query"   // the script has no such query
@@ -15,6 +15,7 @@ const (
 	Error          = "error"           // an error in the script, with file and line
 	Limit          = "limit"           // too many steps, too much memory, or too deep
 	NoScript       = "no_script"       // the log has not installed a script yet
+	Duplicate      = "duplicate"       // a write would give a unique index two equal rows
 )
 
 // The maximum lengths of the code and the message of a failure.

@@ -35,6 +35,9 @@ type Script struct {
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items
 
+	// Convert returns the new form of a row of a map that Converts. It has the limits of a call.
+	Convert func(number int, row state.Pair) (val string, _ *core.Failure)
+
 	CheckQuery func(request []byte) *core.Failure // refuses queries before they run; may be nil
 
 	View    *state.View    // for reading
@@ -127,7 +130,15 @@ type Collection struct {
 	Single  bool   // state.value
 	Initial []byte // of a state.value; empty: nil
 	Place   string // file:line: of its declaration
+	Indexes []Index
 	MapOptions
+}
+
+// Index is an order of a map by several fields.
+type Index struct {
+	Name   string
+	Fields []string
+	By     string // see state.ByFields
 }
 
 // MapOptions are the options of a state.map, which exist from version 6 of the language on.
@@ -138,6 +149,8 @@ type MapOptions struct {
 	Scan    bool   // rows are sorted by the hash of their keys, too
 	Of      int    // the number, from 1, of the collection whose rows own its rows; 0: none
 	Owns    bool   // its rows own rows of others
+
+	Converts bool // the script has a function in convert for it
 }
 
 // Store is a command that only calls collection:set(key, value) or collection:set_all(items), and

@@ -42,7 +42,7 @@ const (
 const (
 	Install  = "@install"  // command: file, text, language
 	Push     = "@push"     // command: file, text, language, hash of the running script
-	Rollback = "@rollback" // command: hash of the running script
+	Rollback = "@rollback" // command: hash of the running script; true skips its function
 	Upgrade  = "@upgrade"  // command: language, hash of the running script
 	Script   = "@script"   // query without arguments
 	Rehearse = "@rehearse" // query: file, text, language

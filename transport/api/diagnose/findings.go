@@ -47,7 +47,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded, lostKeys, openPeerPorts, optionalTLS,
+	notUpgraded, lostKeys, stoppedConversions, openPeerPorts, optionalTLS,
 }
 
 // each returns a rule that checks some replicas one by one.

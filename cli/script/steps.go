@@ -1,0 +1,195 @@
+package script
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// stepsLanguage is the first version of the language that has plans, trials and builds.
+const stepsLanguage = 7
+
+const (
+	pollEvery   = 100 * time.Millisecond // between two questions about builds
+	reportEvery = 2 * time.Second        // between two lines about progress
+)
+
+var errCancelled = errors.New("the build was cancelled, or another push has replaced it")
+
+// change is a push or a rollback, with the work that comes before its entry.
+type change struct {
+	session
+	src      scripting.Source // zero: a rollback
+	language uint32
+	log      io.Writer // for progress
+
+	from       [sha256.Size]byte // the hash of the running script
+	converts   int64             // rows
+	isPrepared bool              // builds may exist
+	reported   time.Time
+}
+
+// run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,
+// or only plans, it drops the builds.
+func (c *change) run(
+	ctx context.Context, isPlan bool, last func() (answer, error),
+) (a answer, err error) {
+	c.reported = time.Now()
+	defer func() {
+		if c.isPrepared && (isPlan || err != nil) && !errors.Is(err, errCancelled) {
+			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
+				fmt.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n", err)
+			}
+		}
+	}()
+	tried, err := c.tryRows(ctx)
+	switch {
+	case err != nil:
+	case tried.number("builds") == 0:
+	case tried.number("language") < stepsLanguage:
+		fmt.Fprintln(c.log, "warning: commands wait while the new orders are sorted; after "+
+			"raft-client script upgrade, they are built in steps")
+	default:
+		err = c.build(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return last()
+}
+
+// tryRows tries the functions of convert on all rows, and returns the answer for the last page.
+func (c *change) tryRows(ctx context.Context) (page answer, err error) {
+	for cursor, more := "", true; more; cursor, more = page["next"].(string) {
+		data, err := scripting.EncodeTrial(c.src, c.language, cursor)
+		if page, err = c.query(ctx, data, err); err != nil {
+			return nil, err
+		}
+		from, err := page.hash("replaces")
+		if err != nil {
+			return nil, err
+		}
+		if cursor == "" {
+			c.from = from // the last entry fails if it has changed
+		}
+		if c.converts += page.number("rows"); c.isTimeToReport() {
+			fmt.Fprintf(c.log, "trying convert: %d of %d rows\n", c.converts, page.number("total"))
+		}
+	}
+	return page, nil
+}
+
+// build begins the builds, and waits until they are complete.
+func (c *change) build(ctx context.Context) error {
+	c.isPrepared = true
+	data, err := scripting.EncodePrepare(c.src, c.from)
+	progress, err := c.command(ctx, data, err)
+	begun := progress.list("builds")
+	poll := time.NewTicker(pollEvery)
+	defer poll.Stop()
+	for err == nil && len(begun) > 0 {
+		builds := progress.list("builds")
+		if len(builds) == 0 || builds[0]["target"] != begun[0]["target"] {
+			return errCancelled
+		}
+		for len(builds) > 0 && builds[0]["complete"] == true {
+			builds = builds[1:]
+		}
+		if len(builds) == 0 {
+			return nil
+		}
+		if c.isTimeToReport() {
+			fmt.Fprintln(c.log, describeBuild(builds[0]))
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-poll.C:
+		}
+		data, err = scripting.EncodeProgress()
+		progress, err = c.query(ctx, data, err)
+	}
+	return err
+}
+
+func (c *change) isTimeToReport() bool {
+	if time.Since(c.reported) < reportEvery {
+		return false
+	}
+	c.reported = time.Now()
+	return true
+}
+
+// cancel drops the builds, and returns their number.
+func (s session) cancel(ctx context.Context) (int64, error) {
+	data, err := scripting.EncodeCancel()
+	dropped, err := s.command(ctx, data, err)
+	return dropped.number("builds"), err
+}
+
+func cancelCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "cancel", Usage: "drop the indexes that a push or rollback is building",
+		Description: "A push or a rollback builds new indexes before its entry, while the running\n" +
+			"script goes on. This command drops them, and the push fails. Use it also after a push that\n" +
+			"was killed, unless you repeat the push, which continues the build.\n\n" +
+			"  raft-client script cancel",
+		Flags: connect.Flags(),
+		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+			return withSession(o, func(s session) error {
+				n, err := s.cancel(c.Context)
+				switch {
+				case err != nil:
+					return err
+				case o.JSON:
+					return connect.PrintJSON(o.Out, map[string]any{"builds": n})
+				}
+				_, err = fmt.Fprintf(o.Out, "OK builds=%d\n", n)
+				return err
+			})
+		}),
+	}
+}
+
+// printProgress prints a line for each build and conversion.
+func printProgress(w io.Writer, progress answer) {
+	for _, b := range progress.list("builds") {
+		fmt.Fprintf(w, "%s, for the script %.12v\n", describeBuild(b), b["target"])
+	}
+	for _, c := range progress.list("conversions") {
+		fmt.Fprintf(w, "converting %v: %v of %v rows\n", c["collection"], c["done"], c["rows"])
+		if failure, ok := c["failure"]; ok {
+			fmt.Fprintf(w, "  stopped at the row %v: %q\n", c["key"], failure)
+		}
+	}
+}
+
+func describeBuild(b answer) string {
+	return fmt.Sprintf("building %q of %v: %v of %v rows", b["order"], b["collection"], b["done"],
+		b["rows"])
+}
+
+// number returns a field with an integer, or zero.
+func (a answer) number(field string) (n int64) {
+	_, _ = fmt.Sscan(fmt.Sprint(a[field]), &n)
+	return n
+}
+
+// list returns a field with a list of tables.
+func (a answer) list(field string) (all []answer) {
+	list, _ := a[field].([]any)
+	for _, e := range list {
+		if e, ok := e.(map[string]any); ok {
+			all = append(all, e)
+		}
+	}
+	return all
+}

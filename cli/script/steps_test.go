@@ -1,0 +1,57 @@
+package script
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
+	builds := func(target string, complete bool) any {
+		return map[string]any{"builds": []any{map[string]any{"target": target, "complete": complete}}}
+	}
+	const before = "@trial @trial @prepare @progress @progress"
+	for name, c := range map[string]struct {
+		flag    string
+		last    any // the second answer to @progress
+		failure *core.Failure
+		calls   string
+		code    exit.Code
+	}{
+		"push":      {"--plan=false", builds("a", true), nil, before + " @push", exit.OK},
+		"plan":      {"--plan", builds("a", true), nil, before + " @push(plan) @cancel", exit.OK},
+		"cancelled": {"--plan=false", map[string]any{"builds": []any{}}, nil, before, exit.Failed},
+		"replaced":  {"--plan=false", builds("b", true), nil, before, exit.Failed},
+		"duplicate": {"--plan=false", builds("a", true), &core.Failure{Code: scripting.Duplicate},
+			before + " @push @cancel", exit.Refused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := cluster(map[string]*core.Failure{"@push": c.failure}, false)
+			answers, others := map[string][]any{
+				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "next": "a:00"},
+					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 7}},
+				"@prepare": {builds("a", false)}, "@progress": {builds("a", false), c.last},
+				"@cancel": {map[string]any{"builds": 1}},
+			}, cluster.Answer
+			cluster.Answer = func(call string) (any, error) {
+				if left := answers[nameOf(call)]; len(left) > 0 {
+					answers[nameOf(call)] = left[1:]
+					return left[0], nil
+				}
+				return others(call)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				file := script(t, string(scripting.Default().Text))
+				got := cluster.Run(t, New, "", "script", "push", file, c.flag)
+				if got.Code != c.code || names(cluster) != c.calls ||
+					name == "push" && !strings.HasPrefix(got.Err, "7 rows are converted in steps") {
+					t.Errorf("got %+v by %s, want %d by %s", got, names(cluster), c.code, c.calls)
+				}
+			})
+		})
+	}
+}

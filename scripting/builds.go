@@ -1,0 +1,259 @@
+package scripting
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// A push or a rollback sorts the rows for each order that is new, and commands wait meanwhile.
+// @prepare avoids that wait: it stores the new orders with a cursor, and each @fire sorts stepRows
+// more. Writes to rows below the cursor maintain the order. The running script cannot read it and
+// does not pay for it.
+//
+// Builds change no outcome. A push sorts whatever is left, and finds the same faults either way;
+// see state.Space.Fault. So builds may be cancelled or replaced at any time.
+const (
+	prepareCommand = "@prepare" // file, text, hash of the running script; no text: for a rollback
+	cancelCommand  = "@cancel"  // nothing
+
+	// buildsName is the collection of the builds, by number. It follows all others, and exists only
+	// while it has some. Each is an array of the fields of build.
+	buildsName = "@builds"
+)
+
+// The limits of one step of a build or a conversion.
+const (
+	stepRows  = 1000
+	stepBytes = 256 << 10 // of keys and values; the last row may exceed it
+)
+
+// EncodePrepare makes the command that begins to build the orders and indexes that a new version of
+// the script with this hash adds. A zero Source stands for the version that a rollback returns to.
+// The script has to run in version 7 of the language or later. The result is that of
+// EncodeProgress. The next push, rollback or command of EncodePrepare or EncodeCancel ends the
+// builds.
+func EncodePrepare(src Source, from [sha256.Size]byte) ([]byte, error) {
+	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:])
+}
+
+// EncodeCancel makes the command that drops the builds. Its result is a map with their number
+// as builds.
+func EncodeCancel() ([]byte, error) { return EncodeCall(cancelCommand) }
+
+// build is an order of a collection that the next script will need.
+type build struct {
+	target     string // the hash of that script, in hexadecimal
+	collection string
+	name, by   string // see script.Index
+	next       string // the rows with lesser keys are sorted; state.BehindRank: all are
+}
+
+func (b *build) fields() []*string {
+	return []*string{&b.target, &b.collection, &b.name, &b.by, &b.next}
+}
+
+func (b *build) encode() []byte {
+	dst := value.AppendArray(nil, len(b.fields()))
+	for _, f := range b.fields() {
+		dst = value.AppendString(dst, *f)
+	}
+	return dst
+}
+
+// order returns the order, given the names of the collections.
+func (b *build) order(names []string) state.Order {
+	return state.Order{Number: slices.Index(names, b.collection), By: b.by}
+}
+
+// buildsIn decodes the builds of a state.
+func buildsIn(v *state.View) (all []build, err error) {
+	names := v.Names()
+	at := slices.Index(names, buildsName)
+	if at < 0 {
+		return nil, nil
+	}
+	walk(v, at, func(p state.Pair) {
+		var b build
+		r := value.NewReader(script.Raw(p.Val))
+		n, _ := r.Array()
+		for _, f := range b.fields() {
+			t, _ := r.Next() // a missing one is empty
+			*f = string(t.Bytes)
+		}
+		if n != len(b.fields()) || b.by == "" || !slices.Contains(names, b.collection) {
+			err = fmt.Errorf("%w: %s has a row that is no build", state.ErrFormat, buildsName)
+		}
+		all = append(all, b)
+	})
+	return all, err
+}
+
+// neededBuilds returns the orders of next that the running script lacks, of maps that are too large
+// to be sorted in one step.
+func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
+	names := v.Names()
+	for i := range next.Collections {
+		c := &next.Collections[i]
+		number := slices.Index(names, c.Name)
+		if number < 0 || v.Len(number) <= stepRows {
+			continue
+		}
+		var has []script.Index
+		if number < len(running.Collections) {
+			has = running.Collections[number].Orders()
+		}
+		for _, o := range c.Orders() {
+			if !slices.ContainsFunc(has, func(x script.Index) bool { return x.By == o.By }) {
+				all = append(all, build{collection: c.Name, name: o.Name, by: o.By})
+			}
+		}
+	}
+	return all
+}
+
+// loadTarget loads a new version of the script or, without a text, the previous one.
+func (i *installedScript) loadTarget(
+	src Source, language uint32,
+) (*installedScript, *script.Script, *core.Failure) {
+	if len(src.Text) > 0 {
+		return i.loadNext(src, language)
+	}
+	if failure := i.checkHistory(); failure != nil {
+		return nil, nil, failure
+	}
+	next, s, err := i.loadPrevious()
+	if err != nil {
+		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	}
+	return next, s, nil
+}
+
+// prepare executes @prepare. Builds that exist already keep their cursors.
+func (m *Machine) prepare(_ *core.Entry, a *arguments) (core.Result, error) {
+	src, from := a.file(), a.hash()
+	running := m.installed.Load()
+	failure := a.end()
+	if failure == nil {
+		failure = running.checkRunning(from)
+	}
+	if failure != nil {
+		return core.Result{Failure: failure}, nil
+	}
+	next, s, failure := running.loadTarget(src, running.Language)
+	if failure != nil {
+		return core.Result{Failure: failure}, nil
+	}
+	builds := neededBuilds(m.live, m.writer, s)
+	for i := range builds {
+		b := &builds[i]
+		b.target = hex.EncodeToString(next.Hash[:])
+		for _, old := range m.builds {
+			if old.collection == b.collection && old.by == b.by {
+				b.next = old.next
+			}
+		}
+	}
+	if err := m.setBuilds(builds); err != nil {
+		return script.Failed(Refused, err.Error()), nil
+	}
+	return (&view{v: m.live}).progress(&arguments{}), nil
+}
+
+// cancel executes @cancel.
+func (m *Machine) cancel(_ *core.Entry, a *arguments) (core.Result, error) {
+	if failure := a.end(); failure != nil {
+		return core.Result{Failure: failure}, nil
+	}
+	dropped := reply(map[string]any{"builds": len(m.builds)})
+	return dropped, m.setBuilds(nil)
+}
+
+// setBuilds replaces the builds, and commits. It fails, and changes nothing, only if there is no
+// room for their collection.
+func (m *Machine) setBuilds(builds []build) error {
+	forgetBuilds(m.space)
+	names := m.writer.Names()
+	if len(builds) > 0 {
+		isBuilds := func(name string) bool { return name == buildsName }
+		names = append(slices.DeleteFunc(m.space.Names(), isBuilds), buildsName)
+	}
+	if _, err := m.space.Arrange(names); err != nil {
+		m.space.Rollback(0)
+		return err
+	}
+	orders := m.writer.Orders()
+	orders = append(orders, make([][]string, len(names)-len(orders))...)
+	for i := range builds {
+		m.space.Set(len(names)-1, state.IntegerKey(nil, int64(i)), builds[i].encode())
+		o := builds[i].order(names)
+		orders[o.Number] = append(orders[o.Number], o.By)
+	}
+	m.space.DropOrders(orders)
+	m.space.Commit()
+	m.live, m.builds = m.space.Live(), builds
+	return nil
+}
+
+// forgetBuilds empties the collection of the builds. The next Arrange drops it.
+func forgetBuilds(space *state.Space) {
+	if at := slices.Index(space.Names(), buildsName); at >= 0 {
+		walk(space.Live(), at, func(p state.Pair) { space.Set(at, script.Raw(p.Key), nil) })
+	}
+}
+
+// nextBuild returns the number of the first build that is not complete, or -1.
+func (m *Machine) nextBuild() int {
+	return slices.IndexFunc(m.builds, func(b build) bool { return b.next != state.BehindRank })
+}
+
+func (m *Machine) isBuilding() bool { return m.nextBuild() >= 0 }
+
+// stepBuild sorts the next rows, and commits.
+func (m *Machine) stepBuild() {
+	i := m.nextBuild()
+	if i < 0 {
+		return
+	}
+	b, names := &m.builds[i], m.space.Names()
+	o := b.order(names)
+	m.page, b.next = rowsOfStep(m.page[:0], m.live, o.Number, b.next)
+	m.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), b.encode())
+	m.space.Sort(o, b.next)
+}
+
+// rowsOfStep appends to dst the rows of one step from a key on. It returns the key at which the
+// next step begins, or state.BehindRank.
+func rowsOfStep(dst []state.Pair, v *state.View, number int, from string) ([]state.Pair, string) {
+	rows, size := v.Page(dst, number, from, "", stepRows+1), 0
+	for i, p := range rows {
+		if i == stepRows || size >= stepBytes {
+			return rows[:i], string(script.Raw(p.Key)) // a copy
+		}
+		size += len(p.Key) + len(p.Val)
+	}
+	return rows, state.BehindRank
+}
+
+// sortRestored builds the orders of a state that was read from a snapshot, which has none.
+func sortRestored(s *script.Script, space *state.Space) error {
+	builds, err := buildsIn(space.Live())
+	if err != nil {
+		return err
+	}
+	for number, orders := range s.Orders() {
+		for _, by := range orders {
+			space.Sort(state.Order{Number: number, By: by}, state.BehindRank)
+		}
+	}
+	for _, b := range builds {
+		space.Sort(b.order(space.Names()), b.next)
+	}
+	return nil
+}

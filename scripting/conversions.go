@@ -1,0 +1,156 @@
+package scripting
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// When a script with a function in convert takes over, a companion of that map gets a cursor; see
+// script.Conversion. Each @fire rewrites the next rows and moves the cursor, and the interpreter
+// converts the rows from the cursor on whenever the script reads them.
+
+// stepSteps bounds the steps of the interpreter in one step of a conversion, to some milliseconds.
+// Each row has the limits of a command, so the last one may exceed it.
+const stepSteps = 250_000
+
+// StoppedConversions returns the maps whose next row cannot be converted. It may be called
+// from any goroutine.
+func (m *Machine) StoppedConversions() []string {
+	if all := m.stopped.Load(); all != nil {
+		return slices.Clone(*all)
+	}
+	return nil
+}
+
+// isRollback reports whether s replaces a later version of itself.
+func isRollback(s, other *script.Script) bool { return s.Version < other.Version }
+
+// unconverted returns why s cannot be pushed over another script: it would read rows of two forms.
+// It returns an empty string if it can.
+func unconverted(s, other *script.Script, space *state.Space) string {
+	for i, name := range space.Names() {
+		name, ok := strings.CutSuffix(name, script.Converting)
+		number := s.Number(name)
+		if ok && number >= 0 && !s.Collections[number].Converts && !isRollback(s, other) &&
+			space.Live().Len(i) > 0 {
+			return fmt.Sprintf("the rows of '%s' are not all converted yet; wait until script show lists "+
+				"no conversion, or keep convert.%s in this version", name, name)
+		}
+	}
+	return ""
+}
+
+// beginConversions sets the cursors of s, which replaces the script other, in a space that is
+// arranged for it. A push starts over. A rollback stops the steps, unless those of s had not ended.
+func beginConversions(s, other *script.Script, space *state.Space) {
+	live := space.Live()
+	for _, c := range s.Companions {
+		if c.What != script.Converting {
+			continue
+		}
+		was, isUnfinished := s.ConversionIn(live, c.At)
+		var next []byte
+		switch {
+		case live.Len(c.Of) == 0:
+		case !isRollback(s, other) && isUnfinished:
+			next = script.Conversion{Inherited: was.Inherited + 1}.Encode()
+		case !isRollback(s, other):
+			next = script.Conversion{}.Encode()
+		case other.Number(s.Collections[c.Of].Name) < 0: // the cursor is not one of other
+			continue
+		case was.Inherited > 0:
+			next = script.Conversion{Inherited: was.Inherited - 1}.Encode()
+		}
+		space.Set(c.At, s.Single, next)
+	}
+}
+
+// isStopped reports whether the row at which a conversion has failed is still as it was.
+func isStopped(v *state.View, number int, c script.Conversion) bool {
+	if c.Failure == "" {
+		return false
+	}
+	val, _ := v.Get(number, script.Raw(c.Next))
+	return script.RowSum(val) == c.Failed
+}
+
+// conversions calls f for each conversion that has not ended, until it returns false.
+func (m *Machine) conversions(f func(script.Companion, script.Conversion) bool) {
+	if m.writer.Convert == nil {
+		return
+	}
+	for _, c := range m.writer.Companions {
+		if c.What != script.Converting {
+			continue
+		}
+		if now, ok := m.writer.ConversionIn(m.live, c.At); ok && !f(c, now) {
+			return
+		}
+	}
+}
+
+// watchConversions publishes the conversions that have stopped, and reports whether others go on.
+func (m *Machine) watchConversions() (goOn bool) {
+	var stopped []string
+	for c, now := range m.conversions {
+		if isStopped(m.live, c.Of, now) {
+			stopped = append(stopped, m.writer.Collections[c.Of].Name)
+		} else {
+			goOn = true
+		}
+	}
+	if stopped != nil {
+		m.stopped.Store(new(stopped))
+	} else if m.stopped.Load() != nil {
+		m.stopped.Store(nil)
+	}
+	return goOn
+}
+
+// stepConversion converts the next rows of a map and commits. It returns false if there are none.
+func (m *Machine) stepConversion(e *core.Entry) bool {
+	for c, now := range m.conversions {
+		if isStopped(m.live, c.Of, now) {
+			continue
+		}
+		m.executing.set(e.Index, script.Converting, "")
+		now = m.convertRows(c.Of, now)
+		if now.Next == state.BehindRank {
+			m.space.Set(c.At, m.writer.Single, nil)
+		} else {
+			m.space.Set(c.At, m.writer.Single, now.Encode())
+		}
+		m.observe(e)
+		m.space.Commit()
+		return true
+	}
+	return false
+}
+
+// convertRows rewrites the rows of one step, and returns the state of the conversion after it.
+func (m *Machine) convertRows(number int, was script.Conversion) script.Conversion {
+	s, now := m.writer, script.Conversion{Inherited: was.Inherited}
+	s.Entry, s.Space, s.View = nil, nil, m.live
+	m.page, now.Next = rowsOfStep(m.page[:0], m.live, number, was.Next)
+	var steps int64
+	for _, p := range m.page {
+		if steps >= stepSteps {
+			now.Next = p.Key
+			break
+		}
+		val, failure := s.Convert(number, p)
+		if failure != nil {
+			now.Next, now.Failure, now.Failed = p.Key, failure.Error(), script.RowSum(p.Val)
+			break
+		}
+		if steps += s.Used().Steps; val != p.Val {
+			m.space.Set(number, script.Raw(p.Key), script.Raw(val))
+		}
+	}
+	return now
+}

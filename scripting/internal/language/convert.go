@@ -1,0 +1,125 @@
+package language
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// convertSteps is the price of a conversion besides its calls and values.
+const convertSteps = 20
+
+// converters reads the field convert: functions by the names of maps.
+func (d *definition) converters(v lua.Value) {
+	s, t := d.s, v.Table()
+	if t == nil {
+		d.refuse("convert is %s; it must be a table of functions, by the names of maps", kindOf(v))
+		return
+	}
+	s.converters, s.Convert = make([]lua.Value, len(s.Collections)), s.convertAlone
+	for k, f := range t.All {
+		name := shownValue(k)
+		number := s.Number(name)
+		switch {
+		case number < 0 || !k.IsString() || name != k.Text():
+			d.refuse("convert has a field '%s', and the script declares no such map", name)
+		case s.Collections[number].Single:
+			d.refuse("convert.%s: that is a state.value; change it in migrate", name)
+		case len(name) > maxAccompanied:
+			d.refuse("convert.%s: the name of such a map has at most %d letters", name, maxAccompanied)
+		case len(s.Names()) >= state.MaxCollections:
+			d.refuse("convert.%s: more than %d collections", name, state.MaxCollections)
+		default:
+			s.converters[number], s.Collections[number].Converts = d.handler("convert."+name, f)
+		}
+	}
+}
+
+// current returns a stored value as the script sees it: converted, unless the steps have passed it.
+func (s *interpreter) current(f *lua.Frame, number int, key, val string) string {
+	if s.converters == nil || val == "" || !s.Collections[number].Converts {
+		return val
+	}
+	f.Charge(len(s.Companions)/fewCollections, 0)
+	next, ok := s.NextToConvert(s.View, number)
+	if !ok {
+		return val
+	}
+	if f.Charge(script.KeySteps(len(next)), 0); key < next {
+		return val
+	}
+	return s.convert(f, number, key, val)
+}
+
+// convertAlone implements script.Script.Convert.
+func (s *interpreter) convertAlone(number int, row state.Pair) (val string, _ *core.Failure) {
+	_, err := s.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+		val = s.convert(f, number, row.Key, row.Val)
+		return nil
+	}))
+	if err != nil {
+		return "", s.failure(err).Failure
+	}
+	return val, nil
+}
+
+// convert returns the new form of a row. It raises an error if the function breaks a rule on which
+// conversion in steps depends. Rows that the new version writes ahead of the steps are converted
+// again, so a second conversion must change nothing; and orders have the rows as they are stored.
+func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string {
+	wasRandom := s.vm.AllowRandom(false)
+	s.converting = true
+	defer func() {
+		s.converting = false
+		s.vm.AllowRandom(wasRandom)
+	}()
+	c := &s.Collections[number]
+	next := s.callConverter(f, number, key, val)
+	if next == val {
+		return val
+	}
+	for _, o := range c.Orders() {
+		f.Charge((2+2*len(o.Fields))*(rankSteps(val)+rankSteps(next))+len(key)/16, 0)
+		if !state.SamePlace(o.By, key, val, next) {
+			f.Raisef("convert.%s changes a field of the index or order '%s'; convert the rows in one "+
+				"version, and index the field in the next", c.Name, script.Clip(o.Name, state.MaxName))
+		}
+	}
+	if s.callConverter(f, number, key, next) != next {
+		f.Raisef("convert.%s changes a row that it has converted already; it must return such a row "+
+			"as it is", c.Name)
+	}
+	return next
+}
+
+// callConverter calls the function of a map once.
+func (s *interpreter) callConverter(f *lua.Frame, number int, key, val string) string {
+	f.Charge(convertSteps, 0)
+	v := lua.Arg(f.Call(s.converters[number], s.stored(f, val), keyValue(key)), 0)
+	if v.IsNil() || v == s.null {
+		f.Raisef("convert.%s must return the row", s.Collections[number].Name)
+	}
+	return string(s.encoded(f, v))
+}
+
+// notInConvert raises an error within a function of convert, whose result may depend on the row
+// alone.
+func (s *interpreter) notInConvert(f *lua.Frame, what string) {
+	if s.converting {
+		f.Raisef("convert must not use %s; its result may depend on the row and its key alone", what)
+	}
+}
+
+// withoutConvert returns a library whose functions fail within a function of convert.
+func (s *interpreter) withoutConvert(
+	name string, library map[string]lua.Native,
+) map[string]lua.Native {
+	for field, native := range library {
+		library[field] = func(f *lua.Frame, args []lua.Value) []lua.Value {
+			s.notInConvert(f, name)
+			return native(f, args)
+		}
+	}
+	return library
+}

@@ -1,0 +1,86 @@
+package script
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Conversion is the state of the conversion of a map. It is the one value of the companion
+// Converting: an array of these fields.
+type Conversion struct {
+	Next string // the rows with lesser keys are converted
+
+	// Inherited is the number of versions before the running one whose conversions of the map were
+	// unfinished. A rollback to such a version starts its conversion again.
+	Inherited int
+
+	Failure string // why the row Next cannot be converted; empty: the steps go on
+	Failed  string // RowSum of that row. The steps go on when it has changed
+}
+
+// RowSum returns a hash of a stored value.
+func RowSum(val string) string {
+	sum := sha256.Sum256(Raw(val))
+	return string(sum[:8])
+}
+
+// Encode returns the stored form of c.
+func (c Conversion) Encode() []byte {
+	b := value.AppendString(value.AppendArray(nil, 4), c.Next)
+	b = value.AppendNumber(b, float64(c.Inherited))
+	return value.AppendString(value.AppendString(b, c.Failure), c.Failed)
+}
+
+// ConversionIn returns the conversion in a companion, if there is one. Its strings are copies.
+func (s *Script) ConversionIn(v *state.View, at int) (c Conversion, ok bool) {
+	val, ok := v.Get(at, s.Single)
+	if !ok {
+		return c, false
+	}
+	r := value.NewReader([]byte(val))
+	r.Array()
+	next, _ := r.Next() // what is stored has been checked
+	inherited, _ := r.Next()
+	failure, _ := r.Next()
+	failed, _ := r.Next()
+	return Conversion{Text(next.Bytes), int(inherited.Number), Text(failure.Bytes),
+		Text(failed.Bytes)}, true
+}
+
+// NextToConvert returns Conversion.Next of a map that Converts, unless its conversion has ended.
+func (s *Script) NextToConvert(v *state.View, number int) (key string, ok bool) {
+	at, _ := s.Companion(number, Converting)
+	val, ok := v.Get(at, s.Single)
+	if !ok {
+		return "", false
+	}
+	r := value.NewReader(Raw(val))
+	r.Array()
+	next, _ := r.Next() // what is stored has been checked
+	return Text(next.Bytes), true
+}
+
+// ShownKey formats a stored key for a message, as a literal.
+func ShownKey(key string) string {
+	text, n, isString := state.SplitKey(key)
+	switch {
+	case !isString:
+		return strconv.FormatInt(n, 10)
+	case len(text) > maxShownKey:
+		return strconv.Quote(text[:maxShownKey]) + "..."
+	}
+	return strconv.Quote(text)
+}
+
+const maxShownKey = 100 // bytes
+
+// UnfitMessage says why an index cannot have a row.
+func UnfitMessage(c *Collection, x *Index) string {
+	return fmt.Sprintf("a field of the index '%s' of '%s' (%s) is a table, or a string of more than "+
+		"%d bytes", x.Name, c.Name, strings.Join(x.Fields, ", "), state.MaxRanked)
+}

@@ -1,0 +1,117 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// Reorder gives each collection the orders that by lists for its number, in addition to that of its
+// keys. It keeps existing ones, and sorts the items that they lack, in time proportional to their
+// number. Later commits free the other orders in steps. Rollback reverts the items, and undo the
+// rest; both come before the next Commit. Views remain valid.
+func (s *Space) Reorder(by [][]string) (undo func()) { return s.reorder(by, true) }
+
+// DropOrders is Reorder without sorting: it only drops the orders that by does not list.
+func (s *Space) DropOrders(by [][]string) { s.reorder(by, false) }
+
+func (s *Space) reorder(by [][]string, sorts bool) (undo func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, dropped := s.collections, len(s.dropped)
+	was, sorted := make([][]*collection, len(all)), map[*collection]string{}
+	for i, c := range all {
+		var want []string
+		if was[i], c.orders = c.orders, nil; i < len(by) {
+			want = by[i]
+		}
+		for _, o := range was[i] {
+			if sorted[o] = o.sorted; slices.Contains(want, o.by) {
+				c.orders = append(c.orders, o)
+			} else if s.dropped = append(s.dropped, o); o.faults != nil {
+				s.dropped = append(s.dropped, o.faults)
+			}
+		}
+		for _, name := range want {
+			if sorts {
+				s.sort(c, name, beyond)
+			}
+		}
+	}
+	return func() {
+		for i, c := range all {
+			c.orders = was[i]
+		}
+		for o, key := range sorted {
+			o.sorted = key
+		}
+		s.dropped = s.dropped[:dropped]
+	}
+}
+
+// Sort builds a part of an order, which it creates if necessary: from now on the order has the
+// items with keys below end, and follows their writes. BehindRank completes it. An incomplete order
+// must not be read. Sort commits, in pieces, so that the journal stays small.
+func (s *Space) Sort(o Order, end string) {
+	c := s.collections[o.Number]
+	for done := false; !done; s.Commit() {
+		s.mu.Lock()
+		to := end
+		place, _ := c.order.place(s.orderBy(c, o.By).sorted)
+		if at := (cursor{t: &c.order}); at.goTo(place+sortPiece) && at.key() < end {
+			to = at.key()
+		}
+		s.sort(c, o.By, to)
+		done = to == end
+		s.mu.Unlock()
+	}
+}
+
+// sortPiece is the number of items that Sort enters between two commits.
+const sortPiece = 1024
+
+// sort enters the items with keys below end into an order.
+func (s *Space) sort(c *collection, by, end string) {
+	o := s.orderBy(c, by)
+	at := cursor{t: &c.order}
+	for in := at.seek(o.sorted, forwards); in && at.key() < end; in = at.move(forwards) {
+		s.move(o, at.item(), "", s.slab.text(s.item(at.item()).val))
+	}
+	o.sorted = max(o.sorted, strings.Clone(end))
+}
+
+// orderBy returns an order of a collection. It adds an empty one if there is none.
+func (s *Space) orderBy(c *collection, by string) *collection {
+	if o := c.find(by); o != nil {
+		return o
+	}
+	o := s.newCollection("", 0)
+	if o.by = by; isIndex(by) {
+		o.faults = s.newCollection("", 0)
+		o.faults.by = by
+	}
+	c.orders = append(c.orders, o)
+	return o
+}
+
+// find returns an order of a collection, or nil.
+func (c *collection) find(by string) *collection {
+	for _, o := range c.orders {
+		if o.by == by {
+			return o
+		}
+	}
+	return nil
+}
+
+// freeDropped removes up to n items of dropped orders.
+func (s *Space) freeDropped(n int) {
+	for ; n > 0 && len(s.dropped) > 0; n-- {
+		o := s.dropped[0]
+		if o.order.root == nil {
+			s.dropped = slices.Delete(s.dropped, 0, 1)
+			continue
+		}
+		key := raw(s.key(o.order.root.items[0]))
+		s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, nil)
+	}
+}

@@ -1,0 +1,18 @@
+package diagnose
+
+// stoppedConversions detects maps whose conversion has failed for a row. That is replicated state,
+// so the leader's report stands for all. It has no key, which not all readers of a status may see.
+func stoppedConversions(v *View) (list []Finding) {
+	if v.Leader == nil || v.Leader.Node.Status == nil {
+		return nil
+	}
+	for _, name := range v.Leader.Node.Status.StoppedConversions {
+		f := finding(Warning, "conversion_stopped", v.answered(),
+			"the conversion of %s has stopped, and calls that read its next row fail", name)
+		f.next("raft-client script show prints the row and the error")
+		f.next("set or delete the row by a command, or push a version whose convert.%s accepts it",
+			name)
+		list = append(list, f)
+	}
+	return list
+}
