@@ -18,7 +18,7 @@ func TestCheckFindsEverythingAtOnce(t *testing.T) {
 local n = 0
 local function helper() g = 1 end
 return { name = "x y", version = 0, extra = 1,
-  commands = { f = function() n = n + 1 helper() end, g = 1, h = print,
+  commands = { f = function() n = n + 1 helper() end, g = 1, h = io,
     i = function() return os.time(), a:get(1) end },
 }`, `3 assignment to the global variable 'g' in a function
 4 commands.g is a number
@@ -26,7 +26,7 @@ return { name = "x y", version = 0, extra = 1,
 4 the returned table has a field 'extra'
 4 version must be
 5 assignment to 'n'
-5 warning: print is not available
+5 warning: io is not available
 6 warning: os.time is not available`},
 		{"what follows from a refusal is not told", "local t = os.time()\nlocal u = nope.x\nreturn 1",
 			"1 os is not available"},

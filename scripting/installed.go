@@ -53,6 +53,7 @@ type installedScript struct {
 
 	allowsSameVersion bool           // see Machine.AllowSameVersion
 	onLostKeys        func(LostKeys) // may be nil
+	printer           Printer        // may be nil
 
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue
@@ -110,6 +111,7 @@ func (i *installedScript) load() (*script.Script, error) {
 	if err == nil {
 		i.types.attach(s)
 		i.reportLosses(s)
+		s.Printer = i.printer
 	}
 	return s, err
 }

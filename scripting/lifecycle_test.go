@@ -440,3 +440,11 @@ return { name = said:match("^[^.]+") .. "1", version = 1, commands = { f = funct
 	c = newLiving(t, Default())
 	c.wantNoTrace(install(t, odd), "refused: odd.lua:2: the name must not depend on what the file")
 }
+
+func TestLocalScriptIsOutdatedByAPush(t *testing.T) {
+	l := installedIn(t, shop(1, mapA, ""), NewestLanguage)
+	before := l.IsLocalOutdated()
+	if l.do(pushOver(t, l.Machine, shop(2, mapA, ""))); before || !l.IsLocalOutdated() {
+		t.Errorf("got %t before the push and %t after it", before, l.IsLocalOutdated())
+	}
+}

@@ -54,6 +54,7 @@ type Config struct {
 type Machine struct {
 	config    Config
 	local     Source
+	localAs   Identity // of local, without an index
 	installed atomic.Pointer[installedScript]
 	last      core.Entry     // the newest entry applied, without its data
 	time      atomic.Int64   // of last, for other goroutines; see LastTime
@@ -106,6 +107,7 @@ func New(src Source, c Config) (*Machine, error) {
 	if err != nil {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
+	m.localAs = first.Identity
 	m.activate(first.installAt(0, nil), s, s.NewSpace())
 	return m, nil
 }
@@ -115,11 +117,14 @@ func New(src Source, c Config) (*Machine, error) {
 // *ScriptError.
 func NewEmpty(local Source, c Config) (*Machine, error) {
 	m := withoutScript(local, c)
-	if _, _, err := loadScript(local, NewestLanguage, 1); err != nil {
-		if _, _, old := loadScript(local, OldestLanguage, 1); old != nil {
+	loaded, _, err := loadScript(local, NewestLanguage, 1)
+	if err != nil {
+		var old error
+		if loaded, _, old = loadScript(local, OldestLanguage, 1); old != nil {
 			return nil, bundle.Explain(local.Name, local.Text, err)
 		}
 	}
+	m.localAs = loaded.Identity
 	none := &installedScript{Identity: Identity{Language: OldestLanguage}, readers: m.config.Readers}
 	m.activate(none.installAt(0, nil), blank(OldestLanguage), state.New(nil))
 	return m, nil
@@ -137,6 +142,7 @@ func withoutScript(local Source, c Config) *Machine {
 func (m *Machine) activate(next *installedScript, s *script.Script, space *state.Space) {
 	if was := m.installed.Load(); was != nil {
 		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
+		next.printer, s.Printer = was.printer, was.printer
 	}
 	next.reportLosses(s)
 	if was := m.installed.Swap(next); was != nil {
@@ -159,6 +165,13 @@ func (m *Machine) Running() (Identity, bool) {
 
 // Local returns the script that the Machine was made with, whichever runs.
 func (m *Machine) Local() Source { return m.local }
+
+// IsLocalOutdated reports whether a later version of the script of Local runs. It may be called
+// from any goroutine.
+func (m *Machine) IsLocalOutdated() bool {
+	runs := m.installed.Load()
+	return runs.Name == m.localAs.Name && runs.Version > m.localAs.Version
+}
 
 // Name returns the name of the running script.
 func (m *Machine) Name() string { return m.installed.Load().Name }

@@ -68,8 +68,8 @@ func script(t *testing.T, text string) string {
 func TestScriptCommands(t *testing.T) {
 	good, bad := script(t, string(scripting.Default().Text)), script(t, "return {\n")
 	const (
-		ok     = "OK version=2 hash=22ff index=9\n"
-		report = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
+		ok, plan = "OK version=2 hash=22ff index=9\n", "@trial @push(plan)"
+		report   = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
 			"COLLECTION  BEFORE  AFTER\n" +
 			"kv          3       3\n" +
 			"n           -       1\n" +
@@ -95,8 +95,7 @@ func TestScriptCommands(t *testing.T) {
 			"@script", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_script","message":"why"}` + "\n"}},
 		{"check", []string{"check", good}, nil, "@trial @push(plan)", connecttest.Outcome{Out: report}},
-		{"plan", []string{"push", good, "--plan"}, nil, "@trial @push(plan)",
-			connecttest.Outcome{Out: report}},
+		{"plan", []string{"push", good, "--plan"}, nil, plan, connecttest.Outcome{Out: report}},
 		{"check as json", []string{"check", good, "--output", "json"}, nil, "@trial @push(plan)",
 			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
 				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +

@@ -45,7 +45,8 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	return s
 }
 
-// scriptStatus returns the running and the local script if they differ, else nil.
+// scriptStatus returns the running and the local script if they differ other than by a push,
+// else nil.
 func (p *parts) scriptStatus() *core.ScriptStatus {
 	machine, ok := p.made.(*scripting.Machine)
 	if !ok || p.Machine.Options["script"] == "" {
@@ -54,7 +55,7 @@ func (p *parts) scriptStatus() *core.ScriptStatus {
 	runs, installed := machine.Running()
 	local := machine.Local()
 	hash := sha256.Sum256(local.Text)
-	if !installed || runs.Hash == hash {
+	if !installed || runs.Hash == hash || machine.IsLocalOutdated() {
 		return nil
 	}
 	return &core.ScriptStatus{

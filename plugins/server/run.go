@@ -76,6 +76,7 @@ type parts struct {
 	long      longCommands
 	made      core.StateMachine // the machine of the one group, once the node is open
 	lostKeys  lostKeys
+	output    scriptOutput
 	records   *records
 	ended     *endingStore       // store, as the node has it
 	ending    chan error         // why the node must stop; see end
@@ -113,6 +114,7 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 		}
 		p.made = machine
 		p.lostKeys.watch(machine, p.Log)
+		p.output.watch(machine)
 		p.keepers.watch(g, machine)
 		return machine, err
 	}

@@ -195,12 +195,18 @@ function m:scan(cursor, limit) end
 ---@field version integer rises with each push
 ---@field commands table<string,function> change the state, one at a time and atomically
 ---@field queries? table<string,function> read the state
+---@field internal? table<string,function> commands that clients cannot call
 ---@field limits? {steps?:integer,bytes?:integer} what one call may use
 ---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
 ---@field invariant? fun() raises an error if the state is wrong
 ---@field convert? table<string,fun(row:any,key:tidelock.Key):any> bring the rows of maps into a new form
 ---@field migrate? fun(from:integer) runs once when this version takes over
 ---@field rollback? fun(to:integer) runs once when an older version takes over again
+
+--- Writes its arguments to the log of the leader, or of the node that runs the query. It changes no
+--- result.
+---@param ... any
+function print(...) end
 
 --- Ends the call with a failure, and undoes what it has written. A code has at most 32 small
 --- letters, digits and `_`.
@@ -299,6 +305,10 @@ function json.encode(value) end
 ---@param text string
 ---@return any
 function json.decode(text) end
+
+--- Returns a new table that is `{}` in JSON and in results while it is empty.
+---@return table
+function json.object() end
 
 msgpack = {}
 

@@ -222,5 +222,8 @@ func (f *Frame) show(v Value) string {
 		s, _ := f.toText(v)
 		return s
 	}
+	if s, ok := showFailure(v); ok {
+		return s
+	}
 	return v.TypeName()
 }

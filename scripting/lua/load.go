@@ -1,6 +1,9 @@
 package lua
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // Load runs the main function of a program, with the limits of a call, and returns its result. Then
 // it freezes everything that the script can still reach. The error is an *Error.
@@ -128,6 +131,8 @@ func Assignments(v Value) (all []Writes) {
 	return all
 }
 
+const moduleLetters = "abcdefghijklmnopqrstuvwxyz0123456789_/"
+
 // require runs a module when it is required for the first time, and returns its result.
 func require(f *Frame, args []Value) []Value {
 	name := f.TextArg(args, 0)
@@ -139,6 +144,10 @@ func require(f *Frame, args []Value) []Value {
 		return f.Give(v)
 	}
 	p := vm.program.modules[name]
+	if p == nil && vm.rules.Additions && strings.Trim(name, moduleLetters) != "" {
+		f.Raisef("'%s' cannot be the name of a module: it has small letters, digits and _, and / "+
+			"after a folder; rename the file, and leave out .lua", shorten(name))
+	}
 	if p == nil {
 		f.Raisef("there is no module '%s'; it would be the file %s.lua beside the script", name, name)
 	}

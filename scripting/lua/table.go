@@ -20,6 +20,7 @@ type Table struct {
 	slots   []int32
 	meta    *Table
 	frozen  bool
+	tag     Tag
 }
 
 // entry is a key with its value. A removed key keeps its entry, with the value nil, until entries

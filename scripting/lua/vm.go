@@ -50,6 +50,7 @@ type VM struct {
 	pcallDepth    int              // nested calls of pcall
 	nested        int              // running built-in functions that built-in functions have called
 	paid          stackSize        // that has been charged
+	raisedIn      *Frame           // the frame that raised the error; see Traceback
 	raisedHeight  int64            // of the frame that raised the error
 	loading       bool
 	random        uint64
@@ -149,7 +150,7 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 		}
 	}()
 	f := &vm.first
-	f.used, f.line, vm.nested = 0, 0, 0
+	f.used, f.line, vm.nested, vm.raisedIn = 0, 0, 0, nil
 	f.ensure(len(args) + window)
 	copy(vm.stack, args)
 	return f.call(fn, 0, len(args), &vm.hostCall), nil
@@ -190,7 +191,7 @@ func (f *Frame) exhaust() {
 	if f.vm.noteExceeded(f.where()); f.vm.unlocated {
 		f.vm.exceeded, f.vm.unlocated = f.where()+f.vm.exceeded, false
 	}
-	f.vm.raised = String(f.vm.exceeded)
+	f.vm.raised, f.vm.raisedIn = String(f.vm.exceeded), f
 	panic(luaPanic{})
 }
 
@@ -264,6 +265,7 @@ func (e *Error) Error() string {
 // Raise raises any value, as the function error does.
 func (f *Frame) Raise(v Value) {
 	f.vm.raised, f.vm.raisedHeight = v, f.height+int64(f.vm.nested)*callHeight
+	f.vm.raisedIn = f
 	panic(luaPanic{})
 }
 

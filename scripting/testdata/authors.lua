@@ -89,3 +89,22 @@ return json.encode({1 / 0})
 kv:set("n", 2^31 + 1) kv:set("m", 2^53 - 1)
 return {kv:get("n"), kv:get("m"), kv:get("m") .. ""}
 -- want: [2147483649,9007199254740991,"9007199254740991"]
+----
+kv:set("a", { list = { 1, { f = tostring } } })
+-- fails: error: ... a function cannot be stored or returned
+-- 7 fails: error: ... a function cannot be stored or returned, at .list[2].f
+----
+return tostring(select(2, pcall(fail, "sold_out", "no seats")))
+-- want: "table"
+-- 7 want: "sold_out: no seats"
+----
+kv:pairs { reverse = true }
+-- fails: error: ... a key must be a string or an integer, not table
+-- 7 fails: error: ... pairs takes the keys lo and hi, and no options
+----
+local o = json.object and json.object() or {}
+kv:set("a", { o })
+return {json.encode({ o, json.decode("{}"), json.decode("[]") }), json.encode(kv:get("a")), o }
+-- want: ["[[],[],[]]","[[]]",[]]
+-- 5 fails: error: ... there is no function json.object
+-- 7 want: ["[{},{},[]]","[[]]",{}]

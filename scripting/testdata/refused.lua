@@ -118,6 +118,7 @@ return { name = "x", version = 1, commands = {f = function() end} }
 local s = require "../other"
 return { name = "x", version = 1, commands = {f = function() end} }
 -- refused: 1: there is no module '../other'; it would be the file ../other.lua beside the script
+-- 7 refused: 1: '../other' cannot be the name of a module
 -- 5 refused: 1: require takes one name in quotes
 ----
 local include = require
@@ -175,3 +176,9 @@ return { name = "x", version = 1, commands = {f = function() end} }
 local v = state.value("v", function() end)
 return { name = "x", version = 1, commands = {f = function() end} }
 -- refused: 1: this value cannot be stored: a function cannot be stored or returned
+----
+require "my-lib"
+return { name = "x", version = 1, commands = {f = function() end} }
+-- refused: 1: there is no module 'my-lib'
+-- 5 refused: 1: require
+-- 7 refused: 1: 'my-lib' cannot be the name of a module

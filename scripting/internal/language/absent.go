@@ -19,7 +19,7 @@ var absentNames = map[string]string{
 	"io": adviceFiles, "dofile": adviceCode, "loadfile": adviceCode,
 	"load": adviceCode, "loadstring": adviceCode, "module": adviceCode,
 	"package": adviceCode, "string.dump": adviceCode, "coroutine": adviceThread,
-	"print": "return what is to be seen, or emit it",
+	"print": "return what is to be seen, or emit it", // before version 7
 	"debug": adviceGlobal, "_G": adviceGlobal, "_VERSION": "it is Lua 5.1 everywhere",
 	"getfenv": adviceGlobal, "setfenv": adviceGlobal, "newproxy": "use setmetatable({}, ...)",
 	"collectgarbage": "memory is looked after", "gcinfo": "memory is looked after",

@@ -53,7 +53,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 		name = n.Text()
 	}
 	arguments := max(0, len(args)-2)
-	command, known := s.Commands[name]
+	command, known := s.Callable(name)
 	switch {
 	case !whole:
 		f.Raisef("timer.at: the time must be an integer, in milliseconds, as ctx.time() is")

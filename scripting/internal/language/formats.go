@@ -23,6 +23,9 @@ func (s *interpreter) defineFormats() {
 		"decode": s.reads("json.decode", s.decodeJSON),
 	})
 	s.vm.Fill(json, lua.String("null"), s.null)
+	if s.Rules.Additions {
+		s.vm.Fill(json, lua.String("object"), lua.FromNative(newObject))
+	}
 	s.vm.Define("json", lua.FromTable(json))
 	s.vm.Define("msgpack", lua.FromTable(s.vm.Library(map[string]lua.Native{
 		"pack": s.writes("msgpack.pack", func(b []byte) ([]byte, error) { return b, nil }),
@@ -37,10 +40,27 @@ func (s *interpreter) defineFormats() {
 	})))
 }
 
+// newObject is json.object().
+func newObject(f *lua.Frame, _ []lua.Value) []lua.Value {
+	t := f.NewTable(0, 0)
+	t.SetTag(lua.ObjectTag)
+	return f.Give(lua.FromTable(t))
+}
+
+// encodeFor is encodeAt for a whole value. For JSON, an empty object is an empty map, which is not
+// canonical and must not be stored.
+func (s *interpreter) encodeFor(
+	f *lua.Frame, isJSON bool, dst []byte, v lua.Value,
+) ([]byte, error) {
+	s.objects = isJSON
+	defer func() { s.objects = false }() // after an exceeded limit too
+	return s.encodeAt(f, dst, v, 0)
+}
+
 // writes returns a library function that encodes its argument as a string.
 func (s *interpreter) writes(name string, write func(canonical []byte) ([]byte, error)) lua.Native {
 	return func(f *lua.Frame, args []lua.Value) []lua.Value {
-		canonical, err := s.encodeAt(f, s.Buf[:0], lua.Arg(args, 0), 0)
+		canonical, err := s.encodeFor(f, name == "json.encode", s.Buf[:0], lua.Arg(args, 0))
 		if err != nil {
 			s.raise(f, name+": ", err)
 		}

@@ -21,15 +21,18 @@ type interpreter struct {
 	functions  [2]map[string]lua.Value        // commands and queries
 	others     [script.Rollback + 1]lua.Value // invariant, migrate, rollback
 	allow      lua.Value                      // nil: the script has none
-	converters []lua.Value                    // the functions of convert, by collection
-	converting bool                           // one of them runs
-	strict     map[lua.Value]bool             // the functions that were passed to strict
-	maps       *lua.Class                     // of state.map
-	values     *lua.Class                     // of state.value
-	null       lua.Value                      // json.null
-	args       []lua.Value                    // of the call
-	within     *within                        // the map of the current method, if a row owns it
-	row        string                         // the prefix of its keys
+	internal   map[string]lua.Value
+	function   string             // the one that was invoked, while it runs
+	objects    bool               // encode keeps lua.ObjectTag
+	converters []lua.Value        // the functions of convert, by collection
+	converting bool               // one of them runs
+	strict     map[lua.Value]bool // the functions that were passed to strict
+	maps       *lua.Class         // of state.map
+	values     *lua.Class         // of state.value
+	null       lua.Value          // json.null
+	args       []lua.Value        // of the call
+	within     *within            // the map of the current method, if a row owns it
+	row        string             // the prefix of its keys
 	key        []byte
 	page       []state.Pair
 	copied     int                // bytes of strings, by the current encodeAt
@@ -64,7 +67,9 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	} {
 		s.vm.Define(name, lua.FromTable(s.vm.Library(functions)))
 	}
-	s.defineFormats()
+	if s.defineFormats(); rules.Additions {
+		s.vm.Define("print", lua.FromNative(s.print))
+	}
 	return s
 }
 
@@ -73,6 +78,9 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	f := s.others[kind]
 	if kind <= script.Query {
 		f = s.functions[kind][name]
+	}
+	if f.IsNil() {
+		f = s.internal[name] // Answer has checked the caller
 	}
 	s.vm.Reset()
 	s.written = 0
@@ -94,14 +102,26 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 			return core.Result{Failure: f}
 		}
 	}
+	s.function = name
+	result := s.run(kind, f)
+	s.function = ""
+	return result
+}
+
+// run calls allow and then a function, with the decoded arguments.
+func (s *interpreter) run(kind script.Kind, f lua.Value) core.Result {
+	name := s.function
 	if !s.allow.IsNil() && kind == script.Command && !s.IsTimer {
 		if f := s.checkAllowed(name); f != nil {
+			s.trace(f)
 			return core.Result{Failure: f}
 		}
 	}
 	v, err := s.vm.Continue(f, s.args...)
 	if err != nil {
-		return s.failure(err)
+		result := s.failure(err)
+		s.trace(result.Failure)
+		return result
 	}
 	result := s.result(name, v)
 	if s.Losses != nil && result.Failure == nil {
@@ -115,7 +135,9 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}
+	s.objects = true
 	encoded, err := s.encode(s.Buf[:0], v, 0)
+	s.objects = false
 	if err != nil {
 		return script.FailedBy(script.Error, fmt.Errorf("the result of %s: %w", name, err))
 	}
@@ -175,6 +197,9 @@ func (s *interpreter) raiseFailure(f *lua.Frame, code, message lua.Value) {
 	t := f.NewTable(0, 2)
 	f.RawSet(t, lua.String("code"), code)
 	f.RawSet(t, lua.String("message"), message)
+	if s.Rules.Additions {
+		t.SetTag(lua.FailureTag)
+	}
 	f.Raise(lua.FromTable(t))
 }
 

@@ -93,6 +93,9 @@ func (d *jsonReader) array(depth int) (lua.Value, error) {
 
 func (d *jsonReader) object(depth int) (lua.Value, error) {
 	t, null := lua.Map(0), map[string]bool(nil)
+	if d.s.Rules.Additions {
+		t.SetTag(lua.ObjectTag)
+	}
 	if err := d.Spend(0, script.PairCost); err != nil || d.Take('}') {
 		return lua.FromTable(t), err
 	}

@@ -3,6 +3,8 @@ package language
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
@@ -122,6 +124,11 @@ func (d *definition) read() error {
 	if t.Field("commands").IsNil() || d.s.Commands != nil && len(d.s.Commands) == 0 {
 		d.refuse("the returned table has no commands; add commands = {name = function(...) ... end}")
 	}
+	for _, name := range slices.Sorted(maps.Keys(d.s.Internal)) {
+		if _, ok := d.s.Commands[name]; ok {
+			d.refuse("'%s' is in commands and in internal; give them names of their own", name)
+		}
+	}
 	for _, w := range lua.Assignments(d.result) {
 		d.problems = append(d.problems,
 			&bundle.ScriptError{File: w.File, Line: w.Line, Message: w.Error()})
@@ -152,9 +159,9 @@ func (d *definition) field(k, v lua.Value) {
 		}
 		d.s.Version = int(n)
 	case "commands":
-		d.s.Commands = d.handlers(script.Command, name, v)
+		d.s.Commands, d.s.functions[script.Command] = d.handlers(name, v)
 	case "queries":
-		d.s.Queries = d.handlers(script.Query, name, v)
+		d.s.Queries, d.s.functions[script.Query] = d.handlers(name, v)
 	case "limits":
 		d.limits(v)
 	case "allow":
@@ -168,7 +175,7 @@ func (d *definition) field(k, v lua.Value) {
 	default:
 		added := ""
 		if d.s.Rules.Additions {
-			added = "convert, "
+			added = "internal, convert, "
 		}
 		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, "+
 			"%slimits, allow, invariant, migrate and rollback", shownValue(k), added)
@@ -178,6 +185,8 @@ func (d *definition) field(k, v lua.Value) {
 // addedField reads a field of lua.Rules.Additions, and reports whether it is one.
 func (d *definition) addedField(name string, v lua.Value) bool {
 	switch name {
+	case "internal":
+		d.s.Internal, d.s.internal = d.handlers(name, v)
 	case "convert":
 		d.converters(v)
 	default:
@@ -188,15 +197,14 @@ func (d *definition) addedField(name string, v lua.Value) bool {
 
 // handlers reads a table of functions.
 func (d *definition) handlers(
-	kind script.Kind, field string, v lua.Value,
-) map[string]script.Signature {
+	field string, v lua.Value,
+) (map[string]script.Signature, map[string]lua.Value) {
 	t := v.Table()
 	if t == nil {
 		d.refuse("%s is %s; it must be a table of functions", field, kindOf(v))
-		return nil
+		return nil, nil
 	}
-	named := map[string]script.Signature{}
-	d.s.functions[kind] = map[string]lua.Value{}
+	named, functions := map[string]script.Signature{}, map[string]lua.Value{}
 	for k, f := range t.All {
 		if !k.IsString() || !script.IsName(k.Text()) {
 			d.refuse("%s has a field '%s'; names are letters, digits, _ or -, at most %d", field,
@@ -207,10 +215,10 @@ func (d *definition) handlers(
 		if f, ok := d.handler(field+"."+name, f); ok {
 			parameters, variadic := lua.Parameters(f)
 			named[name] = script.Signature{Parameters: parameters, Variadic: variadic}
-			d.s.functions[kind][name] = f
+			functions[name] = f
 		}
 	}
-	return named
+	return named, functions
 }
 
 func (d *definition) handler(field string, v lua.Value) (lua.Value, bool) {

@@ -130,7 +130,7 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 		}
 	default:
 		if v != s.null {
-			return nil, fmt.Errorf("a %s cannot be stored or returned", v.TypeName())
+			return nil, &unstorable{what: "a " + v.TypeName()}
 		}
 		dst = value.AppendNil(dst)
 	}
@@ -145,7 +145,7 @@ func (s *interpreter) encodeTable(dst []byte, t *lua.Table, depth int) (_ []byte
 		return nil, fmt.Errorf("%w, or a table contains itself", script.ErrDepth)
 	}
 	if t.Meta() != nil {
-		return nil, errors.New("a table with a metatable cannot be stored or returned")
+		return nil, &unstorable{what: "a table with a metatable"}
 	}
 	if err := s.spend(t.Places()/8, 0); err != nil {
 		return nil, err
@@ -154,13 +154,16 @@ func (s *interpreter) encodeTable(dst []byte, t *lua.Table, depth int) (_ []byte
 	if err := s.spend(n, 0); err != nil {
 		return nil, err
 	}
+	if n == 0 && s.objects && t.Tag() == lua.ObjectTag {
+		return value.AppendMap(dst, 0), nil
+	}
 	if !s.isList(t, n) {
 		return s.encodeMap(dst, t, n, depth)
 	}
 	dst = value.AppendArray(dst, n)
 	for i := range n {
 		if dst, err = s.encode(dst, t.Index(i+1), depth+1); err != nil {
-			return nil, err
+			return nil, s.locate(err, lua.Number(float64(i+1)))
 		}
 	}
 	return dst, nil
@@ -191,10 +194,37 @@ func (s *interpreter) encodeMap(dst []byte, t *lua.Table, n, depth int) (_ []byt
 			dst = value.AppendString(dst, f.key.Text())
 		}
 		if dst, err = s.encode(dst, f.v, depth+1); err != nil {
-			return nil, err
+			return nil, s.locate(err, f.key)
 		}
 	}
 	return dst, nil
+}
+
+// unstorable is the error for a value that has no encoding.
+type unstorable struct {
+	what string
+	path string // within the outermost table; only with lua.Rules.Additions
+}
+
+func (e *unstorable) Error() string {
+	if e.path == "" {
+		return e.what + " cannot be stored or returned"
+	}
+	return e.what + " cannot be stored or returned, at " + e.path
+}
+
+// locate adds the key of a field to the error about its value.
+func (s *interpreter) locate(err error, key lua.Value) error {
+	e, ok := errors.AsType[*unstorable](err)
+	if !ok || !s.Rules.Additions {
+		return err
+	}
+	if key.IsString() {
+		e.path = "." + shownValue(key) + e.path
+	} else {
+		e.path = "[" + shownValue(key) + "]" + e.path
+	}
+	return cmp.Or(s.spend(5+len(e.path)/32, len(e.path)), err)
 }
 
 // field is a pair of a table whose key can be stored.

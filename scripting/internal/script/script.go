@@ -32,6 +32,7 @@ type Script struct {
 	Companions        []Companion
 	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
+	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items
 
@@ -45,7 +46,7 @@ type Script struct {
 	Entry   *core.Entry    // of the command; nil for a query
 	Effects *effects.Store // of the command; nil if it may have none
 	User    string         // of the command or query; empty: none
-	IsTimer bool           // a timer has called the command
+	IsTimer bool           // the machine has called the command, which may be internal
 	IsQuery bool           // a query runs
 	Clock   Clock          // of the query
 	Request *core.Request  // of the query; nil: it is never abandoned
@@ -62,6 +63,8 @@ type Script struct {
 
 	Losses []Loss     // of the current call
 	OnLoss func(Loss) // may be nil
+
+	Printer Printer // may be nil
 
 	ahead   prefetcher
 	Fetcher Fetcher
@@ -227,6 +230,9 @@ func (s *Script) Answer(kind Kind, c *Call, err error) core.Result {
 		known, unknown = s.Queries, UnknownQuery
 	}
 	f, ok := known[Text(c.Name)]
+	if !ok && kind == Command && s.IsTimer {
+		f, ok = s.Internal[Text(c.Name)]
+	}
 	switch {
 	case s.Commands == nil:
 		return NotInstalled()
@@ -241,6 +247,14 @@ func (s *Script) Answer(kind Kind, c *Call, err error) core.Result {
 		return s.sample(kind, c)
 	}
 	return s.Invoke(kind, Text(c.Name), c)
+}
+
+// Callable returns the command or internal command of a name, which a timer may call.
+func (s *Script) Callable(name string) (f Signature, ok bool) {
+	if f, ok = s.Commands[name]; !ok {
+		f, ok = s.Internal[name]
+	}
+	return f, ok
 }
 
 // markBits is the number of bits of a mark for the journal of effects, whose length is limited.

@@ -104,9 +104,9 @@ return ("%s"):format(setmetatable({}, {__tostring = function() return {} end}))
 return ("%p"):format({})
 -- fails: error: chunk.lua:1: invalid format: '%p'
 ----
-return ("%s %s %s"):format({}, print == nil, tostring)
+return ("%s %s %s"):format({}, os == nil, tostring)
 -- want: "table true function"
--- 5 refused: 1: print is not available
+-- 5 refused: 1: os is not available
 ----
 return ("%s %s"):format({}, tostring)
 -- want: "table function"

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// maxOutput is the number of lines a second that a node logs for the commands of its script, and
+// for its queries.
+const maxOutput = 100
+
+// scriptOutput logs what the script prints, and tracebacks. It implements scripting.Printer.
+//
+// All replicas apply a command, and again after a restart. To log it once, a node logs only the
+// entries of the term in which it leads. The machine must not wait for the node's status, so
+// another goroutine decides that.
+type scriptOutput struct {
+	lines chan scripting.Output
+
+	mu      sync.Mutex
+	seconds [2]outputSecond // of commands, and of queries
+}
+
+// outputSecond counts the output that was offered since a time.
+type outputSecond struct {
+	began time.Time
+	n     int
+}
+
+// watch receives the output of the machine, if that is a Lua machine.
+func (o *scriptOutput) watch(m core.StateMachine) {
+	if m, ok := m.(*scripting.Machine); ok {
+		o.lines = make(chan scripting.Output, 2*(maxOutput+1))
+		m.UsePrinter(o)
+	}
+}
+
+// Accepts implements scripting.Printer. It accepts one line beyond the limit, for the notice.
+func (o *scriptOutput) Accepts(isQuery bool) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	s := o.second(isQuery)
+	if now := time.Now(); now.Sub(s.began) >= time.Second {
+		*s = outputSecond{began: now}
+	}
+	s.n++
+	return s.n <= maxOutput+1
+}
+
+func (o *scriptOutput) second(isQuery bool) *outputSecond {
+	if isQuery {
+		return &o.seconds[1]
+	}
+	return &o.seconds[0]
+}
+
+// Print implements scripting.Printer.
+func (o *scriptOutput) Print(line scripting.Output) {
+	o.mu.Lock()
+	isBeyond := o.second(line.Entry.Index == 0).n > maxOutput
+	o.mu.Unlock()
+	if isBeyond {
+		line = scripting.Output{Entry: line.Entry}
+	}
+	select {
+	case o.lines <- line:
+	default: // the log is slower than the limit
+	}
+}
+
+// start logs the output until stop is called.
+func (o *scriptOutput) start(n core.Service, log *slog.Logger) (stop func()) {
+	done := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() { // ended by done
+		for {
+			select {
+			case <-done:
+				return
+			case line := <-o.lines:
+				g, _ := n.Status().Group(core.DefaultGroup)
+				logOutput(log, line, g)
+				for range len(o.lines) {
+					logOutput(log, <-o.lines, g)
+				}
+			}
+		}
+	})
+	return func() {
+		close(done)
+		running.Wait()
+	}
+}
+
+// logOutput logs the output of a query, or of a command that this node has proposed.
+func logOutput(log *slog.Logger, line scripting.Output, g core.GroupStatus) {
+	if line.Entry.Index != 0 {
+		if g.Role != "leader" || g.Term != line.Entry.Term {
+			return
+		}
+		log = log.With("index", uint64(line.Entry.Index))
+	}
+	switch {
+	case line.Function == "":
+		log.Warn("the script prints too much; the rest of this second is left out", "limit", maxOutput)
+	case line.Place == "":
+		log.Warn("error in the script", "function", line.Function, "error", line.Text,
+			"traceback", strings.Join(line.Traceback, "; "))
+	default:
+		log.Info("print", "function", line.Function, "place", line.Place, "text", line.Text)
+	}
+}

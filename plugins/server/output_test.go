@@ -1,0 +1,55 @@
+package server
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// inRole is a node that only has a status.
+type inRole struct {
+	core.Service
+	role string
+}
+
+func (n inRole) Status() core.NodeStatus {
+	g := core.GroupStatus{Group: core.DefaultGroup, Role: n.role, Term: 5}
+	return core.NodeStatus{Groups: []core.GroupStatus{g}}
+}
+
+func TestOnlyTheLeaderLogsACommandAndNotInAReplay(t *testing.T) {
+	for _, c := range []struct {
+		role  string
+		entry core.Position
+		want  int
+	}{
+		{"leader", core.Position{Term: 5, Index: 9}, 2 * maxOutput},
+		{"leader", core.Position{Term: 4, Index: 9}, 0},
+		{"follower", core.Position{Term: 5, Index: 9}, 0},
+		{"follower", core.Position{}, 2 * maxOutput},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			o := scriptOutput{lines: make(chan scripting.Output, 2*maxOutput)}
+			stop := o.start(inRole{role: c.role}, slog.New(slog.NewTextHandler(&log, nil)))
+			for range 2 {
+				for range 3 * maxOutput {
+					if o.Accepts(c.entry.Index == 0) {
+						o.Print(scripting.Output{Entry: c.entry, Function: "f", Place: "f.lua:1", Text: "hi"})
+					}
+				}
+				<-time.After(time.Second)
+			}
+			stop()
+			got, notices := strings.Count(log.String(), "text=hi"), strings.Count(log.String(), "too much")
+			if got != c.want || notices != c.want/maxOutput {
+				t.Errorf("%+v: got %d lines and %d notices", c, got, notices)
+			}
+		})
+	}
+}
