@@ -43,6 +43,7 @@ type Want struct {
 	Refusal bool      // it must not succeed, in any state
 	Since   time.Time // when a change was requested, now acknowledged, by which it must not be refused
 	Doubt   bool      // it is refused, and that depends on the replicated state
+	MayWait bool      // with Doubt: a busy node may say try again, because the call is then repeated
 }
 
 // Outcome is what a client may conclude from a reply.

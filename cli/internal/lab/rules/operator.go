@@ -35,6 +35,9 @@ func (w *Workload) Operate(ctx context.Context, words ...string) (string, error)
 	return out.String(), nil
 }
 
+// AdminToken returns the token of the operator, or nothing without access control.
+func (w *Workload) AdminToken() string { return w.adminToken }
+
 func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error {
 	line := append([]string{"raft-client"}, words...)
 	line = append(line, "--timeout", (callTime + w.config.Slack).String())
@@ -88,6 +91,7 @@ func (w *Workload) enableAccess(ctx context.Context) error {
 	if w.token, err = w.addUser(ctx, "app", "write"); err != nil {
 		return err
 	}
+	w.adminToken = root
 	if w.tokenFile, err = w.writeFile("root.token", root); err != nil {
 		return err
 	}

@@ -91,8 +91,15 @@ func (w *Workload) probeRefusals(_ context.Context, r *rand.Rand) {
 			request.Token, _ = access.NewToken("nobody", 0)
 		}
 		request.IsStale, request.Want.Doubt = request.IsQuery, true
-		if n.State == Running {
-			c.call(pick(c.r, protocols), n, request)
+		if n.State != Running {
+			return
+		}
+		via, end := pick(c.r, protocols), time.Now().Add(w.config.Slack)
+		for ; ; time.Sleep(retryPause) {
+			request.Want.MayWait = time.Now().Before(end) && w.period().mustWork(n.ID)
+			if c.call(via, n, request).Outcome != Later || !request.Want.MayWait {
+				return
+			}
 		}
 	})
 }
@@ -109,7 +116,7 @@ func checkRefusals(h *History, v *Verdict) {
 		case w.Doubt && isSteady && t.mustFail(c.At.ID):
 			v.judge("refusals without a leader", c.Outcome == Later || c.Outcome == Unknown, c.End,
 				"%v in %v; want try again", c, t)
-		case w.Doubt && isSteady && t.mustWork(c.At.ID):
+		case w.Doubt && isSteady && t.mustWork(c.At.ID) && !(w.MayWait && c.Outcome == Later):
 			v.judge("refusals with a leader", c.Outcome == Refused, c.End, "%v in %v; want a refusal", c, t)
 		case w.Doubt:
 			v.judge("other refusals", c.Outcome != Done, c.End, "%v; want a refusal", c)

@@ -20,7 +20,7 @@ type Config struct {
 	// Access makes the operator turn access control on.
 	Access bool
 	// Slack is how late a process may be because its computer is busy; zero in virtual time. If it is
-	// not zero, findings about slow disks are ignored.
+	// not zero, findings about slow disks and long commands are ignored.
 	Slack time.Duration
 	// BackupDir is where the nodes write scheduled backups every BackupEvery, each history into a
 	// directory below it. They keep all. Empty: they make none.
@@ -34,8 +34,9 @@ type Workload struct {
 	token  string // of the clients; empty without access control
 	ids    atomic.Int64
 
-	tokenFile string     // of the operator; empty without access control
-	parsing   sync.Mutex // see run
+	adminToken string     // of the operator; empty without access control
+	tokenFile  string     // has adminToken
+	parsing    sync.Mutex // see run
 
 	clients, probes, readers crew
 
