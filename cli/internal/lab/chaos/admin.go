@@ -106,19 +106,22 @@ func (n *nemesis) demote(r *rand.Rand) (heal func(), whom string) {
 
 // replace adds a node, and removes another permanently when the new one is a voter.
 func (n *nemesis) replace(r *rand.Rand) (heal func(), whom string) {
-	old := anyNode(n, r)[0]
-	fresh := n.cluster.add("--join", n.cluster.Places())
+	return n.replaceNode(anyNode(n, r)[0])
+}
+
+func (n *nemesis) replaceNode(old *testcluster.Node) (heal func(), whom string) {
+	fresh := n.cluster.newcomer()
 	if fresh == nil {
 		return nil, ""
 	}
 	n.changeRole(core.ChangeStep{
 		Op: core.ChangeAdd, Node: fresh.ID, Addr: core.Addr(fresh.Addr),
 	}, "joining", "learner", "voter")
-	n.cluster.finding(fresh.Start())
+	n.cluster.finding(n.cluster.start(fresh))
 	return func() {
 		n.retry("join", func() bool { return n.role(fresh.ID) == "voter" })
 		n.changeRole(core.ChangeStep{Op: core.ChangeRemove, Node: old.ID}, "")
-		n.cluster.finding(old.Remove())
+		n.cluster.finding(n.cluster.remove(old))
 	}, fmt.Sprintf("%d by %d", old.ID, fresh.ID)
 }
 

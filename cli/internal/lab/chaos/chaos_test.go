@@ -155,6 +155,9 @@ func TestProxyKeepsRules(t *testing.T) {
 	passes(t, one, far)
 	passes(t, far, one)
 
+	w.set(map[link]rule{{2, 1}: {cut: true, dialedOnly: true}})
+	passes(t, far, one)
+
 	w.set(map[link]rule{{1, 2}: {cut: true}})
 	passes(t, far, one)
 	passes(t, other, otherFar)

@@ -8,7 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -18,52 +20,41 @@ import (
 var machine string
 
 // maxNodes bounds the nodes of a run, including removed ones. Their ports are chosen at the start,
-// so that clients can have all endpoints.
-const maxNodes = 16
+// so that clients can have all endpoints. With -rules, every node is replaced several times.
+const maxNodes, maxNodesOfRules = 16, 64
 
 // cluster is a cluster with a network of proxies between its nodes.
 type cluster struct {
 	*testcluster.Cluster
-	program string
-	flags   []string // of all nodes
+	options options
+	dir     string
+	name    string // changes with each restore
+	script  string // the value of --script
 	network *network
+	truth   truth
+	gateway *testcluster.Node // nil without -rules
 
 	mu       sync.Mutex
 	findings []error // unexpected events
 }
 
 // newCluster starts the nodes of a cluster, and waits for a leader.
-func newCluster(ctx context.Context, dir string, o options) (_ *cluster, err error) {
-	name, script := fmt.Sprintf("chaos-%d", o.seed), filepath.Join(dir, "chaos.lua")
-	if err = os.WriteFile(script, []byte(machine), 0o600); err != nil {
-		return nil, err
+func newCluster(ctx context.Context, dir string, o options) (*cluster, error) {
+	c := &cluster{
+		options: o, dir: dir, name: fmt.Sprintf("chaos-%d", o.seed),
+		script: filepath.Join(dir, "chaos.lua"), network: newNetwork(),
 	}
-	if o.redis {
-		script = "redis"
-	}
-	places, err := testcluster.Ports(dir, maxNodes)
-	if err != nil {
-		return nil, err
-	}
-	c := &cluster{program: o.node, network: newNetwork(), flags: []string{
-		"--cluster", name, "--script", script, "--snapshot-entries", "2000",
-		"--store.wal.segment", "1MiB", "--clock-drift", "1000",
-	}}
-	for i, p := range places {
-		proxy, err := c.network.open(p.ID, p.Listen)
-		if err != nil {
-			c.network.close()
-			return nil, err
-		}
-		places[i].Addr = proxy.address()
-	}
-	c.Cluster, err = testcluster.New(places, client.Config{Cluster: core.ClusterIDOf(name)})
-	if err != nil {
+	if err := c.prepare(); err != nil {
 		c.network.close()
 		return nil, err
 	}
 	for range nodes {
-		err = errors.Join(err, c.add("--peers", places[:nodes]).Start())
+		c.Add(c.program("raft-node"), nil)
+	}
+	err := os.MkdirAll(c.backups(), 0o700)
+	for _, n := range c.Members() {
+		n.Args = c.flags(n.Place, "--peers", c.Places())
+		err = errors.Join(err, c.start(n))
 	}
 	if err == nil {
 		_, err = c.AwaitLeader(ctx)
@@ -75,15 +66,82 @@ func newCluster(ctx context.Context, dir string, o options) (_ *cluster, err err
 	return c, nil
 }
 
-// add returns a new node that is not started, or nil if there are maxNodes. how is --peers or
-// --join. Nodes have one to three threads.
-func (c *cluster) add(how string, others []testcluster.Place) *testcluster.Node {
-	n := c.Add(c.program)
-	if n != nil {
-		n.Args = append(n.Flags(how, others), "--procs", fmt.Sprint(1+n.ID%3))
-		n.Args = append(n.Args, c.flags...)
+// prepare writes the script, and chooses the addresses of all nodes and their proxies.
+func (c *cluster) prepare() error {
+	text, most := machine, maxNodes
+	if c.options.rules {
+		text, most = rules.Script(1), maxNodesOfRules
 	}
-	return n
+	if c.options.redis {
+		c.script = "redis"
+	} else if err := os.WriteFile(c.script, []byte(text), 0o600); err != nil {
+		return err
+	}
+	places, err := testcluster.Ports(c.dir, most)
+	if err != nil {
+		return err
+	}
+	for i, p := range places {
+		proxy, err := c.network.open(p.ID, p.Listen)
+		if err != nil {
+			return err
+		}
+		places[i].Addr = proxy.address()
+	}
+	c.Cluster, err = testcluster.New(places, client.Config{Cluster: core.ClusterIDOf(c.name)})
+	return err
+}
+
+// program returns the file of a program.
+func (c *cluster) program(name string) string { return filepath.Join(c.options.programs, name) }
+
+// newcomer returns a node that is to join and is not started, or nil if no place is left.
+func (c *cluster) newcomer() *testcluster.Node {
+	present := c.Places()
+	return c.Add(c.program("raft-node"), func(p testcluster.Place) []string {
+		return c.flags(p, "--join", present)
+	})
+}
+
+// flags returns the flags of a node; how is --peers or --join. Nodes have one to three threads.
+func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Place) []string {
+	flags := append(p.Flags(how, others), "--cluster", c.name, "--script", c.script,
+		"--store.wal.segment", "1MiB", "--clock-drift", "1000", "--procs", fmt.Sprint(1+p.ID%3))
+	if !c.options.rules {
+		return append(flags, "--snapshot-entries", "2000")
+	}
+	return append(flags, "--snapshot-entries", "200", // these clients write less
+		"--backup", fmt.Sprintf("file://%s?every=%v&keep=all", c.backups(), backupEvery))
+}
+
+// backups returns the directory for the scheduled backups of the present history.
+func (c *cluster) backups() string { return filepath.Join(c.dir, "backups", c.name) }
+
+// start starts a node or the gateway.
+func (c *cluster) start(n *testcluster.Node) error {
+	c.truth.setState(n, rules.Running)
+	return n.Start()
+}
+
+// signal kills, stops, pauses or continues a node or the gateway.
+func (c *cluster) signal(n *testcluster.Node, s syscall.Signal) error {
+	c.truth.setState(n, stateAfter[s])
+	if s == syscall.SIGSTOP || s == syscall.SIGCONT {
+		return n.Signal(s)
+	}
+	return n.Stop(s)
+}
+
+var stateAfter = map[syscall.Signal]rules.State{
+	syscall.SIGKILL: rules.Killed, syscall.SIGTERM: rules.Stopped, syscall.SIGSTOP: rules.Silent,
+	syscall.SIGCONT: rules.Running,
+}
+
+// remove kills a node for good.
+func (c *cluster) remove(n *testcluster.Node) error {
+	n.Retire()
+	c.truth.setState(n, rules.Killed)
+	return n.Remove()
 }
 
 // finding records an unexpected event.
@@ -95,8 +153,27 @@ func (c *cluster) finding(err error) {
 	}
 }
 
+func (c *cluster) hasFindings() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.findings) > 0
+}
+
+// judgeFindings adds the verdicts on unexpected events, after the nodes have stopped.
+func (c *cluster) judgeFindings(v *testcluster.Verdicts) {
+	for _, err := range c.findings {
+		v.Fail("nodes", err)
+	}
+	if len(c.findings) == 0 {
+		v.Pass("nodes", "none ended by itself, all stopped in order")
+	}
+}
+
 // close kills the remaining processes.
 func (c *cluster) close() {
+	if c.gateway != nil {
+		c.finding(c.gateway.Stop(syscall.SIGKILL))
+	}
 	c.finding(c.Close())
 	c.network.close()
 }

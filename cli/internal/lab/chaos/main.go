@@ -4,6 +4,7 @@
 //	go run ./cli/internal/lab/chaos                      ten minutes
 //	go run ./cli/internal/lab/chaos -for 60s -seed 7     one minute, with this schedule of faults
 //	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
+//	go run ./cli/internal/lab/chaos -rules               a gateway, and the checkers of package rules
 //
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
@@ -11,10 +12,14 @@
 // does not determine the timing, so runs are not exactly repeatable; use plugins/sim for that.
 // This command tests the whole program with its disk and its sockets.
 //
+// With -rules, the clients are those of package rules: all protocols, streams, backups, users and
+// pushes. The lanes then alternate with single long faults, and with procedures of an operator such
+// as a restore. One round of these phases takes about ten minutes.
+//
 // The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
 // the nodes and the history, and prints its name.
 //
-// Read next: nemesis.go for the faults, verify.go for the verdicts.
+// Read next: nemesis.go and phases.go for the faults, verify.go for the verdicts.
 package main
 
 import (
@@ -25,7 +30,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -41,8 +45,9 @@ type options struct {
 	duration time.Duration
 	seed     uint64
 	clients  int
-	node     string // the program; empty: build it
+	programs string // their directory; empty: build them
 	redis    bool
+	rules    bool
 	verbose  bool
 	out      io.Writer
 }
@@ -52,10 +57,15 @@ func main() {
 	flag.DurationVar(&o.duration, "for", 10*time.Minute, "duration of the faults")
 	flag.Uint64Var(&o.seed, "seed", 0, "determines faults and operations; 0: random")
 	flag.IntVar(&o.clients, "clients", 20, "number of clients; every fourth has no session")
-	flag.StringVar(&o.node, "node", "", "the raft-node to run; empty: build it")
+	flag.StringVar(&o.programs, "programs", "", "directory with raft-node and tidelock; empty: build")
 	flag.BoolVar(&o.verbose, "v", false, "print every fault")
 	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
+	flag.BoolVar(&o.rules, "rules", false, "check the rules above the core, through all APIs")
 	flag.Parse()
+	if o.rules && o.redis {
+		fmt.Fprintln(os.Stderr, "chaos: -rules and -redis run different scripts; choose one")
+		os.Exit(2)
+	}
 	logging.Disable() // go-redis logs each connection that fails
 	for o.seed == 0 {
 		o.seed = rand.Uint64()
@@ -84,18 +94,25 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 			fmt.Fprintln(o.out, "kept:", dir)
 		}
 	}()
-	if o.node == "" {
-		o.node = filepath.Join(dir, "raft-node")
-		if err := testcluster.Build(dir, "raft-node"); err != nil {
+	if o.programs == "" {
+		o.programs = dir
+		if err := testcluster.Build(dir, "raft-node", "tidelock"); err != nil {
 			return false, err
 		}
 	}
-	fmt.Fprintf(o.out, "seed %d: %d nodes, %d clients, %v\n", o.seed, nodes, o.clients, o.duration)
+	clients := fmt.Sprint(o.clients, " clients")
+	if o.rules {
+		clients = "a gateway, clients of all protocols"
+	}
+	fmt.Fprintf(o.out, "seed %d: %d nodes, %s, %v\n", o.seed, nodes, clients, o.duration)
 	c, err := newCluster(ctx, dir, o)
 	if err != nil {
 		return false, err
 	}
 	defer c.close()
+	if o.rules {
+		return runRules(ctx, c, o.out)
+	}
 	r, err := runFaults(ctx, c, o)
 	if err != nil {
 		return false, err

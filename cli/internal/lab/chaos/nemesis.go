@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
@@ -44,6 +45,7 @@ type nemesis struct {
 	cluster *cluster
 	options options
 	start   time.Time
+	clients *rules.Workload // nil without -rules
 
 	mu     sync.Mutex
 	events []event
@@ -56,13 +58,19 @@ func newNemesis(c *cluster, o options) *nemesis {
 // run injects faults until ctx ends. It then heals all, and completes the changes of the
 // administrator.
 func (n *nemesis) run(ctx context.Context) {
+	n.inLanes(ctx, 0, func() { n.administer(ctx, 3) })
+}
+
+// inLanes runs the lanes of processes and of the network beside that of an administrator. Their
+// numbers follow base.
+func (n *nemesis) inLanes(ctx context.Context, base uint64, administer func()) {
 	var lanes sync.WaitGroup
-	lanes.Go(func() { n.lane(ctx, 1, processFaults) })
-	lanes.Go(func() { n.lane(ctx, 2, networkFaults) })
-	lanes.Go(func() { n.administer(ctx, 3) })
+	lanes.Go(func() { n.lane(ctx, base+1, processFaults) })
+	lanes.Go(func() { n.lane(ctx, base+2, networkFaults) })
+	lanes.Go(administer)
 	lanes.Wait()
 	for _, one := range n.cluster.Members() {
-		n.cluster.finding(one.Start())
+		n.cluster.finding(n.cluster.start(one))
 	}
 }
 
@@ -91,15 +99,18 @@ func (n *nemesis) lane(ctx context.Context, number uint64, faults []fault) {
 			if !testcluster.Sleep(ctx, calm) {
 				return
 			}
-			begin := time.Since(n.start)
-			heal, whom := faults[i].begin(n, own)
-			if heal == nil {
-				continue
-			}
-			testcluster.Sleep(ctx, hold)
-			heal()
-			n.record(event{faults[i].name, whom, begin, time.Since(n.start)})
+			n.strike(ctx, faults[i], own, hold)
 		}
+	}
+}
+
+// strike injects a fault, and heals it after some time or when ctx ends.
+func (n *nemesis) strike(ctx context.Context, f fault, r *rand.Rand, hold time.Duration) {
+	begin := time.Since(n.start)
+	if heal, whom := f.begin(n, r); heal != nil {
+		testcluster.Sleep(ctx, hold)
+		heal()
+		n.record(event{f.name, whom, begin, time.Since(n.start)})
 	}
 }
 
@@ -145,31 +156,29 @@ func names(list []*testcluster.Node) string {
 	return fmt.Sprint(ids...)
 }
 
-func killing(s syscall.Signal, of choice) injection {
-	return inject(of, func(one *testcluster.Node) error { return one.Stop(s) },
-		(*testcluster.Node).Start)
-}
+func killing(s syscall.Signal, of choice) injection { return inject(of, s, (*cluster).start) }
 
 func pausing(of choice) injection {
-	return inject(of, func(one *testcluster.Node) error { return one.Signal(syscall.SIGSTOP) },
-		func(one *testcluster.Node) error { return one.Signal(syscall.SIGCONT) })
+	return inject(of, syscall.SIGSTOP, func(c *cluster, one *testcluster.Node) error {
+		return c.signal(one, syscall.SIGCONT)
+	})
 }
 
-// inject applies a fault to several nodes concurrently, and undoes it later.
-func inject(of choice, harm, heal func(*testcluster.Node) error) injection {
+// inject sends a signal to several nodes concurrently, and undoes its effect later.
+func inject(of choice, s syscall.Signal, heal func(*cluster, *testcluster.Node) error) injection {
 	return func(n *nemesis, r *rand.Rand) (func(), string) {
-		list := of(n, r)
+		c, list := n.cluster, of(n, r)
 		if len(list) == 0 {
 			return nil, ""
 		}
 		var all sync.WaitGroup
 		for _, one := range list {
-			all.Go(func() { n.cluster.finding(harm(one)) })
+			all.Go(func() { c.finding(c.signal(one, s)) })
 		}
 		all.Wait()
 		return func() {
 			for _, one := range list {
-				n.cluster.finding(heal(one))
+				c.finding(heal(c, one))
 			}
 		}, names(list)
 	}

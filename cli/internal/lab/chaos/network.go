@@ -12,9 +12,16 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// networkFaults are rules for links. When a link is cut, its connections are either reset, or they
-// hang and deliver the delayed data later, at random.
-var networkFaults = []fault{
+// networkFaults are rules for links.
+var networkFaults = append(slices.Clip(cuts),
+	fault{"slow network", slowing(allNodes)},
+	fault{"slow node", slowing(anyNode)},
+	fault{"connections reset", resetting},
+)
+
+// cuts are the faults that cut links. The connections are either reset, or they hang and deliver
+// the delayed data later, at random.
+var cuts = []fault{
 	{"isolate one", isolating(anyNode)},
 	{"isolate the leader", isolating(leaders)},
 	{"partition", cutting(func(n *nemesis, r *rand.Rand) ([]link, string) {
@@ -45,9 +52,6 @@ var networkFaults = []fault{
 	})},
 	{"leader unheard", cutting(oneSided(func(l link, id core.NodeID) bool { return l.from == id }))},
 	{"leader deaf", cutting(oneSided(func(l link, id core.NodeID) bool { return l.to == id }))},
-	{"slow network", slowing(allNodes)},
-	{"slow node", slowing(anyNode)},
-	{"connections reset", resetting},
 }
 
 // selection draws links, and returns their description.
@@ -103,7 +107,7 @@ func cutting(which selection) injection {
 		if len(links) == 0 {
 			return nil, ""
 		}
-		cut := rule{cut: true, reset: r.IntN(2) == 0}
+		cut := rule{cut: true, reset: r.IntN(2) == 0, dialedOnly: n.options.rules}
 		rules := map[link]rule{}
 		for _, l := range links {
 			rules[l] = cut
@@ -113,8 +117,12 @@ func cutting(which selection) injection {
 		} else {
 			whom += ", hanging"
 		}
+		n.cluster.truth.setCuts(links)
 		n.cluster.network.set(rules)
-		return func() { n.cluster.network.set(nil) }, whom
+		return func() {
+			n.cluster.truth.setCuts(nil)
+			n.cluster.network.set(nil)
+		}, whom
 	}
 }
 

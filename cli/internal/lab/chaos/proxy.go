@@ -19,6 +19,9 @@ type rule struct {
 	cut   bool          // hold data back until the link is healed
 	reset bool          // with cut: close the connections that link.from has dialled, and new ones
 	delay time.Duration // for each piece of data
+	// dialedOnly spares the connections that link.to has dialled. Otherwise their handshakes and
+	// keep-alives are held back too, and a long cut in one direction becomes one in both.
+	dialedOnly bool
 }
 
 // network has the proxies in front of all nodes. Nodes know each other by the addresses of the
@@ -204,7 +207,7 @@ func (w *network) pass(p *pipe, l link) bool {
 		w.mu.Unlock()
 		var late <-chan time.Time
 		switch {
-		case !now.cut && now.delay == 0:
+		case !now.cut && now.delay == 0, now.dialedOnly && l != p.link:
 			return true
 		case !now.cut:
 			late = time.After(now.delay)

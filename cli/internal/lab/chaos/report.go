@@ -86,12 +86,7 @@ func (r *report) judge(dir string) {
 		}
 	}
 	r.playCanaries(keys, changes)
-	for _, err := range r.workload.cluster.findings {
-		r.verdicts.Fail("nodes", err)
-	}
-	if len(r.workload.cluster.findings) == 0 {
-		r.verdicts.Pass("nodes", "none ended by itself, all stopped in order")
-	}
+	r.workload.cluster.judgeFindings(&r.verdicts)
 }
 
 // playCanaries checks with this history that each check can fail.
@@ -123,7 +118,8 @@ func (r *report) print(out io.Writer, dir string) (passed bool, err error) {
 	r.judge(dir)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	r.printOperations(table)
-	r.printFaults(table)
+	r.nemesis.printFaults(table)
+	r.printGap(table)
 	fmt.Fprintln(table)
 	err = table.Flush()
 	if passed = r.verdicts.Print(out); !passed {
@@ -166,9 +162,9 @@ func (r *report) printOperations(out io.Writer) {
 	fmt.Fprintf(out, "all\t%d\t%d\t%d\n", total[Acked], total[Refused], total[Unknown])
 }
 
-func (r *report) printFaults(out io.Writer) {
+func (n *nemesis) printFaults(out io.Writer) {
 	counts, lasted := map[string]int{}, map[string]time.Duration{}
-	for _, e := range r.nemesis.events {
+	for _, e := range n.events {
 		counts[e.name]++
 		lasted[e.name] += e.ends - e.begin
 	}
@@ -176,8 +172,10 @@ func (r *report) printFaults(out io.Writer) {
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		fmt.Fprintf(out, "%s\t%d\t%.0f\n", name, counts[name], lasted[name].Seconds())
 	}
-	closed := r.workload.cluster.network.closed()
-	fmt.Fprintf(out, "connections closed by cuts and resets\t%d\n", closed)
+	fmt.Fprintf(out, "connections closed by cuts and resets\t%d\n", n.cluster.network.closed())
+}
+
+func (r *report) printGap(out io.Writer) {
 	from, gap := r.longestGap()
 	fmt.Fprintf(out, "\nlongest time without an acknowledged write: %.1f s, from %.1f s on",
 		gap.Seconds(), from.Seconds())

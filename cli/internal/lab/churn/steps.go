@@ -42,7 +42,7 @@ var steps = []step{
 
 // add adds a node, and starts it with the command that `cluster add` prints.
 func add(ctx context.Context, c *cluster) error {
-	n := c.Add(raftNode(c.dir))
+	n := c.Add(raftNode(c.dir), nil)
 	output, err := c.command(ctx, "cluster", "add", fmt.Sprint(n.ID), n.Addr, "--output", "json")
 	if err != nil {
 		return err

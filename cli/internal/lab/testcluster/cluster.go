@@ -24,13 +24,27 @@ type Cluster struct {
 }
 
 // New returns a cluster without nodes. Its clients have config, and the addresses of all places.
-func New(places []Place, config client.Config) (c *Cluster, err error) {
-	for _, p := range places {
+func New(places []Place, config client.Config) (*Cluster, error) {
+	c := &Cluster{places: places}
+	return c, c.Connect(config)
+}
+
+// Connect replaces Admin and the configuration of clients, as after a restore or for a user. It
+// must not overlap with other calls.
+func (c *Cluster) Connect(config client.Config) error {
+	config.Endpoints = nil
+	for _, p := range c.places {
 		config.Endpoints = append(config.Endpoints, p.API)
 	}
-	c = &Cluster{places: places, config: config}
-	c.Admin, err = client.New(config)
-	return c, err
+	admin, err := client.New(config)
+	if err != nil {
+		return err
+	}
+	if c.Admin != nil {
+		_ = c.Admin.Close() // its cluster may be gone
+	}
+	c.Admin, c.config = admin, config
+	return nil
 }
 
 // Config returns the configuration of a client.
@@ -40,9 +54,9 @@ func (c *Cluster) Config() client.Config { return c.config }
 // error the cluster is closed.
 func (c *Cluster) Launch(ctx context.Context, program string, n int, flags ...string) (err error) {
 	for i := 0; i < n && err == nil; i++ {
-		node := c.Add(program)
-		node.Args = append(node.Flags("--peers", c.places[:n]), flags...)
-		err = node.Start()
+		err = c.Add(program, func(p Place) []string {
+			return append(p.Flags("--peers", c.places[:n]), flags...)
+		}).Start()
 	}
 	if err == nil {
 		_, err = c.AwaitLeader(ctx)
@@ -54,14 +68,17 @@ func (c *Cluster) Launch(ctx context.Context, program string, n int, flags ...st
 }
 
 // Add returns a node at the next unused place, or nil if there is none. The node counts among the
-// Members. It has no Args and is not started.
-func (c *Cluster) Add(program string) *Node {
+// Members. It is not started. args, unless it is nil, returns its Args; it must not use c.
+func (c *Cluster) Add(program string, args func(Place) []string) *Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.nodes) == len(c.places) {
 		return nil
 	}
 	n := &Node{Place: c.places[len(c.nodes)], Program: program}
+	if args != nil {
+		n.Args = args(n.Place)
+	}
 	c.nodes = append(c.nodes, n)
 	return n
 }
