@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -66,7 +67,7 @@ func (n *nemesis) run(ctx context.Context) {
 func (n *nemesis) inLanes(ctx context.Context, base uint64, administer func()) {
 	var lanes sync.WaitGroup
 	lanes.Go(func() { n.lane(ctx, base+1, processFaults) })
-	lanes.Go(func() { n.lane(ctx, base+2, networkFaults) })
+	lanes.Go(func() { n.lane(ctx, base+2, slices.Concat(cuts, disturbances)) })
 	lanes.Go(administer)
 	lanes.Wait()
 	for _, one := range n.cluster.Members() {

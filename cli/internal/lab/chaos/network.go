@@ -12,12 +12,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// networkFaults are rules for links.
-var networkFaults = append(slices.Clip(cuts),
-	fault{"slow network", slowing(allNodes)},
-	fault{"slow node", slowing(anyNode)},
-	fault{"connections reset", resetting},
-)
+// disturbances are the faults of links that let data through.
+var disturbances = []fault{
+	{"slow network", slowing(allNodes)},
+	{"slow node", slowing(anyNode)},
+	{"connections reset", resetting},
+}
 
 // cuts are the faults that cut links. The connections are either reset, or they hang and deliver
 // the delayed data later, at random.

@@ -77,7 +77,7 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	"script_mismatch": func(s scene, _ []core.NodeID) bool {
 		return len(s.Pushes) > 0 && !s.Pushes[0].After(s.End)
 	},
-	"disk_low":     func(scene, []core.NodeID) bool { return true }, // of the computer that runs the test
+	"disk_low":     func(scene, []core.NodeID) bool { return true }, // of the computer of the test
 	"disk_slow":    func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 	"long_command": func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -86,9 +87,26 @@ func (l *redisLink) login(ctx context.Context, token string) (err error) {
 
 // isOpen reports whether the server has kept an idle connection, as libraries check.
 func (l *redisLink) isOpen() bool {
+	if socket, ok := l.conn.(syscall.Conn); ok {
+		return l.in.Buffered() == 0 && isIdle(socket)
+	}
 	_ = l.conn.SetReadDeadline(time.Now().Add(100 * time.Microsecond)) // or Peek fails
 	_, err := l.in.Peek(1)
 	return errors.Is(err, os.ErrDeadlineExceeded) && l.conn.SetReadDeadline(time.Time{}) == nil
+}
+
+// isIdle reports whether a socket has neither data nor an end. It uses no deadline, which on a busy
+// computer may pass before the read has begun.
+func isIdle(socket syscall.Conn) (is bool) {
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	err = raw.Control(func(fd uintptr) {
+		_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		is = errors.Is(err, syscall.EAGAIN)
+	})
+	return err == nil && is
 }
 
 // exchange sends a command and reads one reply.
