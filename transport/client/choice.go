@@ -71,7 +71,7 @@ func (b *endpoints) checkOrigin(e *endpoint, conn *conn) error {
 // admit returns an error if a task must not be sent to a connected endpoint.
 func (b *endpoints) admit(t *task, e *endpoint) error {
 	switch {
-	case t.op == wire.OpStatus || !b.isChosen && t.isLocalRead():
+	case t.op == wire.OpStatus || b.own == Origin{} && t.isLocalRead():
 		return nil
 	case !b.isChosen:
 		return errUndecided
@@ -98,7 +98,7 @@ func (c *Client) admit(t *task, e *endpoint, conn *conn) error {
 func (b *endpoints) checkEpoch(t *task) error {
 	isOld := t.window != nil && t.window.epoch != b.epoch
 	switch {
-	case isOld && t.unknown != nil, t.isForeignSession && b.epoch > 0:
+	case isOld && t.unknown != nil, t.isForFirstHistory && b.epoch > 0:
 		return ErrRestored
 	case b.restored:
 		b.restored = false
@@ -109,7 +109,8 @@ func (b *endpoints) checkEpoch(t *task) error {
 	return nil
 }
 
-// isLocalRead reports whether a task only reads from one endpoint. That needs no chosen cluster.
+// isLocalRead reports whether a task only reads from one endpoint. That needs no first choice of a
+// cluster.
 func (t *task) isLocalRead() bool {
 	return t.request.Target != "" && (t.op == wire.OpQuery || t.op == wire.OpLog)
 }

@@ -49,6 +49,33 @@ func (n network) places(t *testing.T, origins ...client.Origin) (nodes cluster) 
 	return nodes
 }
 
+// TestQueryForOneNodeTellsOfARestore checks that no answer of the new history precedes ErrRestored.
+func TestQueryForOneNodeTellsOfARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork()
+		nodes := n.places(t, production, production, production)
+		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial})
+		if _, err := c.Do(t.Context(), put("a")); err != nil {
+			t.Fatal(err)
+		}
+		for i := range nodes {
+			_ = nodes[i].server.Close()
+			nodes[i] = n.place(t, i, restored)
+		}
+		query := client.Request{Kind: core.RequestQuery, Target: nodes.addrs()[0], Data: []byte("q")}
+		for range 5 {
+			_, err := c.Do(t.Context(), query)
+			if errors.Is(err, client.ErrRestored) {
+				return
+			}
+			if err == nil {
+				break
+			}
+		}
+		t.Error("the client was not told")
+	})
+}
+
 // TestClientStaysWithMostEndpoints checks that no request reaches an endpoint of another cluster if
 // two of three endpoints belong together. The seed determines the first endpoint.
 func TestClientStaysWithMostEndpoints(t *testing.T) {

@@ -79,7 +79,7 @@ func (d *direct) serves(t *task) bool {
 	r := &t.request
 	return d.alive() && r.Group == d.group && r.Target == "" && r.Level != core.Stale &&
 		t.first == "" && (t.window == nil || t.window.epoch == d.epoch) &&
-		(!t.isForeignSession || d.epoch == 0)
+		(!t.isForFirstHistory || d.epoch == 0)
 }
 
 func (b *endpoints) init(addresses []string, random *rand.Rand) {

@@ -40,6 +40,9 @@ func (s service) Submit(requests []core.Request) {
 type Route struct {
 	Only  string // the only endpoint to ask
 	First string // the endpoint of the first attempt
+	// FirstHistory makes the request fail with ErrRestored once the client has followed the cluster
+	// into another history.
+	FirstHistory bool
 }
 
 // Forward carries out a request of another client as Service does, and answers its Caller. A query
@@ -52,6 +55,7 @@ func (c *Client) Forward(r core.Request, route Route) {
 	}
 	c.start(ctx, task{
 		first: route.First, isForeignSession: r.Kind == core.RequestSession,
+		isForFirstHistory: route.FirstHistory || r.Kind == core.RequestSession,
 		request: Request{
 			Group: r.Group, Kind: r.Kind, Level: r.Level, Data: r.Data, AtLeast: r.AtLeast, Trace: r.Trace,
 			MaxStale: time.Duration(r.MaxStale), Credentials: c.orAnonymous(r.Credentials),

@@ -49,8 +49,9 @@ type task struct {
 	unanswered bool // an attempt was sent and not answered
 	opens      bool // this task opens a session itself
 
-	first            string // the endpoint of the first attempt; empty: as for the others
-	isForeignSession bool   // the data has the session header of another client
+	first             string // the endpoint of the first attempt; empty: as for the others
+	isForeignSession  bool   // the data has the session header of another client
+	isForFirstHistory bool   // it fails with ErrRestored in any other
 
 	// For a command in a session:
 	window  *sequenceWindow // of its session; nil: it has no number yet

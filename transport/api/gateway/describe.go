@@ -57,6 +57,6 @@ type bestFirst struct{ *Gateway }
 // Submit implements core.Service.
 func (b bestFirst) Submit(requests []core.Request) {
 	for _, r := range requests {
-		b.client.Forward(r, client.Route{First: b.view.Load().best.address})
+		b.client.Forward(r, client.Route{First: b.view.Load().best.address, FirstHistory: true})
 	}
 }

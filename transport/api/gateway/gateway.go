@@ -68,7 +68,7 @@ type routed struct{ *Gateway }
 func (g routed) Submit(requests []core.Request) {
 	v := g.view.Load()
 	for _, r := range requests {
-		var route client.Route
+		route := client.Route{FirstHistory: true}
 		switch {
 		case r.Node != 0:
 			if route.Only = v.addresses[r.Node]; route.Only == "" {
@@ -134,9 +134,9 @@ func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
 // History returns the history of the cluster, or the zero value until it is known.
 func (g *Gateway) History() core.History { return g.view.Load().origin.History }
 
-// Restored is closed when the cluster was restored or recovered. The sessions of clients are not
-// valid in the new history, and the gateway refuses them. Close their connections and serve them by
-// a new gateway, as a node that restarts would.
+// Restored is closed when the cluster was restored or recovered. The sessions and positions of
+// clients are not valid in the new history, and the gateway refuses their requests. Close their
+// connections and serve them by a new gateway, as a node that restarts would.
 func (g *Gateway) Restored() <-chan struct{} { return g.restored }
 
 // Leave makes health checks fail. Requests are served as before.

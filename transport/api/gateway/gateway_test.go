@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,22 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/native"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
+
+// TestGatewayAnswersFromItsOwnHistoryOnly, also before it has noticed the next one: a stream would
+// continue at the same index of another log.
+func TestGatewayAnswersFromItsOwnHistoryOnly(t *testing.T) {
+	withGateway(t, func(t *testing.T, c *cluster) {
+		c.history.Store(&core.History{ID: 6, After: 5})
+		c.dialed.Range(func(conn, _ any) bool { return conn.(net.Conn).Close() == nil }) // nodes restart
+		for i := range 40 {
+			r := core.Request{Kind: core.RequestQuery, Level: core.Linearizable, Node: core.NodeID(i % 4)}
+			if _, err := api.Do(t.Context(), c, r); err == nil {
+				t.Fatalf("query %d, for node %d, was answered", i, r.Node)
+			}
+			<-time.After(10 * time.Millisecond)
+		}
+	})
+}
 
 // node is a mock that answers with its id as the index, and the listener of its server.
 type node struct {
@@ -33,6 +50,7 @@ type cluster struct {
 	nodes   map[string]*node
 	history atomic.Pointer[core.History]
 	version atomic.Int64 // of the machine
+	dialed  sync.Map     // its keys are all connections
 }
 
 func (n *node) Submit(requests []core.Request) {
@@ -66,6 +84,7 @@ func (c *cluster) dial(_ context.Context, address string) (net.Conn, error) {
 	near, far := net.Pipe()
 	select {
 	case c.nodes[address].conns <- far:
+		c.dialed.Store(far, nil)
 		return near, nil
 	case <-c.nodes[address].closed:
 		return nil, net.ErrClosed
