@@ -20,7 +20,7 @@ DIST := dist
 export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: build test race differential arm64 sim mutants chaos churn upgrade scale lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
+.PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: prices released monitoring docker release test-docker test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
@@ -72,6 +72,10 @@ arm64: ## compare results, prices and states of scripts with amd64, on an emulat
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 	go test -count=1 -timeout 60m -run TestSeeds ./plugins/sim -args \
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
+
+whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSeeds -args \
+		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
 prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp
 	go test -run '^$$' -bench Prices -benchtime 1x ./scripting/internal/language -args -entries '$(RUN)'

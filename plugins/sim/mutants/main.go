@@ -39,6 +39,9 @@ type Mutant struct {
 	// checker reports a violation.
 	Test    string
 	Package string // default: plugins/sim
+	// Rule, if set, names the checker of cli/internal/lab/rules that must report a violation. Whole
+	// nodes run until it does.
+	Rule string
 	// With is a second change, in another file, for a rule that is checked in two places. Only its
 	// File, Old and New are used.
 	With *Mutant
@@ -47,8 +50,11 @@ type Mutant struct {
 // lists has all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
-	requests, health, streams,
+	requests, health, streams, rules,
 }
+
+// wholeNodes is the package that runs whole nodes in virtual time.
+const wholeNodes = "cli/internal/lab/whole"
 
 // Time limits of one mutant.
 const (
@@ -145,8 +151,12 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 	if m.Test != "" {
 		args = []string{"-test.run", "^" + strings.ReplaceAll(m.Test, "/", "$/^") + "$"}
 	}
+	if m.Rule != "" {
+		args = []string{"-test.run", "^TestSeeds$", "-whole.seeds", fmt.Sprint(seeds), "-whole.until",
+			m.Rule}
+	}
 	out, err := output(folder, runLimit, binary, args...)
-	if err == nil {
+	if err == nil || m.Rule != "" && !errors.Is(err, errLate) && !caughtLine.MatchString(out) {
 		return "", errSurvived
 	}
 	if errors.Is(err, errLate) {
@@ -156,7 +166,12 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 }
 
 // folder returns the folder of the package whose tests must fail.
-func (m *Mutant) folder() string { return filepath.FromSlash(cmp.Or(m.Package, "plugins/sim")) }
+func (m *Mutant) folder() string {
+	if m.Rule != "" {
+		return filepath.FromSlash(wholeNodes)
+	}
+	return filepath.FromSlash(cmp.Or(m.Package, "plugins/sim"))
+}
 
 // overlay writes the changed files and the overlay file for the compiler, and returns its path.
 func (m *Mutant) overlay(dir string) (string, error) {

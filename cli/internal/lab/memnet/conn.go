@@ -127,7 +127,7 @@ func (c *conn) Write(p []byte) (int, error) {
 
 func (c *conn) send(data []byte) {
 	if to := c.peer; !to.isClosed {
-		due := time.Now().Add(c.owner.network.timeTo(to.at.Addr()))
+		due := time.Now().Add(c.owner.network.travel(c.at.Addr(), to.at.Addr()))
 		if to.incoming = append(to.incoming, segment{data, due}); len(to.incoming) == 1 {
 			signal(to.wake)
 		}

@@ -28,7 +28,7 @@ type Network struct {
 	port      uint16         // of the last connection
 	cuts      map[[2]netip.Addr]bool
 	unplugged map[netip.Addr]bool
-	delays    map[netip.Addr]time.Duration
+	delays    map[[2]netip.Addr]time.Duration
 	changed   chan struct{} // closed and replaced when a fault ends
 }
 
@@ -38,7 +38,7 @@ func New(seed uint64, latency time.Duration) *Network {
 		latency: latency, random: rand.New(rand.NewPCG(seed, 0)),
 		listeners: map[netip.AddrPort]*listener{}, conns: map[*conn]bool{},
 		cuts: map[[2]netip.Addr]bool{}, unplugged: map[netip.Addr]bool{},
-		delays: map[netip.Addr]time.Duration{}, changed: make(chan struct{}),
+		delays: map[[2]netip.Addr]time.Duration{}, changed: make(chan struct{}),
 	}
 }
 
@@ -57,11 +57,11 @@ func (n *Network) Unplug(host netip.Addr) {
 	n.unplugged[host] = true
 }
 
-// Delay sets the additional time that data takes from now on to reach a host.
-func (n *Network) Delay(host netip.Addr, d time.Duration) {
+// Delay sets the additional time that data takes from now on from one host to another.
+func (n *Network) Delay(from, to netip.Addr, d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.delays[host] = d
+	n.delays[[2]netip.Addr{from, to}] = d
 }
 
 // Heal ends all faults. The data of stalled connections arrives.
@@ -83,9 +83,10 @@ func (n *Network) isStalled(from, to netip.Addr) bool {
 	return n.cuts[[2]netip.Addr{from, to}] || n.unplugged[from] || n.unplugged[to]
 }
 
-// timeTo draws the time that data takes to a host.
-func (n *Network) timeTo(host netip.Addr) time.Duration {
-	return n.latency + time.Duration(n.random.Int64N(int64(n.latency)+1)) + n.delays[host]
+// travel draws the time that data takes.
+func (n *Network) travel(from, to netip.Addr) time.Duration {
+	jitter := time.Duration(n.random.Int64N(int64(n.latency) + 1))
+	return n.latency + jitter + n.delays[[2]netip.Addr{from, to}]
 }
 
 // Process owns listeners and connections on a host.

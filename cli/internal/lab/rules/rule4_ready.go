@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
-
-	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 func readyRule() rule {
@@ -35,11 +33,9 @@ func (w *Workload) probeHealth(ctx context.Context, r *rand.Rand) {
 		}
 		l := w.openHTTP(n.API)
 		defer l.close()
-		ctx, cancel := context.WithTimeout(ctx, 2*api.DefaultTimeout+w.config.Slack)
-		defer cancel()
 		p := Probe{Span: Span{Begin: time.Now()}, At: n}
-		p.Live, _ = l.status(ctx, pick(c.r, probeMethods), "/livez")
-		p.Ready, p.Reason = l.status(ctx, pick(c.r, probeMethods), "/readyz")
+		p.Live, _ = l.ask(ctx, pick(c.r, probeMethods), "/livez", "")
+		p.Ready, p.Reason = l.ask(ctx, pick(c.r, probeMethods), "/readyz", "")
 		p.End = time.Now()
 		p.Write = c.call(pick(c.r, protocols), n, w.write("0"))
 		p.Read = c.call(pick(c.r, protocols), n, read())

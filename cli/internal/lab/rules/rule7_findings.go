@@ -19,19 +19,23 @@ func findingRule() rule {
 	}
 }
 
-// Report is the output of cluster why.
+// Report is the output of cluster why, or the answer of the gateway to /v1/cluster/why.
 type Report struct {
 	Span
 	diagnose.Report
+	Text string
 }
 
-func (w *Workload) probeWhy(ctx context.Context, _ *rand.Rand) {
+func (w *Workload) probeWhy(ctx context.Context, random *rand.Rand) {
 	r := Report{Span: Span{Begin: time.Now()}}
-	out, err := w.Operate(ctx, "cluster", "why", "--output", "json")
-	if json.Unmarshal([]byte(out), &r.Report) != nil || r.Findings == nil {
-		w.mishap(err)
-		return
+	if p := w.period(); random.IntN(3) == 0 && p.mustWork(0) {
+		l := w.openHTTP(p.Gateway.API)
+		defer l.close()
+		_, r.Text = l.ask(ctx, http.MethodGet, "/v1/cluster/why", w.token)
+	} else {
+		r.Text, _ = w.Operate(ctx, "cluster", "why", "--output", "json") // findings are an error
 	}
+	_ = json.Unmarshal([]byte(r.Text), &r.Report) // after an error it has no headline
 	r.End = time.Now()
 	w.note(func(h *History) { h.Reports = append(h.Reports, r) })
 }
@@ -89,6 +93,7 @@ func checkFindings(h *History, v *Verdict) {
 			continue
 		}
 		s := scene{h, t, r}
+		v.judge("reports", r.Headline != "", r.End, "in %v, cluster why says %s", t, r.Text)
 		for _, f := range r.Findings {
 			isTrue := causes[f.Cause]
 			v.judge("findings "+f.Cause, isTrue != nil && isTrue(s, f.Nodes), r.End,
@@ -104,7 +109,7 @@ func (s scene) checkComplete(v *Verdict) {
 	want := func(kind string, id core.NodeID, causes ...string) {
 		v.judge(kind, slices.ContainsFunc(s.Findings, func(f diagnose.Finding) bool {
 			return slices.Contains(causes, f.Cause) && (id == 0 || slices.Contains(f.Nodes, id))
-		}), s.End, "in %v, cluster why has none of %v about node %d: %+v", s.Truth, causes, id, s.Report)
+		}), s.End, "in %v, cluster why has none of %v about node %d: %s", s.Truth, causes, id, s.Text)
 	}
 	right := s.count(func(n Node) bool { return n.State == Running && n.Clock == 0 })
 	for _, n := range s.Nodes {

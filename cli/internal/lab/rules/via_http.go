@@ -56,14 +56,16 @@ func bearer(token string) string {
 	return "Bearer " + token
 }
 
-// status returns the status of the answer to a request without credentials, or zero.
-func (l *httpLink) status(ctx context.Context, method, path string) (status int, text string) {
-	response, err := l.send(ctx, method, path, "", nil)
+// ask returns the status and the body of the answer to a request, or zero and an error.
+func (l *httpLink) ask(ctx context.Context, method, path, token string) (status int, text string) {
+	ctx, cancel := context.WithTimeout(ctx, quietTime)
+	defer cancel()
+	response, err := l.send(ctx, method, path, "", map[string]string{"Authorization": bearer(token)})
 	if err != nil {
 		return 0, err.Error()
 	}
 	defer response.Body.Close()
-	body, _ := io.ReadAll(response.Body) // only for messages
+	body, _ := io.ReadAll(response.Body) // a part of it does not parse
 	return response.StatusCode, strings.TrimSpace(string(body))
 }
 

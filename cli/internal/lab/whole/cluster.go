@@ -16,6 +16,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -57,7 +58,9 @@ type Cluster struct {
 }
 
 // GatewayAddr is where the gateway listens.
-const GatewayAddr = "10.0.1.1:8001"
+const GatewayAddr = "127.0.1.1:8001"
+
+func gatewayIP() netip.Addr { return netip.MustParseAddrPort(GatewayAddr).Addr() }
 
 // lingerTime is longer than all timers that outlive a connection.
 const lingerTime = 3 * time.Minute
@@ -69,13 +72,14 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 	// With several processors, the race detector of Go 1.26 can crash in a bubble that has many
 	// timers: https://go.dev/issue/78156. One is also faster.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)))
 		c := &Cluster{
 			Network: memnet.New(o.Seed, o.Latency), Dir: dir, t: t, options: o, name: defaults.Cluster,
 			hosts: map[core.NodeID]*Host{},
 		}
-		c.clients = c.Network.Start(netip.MustParseAddr("10.0.2.1"))
+		c.clients = c.Network.Start(netip.MustParseAddr("127.0.2.1"))
 		if o.Script != "" {
 			c.script = dir + "/machine.lua"
 			c.check(os.WriteFile(c.script, []byte(o.Script), 0o600))
@@ -151,7 +155,7 @@ type gateway struct {
 // StartGateway starts a gateway that is given some nodes. It listens once it has asked them.
 func (c *Cluster) StartGateway(ids ...core.NodeID) {
 	ctx, stop := context.WithCancel(context.Background())
-	g := &gateway{c.Network.Start(netip.MustParseAddrPort(GatewayAddr).Addr()), stop, make(chan error)}
+	g := &gateway{c.Network.Start(gatewayIP()), stop, make(chan error)}
 	config := front.Config{
 		Listen: GatewayAddr, Open: g.process.Listen, Log: c.logger().With("node", "gateway"),
 		Client:     client.Config{Dial: g.process.Dial, Seed: c.options.Seed + 1},

@@ -168,7 +168,12 @@ func (w *world) slow(name string, ids []core.NodeID) {
 	delay := pick(w.r, 30*time.Millisecond, 200*time.Millisecond, time.Second)
 	w.truth.IsVague = true
 	w.tell(name + " by " + delay.String() + ", " + w.node(ids[0]).String())
-	w.Delay(w.Host(ids[0]).IP, delay)
+	for _, id := range ids[1:] {
+		w.Delay(w.Host(id).IP, w.Host(ids[0]).IP, delay)
+	}
+	if w.r.IntN(2) == 0 {
+		w.Delay(w.Host(ids[0]).IP, gatewayIP(), delay)
+	}
 }
 
 const month = 30 * 24 * time.Hour

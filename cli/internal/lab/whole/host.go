@@ -46,7 +46,7 @@ type Host struct {
 // Host returns the host of a node, which is new if the id is.
 func (c *Cluster) Host(id core.NodeID) *Host {
 	if c.hosts[id] == nil {
-		ip := netip.AddrFrom4([4]byte{10, 0, 0, byte(id)})
+		ip := netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}) // others would be reported as open
 		c.hosts[id] = &Host{
 			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c, clock: newClock(),
 		}

@@ -16,6 +16,7 @@ var (
 	first   = flag.Uint64("whole.first", 1, "the first seed")
 	seeds   = flag.Uint64("whole.seeds", 6, "the number of seeds")
 	verbose = flag.Bool("whole.log", false, "print the faults, and the logs of nodes and gateway")
+	until   = flag.String("whole.until", "", "stop at the first violation of the rule with this name")
 )
 
 func TestSeeds(t *testing.T) {
@@ -24,7 +25,8 @@ func TestSeeds(t *testing.T) {
 		log = slog.NewTextHandler(os.Stdout, nil)
 	}
 	judged, injected := map[string]map[string]int{}, map[string]int{}
-	for seed := *first; seed < *first+*seeds; seed++ {
+	isCaught := false
+	for seed := *first; seed < *first+*seeds && !isCaught; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			result := RunSeed(t, seed, log)
 			add(injected, result.Faults)
@@ -34,6 +36,10 @@ func TestSeeds(t *testing.T) {
 				}
 				if add(judged[v.Rule], v.Judged); v.Err() != nil {
 					t.Errorf("rule %s: %v", v.Rule, v.Err())
+					if v.Rule == *until {
+						isCaught = true
+						fmt.Printf("caught by rule %s after %d seeds\n", v.Rule, seed-*first+1)
+					}
 				}
 			}
 			if t.Failed() || *verbose {

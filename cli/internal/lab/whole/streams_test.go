@@ -1,4 +1,4 @@
-package server
+package whole
 
 import (
 	"bufio"
@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -35,9 +33,9 @@ const (
 const moment = 200 * time.Millisecond
 
 func TestStreamHasAPositionFromItsFirstMessageOn(t *testing.T) {
-	withFleet(t, 3, func(f *fleet) {
-		f.serveGateway(1, 2, 3)
-		for _, address := range []string{clientAddr(2), gatewayAddr} {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		f.StartGateway(1, 2, 3)
+		for _, address := range []string{f.api(2), GatewayAddr} {
 			for _, url := range []string{address + eventsPath, address + keysPath} {
 				broken := f.tap(url, "")
 				broken.want(0, "alive")
@@ -52,14 +50,14 @@ func TestStreamHasAPositionFromItsFirstMessageOn(t *testing.T) {
 }
 
 func TestStreamsEndWithoutALeader(t *testing.T) {
-	withFleet(t, 3, func(f *fleet) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
 		f.put("k", 1)
-		f.serveGateway(3) // it has to find the others
+		f.StartGateway(3) // it has to find the others
 		var atNode, atGateway []*tap
 		const pinned = followPath + "&@target=3&@read=stale"
 		for _, path := range []string{eventsPath, keysPath, followPath, pinned} {
-			atNode = append(atNode, f.tap(clientAddr(3)+path, ""))
-			atGateway = append(atGateway, f.tap(gatewayAddr+path, ""))
+			atNode = append(atNode, f.tap(f.api(3)+path, ""))
+			atGateway = append(atGateway, f.tap(GatewayAddr+path, ""))
 		}
 		ended := f.streamByGRPC(3)
 		subscriber := f.subscribe(3)
@@ -68,13 +66,13 @@ func TestStreamsEndWithoutALeader(t *testing.T) {
 				t.Errorf("got %v at the start, want one message", got)
 			}
 		}
-		f.pass(api.AliveTime + time.Second)
+		f.Pass(api.AliveTime + time.Second)
 		for _, s := range append(atNode, atGateway...) {
 			s.want(0, "alive")
 		}
 		f.isolate(3)
 		f.put("k", 2)
-		f.pass(api.AliveTime + api.DefaultTimeout)
+		f.Pass(api.AliveTime + api.DefaultTimeout)
 		for _, s := range append(atNode, atGateway[3]) {
 			s.want(0, "end")
 		}
@@ -92,11 +90,11 @@ func TestStreamsEndWithoutALeader(t *testing.T) {
 		if _, err := subscriber.ReadByte(); err != io.EOF {
 			t.Errorf("Redis: got %v, want the end of the connection", err)
 		}
-		f.tap(clientAddr(2)+eventsPath, atNode[0].id).want(moment, "2 alive")
-		if got := f.text(clientAddr(3) + eventsPath); !strings.HasPrefix(got, "503 ") {
+		f.tap(f.api(2)+eventsPath, atNode[0].id).want(moment, "2 alive")
+		if got := f.text(f.api(3) + eventsPath); !strings.HasPrefix(got, "503 ") {
 			t.Errorf("a new stream: got %s", got)
 		}
-		got := f.text(clientAddr(3)+eventsPath, "Accept", "text/event-stream")
+		got := f.text(f.api(3)+eventsPath, "Accept", "text/event-stream")
 		if !strings.HasPrefix(got, "200 retry: ") || strings.Contains(got, "data:") {
 			t.Errorf("a new stream of a browser: got %s, want one that ends without a message", got)
 		}
@@ -105,7 +103,7 @@ func TestStreamsEndWithoutALeader(t *testing.T) {
 
 // streamByGRPC watches and follows at a node, and returns the errors by which the streams end.
 func (f *fleet) streamByGRPC(id core.NodeID) chan error {
-	conn := must(grpc.NewClient("passthrough:///"+clientAddr(id), grpc.WithContextDialer(f.dial),
+	conn := must(grpc.NewClient("passthrough:///"+f.api(id), grpc.WithContextDialer(f.Dial),
 		grpc.WithTransportCredentials(insecure.NewCredentials())))
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	f.t.Cleanup(func() { cancel(); _ = conn.Close() })
@@ -128,7 +126,7 @@ func drain[T any](stream grpc.ServerStreamingClient[T], ended chan<- error) {
 
 // subscribe returns a connection of Redis that has subscribed to the topic put.
 func (f *fleet) subscribe(id core.NodeID) *bufio.Reader {
-	conn := must(f.dial(f.t.Context(), clientAddr(id)))
+	conn := must(f.Dial(f.t.Context(), f.api(id)))
 	f.t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	must(io.WriteString(conn, "*2\r\n$9\r\nsubscribe\r\n$3\r\nput\r\n"))
@@ -141,28 +139,26 @@ func (f *fleet) subscribe(id core.NodeID) *bufio.Reader {
 // TestStreamsTellOfAnotherHistory replaces a cluster by a new one, whose log is shorter than the
 // position of a client at first, and then longer.
 func TestStreamsTellOfAnotherHistory(t *testing.T) {
-	withFleet(t, 1, func(f *fleet) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
 		for i := range 20 {
 			f.put("k", i)
 		}
-		events, keys := f.tap(clientAddr(1)+eventsPath, ""), f.tap(clientAddr(1)+keysPath, "")
-		answers := f.tap(clientAddr(1)+followPath, "")
+		events, keys := f.tap(f.api(1)+eventsPath, ""), f.tap(f.api(1)+keysPath, "")
+		answers := f.tap(f.api(1)+followPath, "")
 		f.put("k", "doomed")
 		events.want(moment, "alive doomed")
 		keys.want(0, "alive doomed")
 		answers.want(0, "19 doomed")
-		f.stop(1)
-		if err := os.RemoveAll(filepath.Join(f.dir, "1")); err != nil {
-			t.Fatal(err)
-		}
-		f.start(1, nil)
+		f.Host(1).Stop()
+		f.Host(1).LoseDisk()
+		f.Host(1).Start()
 		f.put("k", "new")
 		released := events.id[:strings.LastIndexByte(events.id, '.')]
-		f.tap(clientAddr(1)+eventsPath, released).want(moment, "lost alive")
+		f.tap(f.api(1)+eventsPath, released).want(moment, "lost alive")
 		for range 2 {
-			f.tap(clientAddr(1)+followPath, answers.id).want(moment, "new")
+			f.tap(f.api(1)+followPath, answers.id).want(moment, "new")
 			for path, id := range map[string]string{eventsPath: events.id, keysPath: keys.id} {
-				s := f.tap(clientAddr(1)+path, id)
+				s := f.tap(f.api(1)+path, id)
 				s.want(moment, "lost alive")
 				f.put("k2", path)
 				s.want(moment, path)
@@ -177,23 +173,23 @@ func TestStreamsTellOfAnotherHistory(t *testing.T) {
 // TestOrderlyRestartsLoseNothingAtAGateway gives each node little more time than it needs to be
 // ready before the next one stops.
 func TestOrderlyRestartsLoseNothingAtAGateway(t *testing.T) {
-	withFleet(t, 3, func(f *fleet) {
-		f.serveGateway(1, 2, 3)
-		events, keys := f.tap(gatewayAddr+eventsPath, ""), f.tap(gatewayAddr+keysPath, "")
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		f.StartGateway(1, 2, 3)
+		events, keys := f.tap(GatewayAddr+eventsPath, ""), f.tap(GatewayAddr+keysPath, "")
 		n := 0
 		write := func(times int) {
 			for range times {
 				n++
 				f.put("k", n)
-				f.pass(7 * time.Millisecond)
+				f.Pass(7 * time.Millisecond)
 			}
 		}
 		for _, id := range []core.NodeID{1, 2, 3, 3, 2, 1, 2, 3} {
 			write(3)
-			f.stop(id)
+			f.Host(id).Stop()
 			write(3)
-			f.start(id, nil)
-			f.pass(2 * time.Second)
+			f.Host(id).Start()
+			f.Pass(2 * time.Second)
 		}
 		events.wantCount(n)
 		keys.wantCount(n)
@@ -204,13 +200,13 @@ func TestOrderlyRestartsLoseNothingAtAGateway(t *testing.T) {
 // while the client of the stream is behind.
 func TestRestartedNodesKeepChangesForAGateway(t *testing.T) {
 	for last := core.NodeID(1); last <= 3; last++ {
-		withFleet(t, 3, func(f *fleet) {
-			f.serveGateway(1, 2, 3)
-			s := f.tap(gatewayAddr+keysPath, "")
+		withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+			f.StartGateway(1, 2, 3)
+			s := f.tap(GatewayAddr+keysPath, "")
 			for _, id := range []core.NodeID{last%3 + 1, (last+1)%3 + 1} {
-				f.stop(id)
-				f.start(id, nil)
-				f.pass(2 * time.Second)
+				f.Host(id).Stop()
+				f.Host(id).Start()
+				f.Pass(2 * time.Second)
 			}
 			f.put("k", 1)
 			s.wantCount(1)
@@ -218,9 +214,9 @@ func TestRestartedNodesKeepChangesForAGateway(t *testing.T) {
 			for i := range 5 {
 				f.put("k", i+1)
 			}
-			f.stop(last)
-			f.pass(2 * time.Second)
-			f.tap(gatewayAddr+keysPath, s.id).wantCount(5)
+			f.Host(last).Stop()
+			f.Pass(2 * time.Second)
+			f.tap(GatewayAddr+keysPath, s.id).wantCount(5)
 		})
 	}
 }
@@ -228,45 +224,51 @@ func TestRestartedNodesKeepChangesForAGateway(t *testing.T) {
 // TestGatewayFindsTheNodeThatHasTheChanges resumes a stream when one node only has its changes.
 func TestGatewayFindsTheNodeThatHasTheChanges(t *testing.T) {
 	for has := range core.NodeID(3) {
-		withFleet(t, 3, func(f *fleet) {
-			s := f.tap(clientAddr(has+1)+keysPath, "")
+		withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+			s := f.tap(f.api(has+1)+keysPath, "")
 			f.put("k", 0)
 			s.want(moment, "alive 0")
 			for i := range 5 {
 				f.put("k", i+1)
 			}
-			f.pass(time.Second) // all nodes have applied them
-			f.serveGateway(1, 2, 3)
-			f.tap(gatewayAddr+keysPath, s.id).wantCount(5)
-			f.stop(has + 1)
-			f.pass(2 * time.Second)
-			f.tap(gatewayAddr+keysPath, s.id).want(3*time.Second, "lost alive")
+			f.Pass(time.Second) // all nodes have applied them
+			f.StartGateway(1, 2, 3)
+			f.tap(GatewayAddr+keysPath, s.id).wantCount(5)
+			f.Host(has + 1).Stop()
+			f.Pass(2 * time.Second)
+			f.tap(GatewayAddr+keysPath, s.id).want(3*time.Second, "lost alive")
 		})
 	}
 }
 
 // enableAccess turns access control on, and makes requests those of a user who may read.
 func (f *fleet) enableAccess(quota access.Quota) {
-	n := guardedNode{Node: f.first(), t: f.t, tokens: map[string]string{}}
-	n.add("root", access.Grant{Role: access.Admin})
-	n.add("ann", access.Grant{Role: access.Read})
-	n.change(access.Change{Op: access.SetQuota, User: "ann", Quota: quota})
-	n.change(access.Change{Op: access.Enable})
-	f.token = n.tokens["ann"]
+	change := func(c access.Change) {
+		f.do(1, core.RequestAccess, string(access.Encode(access.Request{Change: &c})))
+	}
+	for _, role := range []access.Role{access.Admin, access.Read} {
+		secret, token := access.NewToken(string(role), 0)
+		grants := []access.Grant{{Role: role}}
+		change(access.Change{Op: access.AddUser, User: string(role), Grants: grants})
+		change(access.Change{Op: access.CreateToken, User: string(role), Token: &token})
+		f.token = secret
+	}
+	change(access.Change{Op: access.SetQuota, User: string(access.Read), Quota: quota})
+	change(access.Change{Op: access.Enable})
 }
 
 func TestSharedQueryIsChargedToNoConnection(t *testing.T) {
-	withFleet(t, 1, func(f *fleet) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
 		f.enableAccess(access.Quota{Connections: 2})
 		f.put("k", "old")
-		first, second := f.tap(clientAddr(1)+followPath, ""), f.tap(clientAddr(1)+followPath, "")
+		first, second := f.tap(f.api(1)+followPath, ""), f.tap(f.api(1)+followPath, "")
 		first.close()
-		f.pass(time.Second)
-		third := f.tap(clientAddr(1)+followPath, "")
+		f.Pass(time.Second)
+		third := f.tap(f.api(1)+followPath, "")
 		f.put("k", "new")
 		second.want(moment, "old new")
 		third.want(api.AliveTime, "old new alive")
-		if got := f.text(clientAddr(1) + "/v1/queries/get?k=k"); !strings.Contains(got, "quota") {
+		if got := f.text(f.api(1) + "/v1/queries/get?k=k"); !strings.Contains(got, "quota") {
 			t.Errorf("a third connection: got %s, want a refusal", got)
 		}
 	})
@@ -274,36 +276,36 @@ func TestSharedQueryIsChargedToNoConnection(t *testing.T) {
 
 func TestGatewayFollowsTheMembers(t *testing.T) {
 	for _, isGuarded := range []bool{false, true} {
-		withFleet(t, 3, func(f *fleet) {
+		withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
 			if isGuarded {
 				f.enableAccess(access.Quota{})
 			}
-			g := f.serveGateway(1, 2, 3)
-			events, keys := f.tap(gatewayAddr+eventsPath, ""), f.tap(gatewayAddr+keysPath, "")
+			f.StartGateway(1, 2, 3)
+			events, keys := f.tap(GatewayAddr+eventsPath, ""), f.tap(GatewayAddr+keysPath, "")
 			for old := core.NodeID(1); old <= 6; old++ {
 				f.change(core.ChangeStep{
-					Op: core.ChangeAdd, Node: old + 3, Addr: core.Addr(peerAddr(old + 3)),
+					Op: core.ChangeAdd, Node: old + 3, Addr: core.Addr(f.Host(old + 3).PeerAddr()),
 				})
-				f.start(old+3, func(c *Config) {
-					c.Join, c.Peers = true, []Peer{{ID: old, Addr: peerAddr(old)}}
-				})
-				f.pass(3 * time.Second)
+				h := f.Host(old + 3)
+				h.Join, h.Peers = true, []core.NodeID{old}
+				h.Start()
+				f.Pass(3 * time.Second)
 				f.change(core.ChangeStep{Op: core.ChangeRemove, Node: old})
-				f.stop(old)
-				f.pass(2 * time.Second)
+				f.Host(old).Stop()
+				f.Pass(2 * time.Second)
 				f.put("k", int(old))
 			}
 			events.wantCount(6)
 			keys.wantCount(6)
-			if _, isReady := api.Checks(g.Status(), false); !isReady {
-				t.Error("the gateway is not ready")
+			if got := f.text(GatewayAddr + "/readyz"); !strings.HasPrefix(got, "200 ") {
+				t.Errorf("the gateway is not ready: %s", got)
 			}
 			if isGuarded {
 				return // a survey needs a certificate
 			}
-			got := f.text(gatewayAddr + "/v1/cluster/nodes")
+			got := f.text(GatewayAddr + "/v1/cluster/nodes")
 			for id := core.NodeID(4); id <= 9; id++ {
-				if strings.Contains(got, clientAddr(id)) != (id > 6) {
+				if strings.Contains(got, f.api(id)) != (id > 6) {
 					t.Errorf("node %d: got %s", id, got)
 				}
 			}
@@ -312,10 +314,10 @@ func TestGatewayFollowsTheMembers(t *testing.T) {
 }
 
 func TestMembershipHasTheAddressesForClients(t *testing.T) {
-	withFleet(t, 3, func(f *fleet) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
 		want := func(addresses ...string) {
 			t.Helper()
-			for id, n := range f.nodes {
+			for id, n := range f.hosts {
 				var got []string
 				for _, m := range n.Status().Groups[0].Members {
 					got = append(got, m.API)
@@ -325,14 +327,15 @@ func TestMembershipHasTheAddressesForClients(t *testing.T) {
 				}
 			}
 		}
-		want(clientAddr(1), clientAddr(2), clientAddr(3))
-		moved := net.JoinHostPort("127.0.0.1", "6001")
-		f.stop(3)
-		f.start(3, func(c *Config) { c.APIListen = moved })
-		f.pass(3 * time.Second)
-		want(clientAddr(1), clientAddr(2), moved)
-		last := f.first().Status().Groups[0].LastIndex
-		if f.pass(time.Minute); f.first().Status().Groups[0].LastIndex != last {
+		want(f.api(1), f.api(2), f.api(3))
+		moved := net.JoinHostPort(f.Host(3).IP.String(), "6001")
+		f.Host(3).Stop()
+		f.Host(3).API = moved
+		f.Host(3).Start()
+		f.Pass(3 * time.Second)
+		want(f.api(1), f.api(2), moved)
+		last := f.Host(1).Group().LastIndex
+		if f.Pass(time.Minute); f.Host(1).Group().LastIndex != last {
 			t.Error("the log grows while nothing changes")
 		}
 	})

@@ -1,0 +1,66 @@
+package main
+
+// rules breaks each rule above the core, for the checker of that rule to notice on whole nodes.
+var rules = []Mutant{
+	{
+		Name: "whole: a write with an unknown outcome is reported as refused", Rule: "writes",
+		File: "transport/api/do.go",
+		Old:  "return core.Reply{}, unansweredError{t.err()}",
+		New:  "return core.Reply{}, t.err()",
+	}, {
+		Name: "whole: the API binds the names of a command", Rule: "1 meaning",
+		File: "transport/api/httpapi/bind.go",
+		Old:  "case d.Language >= byname.CommandsFrom:\n\t\treturn true",
+		New:  "case d.Language >= byname.CommandsFrom:\n\t\treturn isQuery",
+	}, {
+		Name: "whole: a backup believes the node that it asks", Rule: "2 backups",
+		File: "cli/internal/connect/backup.go",
+		Old:  "reply, err = s.client.Do(ctx, client.Request{Kind: core.RequestProbe, Target: endpoint})",
+		New:  "reply.Leader = status.Node",
+	}, {
+		Name: "whole: a scheduled backup does not catch up", Rule: "2 backups",
+		File: "plugins/server/backups.go",
+		Old:  "var at core.Index\n",
+		New:  "at := core.Index(1)\n",
+	}, {
+		Name: "whole: a stream says alive without a leader", Rule: "3 streams",
+		File: "transport/api/stall.go",
+		Old:  "r.Level, r.MaxStale, r.Local = core.Linearizable, 0, false",
+		New:  "r.Level, r.MaxStale, r.Local = core.Stale, 0, false",
+	}, {
+		Name: "whole: a stream continues in another history", Rule: "3 streams",
+		File: "transport/api/place.go",
+		Old:  "return p.History == 0 || p.History == h.ID ||",
+		New:  "return p.History == 0 || h.ID != 0 ||",
+	}, {
+		Name: "whole: a node that knows a leader is ready", Rule: "4 readiness",
+		File: "transport/api/health.go",
+		Old:  `g.Unready == "" && g.Role != "removed"`,
+		New:  `g.Role != "removed"`,
+	}, {
+		Name: "whole: a node whose event loop hangs is alive", Rule: "4 readiness",
+		File: "transport/api/internal/pulse/pulse.go",
+		Old:  "return core.NodeStatus{}, ErrHung",
+		New:  "return core.NodeStatus{}, nil",
+	}, {
+		Name: "whole: a node refuses by whatever state it has", Rule: "5 refusals",
+		File: "plugins/server/internal/guard/refusal.go",
+		Old:  "return status >= http.StatusBadRequest && status <= http.StatusNotFound",
+		New:  "return status >= http.StatusBadRequest && status < http.StatusBadRequest",
+	}, {
+		Name: "whole: a client does not follow the members", Rule: "6 members",
+		File: "transport/client/members.go",
+		Old:  `if m.API == "" || b.reaches(m) {`,
+		New:  `if m.API != "" || b.reaches(m) {`,
+	}, {
+		Name: "whole: a link that is cut one way is no finding", Rule: "7 findings",
+		File: "transport/api/diagnose/links.go",
+		Old:  "if (a.missesMessagesOf(b) || b.missesMessagesOf(a)) &&",
+		New:  "if (a.missesMessagesOf(b) && b.missesMessagesOf(a)) &&",
+	}, {
+		Name: "whole: a leader stamps its own clock", Rule: "7 findings",
+		File: "core/engine/stamp.go",
+		Old:  "g.clock.Read(now, g.agreedWall(now, wall))",
+		New:  "g.clock.Read(now, wall)",
+	},
+}
