@@ -42,12 +42,19 @@ func New(env connect.Env) *cli.Command {
 			"With --endpoints on the command line, the prompt is for that cluster, and read-only.\n\n" +
 			"  tidelock dev shop.lua\n" +
 			"  tidelock dev shop.lua <commands.txt\n" +
+			"  tidelock dev shop.lua --store pebble --transport grpc\n" +
 			"  tidelock dev --endpoints a:8101,b:8102,c:8103",
 		Flags: append(slices.DeleteFunc(connect.Flags(), isTarget),
 			&cli.StringFlag{Name: "bind", Value: defaults.Bind, EnvVars: []string{"RAFT_BIND"},
 				Usage: "`HOST` on which the three nodes listen for clients"},
 			&cli.IntFlag{Name: "port", DefaultText: "8101, if it is free",
 				Usage: "`PORT` of node 1 for clients; nodes 2 and 3 have the next ones"},
+			&cli.StringFlag{Name: "transport", Value: devcluster.MemoryTransport,
+				Usage: "`PLUGIN` that carries messages between the three nodes"},
+			&cli.StringFlag{Name: "store", Value: defaults.Store, Usage: "`PLUGIN` that stores their logs"},
+			&cli.StringFlag{Name: "machine", Value: defaults.Machine, Usage: "`PLUGIN` that they replicate"},
+			&cli.StringSliceFlag{Name: "option",
+				Usage: "`OPTION=VALUE` of one of these, such as store.wal.segment=1MiB; repeatable"},
 			&cli.BoolFlag{Name: "write", DisableDefaultText: true,
 				Usage: "with --endpoints, allow commands from the beginning"},
 		),
@@ -56,6 +63,9 @@ func New(env connect.Env) *cli.Command {
 			o.Script, o.Bind, o.Port = c.Args().First(), c.String("bind"), c.Int("port")
 			if highest := 1<<16 - devcluster.Size; o.Port < 0 || o.Port > highest {
 				return exit.Usagef("--port must be from 1 to %d, got %d", highest, o.Port)
+			}
+			if err := o.choosePlugins(c); err != nil {
+				return err
 			}
 			if !o.IsLive { // endpoints and credentials in the environment are for another cluster
 				o.Options = connect.Options{Env: env, Timeout: o.Timeout, JSON: o.JSON, Level: o.Level}

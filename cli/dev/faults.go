@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -33,8 +34,7 @@ func (s *shell) slowDisk(ctx context.Context, args []string) error {
 		return err
 	}
 	return s.change(ctx, args[0], "waits "+d.String()+" at each sync", func(id core.NodeID) error {
-		s.cluster.SlowDisk(id, d)
-		return nil
+		return s.cluster.SlowDisk(id, d)
 	})
 }
 
@@ -78,7 +78,7 @@ func (s *shell) partition(ctx context.Context, args []string) error {
 func (s *shell) heal(context.Context, []string) error {
 	s.cluster.Partition(nil)
 	for _, e := range s.Endpoints {
-		s.cluster.SlowDisk(e.ID, 0)
+		_ = s.cluster.SlowDisk(e.ID, 0) // no delay is always possible
 	}
 	s.printf("the network and the disks are healed")
 	return nil
@@ -98,7 +98,8 @@ func (s *shell) advance(ctx context.Context, args []string) error {
 	}
 	now := s.cluster.Now()
 	s.printf("it is %s; ctx.time() is %d", now.UTC().Format(time.RFC3339), now.UnixMilli())
-	for i := 0; i < maxFirings && len(args) > 0; i++ {
+	hasTimers := s.Machine.Name == defaults.Machine
+	for i := 0; i < maxFirings && len(args) > 0 && hasTimers; i++ {
 		fired, err := send(ctx, s.Options.Options, client.Request{Data: scripting.Fire()})
 		if err != nil || fired == int64(0) {
 			return err

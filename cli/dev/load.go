@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -92,7 +93,7 @@ func (s *shell) generator(ctx context.Context, words []string) (generator, error
 		return nil, err
 	case s.seen.hasTests:
 		return s.workload()
-	case s.Script != "" || s.IsLive:
+	case s.Script != "" || s.IsLive || s.Machine.Name != defaults.Machine:
 		return nil, exit.Usagef("there is no workload; name a call: load 100/s NAME ARGS…")
 	}
 	return func() (r client.Request, err error) {

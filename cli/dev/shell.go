@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/prompt"
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // shell executes lines. Only machine is used by other goroutines than that of loop.
@@ -133,6 +134,10 @@ func (s *shell) refresh(ctx context.Context) error {
 		o := s.Options.Options
 		o.Level = core.Stale
 		d, err = describe.Fetch(ctx, o)
+	}
+	if _, refused := errors.AsType[*core.Failure](err); refused && !s.IsLive &&
+		s.Machine.Name != defaults.Machine { // it is no core.Describer; "call" and "query" reach it
+		d, err = core.Description{Name: s.Machine.Name}, nil
 	}
 	if err == nil {
 		s.machine.Store(&d)

@@ -84,6 +84,9 @@ type Config struct {
 	// StoreFS is the file system of a store that uses plugins.Env.FS, for injecting faults; default
 	// the system's.
 	StoreFS vfs.FS
+	// IsCutOff reports whether to drop the messages that arrive from a peer, for injecting faults on
+	// any transport. It is called from several goroutines; default none are dropped.
+	IsCutOff func(peer core.NodeID) bool
 	// AllowSameVersion is for development: see scripting.Machine.AllowSameVersion.
 	AllowSameVersion bool
 	// ListenAPI opens the ports for clients, on a network of the program's own; default net.Listen.

@@ -46,6 +46,9 @@ func (p *parts) openPeerPorts(env plugins.Env, inbox core.Inbox) (core.Transport
 func (c Config) openTransport(
 	env plugins.Env, inbox core.Inbox, listening func(core.PeerPort),
 ) (core.Transport, error) {
+	if c.IsCutOff != nil {
+		inbox = cutInbox{inbox, c.IsCutOff}
+	}
 	var parts []multi.Part
 	for i, plugin := range c.Transports {
 		env := env
@@ -73,4 +76,27 @@ func (c Config) openTransport(
 		return nil, err
 	}
 	return trace.Transport(transport, show), nil
+}
+
+// cutInbox drops the messages of some peers.
+type cutInbox struct {
+	core.Inbox
+	isCutOff func(core.NodeID) bool
+}
+
+// Deliver implements core.Inbox.
+func (in cutInbox) Deliver(msgs []core.Message) (taken int) {
+	for taken < len(msgs) {
+		from, n := msgs[taken].From, 1
+		for taken+n < len(msgs) && msgs[taken+n].From == from {
+			n++
+		}
+		if !in.isCutOff(from) {
+			if room := in.Inbox.Deliver(msgs[taken : taken+n]); room < n {
+				return taken + room
+			}
+		}
+		taken += n
+	}
+	return taken
 }

@@ -1,6 +1,6 @@
 // Package devcluster runs the three nodes of tidelock dev in this process, and injects faults. They
-// are real nodes with a log in a temporary directory and ports for clients; only the network
-// between them is in memory.
+// are real nodes with a log in a temporary directory and ports for clients. By default the
+// network between them is in memory.
 package devcluster
 
 import (
@@ -8,32 +8,44 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/plugins/server"
-	"github.com/tidelock-raft/tidelock/transport/memory"
+	_ "github.com/tidelock-raft/tidelock/transport/memory" // MemoryTransport
 )
 
 // Size is the number of nodes. Their ids begin with 1.
 const Size = 3
+
+// MemoryTransport is the transport that needs no ports.
+const MemoryTransport = "memory"
+
+// peerPorts is where the search for ports of other transports begins.
+const peerPorts = defaults.BasePort + 200
 
 // Config configures a Cluster.
 type Config struct {
 	Script string // its file; default: the key-value machine
 	Bind   string // host to listen on
 	Port   int    // of node 1, which the others follow; default: the usual one, or else a free one
+
+	// The plugins, with names and options.
+	Transport, Store, Machine server.Plugin
 }
 
 // Cluster is a running cluster. Only Now may be called concurrently with other methods.
@@ -41,21 +53,28 @@ type Cluster struct {
 	config  Config
 	dir     string
 	log     *os.File
-	network *memory.Network
+	peers   int // the port of node 1 for its peers
 	clock   *clock
 	members map[core.NodeID]*member
 }
 
 type member struct {
-	node *server.Node // nil: killed
-	disk disk
-	side int // of a partition
+	node    *server.Node // nil: killed
+	disk    disk
+	side    atomic.Int64 // of a partition
+	isDying atomic.Bool  // it is cut off from all
 }
 
 // Start starts the nodes. They have yet to elect a leader.
 func Start(config Config) (_ *Cluster, err error) {
 	if config.Port == 0 {
-		if config.Port, err = freePorts(config.Bind); err != nil {
+		if config.Port, err = freePorts(config.Bind, defaults.APIPort); err != nil {
+			return nil, err
+		}
+	}
+	peers := 1
+	if config.Transport.Name != MemoryTransport {
+		if peers, err = freePorts(defaults.Bind, peerPorts); err != nil {
 			return nil, err
 		}
 	}
@@ -63,11 +82,16 @@ func Start(config Config) (_ *Cluster, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("make data directory: %w", err)
 	}
-	c := &Cluster{config: config, dir: dir, network: memory.Named(dir),
+	c := &Cluster{config: config, dir: dir, peers: peers,
 		clock: &clock{Clock: node.NewClock()}, members: map[core.NodeID]*member{}}
+	for id := core.NodeID(1); id <= Size; id++ {
+		c.members[id] = &member{disk: disk{FS: vfs.OS()}}
+	}
+	if config.Transport.Name == MemoryTransport {
+		c.config.Transport = with(config.Transport, "network", dir)
+	}
 	c.log, err = os.Create(c.LogFile())
 	for id := core.NodeID(1); id <= Size && err == nil; id++ {
-		c.members[id] = &member{disk: disk{FS: vfs.OS()}}
 		err = c.Restart(id)
 	}
 	if err != nil {
@@ -77,13 +101,23 @@ func Start(config Config) (_ *Cluster, err error) {
 	return c, nil
 }
 
+// with returns a plugin with one more option, unless its value is empty.
+func with(p server.Plugin, option, value string) server.Plugin {
+	if value != "" {
+		options := map[string]string{option: value}
+		maps.Copy(options, p.Options)
+		p.Options = options
+	}
+	return p
+}
+
 // maxPortTries bounds the search for free ports.
 const maxPortTries = 80
 
-// freePorts returns the first of Size free ports: 8101, or else 8111, 8121 and so on.
-func freePorts(host string) (first int, err error) {
+// freePorts returns the first of Size free ports: base+1, or else base+11 and so on.
+func freePorts(host string, base int) (first int, err error) {
 	for try := range maxPortTries {
-		first, err = defaults.APIPort+10*try+1, nil
+		first, err = base+10*try+1, nil
 		for port := first; port < first+Size && err == nil; port++ {
 			var l net.Listener
 			if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port))); err == nil {
@@ -123,8 +157,10 @@ func (c *Cluster) Address(id core.NodeID) string {
 
 func (c *Cluster) port(id core.NodeID) string { return strconv.Itoa(c.config.Port + int(id) - 1) }
 
-// peerAddress returns the address of a node in the network in memory.
-func peerAddress(id core.NodeID) core.Addr { return core.Addr(fmt.Sprint(defaults.Bind, ":", id)) }
+// peerAddress returns the address of a node for its peers.
+func (c *Cluster) peerAddress(id core.NodeID) string {
+	return net.JoinHostPort(defaults.Bind, strconv.Itoa(c.peers+int(id)-1))
+}
 
 // Kill cuts a node off and stops it. The others get no notice, as after a crash.
 func (c *Cluster) Kill(id core.NodeID) error {
@@ -132,10 +168,10 @@ func (c *Cluster) Kill(id core.NodeID) error {
 	if m.node == nil {
 		return fmt.Errorf("node %d is not running", id)
 	}
-	c.network.Isolate(peerAddress(id))
+	m.isDying.Store(true)
+	defer m.isDying.Store(false)
 	err := m.node.Close()
 	m.node = nil
-	c.connect()
 	return err
 }
 
@@ -149,16 +185,17 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 	}
 	config := server.Config{
 		ID: id, Cluster: "dev", Dir: filepath.Join(c.dir, fmt.Sprint("node", id)),
-		Listen: string(peerAddress(id)), APIListen: net.JoinHostPort(c.config.Bind, c.port(id)),
-		Transports: []server.Plugin{{Name: "memory", Options: map[string]string{"network": c.dir}}},
-		Machine:    server.Plugin{Options: map[string]string{"script": c.config.Script}},
-		Log:        slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
+		Listen: c.peerAddress(id), APIListen: net.JoinHostPort(c.config.Bind, c.port(id)),
+		Transports: []server.Plugin{c.config.Transport}, Store: c.config.Store,
+		Machine:  with(c.config.Machine, "script", c.config.Script),
+		IsCutOff: func(peer core.NodeID) bool { return !m.hears(c.members[peer]) },
+		Log:      slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
 		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true,
 	}
 	for peer := core.NodeID(1); peer <= Size; peer++ {
 		if peer != id {
 			config.Peers = append(config.Peers,
-				server.Peer{ID: peer, Addr: string(peerAddress(peer)), API: c.Address(peer)})
+				server.Peer{ID: peer, Addr: c.peerAddress(peer), API: c.Address(peer)})
 		}
 	}
 	config.Monitor, err = monitor.New(monitor.Config{Node: id, Version: config.Version})
@@ -173,27 +210,28 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 // more side, so no sides at all end a partition.
 func (c *Cluster) Partition(sides [][]core.NodeID) {
 	for id, m := range c.members {
-		m.side = slices.IndexFunc(sides, func(s []core.NodeID) bool { return slices.Contains(s, id) })
-	}
-	c.connect()
-}
-
-// connect sets all links according to the sides of the nodes.
-func (c *Cluster) connect() {
-	for from, a := range c.members {
-		for to, b := range c.members {
-			if a.side == b.side {
-				c.network.Mend(peerAddress(from), peerAddress(to))
-			} else {
-				c.network.Cut(peerAddress(from), peerAddress(to))
-			}
-		}
+		side := slices.IndexFunc(sides, func(s []core.NodeID) bool { return slices.Contains(s, id) })
+		m.side.Store(int64(side + 1))
 	}
 }
 
-// SlowDisk delays each sync of the log of a node.
-func (c *Cluster) SlowDisk(id core.NodeID, d time.Duration) {
-	c.members[id].disk.delay.Store(int64(d))
+// hears reports whether messages of another node arrive. That is nil if it was added later.
+func (m *member) hears(from *member) bool {
+	if from == nil {
+		return !m.isDying.Load()
+	}
+	return m.side.Load() == from.side.Load() && !m.isDying.Load() && !from.isDying.Load()
+}
+
+// SlowDisk delays each sync of the log of a node. It fails if the store does not use Env.FS.
+func (c *Cluster) SlowDisk(id core.NodeID, d time.Duration) error {
+	disk := &c.members[id].disk
+	if d > 0 && !disk.isUsed.Load() {
+		return exit.Usagef("store %s does not use Env.FS, so its syncs cannot be delayed",
+			c.config.Store.Name)
+	}
+	disk.delay.Store(int64(d))
+	return nil
 }
 
 // Advance sets the clocks of all nodes forward.

@@ -38,7 +38,8 @@ func (c *clock) advance(d time.Duration) {
 // disk is a file system whose files sync with a delay.
 type disk struct {
 	vfs.FS
-	delay atomic.Int64 // a time.Duration
+	delay  atomic.Int64 // a time.Duration
+	isUsed atomic.Bool  // a file was opened for writing
 }
 
 func (d *disk) Create(path string) (vfs.File, error) { return d.wrap(d.FS.Create(path)) }
@@ -51,6 +52,7 @@ func (d *disk) wrap(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.isUsed.Store(true)
 	return file{f, d}, nil
 }
 
