@@ -145,6 +145,7 @@ func (in *input) fill() error {
 		in.earlyHold.release()
 	}
 	kept := copy(in.buf, in.rest)
+	in.rest = in.buf[:kept] // or it would keep a former buffer while the client is idle
 	n, err := from.Read(in.buf[kept:])
 	if in.rest = in.buf[:kept+n]; n > 0 {
 		return nil
