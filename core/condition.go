@@ -33,7 +33,7 @@ type WorkStatus struct {
 // not written yet, and incomplete requests.
 type ClientsStatus struct {
 	Connections int    `json:"connections"`
-	HeldBytes   int64  `json:"held_bytes"` // of the buffers, beyond 64 KiB for each connection
+	HeldBytes   int64  `json:"held_bytes"` // in the Budget of all clients
 	Dropped     uint64 `json:"dropped"`    // disconnected since the start for reading too slowly
 }
 

@@ -7,6 +7,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// ErrSlow is the core.ErrBusy for a request that has arrived too slowly: see SlowTime.
+var ErrSlow = fmt.Errorf("%w: memory is short, and less than 64 KiB of the request came in %v",
+	core.ErrBusy, SlowTime)
+
 type holdKey struct{}
 
 // WithHold returns a context with which Do counts a reply in h, from the moment that the service

@@ -1,3 +1,4 @@
-// Package apitest checks that all APIs report outcomes alike: HTTP, GRPC and Errors are the suite.
-// Node is a service for other tests of an API.
+// Package apitest checks that all APIs report outcomes alike, by HTTP, GRPC and Errors, and that
+// they keep to the budget of all clients, by Budget. Node is a service for other tests of
+// an API.
 package apitest

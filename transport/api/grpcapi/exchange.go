@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -46,6 +47,7 @@ type exchange struct {
 	call      *admission
 	hold      core.Hold
 	kind      core.RequestKind // of the last request to the service
+	isHurried atomic.Bool      // the request has api.SlowTime for its next part
 }
 
 type exchangeKey struct{}

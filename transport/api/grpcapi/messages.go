@@ -47,9 +47,13 @@ type source interface {
 var errLargeMessage = fmt.Errorf("%w: a message has at most %d bytes", core.ErrTooLarge,
 	api.MaxBodyBytes)
 
-func errStalled() error {
-	return &statusError{codes.DeadlineExceeded, "stalled", fmt.Sprintf("less than %d bytes of the "+
-		"request came in %v, or in %v while memory is short", partBytes, api.StallTime, api.SlowTime)}
+// stalled returns the error for a request that has not arrived in time.
+func (x *exchange) stalled() error {
+	if x.isHurried.Load() {
+		return api.ErrSlow
+	}
+	return &statusError{codes.DeadlineExceeded, "stalled",
+		fmt.Sprintf("less than %d bytes of the request came in %v", partBytes, api.StallTime)}
 }
 
 // receive reads the next message, and counts it in the budget as it arrives. Unless the client may
@@ -60,7 +64,7 @@ func (x *exchange) receive() ([]byte, error) {
 		return nil, errors.New("this version of google.golang.org/grpc cannot read a message in parts")
 	}
 	stall := time.AfterFunc(api.StallTime, func() {
-		_ = from.WriteStatus(status.Convert(x.explain(errStalled())))
+		_ = from.WriteStatus(status.Convert(x.explain(x.stalled())))
 	})
 	defer stall.Stop()
 	if x.takesMany {
@@ -90,7 +94,7 @@ func (x *exchange) receive() ([]byte, error) {
 	case err != io.EOF:
 		return nil, x.readError(err)
 	case !stall.Stop(): // the client is told that nothing was carried out
-		return nil, errStalled()
+		return nil, x.stalled()
 	}
 	return data, nil
 }
@@ -105,13 +109,14 @@ func (x *exchange) readMessage(from source, n uint32, stall *time.Timer) (data [
 			return nil, err
 		}
 		part, patience := 8*partBytes, 8*api.StallTime // so much the client may send ahead
-		if x.hold.Budget.IsShort() {
+		if size > firstBytes && x.hold.Budget.IsShort() {
 			part, patience = partBytes, api.SlowTime
 		}
 		if size > firstBytes || x.takesMany {
 			if !stall.Stop() && !x.takesMany {
-				return nil, errStalled()
+				return nil, x.stalled()
 			}
+			x.isHurried.Store(part == partBytes)
 			stall.Reset(patience)
 		}
 		end := min(cap(data), len(data)+part)

@@ -26,8 +26,11 @@ func (x *exchange) body() ([]byte, error) {
 		return data, x.control.SetReadDeadline(time.Time{}) // or the context would end by it
 	case isNet && late.Timeout():
 		x.w.Header().Set("Connection", "close")
-		return nil, problem(http.StatusRequestTimeout, "stalled", "no byte of the body came for %v, "+
-			"or less than %d bytes in %v while memory is short", api.StallTime, partBytes, api.SlowTime)
+		if x.isHurried {
+			return nil, api.ErrSlow
+		}
+		return nil, problem(http.StatusRequestTimeout, "stalled", "no byte of the body came for %v",
+			api.StallTime)
 	case errors.Is(err, core.ErrBusy) || errors.Is(err, core.ErrTooLarge):
 		x.hasUnread = true
 		return nil, err
@@ -60,7 +63,7 @@ func (x *exchange) readBody() (data []byte, err error) {
 			if err := x.control.SetReadDeadline(time.Now().Add(patience)); err != nil {
 				return nil, err
 			}
-			due = len(data) + partBytes
+			due, x.isHurried = len(data)+partBytes, patience != api.StallTime
 		}
 		var n int
 		n, err = x.request.Body.Read(data[len(data):cap(data)])

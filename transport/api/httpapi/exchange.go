@@ -36,6 +36,7 @@ type exchange struct {
 
 	hold      core.Hold // in Node.Budget
 	hasUnread bool      // the body was refused before its end
+	isHurried bool      // the deadline for the body is that of api.SlowTime
 }
 
 // serve runs handle and writes its error, if any.
@@ -72,16 +73,22 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 // request, whose goroutine is part of it.
 func (x *exchange) admit() error {
 	r := x.request
-	size := 2*len(r.RequestURI) + fieldBytes*strings.Count(r.URL.RawQuery, "&")
+	size := len(r.Method) + len(r.RequestURI) + len(r.Host) + len("  HTTP/1.1\r\nHost: \r\n\r\n")
+	fields := strings.Count(r.URL.RawQuery, "&")
 	for name, values := range r.Header {
 		for _, v := range values {
-			size += fieldBytes + len(name) + len(v)
+			size, fields = size+len(name)+len(v)+len(": \r\n"), fields+1
 		}
 	}
-	if r.ProtoMajor > 1 && r.URL.Path != livePath && r.URL.Path != readyPath {
-		return x.hold.Take(size+streamBytes, size)
+	if size > api.MaxHeaderBytes { // net/http takes 4 KiB more
+		return problem(http.StatusRequestHeaderFieldsTooLarge, "too_large",
+			"the headers have %d bytes, at most %d", size, api.MaxHeaderBytes)
 	}
-	return x.hold.Take(size, size)
+	n := size + len(r.RequestURI) + fields*fieldBytes
+	if r.ProtoMajor > 1 && r.URL.Path != livePath && r.URL.Path != readyPath {
+		n += streamBytes
+	}
+	return x.hold.Take(n, size)
 }
 
 // patience returns the time for the next part of a body or an answer: the usual one, or less for a

@@ -351,7 +351,8 @@ func (c *conn) readBatch(limit int) error {
 func (c *conn) answer(r *wire.Request) (wire.Reply, bool) {
 	switch {
 	case len(r.Data) > c.server.config.MaxRequestBytes:
-		return wire.Reply{ID: r.ID, Outcome: wire.OutcomeTooLarge}, true
+		return wire.Reply{ID: r.ID, Outcome: wire.OutcomeTooLarge, Message: fmt.Sprintf(
+			"%d bytes, at most %d", len(r.Data), c.server.config.MaxRequestBytes)}, true
 	case r.Op.Kind() != 0 && (r.Op != wire.OpQuery || r.Level.Valid()):
 		return wire.Reply{}, false
 	}
