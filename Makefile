@@ -20,7 +20,7 @@ DIST := dist
 export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
+.PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: prices released monitoring docker release test-docker test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
@@ -102,6 +102,10 @@ released: build ## open the data, repeat the requests and run the program of the
 
 scale: ## measure with more and more nodes, keys, connections, groups, into docs/scale.md: PARTS=
 	go run ./cli/internal/lab/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
+
+crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
+	go run ./cli/internal/lab/crowd $(if $(APIS),-apis $(APIS))
+	go run ./cli/internal/lab/crowd -gateway $(if $(APIS),-apis $(APIS))
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+)
+
+const (
+	// socketBytes is the size of the buffers of a client's socket. The kernel would take the replies
+	// that the client does not read.
+	socketBytes = 32 << 10
+	// patience is the time for a request beside the crowd.
+	patience = 30 * time.Second
+)
+
+// group is the clients of one API.
+type group struct {
+	protocol
+	load
+	encoded []byte
+}
+
+func groupsOf(l load, apis []protocol) (groups []group) {
+	for _, p := range apis {
+		if request := l.request(p); request != nil {
+			groups = append(groups, group{p, l, request})
+		}
+	}
+	return groups
+}
+
+// measure runs groups against a new process, and returns its peak and the outcomes as two cells.
+func measure(ctx context.Context, o options, dir string, groups []group) (row string, err error) {
+	address, server, stop, err := launch(ctx, o, dir)
+	defer stop()
+	if err != nil {
+		return "|", err
+	}
+	c := crowd{address: address, outcomes: map[string]int{}}
+	running, cancel := context.WithCancel(ctx)
+	for i := 0; i < o.clients && err == nil; i++ {
+		for _, g := range groups {
+			err = errors.Join(err, c.join(running, g))
+		}
+	}
+	testcluster.Sleep(ctx, o.hold)
+	if failure := ask(address, query("has", "large")); failure != nil {
+		err = errors.Join(err, fmt.Errorf("a small query: %w", failure))
+	}
+	peak, failure := peakMiB(server.PID())
+	cancel()
+	c.running.Wait()
+	if err = errors.Join(err, failure); peak > o.limitMiB+o.excessMiB {
+		err = errors.Join(err, fmt.Errorf("the peak is %d MiB, the limit %d", peak, o.limitMiB))
+	}
+	var counts []string
+	for _, name := range slices.Sorted(maps.Keys(c.outcomes)) {
+		counts = append(counts, fmt.Sprint(c.outcomes[name], " ", name))
+	}
+	return fmt.Sprintf("%d | %s", peak, strings.Join(counts, ", ")), err
+}
+
+// launch starts a node with the keys large and small, and a gateway if the options ask for one. It
+// returns the process that clients connect to. stop is valid after an error too.
+func launch(ctx context.Context, o options, dir string) (
+	address string, server *testcluster.Process, stop func(), err error,
+) {
+	var started []*testcluster.Process
+	stop = func() {
+		for _, p := range started {
+			_ = p.Signal(syscall.SIGKILL) // it may have ended
+			p.Wait()
+		}
+	}
+	places, err := testcluster.Ports(dir, 2)
+	if err != nil {
+		return "", nil, stop, err
+	}
+	node := places[0]
+	commands := [][]string{{"node", "--id", "1", "--data", node.Dir, "--listen", node.Listen,
+		"--api-listen", node.API}}
+	if o.gateway {
+		commands = append(commands, []string{"gateway", "--listen", places[1].API, "--nodes", node.API})
+	}
+	for i, args := range commands {
+		command := exec.Command(filepath.Join(o.programs, "tidelock"), args...)
+		command.Env = append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%dMiB", o.limitMiB))
+		if server, err = testcluster.Start(command); err != nil {
+			return "", nil, stop, err
+		}
+		started, address = append(started, server), places[i].API
+		if err = testcluster.Await(ctx, "a process that takes writes", func() bool {
+			return ask(address, putLarge()) == nil && ask(address, putSmall()) == nil
+		}); err != nil {
+			break
+		}
+	}
+	return address, server, stop, err
+}
+
+// ask carries out a call on a connection of its own.
+func ask(address string, c call) error {
+	link, err := net.DialTimeout("tcp", address, patience)
+	if err != nil {
+		return err
+	}
+	defer link.Close()
+	_ = link.SetDeadline(time.Now().Add(patience))
+	one := protocols[0].connect(link)
+	if err := one.send(protocols[0].encode(c)); err != nil {
+		return err
+	}
+	body, err := one.receive()
+	if err == nil && body.Error != "" {
+		return fmt.Errorf("%s: %s", body.Error, body.Message)
+	}
+	return err
+}
+
+// peakMiB returns the most memory that a process has had.
+func peakMiB(pid int) (int, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	if _, failure := fmt.Sscan(line, &kib); failure != nil {
+		return 0, errors.Join(errors.New("the process has ended"), err)
+	}
+	return kib >> 10, nil
+}
+
+// crowd is the clients of one row.
+type crowd struct {
+	address string
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	outcomes map[string]int
+}
+
+// join connects a client, which runs until ctx ends.
+func (c *crowd) join(ctx context.Context, g group) error {
+	link, err := c.dial(ctx)
+	if err != nil {
+		return err
+	}
+	c.running.Go(func() { // ends with ctx, which closes the connection
+		for err == nil {
+			c.serve(g, link)
+			if !g.reads {
+				return
+			}
+			_ = link.Close()
+			link, err = c.dial(ctx)
+		}
+	})
+	return nil
+}
+
+func (c *crowd) dial(ctx context.Context) (net.Conn, error) {
+	link, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = link.Close() })
+	tcp := link.(*net.TCPConn)
+	return link, errors.Join(tcp.SetReadBuffer(socketBytes), tcp.SetWriteBuffer(socketBytes),
+		tcp.SetLinger(0))
+}
+
+// serve sends the requests of a client, until its connection fails if it reads.
+func (c *crowd) serve(g group, link net.Conn) {
+	for one := g.connect(link); ; {
+		for range g.repeats {
+			if one.send(g.encoded) != nil {
+				break // an answer may have come before
+			}
+		}
+		if !g.reads {
+			c.count("unread")
+			return
+		}
+		body, err := one.receive()
+		if err != nil {
+			return
+		}
+		if body.Error == "" {
+			body.Error = "ok"
+		}
+		c.count(body.Error)
+	}
+}
+
+func (c *crowd) count(outcome string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outcomes[outcome]++
+}
