@@ -274,7 +274,7 @@ func TestServerAnswersWhatIsNotForTheService(t *testing.T) {
 	}
 	for _, want := range []wire.Reply{
 		{ID: 2, Outcome: wire.OutcomeInvalid}, {ID: 3, Outcome: wire.OutcomeInvalid},
-		{ID: 4, Outcome: wire.OutcomeTooLarge},
+		{ID: 4, Outcome: wire.OutcomeTooLarge, Message: "11 bytes, at most 10"},
 	} {
 		if got := p.next(); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)

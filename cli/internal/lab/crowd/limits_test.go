@@ -200,8 +200,10 @@ func TestLimitsOfATransaction(t *testing.T) {
 // TestDeepestValueIsReadWithinAnswers reads it where the machine has put tables around it.
 func TestDeepestValueIsReadWithinAnswers(t *testing.T) {
 	n := startLimits(t)
-	if _, err := n.Query(t.Context(), "@changes", "", 1); err != nil { // from now on they are kept
-		t.Fatal(err)
+	for range 2 { // a node keeps changes from the second query for them on
+		if _, err := n.Query(t.Context(), "@changes", "", 1); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for name, depth := range map[string]int{"emit": 31, "put": 32} {
 		if _, err := n.Call(t.Context(), name, "k", nested(depth)); err != nil {
