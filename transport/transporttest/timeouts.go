@@ -65,7 +65,7 @@ func checkSilentNetwork(w *world) error {
 		timeouts Timeouts
 		bytes    int
 	}{
-		{"an idle connection", Timeouts{Idle: brief, Write: endless}, 0},
+		{"an idle connection", Timeouts{Idle: brief, Write: brief}, 0},
 		{"a blocked write", Timeouts{Idle: endless, Write: brief}, 1 << 20},
 	} {
 		a, far, err := w.frozenPair(c.timeouts)
