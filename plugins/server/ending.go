@@ -18,7 +18,7 @@ func (s *endingStore) Write(batch []core.Update) error { return s.disk.write(s.S
 // Close implements core.Store.
 func (s *endingStore) Close() error {
 	state, err := s.Store.State(core.DefaultGroup)
-	closing := s.Store.Close()
+	closing := s.disk.close(s.Store)
 	if err == nil && closing == nil {
 		s.last = &state.Last
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -37,6 +38,22 @@ func (g diskGuard) write(store core.Store, batch []core.Update) error {
 		return g.full(err)
 	}
 	return err
+}
+
+// close closes a store. That may write, as when a database flushes its memory, so one that cannot
+// wait for room is closed in the background once the reserve is free. All its writes are synced,
+// and the process may end before.
+func (g diskGuard) close(store core.Store) error {
+	if _, waits := store.(core.RoomStore); waits || g.checkRoom(nil) == nil {
+		return store.Close()
+	}
+	go func() { // ended by room on the disk, or by the removal of the directory
+		for g.checkRoom(nil) != nil {
+			time.Sleep(roomPeriod)
+		}
+		_ = store.Close() // the next Open reports what matters
+	}()
+	return nil
 }
 
 // checkRoom returns an error if the batch would take from the reserve.

@@ -3,8 +3,11 @@ package server
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -47,4 +50,33 @@ func TestFullDiskIsNamed(t *testing.T) {
 			t.Errorf("case %d: got %v", i, err)
 		}
 	}
+}
+
+// closingStore reports its Close.
+type closingStore struct {
+	core.Store
+	closed chan struct{}
+}
+
+func (s closingStore) Close() error {
+	close(s.closed)
+	return nil
+}
+
+func TestStoreIsClosedOnlyWithRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var free atomic.Uint64
+		g := diskGuard{"d", func(string) (uint64, uint64) { return free.Load(), 1 << 40 }}
+		s := closingStore{closed: make(chan struct{})}
+		if err := g.close(s); err != nil {
+			t.Error(err)
+		}
+		select {
+		case <-s.closed:
+			t.Error("closed on a full disk")
+		case <-time.After(time.Minute):
+		}
+		free.Store(1 << 30)
+		<-s.closed
+	})
 }
