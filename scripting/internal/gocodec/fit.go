@@ -81,8 +81,8 @@ func (f *fitter) value(t reflect.Type, depth int) error {
 		return f.value(t.Elem(), depth)
 	case t != timeType && layoutOf(t).hasDecoder:
 		return f.verbatim(start, t, f.triesDecoders, depth)
-	case token.Kind >= value.Array && depth >= value.MaxDepth:
-		return refuse("tables nest deeper than %d", value.MaxDepth)
+	case token.Kind >= value.Array && depth >= value.MaxAnswerDepth:
+		return refuse("tables nest deeper than %d", value.MaxAnswerDepth)
 	}
 	if fits, err := f.convert(token, t, depth); fits {
 		return err

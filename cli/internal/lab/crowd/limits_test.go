@@ -13,7 +13,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -214,6 +216,15 @@ func TestDeepestValueIsReadWithinAnswers(t *testing.T) {
 		got, err := n.Query(t.Context(), q[0].(string), q[1:]...)
 		if err != nil || !strings.Contains(fmt.Sprint(got), fmt.Sprint(nested(31))) {
 			t.Errorf("%s: got %v, %v, want the value", q[0], got, err)
+		}
+		reply, err := n.Do(t.Context(), core.Request{
+			Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Stale, Data: appendAny(nil, q),
+		})
+		if err == nil {
+			_, err = govalue.Decode[any](reply.Result.Value) // as raft-client and Go programs do
+		}
+		if err != nil {
+			t.Errorf("%s: %v", q[0], err)
 		}
 	}
 	for _, p := range protocols {
