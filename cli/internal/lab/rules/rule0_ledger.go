@@ -23,7 +23,7 @@ func ledgerRule() rule {
 
 const (
 	// callPause is the mean time between two calls of a client.
-	callPause = 700 * time.Millisecond
+	callPause = 800 * time.Millisecond
 	// maxAttempts bounds the attempts of a write with a key.
 	maxAttempts = 3
 	// pageRecords is the number of records in a page of the ledger.

@@ -21,7 +21,7 @@ func refusalRule() rule {
 }
 
 // changePause is the mean time between two changes of the script or the users.
-const changePause = 4 * time.Second
+const changePause = 5 * time.Second
 
 // keepChanging pushes scripts and adds users. As soon as a change is acknowledged, it sends a
 // request to every node that an older state refuses.

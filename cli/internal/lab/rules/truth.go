@@ -91,7 +91,10 @@ func (t Truth) targets() []Node { return append(slices.Clip(t.Nodes), t.Gateway)
 
 // node returns a node, or the gateway for zero.
 func (t Truth) node(id core.NodeID) (Node, bool) {
-	for _, n := range t.targets() {
+	if id == 0 {
+		return t.Gateway, true
+	}
+	for _, n := range t.Nodes {
 		if n.ID == id {
 			return n, true
 		}

@@ -26,7 +26,7 @@ type Result struct {
 
 const (
 	// faultTime is the time after which no further fault begins.
-	faultTime = 35 * time.Second
+	faultTime = 25 * time.Second
 	// backupEvery is the period of scheduled backups.
 	backupEvery = 3 * time.Second
 )
@@ -38,6 +38,7 @@ type world struct {
 	truth    rules.Truth
 	r        *rand.Rand
 	start    time.Time
+	setUp    time.Time // earlier backups lack the users
 	story    strings.Builder
 	faults   map[string]int
 	newest   core.NodeID // the highest id so far
@@ -56,7 +57,7 @@ func RunSeed(t *testing.T, seed uint64, log slog.Handler) (result Result) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	w := &world{r: r, faults: map[string]int{}, snapshots: pick(r, 0, 0, 40, 150)}
 	o := Options{
-		Nodes: pick(r, 3, 3, 3, 3, 5), Seed: seed, Script: rules.Script(1), Log: log,
+		Nodes: pick(r, 3, 3, 3, 3, 3, 5), Seed: seed, Script: rules.Script(1), Log: log,
 		Latency: pick(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
 	}
 	hasAccess, hasBackups := r.IntN(3) > 0, r.IntN(2) == 0
@@ -76,7 +77,7 @@ func RunSeed(t *testing.T, seed uint64, log slog.Handler) (result Result) {
 		w.begin(hasAccess)
 		func() {
 			defer func() { result.Verdicts = w.workload.Finish().Check() }() // it ends the clients
-			for w.Pass(2 * backupEvery); time.Since(w.start) < faultTime; {
+			for w.Pass(w.between(0, backupEvery)); time.Since(w.start) < faultTime; {
 				w.episode()
 			}
 		}()
@@ -111,6 +112,7 @@ func (w *world) begin(hasAccess bool) {
 		BackupDir: w.backups, BackupEvery: backupEvery,
 	}, w.truth)
 	w.check(err)
+	w.setUp = time.Now()
 }
 
 // tell tells the workload the truth from now on, and adds it to the story.
