@@ -26,7 +26,7 @@ var (
 // first request the client asks all endpoints of its Config and chooses the one that most of them
 // name. Client.mu guards it.
 //
-// When an endpoint names a history that continues the client's, the client asks all endpoints
+// When an endpoint names a history that follows the client's, the client asks all endpoints
 // again. If most name it, the cluster was restored or recovered: the client adopts the history,
 // opens new sessions, and fails one request with ErrRestored to tell its user.
 type clusterChoice struct {

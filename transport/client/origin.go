@@ -34,15 +34,20 @@ func (o Origin) Fits(p Origin) bool {
 	return o.Cluster == p.Cluster
 }
 
-// follows reports whether o can be the successor of p: its history continues p's. If p has no
-// history, any other origin can be.
+// follows reports whether o can be the successor of p. If p has no history, any other origin can
+// be.
 func (o Origin) follows(p Origin) bool {
-	return p.History.ID == 0 || o.History.ID != 0 && o.History.After == p.History.ID
+	return p.History.ID == 0 || o.History.ID != 0 && o.replaces(p)
 }
 
-// begins reports whether o is going to have a history that continues p's.
-func (o Origin) begins(p Origin) bool {
-	return o.History.ID == 0 && o.History.After != 0 && o.History.After == p.History.ID
+// begins reports whether o is going to have a history that follows p's.
+func (o Origin) begins(p Origin) bool { return o.History.ID == 0 && o.replaces(p) }
+
+// replaces reports whether o's history continues p's, or the one that p's continues, as after a
+// second restore of a backup.
+func (o Origin) replaces(p Origin) bool {
+	after := o.History.After
+	return after != 0 && (after == p.History.ID || after == p.History.After)
 }
 
 // Prevailing returns the origin of most endpoints, and by how many endpoints it leads; zero: there

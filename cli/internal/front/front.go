@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -80,7 +81,8 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, g.Close()) }()
+	closeGateway := sync.OnceValue(g.Close)
+	defer func() { err = errors.Join(err, closeGateway()) }()
 	server, err := clients.Serve(clients.Config{
 		Listen: o.Listen, APIs: o.APIs, TLS: o.TLS, Open: o.Open,
 		Env: plugins.Env{Log: o.Log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
@@ -99,6 +101,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	o.Log.Info("gateway is running", "clients", server.Addr(), "nodes", config.Endpoints)
 	if members = logMembers(ctx, g, o.Log); ctx.Err() == nil {
 		o.Log.Warn("the cluster was restored or recovered; closing the connections of clients")
+		_ = closeGateway() // fails the requests under way, which would keep the port closed
 	} else {
 		g.Leave()
 		o.Log.Info("gateway is stopping", "after", o.DrainDelay)
