@@ -13,8 +13,13 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 )
 
-// catchUpTime is how long a backup waits for the node to apply what is committed.
-const catchUpTime = time.Minute
+const (
+	// catchUpTime is how long a backup waits for the node to apply what is committed.
+	catchUpTime = time.Minute
+	// probeTime is how long the first attempt to commit an entry may take, and each further one twice
+	// as long. It may have been forwarded to a leader that is gone.
+	probeTime = time.Second
+)
 
 // scheduleBackups makes the backups of Config.Backup until stop is called.
 func (p *parts) scheduleBackups(b *requests.Backups) (stop func()) {
@@ -43,12 +48,18 @@ func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
 	var at core.Index
+	limit := probeTime
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		if at == 0 {
-			reply, err := n.Do(ctx, core.Request{Kind: core.RequestProbe})
-			if err == nil {
+			attempt, cancel := context.WithTimeout(ctx, limit)
+			reply, err := n.Do(attempt, core.Request{Kind: core.RequestProbe})
+			cancel()
+			switch {
+			case err == nil:
 				at = reply.Index
-			} else if !errors.Is(err, core.ErrUnknownOutcome) || ctx.Err() != nil {
+			case ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded):
+				limit *= 2
+			case ctx.Err() != nil || !errors.Is(err, core.ErrUnknownOutcome):
 				return nil, fmt.Errorf("catch up with the leader: %w", err)
 			}
 		}

@@ -49,6 +49,17 @@ func TestBackupHasEveryAcknowledgedWrite(t *testing.T) {
 	})
 }
 
+// TestBackupDoesNotWaitForALeaderThatIsGone begins at a follower that has yet to notice that.
+func TestBackupDoesNotWaitForALeaderThatIsGone(t *testing.T) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		f.isolate(1)
+		began := time.Now()
+		if _, err := indexOfBackup(f.Host(3).Node); err != nil || time.Since(began) > 4*time.Second {
+			t.Errorf("got %v after %v, want a backup soon after the election", err, time.Since(began))
+		}
+	})
+}
+
 // TestScheduledBackupsUnderFaults: a node that is cut off makes none, and says so.
 func TestScheduledBackupsUnderFaults(t *testing.T) {
 	root := t.TempDir()
