@@ -116,10 +116,13 @@ func checkLedger(h *History, v *Verdict) {
 				"%v, and the ledger of %d writes does not have that", c, len(h.Ledger))
 		}
 	}
+	first := map[string]Record{}
 	for _, r := range h.Ledger {
-		v.judge("writes carried out once", possible[r.ID], h.Last.End,
-			"%v was refused, or is in the ledger twice", r)
-		possible[r.ID] = false
+		if earlier, ok := first[r.ID]; ok {
+			v.fail(h.Last.End, "%v repeats %v, %v later", r, earlier, r.stamp().Sub(earlier.stamp()))
+		}
+		v.judge("writes carried out once", possible[r.ID], h.Last.End, "%v was refused", r)
+		first[r.ID] = r
 	}
 }
 

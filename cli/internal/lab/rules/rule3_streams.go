@@ -54,7 +54,7 @@ type reader struct {
 
 	last  Record     // the last news, unless Lost has come since
 	next  core.Index // the stream owes all writes from this entry on; zero: unknown
-	heard time.Time  // when the last message came
+	heard time.Time  // when the position was last confirmed
 }
 
 func (r *reader) judge(kind string, holds bool, at time.Time, format string, args ...any) {
@@ -78,7 +78,9 @@ func (r *reader) checkMessage(m Message) {
 		r.judge("losses", r.mayLose(m), m.At, "says lost without a reason")
 		r.last, r.next = Record{}, place.Index
 	}
-	r.heard = m.At
+	if m.Kind != Begun {
+		r.heard = m.At
+	}
 }
 
 func (r *reader) checkNews(m Message) {

@@ -170,14 +170,16 @@ func (w *world) restore(name string, ids []core.NodeID) {
 	w.heal()
 }
 
-// stepAllClocks leaves the time of the log ahead.
+// stepAllClocks leaves the time of the log ahead, by less than the hour for which the keys of
+// commands are remembered.
 func (w *world) stepAllClocks(name string, ids []core.NodeID) {
+	const step = 20 * time.Minute
 	for _, id := range ids {
-		w.node(id).Clock = time.Hour
+		w.node(id).Clock = step
 	}
 	w.tell(name)
 	for _, id := range ids {
-		w.Host(id).SetClock(time.Hour)
+		w.Host(id).SetClock(step)
 	}
 	w.Pass(w.between(time.Second, 3*time.Second))
 	w.heal()

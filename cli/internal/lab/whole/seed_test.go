@@ -14,7 +14,7 @@ import (
 
 var (
 	first   = flag.Uint64("whole.first", 1, "the first seed")
-	seeds   = flag.Uint64("whole.seeds", 6, "the number of seeds")
+	seeds   = flag.Uint64("whole.seeds", 10, "the number of seeds")
 	verbose = flag.Bool("whole.log", false, "print the faults, and the logs of nodes and gateway")
 	until   = flag.String("whole.until", "", "stop at the first violation of the rule with this name")
 )
@@ -51,6 +51,9 @@ func TestSeeds(t *testing.T) {
 		rules.Verdict{Judged: injected}.Summary())
 	for _, rule := range slices.Sorted(maps.Keys(judged)) {
 		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
+		if len(judged[rule]) == 0 {
+			t.Errorf("rule %s has judged nothing", rule)
+		}
 	}
 }
 
