@@ -41,7 +41,7 @@ func good() *History {
 	done := Call{Span: span(31), Reply: Reply{Outcome: Done}}
 	h.Probes = []Probe{
 		{Span: span(30), At: nodes[0], Live: 200, Ready: 200, Write: done, Read: done},
-		{Span: span(30), At: nodes[2], Live: 200, Ready: 503},
+		{Span: span(30), At: nodes[2], Live: 200, Ready: 503, Write: h.Calls[3], Read: h.Calls[3]},
 	}
 	h.Overviews = []Overview{{span(10), nodes[0], diagnose.Overview{Nodes: []diagnose.Row{
 		{Node: 1, Endpoint: "a"}, {Node: 2, Endpoint: "b"}, {Node: 3, Endpoint: "c"},
