@@ -189,14 +189,17 @@ func defaultAddress(f Field, host string, base int, id core.NodeID) (string, err
 
 // checkAddress returns what is wrong with a host:port.
 func checkAddress(address string) error {
-	_, port, err := net.SplitHostPort(address)
+	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return errors.New("is not host:port")
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return errors.New("has no port from 0 to 65535")
 	}
-	return nil
+	if host == "" {
+		return nil
+	}
+	return core.CheckHost(host)
 }
 
 // hostOf returns the host of an address; empty: all addresses of this machine.

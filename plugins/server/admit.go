@@ -1,6 +1,8 @@
 package server
 
 import (
+	"fmt"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 )
@@ -29,6 +31,9 @@ func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byt
 			"beside nodes of earlier versions, which the cluster can have until raft-client cluster " +
 			"upgrade has run"}
 	}
+	if kind == core.RequestChange {
+		return admitChange(data)
+	}
 	command, ok, f := commandIn(kind, data)
 	if !ok {
 		return f
@@ -43,6 +48,21 @@ func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byt
 		f = m.AdmitAt(level, command)
 	}
 	return f
+}
+
+// admitChange refuses a change of the membership that brings an invalid address.
+func admitChange(data []byte) *core.Failure {
+	change, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
+	for _, step := range change.Steps {
+		if step.Op != core.ChangeAdd && step.Op != core.ChangeAddress {
+			continue
+		}
+		if err := step.Addr.Check(); err != nil {
+			return &core.Failure{Code: "invalid",
+				Message: fmt.Sprintf("the address of node %d, %.300q, %v", step.Node, step.Addr, err)}
+		}
+	}
+	return nil
 }
 
 // commandIn returns the machine's command in a request, and whether there is one. It refuses a key

@@ -91,9 +91,12 @@ func (v *verb) steps(c *cli.Context) ([]core.ChangeStep, error) {
 	words, address := c.Args().Slice(), ""
 	if v.addressed {
 		words, address = words[:1], words[1]
-		_, place := core.Addr(address).Split()
-		if !connect.IsAddress(string(place)) || len(address) > core.MaxAddrBytes {
-			return nil, exit.Usagef("%s: %q is not host:port", v.op, address)
+		if err := core.Addr(address).Check(); err != nil {
+			return nil, exit.Usagef("%s: %q %w", v.op, address, err)
+		}
+		if len(address) > core.MaxAddrBytes {
+			return nil, exit.Usagef("%s: %q is not host:port of at most %d bytes", v.op, address,
+				core.MaxAddrBytes)
 		}
 	}
 	var steps []core.ChangeStep
