@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Limits are the limits that a cluster must not exceed.
@@ -90,7 +91,7 @@ func runChecks(ctx context.Context, o Options, limits Limits) error {
 			failed++
 		}
 		if !o.JSON {
-			if _, err := fmt.Fprintf(o.Out, "%s  %-10s  %s\n", word, v.Name, v.Text); err != nil {
+			if _, err := quote.Fprintf(o.Out, "%s  %-10s  %s\n", word, v.Name, v.Text); err != nil {
 				return err
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // printer prints each run when it ends: as a row of a table with fixed column widths, or as JSON.
@@ -35,17 +36,17 @@ func (p *printer) print(r Result) error {
 	fmt.Fprintf(&b, row, r.Clients, fmt.Sprintf("%.0f", r.Rate), ms(r.P50), ms(r.P90), ms(r.P99),
 		ms(r.P999), ms(r.Max), r.Errors)
 	for _, kind := range slices.Sorted(maps.Keys(r.Kinds)) {
-		fmt.Fprintf(&b, "         errors: %d %s\n", r.Kinds[kind], kind)
+		quote.Fprintf(&b, "         errors: %d %s\n", r.Kinds[kind], kind)
 	}
 	if r.Cause != "" {
-		fmt.Fprintf(&b, "         first error: %s\n", r.Cause)
+		quote.Fprintf(&b, "         first error: %s\n", r.Cause)
 	}
 	for _, s := range r.Nodes {
 		role := "follows"
 		if s.Leads {
 			role = "leads"
 		}
-		fmt.Fprintf(&b, "         node %d %s: %d writes of %.1f entries, %.2f ms each; %d applies of "+
+		quote.Fprintf(&b, "         node %d %s: %d writes of %.1f entries, %.2f ms each; %d applies of "+
 			"%.1f, %.2f ms\n", s.Node, role, s.Writes, s.EntriesPerWrite, s.WriteMS, s.Applies,
 			s.EntriesPerApply, s.ApplyMS)
 	}

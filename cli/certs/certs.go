@@ -5,7 +5,6 @@ package certs
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"fmt"
 	"net"
 	"regexp"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -107,7 +107,7 @@ func command(
 			return connect.PrintJSON(s.Out, list)
 		}
 		for _, c := range list {
-			_, err = fmt.Fprintf(s.Out, "OK cert=%s key=%s expires=%s\n", c.Cert, c.Key, c.Expires)
+			_, err = quote.Fprintf(s.Out, "OK cert=%s key=%s expires=%s\n", c.Cert, c.Key, c.Expires)
 		}
 		return err
 	}

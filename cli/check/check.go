@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -88,7 +89,7 @@ func report(o Options, list []finding) error {
 		if f.Severity == "warning" {
 			place += ": warning"
 		}
-		if _, err := fmt.Fprintf(o.Out, "%s: %s\n", place,
+		if _, err := quote.Fprintf(o.Out, "%s: %s\n", place,
 			strings.ReplaceAll(f.Message, "\n", " ")); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/definitions"
 )
 
@@ -64,7 +65,7 @@ func run(o Options) error {
 	if settings := filepath.Join(o.Dir, ".luarc.json"); !exists(settings) {
 		files = append(files, file{settings, definitions.Settings()})
 	} else {
-		fmt.Fprintf(o.Err, "%s is kept; its workspace.library should have .tidelock\n", settings)
+		quote.Fprintf(o.Err, "%s is kept; its workspace.library should have .tidelock\n", settings)
 	}
 	files = append(files, file{filepath.Join(o.Dir, ".tidelock", "tidelock.lua"), definitions.Lua()})
 	for _, f := range files {
@@ -74,10 +75,10 @@ func run(o Options) error {
 		if err := os.WriteFile(f.path, []byte(f.text), 0o666); err != nil {
 			return err
 		}
-		fmt.Fprintln(o.Out, "wrote", f.path)
+		fmt.Fprintln(o.Out, "wrote", quote.Terminal(f.path))
 	}
 	if !o.EditorOnly {
-		fmt.Fprintln(o.Out, "next: tidelock dev", files[0].path)
+		fmt.Fprintln(o.Out, "next: tidelock dev", quote.Shell(files[0].path))
 	}
 	return nil
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"unicode"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -68,13 +68,13 @@ func PrintFunctions(w io.Writer, functions []core.Function) error {
 	return write(w, b.String())
 }
 
-// write writes text without blanks at the ends of lines, and without control characters, with which
-// a comment could control the terminal.
+// write writes text without blanks at the ends of lines, and so that a comment cannot control the
+// terminal.
 func write(w io.Writer, text string) error {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		line = strings.Join(strings.FieldsFunc(line, unicode.IsControl), " ")
-		b.WriteString(strings.TrimRight(line, " ") + "\n")
+		line = strings.ReplaceAll(line, "\t", " ")
+		b.WriteString(quote.Terminal(strings.TrimRight(line, " \r\n")) + "\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

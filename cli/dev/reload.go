@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/script"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
@@ -98,10 +99,10 @@ func (s *shell) verify(ctx context.Context) error {
 func check(w io.Writer, src scripting.Source) (err error) {
 	for _, f := range scripting.Check(src) {
 		if f.Warning {
-			fmt.Fprintln(w, "warning:", f.ScriptError)
+			fmt.Fprintln(w, "warning:", quote.Lines(f.ScriptError.Error()))
 			continue
 		}
-		fmt.Fprintln(w, f.ScriptError)
+		fmt.Fprintln(w, quote.Lines(f.ScriptError.Error()))
 		err = exit.Mark(errors.New("the script has errors"), exit.ErrRefused)
 	}
 	return err

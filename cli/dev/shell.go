@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/prompt"
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
@@ -184,7 +185,9 @@ func (s *shell) setTimeout(_ context.Context, args []string) error {
 	return nil
 }
 
-func (s *shell) printf(format string, args ...any) { fmt.Fprintf(s.Out, format+"\n", args...) }
+func (s *shell) printf(format string, args ...any) {
+	fmt.Fprintln(s.Out, quote.Lines(fmt.Sprintf(format, args...)))
+}
 
 // pause waits for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {

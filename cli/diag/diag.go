@@ -19,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -82,9 +83,9 @@ type result struct {
 
 // Text implements connect.Result.
 func (r result) Text(w io.Writer) error {
-	text := fmt.Sprintf("OK file=%s nodes=%d files=%d\n", r.File, r.Nodes, r.Files)
+	text := quote.Sprintf("OK file=%s nodes=%d files=%d\n", r.File, r.Nodes, r.Files)
 	for _, line := range r.Missing {
-		text += "missing " + line + "\n"
+		text += "missing " + quote.Terminal(line) + "\n"
 	}
 	_, err := io.WriteString(w, text)
 	return err

@@ -3,16 +3,14 @@ package log
 import (
 	"cmp"
 	"fmt"
-	"strconv"
-	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 func newAudit(env connect.Env) *cli.Command {
@@ -52,16 +50,8 @@ func printTrail(o connect.Options, trail []access.Record) error {
 		if r.Failure != "" {
 			r.Action += " (refused: " + r.Failure + ")"
 		}
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", r.Index, time.Unix(0, r.Time).UTC().Format(time.RFC3339),
-			cmp.Or(r.User, "-"), oneLine(r.Action))
+		quote.Fprintf(table, "%d\t%s\t%s\t%s\n", r.Index,
+			time.Unix(0, r.Time).UTC().Format(time.RFC3339), cmp.Or(r.User, "-"), r.Action)
 	}
 	return table.Flush()
-}
-
-// oneLine quotes a text that could pass for several lines.
-func oneLine(text string) string {
-	if strings.ContainsFunc(text, unicode.IsControl) {
-		return strconv.Quote(text)
-	}
-	return text
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -124,11 +125,11 @@ func (d *search) table() error {
 			key += " (deleted)"
 		}
 		if f.Entry == nil {
-			fmt.Fprintf(table, "%s\t%s\tat most %d\t-\t-\tyes\t-\t%s\n", f.Collection, key, f.Snapshot,
+			quote.Fprintf(table, "%s\t%s\tat most %d\t-\t-\tyes\t-\t%s\n", f.Collection, key, f.Snapshot,
 				"in the snapshot; no later entry wrote it")
 			continue
 		}
-		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", f.Collection, key, f.Entry.Index,
+		quote.Fprintf(table, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", f.Collection, key, f.Entry.Index,
 			f.Entry.Term, f.Entry.Time, known(f.Entry.Committed), f.Entry.client(), f.Entry.Command)
 	}
 	return table.Flush()

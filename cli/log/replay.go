@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -132,11 +133,11 @@ func replay(o Options, h history) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, r)
 	}
-	fmt.Fprintf(o.Out, "index=%d committed=%s machine=%q digest=%d sessions=%d\n", r.Index,
+	quote.Fprintf(o.Out, "index=%d committed=%s machine=%q digest=%d sessions=%d\n", r.Index,
 		known(r.Committed), r.Machine, r.Digest, r.Sessions)
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	for _, c := range r.Collections {
-		fmt.Fprintf(table, "  %s\titems=%d\tbytes=%d\n", c.Name, c.Items, c.Bytes)
+		quote.Fprintf(table, "  %s\titems=%d\tbytes=%d\n", c.Name, c.Items, c.Bytes)
 	}
 	if err := table.Flush(); err != nil {
 		return err
@@ -148,7 +149,7 @@ func replay(o Options, h history) error {
 func printLostKeys(w io.Writer, lost []scripting.LostKeys) error {
 	for _, l := range lost {
 		into := strings.TrimSpace(l.Into + " " + l.Collection + " " + l.Key)
-		if _, err := fmt.Fprintf(w, "lost keys: index=%d %s, %s: %s\n", l.Index, l.Place, into,
+		if _, err := quote.Fprintf(w, "lost keys: index=%d %s, %s: %s\n", l.Index, l.Place, into,
 			strings.Join(l.Fields, " ")); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -74,7 +75,7 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case access.OfCommand:
 			e.Kind = core.EntryCommand
 		case access.OfChange, access.OfNothing:
-			r.Command = "(" + oneLine(s.Note) + ")"
+			r.Command = "(" + quote.Terminal(s.Note) + ")"
 			return r
 		}
 	}
@@ -129,8 +130,7 @@ func describe(data []byte) string {
 
 func shorten(s string) string {
 	shown := s[:min(len(s), maxShown)]
-	if strings.ContainsFunc(shown, func(r rune) bool { return r < ' ' || r == 0xfffd || r == 0x7f }) ||
-		shown == "" {
+	if shown == "" || quote.Terminal(shown) != shown {
 		shown = fmt.Sprintf("%q", shown)
 	}
 	if len(s) > maxShown {
@@ -167,7 +167,7 @@ func show(o Options, h history) error {
 	fmt.Fprintln(table, "INDEX\tTERM\tTIME\tKIND\tCOMMITTED\tCLIENT\tCOMMAND")
 	err = each(h, lo, hi, func(e *core.Entry) error {
 		r := rowOf(e, st.Hard.Commit)
-		_, err := fmt.Fprintf(table, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", r.Index, r.Term, r.Time, r.Kind,
+		_, err := quote.Fprintf(table, "%d\t%d\t%s\t%s\t%s\t%s\t%s\n", r.Index, r.Term, r.Time, r.Kind,
 			known(r.Committed), r.client(), r.Command)
 		if (e.Index-lo+1)%tableRows == 0 {
 			err = errors.Join(err, table.Flush())

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/migrate"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
@@ -71,7 +72,7 @@ func run(c *cli.Context, o Options) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, r)
 	}
-	_, err = fmt.Fprintln(o.Out, sentence(o, r))
+	_, err = fmt.Fprintln(o.Out, quote.Terminal(sentence(o, r)))
 	return err
 }
 
@@ -84,7 +85,7 @@ func sentence(o Options, r migrate.Report) string {
 	text := fmt.Sprintf("OK %s moved from %v to %v and read back. Start the node with --store %s",
 		what, o.From, o.To, o.To.Store)
 	if o.From.Dir != o.To.Dir {
-		text += fmt.Sprintf(" --data %s, and never again on %s", o.To.Dir, o.From.Dir)
+		text += fmt.Sprintf(" --data %s, and never again on %s", quote.Shell(o.To.Dir), o.From.Dir)
 	}
 	return text
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
@@ -125,7 +126,7 @@ func (p *printer) line(text, place string) {
 	if place != "" {
 		text = fmt.Sprintf("%-42s # %s", text, place)
 	}
-	if _, err := fmt.Fprintln(p, text); err != nil {
+	if _, err := fmt.Fprintln(p, program.Data(p.Writer, text)); err != nil {
 		p.err = err
 	}
 }

@@ -2,7 +2,6 @@
 package plugins
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -151,9 +151,9 @@ func (o Options) run(described []plugins.Plugin) error {
 func printTable(w io.Writer, list []plugin) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, p := range list {
-		fmt.Fprintf(table, "%s %s\n", p.Kind, p.Name)
+		quote.Fprintf(table, "%s %s\n", p.Kind, p.Name)
 		for _, o := range p.Options {
-			fmt.Fprintf(table, "  %s\t%s\t%s\t%s\n", o.Name, o.Type, o.Default, o.Help)
+			quote.Fprintf(table, "  %s\t%s\t%s\t%s\n", o.Name, o.Type, o.Default, o.Help)
 		}
 	}
 	return table.Flush()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -165,7 +166,7 @@ func (v verdict) print(w io.Writer) error {
 	}
 	_, err := fmt.Fprintf(w, "%-29s %s\n", head, v.Rule)
 	if err == nil && v.Reason != "" {
-		_, err = fmt.Fprintf(w, "        %s\n", v.Reason)
+		_, err = fmt.Fprintf(w, "        %s\n", quote.Lines(v.Reason))
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
@@ -99,14 +100,14 @@ func (r report) print(w io.Writer) error {
 	fmt.Fprintf(table, "%d calls, %d a second on one processor\n\n", all.Calls, rate(&all))
 	fmt.Fprintln(table, "COMMAND\tCALLS\tFAILED\tSTEPS\tMAX STEPS\tBYTES\tALLOCS\tCALLS/S")
 	for _, c := range r.Commands {
-		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%.1f\t%d\n", c.Name, c.Calls, c.Failed,
+		quote.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%d\t%.1f\t%d\n", c.Name, c.Calls, c.Failed,
 			c.Steps/c.Calls, c.MaxSteps, c.Bytes/c.Calls, c.Allocations, rate(c))
 	}
 	if len(r.Lines) > 0 {
 		fmt.Fprintln(table, "\nLINE\tSTEPS\tRUNS\tBYTES/RUN\tSOURCE")
 	}
 	for _, l := range r.Lines {
-		fmt.Fprintf(table, "%s:%d\t%.1f%%\t%d\t%d\t%.70s\n", l.File, l.Line,
+		quote.Fprintf(table, "%s:%d\t%.1f%%\t%d\t%d\t%.70s\n", l.File, l.Line,
 			100*float64(l.Steps)/float64(max(all.Steps, 1)), l.Runs, l.Bytes/max(l.Runs, 1), l.Text)
 	}
 	return table.Flush()

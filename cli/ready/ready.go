@@ -23,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -125,7 +126,7 @@ func run(ctx context.Context, o Options) (err error) {
 	if response.StatusCode != http.StatusOK {
 		return exit.Mark(fmt.Errorf("%s is not ready: %s", url, reasons(response)), exit.ErrUnhealthy)
 	}
-	_, err = fmt.Fprintf(o.Out, "OK %s is ready\n", url)
+	_, err = quote.Fprintf(o.Out, "OK %s is ready\n", url)
 	return err
 }
 

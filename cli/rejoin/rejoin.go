@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Options are the options of the command.
@@ -76,7 +77,7 @@ func run(o Options) error {
 	case r.Last.Index == 0:
 		kept = "it holds nothing"
 	}
-	_, err = fmt.Fprintf(o.Out, "OK node=%d disk=%v: %s. Start the node as before\n", r.Node, r.Disk,
+	_, err = quote.Fprintf(o.Out, "OK node=%d disk=%v: %s. Start the node as before\n", r.Node, r.Disk,
 		kept)
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
@@ -30,7 +31,7 @@ func runURL(ctx context.Context, o Options) error {
 		if name, err = newest(ctx, bucket); err != nil {
 			return err
 		}
-		fmt.Fprintf(o.Err, "the newest backup is %s/%s; restore all nodes from it\n", bucket, name)
+		quote.Fprintf(o.Err, "the newest backup is %s/%s; restore all nodes from it\n", bucket, name)
 	}
 	if dir, ok := bucket.(archive.Dir); ok {
 		o.File = string(dir) + string(os.PathSeparator) + name

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
@@ -97,7 +98,7 @@ func run(o Options) error {
 	}
 	if !o.JSON {
 		o.warn(r)
-		_, err = fmt.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",
+		_, err = quote.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",
 			o.ID, c.Cluster, c.Dir, r.Meta.Index, r.Meta.Term, r.Meta.Membership, r.Digest)
 		return err
 	}
@@ -117,7 +118,7 @@ func run(o Options) error {
 // warn says what the operator has yet to do about the new cluster.
 func (o Options) warn(r datadir.Restored) {
 	if r.Ahead > 2*core.MaxClockError {
-		fmt.Fprintf(o.Err, "the time of the log is %v ahead, and stays so without --reset-time\n",
+		quote.Fprintf(o.Err, "the time of the log is %v ahead, and stays so without --reset-time\n",
 			r.Ahead.Round(time.Second))
 	}
 	if r.History == 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -171,8 +172,8 @@ func printReport(o connect.Options, a answer) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, a)
 	}
-	if _, err := fmt.Fprintf(o.Out, "OK %v from=%v version=%v hash=%v steps=%v memory=%v\n", a["name"],
-		a["from"], a["version"], a["hash"], a["steps"], a["memory"]); err != nil {
+	if _, err := quote.Fprintf(o.Out, "OK %v from=%v version=%v hash=%v steps=%v memory=%v\n",
+		a["name"], a["from"], a["version"], a["hash"], a["steps"], a["memory"]); err != nil {
 		return err
 	}
 	before, after, hidden := a.counts("before"), a.counts("after"), a.counts("hidden")
@@ -181,7 +182,7 @@ func printReport(o connect.Options, a answer) error {
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "COLLECTION\tBEFORE\tAFTER")
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		fmt.Fprintf(table, "%s\t%s\t%s\n", name, count(before, name), countAfter(after, hidden, name))
+		quote.Fprintf(table, "%s\t%s\t%s\n", name, count(before, name), countAfter(after, hidden, name))
 	}
 	return table.Flush()
 }

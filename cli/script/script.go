@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -123,7 +124,7 @@ func printInstalled(o connect.Options, a answer) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, a)
 	}
-	_, err := fmt.Fprintf(o.Out, "OK version=%v hash=%v index=%v\n", a["version"], a["hash"],
+	_, err := quote.Fprintf(o.Out, "OK version=%v hash=%v index=%v\n", a["version"], a["hash"],
 		a["index"])
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -47,7 +49,7 @@ func show(ctx context.Context, o ShowOptions) error {
 		delete(running, "source")
 		switch {
 		case o.Source:
-			_, err = io.WriteString(o.Out, source)
+			_, err = io.WriteString(o.Out, program.Data(o.Out, source))
 			return err
 		case o.JSON:
 			return connect.PrintJSON(o.Out, running)
@@ -59,7 +61,7 @@ func show(ctx context.Context, o ShowOptions) error {
 func printScript(w io.Writer, running answer) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "NAME\tVERSION\tINDEX\tHASH\tLANGUAGE\n")
-	fmt.Fprintf(table, "%v\t%v\t%v\t%v\t%v\n", running["name"], running["version"], running["index"],
+	quote.Fprintf(table, "%v\t%v\t%v\t%v\t%v\n", running["name"], running["version"], running["index"],
 		running["hash"], running["language"])
 	past, _ := running["history"].([]any)
 	for _, e := range past {
@@ -68,7 +70,7 @@ func printScript(w io.Writer, running answer) error {
 			if !ok { // the node runs an earlier version, which supports no other language
 				language = scripting.OldestLanguage
 			}
-			fmt.Fprintf(table, "before\t%v\t%v\t%v\t%v\n", e["version"], e["index"], e["hash"], language)
+			quote.Fprintf(table, "before\t%v\t%v\t%v\t%v\n", e["version"], e["index"], e["hash"], language)
 		}
 	}
 	defer printProgress(w, running)

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -46,7 +47,8 @@ func (c *change) run(
 	defer func() {
 		if c.isPrepared && (isPlan || err != nil) && !errors.Is(err, errCancelled) {
 			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
-				fmt.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n", err)
+				quote.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n",
+					err)
 			}
 		}
 	}()
@@ -107,7 +109,7 @@ func (c *change) build(ctx context.Context) error {
 			return nil
 		}
 		if c.isTimeToReport() {
-			fmt.Fprintln(c.log, describeBuild(builds[0]))
+			fmt.Fprintln(c.log, quote.Terminal(describeBuild(builds[0])))
 		}
 		select {
 		case <-ctx.Done():
@@ -162,12 +164,12 @@ func cancelCommand(env connect.Env) *cli.Command {
 // printProgress prints a line for each build and conversion.
 func printProgress(w io.Writer, progress answer) {
 	for _, b := range progress.list("builds") {
-		fmt.Fprintf(w, "%s, for the script %.12v\n", describeBuild(b), b["target"])
+		quote.Fprintf(w, "%s, for the script %.12v\n", describeBuild(b), b["target"])
 	}
 	for _, c := range progress.list("conversions") {
-		fmt.Fprintf(w, "converting %v: %v of %v rows\n", c["collection"], c["done"], c["rows"])
+		quote.Fprintf(w, "converting %v: %v of %v rows\n", c["collection"], c["done"], c["rows"])
 		if failure, ok := c["failure"]; ok {
-			fmt.Fprintf(w, "  stopped at the row %v: %q\n", c["key"], failure)
+			quote.Fprintf(w, "  stopped at the row %v: %q\n", c["key"], failure)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -44,7 +45,7 @@ func (s session) listSuspects(ctx context.Context, o connect.Options) error {
 		if suspects++; o.JSON {
 			return connect.PrintValue(o.Out, true, map[string]any{"collection": collection, "key": key})
 		}
-		_, err := fmt.Fprintf(o.Out, "%s\t%s\n", collection, connect.JSON(key))
+		_, err := quote.Fprintf(o.Out, "%s\t%s\n", collection, connect.JSON(key))
 		return err
 	})
 	if err != nil {

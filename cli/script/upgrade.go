@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -104,7 +105,7 @@ func printUpgraded(o connect.Options, a answer, language uint32) error {
 		return connect.PrintJSON(o.Out, map[string]any{"name": a["name"], "version": a["version"],
 			"hash": a["hash"], "index": a["index"], "language": language})
 	}
-	_, err := fmt.Fprintf(o.Out, "OK version=%v hash=%v index=%v language=%d\n", a["version"],
+	_, err := quote.Fprintf(o.Out, "OK version=%v hash=%v index=%v language=%d\n", a["version"],
 		a["hash"], a["index"], language)
 	return err
 }
@@ -113,7 +114,7 @@ func printUpgraded(o connect.Options, a answer, language uint32) error {
 func printWarnings(o connect.Options, src scripting.Source) {
 	for _, f := range scripting.Check(src) {
 		if f.Warning {
-			fmt.Fprintf(o.Err, "warning: %v\n", f.ScriptError)
+			quote.Fprintf(o.Err, "warning: %v\n", f.ScriptError)
 		}
 	}
 }

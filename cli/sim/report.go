@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
@@ -188,11 +189,11 @@ func (f *failure) print(o Options) error {
 	}
 	script := o.Script
 	if script != "" {
-		script += " "
+		script = quote.Shell(script) + " "
 	}
 	fmt.Fprintf(&b, "to repeat it: tidelock sim %s--seed %d --seeds 1%s\n",
 		script, f.Seed, o.flags())
-	_, err := fmt.Fprint(o.Out, b.String())
+	_, err := fmt.Fprint(o.Out, quote.Lines(b.String()))
 	return err
 }
 
@@ -287,7 +288,7 @@ func (r *report) print(took time.Duration) error {
 		}
 	}
 	r.counts(&b)
-	_, err := fmt.Fprint(r.o.Out, b.String())
+	_, err := fmt.Fprint(r.o.Out, quote.Lines(b.String()))
 	return err
 }
 

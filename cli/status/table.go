@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -41,6 +42,9 @@ func printTable(w io.Writer, nodes []diagnose.Node) error {
 		}
 		if !several {
 			row = slices.Delete(row, 1, 2)
+		}
+		for i := range row {
+			row[i] = quote.Terminal(row[i])
 		}
 		fmt.Fprintln(table, strings.Join(row, "\t"))
 	}

@@ -2,10 +2,10 @@ package test
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
@@ -44,13 +44,14 @@ func (c *coverage) text(script string) string {
 		percent = 100 * c.Covered / c.Statements
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "cover %s: %d%%, %d of %d statements\n", script, percent, c.Covered, c.Statements)
+	quote.Fprintf(&b, "cover %s: %d%%, %d of %d statements\n", script, percent, c.Covered,
+		c.Statements)
 	for _, l := range c.Missed {
 		state := "not run"
 		if l.Missed < l.Statements {
 			state = "partly run"
 		}
-		fmt.Fprintf(&b, "      %s:%d: %s: %.100s\n", l.File, l.Line, state, l.Text)
+		quote.Fprintf(&b, "      %s:%d: %s: %.100s\n", l.File, l.Line, state, l.Text)
 	}
 	return b.String()
 }

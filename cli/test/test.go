@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
@@ -261,7 +262,7 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 		}
 	}
 	if tests > 0 && !r.quiet && !r.verbose && r.bad() == before {
-		if _, err := fmt.Fprintf(r.out, "ok    %s: %d of %d tests\n", f.Path, tests,
+		if _, err := quote.Fprintf(r.out, "ok    %s: %d of %d tests\n", f.Path, tests,
 			len(f.Tests)); err != nil {
 			return err
 		}
@@ -285,7 +286,7 @@ func (r *reporter) skip(ctx context.Context, f *luatest.File, why string) error 
 	if r.quiet || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	_, err := fmt.Fprintf(r.out, "skip  %s: %s\n", f.Path, why)
+	_, err := quote.Fprintf(r.out, "skip  %s: %s\n", f.Path, why)
 	return err
 }
 
@@ -312,12 +313,12 @@ func (r *reporter) add(x row) error {
 	if x.Tally != nil && x.Outcome == passed {
 		name += ": " + x.Tally.String()
 	}
-	lines := []string{word + " " + name}
+	lines := []string{word + " " + quote.Terminal(name)}
 	for _, text := range append(slices.Clone(x.Printed), x.Message) {
 		if text != "" {
 			lines = append(lines, "      "+strings.ReplaceAll(text, "\n", "\n      "))
 		}
 	}
-	_, err := fmt.Fprintln(r.out, strings.Join(lines, "\n"))
+	_, err := fmt.Fprintln(r.out, quote.Lines(strings.Join(lines, "\n")))
 	return err
 }

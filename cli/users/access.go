@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -90,8 +91,8 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 
 // Text implements connect.Result.
 func (r recovery) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until the "+
-		"file is removed. Next:\n  raft-client user password NAME --token-file %[1]s --endpoints "+
-		"ADDRESS_OF_THIS_NODE\n", r.File, nodedir.RecoveryTokenTime.Minutes())
+	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
+		"the file is removed. Next:\n  raft-client user password NAME --token-file %[3]s --endpoints "+
+		"ADDRESS_OF_THIS_NODE\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Shell(r.File))
 	return err
 }

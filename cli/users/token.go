@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // defaultLifetime is how long a token is valid by default.
@@ -70,7 +71,7 @@ func createToken(c *cli.Context, o connect.Options) error {
 		Change: &access.Change{Op: access.CreateToken, User: user, Token: &token},
 	}, nil)
 	if err == nil && !o.JSON {
-		fmt.Fprintf(o.Err, "token %s of %s, expires %s; it is shown only once\n", token.ID(), user,
+		quote.Fprintf(o.Err, "token %s of %s, expires %s; it is shown only once\n", token.ID(), user,
 			expiry(expires))
 	}
 	summary := access.TokenSummary{ID: token.ID(), User: user, Expires: expires}
@@ -100,7 +101,7 @@ func (l tokenList) Text(w io.Writer) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tUSER\tEXPIRES")
 	for _, t := range l {
-		fmt.Fprintf(table, "%s\t%s\t%s\n", t.ID, t.User, expiry(t.Expires))
+		quote.Fprintf(table, "%s\t%s\t%s\n", t.ID, t.User, expiry(t.Expires))
 	}
 	return table.Flush()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -172,7 +173,7 @@ func (l userList) Text(w io.Writer) error {
 		if u.HasPassword {
 			password = "yes"
 		}
-		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", u.Name, password, len(u.Tokens),
+		quote.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", u.Name, password, len(u.Tokens),
 			limit(q.Requests), limit(plugins.Bytes(q.Bytes)), limit(q.Connections), listed(u.Grants))
 	}
 	return table.Flush()

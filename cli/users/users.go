@@ -4,7 +4,6 @@ package users
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // New returns the groups.
@@ -39,7 +39,8 @@ type changed struct {
 
 // Text implements connect.Result.
 func (c changed) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "OK leader=%s index=%d\n", strings.TrimPrefix(c.Leader, "node"), c.Index)
+	_, err := quote.Fprintf(w, "OK leader=%s index=%d\n", strings.TrimPrefix(c.Leader, "node"),
+		c.Index)
 	return err
 }
 

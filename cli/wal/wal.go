@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/persist/wal"
 )
@@ -112,10 +113,10 @@ func verify(o Options) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, s)
 	}
-	fmt.Fprintf(o.Out, "OK segments=%d batches=%d records=%d bytes=%d groups=%v closed=%v\n",
+	quote.Fprintf(o.Out, "OK segments=%d batches=%d records=%d bytes=%d groups=%v closed=%v\n",
 		s.Segments, s.Batches, s.Records, s.Bytes, s.Groups, s.Closed)
 	if s.Unfinished != "" {
-		fmt.Fprintf(o.Out, "the last batch was incomplete when the node ended: %s\n", s.Unfinished)
+		quote.Fprintf(o.Out, "the last batch was incomplete when the node ended: %s\n", s.Unfinished)
 	}
 	return nil
 }

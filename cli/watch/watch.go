@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -156,7 +157,7 @@ func follow(ctx context.Context, o Options, streams *api.Streams) error {
 		}
 		if !p.isStalled {
 			p.isStalled = true
-			fmt.Fprintf(o.Err, "watch: %v; trying again\n", err)
+			quote.Fprintf(o.Err, "watch: %v; trying again\n", err)
 		}
 		return nil
 	})

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -31,7 +32,7 @@ func Dump(w io.Writer, fsys vfs.FS, dir string) error {
 		return dumpFrame(w, s, off, f, body)
 	})
 	if err == nil && report.Unfinished != nil {
-		_, err = fmt.Fprintf(w, "end: %v\n", report.Unfinished)
+		_, err = quote.Fprintf(w, "end: %v\n", report.Unfinished)
 	}
 	return err
 }
@@ -65,7 +66,7 @@ func inspect(fsys vfs.FS, dir string, visit func(*segment, int64, frame, []byte)
 func dumpFrame(w io.Writer, s *segment, off int64, f frame, body []byte) error {
 	var errs []error
 	line := func(format string, args ...any) {
-		_, err := fmt.Fprintf(w, format+"\n", args...)
+		_, err := quote.Fprintf(w, format+"\n", args...)
 		errs = append(errs, err)
 	}
 	if off == firstFrame {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -66,8 +67,8 @@ func checkOwner(found nodedir.Identity, c Config) error {
 			path, found.Cluster, c.Cluster)
 	case found.Store != c.Store.Name:
 		return mismatch("Store", "%s: the log is kept by store %s, this node was to use %s; to move "+
-			"it: tidelock migrate-store --from %s:%s --to %s:%s", path, found.Store, c.Store.Name,
-			found.Store, dir, c.Store.Name, dir)
+			"it: tidelock migrate-store --from %s --to %s", path, found.Store, c.Store.Name,
+			quote.Shell(found.Store+":"+dir), quote.Shell(c.Store.Name+":"+dir))
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func advise(err error, dir string) error {
 	if !errors.As(err, &at) {
 		return err
 	}
-	next := "if other nodes have the data: tidelock rejoin " + dir
+	next := "if other nodes have the data: tidelock rejoin " + quote.Shell(dir)
 	if _, lost := nodedir.ReadIdentity(vfs.OS(), dir); lost != nil {
 		next = fmt.Sprintf("if other nodes have the data, move %s away and start the node as before", dir)
 	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -126,7 +127,7 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 	}
 	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in use: "+
 		"node %d has heard its run %d, and %s. Bring the newest copy back; if it is lost and other "+
-		"nodes have the data: tidelock rejoin %s", v.dir, peer, is.HeardRun, here, v.dir))
+		"nodes have the data: tidelock rejoin %s", v.dir, peer, is.HeardRun, here, quote.Shell(v.dir)))
 	v.end(err)
 	return err
 }

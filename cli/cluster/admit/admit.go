@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -83,7 +84,7 @@ func run(ctx context.Context, o Options) (outcome, error) {
 
 // Text implements connect.Result.
 func (r outcome) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "OK leader=%d index=%d\nnode %d is recorded with disk %v\n", r.leader,
+	_, err := quote.Fprintf(w, "OK leader=%d index=%d\nnode %d is recorded with disk %v\n", r.leader,
 		r.Index, r.node, r.Disk)
 	return err
 }

@@ -143,8 +143,9 @@ func TestStartNamesEveryTransport(t *testing.T) {
 			"--transport tcp,grpc --bind k --listen grpc://k:9104,tcp://HOST:PORT"},
 	} {
 		step := core.ChangeStep{Node: 4, Addr: core.Addr(c.addr)}
-		got := start(step, nil, &core.NodeStatus{Transport: c.runs})
-		if want := "raft-node --id 4 " + c.want + " --join "; got != want {
+		got := start(step, []core.MemberStatus{{ID: 1, Addr: "a;b:1"}},
+			&core.NodeStatus{Transport: c.runs})
+		if want := "raft-node --id 4 " + c.want + " --join '1=a;b:1'"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

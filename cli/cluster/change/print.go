@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/cluster/members"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -25,24 +26,24 @@ type outcome struct {
 func (o outcome) Text(w io.Writer) error {
 	var b strings.Builder
 	if o.Plan {
-		fmt.Fprintf(&b, "nothing was changed; the plan is:\nbefore  %s\nafter   %s\n",
+		quote.Fprintf(&b, "nothing was changed; the plan is:\nbefore  %s\nafter   %s\n",
 			words(o.Before), words(o.After))
 		if o.Joint {
 			b.WriteString("way     joint: until it is complete, both majorities must agree\n")
 		}
 		if o.Refused != "" {
-			fmt.Fprintf(&b, "refused without --force: %s\n", o.Refused)
+			quote.Fprintf(&b, "refused without --force: %s\n", o.Refused)
 		}
 	} else {
-		fmt.Fprintf(&b, "OK leader=%d index=%d\n%s\n", o.leader, o.Index, words(o.After))
+		quote.Fprintf(&b, "OK leader=%d index=%d\n%s\n", o.leader, o.Index, words(o.After))
 	}
 	if err := members.Table(&b, o.Members, o.leader, true); err != nil {
 		return err
 	}
 	if o.Start != "" {
-		fmt.Fprintf(&b, "\nstart it with:\n  %s\n", o.Start)
+		quote.Fprintf(&b, "\nstart it with:\n  %s\n", o.Start)
 		if strings.Contains(o.Start, tlsCert+" ") {
-			fmt.Fprintf(&b, "its certificate needs the name %s and the authority of the other nodes\n",
+			quote.Fprintf(&b, "its certificate needs the name %s and the authority of the other nodes\n",
 				secure.Name(o.added))
 		}
 	}

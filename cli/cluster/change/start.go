@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -18,22 +19,23 @@ import (
 func start(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStatus) string {
 	command := fmt.Sprintf("raft-node --id %d", step.Node)
 	if name := as.ClusterName; name != "" && name != defaults.Cluster {
-		command += " --cluster " + quote(name)
+		command += " --cluster " + quote.Shell(name)
 	}
 	if name := as.Transport; name != "" && name != defaults.Transport {
-		command += " --transport " + quote(name)
+		command += " --transport " + quote.Shell(name)
 	}
 	_, place := step.Addr.Split()
 	host, port, err := net.SplitHostPort(string(place))
 	if err == nil && host != defaults.Bind {
-		command += " --bind " + host
+		command += " --bind " + quote.Shell(host)
 	}
 	if others := besides(step.Addr, as.Transport); len(others) > 0 ||
 		port != fmt.Sprint(defaults.BasePort+uint64(step.Node)) {
-		command += " --listen " + string(step.Addr)
+		listen := string(step.Addr)
 		for _, other := range others {
-			command += "," + other + "://HOST:PORT"
+			listen += "," + other + "://HOST:PORT"
 		}
+		command += " --listen " + quote.Shell(listen)
 	}
 	var others []string
 	for _, m := range all {
@@ -44,10 +46,10 @@ func start(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStatus) s
 	for _, name := range slices.Sorted(maps.Keys(as.Flags)) {
 		if name != "cluster" && name != "transport" {
 			value := own(name, as.Flags[name], as.Node, step.Node)
-			command += " --" + name + " " + quote(value)
+			command += " " + quote.Shell("--"+name) + " " + quote.Shell(value)
 		}
 	}
-	return command + " --join " + strings.Join(others, ",")
+	return command + " --join " + quote.Shell(strings.Join(others, ","))
 }
 
 // Suffixes of the flags whose files differ from node to node.
@@ -72,16 +74,4 @@ func besides(addr core.Addr, running string) []string {
 	by, _ := addr.Split()
 	by = cmp.Or(by, names[0])
 	return slices.DeleteFunc(names, func(name string) bool { return name == by })
-}
-
-// quote quotes a word for a shell.
-func quote(word string) string {
-	plain := func(r rune) bool {
-		return r < 0x80 && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
-			strings.ContainsRune("-._/:,", r))
-	}
-	if word != "" && !strings.ContainsFunc(word, func(r rune) bool { return !plain(r) }) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

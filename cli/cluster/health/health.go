@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -68,7 +69,7 @@ func run(ctx context.Context, o Options) (outcome, error) {
 // Text implements connect.Result.
 func (r outcome) Text(w io.Writer) error {
 	took := time.Duration(r.TookUS) * time.Microsecond
-	_, err := fmt.Fprintf(w, "OK committed leader=%d index=%d in %v\n", r.leader, r.Index,
+	_, err := quote.Fprintf(w, "OK committed leader=%d index=%d in %v\n", r.leader, r.Index,
 		took.Round(10*time.Microsecond))
 	return err
 }

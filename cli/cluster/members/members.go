@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // New returns the command.
@@ -80,7 +81,7 @@ func Table(w io.Writer, members []core.MemberStatus, leader core.NodeID, known b
 		if m.Outgoing && role == "voter" {
 			role += " in both halves"
 		}
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\n", m.ID, role, state, match, answers, m.Addr)
+		quote.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\n", m.ID, role, state, match, answers, m.Addr)
 	}
 	return table.Flush()
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Options are the options of recover.
@@ -159,36 +160,36 @@ func (r outcome) Text(w io.Writer) error {
 	if !r.Done {
 		b.WriteString("nothing was changed; the plan is:\n")
 	}
-	fmt.Fprintf(&b, "before  %s\nafter   %s\n", r.Before, r.After)
+	quote.Fprintf(&b, "before  %s\nafter   %s\n", r.Before, r.After)
 	for _, s := range r.Survivors {
 		what := "its log is set aside; it joins again"
 		if s.Node == r.Start {
 			what = "its log is kept"
 		}
-		fmt.Fprintf(&b, "node %d  newest entry %v: %s\n", s.Node, s.Last, what)
+		quote.Fprintf(&b, "node %d  newest entry %v: %s\n", s.Node, s.Last, what)
 		if !r.Done && s.Dir != "" {
 			fmt.Fprintf(&b, "        on other machines use --held %d=%d.%d\n", s.Node, s.Last.Term,
 				s.Last.Index)
 		}
 	}
 	if len(r.Lost) > 0 {
-		fmt.Fprintf(&b, "lost    nodes %s: never start them again\n", list(r.Lost))
+		quote.Fprintf(&b, "lost    nodes %s: never start them again\n", list(r.Lost))
 	}
-	fmt.Fprintf(&b, "loss    %s\n", r.Loss)
+	quote.Fprintf(&b, "loss    %s\n", r.Loss)
 	for _, s := range r.Signs {
-		fmt.Fprintf(&b, "seen    node %d is not reachable from here: %s\n", s.Node, s.Seen)
+		quote.Fprintf(&b, "seen    node %d is not reachable from here: %s\n", s.Node, s.Seen)
 	}
 	switch {
 	case r.Done:
 		b.WriteString("OK recovered; next steps:\n")
 	case len(r.Lost) == 0:
-		fmt.Fprintf(&b, "carry this out with --confirm %s instead of --plan; next steps:\n", r.Confirm)
+		quote.Fprintf(&b, "carry this out with --confirm %s instead of --plan; next steps:\n", r.Confirm)
 	default:
-		fmt.Fprintf(&b, "if the disks of the lost nodes are destroyed, carry this out with "+
+		quote.Fprintf(&b, "if the disks of the lost nodes are destroyed, carry this out with "+
 			"--destroyed %s --confirm %s instead of --plan; next steps:\n", list(r.Lost), r.Confirm)
 	}
 	for _, command := range r.Commands {
-		fmt.Fprintf(&b, "  %s\n", command)
+		quote.Fprintf(&b, "  %s\n", command)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -73,7 +74,7 @@ func run(ctx context.Context, o Options) (outcome, error) {
 
 // Text implements connect.Result.
 func (r outcome) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "OK node=%s index=%d\n", strings.TrimPrefix(r.Node, "node"), r.Index)
+	_, err := quote.Fprintf(w, "OK node=%s index=%d\n", strings.TrimPrefix(r.Node, "node"), r.Index)
 	return err
 }
 
@@ -93,7 +94,7 @@ func (o Options) plan(ctx context.Context) (plan, error) {
 func (p plan) Text(w io.Writer) error {
 	text := "nothing was changed; the plan is:\n"
 	if p.Refused != "" {
-		text += "refused: " + p.Refused + "\n"
+		text += "refused: " + quote.Terminal(p.Refused) + "\n"
 	} else {
 		text += fmt.Sprintf("discard  the state of node %d at index %d; its log and its vote are kept\n"+
 			"fetch    a snapshot of node %d at index %d or newer\n"+

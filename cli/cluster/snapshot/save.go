@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -118,7 +119,7 @@ func isOutput(out io.Writer, file fs.FileInfo) bool {
 
 // Text implements connect.Result.
 func (r saved) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "OK file=%s node=%s index=%d term=%d bytes=%d checksum=%s\n", r.File,
+	_, err := quote.Fprintf(w, "OK file=%s node=%s index=%d term=%d bytes=%d checksum=%s\n", r.File,
 		strings.TrimPrefix(r.Node, "node"), r.Index, r.Term, r.Bytes, r.Checksum)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -58,10 +59,14 @@ func printOverview(w io.Writer, s diagnose.Overview) error {
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\tPROBLEM")
 	for _, r := range s.Nodes {
-		fmt.Fprintln(table, strings.Join(cellsOf(r), "\t"))
+		cells := cellsOf(r)
+		for i := range cells {
+			cells[i] = quote.Terminal(cells[i])
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
 	_ = table.Flush() // a strings.Builder takes everything
-	text := s.Headline + "\n"
+	text := quote.Terminal(s.Headline) + "\n"
 	for line := range strings.Lines(b.String()) {
 		if cells := []rune(strings.TrimRight(line, " \n")); len(cells) > maxColumns {
 			line = string(cells[:maxColumns-1]) + "…\n"

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -90,7 +91,7 @@ func (o Options) plan(ctx context.Context) (plan, error) {
 func (p plan) Text(w io.Writer) error {
 	text := "nothing was changed; the plan is:\n"
 	if p.Refused != "" {
-		text += "refused: " + p.Refused + "\n"
+		text += "refused: " + quote.Terminal(p.Refused) + "\n"
 	} else {
 		text += fmt.Sprintf("leader  %d, then %d\n"+
 			"wait    until node %d has %d more entries; new writes are delayed\n"+

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Options are the options of upgrade.
@@ -82,7 +83,7 @@ func (out outcome) Text(w io.Writer) error {
 		fmt.Fprintf(w, "nothing was changed; the plan, which cannot be undone, is feature level %d:\n",
 			out.FeatureLevel)
 	default:
-		fmt.Fprintf(w, "OK leader=%s index=%d\n", strings.TrimPrefix(out.Leader, "node"), out.Index)
+		quote.Fprintf(w, "OK leader=%s index=%d\n", strings.TrimPrefix(out.Leader, "node"), out.Index)
 		fmt.Fprintf(w, "the feature level is %d, and votes are counted by disk from now on\n",
 			out.FeatureLevel)
 	}
@@ -93,7 +94,7 @@ func (out outcome) Text(w io.Writer) error {
 		if m.Disk != 0 {
 			disk = m.Disk.String()
 		}
-		fmt.Fprintf(table, "%d\t%s\t%s\n", m.ID, m.Role, disk)
+		quote.Fprintf(table, "%d\t%s\t%s\n", m.ID, m.Role, disk)
 	}
 	return table.Flush()
 }

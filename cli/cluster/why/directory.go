@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -18,13 +19,13 @@ func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 		f.Severity = diagnose.Warning
 		f.Text = fmt.Sprintf("this program cannot look into the data directory %s of node %d", dir, id)
 		f.Next = []string{fmt.Sprintf("tidelock client cluster why --data %s, or the program that "+
-			"the node is run with", dir)}
+			"the node is run with", quote.Shell(dir))}
 	case errors.Is(err, core.ErrCorrupt):
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of node %d are damaged: it refuses to start", id)
 		f.Next = []string{
 			fmt.Sprintf("have the other nodes give it what it lacks: tidelock rejoin %s, and start it "+
-				"as before; nothing is deleted", dir),
+				"as before; nothing is deleted", quote.Shell(dir)),
 			fmt.Sprintf("or have a new node take its place, with a new id: raft-client cluster add ID "+
 				"HOST:PORT, start it, and then raft-client cluster remove %d", id),
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -71,17 +72,17 @@ func run(ctx context.Context, o Options) error {
 
 func printReport(w io.Writer, r diagnose.Report) error {
 	var b strings.Builder
-	fmt.Fprintln(&b, r.Headline)
+	fmt.Fprintln(&b, quote.Terminal(r.Headline))
 	if len(r.Findings) == 0 {
 		b.WriteString("nothing is wrong\n")
 	}
 	for _, f := range r.Findings {
-		fmt.Fprintf(&b, "\n%s %s: %s\n", f.Severity, f.Cause, f.Text)
+		quote.Fprintf(&b, "\n%s %s: %s\n", f.Severity, f.Cause, f.Text)
 		for _, line := range f.Evidence {
-			fmt.Fprintf(&b, "  seen  %s\n", line)
+			quote.Fprintf(&b, "  seen  %s\n", line)
 		}
 		for _, line := range f.Next {
-			fmt.Fprintf(&b, "  next  %s\n", line)
+			quote.Fprintf(&b, "  next  %s\n", line)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	data "github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -46,11 +48,11 @@ func (o Options) printOutcome(value any, r client.Reply) error {
 		}
 		return PrintJSON(o.Out, out)
 	}
-	text := Text(value)
+	text := program.Data(o.Out, Text(value))
 	if r.Leader != 0 {
 		text += fmt.Sprintf(" leader=%d", r.Leader)
 	}
-	_, err := fmt.Fprintf(o.Out, "%s index=%d\n", text, r.Index)
+	_, err := fmt.Fprintln(o.Out, text, fmt.Sprint("index=", r.Index))
 	return err
 }
 
@@ -62,7 +64,7 @@ func PrintValue(w io.Writer, asJSON bool, value any) error {
 	if asJSON {
 		return PrintJSON(w, data.ToJSON(value))
 	}
-	_, err := fmt.Fprintln(w, Text(value))
+	_, err := fmt.Fprintln(w, program.Data(w, Text(value)))
 	return err
 }
 
@@ -94,7 +96,12 @@ func JSON(value any) string {
 
 // PrintJSON writes a value as one line.
 func PrintJSON(w io.Writer, value any) error {
-	encoder := json.NewEncoder(w)
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	return encoder.Encode(value)
+	if err := encoder.Encode(value); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, quote.Lines(b.String())) // the escapes are those of JSON
+	return err
 }

@@ -185,7 +185,7 @@ func (s *Session) Ask(
 func (o Options) Report(err error, line int) error {
 	body := exit.BodyOf(err)
 	body.Line = line
-	if printErr := body.Print(o.Out); printErr != nil {
+	if printErr := PrintJSON(o.Out, body); printErr != nil {
 		return printErr
 	}
 	return exit.Reported(err)

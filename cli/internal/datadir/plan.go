@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
@@ -140,7 +141,7 @@ func (v *recovery) commands() []string {
 	start, _ := v.after.Find(v.Start)
 	name := ""
 	if v.cluster() != defaults.Cluster {
-		name = " --cluster " + v.cluster()
+		name = " --cluster " + quote.Shell(v.cluster())
 	}
 	var held, list []string
 	var ids []string
@@ -161,8 +162,8 @@ func (v *recovery) commands() []string {
 	list = append(list, fmt.Sprintf("raft-node --id %d%s, as it was started before", v.Start, name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
-			list = append(list, fmt.Sprintf("raft-node --id %d%s --join %d=%s, otherwise as before",
-				s.Node, name, v.Start, start.Addr))
+			list = append(list, fmt.Sprintf("raft-node --id %d%s --join %s, otherwise as before",
+				s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
 		}
 	}
 	for range v.Lost {

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // variables are the environment variables of all programs, without the options of plugins. No
@@ -43,7 +43,7 @@ func warn(w io.Writer, root *cli.Command, environment []string) {
 			foreign.MatchString(name) || isOfPlugin(name, known) {
 			continue
 		}
-		fmt.Fprintf(w, "%s: warning: unknown environment variable %s; did you mean %s?\n",
+		quote.Fprintf(w, "%s: warning: unknown environment variable %s; did you mean %s?\n",
 			root.Name, name, args.Nearest(name, known))
 	}
 }

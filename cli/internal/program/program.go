@@ -14,16 +14,38 @@ import (
 	"syscall"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Streams are the standard streams of a command.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
+}
+
+// IsTerminal reports whether a stream is a terminal, or says by a method that it leads to one.
+func IsTerminal(stream any) bool {
+	switch s := stream.(type) {
+	case *os.File:
+		return term.IsTerminal(int(s.Fd()))
+	case interface{ IsTerminal() bool }:
+		return s.IsTerminal()
+	}
+	return false
+}
+
+// Data returns stored text as it is printed to w: unchanged for a program, and by quote.Lines for a
+// terminal.
+func Data(w io.Writer, text string) string {
+	if IsTerminal(w) {
+		return quote.Lines(text)
+	}
+	return text
 }
 
 // Main runs the command that commands returns with the streams and arguments of the process, and
@@ -56,7 +78,7 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 	app.Action = func(c *cli.Context) error {
 		switch {
 		case c.Bool("version"):
-			_, err := fmt.Fprintf(s.Out, "%s %s\n", app.Name, app.Version)
+			_, err := quote.Fprintf(s.Out, "%s %s\n", app.Name, app.Version)
 			return err
 		case root.Action == nil:
 			return cli.ShowAppHelp(c)
@@ -136,8 +158,8 @@ func Report(w io.Writer, c *cli.Context, err error) {
 
 func report(w io.Writer, words []string, err error) {
 	name := strings.TrimSuffix(filepath.Base(words[0]), ".exe")
-	fmt.Fprintf(w, "%s: %v\n", name, err)
+	fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
 	if exit.Of(err) == exit.Usage {
-		fmt.Fprintf(w, "Try: %s --help\n", name)
+		quote.Fprintf(w, "Try: %s --help\n", name)
 	}
 }

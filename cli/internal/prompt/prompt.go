@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
 
@@ -56,7 +57,7 @@ type stream struct {
 
 func (s *stream) ReadLine(text string) (string, error) {
 	if s.lines.Scan() {
-		_, err := fmt.Fprintln(s, text+s.lines.Text())
+		_, err := fmt.Fprintln(s, text+quote.Lines(s.lines.Text()))
 		return s.lines.Text(), err
 	}
 	if errors.Is(s.lines.Err(), bufio.ErrTooLong) {

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/term"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The keys that this package handles or sends.
@@ -127,9 +129,9 @@ func (t *terminal) complete(line string, at int, key rune) (string, int, bool) {
 		for word = list[0]; !strings.HasPrefix(list[len(list)-1], word); {
 			word = strings.ToValidUTF8(word[:len(word)-1], "")
 		}
-		fmt.Fprintln(t, strings.Join(list, "  "))
+		fmt.Fprintln(t, quote.Terminal(strings.Join(list, "  ")))
 	case hint != "":
-		fmt.Fprintln(t, hint)
+		fmt.Fprintln(t, quote.Lines(hint))
 	}
 	return line[:start] + word + line[at:], start + len(word), true
 }

@@ -2,10 +2,10 @@
 package source
 
 import (
-	"fmt"
 	"io"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -17,7 +17,7 @@ func Read(w io.Writer, path string) (scripting.Source, error) {
 		return src, exit.Mark(err, exit.ErrUsage)
 	}
 	for _, problem := range scripting.Foreign(src) {
-		fmt.Fprintf(w, "warning: %v\n", problem)
+		quote.Fprintf(w, "warning: %v\n", problem)
 	}
 	return src, nil
 }

@@ -143,6 +143,9 @@ func (a arrow) allows(file, imported string) bool {
 	if !inside {
 		return a.foreign || !strings.Contains(strings.Split(imported, "/")[0], ".")
 	}
+	if imported == "core/quote" { // all that print may use it
+		return a.from != "core"
+	}
 	if imported == "plugins" && file == "plugin.go" {
 		return a.foreign
 	}

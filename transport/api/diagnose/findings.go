@@ -1,12 +1,12 @@
 package diagnose
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Finding is a detected problem.
@@ -84,7 +84,7 @@ func Healthy(findings []Finding) bool {
 
 // finding returns a finding without evidence and instructions.
 func finding(severity, cause string, about []*Replica, text string, args ...any) Finding {
-	f := Finding{Cause: cause, Severity: severity, Text: fmt.Sprintf(text, args...),
+	f := Finding{Cause: cause, Severity: severity, Text: quote.Sprintf(text, args...),
 		Nodes: []core.NodeID{}, Evidence: []string{}, Next: []string{}}
 	for _, r := range about {
 		f.Nodes = append(f.Nodes, r.ID)
@@ -99,10 +99,10 @@ func (r *Replica) finding(severity, cause, text string, args ...any) Finding {
 
 // saw adds evidence.
 func (f *Finding) saw(format string, args ...any) {
-	f.Evidence = append(f.Evidence, fmt.Sprintf(format, args...))
+	f.Evidence = append(f.Evidence, quote.Sprintf(format, args...))
 }
 
-// next adds an instruction.
+// next adds an instruction. The caller applies quote.Shell to the words of commands.
 func (f *Finding) next(format string, args ...any) {
-	f.Next = append(f.Next, fmt.Sprintf(format, args...))
+	f.Next = append(f.Next, quote.Sprintf(format, args...))
 }

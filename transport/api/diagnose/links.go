@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // pairs yields the pairs of answering nodes that exchange messages: the leader with each member, or
@@ -170,10 +171,18 @@ func partitionFinding(a, b *Replica) Finding {
 			f.saw("node %d cannot send to node %d: %s", r.ID, other.ID, peer.Error)
 		}
 		if host, port, ok := splitAddress(string(other.Member.Addr)); ok {
-			f.next("on the machine of node %d: nc -vz %s %d", r.ID, host, port)
+			f.next("on the machine of node %d: nc -vz %s %d", r.ID, operand(host), port)
 		}
 	}
 	return f
+}
+
+// operand quotes a host for a command, which must not take it for an option.
+func operand(host string) string {
+	if strings.HasPrefix(host, "-") {
+		return "-- " + quote.Shell(host)
+	}
+	return quote.Shell(host)
 }
 
 // unresolvedName detects nodes with a host name that others cannot resolve.
@@ -190,7 +199,8 @@ func unresolvedName(v *View) (list []Finding) {
 				about = to
 				list = append(list, to.finding(Error, "unresolved_name", "node %d is expected at %s, and the "+
 					"name %s does not resolve", to.ID, to.Member.Addr, name))
-				list[len(list)-1].next("on the machine of node %d: getent hosts %s", o.from.ID, name)
+				list[len(list)-1].next("on the machine of node %d: getent hosts %s", o.from.ID,
+					operand(name))
 				if v.Leader != nil {
 					list[len(list)-1].next("or say where it is: raft-client cluster address %d HOST:PORT", to.ID)
 				}

@@ -164,6 +164,13 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 			silent(w, 3)
 			w[0].Status.Peers[1].Error = unknown
 		}, "unresolved_name[3]", "raft-client cluster address 3 HOST:PORT"},
+		"a name that is a command": {func(w []Node) {
+			cut(w, 1, 3, "lookup a;b\x1b: no such host", "")
+		}, "unresolved_name[3]", `getent hosts $'a\073b\033'`},
+		"a host that is an option": {func(w []Node) {
+			groupOf(&w[0]).Members[2].Addr = "-e$(a):1"
+			cut(w, 1, 3, "", "")
+		}, "partition[1 3]", `nc -vz -- '-e$(a)' 1`},
 		"another version": {func(w []Node) {
 			cut(w, 1, 2, "refused: another protocol version", "")
 		}, "version_skew[2]", "update the program"},

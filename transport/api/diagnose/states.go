@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 func quarantined(v *View, r *Replica) *Finding {
@@ -117,7 +118,7 @@ func notPromoted(v *View, r *Replica) *Finding {
 		f.next("wait, or without waiting: raft-client cluster promote %d --force", r.ID)
 	} else {
 		f.saw("%s", v.describeAbsence(r))
-		f.next("start it: raft-node --id %d --join %s", r.ID, v.join(r))
+		f.next("start it: raft-node --id %d --join %s", r.ID, quote.Shell(v.join(r)))
 		f.next("or give it up: raft-client cluster remove %d", r.ID)
 	}
 	return &f

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // TransportTo returns the transport by which a node sends to an address, or an empty string if its
@@ -56,8 +57,8 @@ func wrongTransport(v *View) (list []Finding) {
 				if f.Cause == "" {
 					f = r.finding(Error, "wrong_transport", "node %d runs transport %s, and not %s, which "+
 						"addresses ask for", r.ID, r.Node.Status.Transport, transport)
-					f.next("raft-node --id %d --transport %s,%s …: as it was started before, with both", r.ID,
-						r.Node.Status.Transport, transport)
+					f.next("raft-node --id %d --transport %s …: as it was started before, with both", r.ID,
+						quote.Shell(r.Node.Status.Transport+","+transport))
 				}
 				f.saw("node %d sends to node %d, at %s, by %s", from.ID, to.ID, to.Member.Addr, transport)
 			}
