@@ -90,6 +90,30 @@ type LostKeysStatus struct {
 	Index      Index  `json:"index,omitempty"` // of the last command; zero: only queries
 }
 
+// ServiceStatus describes an outside service, and the calls of the script to it.
+type ServiceStatus struct {
+	Name         string `json:"name"`
+	IsConfigured bool   `json:"configured"`       // on this node
+	IsDeclared   bool   `json:"declared"`         // by the running script
+	IsPaused     bool   `json:"paused,omitempty"` // after a restore or a recovery
+	Pending      int    `json:"pending"`
+	Held         int    `json:"held"`
+
+	// Only on the leader: why the last attempt has failed, and for how long all have.
+	Error     string `json:"error,omitempty"`
+	FailingMS int64  `json:"failing_ms,omitempty"`
+}
+
+// HasService reports whether the configuration of the node has an outside service.
+func (s NodeStatus) HasService(name string) bool {
+	for _, service := range s.Services {
+		if service.Name == name {
+			return service.IsConfigured
+		}
+	}
+	return false
+}
+
 // MaxTroubleBytes bounds the text of a Trouble.
 const MaxTroubleBytes = 256
 

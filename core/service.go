@@ -166,6 +166,8 @@ type NodeStatus struct {
 	LongCommands []LongCommand `json:"long_commands,omitempty"`
 	// LostKeys are the places at which the script has lost keys of tables.
 	LostKeys []LostKeysStatus `json:"lost_keys,omitempty"`
+	// Services are the outside services of the configuration, the script and its calls, by name.
+	Services []ServiceStatus `json:"services,omitempty"`
 	// StoppedConversions are the maps of the script whose conversion has failed for a row.
 	StoppedConversions []string `json:"stopped_conversions,omitempty"`
 

@@ -71,6 +71,10 @@ type Machine struct {
 	key       []byte
 	page      []state.Pair
 
+	outboxAt int // the number of script.OutboxName, or -1
+	outbox   atomic.Pointer[Outbox]
+	onOutbox func() // may be nil
+
 	builds  []build // decoded from buildsName
 	stopped atomic.Pointer[[]string]
 
@@ -108,7 +112,11 @@ func New(src Source, c Config) (*Machine, error) {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
 	m.localAs = first.Identity
-	m.activate(first.installAt(0, nil), s, s.NewSpace())
+	space := s.NewSpace()
+	beginOutbox(s, space, 0)
+	space.Commit()
+	m.activate(first.installAt(0, nil), s, space)
+	m.publishOutbox()
 	return m, nil
 }
 
@@ -150,6 +158,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	m.writer, m.space, m.live = s, space, space.Live()
 	m.findExpiry()
+	m.findOutbox()
 	m.builds, _ = buildsIn(m.live) // Restore has checked them
 }
 

@@ -88,6 +88,11 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 	return result
 }
 
+// isReported reports whether a plan lists a collection. Rows of the others are no items.
+func isReported(name string) bool {
+	return name[0] != reservedMark && !strings.HasSuffix(name, script.Converting)
+}
+
 // trial is a replacement of the script that is rolled back.
 type trial struct {
 	running, next *installedScript
@@ -101,7 +106,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	defer space.Rollback(0)
 	before, after, hidden := map[string]any{}, map[string]any{}, map[string]any{}
 	for name, n := range space.Live().Sizes() {
-		if name != buildsName && !strings.HasSuffix(name, script.Converting) {
+		if isReported(name) {
 			before[name] = n
 		}
 	}
@@ -112,7 +117,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	defer undo()
 	declared := t.s.Names()
 	for name, n := range space.Live().Sizes() {
-		if strings.HasSuffix(name, script.Converting) {
+		if !isReported(name) {
 			continue
 		}
 		if slices.Contains(declared, name) {

@@ -70,6 +70,7 @@ func takeState(
 		}
 	}
 	beginConversions(s, other, space)
+	beginOutbox(s, space, e.Index)
 	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
 		return undo, nil
 	}

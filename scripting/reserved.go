@@ -27,6 +27,14 @@ func (m *Machine) commandOf(name string) command {
 			return (*Machine).cancel
 		}
 	}
+	if m.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
+		switch name {
+		case answerCommand:
+			return (*Machine).answer
+		case callsCommand:
+			return (*Machine).operateCalls
+		}
+	}
 	switch name {
 	case installCommand:
 		return (*Machine).install
@@ -56,6 +64,8 @@ func queryOf(name string) query {
 		return (*view).script
 	case rehearseQuery:
 		return (*view).rehearse
+	case callsQuery:
+		return (*view).listCalls
 	case trialQuery:
 		return (*view).tryRows
 	case progressQuery:

@@ -66,6 +66,7 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.effects.Notify()
+	m.publishOutbox()
 	converts := m.watchConversions()
 	if is := converts || m.isBuilding() || m.isPaced() && m.IsFreeing(); is != m.working.Load() {
 		m.working.Store(is)

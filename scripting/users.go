@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -111,6 +112,8 @@ func noteOf(name string, a *arguments) string {
 			verb += " --skip-function"
 		}
 		return verb
+	case callsCommand:
+		return fmt.Sprintf("calls %s %s", a.text(state.MaxName), a.text(maxCallID))
 	case upgradeCommand, prepareCommand, cancelCommand:
 		return verb
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/describe"
 	"github.com/tidelock-raft/tidelock/cli/get"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/put"
@@ -36,6 +37,7 @@ func New(name string, s program.Streams) *cli.Command {
 		Subcommands: append([]*cli.Command{
 			put.New(env), get.New(env), del.New(env), call.New(env), call.NewQuery(env), describe.New(env),
 			batch.New(env), watch.New(env), log.New(env), status.New(env), script.New(env), cluster.New(env),
+			outside.New(env),
 		}, users.New(env)...),
 	}
 }

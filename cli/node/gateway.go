@@ -124,5 +124,5 @@ func fileKeys() (names []string) {
 	}
 	add("", Flags())
 	add(gatewayPrefix, GatewayFlags())
-	return names
+	return append(names, serviceKeys...)
 }

@@ -114,6 +114,9 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if _, err := monitored.Traces(c.Context); err != nil {
 		return config, err
 	}
+	if config.Services, err = c.services(); err != nil {
+		return config, err
+	}
 	config.Backup, err = parseBackup(c.String("backup"))
 	return config, err
 }

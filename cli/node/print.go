@@ -63,6 +63,7 @@ func (o Options) print(s *settings) (invalid error) {
 			}))
 		}
 	}
+	p.named()
 	return cmp.Or(p.err, invalid)
 }
 

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -76,7 +77,8 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 		if err != nil {
 			return exit.Mark(err, exit.ErrRefused)
 		}
-		if err := machine.Close(); err != nil {
+		outbox, _ := machine.Outbox()
+		if err := cmp.Or(machine.Close(), checkServices(ctx, o.Options, outbox.Services)); err != nil {
 			return err
 		}
 		printWarnings(o.Options, src)

@@ -38,7 +38,8 @@ func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byt
 	if !ok {
 		return f
 	}
-	if m, ok := p.made.(admitter); ok {
+	f = p.admitAnswer(command)
+	if m, ok := p.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
 	}
 	if m, ok := p.made.(earlierAdmitter); ok && f == nil && level == core.FeatureLevel1 {

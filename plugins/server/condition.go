@@ -23,6 +23,9 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	if m, ok := p.made.(*scripting.Machine); ok {
 		s.StoppedConversions = m.StoppedConversions()
 	}
+	if p.calls != nil {
+		s.Services = p.calls.Status(p.records.history())
+	}
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())

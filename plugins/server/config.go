@@ -61,6 +61,8 @@ type Config struct {
 
 	Backup *archive.Schedule // of backups that the node makes by itself; default none
 
+	Services map[string]Service // that the script may call, by name; default none
+
 	Transports []Plugin // default tcp; an address without TRANSPORT:// belongs to the first
 	Store      Plugin   // default wal
 	Machine    Plugin   // default lua

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -77,6 +78,7 @@ type parts struct {
 	made      core.StateMachine // the machine of the one group, once the node is open
 	lostKeys  lostKeys
 	output    scriptOutput
+	calls     *outbox.Runner // nil: the machine is no script
 	records   *records
 	ended     *endingStore       // store, as the node has it
 	ending    chan error         // why the node must stop; see end
@@ -116,6 +118,9 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 		p.lostKeys.watch(machine, p.Log)
 		p.output.watch(machine)
 		p.keepers.watch(g, machine)
+		if err == nil {
+			err = p.watchOutbox(g, machine)
+		}
 		return machine, err
 	}
 	p.transport = func(inbox core.Inbox) (core.Transport, error) {
@@ -130,6 +135,9 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 func checkPlugins(c Config) error {
 	if err := c.APITLS.Validate(); err != nil {
 		return mismatch("APITLS", "TLS for clients: %w", err)
+	}
+	if _, err := c.openServices(); err != nil {
+		return err
 	}
 	if err := c.checkPeerTLS(); err != nil {
 		return err

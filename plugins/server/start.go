@@ -57,6 +57,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	defer p.install(ctx, n)()
 	defer p.watch(n)()
 	defer p.watchCommands()()
+	defer p.sendCalls(n, service)()
 	defer p.output.start(n, p.Log)()
 	defer p.watchCertificates()()
 	if !p.Insecure && !service.Status().Access {

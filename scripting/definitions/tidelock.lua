@@ -188,6 +188,29 @@ function m:changed(key) end
 ---@return integer
 function m:scan(cursor, limit) end
 
+-- # Services
+
+--- Declares an outside service, which the configuration of the nodes describes. Only while the script
+--- loads.
+---@param name string
+---@return tidelock.Service
+function service(name) end
+
+---@class tidelock.Answer
+---@field status integer of HTTP
+---@field body? string nil above 64 KiB
+
+---@class tidelock.Service
+local s = {}
+
+--- Stores a request, which the leader sends after the command has committed, and returns its id. The
+--- internal function `command` gets the answer, and then the further arguments. Only in commands.
+---@param body any sent as JSON
+---@param command? string
+---@param ... any
+---@return string
+function s:call(body, command, ...) end
+
 -- # Commands
 
 ---@class tidelock.Machine

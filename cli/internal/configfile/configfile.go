@@ -40,6 +40,7 @@ type File struct {
 	Path     string
 	Settings []Setting
 	Nodes    []Node // of the section [nodes]
+	Named    []Named
 }
 
 // Setting is a line that sets a flag.

@@ -16,19 +16,22 @@ const nodesSection = "nodes"
 
 // parser reads a file line by line.
 type parser struct {
-	file    File
-	known   []string // names of flags and the file's own keys
-	line    int
-	section string
-	skip    bool               // the section is unknown, which was reported
-	set     map[string]Setting // what sets each flag and each node
-	errs    []error
+	file     File
+	known    []string // names of flags and the file's own keys
+	patterns []string // keys of sections that the user names; see Named
+	line     int
+	section  string
+	skip     bool               // the section is unknown, which was reported
+	set      map[string]Setting // what sets each flag and each node
+	errs     []error
 }
 
 func newParser(path string, flags []string) *parser {
 	p := &parser{file: File{Path: path}, set: map[string]Setting{}}
 	for _, name := range flags {
-		if name != flagOf[BasePort] {
+		if strings.Contains(name, "*") {
+			p.patterns = append(p.patterns, name)
+		} else if name != flagOf[BasePort] {
 			p.known = append(p.known, name)
 		}
 	}
@@ -60,6 +63,11 @@ func (p *parser) begin(text string) error {
 		p.skip = true
 		return fmt.Errorf("the section %s has no closing bracket", text)
 	}
+	if p.namedKeys() != nil {
+		err := p.checkNamed()
+		p.skip = err != nil
+		return err
+	}
 	sections := p.sections()
 	if p.skip = !slices.Contains(sections, p.section); p.skip {
 		return fmt.Errorf("unknown section [%s]; did you mean [%s]? Keys that are in no section stand "+
@@ -71,6 +79,10 @@ func (p *parser) begin(text string) error {
 // sections returns [nodes] and those of the known flags: store.wal for store.wal.segment.
 func (p *parser) sections() []string {
 	list := []string{nodesSection}
+	for _, pattern := range p.patterns {
+		kind, _, _ := strings.Cut(pattern, "*")
+		list = append(list, kind+"NAME")
+	}
 	for _, name := range p.known {
 		if section, _ := split(name); section != "" {
 			list = append(list, section)
@@ -100,6 +112,8 @@ func (p *parser) assign(line string) error {
 		return errors.New("there is no key before the " + line[at:at+1])
 	case p.section == nodesSection:
 		return p.assignNode(key, value)
+	case p.namedKeys() != nil:
+		return p.assignNamed(p.namedKeys(), key, value)
 	}
 	return p.assignFlag(key, value)
 }

@@ -68,6 +68,9 @@ var forQueries = []string{"", "user", "now", "random"}
 // notInQuery returns why a query that does this always fails, or an empty string.
 func notInQuery(use lua.Use) string {
 	if o := use.Object.Object(); o != nil {
+		if _, ok := o.Value.(serviceName); ok {
+			return "must not call a service; make it a command"
+		}
 		_, ok := o.Value.(handle)
 		if ok && slices.Contains(writing, use.Field) {
 			return "must not write; make it a command"

@@ -22,6 +22,8 @@ type interpreter struct {
 	others     [script.Rollback + 1]lua.Value // invariant, migrate, rollback
 	allow      lua.Value                      // nil: the script has none
 	internal   map[string]lua.Value
+	services   *lua.Class
+	kind       script.Kind        // of function
 	function   string             // the one that was invoked, while it runs
 	objects    bool               // encode keeps lua.ObjectTag
 	converters []lua.Value        // the functions of convert, by collection
@@ -69,6 +71,7 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	}
 	if s.defineFormats(); rules.Additions {
 		s.vm.Define("print", lua.FromNative(s.print))
+		s.defineServices()
 	}
 	return s
 }
@@ -102,16 +105,16 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 			return core.Result{Failure: f}
 		}
 	}
-	s.function = name
-	result := s.run(kind, f)
+	s.function, s.kind = name, kind
+	result := s.run(f)
 	s.function = ""
 	return result
 }
 
 // run calls allow and then a function, with the decoded arguments.
-func (s *interpreter) run(kind script.Kind, f lua.Value) core.Result {
+func (s *interpreter) run(f lua.Value) core.Result {
 	name := s.function
-	if !s.allow.IsNil() && kind == script.Command && !s.IsTimer {
+	if !s.allow.IsNil() && s.kind == script.Command && !s.IsTimer {
 		if f := s.checkAllowed(name); f != nil {
 			s.trace(f)
 			return core.Result{Failure: f}

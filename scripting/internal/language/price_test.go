@@ -56,6 +56,7 @@ local function fill(m) for k = 1, 20000 do m:set(k, k) end return m end
 // of the map.
 const prelude7 = `
 local indexed = state.map("indexed", {indexes = {abz = {"a", "b", "z"}, z = {"z", unique = true}}})
+local outside = service("outside")
 `
 
 // priced is an entry of testdata/prices.txt.
@@ -110,7 +111,7 @@ func newTrial(tb testing.TB, p priced, version uint32) *trial {
 	source += "return function() " + p.before + ` return function(n, kept) local x
 		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
 		else for i = 1, n do ` + p.statement + " end end end end"
-	atLoad := strings.HasPrefix(p.name, "load ")
+	atLoad := strings.HasPrefix(strings.TrimPrefix(p.name, "7: "), "load ")
 	if atLoad {
 		source = p.statement
 	}
@@ -134,6 +135,7 @@ func (t *trial) prepare() {
 	}
 	s.FindCompanions()
 	s.Commands = map[string]script.Signature{"run": {}}
+	s.Internal = map[string]script.Signature{"back": {Variadic: true}}
 	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
 	s.Entry.Index, s.Entry.Time = 1, 1e18
 	s.View = s.Space.Live()
@@ -271,6 +273,7 @@ func reachable(t *testing.T) (names []string) {
 	}
 	add("", globals.Table())
 	add("map:", s.maps.Methods)
+	add("service:", s.services.Methods)
 	add("value:", s.values.Methods)
 	return names
 }

@@ -65,7 +65,8 @@ func (s *Script) FindCompanions() {
 	}
 }
 
-// Names returns the names of the declared collections, and then those of their companions.
+// Names returns the names of the declared collections, then those of their companions, and
+// OutboxName if the script has a service.
 func (s *Script) Names() []string {
 	names := make([]string, len(s.Collections), len(s.Collections)+1)
 	for i, c := range s.Collections {
@@ -75,6 +76,9 @@ func (s *Script) Names() []string {
 		for _, what := range c.Companions() {
 			names = append(names, c.Name+what)
 		}
+	}
+	if len(s.Services) > 0 {
+		names = append(names, OutboxName)
 	}
 	return names
 }

@@ -32,6 +32,7 @@ type Script struct {
 	Companions        []Companion
 	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
+	Services          []string             // outside services
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items

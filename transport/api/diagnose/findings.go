@@ -47,7 +47,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded, lostKeys, stoppedConversions, openPeerPorts, optionalTLS,
+	notUpgraded, lostKeys, stoppedConversions, services, openPeerPorts, optionalTLS,
 }
 
 // each returns a rule that checks some replicas one by one.

@@ -1,0 +1,141 @@
+// Package outside has the group of commands calls, which list and resolve the calls of a script to
+// outside services: list, retry, answer, drop, resume.
+package outside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "calls", Usage: "list and resolve the calls of the script to outside services",
+		Description: "A call is pending until its answer is applied. It is held if it has no final\n" +
+			"answer after 23 hours, or if its command fails.\n\n" +
+			"  raft-client calls list\n" +
+			"  raft-client calls retry payments:812-1\n" +
+			"  raft-client calls resume",
+		Subcommands: []*cli.Command{
+			listCommand(env), retryCommand(env), answerCommand(env), dropCommand(env), resumeCommand(env),
+		},
+	}
+}
+
+func retryCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "retry", Usage: "take up a held call again", ArgsUsage: "ID",
+		Description: "If the command of the call has failed, it runs again with the same answer.\n" +
+			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
+			"forgotten the key may carry it out twice.\n\n" +
+			"  raft-client calls retry payments:812-1",
+		Flags: connect.Flags(),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			return operate(c.Context, o, scripting.EncodeRetryCall(c.Args().First()))
+		}),
+	}
+}
+
+func answerCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "answer", Usage: "give a held call the answer that you have found out",
+		ArgsUsage: "ID STATUS [BODY]",
+		Description: "Runs the command of the call with this answer. If that fails, the call\n" +
+			"stays held.\n\n" +
+			`  raft-client calls answer payments:812-1 200 '{"charge":"ch_1"}'`,
+		Flags: connect.Flags(),
+		Action: connect.Action(env, 2, 3, func(c *cli.Context, o connect.Options) error {
+			status, err := strconv.Atoi(c.Args().Get(1))
+			body := c.Args().Get(2)
+			switch {
+			case err != nil || status < 100 || status > 599:
+				return exit.Usagef("STATUS must be from 100 to 599, got %q", c.Args().Get(1))
+			case len(body) > scripting.MaxAnswer:
+				return exit.Usagef("BODY has %d bytes, at most %d are allowed", len(body), scripting.MaxAnswer)
+			}
+			return operate(c.Context, o, scripting.EncodeAnswerHeld(c.Args().First(), status, []byte(body)))
+		}),
+	}
+}
+
+func dropCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "drop", Usage: "delete a call without running its command", ArgsUsage: "ID",
+		Description: "The service may have carried out the call, or may be doing so.\n\n" +
+			"  raft-client calls drop payments:812-1",
+		Flags: connect.Flags(),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			return operate(c.Context, o, scripting.EncodeDropCall(c.Args().First()))
+		}),
+	}
+}
+
+func resumeCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "resume", Usage: "let a restored or recovered cluster send calls",
+		Description: "Such a cluster sends nothing, because it may be a copy, and its timers and\n" +
+			"commands may repeat what the earlier cluster has done. Calls from the backup keep their keys; calls\n" +
+			"that were made since have new ones. Look at calls list first.\n\n" +
+			"  raft-client calls resume",
+		Flags: connect.Flags(),
+		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+			return withSession(o, func(s *connect.Session) error {
+				status, err := s.Status(c.Context)
+				if err == nil && status.History == nil {
+					err = errors.New("the node does not know the history of its cluster yet; try again")
+				}
+				if err != nil {
+					return err
+				}
+				return command(c.Context, o, s, scripting.EncodeResumeCalls(status.History.ID))
+			})
+		}),
+	}
+}
+
+// withSession opens a session, calls do, and reports its error.
+func withSession(o connect.Options, do func(*connect.Session) error) error {
+	s, err := o.Open()
+	if err == nil {
+		defer s.Close()
+		err = do(s)
+	}
+	if err != nil {
+		return o.Report(err, 0)
+	}
+	return nil
+}
+
+func operate(ctx context.Context, o connect.Options, data []byte) error {
+	return withSession(o, func(s *connect.Session) error { return command(ctx, o, s, data) })
+}
+
+// command runs a command, and prints its index and the new id of the call, if it has one.
+func command(ctx context.Context, o connect.Options, s *connect.Session, data []byte) error {
+	result, reply, err := s.Ask(ctx, core.RequestCommand, data)
+	if f, ok := errors.AsType[*core.Failure](err); ok && strings.HasSuffix(f.Message, "'@calls'") {
+		return &core.Failure{Code: scripting.NoCall, Message: "no script has had a service"}
+	}
+	if err != nil {
+		return err
+	}
+	done, line := map[string]any{"index": reply.Index}, fmt.Sprintf("OK index=%d", reply.Index)
+	if id, ok := result.(string); ok {
+		done["id"], line = id, line+" id="+id
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, done)
+	}
+	_, err = fmt.Fprintln(o.Out, line)
+	return err
+}

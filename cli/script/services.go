@@ -1,0 +1,37 @@
+package script
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+)
+
+// checkServices refuses a script if the configuration of a member lacks one of its services. It
+// warns of members that do not answer; cluster why reports those once they do.
+func checkServices(ctx context.Context, o connect.Options, services []string) error {
+	if len(services) == 0 {
+		return nil
+	}
+	o.Target = ""
+	nodes, err := o.AskAll(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range diagnose.NewView(nodes).Replicas {
+		if r.Member != nil && r.Group == nil {
+			fmt.Fprintf(o.Err, "warning: node %d does not answer, and may lack the services of the script\n",
+				r.ID)
+		}
+		for _, name := range services {
+			if r.Member != nil && r.Group != nil && !r.Node.Status.HasService(name) {
+				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script "+
+					"calls the service %s, and the configuration of node %d has no [service.%[1]s]", name, r.ID)}}
+			}
+		}
+	}
+	return nil
+}

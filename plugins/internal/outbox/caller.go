@@ -1,0 +1,321 @@
+// Package outbox sends the calls that a script makes to outside services, and proposes their
+// answers.
+//
+// A Caller decides what to send. It has no goroutine, clock or network, so that the simulator runs
+// it as nodes do. A Runner gives it these, and a Service sends one request by HTTP.
+//
+// Read next: scripting/outbox.go, for the replicated state.
+package outbox
+
+import (
+	"container/heap"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+const (
+	// Parallel is the number of calls to one service that are under way at a time.
+	Parallel = 16
+	// MaxAge is how long a call is sent. Providers forget idempotency keys after a day.
+	MaxAge = 23 * time.Hour
+
+	firstRetry = time.Second // the pause doubles with each attempt
+	lastRetry  = 5 * time.Minute
+	pause      = 200 * time.Millisecond // after a node has refused a request, or does not lead
+)
+
+// Host is what a Caller needs of a node. It calls the Caller and all functions that it is given on
+// one goroutine, and never before its own method has returned.
+type Host interface {
+	// Outbox is scripting.Machine.Outbox.
+	Outbox() (scripting.Outbox, bool)
+	// Leads returns the term in which the node leads, or zero, and its history.
+	Leads() (core.Term, core.History)
+	// Now returns a monotonic time, and the time of the log in Unix milliseconds.
+	Now() (since time.Duration, log int64)
+	// Submit submits a command or a linearizable query to this node, which does not forward it.
+	Submit(kind core.RequestKind, data []byte, done func(core.Reply))
+	// Has reports whether the configuration has a service.
+	Has(service string) bool
+	// Send sends a request.
+	Send(r Request, done func(Response))
+	// WakeAfter has Caller.Wake called after a time at the latest.
+	WakeAfter(time.Duration)
+}
+
+// Request is one attempt of a call.
+type Request struct {
+	Service string
+	Key     string // the same for all attempts, and for no other call
+	Body    string // JSON
+}
+
+// Response is the outcome of a Request.
+type Response struct {
+	Status int    // zero: none has arrived
+	Body   []byte // at most scripting.MaxAnswer + 1 bytes of it
+	Err    error  // why none has arrived; it has no secrets
+}
+
+// IsFinal reports whether the script gets the response. Others say that the request may succeed
+// later, or once the configuration is mended.
+func (r Response) IsFinal() bool {
+	return (r.Status/100 == 2 || r.Status/100 == 4) &&
+		!slices.Contains([]int{401, 403, 408, 409, 429}, r.Status)
+}
+
+// String describes the response for an operator, without its body.
+func (r Response) String() string {
+	if r.Err != nil {
+		return r.Err.Error()
+	}
+	return fmt.Sprint("status ", r.Status)
+}
+
+// IsPaused reports whether a node of a history sends no calls until an operator resumes them: the
+// outbox comes from a backup or a recovery, so its calls may have been sent by another cluster.
+func IsPaused(o scripting.Outbox, h core.History) bool {
+	return o.History != h.ID && (o.History != 0 || o.Made <= h.From)
+}
+
+// Caller sends the pending calls while its node leads. Each attempt follows a linearizable read of
+// the call, so a call is sent only after it has committed, and not after its end was acknowledged
+// before that read.
+type Caller struct {
+	host   Host
+	group  core.GroupID
+	term   core.Term // in which the queues were made
+	queues map[string]*queue
+
+	notBefore time.Duration // the node is not asked earlier
+	resuming  bool
+}
+
+// queue has the state of the calls to one service. All calls up to after are under way, in retries,
+// or have ended.
+type queue struct {
+	service   string
+	after     string // an id
+	hasMore   bool   // there may be calls behind after
+	retries   retries
+	busy      int // calls under way, until their answer is committed
+	isReading bool
+	notBefore time.Duration // nothing is read earlier
+
+	failing time.Duration // since when all attempts fail; valid if trouble is not empty
+	trouble string
+}
+
+// retry is a call that waits for its next attempt.
+type retry struct {
+	id       string
+	at       time.Duration
+	attempts int
+}
+
+// retries is a heap, the earliest first.
+type retries []retry
+
+func (h retries) Len() int           { return len(h) }
+func (h retries) Less(i, j int) bool { return h[i].at < h[j].at }
+func (h retries) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *retries) Push(r any)        { *h = append(*h, r.(retry)) }
+
+func (h *retries) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
+
+// New returns a Caller for a group.
+func New(host Host, group core.GroupID) *Caller { return &Caller{host: host, group: group} }
+
+// Changed is called after the outbox may have changed.
+func (c *Caller) Changed() {
+	for _, q := range c.queues {
+		q.hasMore = true
+	}
+	c.Wake()
+}
+
+// Wake starts whatever is due.
+func (c *Caller) Wake() {
+	o, ok := c.host.Outbox()
+	isPending := func(l scripting.ServiceLoad) bool { return l.Pending > 0 }
+	if !ok || o.History != 0 && !slices.ContainsFunc(o.Loads, isPending) {
+		c.forget(o)
+		return
+	}
+	now, _ := c.host.Now()
+	if now < c.notBefore {
+		c.host.WakeAfter(c.notBefore - now)
+		return
+	}
+	term, history := c.host.Leads()
+	if term != c.term {
+		c.term, c.queues = term, map[string]*queue{}
+	}
+	if term == 0 || history.ID == 0 || o.History != history.ID {
+		c.notBefore = now + pause
+		c.host.WakeAfter(pause)
+		if term != 0 && history.ID != 0 && !IsPaused(o, history) {
+			c.recordHistory(history.ID)
+		}
+		return
+	}
+	c.forget(o)
+	for _, load := range o.Loads {
+		if load.Pending == 0 || !c.host.Has(load.Service) {
+			continue
+		}
+		if c.queues[load.Service] == nil {
+			c.queues[load.Service] = &queue{service: load.Service, hasMore: true}
+		}
+		c.read(c.queues[load.Service], now)
+	}
+}
+
+// forget drops the retries and the trouble of services that have no pending calls.
+func (c *Caller) forget(o scripting.Outbox) {
+	for name, q := range c.queues {
+		if !slices.ContainsFunc(o.Loads, func(l scripting.ServiceLoad) bool {
+			return l.Service == name && l.Pending > 0
+		}) {
+			q.retries, q.trouble = nil, ""
+		}
+	}
+}
+
+// recordHistory binds a new outbox to the history in which it was made.
+func (c *Caller) recordHistory(id core.HistoryID) {
+	if c.resuming {
+		return
+	}
+	c.resuming = true
+	c.host.Submit(core.RequestCommand, scripting.EncodeResumeCalls(id), func(r core.Reply) {
+		if c.resuming = false; r.Err == nil && r.Result.Failure == nil {
+			c.notBefore = 0
+			c.Wake()
+		}
+	})
+}
+
+// read reads as many due and new calls as may be sent, and starts them.
+func (c *Caller) read(q *queue, now time.Duration) {
+	free := Parallel - q.busy
+	switch {
+	case q.isReading || free == 0:
+		return
+	case now < q.notBefore:
+		c.host.WakeAfter(q.notBefore - now)
+		return
+	}
+	query := scripting.CallsQuery{Service: q.service, After: q.after}
+	var due []retry
+	most := free
+	if q.hasMore { // retries must not starve new calls
+		most = (free + 1) / 2
+	}
+	for len(q.retries) > 0 && len(due) < most && q.retries[0].at <= now {
+		r := heap.Pop(&q.retries).(retry)
+		due, query.IDs = append(due, r), append(query.IDs, r.id)
+	}
+	if len(due) == 0 && !q.hasMore {
+		if len(q.retries) > 0 {
+			c.host.WakeAfter(q.retries[0].at - now)
+		}
+		return
+	}
+	query.Limit, q.isReading, q.hasMore = free-len(due), true, false
+	c.host.Submit(core.RequestQuery, scripting.EncodeCallsQuery(query), func(r core.Reply) {
+		q.isReading = false
+		c.started(q, due, r)
+		c.Wake()
+	})
+}
+
+// started starts the calls of a page. due has the retries that were asked for.
+func (c *Caller) started(q *queue, due []retry, r core.Reply) {
+	now, _ := c.host.Now()
+	calls, more, err := scripting.DecodeCalls(r.Result.Value)
+	term, _ := c.host.Leads()
+	isLost := term != c.term || c.queues[q.service] != q || err != nil
+	if isLost {
+		calls, more, q.notBefore = nil, true, now+pause
+	}
+	q.hasMore = q.hasMore || more
+	for i := range calls {
+		attempts := 0
+		if at := slices.IndexFunc(due, func(r retry) bool { return r.id == calls[i].ID }); at >= 0 {
+			attempts, due = due[at].attempts, due[at+1:] // those before it have ended
+		} else {
+			q.after, due = calls[i].ID, nil
+		}
+		c.start(q, &calls[i], attempts)
+	}
+	for _, r := range due {
+		if isLost || more && len(calls) > 0 { // else they have ended
+			heap.Push(&q.retries, r)
+		}
+	}
+}
+
+// start sends a call, or holds it if it is too old.
+func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) {
+	q.busy++
+	again := retry{id: call.ID, attempts: attempts}
+	if _, log := c.host.Now(); log-call.Queued >= MaxAge.Milliseconds() {
+		c.propose(q, again, scripting.EncodeHoldCall(call.ID))
+		return
+	}
+	c.host.Send(Request{q.service, call.Key(c.group), call.Body}, func(r Response) {
+		if r.IsFinal() {
+			q.trouble = ""
+			c.propose(q, again, scripting.EncodeAnswer(call.ID, r.Status, r.Body))
+			return
+		}
+		if now, _ := c.host.Now(); q.trouble == "" {
+			q.failing = now
+		}
+		q.trouble = r.String()
+		c.end(q, &again)
+	})
+}
+
+// propose proposes the command that ends or holds a call. If that may have failed, the call is read
+// and sent again.
+func (c *Caller) propose(q *queue, again retry, command []byte) {
+	c.host.Submit(core.RequestCommand, command, func(r core.Reply) {
+		if r.Err == nil && r.Result.Failure == nil {
+			c.end(q, nil)
+		} else {
+			c.end(q, &again)
+		}
+	})
+}
+
+// end ends an attempt, and schedules the next one unless again is nil.
+func (c *Caller) end(q *queue, again *retry) {
+	if q.busy--; again != nil {
+		now, _ := c.host.Now()
+		again.at = now + min(firstRetry<<min(again.attempts, 16), lastRetry)
+		again.attempts++
+		heap.Push(&q.retries, *again)
+	}
+	c.Wake()
+}
+
+// Trouble returns the outcome of the last attempt to call a service, and for how long all have
+// failed. It returns an empty string if the last one was answered.
+func (c *Caller) Trouble(service string) (last string, since time.Duration) {
+	q := c.queues[service]
+	if q == nil || q.trouble == "" {
+		return "", 0
+	}
+	now, _ := c.host.Now()
+	return q.trouble, now - q.failing
+}

@@ -1,0 +1,227 @@
+package outbox
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// Runner runs a Caller in a node. It is its Host.
+type Runner struct {
+	machine  *scripting.Machine
+	services map[string]*Service
+	changed  chan struct{} // capacity 1
+
+	// Set by Start.
+	node    core.Service
+	clock   core.Clock
+	status  func() (core.GroupStatus, core.History)
+	ctx     context.Context
+	began   time.Time
+	running sync.WaitGroup
+
+	// Only for the goroutine.
+	caller  *Caller
+	group   *core.GroupStatus // as of this round of run; nil: not asked yet
+	history core.History
+	timer   *time.Timer
+	wakeAt  time.Time // of timer; zero: it has fired
+
+	shared   sync.Mutex
+	events   []func()       // for the goroutine
+	posted   chan struct{}  // capacity 1
+	own      map[string]int // the answers that are being proposed
+	troubles map[string]trouble
+}
+
+type trouble struct {
+	last  string
+	since time.Time
+}
+
+// NewRunner returns a Runner for a machine that has not been used yet. It does nothing before
+// Start.
+func NewRunner(group core.GroupID, m *scripting.Machine, services map[string]*Service) *Runner {
+	r := &Runner{
+		machine: m, services: services, own: map[string]int{},
+		changed: make(chan struct{}, 1), posted: make(chan struct{}, 1),
+	}
+	r.caller = New(r, group)
+	m.OnOutbox(func() { signal(r.changed) })
+	return r
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Start sends calls until stop is called, which aborts the requests under way. status returns that
+// of the replica.
+func (r *Runner) Start(
+	node core.Service, clock core.Clock, status func() (core.GroupStatus, core.History),
+) (stop func()) {
+	r.status = status
+	ctx, cancel := context.WithCancel(context.Background())
+	r.node, r.clock, r.ctx, r.began, r.timer = node, clock, ctx, time.Now(), time.NewTimer(0)
+	r.running.Go(r.run) // ended by cancel
+	return func() {
+		cancel()
+		r.running.Wait()
+		r.timer.Stop()
+		for _, s := range r.services {
+			s.Close()
+		}
+	}
+}
+
+func (r *Runner) run() {
+	for ; ; r.group = nil {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-r.changed:
+			r.caller.Changed()
+		case <-r.timer.C:
+			r.wakeAt = time.Time{}
+			r.caller.Wake()
+		case <-r.posted:
+			r.shared.Lock()
+			events := r.events
+			r.events = nil
+			r.shared.Unlock()
+			for _, f := range events {
+				f()
+			}
+		}
+		r.noteTroubles()
+	}
+}
+
+// post has f called on the goroutine of the Caller. It does not block. Parallel bounds the events.
+func (r *Runner) post(f func()) {
+	r.shared.Lock()
+	r.events = append(r.events, f)
+	r.shared.Unlock()
+	signal(r.posted)
+}
+
+func (r *Runner) noteTroubles() {
+	var all map[string]trouble
+	for name := range r.services {
+		if last, since := r.caller.Trouble(name); last != "" {
+			if all == nil {
+				all = map[string]trouble{}
+			}
+			all[name] = trouble{last, time.Now().Add(-since)}
+		}
+	}
+	r.shared.Lock()
+	r.troubles = all
+	r.shared.Unlock()
+}
+
+// Owns reports whether this node is proposing an answer. A leader refuses all others, so that no
+// client can forge one. It may be called from any goroutine, as may Status.
+func (r *Runner) Owns(command []byte) bool {
+	r.shared.Lock()
+	defer r.shared.Unlock()
+	return r.own[string(command)] > 0
+}
+
+// Status returns the services of the configuration, of the script and of the outbox, by name.
+func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
+	o, ok := r.machine.Outbox()
+	loads := map[string]scripting.ServiceLoad{}
+	for _, name := range slices.AppendSeq(slices.Clone(o.Services), maps.Keys(r.services)) {
+		loads[name] = scripting.ServiceLoad{}
+	}
+	for _, load := range o.Loads {
+		loads[load.Service] = load
+	}
+	r.shared.Lock()
+	defer r.shared.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(loads)) {
+		s := core.ServiceStatus{
+			Name: name, IsConfigured: r.Has(name), IsDeclared: slices.Contains(o.Services, name),
+			IsPaused: ok && history.ID != 0 && IsPaused(o, history),
+			Pending:  loads[name].Pending, Held: loads[name].Held,
+		}
+		if t, ok := r.troubles[name]; ok {
+			s.Error, s.FailingMS = t.last, time.Since(t.since).Milliseconds()
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// Outbox implements Host.
+func (r *Runner) Outbox() (scripting.Outbox, bool) { return r.machine.Outbox() }
+
+// Leads implements Host.
+func (r *Runner) Leads() (core.Term, core.History) {
+	if r.group == nil {
+		r.group = new(core.GroupStatus)
+		*r.group, r.history = r.status()
+	}
+	if r.group.Role != "leader" {
+		return 0, r.history
+	}
+	return r.group.Term, r.history
+}
+
+// Now implements Host. The time of the log may be ahead of the clock.
+func (r *Runner) Now() (since time.Duration, log int64) {
+	return time.Since(r.began), max(r.clock.Wall(), r.machine.LastTime()) / 1e6
+}
+
+// Has implements Host.
+func (r *Runner) Has(service string) bool { return r.services[service] != nil }
+
+// WakeAfter implements Host.
+func (r *Runner) WakeAfter(d time.Duration) {
+	if at := time.Now().Add(d); r.wakeAt.IsZero() || at.Before(r.wakeAt) {
+		r.wakeAt = at
+		r.timer.Reset(d)
+	}
+}
+
+// Send implements Host.
+func (r *Runner) Send(request Request, done func(Response)) {
+	r.running.Go(func() { // ended by the response, or with ctx
+		response := r.services[request.Service].Send(r.ctx, request)
+		r.post(func() { done(response) })
+	})
+}
+
+// Submit implements Host.
+func (r *Runner) Submit(kind core.RequestKind, data []byte, done func(core.Reply)) {
+	r.count(data, 1)
+	r.node.Submit([]core.Request{{
+		Group: r.caller.group, Kind: kind, Level: core.Linearizable, Local: true, Data: data,
+		Caller: replyFunc(func(reply core.Reply) {
+			reply.Result.Value = slices.Clone(reply.Result.Value)
+			r.count(data, -1)
+			r.post(func() { done(reply) })
+		}),
+	}})
+}
+
+func (r *Runner) count(data []byte, n int) {
+	r.shared.Lock()
+	defer r.shared.Unlock()
+	if r.own[string(data)] += n; r.own[string(data)] == 0 {
+		delete(r.own, string(data))
+	}
+}
+
+type replyFunc func(core.Reply)
+
+func (f replyFunc) Replied(_ uint64, r core.Reply) { f(r) }

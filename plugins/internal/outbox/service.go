@@ -1,0 +1,244 @@
+package outbox
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/plain"
+)
+
+// Config describes an outside service. Its files are read for each request, so they can be replaced
+// while a node runs.
+type Config struct {
+	URL         string        // http or https, without a user
+	Method      string        // POST, PUT, PATCH or DELETE; default POST
+	Encoding    string        // of the body: json, or form for nested fields as a[b]=c; default json
+	HeadersFile string        // lines of "Name: value"; default none
+	SecretFile  string        // one or two lines of whsec_BASE64, for Standard Webhooks; default none
+	CAFile      string        // certificates that the server's must chain to; default the system's
+	Timeout     time.Duration // of one attempt, with the body of the response; default 30s
+}
+
+const (
+	defaultTimeout = 30 * time.Second
+	maxFile        = 64 << 10 // bytes of headers or secrets
+	maxSecrets     = 2
+	minSecret      = 24 // bytes, as Standard Webhooks says
+)
+
+// Service sends requests to one outside service. It is safe for concurrent use.
+type Service struct {
+	config Config
+	client *http.Client
+}
+
+// NewService checks a configuration and reads its files. No error has their contents, or the URL.
+func NewService(c Config) (*Service, error) {
+	c.Method = cmp.Or(strings.ToUpper(c.Method), http.MethodPost)
+	c.Encoding = cmp.Or(c.Encoding, "json")
+	u, err := url.Parse(c.URL)
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+		return nil, errors.New("url must begin with http:// or https:// and a host")
+	case u.User != nil:
+		return nil, errors.New("url has a user; put an Authorization header into headers_file")
+	case !slices.Contains([]string{"POST", "PUT", "PATCH", "DELETE"}, c.Method):
+		return nil, fmt.Errorf("method is %q, want POST, PUT, PATCH or DELETE", c.Method)
+	case c.Encoding != "json" && c.Encoding != "form":
+		return nil, fmt.Errorf("encoding is %q, want json or form", c.Encoding)
+	case c.Timeout < 0:
+		return nil, fmt.Errorf("timeout must be positive, got %v", c.Timeout)
+	}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
+		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxFile,
+	}
+	if c.CAFile != "" {
+		pem, err := os.ReadFile(c.CAFile)
+		pool := x509.NewCertPool()
+		if err != nil || !pool.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("ca_file: %w", cmp.Or(err, errors.New("it has no certificate")))
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
+	}
+	s := &Service{c, &http.Client{
+		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+	if _, err := s.header(Request{}, nil, 0); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close closes idle connections.
+func (s *Service) Close() { s.client.CloseIdleConnections() }
+
+// Send makes one attempt.
+func (s *Service) Send(ctx context.Context, r Request) Response {
+	body := []byte(r.Body)
+	if s.config.Encoding == "form" {
+		body = formOf(r.Body)
+	}
+	request, err := http.NewRequestWithContext(ctx, s.config.Method, s.config.URL,
+		bytes.NewReader(body))
+	if err == nil {
+		request.Header, err = s.header(r, body, time.Now().Unix())
+	}
+	var response *http.Response
+	if err == nil {
+		request.Host = request.Header.Get("Host")
+		response, err = s.client.Do(request)
+	}
+	if err == nil {
+		defer response.Body.Close()
+		body, err = io.ReadAll(io.LimitReader(response.Body, scripting.MaxAnswer+1))
+	}
+	if u, ok := errors.AsType[*url.Error](err); ok {
+		err = u.Err // the path or the query may be a secret
+	}
+	if err != nil {
+		return Response{Err: err}
+	}
+	return Response{Status: response.StatusCode, Body: body}
+}
+
+// header returns the header of a request at a Unix time.
+func (s *Service) header(r Request, body []byte, now int64) (http.Header, error) {
+	h := http.Header{}
+	lines, err := readLines(s.config.HeadersFile)
+	if err != nil {
+		return nil, fmt.Errorf("headers_file: %w", err)
+	}
+	for _, line := range lines {
+		name, text, ok := strings.Cut(line.text, ":")
+		name, text = strings.TrimSpace(name), strings.TrimSpace(text)
+		if !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(text) {
+			return nil, fmt.Errorf("%s:%d: want Name: value", s.config.HeadersFile, line.number)
+		}
+		h.Add(name, text)
+	}
+	if h.Get("Content-Type") == "" && s.config.Encoding == "form" {
+		h.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	h.Set("Content-Type", cmp.Or(h.Get("Content-Type"), "application/json"))
+	h.Set("User-Agent", cmp.Or(h.Get("User-Agent"), "tidelock"))
+	h.Set("Idempotency-Key", r.Key)
+	if s.config.SecretFile == "" {
+		return h, nil
+	}
+	signature, err := sign(s.config.SecretFile, fmt.Appendf(nil, "%s.%d.%s", r.Key, now, body))
+	h.Set("Webhook-Id", r.Key)
+	h.Set("Webhook-Timestamp", strconv.FormatInt(now, 10))
+	h.Set("Webhook-Signature", signature)
+	return h, err
+}
+
+// sign returns the signatures of a message by the secrets of a file.
+func sign(file string, message []byte) (string, error) {
+	lines, err := readLines(file)
+	if err == nil && (len(lines) == 0 || len(lines) > maxSecrets) {
+		err = fmt.Errorf("%s has %d secrets, want 1 or %d", file, len(lines), maxSecrets)
+	}
+	if err != nil {
+		return "", fmt.Errorf("secret_file: %w", err)
+	}
+	var signatures []string
+	for _, line := range lines {
+		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line.text, "whsec_"))
+		if err != nil || len(secret) < minSecret {
+			return "", fmt.Errorf("%s:%d: want whsec_ and at least %d bytes in base64", file, line.number,
+				minSecret)
+		}
+		mac := hmac.New(sha256.New, secret)
+		mac.Write(message)
+		signatures = append(signatures, "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	}
+	return strings.Join(signatures, " "), nil
+}
+
+type fileLine struct {
+	number int
+	text   string
+}
+
+// readLines returns the lines of a file that are neither empty nor comments; none without a path.
+func readLines(path string) (all []fileLine, _ error) {
+	if path == "" {
+		return nil, nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	if err == nil && len(text) > maxFile {
+		err = fmt.Errorf("%s is larger than %d KiB", path, maxFile>>10)
+	}
+	if err != nil {
+		return nil, err
+	}
+	lines := plain.Lines(bytes.NewReader(text), 2*maxFile)
+	for n := 1; lines.Scan(); n++ {
+		if text := strings.TrimSpace(lines.Text()); text != "" && text[0] != '#' {
+			all = append(all, fileLine{n, text})
+		}
+	}
+	return all, lines.Err()
+}
+
+// formOf converts JSON to a form, with names such as a[b][0] for what is nested. A body that is not
+// an object is the field "value".
+func formOf(text string) []byte {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	var body any
+	_ = d.Decode(&body) // the machine has encoded it
+	form := url.Values{}
+	fields, ok := body.(map[string]any)
+	if !ok {
+		fields = map[string]any{"value": body}
+	}
+	for name, v := range fields {
+		addField(form, name, v)
+	}
+	return []byte(form.Encode())
+}
+
+func addField(form url.Values, name string, v any) {
+	switch v := v.(type) {
+	case map[string]any:
+		for key, e := range v {
+			addField(form, name+"["+key+"]", e)
+		}
+	case []any:
+		for i, e := range v {
+			addField(form, fmt.Sprintf("%s[%d]", name, i), e)
+		}
+	case nil:
+		form.Add(name, "")
+	default:
+		form.Add(name, fmt.Sprint(v))
+	}
+}

@@ -1,0 +1,142 @@
+package language
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// callSteps is the price of storing a call, besides its bytes.
+const callSteps = 200
+
+// serviceName is what a script has of a service.
+type serviceName string
+
+// defineServices defines the global function service.
+func (s *interpreter) defineServices() {
+	s.services = &lua.Class{Methods: s.vm.Library(map[string]lua.Native{"call": s.call})}
+	s.vm.Define("service", lua.FromNative(s.declareService))
+}
+
+// declareService is the global function: service(name).
+func (s *interpreter) declareService(f *lua.Frame, args []lua.Value) []lua.Value {
+	name := lua.Arg(args, 0)
+	f.Charge(40+len(s.Services), 256)
+	switch {
+	case !s.vm.Loading():
+		f.Raisef("service may be used only while the script loads, outside all functions")
+	case !name.IsString() || !script.IsName(name.Text()) ||
+		strings.ToLower(name.Text()) != name.Text():
+		f.Raisef("service: the name must be small letters, digits, _ or -, at most %d", state.MaxName)
+	case slices.Contains(s.Services, name.Text()):
+		f.Raisef("the service '%s' is declared twice; keep the first in a local", name.Text())
+	case len(s.Services) == script.MaxServices:
+		f.Raisef("more than %d services", script.MaxServices)
+	case len(s.Names()) >= state.MaxCollections:
+		f.Raisef("more than %d collections", state.MaxCollections)
+	}
+	own := strings.Clone(name.Text())
+	s.Services = append(s.Services, own)
+	return f.Give(lua.FromObject(&lua.Object{
+		Class: s.services, Value: serviceName(own), Name: "service '" + own + "'",
+	}))
+}
+
+// call is service:call(body, command, ...). It returns the id of the call.
+func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
+	var service serviceName
+	if o := lua.Arg(args, 0).Object(); o != nil {
+		service, _ = o.Value.(serviceName)
+	}
+	if service == "" {
+		f.Raisef("call methods with a colon, as in payments:call(body)")
+	}
+	effects := s.outside(f, "call")
+	c := script.OutsideCall{Service: string(service), Made: s.Entry.Position, Time: s.Entry.Time / 1e6}
+	c.Body = s.bodyOf(f, lua.Arg(args, 1))
+	if len(args) > 2 {
+		c.Command, c.Arguments = s.callbackOf(f, args[2], args[3:])
+	}
+	size := len(c.Body) + len(c.Arguments)
+	if size > script.MaxOutsideCall {
+		f.Raisef("call: body and arguments have %d bytes, at most %d are allowed", size,
+			script.MaxOutsideCall)
+	}
+	f.Charge(callSteps+size/16, 512+2*size)
+	box := script.Outbox{View: s.View, Space: s.Space, At: len(s.Collections) + len(s.Companions)}
+	s.checkRoom(f, box.Load(c.Service), size)
+	number := effects.NewID()
+	c.ID, c.Number = script.CallID(c.Service, number), binary.BigEndian.Uint32(number[8:])
+	c.Queued, s.Wrote = c.Time, true
+	box.Add(&c)
+	return f.Give(lua.String(c.ID))
+}
+
+// bodyOf returns the body of a call as JSON.
+func (s *interpreter) bodyOf(f *lua.Frame, v lua.Value) string {
+	if v.IsNil() {
+		f.Raisef("call: the body is missing; json.object() is an empty one")
+	}
+	encoded, err := s.encodeFor(f, true, s.Buf[:0], v)
+	var text []byte
+	if err == nil {
+		s.Buf = encoded
+		f.Charge(len(encoded)/2, 8*len(encoded))
+		r := value.NewReader(encoded)
+		text, err = jsontext.Append(nil, &r)
+	}
+	if err != nil {
+		s.raise(f, "call: the body: ", err)
+	}
+	return script.Text(text)
+}
+
+// callbackOf checks the command that gets the answer, and encodes its further arguments.
+func (s *interpreter) callbackOf(
+	f *lua.Frame, command lua.Value, args []lua.Value,
+) (name, arguments string) {
+	if command.IsNil() && len(args) == 0 {
+		return "", ""
+	}
+	if command.IsString() {
+		name = command.Text()
+	}
+	switch signature, ok := s.Internal[name]; {
+	case !ok:
+		f.Raisef("call: internal has no function '%s'; clients could forge the answer for a command",
+			shownValue(command))
+	case len(args) >= script.MaxArguments || len(args) >= signature.Parameters && !signature.Variadic:
+		f.Raisef("call: the answer and %d arguments are too many for %s", len(args), name)
+	}
+	encoded := value.AppendArray(s.Buf[:0], len(args))
+	for i, v := range args {
+		var err error
+		if encoded, err = s.encodeAt(f, encoded, v, 1); err != nil {
+			s.raise(f, fmt.Sprintf("call: argument %d of %s: ", i+2, name), err)
+		}
+	}
+	s.Buf = encoded
+	f.Charge(len(encoded)/16, len(encoded))
+	return name, string(encoded)
+}
+
+// checkRoom raises an error if the outbox has no room for a call. Commands that no client can
+// repeat have a reserve.
+func (s *interpreter) checkRoom(f *lua.Frame, load script.ServiceLoad, size int) {
+	calls, bytes := script.MaxOutbox, script.MaxOutboxBytes
+	if s.IsTimer || s.kind != script.Command {
+		calls, bytes = calls*script.OutboxReserve, bytes*script.OutboxReserve
+	}
+	if load.Pending+load.Held >= calls || load.Bytes+size > bytes {
+		s.raiseFailure(f, lua.String(script.OutboxFull), lua.String(fmt.Sprintf(
+			"the calls to %s that have not ended would exceed %d, or %d MiB", load.Service, calls,
+			bytes>>20)))
+	}
+}

@@ -1,0 +1,236 @@
+package script
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// OutboxName is the collection of the calls to outside services. A script with a service declares
+// it after its companions, so calls are journalled, viewed and stored with the rows that the
+// command writes. Later scripts keep it, as any collection. Its keys are strings:
+//
+//	""                       [index of the entry that made it, history that may send]
+//	"n" service              [pending calls, held calls, bytes of both]
+//	"p" service 00 number    a pending call; see OutsideCall.encode
+//	"h" service 00 number    a held call
+//
+// A number has 12 bytes: the index of the entry that queued the call, and a count within it.
+const OutboxName = "@calls"
+
+// The limits of calls to outside services.
+const (
+	MaxServices    = 64       // of a script
+	MaxOutsideCall = 64 << 10 // bytes of body and arguments
+	MaxAnswer      = 64 << 10 // bytes of the body of an answer that a script gets
+	MaxOutbox      = 100_000  // calls to one service
+	MaxOutboxBytes = 64 << 20 // of those
+	OutboxReserve  = 4        // timers, answers and migrations may use so many times as much
+)
+
+// OutboxFull is the code of a command that would exceed MaxOutbox or MaxOutboxBytes.
+const OutboxFull = "outbox_full"
+
+// OutsideCall is a request to an outside service that has not ended.
+type OutsideCall struct {
+	ID      string // SERVICE:INDEX-NUMBER; a retry by an operator changes it
+	Service string
+	Body    string // JSON
+	Command string // the internal command that gets the answer; empty: none
+
+	Made   core.Position // the entry that made it
+	Number uint32        // among the ids of that entry
+	Time   int64         // of that entry, Unix milliseconds
+	Queued int64         // the same, or the time of the last retry by an operator
+
+	Held   string  // why it is held; empty: it is pending
+	Status int     // of the answer of a held call; zero: none
+	Answer *string // the body of that answer; nil: none
+
+	Arguments string // of Command behind the answer: an array of package value
+}
+
+// Key returns the idempotency key of the call in a group. Indexes and terms repeat after a restore,
+// so it hashes the time and the body too.
+func (c *OutsideCall) Key(group core.GroupID) string {
+	var b []byte
+	for _, n := range []uint64{uint64(group), uint64(c.Made.Index), uint64(c.Made.Term),
+		uint64(c.Time), uint64(c.Number)} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	sum := sha256.Sum256(append(b, c.Body...))
+	return hex.EncodeToString(sum[:16])
+}
+
+func (c *OutsideCall) encode() []byte {
+	b := value.AppendArray(nil, 11)
+	for _, n := range []float64{float64(c.Made.Index), float64(c.Made.Term), float64(c.Number),
+		float64(c.Time), float64(c.Queued), float64(c.Status)} {
+		b = value.AppendNumber(b, n)
+	}
+	for _, s := range []string{c.Body, c.Command, c.Arguments, c.Held} {
+		b = value.AppendString(b, s)
+	}
+	if c.Answer == nil {
+		return value.AppendNil(b)
+	}
+	return value.AppendString(b, *c.Answer)
+}
+
+// DecodeOutsideCall decodes a row of the outbox. The result shares no memory with it.
+func DecodeOutsideCall(p state.Pair) (c OutsideCall) {
+	r := value.NewReader([]byte(p.Val))
+	r.Array()
+	next := func() value.Token {
+		t, _ := r.Next() // what is stored has been checked
+		return t
+	}
+	c.Made.Index, c.Made.Term = core.Index(next().Number), core.Term(next().Number)
+	c.Number, c.Time = uint32(next().Number), int64(next().Number)
+	c.Queued, c.Status = int64(next().Number), int(next().Number)
+	c.Body, c.Command = Text(next().Bytes), Text(next().Bytes)
+	c.Arguments, c.Held = Text(next().Bytes), Text(next().Bytes)
+	if t := next(); t.Kind == value.String {
+		c.Answer = new(Text(t.Bytes))
+	}
+	service, number, _ := strings.Cut(p.Key[min(2, len(p.Key)):], "\x00")
+	if c.Service = strings.Clone(service); len(number) == state.RowIDSize {
+		c.ID = CallID(service, Raw(number))
+	}
+	return c
+}
+
+// CallID returns the id of the call with a number.
+func CallID(service string, number []byte) string {
+	return fmt.Sprintf("%s:%d-%d", service, binary.BigEndian.Uint64(number),
+		binary.BigEndian.Uint32(number[8:]))
+}
+
+// The kinds of rows of the outbox.
+const (
+	PendingCalls = "p"
+	HeldCalls    = "h"
+	callCounts   = "n"
+)
+
+// CallsKey returns the prefix of the keys of pending or held calls, of all services if service is
+// empty.
+func CallsKey(kind, service string) string {
+	if service != "" {
+		service += "\x00"
+	}
+	return string(state.StringKey(nil, kind+service))
+}
+
+// CallKey returns the key of a call, or false if id is not valid.
+func CallKey(kind, id string) (key []byte, ok bool) {
+	service, rest, _ := strings.Cut(id, ":")
+	var index uint64
+	var count uint32
+	_, _ = fmt.Sscanf(rest, "%d-%d", &index, &count) // the comparison finds errors
+	number := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, index), count)
+	return append([]byte(CallsKey(kind, service)), number...), IsName(service) &&
+		CallID(service, number) == id
+}
+
+// ServiceLoad counts the calls to a service.
+type ServiceLoad struct {
+	Service              string
+	Pending, Held, Bytes int
+}
+
+// Outbox is the collection OutboxName of a state.
+type Outbox struct {
+	View  *state.View
+	Space *state.Space // nil: it is only read
+	At    int
+}
+
+// numbers decodes an array of numbers and, last, an optional string.
+func numbers(val string) (n [3]int, text string) {
+	r := value.NewReader(Raw(val))
+	count, _ := r.Array()
+	for i := range min(count, len(n)) {
+		t, _ := r.Next() // what is stored has been checked
+		n[i], text = int(t.Number), string(t.Bytes)
+	}
+	return n, text
+}
+
+// Origin returns the index of the entry that made the outbox, and the history that may send its
+// calls, which is zero at first.
+func (o Outbox) Origin() (made core.Index, history core.HistoryID, ok bool) {
+	val, ok := o.View.Get(o.At, state.StringKey(nil, ""))
+	n, text := numbers(val)
+	_ = history.UnmarshalText([]byte(text)) // SetOrigin has written it
+	return core.Index(n[0]), history, ok
+}
+
+// SetOrigin sets the results of Origin.
+func (o Outbox) SetOrigin(made core.Index, history core.HistoryID) {
+	val := value.AppendNumber(value.AppendArray(nil, 2), float64(made))
+	o.Space.Set(o.At, state.StringKey(nil, ""), value.AppendString(val, history.String()))
+}
+
+// Load returns the load of a service.
+func (o Outbox) Load(service string) ServiceLoad {
+	val, _ := o.View.Get(o.At, state.StringKey(nil, callCounts+service))
+	n, _ := numbers(val)
+	return ServiceLoad{service, n[0], n[1], n[2]}
+}
+
+// Loads returns the loads of the services that have calls, by name.
+func (o Outbox) Loads() (all []ServiceLoad) {
+	lo := CallsKey(callCounts, "")
+	for _, p := range o.View.Page(nil, o.At, lo, lo+state.BehindRank, state.MaxCollections) {
+		all = append(all, o.Load(strings.Clone(p.Key[len(lo):])))
+	}
+	return all
+}
+
+// Find returns a pending or a held call.
+func (o Outbox) Find(kind, id string) (c OutsideCall, ok bool) {
+	key, ok := CallKey(kind, id)
+	if !ok {
+		return c, false
+	}
+	val, ok := o.View.Get(o.At, key)
+	if !ok {
+		return c, false
+	}
+	return DecodeOutsideCall(state.Pair{Key: Text(key), Val: val}), true
+}
+
+// Add stores a call whose id is not in use.
+func (o Outbox) Add(c *OutsideCall) { o.write(c, 1) }
+
+// Remove deletes a call that Find has returned.
+func (o Outbox) Remove(c *OutsideCall) { o.write(c, -1) }
+
+func (o Outbox) write(c *OutsideCall, sign int) {
+	load, kind, val := o.Load(c.Service), PendingCalls, c.encode()
+	if load.Bytes += sign * len(val); c.Held == "" {
+		load.Pending += sign
+	} else {
+		load.Held, kind = load.Held+sign, HeldCalls
+	}
+	if sign < 0 {
+		val = nil
+	}
+	key, _ := CallKey(kind, c.ID)
+	o.Space.Set(o.At, key, val)
+	var counts []byte
+	if load.Pending+load.Held > 0 {
+		counts = value.AppendArray(nil, 3)
+		for _, n := range []int{load.Pending, load.Held, load.Bytes} {
+			counts = value.AppendNumber(counts, float64(n))
+		}
+	}
+	o.Space.Set(o.At, state.StringKey(nil, callCounts+c.Service), counts)
+}

@@ -1,0 +1,226 @@
+package scripting
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// A script stores its calls to outside services in the outbox; see script.OutboxName. The machine
+// never sends them, so replays and plans cannot. A caller on the leader reads them by callsQuery,
+// sends them, and proposes answerCommand.
+const (
+	answerCommand = "@answer" // id, status, body or nil. Leaders take it only from their own caller
+	callsCommand  = "@calls"  // what to do, and its arguments; see the functions that encode it
+	callsQuery    = "@calls"  // kind, service, id to begin after, limit, further ids
+)
+
+// The codes of failures that concern calls to outside services.
+const (
+	OutboxFull = script.OutboxFull // a service has too many calls that have not ended
+	NoCall     = "no_call"         // there is no such call, or not in the right state
+)
+
+// MaxAnswer is the size in bytes of the longest body of an answer that a script gets.
+const MaxAnswer = script.MaxAnswer
+
+const (
+	maxCallID     = state.MaxName + 32
+	maxCallsBytes = 512 << 10 // of a page; the last call may exceed it
+)
+
+// OutsideCall is a request to an outside service that has not ended.
+type OutsideCall = script.OutsideCall
+
+// ServiceLoad counts the calls to a service.
+type ServiceLoad = script.ServiceLoad
+
+// Outbox summarizes the calls to outside services.
+type Outbox struct {
+	Services []string       // that the running script declares
+	Loads    []ServiceLoad  // of the services that have calls, by name
+	Made     core.Index     // the entry that first installed a script with a service
+	History  core.HistoryID // the only one in which calls are sent; zero: none yet
+}
+
+// Outbox returns the outbox as of the last batch, or false if no script has had a service. The
+// result must not be modified. It may be called from any goroutine.
+func (m *Machine) Outbox() (Outbox, bool) {
+	if o := m.outbox.Load(); o != nil {
+		return *o, true
+	}
+	return Outbox{}, false
+}
+
+// OnOutbox has f called after each batch that may have changed the outbox, on the goroutine that
+// applies. f must not block. OnOutbox is called before the machine is used.
+func (m *Machine) OnOutbox(f func()) { m.onOutbox = f }
+
+// EncodeAnswer makes the command that ends a pending call and runs its command. A body longer than
+// MaxAnswer is left out. The result is whether the call was pending.
+func EncodeAnswer(id string, status int, body []byte) []byte {
+	dst := value.AppendString(value.AppendArray(nil, 4), answerCommand)
+	return appendAnswer(dst, id, status, body)
+}
+
+func appendAnswer(dst []byte, id string, status int, body []byte) []byte {
+	dst = value.AppendNumber(value.AppendString(dst, id), float64(status))
+	if len(body) > MaxAnswer {
+		return value.AppendNil(dst)
+	}
+	return value.AppendString(dst, body)
+}
+
+// IsAnswer reports whether a command has the name of those of EncodeAnswer.
+func IsAnswer(command []byte) bool {
+	name, _, ok := reserved(command)
+	return ok && name == answerCommand
+}
+
+func encodeCalls(n int, verb string) []byte {
+	return value.AppendString(value.AppendString(value.AppendArray(nil, 2+n), callsCommand), verb)
+}
+
+// EncodeHoldCall makes the command that holds a pending call, with an unknown outcome.
+func EncodeHoldCall(id string) []byte { return value.AppendString(encodeCalls(1, "hold"), id) }
+
+// EncodeDropCall makes the command that deletes a call without running its command.
+func EncodeDropCall(id string) []byte { return value.AppendString(encodeCalls(1, "drop"), id) }
+
+// EncodeRetryCall makes the command that takes up a held call again. If it has an answer for its
+// command, that runs again. Otherwise the call is pending again, under the id that is the result.
+func EncodeRetryCall(id string) []byte { return value.AppendString(encodeCalls(1, "retry"), id) }
+
+// EncodeAnswerHeld is EncodeAnswer for a held call. It fails if the command of the call does.
+func EncodeAnswerHeld(id string, status int, body []byte) []byte {
+	return appendAnswer(encodeCalls(3, "answer"), id, status, body)
+}
+
+// EncodeResumeCalls makes the command that lets the cluster send calls in a history.
+func EncodeResumeCalls(history core.HistoryID) []byte {
+	return value.AppendString(encodeCalls(1, "resume"), history.String())
+}
+
+// CallsQuery selects calls for EncodeCallsQuery.
+type CallsQuery struct {
+	IsHeld  bool     // held calls instead of pending ones
+	Service string   // empty: all
+	After   string   // the id after which to begin; empty: the first
+	Limit   int      // up to 1000. A page of large calls has fewer, and at least one
+	IDs     []string // up to 32 calls that precede the page, if they exist
+}
+
+// EncodeCallsQuery makes the query that lists calls, in the order of services and then of their
+// arrival. DecodeCalls reads its result.
+func EncodeCallsQuery(q CallsQuery) []byte {
+	kind := script.PendingCalls
+	if q.IsHeld {
+		kind = script.HeldCalls
+	}
+	dst := value.AppendArray(nil, 5+len(q.IDs))
+	for _, s := range []string{callsQuery, kind, q.Service, q.After} {
+		dst = value.AppendString(dst, s)
+	}
+	dst = value.AppendNumber(dst, float64(q.Limit))
+	for _, id := range q.IDs {
+		dst = value.AppendString(dst, id)
+	}
+	return dst
+}
+
+// DecodeCalls decodes the result of the query of EncodeCallsQuery. more reports whether the page
+// has left out calls: those after its last one, or some of CallsQuery.IDs.
+func DecodeCalls(result []byte) (calls []OutsideCall, more bool, err error) {
+	r := value.NewReader(result)
+	head, err := r.Next()
+	last, _ := r.Next()
+	for n := head.Len - 1; n > 1 && err == nil; n -= 2 {
+		var key, val value.Token
+		if key, err = r.Next(); err == nil {
+			val, err = r.Next()
+		}
+		calls = append(calls, script.DecodeOutsideCall(state.Pair{
+			Key: string(key.Bytes), Val: script.Text(val.Bytes),
+		}))
+	}
+	if err != nil || head.Kind != value.Array || last.Kind != value.Bool {
+		return nil, false, fmt.Errorf("scripting: %w: not a page of calls", value.ErrInvalid)
+	}
+	return calls, last.Bool, nil
+}
+
+// listCalls answers callsQuery with an array: whether there are more, and the key and the row of
+// each call.
+func (v *view) listCalls(a *arguments) core.Result {
+	kind, service, after := a.text(1), a.text(state.MaxName), a.text(maxCallID)
+	limit, at := min(int(a.whole()), maxListed), slices.Index(v.v.Names(), script.OutboxName)
+	var rows []state.Pair
+	for a.left > 0 {
+		if key, ok := script.CallKey(kind, a.text(maxCallID)); ok && at >= 0 {
+			if val, ok := v.v.Get(at, key); ok {
+				rows = append(rows, state.Pair{Key: string(key), Val: val})
+			}
+		}
+	}
+	from, ok := script.CallKey(kind, after)
+	switch failure := a.end(); {
+	case failure != nil:
+		return core.Result{Failure: failure}
+	case kind != script.PendingCalls && kind != script.HeldCalls || after != "" && !ok:
+		return script.Failed(BadArguments, callsQuery+": not a kind of calls, or not an id")
+	}
+	prefix := script.CallsKey(kind, service)
+	lo, most := prefix, len(rows)+limit
+	if after != "" {
+		lo = max(lo, string(from)+"\x00")
+	}
+	if at >= 0 {
+		rows = v.v.Page(rows, at, lo, prefix+state.BehindRank, limit+1)
+	}
+	var page []byte
+	n := 0
+	for ; n < min(most, len(rows)) && len(page) < maxCallsBytes; n++ {
+		page = value.AppendString(value.AppendString(page, rows[n].Key), rows[n].Val)
+	}
+	head := value.AppendBool(value.AppendArray(nil, 1+2*n), n < len(rows))
+	return core.Result{Value: append(head, page...)}
+}
+
+// box returns the outbox, which must exist.
+func (m *Machine) box() script.Outbox {
+	return script.Outbox{View: m.live, Space: m.space, At: m.outboxAt}
+}
+
+// findOutbox finds the outbox after the collections were arranged.
+func (m *Machine) findOutbox() { m.outboxAt = slices.Index(m.space.Names(), script.OutboxName) }
+
+// beginOutbox records the entry that first installs a script with a service.
+func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
+	if len(s.Services) == 0 {
+		return
+	}
+	box := script.Outbox{View: space.Live(), Space: space, At: len(s.Names()) - 1}
+	if _, _, ok := box.Origin(); !ok {
+		box.SetOrigin(index, 0)
+	}
+}
+
+// publishOutbox updates the result of Outbox.
+func (m *Machine) publishOutbox() {
+	if m.outboxAt < 0 {
+		if m.outbox.Load() != nil {
+			m.outbox.Store(nil)
+		}
+		return
+	}
+	o := Outbox{Services: m.writer.Services, Loads: m.box().Loads()}
+	o.Made, o.History, _ = m.box().Origin()
+	was := m.outbox.Swap(&o)
+	if m.onOutbox != nil && (was == nil || len(o.Loads)+len(was.Loads) > 0) {
+		m.onOutbox()
+	}
+}

@@ -1,0 +1,66 @@
+package diagnose
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// failingFor is how long all attempts to call a service fail before that is a finding.
+const failingFor = 10 * time.Second
+
+// services detects calls to outside services that are not sent, fail, or are held.
+func services(v *View) (list []Finding) {
+	if v.Leader == nil || v.Leader.Node.Status == nil {
+		return nil
+	}
+	leader, all := []*Replica{v.Leader}, v.Leader.Node.Status.Services
+	if slices.ContainsFunc(all, func(s core.ServiceStatus) bool { return s.IsPaused && isUsed(s) }) {
+		f := finding(Warning, "calls_paused", leader, "the cluster was restored or recovered, and sends "+
+			"no calls to outside services")
+		f.next("raft-client calls list: the earlier cluster may have sent these, and later ones")
+		f.next("raft-client calls resume, once no other cluster runs with the same data")
+		list = append(list, f)
+	}
+	for _, s := range all {
+		if f := missingService(v, s); f != nil {
+			list = append(list, *f)
+		}
+		if failing := time.Duration(s.FailingMS) * time.Millisecond; failing >= failingFor {
+			f := finding(Warning, "calls_fail", leader, "calls to the service %s fail", s.Name)
+			f.saw("%s; for %v, %d pending", s.Error, failing.Round(time.Second), s.Pending)
+			f.next("check the service, and [service.%s] on node %d; calls are repeated", s.Name, v.Leader.ID)
+			list = append(list, f)
+		}
+		if s.Held > 0 {
+			f := finding(Warning, "calls_held", leader, "the service %s has %s", s.Name,
+				count(s.Held, "held call"))
+			f.next("raft-client calls list, then calls retry, answer or drop")
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+func isUsed(s core.ServiceStatus) bool { return s.IsDeclared || s.Pending > 0 }
+
+// missingService detects nodes that could not send the calls to a service if they led.
+func missingService(v *View, s core.ServiceStatus) *Finding {
+	var about []*Replica
+	for _, r := range v.answered() {
+		if r.Member != nil && isUsed(s) && !r.Node.Status.HasService(s.Name) {
+			about = append(about, r)
+		}
+	}
+	if about == nil {
+		return nil
+	}
+	f := finding(Warning, "service_missing", about, "the script calls the service %s, and the "+
+		"configuration of %s lacks it", s.Name, count(len(about), "node"))
+	for _, r := range about {
+		f.saw("node %d sends no such calls while it leads", r.ID)
+	}
+	f.next("add [service.%s] to the configuration file, and restart these nodes", s.Name)
+	return &f
+}
