@@ -18,8 +18,9 @@ func TestDescribesTheScriptOfAnEarlierNode(t *testing.T) {
 			"-- Adds\x1b. More.\n---@param n integer how much\nadd = function(n) end } }"}, nil
 	}}
 	for line, want := range map[string]string{
-		"":              "m version 2\n\nCommands:\n  add(n: integer)\n      Adds\\u001b.\n\nTypes",
-		"add":           "command add(n: integer), at m.lua:4\nAdds\\u001b. More.\n  n  integer  how much\n",
+		"": "m version 2\n\nCommands:\n  add(n: integer)\n      Adds\\u001b.\n\nTypes",
+		"add": "command add(n: integer), at m.lua:4\nAdds\\u001b. More.\n" +
+			"  n  integer  how much\n",
 		"ad":            "the nearest name is add",
 		"--output json": `"parameters":[{"name":"n","type":"integer","doc":"how much"}]`,
 	} {
