@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,18 +23,19 @@ var shots = flag.String("shots", "", "the directory for screenshots; empty: none
 
 // browser is Chromium with one tab.
 type browser struct {
-	t   *testing.T
-	ctx context.Context
+	t       *testing.T
+	ctx     context.Context
+	mayFail atomic.Bool // errors on the console are expected
 }
 
 // newBrowser starts a browser that reaches only 127.0.0.1. An exception or a violation of the
 // content security policy fails the test.
 func newBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) *browser {
-	options = append(options, chromedp.ExecPath("chromium"),
+	options = append([]chromedp.ExecAllocatorOption{chromedp.ExecPath("chromium"),
 		chromedp.DisableGPU, chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-		chromedp.WindowSize(1120, 900), chromedp.WSURLReadTimeout(time.Minute))
+		chromedp.WindowSize(1120, 900), chromedp.WSURLReadTimeout(time.Minute)}, options...)
 	ctx, release := chromedp.NewExecAllocator(context.Background(),
 		append(chromedp.DefaultExecAllocatorOptions[:], options...)...)
 	ctx, cancel := chromedp.NewContext(ctx)
@@ -46,18 +48,19 @@ func newBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) *browser 
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatal(err)
 	}
+	b := &browser{t: t, ctx: ctx}
 	messages := chromedp.Console(ctx)
 	reading.Go(func() {
 		for m, err := range messages {
 			if err != nil {
 				return
 			}
-			if m.IsException() || m.Type == "error" && m.Source != "network" {
+			if m.IsException() || m.Type == "error" && m.Source != "network" && !b.mayFail.Load() {
 				t.Errorf("console: %v", m)
 			}
 		}
 	})
-	return &browser{t, ctx}
+	return b
 }
 
 // try carries out an action within a minute.
