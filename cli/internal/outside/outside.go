@@ -84,8 +84,8 @@ func resumeCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "resume", Usage: "let a restored or recovered cluster send calls",
 		Description: "Such a cluster sends nothing, because it may be a copy, and its timers and\n" +
-			"commands may repeat what the earlier cluster has done. Calls from the backup keep their keys; calls\n" +
-			"that were made since have new ones. Look at calls list first.\n\n" +
+			"commands may repeat what the earlier cluster has done. Calls from the backup keep\n" +
+			"their keys; calls that were made since have new ones. See calls list.\n\n" +
 			"  raft-client calls resume",
 		Flags: connect.Flags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
