@@ -58,8 +58,9 @@ func (b *Budget) Refusal() error { return b.refusal }
 // Refusals returns how often TryAdd has failed.
 func (b *Budget) Refusals() uint64 { return b.refusals.Load() }
 
-// IsShort reports whether more than 3/4 of the limit is in use. APIs then drop slow clients.
-func (b *Budget) IsShort() bool { return b.Used() > b.limit/4*3 }
+// IsShort reports whether more than 5/8 of the limit is in use. APIs then drop slow clients, which
+// would keep large requests from beginning: see Hold.Buffer.
+func (b *Budget) IsShort() bool { return b.Used() > b.limit/8*5 }
 
 // Used returns the bytes in use.
 func (b *Budget) Used() int64 { return b.used.Load() }

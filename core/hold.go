@@ -24,19 +24,32 @@ type Hold struct {
 
 // Take counts n more bytes for a request or reply of the given size. If there is no room, it counts
 // nothing and returns an ErrBusy that names the limit.
-func (h *Hold) Take(n, size int) error { return h.take(n, size, 4) }
+func (h *Hold) Take(n, size int) error { return h.take(n, size, 8) }
+
+// Buffer is Take for a request that has not arrived whole. A large one begins up to 6/8·limit and
+// goes on up to 7/8·limit. Otherwise new requests would take the room that those before them need
+// to be finished and decoded, and under overload none would be.
+func (h *Hold) Buffer(n, size int) error {
+	switch {
+	case size <= SmallBytes:
+		return h.Take(n, size)
+	case h.bytes <= SmallBytes:
+		return h.take(n, size, 6)
+	}
+	return h.take(n, size, 7)
+}
 
 // Overdraw is Take for the reply to a request that was carried out, which is refused last. The
 // caller must not pass the error on: to a client, ErrBusy says that nothing was carried out.
-func (h *Hold) Overdraw(n, size int) error { return h.take(n, size, 5) }
+func (h *Hold) Overdraw(n, size int) error { return h.take(n, size, 10) }
 
-func (h *Hold) take(n, size int, quarters int64) error {
+func (h *Hold) take(n, size int, eighths int64) error {
 	if own := counted(h.bytes + n); own > counted(h.bytes) && h.Budget != nil {
 		if size <= SmallBytes {
-			quarters++
+			eighths += 2
 		}
 		limit := h.Budget.limit
-		if !h.Budget.TryAdd(own-counted(h.bytes), max(limit/4*quarters, limit/4+int64(own))) {
+		if !h.Budget.TryAdd(own-counted(h.bytes), max(limit/8*eighths, limit/4+int64(own))) {
 			return h.Budget.Refusal()
 		}
 	}

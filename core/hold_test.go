@@ -11,18 +11,21 @@ func TestHoldFillsTheBudgetByWhatItIsFor(t *testing.T) {
 	const limit, n, small, large = 4 << 20, 8 << 10, core.SmallBytes, core.SmallBytes + 1
 	take, overdraw := (*core.Hold).Take, (*core.Hold).Overdraw
 	for _, c := range []struct {
-		take           func(*core.Hold, int, int) error
-		size, quarters int
-	}{{take, large, 4}, {take, small, 5}, {overdraw, large, 5}, {overdraw, small, 6}} {
+		take          func(*core.Hold, int, int) error
+		size, eighths int
+	}{
+		{take, large, 8}, {take, small, 10}, {overdraw, large, 10}, {overdraw, small, 12},
+		{(*core.Hold).Buffer, large, 6}, {(*core.Hold).Buffer, small, 10},
+	} {
 		b := core.NewBudget(limit)
-		others := limit/4*c.quarters - n
+		others := limit/8*c.eighths - n
 		b.Add(others)
 		h := core.Hold{Budget: b}
 		if err := c.take(&h, n+4<<10, c.size); err != nil { // the first 4 KiB are free
-			t.Errorf("%d quarters: %v", c.quarters, err)
+			t.Errorf("%d eighths: %v", c.eighths, err)
 		}
 		if err := c.take(&h, 1, c.size); !errors.Is(err, core.ErrBusy) || b.Refusals() != 1 {
-			t.Errorf("beyond %d quarters: got %v, want ErrBusy", c.quarters, err)
+			t.Errorf("beyond %d eighths: got %v, want ErrBusy", c.eighths, err)
 		}
 		if h.Release(); b.Used() != int64(others) {
 			t.Errorf("%d bytes are left, want %d", b.Used(), others)
@@ -40,5 +43,19 @@ func TestHoldBeyondTheLimitWaitsForTheOthers(t *testing.T) {
 	}
 	if b.Add(-1); h.Take(2*limit, 2*limit) != nil {
 		t.Error("it is never served")
+	}
+}
+
+func TestRequestThatHasBegunGoesBeforeNewOnes(t *testing.T) {
+	const limit, size = 8 << 20, 1 << 20
+	b := core.NewBudget(limit)
+	first := core.Hold{Budget: b}
+	if err := first.Buffer(size/4, size); err != nil {
+		t.Fatal(err)
+	}
+	for (&core.Hold{Budget: b}).Buffer(core.SmallBytes, size) == nil { // as many new ones as fit
+	}
+	if err := errors.Join(first.Buffer(size/4*3, size), first.Take(size, size)); err != nil {
+		t.Errorf("it cannot be finished and decoded: %v", err)
 	}
 }

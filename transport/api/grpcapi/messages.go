@@ -134,7 +134,7 @@ func (x *exchange) grow(data []byte, most, size int) ([]byte, error) {
 		return data, nil
 	}
 	n := min(max(4*len(data), firstBytes), most)
-	if err := x.hold.Take(n, max(n, size)); err != nil {
+	if err := x.hold.Buffer(n, max(n, size)); err != nil {
 		return nil, err
 	}
 	x.hold.Set(x.hold.Bytes() - len(data))

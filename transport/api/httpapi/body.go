@@ -53,7 +53,7 @@ func (x *exchange) readBody() (data []byte, err error) {
 	for due := 0; err == nil && len(data) <= most; {
 		if len(data) == cap(data) {
 			size := min(max(4*len(data), firstBytes), most+1) // one more, to see the end
-			if err := x.hold.Take(size, max(size-1, int(claimed))); err != nil {
+			if err := x.hold.Buffer(size, max(size-1, int(claimed))); err != nil {
 				return nil, err
 			}
 			data = append(make([]byte, 0, size), data...)

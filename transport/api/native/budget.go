@@ -36,7 +36,7 @@ var errSlowest = errors.New("client is the slowest while all clients exceed thei
 
 // budget bounds the buffers of all connections together, with those of other APIs: queued replies,
 // and requests from their first byte to their reply. What does not fit is refused, see core.Hold.
-// After a refusal, dropSlowClients drops the slowest clients until 1/4 of limit is free.
+// After a refusal, dropSlowClients drops the slowest clients until there is room again.
 type budget struct {
 	*core.Budget
 	dropped atomic.Uint64 // clients
@@ -86,11 +86,12 @@ func (c *conn) take(kind core.RequestKind, n, size int) error {
 func (c *conn) Grow(n, size int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.take(core.RequestQuery, n-c.arriving, size)
-	if err == nil {
-		c.arriving, c.grewAt = n, time.Now()
+	if err := c.held.Buffer(max(c.counted(n-c.arriving)-c.held.Bytes(), 0), size); err != nil {
+		c.server.budget.wake()
+		return err
 	}
-	return err
+	c.arriving, c.grewAt = n, time.Now()
+	return nil
 }
 
 // IsShort implements wire.Meter. Idle connections keep no buffers beyond half of the budget.
@@ -192,7 +193,11 @@ func (s *Server) dropSlowest() {
 	slices.SortFunc(usages, func(a, b usage) int {
 		return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held))
 	})
-	n, excess := 0, int(s.budget.Used()-s.budget.Limit()/4*3)
+	used, goal := s.budget.Used(), s.budget.Limit()/4*3
+	if used <= s.budget.Limit() { // a request was refused: see core.Hold.Buffer
+		goal = s.budget.Limit() / 8 * 5
+	}
+	n, excess := 0, int(used-goal)
 	freed := 0
 	for ; n < len(usages) && freed < excess; n++ {
 		usages[n].conn.close(errSlowest)

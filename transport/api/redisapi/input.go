@@ -126,7 +126,7 @@ func (in *input) fill() error {
 	case n == maxInputBytes:
 		return errLongCommand()
 	case n == len(in.buf):
-		if err := in.hold.Take(n, n); err != nil {
+		if err := in.hold.Buffer(n, n); err != nil {
 			return err
 		}
 		in.resize(2 * n)

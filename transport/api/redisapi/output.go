@@ -143,7 +143,7 @@ func (o *output) watch() {
 // cannot exhaust the budget:
 //   - more than idleBytes are unsent;
 //   - o.parts still equals parts, its value slowTime ago;
-//   - more than 3/4 of the budget is in use.
+//   - the budget is short.
 func (o *output) dropIfSlow(parts int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
