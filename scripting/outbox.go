@@ -75,6 +75,13 @@ func appendAnswer(dst []byte, id string, status int, body []byte) []byte {
 	return value.AppendString(dst, body)
 }
 
+// IsFinalStatus reports whether a status of HTTP ends a call. Others say that the request may
+// succeed later, or once the configuration is mended.
+func IsFinalStatus(status int) bool {
+	return (status/100 == 2 || status/100 == 4) &&
+		!slices.Contains([]int{401, 403, 408, 409, 429}, status)
+}
+
 // IsAnswer reports whether a command has the name of those of EncodeAnswer.
 func IsAnswer(command []byte) bool {
 	name, _, ok := reserved(command)

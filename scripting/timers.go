@@ -41,6 +41,9 @@ func (m *Machine) NextTimer() (ms int64, ok bool) {
 	return next, next != effects.Never
 }
 
+// IsWorking reports whether Fire has rows to free, to sort or to convert. That work ends by itself.
+func (m *Machine) IsWorking() bool { return m.working.Load() }
+
 // LastTime returns the Entry.Time of the last command applied, or the time passed to Resume; zero
 // means unknown.
 // It may be called from any goroutine.

@@ -491,3 +491,29 @@ function t.events(topic) end
 
 --- Continues with a machine that is restored from a snapshot of this one.
 function t.restore() end
+
+--- Returns the pending calls to a service, or to all. `body` is JSON text.
+---@param service? string
+---@return {id:string,service:string,body:string,command:string?}[]
+function t.calls(service) end
+
+--- Answers a call. A body that is no string is sent as JSON. If the call is then held, the test ends.
+---@param call table|string one of `t.calls()`, or its id
+---@param status integer
+---@param body? any
+function t.answer(call, status, body) end
+
+--- Begins the test with another version of the script, a file beside the test.
+---@param file string
+function t.start(file) end
+
+--- Pushes a file beside the test; by default the tested script. A refusal ends the test.
+---@param file? string
+function t.push(file) end
+
+--- Takes one step of a conversion, and returns whether another is due.
+---@return boolean
+function t.step() end
+
+--- Returns to the version before the last push.
+function t.rollback() end

@@ -238,7 +238,7 @@ func (s *suite) test(k, v lua.Value) {
 	}
 }
 
-// printed is the global function print, which the machine itself does not have.
+// printed is the global function print.
 func (s *suite) printed(f *lua.Frame, args []lua.Value) []lua.Value {
 	parts := make([]string, len(args))
 	size := 0

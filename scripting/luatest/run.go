@@ -51,8 +51,8 @@ type run struct {
 }
 
 // Run runs a test of the file with a new machine. The error of a failed test is a *Failure. Run
-// passes each line that the test prints to print, unless that is nil. A timer that crashes fails
-// the test, unless the test reads t.events("@timer") afterwards.
+// passes each line that the test or the machine prints to print, unless that is nil. A timer that
+// crashes fails the test, unless the test reads t.events("@timer") afterwards.
 func (f *File) Run(test Test, print func(line string)) error {
 	s, err := f.open()
 	if err != nil {
@@ -69,7 +69,9 @@ func (f *File) Run(test Test, print func(line string)) error {
 	if err != nil {
 		return err
 	}
-	s.print = print
+	if s.print, w.output = print, print; print != nil {
+		w.machine.UsePrinter(w.output)
+	}
 	r := &run{suite: s, world: w, commands: w.machine.Commands()}
 	defer func() { r.close() }()
 	class := &lua.Class{Methods: s.vm.Library(r.methods())}
@@ -91,7 +93,7 @@ func (f *File) Run(test Test, print func(line string)) error {
 // finish fires the timers that are due when a test ends, and returns what the test has overlooked.
 func (r *run) finish() error {
 	err := r.advance(r.now, func(core.Entry, core.Result) error { return r.invariant() })
-	if err = cmp.Or(r.broken, err); err == nil && len(r.crashes) > 0 {
+	if err = cmp.Or(r.broken, err, r.stoppedConversion()); err == nil && len(r.crashes) > 0 {
 		err = fmt.Errorf("%v\ncrashed timers: %d; a test that expects them reads t.events(%q)",
 			r.crashes[0], len(r.crashes), timerTopic)
 	}
@@ -111,6 +113,8 @@ func (r *run) methods() map[string]lua.Native {
 		"call": r.call, "query": r.query, "fails": r.fails,
 		"equal": r.equal, "check": r.check, "as": r.as, "as_user": r.asUser,
 		"advance": r.advances, "time": r.time, "events": r.listEvents, "restore": r.restores,
+		"calls": r.listCalls, "answer": r.answers,
+		"start": r.start, "push": r.push, "step": r.step, "rollback": r.rollback,
 	} {
 		methods[name] = func(frame *lua.Frame, args []lua.Value) []lua.Value {
 			if lua.Arg(args, 0) == r.t {

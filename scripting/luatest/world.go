@@ -3,6 +3,7 @@ package luatest
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 
@@ -28,6 +29,7 @@ const (
 type world struct {
 	file    *File
 	profile *lua.Profile // may be nil
+	output  printer      // may be nil
 	machine *scripting.Machine
 	index   core.Index
 	now     int64 // milliseconds
@@ -50,6 +52,15 @@ func (w *world) renew() error {
 	if err != nil {
 		return err
 	}
+	w.use(m)
+	return nil
+}
+
+// use replaces the machine.
+func (w *world) use(m *scripting.Machine) {
+	if w.output != nil {
+		m.UsePrinter(w.output)
+	}
 	m.OnEvents(func(events []scripting.Event) {
 		w.events = append(w.events, events...)
 		w.events = w.events[max(0, len(w.events)-maxEvents):]
@@ -65,12 +76,12 @@ func (w *world) renew() error {
 	})
 	w.close()
 	w.machine = m
-	return nil
 }
 
-// count makes the machine count in a profile, unless that is nil.
+// count makes the machine count in a profile, unless that is nil or another script runs.
 func (w *world) count(p *lua.Profile) error {
-	if w.profile = p; p == nil {
+	running, _ := w.machine.Running()
+	if w.profile = p; p == nil || running.Hash != sha256.Sum256(w.file.Machine.Text) {
 		return nil
 	}
 	return w.machine.Profile(p)
@@ -127,7 +138,7 @@ func (w *world) advanceBy(to int64, fire func() error) error {
 			w.now = to
 			return nil
 		}
-		if due > w.now || due == 0 && w.machine.IsFreeing() { // freeing ends by itself
+		if due > w.now || due == 0 && w.machine.IsWorking() { // that ends by itself
 			w.now, atOnce = max(w.now, due), 0
 		}
 		if err := fire(); err != nil {

@@ -61,12 +61,8 @@ type Response struct {
 	Err    error  // why none has arrived; it has no secrets
 }
 
-// IsFinal reports whether the script gets the response. Others say that the request may succeed
-// later, or once the configuration is mended.
-func (r Response) IsFinal() bool {
-	return (r.Status/100 == 2 || r.Status/100 == 4) &&
-		!slices.Contains([]int{401, 403, 408, 409, 429}, r.Status)
-}
+// IsFinal reports whether the script gets the response.
+func (r Response) IsFinal() bool { return scripting.IsFinalStatus(r.Status) }
 
 // String describes the response for an operator, without its body.
 func (r Response) String() string {

@@ -1,0 +1,124 @@
+package luatest
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// listCalls is t.calls(service): the pending calls to a service, or to all without one, each {id,
+// service, body, command}. The body is JSON text.
+func (r *run) listCalls() []lua.Value {
+	list, q := r.frame.NewTable(0, 0), scripting.CallsQuery{Limit: 1000}
+	if service := r.arg(0); service.IsString() {
+		q.Service = service.Text()
+	} else if !service.IsNil() {
+		r.raise("t.calls: the service must be a name or nil, got %s", r.shown(service))
+	}
+	for _, c := range r.calls(q) {
+		call := r.frame.NewTable(0, 4)
+		for _, field := range [][2]string{
+			{"id", c.ID}, {"service", c.Service}, {"body", c.Body}, {"command", c.Command},
+		} {
+			if field[1] != "" {
+				r.frame.RawSet(call, lua.String(field[0]), lua.String(field[1]))
+			}
+		}
+		r.frame.Append(list, lua.FromTable(call))
+	}
+	return r.frame.Give(lua.FromTable(list))
+}
+
+// calls returns the calls that a query selects, from all its pages.
+func (r *run) calls(q scripting.CallsQuery) (all []scripting.OutsideCall) {
+	for {
+		page, more, err := scripting.DecodeCalls(r.machine.Query(scripting.EncodeCallsQuery(q)).Value)
+		if err != nil {
+			r.raise("list calls: %s", err)
+		}
+		if all = append(all, page...); !more || q.Limit == 0 {
+			return all
+		}
+		q.After = page[len(page)-1].ID
+	}
+}
+
+// answers is t.answer(call, status, body). It raises an error if that leaves the call held.
+func (r *run) answers() []lua.Value {
+	id := r.arg(0)
+	if call := id.Table(); call != nil {
+		id = call.Field("id")
+	}
+	status, whole := value.Integer(r.arg(1).Float())
+	switch {
+	case !id.IsString():
+		r.raise("t.answer: the call must be one of t.calls(), or its id, got %s", r.shown(r.arg(0)))
+	case !r.arg(1).IsNumber() || !whole || !scripting.IsFinalStatus(int(status)):
+		r.raise("t.answer: the status must be 2xx, or 4xx other than 401, 403, 408, 409 and 429, got "+
+			"%s; after others a call is sent again", r.shown(r.arg(1)))
+	}
+	body, err := r.bodyOf(r.arg(2))
+	if err != nil {
+		r.raise("t.answer: the body: %s", err)
+	}
+	wasPending := r.enter("t.answer", scripting.EncodeAnswer(id.Text(), int(status), body))
+	if !wasPending.Truth() {
+		r.raise("t.answer: the call %s is not pending", id.Text())
+	}
+	for _, c := range r.calls(scripting.CallsQuery{IsHeld: true, IDs: []string{id.Text()}}) {
+		r.raise("t.answer: the call is held: %s", c.Held)
+	}
+	return nil
+}
+
+// bodyOf returns a string as it is, and other values as JSON.
+func (r *run) bodyOf(v lua.Value) ([]byte, error) {
+	if v.IsNil() {
+		return nil, nil
+	}
+	if v.IsString() {
+		return []byte(v.Text()), nil
+	}
+	encoded, err := r.values.Encode(v)
+	if err != nil {
+		return nil, err
+	}
+	return jsontext.Append(nil, new(value.NewReader(encoded)))
+}
+
+// enter applies a reserved command, checks the invariant, and returns the result. A failure ends
+// the test.
+func (r *run) enter(what string, data []byte) lua.Value {
+	_, result, err := r.append(data)
+	if err == nil && result.Failure != nil {
+		err = result.Failure
+	}
+	if err == nil {
+		err = r.invariant()
+	}
+	if err != nil {
+		r.raise("%s: %s", what, err)
+	}
+	return r.decoded(result.Value)
+}
+
+// printer passes the output of the machine to a function, line by line.
+type printer func(line string)
+
+// Accepts implements scripting.Printer.
+func (p printer) Accepts(bool) bool { return true }
+
+// Print implements scripting.Printer.
+func (p printer) Print(o scripting.Output) {
+	if o.Place != "" {
+		p(fmt.Sprintf("%s: %s", o.Place, o.Text))
+		return
+	}
+	p(o.Text)
+	for _, call := range o.Traceback {
+		p("  " + call)
+	}
+}

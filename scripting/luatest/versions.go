@@ -1,0 +1,102 @@
+package luatest
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
+
+// source reads the script that the first argument names, beside the test file. Without one, it is
+// the tested machine.
+func (r *run) source(what string) scripting.Source {
+	f, name := r.world.file, r.arg(0)
+	if name.IsNil() {
+		return f.Machine
+	}
+	if !name.IsString() || !filepath.IsLocal(name.Text()) {
+		r.raise("%s: want a file in the directory of the test or below it, got %s", what, r.shown(name))
+	}
+	r.frame.Charge(restoreSteps, 0)
+	src, err := scripting.ReadSource(filepath.Join(filepath.Dir(f.Path), name.Text()))
+	if err != nil {
+		r.raise("%s: %s", what, err)
+	}
+	return src
+}
+
+// start is t.start(file): the test begins with another version of the script.
+func (r *run) start() []lua.Value {
+	if r.index > 0 {
+		r.raise("t.start must come before the first command")
+	}
+	earlier := *r.world.file
+	earlier.Machine = r.source("t.start")
+	m, err := earlier.newMachine()
+	if err != nil {
+		r.raise("t.start: %s", err)
+	}
+	r.use(m)
+	r.replaced()
+	return nil
+}
+
+// push is t.push(file): it tries the conversions on all rows and installs the script, as
+// raft-client script push does. The conversions then wait for t.step or t.advance.
+func (r *run) push() []lua.Value {
+	src, language := r.source("t.push"), cmp.Or(r.world.file.language, scripting.NewestLanguage)
+	for cursor, more := "", true; more; {
+		data, err := scripting.EncodeTrial(src, language, cursor)
+		if err != nil {
+			r.raise("t.push: %s", err)
+		}
+		page := r.machine.Query(data)
+		if page.Failure != nil {
+			r.raise("t.push: %s", page.Failure)
+		}
+		next := r.decoded(page.Value).Table().Field("next")
+		if more = next.IsString(); more {
+			cursor = next.Text()
+		}
+	}
+	running, _ := r.machine.Running()
+	data, _ := scripting.EncodePushIn(src, running.Hash, language) // as the trial was
+	r.enter("t.push", data)
+	r.replaced()
+	return nil
+}
+
+// rollback is t.rollback().
+func (r *run) rollback() []lua.Value {
+	running, _ := r.machine.Running()
+	data, _ := scripting.EncodeRollback(running.Hash) // a hash can be encoded
+	r.enter("t.rollback", data)
+	r.replaced()
+	return nil
+}
+
+// replaced is called after another script has taken over.
+func (r *run) replaced() {
+	r.commands = r.machine.Commands()
+	if err := r.count(r.profile); err != nil {
+		r.raise("%s", err)
+	}
+}
+
+// step is t.step(): it takes one step of a conversion, and returns whether another is due.
+func (r *run) step() []lua.Value {
+	r.enter("t.step", scripting.Fire())
+	due, ok := r.machine.NextTimer()
+	return r.frame.Give(lua.Bool(ok && due <= r.now))
+}
+
+// stoppedConversion returns an error if a conversion has failed for a row.
+func (w *world) stoppedConversion() error {
+	if len(w.machine.StoppedConversions()) == 0 {
+		return nil
+	}
+	data, _ := scripting.EncodeProgress() // it has no arguments
+	return fmt.Errorf("a conversion has stopped: %s", show(w.machine.Query(data).Value))
+}

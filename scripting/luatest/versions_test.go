@@ -1,0 +1,61 @@
+package luatest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const versioned = `local rows, bank = state.map("rows"), service("bank")
+return { name = "m", version = %d, %s
+  commands = {
+    fill = function(n, v) for k = 1, n do rows:set(k, { v = v }) end end,
+    pay = function(k) bank:call({ k = k }, "settled", k) end,
+  },
+  queries = { get = function(k) return rows:get(k) end },
+  internal = { settled = function(answer, k) print("got", k)
+    rows:set(k, json.decode(answer.body)) end } }`
+
+func TestCallsAndVersionsInTests(t *testing.T) {
+	const converts = `convert = { rows = function(r) r.w = r.w or r.v + 1 return r end },`
+	for body, want := range map[string]string{
+		`t.call("pay", 7) local c = t.calls("bank")[1]
+		 t.equal({ c.body, c.command }, { '{"k":7}', "settled" })
+		 t.answer(c, 200, { v = 1 }) t.equal(t.query("get", 7), { v = 1 })
+		 t.equal(t.calls(), {})`: "got 7",
+		`t.call("pay", 7) t.answer(t.calls()[1], 200, "{")`: "the call is held: error: m.lua:9",
+		`t.call("pay", 7) t.answer(t.calls()[1], 500)`:      "after others a call is sent again",
+		`t.answer("bank:1-1", 200)`:                         "is not pending",
+		`t.call("pay", 7) t.start("v1.lua")`:                "before the first command",
+		`t.start("../v1.lua")`:                              "in the directory of the test",
+		`t.start("v1.lua") t.call("fill", 1, "x") t.push()`: "cannot be converted",
+		`t.start("v1.lua") t.call("fill", 1, 1) t.push()
+		 t.call("fill", 1, "x")`: "a conversion has stopped",
+		`t.start("v1.lua") t.call("fill", 1500, 1) t.push() t.equal(t.query("get", 1500).w, 2)
+		 t.check(t.step()) t.restore() t.rollback() t.check(not t.step())
+		 print(t.query("get", 1000).w, t.query("get", 1001).w)`: "2\tnil",
+	} {
+		dir := t.TempDir()
+		for name, text := range map[string]string{
+			"v1.lua": fmt.Sprintf(versioned, 1, ""), "m.lua": fmt.Sprintf(versioned, 2, converts),
+			"m_test.lua": "return { tests = { it = function(t) " + body + " end } }",
+		} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		f, err := Load(filepath.Join(dir, "m_test.lua"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		if err := f.Run(f.Tests[0], func(line string) { got += line }); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s:\ngot %s, want %s", body, got, want)
+		}
+	}
+}
