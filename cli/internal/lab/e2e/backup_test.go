@@ -12,8 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
-// Restored restores a file onto n nodes of a new cluster and starts them.
-func (p *Programs) Restored(t *testing.T, n int, file string) *Cluster {
+// Restored restores a file onto n nodes of a new cluster and starts them, with more flags.
+func (p *Programs) Restored(t *testing.T, n int, file string, flags ...string) *Cluster {
 	t.Helper()
 	c := p.newCluster(t, n)
 	inspect := p.Start(t, c.Dir, "raft-client", "cluster", "snapshot", "inspect", file,
@@ -38,7 +38,7 @@ func (p *Programs) Restored(t *testing.T, n int, file string) *Cluster {
 		t.Fatalf("the file and the nodes restored from it have the digests %v", digests)
 	}
 	for _, node := range c.nodes {
-		node.Restart(t)
+		node.Restart(t, flags...)
 	}
 	c.Leader(t)
 	return c
