@@ -111,6 +111,7 @@ func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Pl
 		return append(flags, "--snapshot-entries", "2000")
 	}
 	return append(flags, "--snapshot-entries", "200", // these clients write less
+		"--election", "1s", // or a busy computer causes elections that the truth does not know
 		"--backup", fmt.Sprintf("file://%s?every=%v&keep=all", c.backups(), backupEvery))
 }
 
