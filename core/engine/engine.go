@@ -64,6 +64,8 @@ func (e *Engine) Open(id core.GroupID, st core.State, log raft.Log) error {
 	c.Incarnation, c.Disk = e.config.Incarnation, e.config.Disk
 	if id == core.DefaultGroup {
 		c.History, c.NewHistory = e.config.History, e.config.NewHistory
+	} else {
+		c.RestoredIndex = 0 // a backup has only the default group
 	}
 	r, err := raft.New(c, st, log)
 	if err != nil {

@@ -43,10 +43,12 @@ const (
 	maxParked = 4096
 )
 
-// recordCommit records the leader's commit index, and when it was heard.
+// recordCommit records the leader's commit index and, if the log fits it, when it was heard.
 func (g *group) recordCommit(m *core.Message, now moment) {
 	if m.From == g.raft.Leader() && m.Term == g.raft.Term() && m.Commit > 0 {
-		g.fresh.heard, g.fresh.commit = now, m.Commit
+		if g.fresh.commit = m.Commit; g.raft.Fits(m.Commit) {
+			g.fresh.heard = now
+		}
 	}
 }
 

@@ -78,6 +78,8 @@ func (g *group) unready() string {
 	case g.raft.Removed():
 		return "the node was removed"
 	case leader == 0 || g.quarantine != nil:
+	case g.raft.Differs():
+		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
 	case r.applied < newest && behind > maxBehind:
 		return fmt.Sprintf("entry %d of %d is applied, %d s behind", r.applied, newest, behind/1e9)
 	case !g.leads() && !isMember:

@@ -25,6 +25,8 @@ func (e *Engine) requests(in *Events, out *Effects) {
 			g.admitDisk(q, out)
 		case q.Kind == core.RequestQuery && g.quarantine != nil:
 			g.answer(q.Caller, q.Token, core.ErrQuarantined, out)
+		case q.Kind == core.RequestQuery && g.removed && !q.Local: // its state will never advance
+			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		case q.Local && !g.leads() && (q.Kind != core.RequestQuery || !answeredLocally(q.Level)):
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
 		case len(q.Data) > e.config.MaxCommandBytes:
@@ -180,6 +182,9 @@ func (e *Engine) startRead(g *group, out *Effects) {
 // localIndex returns the index that the state must have for a query, if this replica can determine
 // it by itself.
 func (g *group) localIndex(q *core.Request, now moment) (core.Index, bool) {
+	if g.raft.Differs() { // its indexes are not those of the group
+		return 0, q.Level == core.Stale && q.AtLeast == 0
+	}
 	switch q.Level {
 	case core.Stale:
 		return 0, true

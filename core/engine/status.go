@@ -50,6 +50,9 @@ func (g *group) status(at moment) core.GroupStatus {
 			m.State, m.Match, m.Next = p.State.String(), p.Match, p.Next
 			m.Alive, m.Barred, m.Differs = p.Active, p.Barred, p.Differs
 		}
+		if p.ID == g.node {
+			m.Differs = g.raft.Differs()
+		}
 		status.Members = append(status.Members, m)
 	}
 	if s.Removed {

@@ -58,6 +58,8 @@ type Config struct {
 	// begins at that level if the voters that elect its first leader support it. Default:
 	// core.FeatureLevel2, which every backup with a history has had.
 	RestoredLevel core.FeatureLevel
+	// RestoredIndex is the last entry in that backup, if History.After is its history; else zero.
+	RestoredIndex core.Index
 	// API is the address at which clients reach this node. From core.FeatureLevel3 on, the leader
 	// writes it into the membership. Default: none is announced.
 	API string

@@ -83,6 +83,102 @@ func TestFollowerWithOtherCommittedEntriesAcknowledgesNothing(t *testing.T) {
 	}
 }
 
+// readsAt makes a read at b, whose leader is a, and reports whether b could answer it.
+func readsAt(t *testing.T, a, b *follower) bool {
+	t.Helper()
+	if err := b.Read(1); err != nil {
+		t.Fatal(err)
+	}
+	for range 10 {
+		var out raft.Output
+		for b.Take(&out) {
+			if len(out.Reads) > 0 {
+				return out.Reads[0].Index <= b.Commit()
+			}
+			for _, m := range out.Send {
+				a.Step(m)
+			}
+		}
+		pump(a, b)
+	}
+	return false
+}
+
+// pump delivers what the leader a sends to b, and acknowledges it as node 3 would.
+func pump(a, b *follower) {
+	for a.take(); len(a.sent) > 0; a.take() {
+		sent := a.sent
+		a.sent = nil
+		for _, m := range sent {
+			reply := core.Message{Group: 1, From: 3, To: 1, Term: m.Term, Round: m.Round, Log: m.Log}
+			if n := len(m.Entries); n > 0 {
+				reply.Log = m.Entries[n-1].Position
+			}
+			switch {
+			case m.To == 2:
+				b.Step(m)
+			case m.Kind == core.MsgAppend:
+				reply.Kind = core.MsgAppendReply
+			case m.Kind == core.MsgPreVote, m.Kind == core.MsgVote:
+				reply.Kind, reply.Log = m.Kind+1, core.Position{}
+			}
+			a.Step(reply)
+		}
+	}
+}
+
+// TestFollowerWithOtherCommittedEntriesAnswersNoRead: node 3 elects node 1 in term 3, and they
+// commit. Node 2 has committed entries that they lack, of an earlier term or by chance of the same.
+// It answers no read, before or after the leader's log has become longer than its own.
+func TestFollowerWithOtherCommittedEntriesAnswersNoRead(t *testing.T) {
+	for _, c := range []struct {
+		what     string
+		term     core.Term
+		held     int
+		restored core.Index
+		before   int // entries that the leader commits before the first read
+		reads    bool
+	}{
+		{"the same entries", 2, 3, 0, 0, true},
+		{"fewer entries", 2, 1, 0, 3, true},
+		{"the same backup", 2, 3, 4, 3, true},
+		{"more entries", 2, 8, 0, 0, false},
+		{"one entry more", 2, 4, 0, 0, false},
+		{"more entries, overtaken", 2, 8, 0, 20, false},
+		{"more entries of the same term", 3, 8, 0, 0, false},
+		{"a later backup of the same term, reached", 3, 8, 9, 4, false},
+		{"a later backup of the same term, overtaken", 3, 8, 9, 20, false},
+	} {
+		config := raft.Config{ElectionTicks: 10, HeartbeatTicks: 1, NewHistory: 7}
+		a := replicaOf(t, 1, 2, 3, config)
+		config.RestoredIndex = c.restored
+		b := replicaOf(t, 2, c.term, c.held, config)
+		propose := func(to *follower) {
+			if err := a.Propose([]core.Entry{command(100)}); err != nil {
+				t.Fatal(err)
+			}
+			pump(a, to)
+		}
+		absent := replicaOf(t, 2, 1, 0, config)
+		a.Campaign()
+		pump(a, absent)
+		for range c.before {
+			propose(absent)
+		}
+		for n := range 12 {
+			for range 3 {
+				a.Tick()
+				pump(a, b)
+				talk(t, a, b)
+			}
+			if got := readsAt(t, a, b); got != c.reads || b.Differs() == c.reads {
+				t.Fatalf("%s, %d entries later: reads %v, differs %v", c.what, n, got, b.Differs())
+			}
+			propose(b)
+		}
+	}
+}
+
 // TestLostLogsBeginNoGroup: two of three replicas with empty logs start a group, unless one of them
 // has lost its log. That one waits for a replica with entries.
 func TestLostLogsBeginNoGroup(t *testing.T) {

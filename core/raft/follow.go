@@ -31,6 +31,7 @@ func (r *Raft) handleAppend(m core.Message) {
 	prev, entries := m.Log, m.Entries
 	end := prev.Index + core.Index(len(entries))
 	if end <= r.commit {
+		r.differs = r.differs || r.endsInLaterTerm(&m)
 		r.acceptAppend(m, r.commit) // Leader Completeness (Raft §5.4)
 		return
 	}
@@ -39,11 +40,11 @@ func (r *Raft) handleAppend(m core.Message) {
 		prev, entries = entries[skip-1].Position, entries[skip:]
 	}
 	switch {
-	case r.matches(prev):
-	case prev.Index == r.commit:
+	case r.differs, prev.Index == r.commit && (!r.matches(prev) || r.continuesOtherLog(&m, entries)):
+		r.differs = true
 		r.acceptAppend(m, r.commit) // the leader lacks committed entries: see hasEntry
 		return
-	default:
+	case !r.matches(prev):
 		r.rejectAppend(m)
 		return
 	}

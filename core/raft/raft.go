@@ -31,6 +31,7 @@ type Raft struct {
 	applying  core.Index // the last entry returned in Output.Apply or covered by Output.Restore
 	applied   core.Index // the last entry reported by Applied
 	amnesia   bool       // this replica may have forgotten votes and entries: see emptylog.go
+	differs   bool       // the leader of this term lacks entries committed here: see differs.go
 	restoring core.Index // the snapshot returned in Output.Restore, until it is applied; else zero
 	unapplied byteCounter
 	barred    bool // must not lead: see Bar
@@ -267,7 +268,7 @@ func (r *Raft) becomeFollower(term core.Term, leader core.NodeID) {
 		r.failAllReads()
 	}
 	if term != r.term {
-		r.term, r.votedFor, r.answeredRound = term, 0, 0
+		r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false
 		r.staged.hardChanged = true
 	}
 	if r.role != Follower {

@@ -15,7 +15,7 @@ type reads struct {
 	confirming int        // reads at the front of waiting that the round or request covers
 	number     uint64     // the leader's round, or the token of the request
 	askAll     bool       // leader: the round asks all voters, not only those that answer fast
-	index      core.Index // leader: the commit index when the round began
+	index      core.Index // the commit index when the round or request began
 	ticks      int        // follower: ticks since the request
 }
 
@@ -173,7 +173,7 @@ func (r *Raft) requestReadIndex() {
 		return
 	}
 	q.number++
-	q.confirming, q.ticks = q.waiting.Len(), 0
+	q.confirming, q.ticks, q.index = q.waiting.Len(), 0, r.commit
 	r.send(core.Message{Kind: core.MsgReadIndex, To: r.leader, Token: q.number})
 }
 
@@ -192,6 +192,9 @@ func (r *Raft) handleReadIndexReply(m core.Message) {
 	switch {
 	case r.reads.confirming == 0 || m.Token != r.reads.number || m.From != r.leader:
 	case m.Reject:
+		r.failReads()
+	case r.differs || !r.fits(m.Commit, r.reads.index):
+		r.differs = true
 		r.failReads()
 	default:
 		r.releaseReads(m.Commit)

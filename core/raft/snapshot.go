@@ -155,7 +155,7 @@ func (r *Raft) installSnapshot(s core.SnapshotMeta) {
 	}
 	r.log.reset(s.Position)
 	r.truncateWrites(0)
-	r.rebuild = false
+	r.rebuild, r.differs = false, false
 	r.snapshot = &s
 	r.memberships = []membershipRecord{{s.Index, s.Membership}}
 	r.newHistories = nil

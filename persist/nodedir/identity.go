@@ -36,6 +36,8 @@ type Identity struct {
 
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
+	// RestoredIndex is the last entry in that backup, if it has a history.
+	RestoredIndex core.Index `json:"restored_index,omitzero"`
 
 	// PeerTLS says which transports had TLS at the last start; empty: none. Earlier versions ignore
 	// it, and drop it when they write the file.

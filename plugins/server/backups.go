@@ -49,6 +49,7 @@ func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
 	defer cancel()
 	var at core.Index
 	limit := probeTime
+	before, _ := n.Status().Group(core.DefaultGroup)
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		if at == 0 {
 			attempt, cancel := context.WithTimeout(ctx, limit)
@@ -67,6 +68,9 @@ func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
 		switch {
 		case !runs:
 			return nil, core.ErrClosed
+		case at != 0 && at <= before.CommitIndex:
+			return nil, fmt.Errorf("this node holds committed entries that the leader lacks: up to %d, "+
+				"and the leader's newest is %d", before.CommitIndex, at)
 		case at != 0 && g.AppliedIndex >= at:
 			return &recentBackup{w, at}, nil
 		}

@@ -97,6 +97,7 @@ func (p *parts) nodeConfig() node.Config {
 				Priority:       p.Priority,
 				Lost:           owner.Lost,
 				RestoredLevel:  owner.RestoredLevel,
+				RestoredIndex:  owner.RestoredIndex,
 				FeatureLevel:   core.NewestFeatureLevel(),
 				API:            p.announcedAPI(),
 			},

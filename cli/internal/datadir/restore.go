@@ -83,6 +83,9 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
 		owner.RestoredLevel, owner.Machine = done.Level, r.Machine
+		if done.History != 0 {
+			owner.RestoredIndex = done.Meta.Index
+		}
 		err = owner.Write(m.fs, r.Dir)
 	}
 	if err != nil {
