@@ -43,6 +43,10 @@ type PeerStatus struct {
 	HeardMS int64  `json:"heard_ms"`        // since its newest message; -1: none has arrived
 	Error   string `json:"error,omitempty"` // why nothing can be sent to it, MaxTroubleBytes at most
 	API     string `json:"api,omitempty"`   // its address for clients, if known
+
+	// GreetedMS is for how long the node has sent it several messages a second, as voters do even
+	// while another leads. Zero: it does not, or is of an earlier version.
+	GreetedMS int64 `json:"greeted_ms,omitempty"`
 }
 
 // PeerPort describes where a transport of a node listens for peers.

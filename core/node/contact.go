@@ -33,6 +33,47 @@ func (h *Handler) announce() {
 		}
 	}
 	h.send(&greetings)
+	if h.config.Engine.Readiness {
+		h.greetAt = h.config.Clock.Now() + greetPause
+	}
+}
+
+// greetPause is the time between two greetings, in nanoseconds.
+const greetPause = 500_000_000
+
+// greet sends a message to the other voters of the default group, except between the leader and its
+// followers. Without it, nobody would know that followers are cut from each other until they have
+// to elect a leader. The message has no term, so Raft ignores it in all versions.
+func (h *Handler) greet() {
+	if h.greetAt == 0 || h.now < h.greetAt {
+		return
+	}
+	h.greetAt = h.now + greetPause
+	self, before := h.config.Engine.Node, h.greeted
+	if _, isKnown := h.engine.Addr(core.DefaultGroup, self); !isKnown {
+		return
+	}
+	g := h.engine.StatusOf(core.DefaultGroup)
+	voters := slices.DeleteFunc(g.Members, func(m core.MemberStatus) bool {
+		return m.Role != "voter" && !m.Outgoing
+	})
+	at := slices.IndexFunc(voters, func(m core.MemberStatus) bool { return m.ID == self })
+	if h.greeted = nil; at < 0 || g.Term == 0 || g.Role == "removed" {
+		return
+	}
+	var greetings engine.Outbox
+	for _, m := range slices.Delete(voters, at, at+1) {
+		since := contact{m.ID, h.now}
+		if i := slices.IndexFunc(before, func(c contact) bool { return c.node == m.ID }); i >= 0 {
+			since = before[i]
+		}
+		if h.greeted = append(h.greeted, since); g.Leader != self && g.Leader != m.ID {
+			greetings.Add(m.Addr, core.Message{
+				Kind: core.MsgReadIndexReply, Group: g.Group, From: self, To: m.ID, Reject: true,
+			})
+		}
+	}
+	h.send(&greetings)
 }
 
 // recordContacts records the senders of messages. It drops InstallSnapshot messages of peers: the
@@ -92,6 +133,9 @@ func (h *Handler) peers(groups []core.GroupStatus, now core.Instant) []core.Peer
 	}
 	for _, c := range h.contacts {
 		find(c.node).HeardMS = int64(now-c.at) / 1e6
+	}
+	for _, c := range h.greeted {
+		find(c.node).GreetedMS = int64(now-c.at) / 1e6
 	}
 	if d, ok := h.transport.(core.Diagnoser); ok {
 		for _, t := range d.Troubles() {

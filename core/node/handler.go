@@ -27,6 +27,8 @@ type Handler struct {
 	sending    []*sending
 	receiving  []*receiving
 	contacts   []contact
+	greeted    []contact    // the voters that greet has kept in touch with, and since when
+	greetAt    core.Instant // when to greet next; zero: never
 	roleCheck  core.Instant // when to check for groups without a leader next
 	queries    atomic.Int64 // waiting for a machine or a query worker
 	queryBytes atomic.Int64 // of their data
@@ -155,6 +157,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 		h.logRoleChange(r)
 	}
 	h.warnLeaderless()
+	h.greet()
 	for i := range out.Findings {
 		h.logFinding(&out.Findings[i])
 	}

@@ -27,7 +27,7 @@ const (
 
 // Thresholds of the rules.
 const (
-	silence     = 2 * time.Second // without a message between the leader and a member
+	silence     = 2 * time.Second // without a message between two nodes that exchange some
 	slowWrite   = 100             // mean duration in milliseconds
 	littleSpace = 256 << 20       // free bytes
 	manyEntries = 1000            // not yet applied
@@ -39,7 +39,7 @@ const (
 // rules detect one problem each. The most severe come first.
 var rules = []func(*View) []Finding{
 	nobodyAnswers, otherEntries, noQuorum, wrongTransport, tlsMismatch, wrongCertificate,
-	unresolvedName, partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
+	unresolvedName, wrongPort, partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	longCommands,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),

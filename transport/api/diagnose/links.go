@@ -2,26 +2,22 @@ package diagnose
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// pairs yields the pairs of answering nodes that exchange messages: the leader with each member, or
-// without a leader all voters with each other.
+// pairs yields the pairs of answering nodes that have to reach each other: the leader with each
+// member, and all voters with each other.
 func (v *View) pairs() iter.Seq2[*Replica, *Replica] {
 	answers := func(r *Replica) bool { return r.Group != nil && r.Member != nil }
-	exchange := func(a, b *Replica) bool {
-		if v.Leader != nil {
-			return a == v.Leader || b == v.Leader
-		}
-		return v.RemoteLeader == nil && a.isVoter() && b.isVoter()
-	}
 	return func(yield func(a, b *Replica) bool) {
 		for i, a := range v.Replicas {
 			for _, b := range v.Replicas[i+1:] {
-				if answers(a) && answers(b) && exchange(a, b) && !lacksTransport(a, b) && !yield(a, b) {
+				isNeeded := a == v.Leader || b == v.Leader || a.isVoter() && b.isVoter()
+				if answers(a) && answers(b) && isNeeded && !lacksTransport(a, b) && !yield(a, b) {
 					return
 				}
 			}
@@ -29,10 +25,29 @@ func (v *View) pairs() iter.Seq2[*Replica, *Replica] {
 	}
 }
 
-// missesMessagesOf reports whether a replica has not recently received a message from another.
-func (r *Replica) missesMessagesOf(to *Replica) bool {
-	ago, ever := r.Heard(to.ID)
-	return r.Node.Status.Peers != nil && (!ever || ago > silence)
+// areFollowers reports whether another node leads, so that Raft sends nothing between a and b.
+func (v *View) areFollowers(a, b *Replica) bool {
+	return v.RemoteLeader != nil || v.Leader != nil && a != v.Leader && b != v.Leader
+}
+
+// greets reports whether a replica has been sending greetings to another for longer than silence.
+func (r *Replica) greets(to *Replica) bool {
+	p := r.peer(to.ID)
+	return p != nil && p.GreetedMS > silence.Milliseconds()
+}
+
+// misses reports whether the messages of a replica do not arrive at another. Between followers
+// that is only known of a sender that greets, and of a receiver that has not just started.
+func (v *View) misses(to, from *Replica) bool {
+	if to.Group == nil || to.Node.Status.Peers == nil {
+		return false
+	}
+	ago, ever := to.Heard(from.ID)
+	if ever && ago <= silence {
+		return false
+	}
+	return !v.areFollowers(to, from) ||
+		from.greets(to) && (ever || to.greets(from) || from.peer(to.ID).Error != "")
 }
 
 // brokenLink is a direction in which messages do not arrive.
@@ -52,10 +67,10 @@ func (v *View) brokenLinks() (list []brokenLink) {
 		list = append(list, o)
 	}
 	for a, b := range v.pairs() {
-		if b.missesMessagesOf(a) {
+		if v.misses(b, a) {
 			add(a, b)
 		}
-		if a.missesMessagesOf(b) {
+		if v.misses(a, b) {
 			add(b, a)
 		}
 	}
@@ -120,12 +135,44 @@ func (o *brokenLink) refused() bool {
 	return false
 }
 
+// isMisaddressed reports whether nothing listens at the address of the receiver, which says itself
+// that it listens on other ports.
+func (o *brokenLink) isMisaddressed() bool {
+	_, port, ok := splitAddress(string(o.to.Member.Addr))
+	if !ok || o.to.Group == nil || !strings.Contains(o.text, "connection refused") {
+		return false
+	}
+	ports := o.to.Node.Status.PeerPorts
+	return len(ports) > 0 && !slices.ContainsFunc(ports, func(p core.PeerPort) bool {
+		_, own, ok := splitAddress(string(p.Addr))
+		return !ok || own == port
+	})
+}
+
+// wrongPort detects members that are expected at a port on which they do not listen.
+func wrongPort(v *View) (list []Finding) {
+	links := v.brokenLinks()
+	for _, r := range v.Replicas {
+		at := slices.IndexFunc(links, func(o brokenLink) bool { return o.to == r && o.isMisaddressed() })
+		if at < 0 {
+			continue
+		}
+		f := r.finding(Error, "wrong_address", "node %d is expected at %s, and listens at %s", r.ID,
+			r.Member.Addr, r.Node.Status.PeerPorts[0].Addr)
+		f.saw("node %d cannot send to it: %s", links[at].from.ID, links[at].text)
+		f.next("raft-client cluster address %d HOST:PORT, or give it that port in --listen", r.ID)
+		list = append(list, f)
+	}
+	return list
+}
+
 // explained reports whether another finding explains the broken links to a, or, if b is not nil,
 // those between a and b.
 func (v *View) explained(a, b *Replica) bool {
 	for _, o := range v.brokenLinks() {
 		if (o.to == a && (b == nil || o.from == b) || o.to == b && o.from == a) &&
-			(o.lacksTLS() || o.aboutCertificates() || o.name() != "" || b != nil && o.refused()) {
+			(o.lacksTLS() || o.aboutCertificates() || o.name() != "" ||
+				b != nil && (o.refused() || o.isMisaddressed())) {
 			return true
 		}
 	}
@@ -135,8 +182,8 @@ func (v *View) explained(a, b *Replica) bool {
 // partitioned detects pairs with a broken link that no other finding explains.
 func partitioned(v *View) (list []Finding) {
 	for a, b := range v.pairs() {
-		if (a.missesMessagesOf(b) || b.missesMessagesOf(a)) && !v.explained(a, b) {
-			list = append(list, partitionFinding(a, b))
+		if (v.misses(a, b) || v.misses(b, a)) && !v.explained(a, b) {
+			list = append(list, v.partitionFinding(a, b))
 		}
 	}
 	return list
@@ -144,10 +191,10 @@ func partitioned(v *View) (list []Finding) {
 
 // partitionFinding returns the finding about a broken link between two nodes, in one direction or
 // both.
-func partitionFinding(a, b *Replica) Finding {
+func (v *View) partitionFinding(a, b *Replica) Finding {
 	both := []*Replica{a, b}
 	var f Finding
-	switch toA, toB := a.missesMessagesOf(b), b.missesMessagesOf(a); {
+	switch toA, toB := v.misses(a, b), v.misses(b, a); {
 	case toA && toB:
 		f = finding(Error, "partition", both, "nodes %d and %d answer here and do not hear each "+
 			"other: the network between them is cut", a.ID, b.ID)
@@ -157,6 +204,9 @@ func partitionFinding(a, b *Replica) Finding {
 	default:
 		f = finding(Error, "one_way", both, "what node %d sends does not reach node %d; the other way "+
 			"it does", b.ID, a.ID)
+	}
+	if v.areFollowers(a, b) {
+		f.saw("neither leads; they need each other to elect the next leader")
 	}
 	for i, r := range both {
 		other := both[1-i]

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -46,24 +47,18 @@ func (n *Node) history() core.HistoryID {
 // differ reports whether two histories are known and different.
 func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 
-func (v *View) cluster() core.ClusterID {
-	for _, r := range v.Replicas {
-		if r.Group != nil {
-			return r.Node.Status.Cluster
-		}
-	}
-	return 0
-}
-
 func wrongCluster(v *View) (list []Finding) {
+	if v.isGiven && len(v.Foreign) > 0 && len(v.answered()) == 0 {
+		return []Finding{v.abandoned()}
+	}
 	for _, n := range v.Foreign {
-		if n.Status.Cluster == v.cluster() {
+		if n.Status.Cluster == v.home {
 			list = append(list, v.otherHistory(n))
 			continue
 		}
 		f := finding(Error, "wrong_cluster", []*Replica{{ID: n.ID}},
 			"node %d at %s belongs to another cluster", n.ID, n.Endpoint)
-		f.saw("its cluster is %d, that of the others %d", n.Status.Cluster, v.cluster())
+		f.saw("its cluster is %d, that of the others %d", n.Status.Cluster, v.home)
 		for _, r := range v.Replicas {
 			if peer := r.peer(n.ID); peer != nil && peer.Error != "" {
 				f.saw("node %d cannot send to it: %s", r.ID, peer.Error)
@@ -76,13 +71,26 @@ func wrongCluster(v *View) (list []Finding) {
 	return list
 }
 
+// abandoned returns the finding about a gateway that only nodes of other histories answer.
+func (v *View) abandoned() Finding {
+	f := finding(Error, "other_history", nil, "no node of the gateway's history %v answers, only "+
+		"nodes of another", v.history)
+	for _, n := range v.Foreign {
+		f.Nodes = append(f.Nodes, n.ID)
+		f.saw("node %d at %s is of cluster %q, history %v", n.ID, n.Endpoint, n.Status.ClusterName,
+			n.history())
+	}
+	slices.Sort(f.Nodes)
+	f.next("start the nodes of its cluster; or, to serve the other one, restart the gateway")
+	return f
+}
+
 // otherHistory returns the finding about a node whose log has another history: it is older than a
 // restore or a recovery, or the node started a cluster by itself.
 func (v *View) otherHistory(n *Node) Finding {
 	f := finding(Error, "other_history", []*Replica{{ID: n.ID}}, "node %d at %s has another history: "+
 		"it and the others do not hear each other", n.ID, n.Endpoint)
-	_, history := v.origin()
-	f.saw("its history is %v, that of the others %v", n.history(), history)
+	f.saw("its history is %v, that of the others %v", n.history(), v.history)
 	for _, r := range v.answered() {
 		if h := r.Node.Status.History; h != nil && h.After == n.history() {
 			f.saw("theirs continues it from entry %d on: they were restored or recovered without this node",
@@ -121,7 +129,7 @@ func refusedLinks(v *View) (list []Finding) {
 		for _, o := range v.Replicas {
 			peer := r.peer(o.ID)
 			if peer == nil || peer.Error == "" || o == r || v.foreign(o.ID) != nil ||
-				v.Leader != nil && r != v.Leader {
+				v.Leader != nil && r != v.Leader && !(v.Answers(r) && v.Answers(o) && v.misses(o, r)) {
 				continue
 			}
 			for _, refusal := range refusals {

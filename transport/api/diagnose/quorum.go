@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"iter"
-	"math"
 	"slices"
 	"strings"
 )
@@ -37,7 +36,7 @@ func (v *View) Answers(r *Replica) bool {
 	case r == v.Leader:
 		return true
 	}
-	return r.Member != nil && r.Member.Alive && r.Member.Place == "" && !r.Member.Differs
+	return r.Member != nil && r.Member.Alive && r.Member.Place == "" && !r.differs()
 }
 
 // partition separates the voters that answer from the others.
@@ -50,23 +49,6 @@ func (v *View) partition(h VoterSet) (there, away VoterSet) {
 		}
 	}
 	return there, away
-}
-
-// Tolerance returns the number of voters that may fail before nothing can be committed. It is
-// negative if nothing can be committed now. Of two voter sets, the smaller number counts.
-func (v *View) Tolerance() int {
-	spare := math.MaxInt
-	for _, h := range v.voterSets() {
-		there, _ := v.partition(h)
-		spare = min(spare, len(there)-h.Majority())
-	}
-	switch {
-	case len(v.Voters) > 0 && v.RemoteLeader != nil:
-		return 0 // at least; only the leader knows how many answer it
-	case v.Leader == nil || len(v.Voters) == 0:
-		spare = min(spare, -1)
-	}
-	return spare
 }
 
 // Summary returns a line with the numbers of voters and of tolerated failures.

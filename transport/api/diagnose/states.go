@@ -190,11 +190,16 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 }
 
 func removed(v *View, r *Replica) *Finding {
-	if r.Group.Role != "removed" {
+	f := r.finding(Warning, "removed", "node %d was removed, and still runs", r.ID)
+	switch g := r.Group; {
+	case g.Role == "removed":
+		f.saw("its status says so; nothing that it says counts")
+	case v.Leader != nil && r.Member == nil && g.Leader == 0 && g.LastIndex > 0 &&
+		slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == r.ID }):
+		f.saw("the leader's membership lacks it, and it has not heard of that")
+	default:
 		return nil
 	}
-	f := r.finding(Warning, "removed", "node %d was removed, and still runs", r.ID)
-	f.saw("its status says so; nothing that it says counts")
 	f.next("stop it, and keep or delete its data directory")
 	return &f
 }

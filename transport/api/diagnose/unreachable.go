@@ -1,6 +1,9 @@
 package diagnose
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // down detects members that answer neither this client nor the leader.
 func down(v *View, r *Replica) *Finding {
@@ -33,6 +36,10 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 			r.Member.Addr)
 	} else {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.Error)
+	}
+	if r.Node != nil && strings.Contains(r.Node.Error, "too many connections") {
+		f.next("close some of its clients, or start it with a higher --api-connections")
+		return &f
 	}
 	f.next("raft-client status --endpoints %d=HOST:PORT, with the address of its --api-listen", r.ID)
 	return &f

@@ -22,7 +22,10 @@ type View struct {
 	Outgoing     VoterSet   // the old voters of a joint membership
 	Commit       core.Index // the highest in any status
 	newest       *Replica   // with the highest applied index
-	votesByDisk  bool       // a voter counts only with its disk
+	home         core.ClusterID
+	history      core.HistoryID // zero: unknown
+	isGiven      bool           // home and history are those of a gateway, not those of most nodes
+	votesByDisk  bool           // a voter counts only with its disk
 }
 
 // Replica is a node with its own status and its membership according to others.
@@ -36,10 +39,20 @@ type Replica struct {
 // NewView combines answers.
 func NewView(nodes []Node) *View {
 	v := &View{Nodes: nodes}
-	home, history := v.origin()
-	for i := range nodes {
-		n := &nodes[i]
-		if n.Status != nil && (n.Status.Cluster != home || differ(history, n.history())) {
+	v.home, v.history = v.origin()
+	return v.combine()
+}
+
+// NewViewOf combines answers for a gateway, which belongs to a cluster and a history whatever most
+// nodes say. A zero history fits all.
+func NewViewOf(nodes []Node, cluster core.ClusterID, history core.HistoryID) *View {
+	return (&View{Nodes: nodes, home: cluster, history: history, isGiven: true}).combine()
+}
+
+func (v *View) combine() *View {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Status != nil && (n.Status.Cluster != v.home || differ(v.history, n.history())) {
 			v.Foreign = append(v.Foreign, n)
 			continue
 		}

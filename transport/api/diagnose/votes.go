@@ -129,21 +129,34 @@ func idsOf(list VoterSet) string {
 	return strings.Join(ids, ",")
 }
 
+// differs reports whether the leader or the member itself has found that their committed entries
+// differ.
+func (r *Replica) differs() bool {
+	return r.Member.Differs || r.Group != nil && slices.ContainsFunc(r.Group.Members,
+		func(m core.MemberStatus) bool { return m.ID == r.ID && m.Differs })
+}
+
 // otherEntries detects members whose committed entries differ from the leader's. This happens if a
-// disk is replaced by an older copy of itself while the nodes that could detect that are down.
+// disk is replaced by an older copy of itself while the nodes that could detect that are down, or
+// if the nodes were not all restored from the same backup.
 func otherEntries(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
-		if v.Leader == nil || r.Member == nil || !r.Member.Differs {
+		if v.Leader == nil || r.Member == nil || !r.differs() {
 			continue
 		}
+		cause := "the data directory of a node was set back to an older copy"
+		remedy := "stop all nodes, bring the newest copy of that directory back, and start them"
+		if r.holdsOnlyABackup() {
+			cause = "the nodes were not all restored from the same backup"
+			remedy = "stop all nodes, and restore each from the same file: tidelock restore FILE"
+		}
 		f := r.finding(Error, "other_entries", "node %d holds other committed entries than node %d, "+
-			"which leads, and does not count: the data directory of a node was set back to an older copy",
-			r.ID, v.Leader.ID)
+			"which leads, and does not count: %s", r.ID, v.Leader.ID, cause)
 		if r.Group != nil {
-			f.saw("node %d knows entries up to %d to be committed, node %d up to %d; their terms differ",
+			f.saw("node %d knows entries up to %d to be committed, node %d up to %d",
 				r.ID, r.Group.CommitIndex, v.Leader.ID, v.Leader.Group.CommitIndex)
 		}
-		f.next("stop all nodes, bring the newest copy of that directory back, and start them")
+		f.next("%s", remedy)
 		if len(noQuorum(v)) == 0 {
 			f.next("or give up what only node %d holds: stop it, move its data directory away, and start "+
 				"it as before", r.ID)
@@ -156,4 +169,13 @@ func otherEntries(v *View) (list []Finding) {
 		list = append(list, f)
 	}
 	return list
+}
+
+// holdsOnlyABackup reports whether a replica was restored, and has committed nothing since.
+func (r *Replica) holdsOnlyABackup() bool {
+	if r.Group == nil {
+		return false
+	}
+	h := r.Node.Status.History
+	return h != nil && h.After != 0 && h.From == 0 && r.Group.CommitIndex == r.Group.SnapshotIndex
 }

@@ -123,6 +123,11 @@ func (s scene) checkComplete(v *Verdict) {
 			want("wrong clocks", n.ID, "clock_skew")
 		}
 	}
+	for _, c := range s.Cuts {
+		if s.state(c.From) == Running && s.state(c.To) == Running {
+			want("links that are cut", c.From, "partition", "one_way")
+		}
+	}
 	if s.running() < s.majority() {
 		want("lost majorities", 0, "no_quorum", "nobody_answers")
 	}

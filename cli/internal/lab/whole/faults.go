@@ -32,6 +32,7 @@ var faults = []fault{
 	{"cut a link one way", 2, cutting(one, two, true, false)},
 	{"one cannot send", 2, cutting(one, everyone, true, false)},
 	{"one cannot receive", 1, cutting(one, everyone, false, true)},
+	{"cut the followers from each other", 1, (*world).cutFollowers},
 	{"slow one", 3, (*world).slow},
 	{"step a clock", 4, (*world).stepClock},
 	{"end the gateway", 1, (*world).endGateway},
@@ -161,6 +162,16 @@ func cutting(first, last func(int) int, out, in bool) func(*world, string, []cor
 		for _, c := range w.truth.Cuts {
 			w.Cut(w.Host(c.From).IP, w.Host(c.To).IP)
 		}
+	}
+}
+
+// cutFollowers cuts all links but those of a leader.
+func (w *world) cutFollowers(name string, ids []core.NodeID) {
+	ids = slices.DeleteFunc(ids, func(id core.NodeID) bool {
+		return w.node(id).State == rules.Running && w.Host(id).Group().Role == "leader"
+	})
+	for ; len(ids) > 1; ids = ids[1:] {
+		cutting(one, everyone, true, true)(w, name, ids)
 	}
 }
 

@@ -1,0 +1,107 @@
+package diagnose
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// maxTried bounds the voters of which all combinations of failures are tried.
+const maxTried = 16
+
+// Tolerance returns the number of voters that may fail, whichever they are, before nothing can be
+// committed. It is negative if nothing can be committed now. Of two voter sets, the smaller number
+// counts. A voter that cannot store entries has failed already; among the others, one that may lead
+// must be left with links to a majority.
+func (v *View) Tolerance() int {
+	switch spare := v.spare(v.stores); {
+	case len(v.Voters) == 0:
+		return -1
+	case v.RemoteLeader != nil:
+		return 0 // at least; only the leader knows how many answer it
+	case v.Leader == nil:
+		return min(spare, -1)
+	case spare <= 0:
+		return spare
+	default:
+		return max(min(spare, v.spareByLinks()), 0)
+	}
+}
+
+// spare returns by how many the voters with a property exceed a majority.
+func (v *View) spare(counts func(*Replica) bool) int {
+	spare := math.MaxInt
+	for _, h := range v.voterSets() {
+		n := 0
+		for _, r := range h {
+			if counts(r) {
+				n++
+			}
+		}
+		spare = min(spare, n-h.Majority())
+	}
+	return spare
+}
+
+// stores reports whether a voter answers and can store entries. Of one that does not answer this
+// client, the leader only knows that it must not lead, which may be for its disk.
+func (v *View) stores(r *Replica) bool {
+	if r.Group == nil {
+		return v.Answers(r) && !r.Member.Barred
+	}
+	d := r.Node.Status.Disk
+	return v.Answers(r) && (d == nil || d.State != core.DiskFull && d.State != core.DiskHung)
+}
+
+func (r *Replica) mayLead() bool {
+	return !r.Member.Barred && (r.Group == nil || r.Group.Quarantined == nil)
+}
+
+// areLinked reports whether two voters that store entries hear each other, as far as is known.
+func (v *View) areLinked(a, b *Replica) bool {
+	return a == b || !v.areFollowers(a, b) || a.Group == nil || b.Group == nil ||
+		!v.misses(a, b) && !v.misses(b, a) && !lacksTransport(a, b)
+}
+
+// spareByLinks returns the size of the smallest set of voters without which no leader can be
+// elected, less one. Of more than maxTried voters it counts only those that have all their links.
+func (v *View) spareByLinks() int {
+	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+		return !r.isVoter() || !v.stores(r)
+	})
+	if len(voters) > maxTried {
+		return v.spare(func(r *Replica) bool {
+			return v.stores(r) && r.mayLead() &&
+				!slices.ContainsFunc(voters, func(o *Replica) bool { return !v.areLinked(r, o) })
+		})
+	}
+	setOf := func(has func(*Replica) bool) (set uint) { // bit i stands for voters[i]
+		for i, r := range voters {
+			if has(r) {
+				set |= 1 << i
+			}
+		}
+		return set
+	}
+	current := setOf(func(r *Replica) bool { return slices.Contains(v.Voters, r) })
+	outgoing := setOf(func(r *Replica) bool { return slices.Contains(v.Outgoing, r) })
+	reach := make([]uint, len(voters)) // empty for a voter that must not lead
+	for i, r := range voters {
+		reach[i] = setOf(func(o *Replica) bool { return r.mayLead() && v.areLinked(r, o) })
+	}
+	least := len(voters)
+	for failed := range uint(1) << len(voters) {
+		isElected := false
+		for i := 0; i < len(voters) && !isElected; i++ {
+			votes := reach[i] &^ failed
+			isElected = votes&(1<<i) != 0 && bits.OnesCount(votes&current) >= v.Voters.Majority() &&
+				bits.OnesCount(votes&outgoing) >= v.Outgoing.Majority()
+		}
+		if !isElected {
+			least = min(least, bits.OnesCount(failed))
+		}
+	}
+	return least - 1
+}
