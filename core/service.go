@@ -176,6 +176,9 @@ type NodeStatus struct {
 
 	Access bool `json:"access,omitempty"` // access control is on
 
+	// Unreached says why the status of a gateway has no groups, unless the gateway is stopping.
+	Unreached string `json:"unreached,omitempty"`
+
 	PeerPorts []PeerPort `json:"peer_ports,omitempty"` // earlier versions report none
 	Insecure  bool       `json:"insecure,omitempty"`   // its operator wants no warnings of open ports
 

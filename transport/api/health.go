@@ -20,8 +20,12 @@ type Check struct {
 // Checks returns the conditions of a node that should get requests, and whether all hold.
 func Checks(s core.NodeStatus, isDraining bool) (checks []Check, isReady bool) {
 	g, _ := s.Group(core.DefaultGroup) // zero for a node that has stopped
+	stopped := "the node is stopping"
+	if !isDraining {
+		stopped = cmp.Or(s.Unreached, stopped)
+	}
 	checks = []Check{
-		{"running", !isDraining && len(s.Groups) > 0, "the node is stopping"},
+		{"running", !isDraining && len(s.Groups) > 0, stopped},
 		{"leader", g.Leader != 0, "no leader is known"},
 		{"replica", g.CommitIndex-min(g.AppliedIndex, g.CommitIndex) <= maxLag,
 			fmt.Sprintf("entry %d of %d is applied", g.AppliedIndex, g.CommitIndex)},

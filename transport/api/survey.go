@@ -66,7 +66,13 @@ func (s *Surveyor) view(ctx context.Context, local core.Service) (*diagnose.View
 	} else {
 		nodes = append(nodes, diagnose.Ask(ctx, s.statusAt, successors(local, nodes))...)
 	}
-	return diagnose.NewView(diagnose.Complete(ctx, s.statusAt, nodes)), ctx.Err()
+	nodes = diagnose.Complete(ctx, s.statusAt, nodes)
+	if len(s.endpoints) > 0 {
+		if own := local.Status(); own.History != nil {
+			return diagnose.NewViewOf(nodes, own.Cluster, own.History.ID), ctx.Err()
+		}
+	}
+	return diagnose.NewView(nodes), ctx.Err()
 }
 
 // successors returns the members that a gateway knows, if none of them is among the nodes that have

@@ -70,6 +70,9 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 		ids[n.Address] = n.ID
 		config.Endpoints = append(config.Endpoints, n.Address)
 	}
+	former = slices.DeleteFunc(former, func(address string) bool {
+		return slices.Contains(config.Endpoints, address)
+	})
 	room := max(client.MaxEndpoints-len(config.Endpoints), 0)
 	config.Endpoints = append(config.Endpoints, former[:min(len(former), room)]...)
 	monitor, err := o.NewMonitor()
@@ -111,11 +114,17 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 }
 
 // logMembers logs the addresses of the members for clients whenever they change, until ctx ends or
-// the cluster is restored. It returns the last ones.
+// the cluster is restored. It returns the last ones. It also logs when no member answers.
 func logMembers(ctx context.Context, g *gateway.Gateway, log *slog.Logger) (last []string) {
+	var unreached string
 	for tick := time.Tick(membersPause); ; {
 		var addresses []string
-		group, _ := g.Status().Group(core.DefaultGroup)
+		status := g.Status()
+		if status.Unreached != unreached && status.Unreached != "" {
+			log.Warn("the cluster is not reached", "err", status.Unreached)
+		}
+		unreached = status.Unreached
+		group, _ := status.Group(core.DefaultGroup)
 		for _, m := range group.Members {
 			if m.API != "" {
 				addresses = append(addresses, m.API)

@@ -43,8 +43,11 @@ func New(config client.Config) (*Gateway, error) {
 	g := &Gateway{client: c, cancel: cancel, restored: make(chan struct{})}
 	g.relay = api.NewRelay(routed{g}, func() []core.NodeID { return g.view.Load().ids })
 	g.passwords = newPasswords(ctx, c.Guard())
-	g.poll(ctx)
-	g.running.Go(func() { g.watch(ctx) }) // ends with Close
+	p := &poller{Gateway: g, polled: map[string]*polled{}}
+	p.poll(ctx)
+	p.asking.Wait()
+	p.publish()
+	g.running.Go(func() { p.watch(ctx) }) // ends with Close
 	return g, nil
 }
 
@@ -97,11 +100,12 @@ func isSpread(r *core.Request) bool {
 }
 
 // Status implements core.Service. It returns the last known status of the leader, or else of
-// another node, with zero as its id. It has no groups if no node answers, and after Leave.
+// another node, with zero as its id. It has no groups after Leave, and if no node answers;
+// Unreached then says so.
 func (g *Gateway) Status() core.NodeStatus {
 	status := g.view.Load().best.status
 	if status.Node = 0; g.isLeaving.Load() {
-		status.Groups = nil
+		status.Groups, status.Unreached = nil, ""
 	}
 	return status
 }

@@ -1,7 +1,11 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,10 +24,12 @@ const (
 // view is the result of a poll. It is not modified once it is published.
 type view struct {
 	origin    client.Origin
-	best      node                   // of the highest rank; zero: none has answered
+	best      node                   // of the highest rank; absent: none has answered
 	ready     []string               // addresses of the nodes that are ready
 	addresses map[core.NodeID]string // of the nodes that have answered
 	ids       []core.NodeID          // of the same nodes
+
+	isReplaced bool // no node of the cluster answers, and one of a sibling does: see isSibling
 }
 
 // node is the answer of one endpoint.
@@ -43,48 +49,147 @@ const (
 	leading
 )
 
+// poller asks each node for its status by itself, so that one that hangs does not delay the others.
+type poller struct {
+	*Gateway
+	asking sync.WaitGroup
+
+	mu        sync.Mutex
+	origin    client.Origin
+	addresses []string
+	polled    map[string]*polled // of addresses
+}
+
+// polled is the last answer of an endpoint.
+type polled struct {
+	status *core.NodeStatus // nil: none
+	took   time.Duration
+	asked  time.Time // when the request under way began; zero: there is none
+}
+
+// isOverdue reports whether the next answer takes much longer than the last.
+func (n *polled) isOverdue() bool {
+	return !n.asked.IsZero() && time.Since(n.asked) > pollPause+2*n.took
+}
+
 // watch polls the nodes until ctx ends or the history changes.
-func (g *Gateway) watch(ctx context.Context) {
+func (p *poller) watch(ctx context.Context) {
+	defer p.asking.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pollPause):
 		}
-		if !g.poll(ctx) {
-			close(g.restored)
+		if !p.poll(ctx) || p.publish().isReplaced {
+			close(p.restored)
 			return
 		}
 	}
 }
 
-// poll asks all nodes for their status and publishes a view. It returns false instead if the
-// history has changed.
-func (g *Gateway) poll(ctx context.Context) bool {
-	origin, isFirst := g.client.Origin(ctx)
+// poll asks the nodes that are not being asked. It returns false instead if the history has
+// changed.
+func (p *poller) poll(ctx context.Context) bool {
+	origin, isFirst := p.client.Origin(ctx)
 	if !isFirst {
 		return false
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.origin, p.addresses = origin, p.client.Endpoints()
+	maps.DeleteFunc(p.polled, func(address string, _ *polled) bool {
+		return !slices.Contains(p.addresses, address)
+	})
+	for _, address := range p.addresses {
+		n := cmp.Or(p.polled[address], new(polled))
+		if p.polled[address] = n; n.asked.IsZero() {
+			n.asked = time.Now()
+			p.asking.Go(func() { p.ask(ctx, address, n) }) // ends within pollTime
+		}
+	}
+	return true
+}
+
+func (p *poller) ask(ctx context.Context, address string, n *polled) {
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
-	addresses := g.client.Endpoints()
-	nodes := make([]node, len(addresses))
-	var asking sync.WaitGroup
-	for i, address := range addresses {
-		asking.Go(func() { // ends with ctx
-			// A refusal comes with the public part of the status, which is enough.
-			if status, err := g.client.Status(ctx, address); err == nil || status.Access {
-				nodes[i] = node{address, status, rankOf(status, origin)}
-			}
-		})
+	status, err := p.client.Status(ctx, address)
+	p.mu.Lock()
+	*n = polled{took: time.Since(n.asked)}
+	if err == nil || status.Access { // a refusal comes with the public part, which is enough
+		n.status = &status
 	}
-	asking.Wait()
-	v := &view{origin: origin, addresses: map[core.NodeID]string{}}
-	for _, n := range nodes {
+	p.mu.Unlock()
+	p.publish()
+}
+
+// publish publishes a view of the last answers. Nodes that are overdue count as not ready, unless
+// all are.
+func (p *poller) publish() *view {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := &view{origin: p.origin, addresses: map[core.NodeID]string{}}
+	var overdue []node
+	var stranger *core.NodeStatus
+	for _, address := range p.addresses {
+		last := p.polled[address]
+		if last.status == nil {
+			continue
+		}
+		switch n := (node{address, *last.status, rankOf(*last.status, p.origin)}); {
+		case n.rank == absent:
+			stranger = last.status
+			v.isReplaced = v.isReplaced || isSibling(last.status, p.origin.History)
+		case last.isOverdue():
+			overdue = append(overdue, n)
+		default:
+			v.add(n)
+		}
+	}
+	hasPrompt := len(v.ids) > 0
+	for _, n := range overdue {
+		if hasPrompt {
+			n.rank = notReady
+		}
 		v.add(n)
 	}
-	g.view.Store(v)
-	return true
+	if v.isReplaced = v.isReplaced && len(v.ids) == 0; len(v.ids) == 0 {
+		v.best.status = unreached(p.origin, stranger)
+	}
+	p.view.Store(v)
+	return v
+}
+
+// isSibling reports whether a node belongs to a running cluster that continues the same history as
+// own does: a restore or a recovery was made again.
+func isSibling(s *core.NodeStatus, own core.History) bool {
+	_, isReady := api.Checks(*s, false)
+	return isReady && s.History != nil && own.After != 0 && s.History.After == own.After
+}
+
+// unreached returns the status of a gateway that no node of its cluster answers. stranger is that
+// of another node that does, or nil.
+func unreached(own client.Origin, stranger *core.NodeStatus) core.NodeStatus {
+	s := core.NodeStatus{
+		Cluster: own.Cluster, ClusterName: own.Name, Unreached: "the gateway reaches no node",
+	}
+	if own.History.ID != 0 {
+		s.History = &own.History
+	}
+	if stranger != nil {
+		s.Unreached += fmt.Sprintf(" of %v, only of %v; to serve that, restart the gateway", own,
+			originOf(*stranger))
+	}
+	return s
+}
+
+func originOf(s core.NodeStatus) client.Origin {
+	origin := client.Origin{Cluster: s.Cluster, Name: s.ClusterName}
+	if s.History != nil {
+		origin.History = *s.History
+	}
+	return origin
 }
 
 // add adds a node, unless it is absent or known under another address.
@@ -102,11 +207,7 @@ func (v *view) add(n node) {
 }
 
 func rankOf(s core.NodeStatus, own client.Origin) rank {
-	origin := client.Origin{Cluster: s.Cluster}
-	if s.History != nil {
-		origin.History = *s.History
-	}
-	if !own.Fits(origin) {
+	if !own.Fits(originOf(s)) {
 		return absent
 	}
 	if _, isReady := api.Checks(s, false); !isReady {
