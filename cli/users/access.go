@@ -1,6 +1,7 @@
 package users
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -62,7 +64,12 @@ type identity access.Identity
 
 func printIdentity(c *cli.Context, o connect.Options) error {
 	var who identity
-	_, err := o.Access(c.Context, access.Request{Check: new(access.Operation(access.Describe))}, &who)
+	r := access.Request{Check: new(access.Operation(access.Describe)), Current: true}
+	_, err := o.Access(c.Context, r, &who)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code != core.CodeUnauthenticated {
+		r.Current = false // the node may be of an earlier version
+		_, err = o.Access(c.Context, r, &who)
+	}
 	return o.Print(who, err)
 }
 

@@ -9,12 +9,16 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Request is the data of a core.RequestAccess, in JSON. Exactly one field is set.
+// Request is the data of a core.RequestAccess, in JSON. Exactly one of the first four is set.
 type Request struct {
 	Change *Change      `json:"change,omitempty"` // the reply is empty
 	Check  *core.Action `json:"check,omitempty"`  // the reply is an Identity, if the client may
 	Users  bool         `json:"users,omitempty"`  // the reply is a list of Summary
 	Audit  bool         `json:"audit,omitempty"`  // the reply is a list of Record
+
+	// Current goes with Check: only a node that is up to date may answer, as for Users and Audit.
+	// Nodes of earlier versions refuse the field.
+	Current bool `json:"current,omitempty"`
 }
 
 // Identity says as whom a node serves a client. Its JSON form is stable.
@@ -62,7 +66,8 @@ func DecodeRequest(src []byte) (r Request, err error) {
 	case Request{}:
 	case Request{Change: r.Change}:
 		return r, r.Change.Check()
-	case Request{Check: r.Check}, Request{Users: true}, Request{Audit: true}:
+	case Request{Check: r.Check, Current: r.Check != nil && r.Current},
+		Request{Users: true}, Request{Audit: true}:
 		return r, nil
 	}
 	return Request{}, errors.New("a request has exactly one of change, check, users and audit")

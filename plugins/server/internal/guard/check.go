@@ -204,13 +204,16 @@ func (b *batch) read(c *call, r access.Request) {
 		(g.group().AppliedIndex == 0 || !c.isCurrent && g.mayBeEnabledInLog()):
 		c.tryAgain() // a new node does not know whether there are users
 		return
+	case !c.isCurrent && (r.Check == nil || r.Current):
+		c.confirm() // the answer reflects every change that was acknowledged
+		return
 	case r.Check != nil && (c.policy.Enabled || c.retried > 0):
 		identity := access.Identity{Enabled: c.policy.Enabled, User: c.user}
 		if u := c.policy.User(c.user); u != nil {
 			identity.Grants = u.Grants
 		}
 		value = identity
-	case c.retried == 0: // the answer reflects every change that was acknowledged
+	case c.retried == 0:
 		g.retry(c)
 		return
 	case r.Users:

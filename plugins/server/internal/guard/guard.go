@@ -153,15 +153,18 @@ func (g *Guard) Status() core.NodeStatus {
 }
 
 // Authorize implements core.Guard. Profiles, messages and the configuration do not come from the
-// state, so a node without one has them too: it first finds out whether access control is on.
+// state, so a node without one has them too: it first finds out whether access control is on. So it
+// does before it accepts a password or a token, except for its status.
 func (g *Guard) Authorize(ctx context.Context, a core.Action) error {
+	from := core.CredentialsOf(ctx)
+	logsIn := from != nil && (from.User != "" || from.Token != "") && a != access.Operation("status")
 	if wasReady := g.wasReady.Load(); !g.policy().Enabled &&
-		(wasReady || a != access.Operation("debug")) {
+		(wasReady || !logsIn && a != access.Operation("debug")) {
 		return nil
 	}
 	reply := ask(ctx, g, core.Request{
 		Kind: core.RequestAccess, Data: access.Encode(access.Request{Check: new(a)}),
-		Credentials: core.CredentialsOf(ctx),
+		Credentials: from,
 	})
 	if f := reply.Result.Failure; f != nil {
 		return f
