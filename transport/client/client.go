@@ -47,7 +47,8 @@ type Client struct {
 	mu        sync.Mutex
 	endpoints endpoints
 	random    *rand.Rand
-	isClosing bool // no goroutine may be added to running
+	searched  time.Time // see searchMembers
+	isClosing bool      // no goroutine may be added to running
 }
 
 // New returns a client. It connects when first used.

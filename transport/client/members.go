@@ -1,9 +1,17 @@
 package client
 
 import (
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+)
+
+// A client looks for other members after so many rounds without a leader, at most once in a pause.
+const (
+	searchRounds = 6
+	searchPause  = time.Second
 )
 
 // followMembers brings the endpoints up to date with the members in a status. It connects to each
@@ -33,6 +41,21 @@ func (c *Client) followMembers(s *core.NodeStatus) {
 			b.adopt(e)
 		} else if e.dialing == nil {
 			c.startDial(e)
+		}
+	}
+}
+
+// searchMembers reads the status of the endpoints that have told a task for a while that they know
+// no leader. They may be cut off or removed, and know members that have one. The caller holds mu.
+func (c *Client) searchMembers(t *task) {
+	if t.request.Target != "" || t.rounds < searchRounds || c.isClosing ||
+		time.Since(c.searched) < searchPause {
+		return
+	}
+	for _, o := range t.endpointErrors {
+		if e, ok := errors.AsType[*NotLeader](o.err); ok && e.Leader == 0 {
+			c.searched = time.Now()
+			c.running.Go(func() { _, _ = c.Status(c.life, e.Endpoint) }) // ends with life
 		}
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -139,6 +140,7 @@ func (c *Client) pause(ctx context.Context, t *task) error {
 		wait = min(firstPause<<min(t.rounds, 16), lastPause)
 		wait -= time.Duration(c.random.Int64N(int64(wait)/2 + 1))
 		t.rounds, t.tries = t.rounds+1, 0
+		c.searchMembers(t)
 	}
 	c.mu.Unlock()
 	switch left := time.Until(t.deadline); {
@@ -345,7 +347,8 @@ func (c *Client) refused(t *task, e *endpoint, r *wire.Reply) (bool, error) {
 		return false, fmt.Errorf("%s: %w", e.address, explain(r.Outcome.Err(), r.Message))
 	}
 	c.leaveEndpoint(t, e, "")
-	return t.once(), t.lost(e, fmt.Errorf("%v: %s", r.Outcome, r.Message))
+	message := cmp.Or(r.Message, "the node has lost its leader or its leadership, or is stopping")
+	return t.once(), t.lost(e, fmt.Errorf("%v: %s", r.Outcome, message))
 }
 
 // explain adds the server's message to an error, if it differs.

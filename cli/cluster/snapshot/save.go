@@ -28,16 +28,18 @@ const maxAttempts = 3
 // Save are the options of save.
 type Save struct {
 	connect.Options
-	File  string // -: standard output
-	Force bool
+	File   string // -: standard output
+	Force  bool
+	AnyAge bool // copy Target as it is
 }
 
 func newSave(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "save", Usage: "save the state to a file", ArgsUsage: "FILE",
 		Description: "Fetches a copy of the state, including the script, with every write that was\n" +
-			"acknowledged before. That needs a majority; --from copies one node as it is. The node\n" +
-			"continues to serve. The file gets its name only after it was written, synced and verified.\n" +
+			"acknowledged before. That needs a majority, with --target too; only --from copies one\n" +
+			"node as it is. The node continues to serve.\n" +
+			"The file gets its name only after it was written, synced and verified.\n" +
 			"For standard output, -, it is verified in a temporary file first; a terminal is refused.\n" +
 			"--timeout applies to each piece.\n\n" +
 			"  raft-client cluster snapshot save monday.snap\n" +
@@ -50,7 +52,7 @@ func newSave(env connect.Env) *cli.Command {
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := Save{Options: common, File: c.Args().First(), Force: c.Bool("force")}
-			if c.IsSet("from") {
+			if o.AnyAge = c.IsSet("from"); o.AnyAge {
 				id, err := connect.ParseNode("from", c.String("from"))
 				if err != nil {
 					return err
@@ -166,7 +168,7 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 	if err != nil {
 		return backup.Meta{}, err
 	}
-	atLeast, err := fetch(ctx, s, file)
+	atLeast, err := o.fetch(ctx, s, file)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -190,13 +192,15 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 
 // fetch copies the state of the node into the file. It starts again, with an empty file, if the
 // node ends the backup. atLeast is an entry that the state must include.
-func fetch(ctx context.Context, s *connect.Session, file *os.File) (atLeast core.Index, err error) {
+func (o Save) fetch(
+	ctx context.Context, s *connect.Session, file *os.File,
+) (atLeast core.Index, err error) {
 	for range maxAttempts {
 		if err = file.Truncate(0); err == nil {
 			_, err = file.Seek(0, io.SeekStart)
 		}
 		if err == nil {
-			atLeast, err = s.Backup(ctx, file)
+			atLeast, err = s.Backup(ctx, file, o.AnyAge)
 		}
 		if !errors.Is(err, client.ErrBackup) {
 			break

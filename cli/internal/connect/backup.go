@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -14,12 +15,16 @@ import (
 // catchUpPause is the time between two attempts to find a node that is up to date.
 const catchUpPause = 100 * time.Millisecond
 
-// Backup writes a copy of the state of Options.Target to w, whatever its age. Without a target it
-// copies a node that has applied every write acknowledged before the call, the leader if possible.
-// The copy then has to include the entry at atLeast, which the caller checks.
-func (s *Session) Backup(ctx context.Context, w io.Writer) (atLeast core.Index, err error) {
+var errOtherEntries = errors.New("it holds committed entries that the leader lacks")
+
+// Backup writes to w a copy of a node that has applied every write acknowledged before the call:
+// Options.Target, or else the leader if possible. The copy has to include the entry at atLeast,
+// which the caller checks. With anyAge, it copies the target as it is.
+func (s *Session) Backup(
+	ctx context.Context, w io.Writer, anyAge bool,
+) (atLeast core.Index, err error) {
 	endpoint := s.options.Target
-	if endpoint == "" {
+	if !anyAge {
 		if endpoint, atLeast, err = s.findCurrent(ctx); err != nil {
 			return 0, err
 		}
@@ -27,19 +32,20 @@ func (s *Session) Backup(ctx context.Context, w io.Writer) (atLeast core.Index, 
 	return atLeast, s.client.Backup(ctx, endpoint, w)
 }
 
-// findCurrent commits an empty entry through the node that findLeader chooses, and waits until that
+// findCurrent commits an empty entry through the node that findSource chooses, and waits until that
 // node has applied it. A node's own status proves nothing: it may be removed or cut off.
 func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Index, err error) {
 	var through string // the endpoint through which the entry at was committed
 	var end time.Time
 	for {
 		var status core.NodeStatus
-		if status, endpoint, err = s.findLeader(ctx); err != nil {
+		if status, endpoint, err = s.findSource(ctx); err != nil {
 			return "", 0, err
 		}
 		if end.IsZero() {
 			end = time.Now().Add(s.options.Timeout)
 		}
+		g, _ := status.Group(core.DefaultGroup)
 		if through != endpoint {
 			var reply client.Reply
 			reply, err = s.client.Do(ctx, client.Request{Kind: core.RequestProbe, Target: endpoint})
@@ -52,8 +58,10 @@ func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Ind
 			if err == nil && reply.Leader == status.Node { // a leader answers once it has applied it
 				return endpoint, at, nil
 			}
+			if err == nil && at <= g.CommitIndex { // the status is older than the entry
+				return "", 0, notCurrent(status.Node, g.Role, errOtherEntries)
+			}
 		}
-		g, _ := status.Group(core.DefaultGroup)
 		switch {
 		case err != nil:
 		case g.AppliedIndex >= at:

@@ -3,54 +3,64 @@ package connect
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
+// findSource returns the status of Options.Target, or else as findLeader does.
+func (s *Session) findSource(ctx context.Context) (core.NodeStatus, string, error) {
+	if s.options.Target == "" {
+		return s.findLeader(ctx)
+	}
+	status, err := s.client.Status(ctx, s.options.Target)
+	return status, s.options.Target, err
+}
+
 // findLeader asks all endpoints concurrently and returns the status of the leader in the newest
 // term. If there is no leader, it returns that of the node with the newest term. It ignores nodes
-// that do not belong to the cluster that most answers name.
-func (s *Session) findLeader(
-	ctx context.Context,
-) (best core.NodeStatus, endpoint string, err error) {
-	endpoints := s.options.Endpoints
-	answers, errs := make([]core.NodeStatus, len(endpoints)), make([]error, len(endpoints))
-	var asking sync.WaitGroup
-	for i, e := range endpoints {
-		asking.Go(func() { // ends within the timeout
-			answers[i], errs[i] = s.client.Status(ctx, e.Address)
-		})
+// that do not belong to the cluster that most answers name. If no endpoint knows a leader, it also
+// asks the other members: the endpoints may be cut off or removed.
+func (s *Session) findLeader(ctx context.Context) (core.NodeStatus, string, error) {
+	var nodes []diagnose.Node
+	for _, e := range s.options.Endpoints {
+		nodes = append(nodes, diagnose.Node{Endpoint: e.Address, ID: e.ID})
 	}
-	asking.Wait()
+	nodes = diagnose.Ask(ctx, s.client, nodes)
 	var origins []client.Origin
-	for i, answer := range answers {
-		if errs[i] == nil {
-			origins = append(origins, originOf(answer))
+	var err error
+	for _, n := range nodes {
+		if n.Err == nil {
+			origins = append(origins, originOf(*n.Status))
+		} else if !core.IsDenied(err) { // which says more than a node that is down
+			err = n.Err
 		}
 	}
 	ours, lead := client.Prevailing(origins)
-	if len(origins) > 0 && lead == 0 {
-		return best, "", fmt.Errorf("%w; choose one with --cluster", client.ErrSplit)
+	switch {
+	case len(origins) == 0:
+		return core.NodeStatus{}, "", exit.Mark(err, client.ErrUnavailable)
+	case lead == 0:
+		return core.NodeStatus{}, "", fmt.Errorf("%w; choose one with --cluster", client.ErrSplit)
 	}
-	highest := rank{}
-	for i, answer := range answers {
-		if errs[i] != nil {
-			if !core.IsDenied(err) { // which says more than a node that is down
-				err = errs[i]
-			}
-		} else if r := rankOf(answer); !originOf(answer).Fits(ours) {
-			continue
-		} else if endpoint == "" || r.above(highest) {
-			best, endpoint, highest = answer, endpoints[i].Address, r
+	best := highest(nodes, ours)
+	if g := best.Group(); g != nil && (g.Leader == 0 || g.Role == "removed") {
+		best = highest(diagnose.Search(ctx, s.client, nodes), ours)
+	}
+	return *best.Status, best.Endpoint, nil
+}
+
+// highest returns the first answer of the highest rank among those of an origin.
+func highest(nodes []diagnose.Node, ours client.Origin) (best diagnose.Node) {
+	for _, n := range nodes {
+		if n.Err == nil && originOf(*n.Status).Fits(ours) &&
+			(best.Status == nil || rankOf(*n.Status).above(rankOf(*best.Status))) {
+			best = n
 		}
 	}
-	if endpoint == "" {
-		return best, "", exit.Mark(err, client.ErrUnavailable)
-	}
-	return best, endpoint, nil
+	return best
 }
 
 // originOf returns the cluster and history of a node.

@@ -17,13 +17,20 @@ type Log struct {
 	ask func(core.LogRequest) (value []byte, endpoint string, err error)
 }
 
-// Log returns the log of Options.Target; without a target, that of the leader.
+// Log returns the log of Options.Target; without a target, that of the leader. If it has to take
+// that of a node that may be out of date, it prints a warning.
 func (s *Session) Log(ctx context.Context) (*Log, error) {
 	endpoint := s.options.Target
 	if endpoint == "" {
-		var err error
-		if _, endpoint, err = s.findLeader(ctx); err != nil {
+		status, found, err := s.findLeader(ctx)
+		if err != nil {
 			return nil, err
+		}
+		endpoint = found
+		if g, _ := status.Group(core.DefaultGroup); g.Role != "leader" &&
+			(g.Leader == 0 || g.Unready != "") {
+			fmt.Fprintf(s.options.Err, "no leader was found: this is the log of node %d, which may "+
+				"lack acknowledged entries\n", status.Node)
 		}
 	}
 	return &Log{func(r core.LogRequest) ([]byte, string, error) {
