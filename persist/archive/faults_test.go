@@ -126,7 +126,9 @@ func TestMissingDirectoryIsReported(t *testing.T) {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
-		pass(90 * time.Minute)
+		pass(2 * time.Second)
+		wantError(t, s, dir+" is gone")
+		pass(88 * time.Minute)
 		wantError(t, s, dir+" is gone")
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
@@ -135,12 +137,28 @@ func TestMissingDirectoryIsReported(t *testing.T) {
 		wantError(t, s, "all backups are gone")
 		pass(5 * time.Minute)
 		wantError(t, s, "")
-		wantBackups(t, archive.Dir(dir), "01:40 by 2")
+		wantBackups(t, archive.Dir(dir), "01:36 by 2")
 
 		unmounted := archive.Dir(filepath.Join(t.TempDir(), "volume", "backups"))
 		s, _ = start(t, unmounted, 0, node{id: 2, leader: 1})
 		pass(10 * time.Minute)
 		wantError(t, s, "volume was missing")
-		wantBackups(t, unmounted, "01:41 by 2")
+		wantBackups(t, unmounted, "01:39 by 2")
+	})
+}
+
+func TestNodeWithoutALeaderReportsTheBackupsOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := archive.Dir(t.TempDir())
+		cutOff, _ := start(t, dir, 0, node{id: 3})
+		other, stop := start(t, dir, 0, node{id: 2, leader: 1})
+		pass(200 * time.Minute)
+		wantError(t, cutOff, "")
+		if got, want := cutOff.Status().Name, other.Status().Name; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		stop()
+		pass(200 * time.Minute)
+		wantError(t, cutOff, "overdue")
 	})
 }

@@ -24,6 +24,8 @@ const (
 	// maxPause bounds the time between two listings, between two attempts, and between the turns of
 	// two nodes.
 	maxPause = 5 * time.Minute
+	// lookPause is the time between two checks that the newest backup in a Dir is there.
+	lookPause = 2 * time.Second
 	// firstTurn bounds the time between the turns of two nodes while there is no backup.
 	firstTurn = 10 * time.Second
 	// listTime bounds a listing, and the removal of a failed backup.
@@ -76,8 +78,9 @@ type Scheduler struct {
 
 	*listing // a pointer, because released programs may compare a Scheduler
 
-	ready   time.Time // since when the node knows a leader; zero: it knows none
-	dirSeen bool      // the bucket is a Dir that has existed
+	ready    time.Time // since when the node knows a leader; zero: it knows none
+	observed time.Time // when it last looked for backups without being ready
+	dirSeen  bool      // the bucket is a Dir that has existed
 }
 
 // listing has what a Scheduler knows of the backups that it has listed last.
@@ -106,11 +109,44 @@ func (s *Scheduler) Run(ctx context.Context, n Node) {
 			return
 		}
 		s.report.stepEnded(err)
+		if s.rest(ctx, min(pause, s.schedule.Every/4), err == nil); ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// rest waits for the next step. After a good one, it ends early if the newest backup in a Dir is
+// gone: that costs little to find out, unlike a listing.
+func (s *Scheduler) rest(ctx context.Context, pause time.Duration, wasGood bool) {
+	dir, isDir := s.schedule.Bucket.(Dir)
+	var look <-chan time.Time
+	newest := s.report.current().Name
+	if isDir && wasGood && newest != "" {
+		look = time.Tick(lookPause)
+	}
+	for end := time.After(pause); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(pause, s.schedule.Every/4)):
+		case <-end:
+			return
+		case <-look:
+			if _, err := os.Stat(dir.path(newest)); err != nil {
+				return
+			}
 		}
+	}
+}
+
+// observe records the backups of other nodes while this one cannot make any, so that it does not
+// report them as overdue. If it finds none, they become so.
+func (s *Scheduler) observe(ctx context.Context, status *core.NodeStatus) {
+	if time.Since(s.observed) < min(s.schedule.Every/4, maxPause) {
+		return
+	}
+	s.observed = time.Now()
+	if list, _ := s.list(ctx, historyOf(status)); len(list) > 0 {
+		_ = s.report.found(historyOf(status), list) // it fails only for an empty list
 	}
 }
 
@@ -120,6 +156,7 @@ func (s *Scheduler) step(ctx context.Context, n Node) (time.Duration, error) {
 	rank, members := rankOf(&status)
 	if members == 0 {
 		s.ready = time.Time{}
+		s.observe(ctx, &status)
 		return time.Second, nil
 	}
 	if s.ready.IsZero() {
