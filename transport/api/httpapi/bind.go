@@ -95,14 +95,16 @@ func (x *exchange) machineBinds(d core.Description, isQuery bool) bool {
 // doNamed carries out a command with named arguments.
 func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
 	b, err := x.bind(c, false)
-	if err != nil {
+	// An earlier script may have carried the command out. The machine looks for the key first.
+	mayRepeat := b.isNamed && x.options.Key != "" && errors.Is(err, api.ErrMalformed)
+	if err != nil && !mayRepeat {
 		return core.Reply{}, err
 	}
 	reply, err := x.do(core.RequestCommand, b.request())
 	f, isRefused := errors.AsType[*core.Failure](err)
 	switch {
 	case !isRefused || !b.isNamed:
-	case f.Code == "key_reused": // perhaps by this command, in its plain form
+	case f.Code == "key_reused" && b.plain != nil: // perhaps by this command, in its plain form
 		return x.do(core.RequestCommand, b.plain)
 	case f.Code == "unknown_command" && strings.Contains(f.Message, "'"+byname.Name+"'"):
 		if b, err = x.bindNow(c, false); err != nil { // a rollback has returned to an older language
