@@ -1,7 +1,6 @@
 package scripting
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -108,19 +107,12 @@ type declaration struct {
 	line             int
 }
 
-// maxHeadLines is the number of lines in which the parameters of a function are looked for.
-const maxHeadLines = MaxArguments + 2
-
 func (r *describer) function(kind script.Kind, name string, g script.Signature) core.Function {
 	file, line, names := r.script.Declared(kind, name)
 	key := declaration{g, file, strings.Join(names, ","), line}
 	f, ok := r.known[key]
 	if !ok {
 		lines := r.file(file)
-		if names == nil && line >= 1 && line <= len(lines) {
-			head := strings.Join(lines[line-1:min(line+maxHeadLines, len(lines))], "\n")
-			names = parametersAt([]byte(head), g.Parameters)
-		}
 		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
 		for _, p := range lines.Annotate(&f) {
 			r.problems = append(r.problems,
@@ -151,38 +143,3 @@ func fileOf(files []bundle.File, name string) []byte {
 	}
 	return files[0].Text
 }
-
-// parametersAt reads the names of the parameters of the function that begins in the first line. It
-// returns nil if the line has several functions that this may be. Commands in the log are bound by
-// these names, so another result needs a new version of the language.
-func parametersAt(text []byte, count int) (names []string) {
-	end := len(text)
-	if i := bytes.IndexByte(text, '\n'); i >= 0 {
-		end = i
-	}
-	for at := 0; ; {
-		i := bytes.Index(text[at:max(at, end)], []byte("function"))
-		if i < 0 {
-			return names
-		}
-		at += i + len("function")
-		_, list, _ := bytes.Cut(text[at:], []byte("("))
-		list, _, _ = bytes.Cut(list, []byte(")"))
-		found := []string{}
-		for name := range bytes.SplitSeq(list, []byte(",")) {
-			if name = bytes.TrimSpace(name); len(name) > 0 && string(name) != "..." {
-				found = append(found, string(name))
-			}
-		}
-		switch {
-		case len(found) != count || slices.ContainsFunc(found, isNoIdentifier):
-		case names != nil && !slices.Equal(names, found):
-			return nil
-		default:
-			names = found
-		}
-	}
-}
-
-// isNoIdentifier reports whether text between commas is more than a name, such as a comment.
-func isNoIdentifier(name string) bool { return !script.IsName(name) || strings.Contains(name, "-") }

@@ -37,9 +37,6 @@ none false [] false d.lua:4
 one false ["a" "b"] false d.lua:1
 returned false ["y"] false d.lua:2
 get true ["key"] false d.lua:9`
-		if language == NewestLanguage { // two functions in one line
-			want = strings.Replace(want, `["y"]`, "[]", 1)
-		}
 		if text := strings.Join(got, "\n"); text != want || d.Name != "d" || d.Version != 3 {
 			t.Errorf("language %d: %s %d\ngot\n%s\nwant\n%s", language, d.Name, d.Version, text, want)
 		}

@@ -96,18 +96,26 @@ func TestNamesOfQueriesAreBoundInEveryLanguage(t *testing.T) {
 	}
 }
 
-// TestNamesOfParametersDoNotChange pins what commands in the log are bound by.
-func TestNamesOfParametersDoNotChange(t *testing.T) {
+// TestNamesOfParametersDoNotDependOnLayout pins what commands in the log are bound by.
+func TestNamesOfParametersDoNotDependOnLayout(t *testing.T) {
 	for text, want := range map[string]string{
-		"f = function(a, b) end":                         "a b",
-		"function t.f(\n a,\n b, ...)":                   "a b",
-		"f = function(a, b) end, g = function(c) end":    "a b",
-		"f = function(a, b) end, g = function(b, a) end": "",
-		"f = function(a, -- the payer\n b) end":          "",
-		"f =\nfunction(a, b) end":                        "",
+		"c.f = function(a, b) end":                                    "a b",
+		"function c.f(\n a,\n b, ...) end":                            "a b",
+		"c.g = function(b, a) end c.f = function(a, b) end":           "a b",
+		"c.f = function(a, b) table.sort({}, function(b, a) end) end": "a b",
+		"c.f = function(a, -- the payer\n b) end":                     "a b",
+		"c.f =\nfunction(a, b) end":                                   "a b",
+		"function c:f(a, b) end":                                      "self a b",
 	} {
-		if got := strings.Join(parametersAt([]byte(text), 2), " "); got != want {
+		m, err := New(Source{Name: "c.lua", Text: []byte("local c = {} " + text +
+			` return { name = "c", version = 1, commands = c }`)}, Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, _ := m.Describe().Find("f", false)
+		if got := strings.Join(f.Parameters, " "); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
+		_ = m.Close()
 	}
 }

@@ -207,6 +207,15 @@ func Parameters(fn Value) (n int, variadic bool) {
 	return p.parameters, p.vararg
 }
 
+// ParameterNames returns the names of the parameters of a function, beginning with self for a
+// method. It returns nil only for a built-in function.
+func ParameterNames(fn Value) []string {
+	if fn.n != tagClosure {
+		return nil
+	}
+	return append([]string{}, fn.closure().proto.names...)
+}
+
 // Objects returns the objects that the loaded script can reach.
 func (vm *VM) Objects() iter.Seq[*Object] {
 	return func(yield func(*Object) bool) {

@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
 )
@@ -22,6 +23,7 @@ type proto struct {
 	delegates  *delegation
 	uses       []use
 	parameters int
+	names      []string // of the parameters
 	vararg     bool
 	captures   []capture
 	writes     []write
@@ -124,8 +126,10 @@ func (c *compiler) function(
 	}
 	c.f = f
 	var boxed []uint8
-	for _, name := range append(self, parameters.Names...) {
-		if v := c.declare(c.original(name)); v.cell {
+	names := slices.Concat(self, parameters.Names)
+	for i, name := range names {
+		names[i] = c.original(name)
+		if v := c.declare(names[i]); v.cell {
 			boxed = append(boxed, v.register)
 		}
 	}
@@ -154,7 +158,7 @@ func (c *compiler) function(
 	c.forget(0)
 	c.f = f.outer
 	p := &proto{
-		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses,
+		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses, names: names,
 		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes,
 		body: wide(f.parameters+len(boxed), run), height: callHeight + int64(f.maxNesting)*nestingHeight,
 	}

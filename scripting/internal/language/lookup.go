@@ -61,5 +61,5 @@ func (s *interpreter) findStores() {
 // Declared implements script.Interpreter.
 func (s *interpreter) Declared(kind script.Kind, name string) (string, int, []string) {
 	file, line := lua.Declared(s.functions[kind][name])
-	return file, line, nil
+	return file, line, lua.ParameterNames(s.functions[kind][name])
 }
