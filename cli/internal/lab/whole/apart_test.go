@@ -1,0 +1,255 @@
+package whole
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/call"
+	"github.com/tidelock-raft/tidelock/cli/cluster"
+	"github.com/tidelock-raft/tidelock/cli/get"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/log"
+	"github.com/tidelock-raft/tidelock/cli/put"
+	"github.com/tidelock-raft/tidelock/cli/script"
+	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// operator uses a cluster of three nodes, of which node 1 leads, by raft-client and HTTP. Its tests
+// are about nodes and gateways that are apart from the cluster, and must not speak for it.
+type operator struct{ *Cluster }
+
+func withOperator(t *testing.T, source string, test func(o operator)) {
+	prefer := func(c *server.Config) { c.Priority = int(c.ID) - 1 }
+	Run(t, Options{Nodes: 3, Script: source, Adjust: prefer}, func(_ *testing.T, c *Cluster) {
+		c.Pass(5 * time.Second)
+		test(operator{c})
+	})
+}
+
+// says runs raft-client with the nodes in ids as endpoints, and checks a part of its output. DIR
+// stands for the directory of the test.
+func (o operator) says(ids, line, want string) {
+	o.t.Helper()
+	var endpoints []string
+	for _, digit := range ids {
+		endpoints = append(endpoints, fmt.Sprintf("%c=%s", digit, o.Host(core.NodeID(digit-'0')).API))
+	}
+	var out strings.Builder
+	env := connect.Env{
+		Streams: program.Streams{In: strings.NewReader(""), Out: &out, Err: &out},
+		Connect: func(c client.Config) (connect.Client, error) {
+			c.Dial = o.Dial
+			return connect.Dial(c)
+		},
+	}
+	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
+		put.New(env), get.New(env), call.New(env), log.New(env), script.New(env))}
+	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+
+		strings.ReplaceAll(line, "DIR", o.Dir)+" --endpoints "+strings.Join(endpoints, ",")))
+	if !strings.Contains(out.String(), want) {
+		o.t.Errorf("%s at %s: got %s\nwant %q", line, ids, out.String(), want)
+	}
+}
+
+// answers checks a part of the status and the body of an answer. A request with a body has an
+// idempotency key.
+func (o operator) answers(url, body, want string) {
+	o.t.Helper()
+	r, err := http.NewRequest("GET", "http://"+url, strings.NewReader(body))
+	if o.check(err); body != "" {
+		r.Method, r.Header = "POST", http.Header{"Idempotency-Key": {"1"}}
+	}
+	response, err := (&http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return o.Dial(ctx, address)
+		},
+	}).RoundTrip(r)
+	o.check(err)
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	if got := fmt.Sprint(response.StatusCode, " ", string(text)); !strings.Contains(got, want) {
+		o.t.Errorf("%s: got %s\nwant %q", url, got, want)
+	}
+}
+
+func (o operator) sever(id core.NodeID, from ...core.NodeID) {
+	for _, other := range from {
+		o.Cut(o.Host(id).IP, o.Host(other).IP)
+		o.Cut(o.Host(other).IP, o.Host(id).IP)
+	}
+}
+
+// each calls a method of some hosts, and lets them settle.
+func (o operator) each(do func(*Host), ids ...core.NodeID) {
+	for _, id := range ids {
+		do(o.Host(id))
+	}
+	o.Pass(4 * time.Second)
+}
+
+func TestNodeOfAnotherBackupServesNothing(t *testing.T) {
+	for _, others := range []string{"an older backup", "no data"} {
+		withOperator(t, "", func(o operator) {
+			all, name := []core.NodeID{1, 2, 3}, o.name
+			o.says("123", "cluster snapshot save DIR/old", "OK")
+			for range 8 {
+				o.says("123", "put a old", "OK")
+			}
+			o.says("123", "cluster snapshot save DIR/new", "OK")
+			o.each((*Host).Kill, all...)
+			o.Restore(all, o.Dir+"/new")
+			ahead := o.Host(1).dir()
+			o.name = name
+			o.Restore(all, o.Dir+"/old")
+			o.Host(1).LoseDisk()
+			o.check(os.Rename(ahead, o.Host(1).dir()))
+			if others == "no data" {
+				o.each((*Host).LoseDisk, 2, 3)
+			}
+			o.each((*Host).Start, 2, 3)
+			o.each((*Host).Start, 1)
+			for range 2 { // before and after the leader's log is the longer one
+				o.says("23", "put a new", "OK")
+				o.answers(o.Host(1).API+"/readyz", "", "holds committed entries that the leader")
+				o.answers(o.Host(1).API+"/get?key=a&@timeout=1s", "", "503")
+				o.says("123", "get a", "new")
+				o.says("1", "cluster snapshot save DIR/no --target 1", "may lack acknowledged writes")
+				o.says("123", "cluster why", "not all restored from the same backup")
+				ctx, cancel := context.WithTimeout(o.t.Context(), time.Second)
+				if err := o.Host(1).Backup(ctx, io.Discard); err == nil {
+					t.Errorf("%s: node 1 has made a backup", others)
+				}
+				cancel()
+				for range 12 {
+					o.says("23", "put b 1", "OK")
+				}
+			}
+		})
+	}
+}
+
+func TestFollowersCutFromEachOther(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.Pass(6 * time.Minute) // idle connections expire earlier
+		o.says("123", "cluster why", "tolerates 1 failure")
+		o.sever(2, 3)
+		o.Pass(3 * time.Second)
+		o.says("123", "cluster why", "tolerates 0 failures\n\nerror partition: nodes 2 and 3")
+		o.Heal()
+		o.Pass(3 * time.Second)
+		o.says("123", "cluster status --output json", `"healthy":true`)
+	})
+}
+
+func TestNodeThatIsCutOffDoesNotSpeakForTheCluster(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.sever(3, 1, 2)
+		o.Pass(3 * time.Second)
+		o.says("12", "put precious yes", "OK")
+		o.says("12", "user add carl --role admin --no-password", "OK")
+		o.says("123", "cluster snapshot save DIR/a --target 3", "may lack acknowledged writes")
+		o.says("123", "cluster snapshot save DIR/b --target 2", "node=2")
+		o.says("123", "cluster snapshot save DIR/c --from 3", "node=3")
+		for _, line := range []string{"user list", "token list", "log audit", "access status"} {
+			o.says("123", line+" --target 3", "cannot confirm")
+		}
+		o.says("3", "user list", "carl")
+		o.says("3", "log blame precious", "precious yes")
+		o.each((*Host).Kill, 1, 2)
+		o.says("3", "log blame precious", "may lack acknowledged entries")
+	})
+}
+
+func TestClientsLeaveARemovedNode(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.says("123", "put a old", "OK")
+		o.says("123", "cluster remove 3 --force", "")
+		o.Pass(2 * time.Second)
+		o.says("12", "put a new", "OK")
+		o.says("3", "get a --read stale", "new")
+		o.says("3", "get a --read stale --target 3", "old")
+		o.says("3", "cluster health", "OK")
+		o.says("3", "cluster members", "node 1 leads")
+	})
+}
+
+func TestNodeWithoutAStateAcceptsNoPassword(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.each((*Host).Kill, 3)
+		o.sever(3, 1, 2)
+		o.Host(3).LoseDisk()
+		o.each((*Host).Start, 3)
+		conn, err := o.Dial(t.Context(), o.Host(3).API)
+		o.check(err)
+		defer conn.Close()
+		_, err = io.WriteString(conn, "*3\r\n$4\r\nauth\r\n$4\r\nroot\r\n$5\r\nwrong\r\n")
+		o.check(err)
+		if got, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(got, "-TRYAGAIN") {
+			t.Errorf("got %q, %v", got, err)
+		}
+	})
+}
+
+func TestRepeatAfterAPushThatRenamesAParameter(t *testing.T) {
+	const source = `local kv = state.map("kv") return { name = "bank", version = %d,
+		commands = { pay = function(%[2]s) kv:set("sum", %[2]s) return %[2]s end } }`
+	withOperator(t, fmt.Sprintf(source, 1, "n"), func(o operator) {
+		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":5}`, `200 {"value":5`)
+		o.check(os.WriteFile(o.Dir+"/next.lua", fmt.Appendf(nil, source, 2, "amount"), 0o600))
+		o.says("123", "script push DIR/next.lua", "OK")
+		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":5}`, `200 {"value":5`)
+		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":6}`, "422")
+	})
+}
+
+func TestGatewayBetweenHistories(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		all := []core.NodeID{1, 2, 3}
+		o.StartGateway(all...)
+		o.says("123", "put a 1", "OK")
+		o.says("123", "cluster snapshot save DIR/b", "OK")
+		for range 2 {
+			o.each((*Host).Kill, all...)
+			o.answers(GatewayAddr+"/readyz", "", `"the gateway reaches no node"`)
+			o.Restore(all, o.Dir+"/b")
+			o.each((*Host).Start, all...)
+			o.answers(GatewayAddr+"/get?key=a", "", "200")
+		}
+		o.each((*Host).Kill, all...)
+		o.each((*Host).LoseDisk, all...)
+		o.each((*Host).Start, all...)
+		o.answers(GatewayAddr+"/readyz", "", "restart the gateway")
+		o.answers(GatewayAddr+"/v1/cluster/why", "", `"healthy":false`)
+		o.answers(GatewayAddr+"/v1/cluster/why", "", "restart the gateway")
+	})
+}
+
+func TestGatewayIsNotReadyByNodesThatHang(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.StartGateway(1, 2, 3)
+		o.Pass(time.Second)
+		o.answers(GatewayAddr+"/readyz", "", "200")
+		o.Unplug(o.Host(2).IP)
+		o.Unplug(o.Host(3).IP)
+		for o.Host(1).Group().Leader != 0 {
+			o.Pass(10 * time.Millisecond)
+		}
+		o.Pass(750 * time.Millisecond)
+		o.answers(GatewayAddr+"/readyz", "", "503")
+	})
+}
