@@ -37,13 +37,13 @@ var consensus = []Mutant{
 		New: "term: st.Hard.Term, durableHard",
 	}, {
 		Name: "a new term keeps the vote of the last one", File: "core/raft/raft.go",
-		Old: "r.term, r.votedFor, r.answeredRound = term, 0, 0",
-		New: "r.term, r.answeredRound = term, 0",
+		Old: "r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false",
+		New: "r.term, r.answeredRound, r.differs = term, 0, false",
 	}, {
 		Name: "a new term ends the promise of a follower not to vote during a lease",
 		File: "core/raft/raft.go",
-		Old:  "r.term, r.votedFor, r.answeredRound = term, 0, 0\n",
-		New: "r.term, r.votedFor, r.answeredRound = term, 0, 0\n" +
+		Old:  "r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false\n",
+		New: "r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false\n" +
 			"\t\tr.sinceLeader = r.config.ElectionTicks\n",
 		Test: "TestLeaseAndAnOldRefusal",
 	}, {

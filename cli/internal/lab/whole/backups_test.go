@@ -79,7 +79,7 @@ func TestScheduledBackupsUnderFaults(t *testing.T) {
 		if got := f.Host(3).Status().Backup; got.Name != before || got.Error == "" {
 			t.Errorf("cut off: got %+v, want %s and an error", got, before)
 		}
-		f.wantCauses("partition[1 3] backup_fails[3]")
+		f.wantCauses("partition[1 3] partition[2 3] backup_fails[3]")
 		f.Heal()
 		f.Pass(5 * time.Second)
 		f.wantCauses("")
