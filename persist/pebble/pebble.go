@@ -51,8 +51,6 @@ type Config struct {
 	CacheBytes int64
 	// MemtableBytes is the size of a memtable, which is then written to a table. Default 16 MiB.
 	MemtableBytes int
-
-	space func(dir string) (free, size uint64) // nil: vfs.Space
 }
 
 // Open opens the store in a directory, and creates both if needed. It locks the store against other
@@ -85,9 +83,7 @@ func open(fsys ours.FS, dir string, c Config) (core.Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, t.Close())
 	}
-	if t.space = c.space; t.space == nil {
-		t.space = ours.Space
-	}
+	t.space = ours.Space
 	return store{log, t}, nil
 }
 

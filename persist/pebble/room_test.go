@@ -10,13 +10,12 @@ import (
 
 func TestWriteWaitsForRoom(t *testing.T) {
 	free := uint64(1 << 30)
-	opened, err := Open(vfs.NewMemory(1), "d", Config{
-		space: func(string) (uint64, uint64) { return free, 1 << 31 },
-	})
+	opened, err := Open(vfs.NewMemory(1), "d", Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer opened.Close()
+	opened.(store).tree.space = func(string) (uint64, uint64) { return free, 1 << 31 }
 	s := opened.(core.RoomStore)
 	meta := core.SnapshotMeta{Membership: core.Membership{
 		Members: []core.Member{{ID: 1, Role: core.Voter}}}}
