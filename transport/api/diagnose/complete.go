@@ -31,7 +31,7 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 		}
 	}
 	for i, n := range Ask(ctx, c, places) {
-		if n.Err == nil && (n.ID != places[i].ID || n.Status.Cluster != v.home) {
+		if n.Err == nil && !n.isMember(places[i].ID, v.source.Node) {
 			continue // the address is that of another node
 		}
 		at := slices.IndexFunc(nodes, func(o Node) bool { return o.ID == n.ID })

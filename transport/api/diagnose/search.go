@@ -40,6 +40,8 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 }
 
 // Find searches for one member of a cluster, at its default address for clients and at endpoints.
+// Any node with its id and cluster counts, whatever its history and its address for peers: the
+// member may have moved since m was written.
 func Find(
 	ctx context.Context, c Client, cluster core.ClusterID, m core.Member, endpoints []string,
 ) (n Node, ok bool) {
@@ -61,12 +63,53 @@ func Find(
 // once.
 func askAll(ctx context.Context, c Client, places []Node) (found []Node) {
 	for i, n := range Ask(ctx, c, places) {
-		if n.Err == nil && n.ID == places[i].ID && n.Status.Cluster == places[i].Status.Cluster &&
+		if n.Err == nil && n.isMember(places[i].ID, &places[i]) &&
 			!slices.ContainsFunc(found, func(f Node) bool { return f.ID == n.ID }) {
 			found = append(found, n)
 		}
 	}
 	return found
+}
+
+// isMember reports whether a node that has answered at a guessed address is the member with an id
+// in the status of another. The id and the cluster do not show that: most clusters have the default
+// name, and one machine may run several. So the two must have the same history, or agree on an
+// address for peers. A node that names no address cannot be told from the member.
+func (n *Node) isMember(id core.NodeID, of *Node) bool {
+	if n.ID != id || n.Status.Cluster != of.Status.Cluster {
+		return false
+	}
+	if h := n.history(); h != 0 && h == of.history() {
+		return true
+	}
+	own := n.peerAddresses()
+	for _, m := range members(of) {
+		isItsPort := func(a core.Addr) bool { return m.ID == id && samePort(a, m.Addr) }
+		isSame := func(o core.MemberStatus) bool { return o.ID == m.ID && o.Addr == m.Addr }
+		if slices.ContainsFunc(own, isItsPort) || slices.ContainsFunc(members(n), isSame) {
+			return true
+		}
+	}
+	return len(own) == 0 || len(members(of)) == 0
+}
+
+// peerAddresses returns where a node listens for peers, and its address in its own membership.
+func (n *Node) peerAddresses() (list []core.Addr) {
+	for _, port := range n.Status.PeerPorts {
+		list = append(list, port.Addr)
+	}
+	for _, m := range members(n) {
+		if m.ID == n.ID {
+			list = append(list, m.Addr)
+		}
+	}
+	return list
+}
+
+func samePort(a, b core.Addr) bool {
+	_, p, ok := splitAddress(string(a))
+	_, q, _ := splitAddress(string(b))
+	return ok && p == q
 }
 
 // absent returns the members that have not answered, once for each address where they may listen

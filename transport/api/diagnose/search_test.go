@@ -83,3 +83,51 @@ func TestMembersAreFoundByTheMembership(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// onOneMachine returns the status of a node of three whose ports for peers begin at base.
+func onOneMachine(id core.NodeID, base int, history core.HistoryID) core.NodeStatus {
+	s := *answered(id, 0, 1, 2, 3).Status
+	for i := range s.Groups[1].Members {
+		s.Groups[1].Members[i].Addr = core.Addr(fmt.Sprint("h:", base+i+1))
+	}
+	if history != 0 {
+		s.History = &core.History{ID: history}
+	}
+	return s
+}
+
+// TestNodesOfAnotherClusterWithTheSameNameAreNoMembers asks node 1, whose member 2 has no endpoint,
+// while some node 2 answers at the default port.
+func TestNodesOfAnotherClusterWithTheSameNameAreNoMembers(t *testing.T) {
+	waiting := func(port core.Addr) core.NodeStatus {
+		return core.NodeStatus{Node: 2, PeerPorts: []core.PeerPort{{Addr: port}}}
+	}
+	misplaced := onOneMachine(2, 9400, 0)
+	misplaced.Groups[1].Members[1].Addr = "h:9999"
+	for name, c := range map[string]struct {
+		history  core.HistoryID // of node 1
+		other    core.NodeStatus
+		isMember bool
+	}{
+		"another cluster":                 {5, onOneMachine(2, 9000, 6), false},
+		"before the first election":       {0, onOneMachine(2, 9000, 6), false},
+		"before that of the other":        {5, onOneMachine(2, 9000, 0), false},
+		"before those of both":            {0, onOneMachine(2, 9000, 0), false},
+		"waits to join another":           {5, waiting("[::]:9002"), false},
+		"waits to join":                   {5, waiting("[::]:9402"), true},
+		"has moved":                       {5, onOneMachine(2, 9000, 5), true},
+		"the member with another history": {5, onOneMachine(2, 9400, 6), true},
+		"the member on a wrong port":      {5, misplaced, true},
+	} {
+		h := hosts{"h:8401": onOneMachine(1, 9400, c.history), "h:8102": c.other}
+		for how, search := range map[string]func(context.Context, Client, []Node) []Node{
+			"Search": Search, "Complete": Complete,
+		} {
+			nodes := search(t.Context(), h, Ask(t.Context(), h, []Node{{Endpoint: "h:8401"}}))
+			got := slices.ContainsFunc(nodes, func(n Node) bool { return n.Endpoint == "h:8102" })
+			if got != c.isMember {
+				t.Errorf("%s, %s: got %v, want %v", name, how, got, c.isMember)
+			}
+		}
+	}
+}

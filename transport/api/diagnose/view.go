@@ -22,6 +22,7 @@ type View struct {
 	Outgoing     VoterSet   // the old voters of a joint membership
 	Commit       core.Index // the highest in any status
 	newest       *Replica   // with the highest applied index
+	source       *Replica   // whose status has given the members; nil: there are none
 	home         core.ClusterID
 	history      core.HistoryID // zero: unknown
 	isGiven      bool           // home and history are those of a gateway, not those of most nodes
@@ -142,7 +143,7 @@ func (v *View) findMembers() {
 	if best == nil {
 		return
 	}
-	v.votesByDisk = best.Group.Placed
+	v.source, v.votesByDisk = best, best.Group.Placed
 	for i := range best.Group.Members {
 		m := &best.Group.Members[i]
 		r := v.replica(m.ID)
