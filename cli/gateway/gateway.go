@@ -27,7 +27,7 @@ type Options struct {
 	Listen      string
 	Nodes       []connect.Endpoint
 	APIs        []clients.API // default: all
-	Connections int           // of clients; default: that of a port
+	Connections int           // of clients; default: as on a node
 	DrainDelay  time.Duration
 
 	log        *slog.Logger

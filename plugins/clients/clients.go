@@ -25,6 +25,10 @@ import (
 // grace is how long the requests in flight may take when the node stops.
 const grace = 5 * time.Second
 
+// DefaultMaxConns returns the default of Clients.MaxConns for a process that may have so many files
+// open: 16,384, or three quarters of the files.
+func DefaultMaxConns(files int) int { return min(16_384, files-files/4) }
+
 // API is a plugin by name, and its options.
 type API struct {
 	Name    string
@@ -63,6 +67,9 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	}
 	c.Env.Clients = new(*c.Env.Clients) // the defaults must not change the caller's
 	c.Env.Clients.Budget = cmp.Or(c.Env.Clients.Budget, core.NewBudget(0))
+	if c.Env.Clients.MaxConns <= 0 {
+		c.Env.Clients.MaxConns = DefaultMaxConns(MaxFiles())
+	}
 	if g, ok := service.(core.Guard); ok && c.Env.Clients.Guard == nil {
 		c.Env.Clients.Guard = g
 	}

@@ -101,3 +101,11 @@ func TestWrongChoiceIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// TestDefaultOfConnectionsIsThatOfANode is about a gateway, which names no limit.
+func TestDefaultOfConnectionsIsThatOfANode(t *testing.T) {
+	want := min(16_384, clients.MaxFiles()-clients.MaxFiles()/4)
+	if _, got := serve(t).Connections(); got != want {
+		t.Errorf("got a limit of %d, want %d", got, want)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -102,10 +103,9 @@ type Config struct {
 
 // Limits of a Config.
 const (
-	defaultAPIConnections = 16_384
-	maxAPIConnections     = 1 << 20
-	maxClockDrift         = 100_000 // in ppm: lease reads cannot rely on a clock beyond it
-	maxClusterName        = 64      // in bytes
+	maxAPIConnections = 1 << 20
+	maxClockDrift     = 100_000 // in ppm: lease reads cannot rely on a clock beyond it
+	maxClusterName    = 64      // in bytes
 )
 
 // Complete returns c with its defaults. It checks the fields, the names and options of the plugins,
@@ -153,7 +153,7 @@ func (c Config) complete() (Config, error) {
 		return c, err
 	}
 	if err = c.checkNumbers(); err == nil {
-		c.APIConnections, err = connections(c.APIConnections, maxFiles())
+		c.APIConnections, err = connections(c.APIConnections, clients.MaxFiles())
 	}
 	return c, err
 }
@@ -188,7 +188,7 @@ func connections(wanted, files int) (int, error) {
 	case wanted < 0 || wanted > maxAPIConnections:
 		return 0, invalid("APIConnections", " is %d, want 1 to %d", wanted, maxAPIConnections)
 	case wanted == 0:
-		return min(defaultAPIConnections, room), nil
+		return clients.DefaultMaxConns(files), nil
 	case wanted > room:
 		return 0, invalid("APIConnections", " is %d, want no more than %d: the system lets this "+
 			"process have %d files open (ulimit -n), and a quarter is for the log", wanted, room, files)

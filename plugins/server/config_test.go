@@ -59,7 +59,7 @@ func TestPeersOnOtherHosts(t *testing.T) {
 // TestConnectionsLeaveFilesForTheLog: a quarter of those that may be open.
 func TestConnectionsLeaveFilesForTheLog(t *testing.T) {
 	for _, c := range []struct{ wanted, files, got int }{
-		{0, 1 << 20, defaultAPIConnections}, {0, 1024, 768}, {768, 1024, 768}, {769, 1024, 0},
+		{0, 1 << 20, 16_384}, {0, 1024, 768}, {768, 1024, 768}, {769, 1024, 0},
 		{maxAPIConnections, 1 << 30, maxAPIConnections}, {maxAPIConnections + 1, 1 << 30, 0},
 		{-1, 1024, 0},
 	} {

@@ -31,7 +31,7 @@ type Config struct {
 	Listen      string
 	Nodes       []connect.Endpoint
 	APIs        []clients.API  // default: all
-	Connections int            // of clients; default: that of a port
+	Connections int            // of clients; default: as on a node
 	DrainDelay  time.Duration  // between the end of the context and that of serving
 	TLS         *secure.Server // towards clients; default none
 	Client      client.Config  // towards nodes, without endpoints
