@@ -8,11 +8,12 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // checkEndpoints returns an error if an endpoint knows a leader of this cluster, or is a lost node.
 func checkEndpoints(ctx context.Context, o Options) error {
-	cluster, err := datadir.ClusterOf(o.Dirs[0])
+	cluster, _, err := datadir.OriginOf(o.Dirs[0])
 	if err != nil {
 		return err
 	}
@@ -43,11 +44,12 @@ func checkEndpoints(ctx context.Context, o Options) error {
 func (o Options) search(
 	ctx context.Context, lost, elsewhere []core.Member,
 ) ([]probed, error) {
-	cluster, err := datadir.ClusterOf(o.Dirs[0])
+	cluster, history, err := datadir.OriginOf(o.Dirs[0])
 	if err != nil {
 		return nil, err
 	}
-	signs, err := probeAll(ctx, o.Options, cluster, slices.Concat(lost, elsewhere))
+	signs, err := probeAll(ctx, o.Options, client.Origin{Cluster: cluster, History: history},
+		slices.Concat(lost, elsewhere))
 	if err != nil {
 		return nil, err
 	}

@@ -68,13 +68,18 @@ func peer(
 // addresses in turn.
 func TestLostNodesAreLookedForWhereTheLogHasThem(t *testing.T) {
 	dir := t.TempDir()
-	identity := `{"format":1,"node":1,"cluster":"c","store":"wal"}`
+	identity := `{"format":1,"node":1,"cluster":"c","store":"wal","history":"0000000000000005"}`
 	if err := os.WriteFile(filepath.Join(dir, "identity.json"), []byte(identity), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	answers := func(leader core.NodeID) map[string]core.NodeStatus {
 		return map[string]core.NodeStatus{"127.0.0.1:8102": {Node: 2, Cluster: core.ClusterIDOf("c"),
 			Groups: []core.GroupStatus{{Group: 1, Leader: leader}}}}
+	}
+	of := func(h core.History, at core.Addr) map[string]core.NodeStatus {
+		s := answers(0)["127.0.0.1:8102"]
+		s.History, s.Groups[0].Members = &h, []core.MemberStatus{{ID: 2, Addr: at}}
+		return map[string]core.NodeStatus{"127.0.0.1:8102": s}
 	}
 	away, open := listener(t, true), listener(t, false)
 	for name, c := range map[string]struct {
@@ -86,6 +91,10 @@ func TestLostNodesAreLookedForWhereTheLogHasThem(t *testing.T) {
 	}{
 		"follows a leader":       {away, answers(3), "", []core.NodeID{2}, "leader, node 3"},
 		"runs":                   {away, answers(0), "", []core.NodeID{2}, "answers at 127.0.0.1:8102"},
+		"a namesake runs":        {away, of(core.History{ID: 6}, "h:1"), "", nil, ""},
+		"has moved":              {away, of(core.History{ID: 5}, "h:1"), "", nil, "answers at"},
+		"was recovered":          {away, of(core.History{ID: 6, After: 5}, "h:1"), "", nil, "answers at"},
+		"has begun anew":         {away, of(core.History{ID: 6}, away), "", nil, "answers at"},
 		"hears its peers":        {peer(t, tcp.Open, 2, "c"), nil, "", []core.NodeID{2}, "answers its"},
 		"hears them by http":     {peer(t, http.Open, 2, "c"), nil, "", nil, "answers its peers"},
 		"another cluster's":      {peer(t, tcp.Open, 2, "d"), nil, "", nil, ""},

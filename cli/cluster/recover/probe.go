@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,7 +46,7 @@ const (
 // probeAll tries to reach members at their addresses in the log: first at every address where they
 // may listen for clients, then where they listen for peers.
 func probeAll(
-	ctx context.Context, o connect.Options, cluster core.ClusterID, members []core.Member,
+	ctx context.Context, o connect.Options, own client.Origin, members []core.Member,
 ) ([]probed, error) {
 	c, err := o.Connect(client.Config{Endpoints: endpoints(o), Timeout: o.Timeout})
 	if err != nil {
@@ -55,7 +56,7 @@ func probeAll(
 	signs := make([]probed, len(members))
 	var group sync.WaitGroup
 	for i, m := range members {
-		group.Go(func() { signs[i] = probe(ctx, c, o, cluster, m) }) // ends within a few probeTimes
+		group.Go(func() { signs[i] = probe(ctx, c, o, own, m) }) // ends within a few probeTimes
 	}
 	group.Wait()
 	return signs, nil
@@ -69,7 +70,7 @@ func endpoints(o connect.Options) (list []string) {
 }
 
 func probe(
-	ctx context.Context, c connect.Client, o connect.Options, cluster core.ClusterID, m core.Member,
+	ctx context.Context, c connect.Client, o connect.Options, own client.Origin, m core.Member,
 ) probed {
 	s := probed{Node: m.ID, Addr: m.Addr}
 	var given []string
@@ -78,15 +79,30 @@ func probe(
 			given = append(given, e.Address)
 		}
 	}
-	if found, ok := diagnose.Find(ctx, c, cluster, m, given); ok {
+	found, ok := diagnose.Find(ctx, c, own.Cluster, m, given)
+	if ok && !isNamesake(found, own.History, m) {
 		s.State, s.Seen = stateRunning, "answers at "+found.Endpoint
 		if g := found.Group(); g != nil {
 			s.Group = *g
 		}
 		return s
 	}
-	s.State, s.Seen = probePeerAddress(ctx, cluster, m)
+	s.State, s.Seen = probePeerAddress(ctx, own.Cluster, m)
 	return s
+}
+
+// isNamesake reports whether a node with the id of a member certainly belongs to another cluster of
+// the same name: its history is unrelated, and its address for peers is another.
+func isNamesake(n diagnose.Node, own core.History, m core.Member) bool {
+	h, g := n.Status.History, n.Group()
+	if h == nil || h.ID == 0 || own.ID == 0 || g == nil {
+		return false
+	}
+	isRelated := h.ID == own.ID || h.After == own.ID ||
+		own.After != 0 && (h.ID == own.After || h.After == own.After)
+	return !isRelated && slices.ContainsFunc(g.Members, func(o core.MemberStatus) bool {
+		return o.ID == m.ID && o.Addr != m.Addr
+	})
 }
 
 // probePeerAddress determines who listens at a member's address for peers.

@@ -67,10 +67,11 @@ func readOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
 	return owner, err
 }
 
-// ClusterOf returns the cluster of a data directory. Errors: exit.ErrUsage, core.ErrCorrupt.
-func ClusterOf(dir string) (core.ClusterID, error) {
+// OriginOf returns the cluster and the history of a data directory. Errors: exit.ErrUsage,
+// core.ErrCorrupt.
+func OriginOf(dir string) (core.ClusterID, core.History, error) {
 	owner, err := readOwner(vfs.OS(), dir)
-	return core.ClusterIDOf(owner.Cluster), err
+	return core.ClusterIDOf(owner.Cluster), owner.History, err
 }
 
 // Lock locks a data directory, so that its node cannot start. Errors: exit.ErrUsage if it runs.
