@@ -3,8 +3,10 @@ package diagnose
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -46,7 +48,8 @@ func ownCertificates(v *View) (list []Finding) {
 			"then its connections fail", r.ID)
 		for _, c := range r.Node.Status.Certificates {
 			if c.Clients {
-				if c.Clients = false; slices.Contains(r.peerCertificates(), c) {
+				shared := c
+				if shared.Clients = false; slices.Contains(r.peerCertificates(), shared) {
 					continue // peers and clients share the file
 				}
 			}
@@ -56,6 +59,9 @@ func ownCertificates(v *View) (list []Finding) {
 			case c.Error != "":
 				f = &wrong
 				f.saw("%s: %s", c.File, c.Error)
+				if !c.Clients && v.adviseOnAuthority(f, r, c) {
+					continue
+				}
 			case err == nil && ends.Sub(now) < secure.ExpiryWarning:
 				f.saw("%s ends at %s", c.File, c.Ends)
 			default:
@@ -70,6 +76,52 @@ func ownCertificates(v *View) (list []Finding) {
 		}
 	}
 	return list
+}
+
+// adviseOnAuthority adds the next steps for a certificate that none of the node's own authorities
+// has signed, and reports whether c is one. Either file may be the wrong one: that of the
+// authorities if the node refuses others, that of the certificate if others refuse it.
+func (v *View) adviseOnAuthority(f *Finding, r *Replica, c core.CertificateStatus) bool {
+	authorities, ok := unsignedBy(c)
+	if !ok {
+		return false
+	}
+	var refuses, isRefused bool
+	for _, o := range v.Replicas {
+		if o.Group == nil || !slices.ContainsFunc(o.peerCertificates(), isInvalid) {
+			refuses, isRefused = refuses || r.distrusts(o), isRefused || o.distrusts(r)
+		}
+	}
+	if refuses {
+		f.Text = fmt.Sprintf("node %d does not trust the authority of the others: new connections "+
+			"with it fail", r.ID)
+		f.next("on its machine: put the authority of the others into %s; it is read without a restart",
+			authorities)
+	}
+	if isRefused {
+		f.next("on its machine: put a certificate that the authority of the others has signed into "+
+			"%s; it is read without a restart", c.File)
+	}
+	if !refuses && !isRefused {
+		f.next("on its machine: if %s lacks the authority of the others, put that into it; otherwise "+
+			"put a new certificate into %s; both are read without a restart", authorities, c.File)
+	}
+	return true
+}
+
+// unsignedBy returns the file of the authorities, if the error of c is that none has signed it.
+func unsignedBy(c core.CertificateStatus) (file string, ok bool) {
+	file, hasPrefix := strings.CutPrefix(c.Error, "none of the authorities in ")
+	file, hasSuffix := strings.CutSuffix(file, " has signed it")
+	return file, hasPrefix && hasSuffix
+}
+
+func isInvalid(c core.CertificateStatus) bool { return c.Error != "" }
+
+// distrusts reports whether a replica has refused the certificate of another for its authority.
+func (r *Replica) distrusts(o *Replica) bool {
+	p := r.peer(o.ID)
+	return p != nil && strings.Contains(p.Error, "x509: certificate signed by unknown authority")
 }
 
 // suspects returns the nodes with the most broken links: a node with a foreign certificate is

@@ -177,6 +177,33 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 	})
 }
 
+func TestWhyNamesTheWrongFileOfTLS(t *testing.T) {
+	const required = "handshake: remote error: tls: certificate required"
+	unsigned := func(there, back string) func([]Node) {
+		return func(w []Node) {
+			withCertificates(w, year, 1, 2, 3)
+			w[2].Status.Certificates[0].Error = "none of the authorities in /c/ca.pem has signed it"
+			if there != "" {
+				cut(w, 1, 3, there, back)
+			}
+		}
+	}
+	const (
+		authority = "on its machine: put the authority of the others into /c/ca.pem; it is read " +
+			"without a restart"
+		certificate = "on its machine: put a certificate that the authority of the others has signed " +
+			"into /c/node-3.pem; it is read without a restart"
+		found = "wrong_certificate[3]"
+	)
+	checkLinks(t, map[string]linkCase{
+		"authority":   {unsigned(required, foreign), found, "[" + authority + "]"},
+		"certificate": {unsigned(foreign, required), found, "[" + certificate + "]"},
+		"both":        {unsigned(foreign, foreign), found, "[" + authority + " " + certificate + "]"},
+		"still connected": {unsigned("", ""), found, "if /c/ca.pem lacks the authority of the others, " +
+			"put that into it; otherwise put a new certificate into /c/node-3.pem"},
+	})
+}
+
 func checkLinks(t *testing.T, cases map[string]linkCase) {
 	t.Helper()
 	for name, c := range cases {
