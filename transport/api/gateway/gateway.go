@@ -103,8 +103,8 @@ func isSpread(r *core.Request) bool {
 // another node, with zero as its id. It has no groups after Leave, and if no node answers;
 // Unreached then says so.
 func (g *Gateway) Status() core.NodeStatus {
-	status := g.view.Load().best.status
-	if status.Node = 0; g.isLeaving.Load() {
+	status := ofGateway(g.view.Load().best.status)
+	if g.isLeaving.Load() {
 		status.Groups, status.Unreached = nil, ""
 	}
 	return status
@@ -121,10 +121,15 @@ func (g *Gateway) StatusFor(ctx context.Context) (core.NodeStatus, error) {
 	}
 	status, err := g.client.Status(core.WithCredentials(ctx, from), g.view.Load().best.address)
 	if err != nil {
-		return g.client.Guard().StatusFor(ctx)
+		status, err = g.client.Guard().StatusFor(ctx)
 	}
-	status.Node = 0
-	return status, nil
+	return ofGateway(status), err
+}
+
+// ofGateway removes what a client would take for the gateway's own from the status of a node.
+func ofGateway(s core.NodeStatus) core.NodeStatus {
+	s.Node, s.Clients = 0, nil
+	return s
 }
 
 // Authorize implements core.Guard.

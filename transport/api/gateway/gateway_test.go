@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/gateway"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -201,6 +203,43 @@ func TestSessionsOfClientsEndWithTheirHistory(t *testing.T) {
 			if _, err := api.Do(t.Context(), c, r); !errors.Is(err, client.ErrRestored) {
 				t.Errorf("got %v, want ErrRestored", err)
 			}
+		}
+	})
+}
+
+// TestClientsConnectWhileNoNodeAnswers is also about nodes that are too busy to answer a poll.
+func TestClientsConnectWhileNoNodeAnswers(t *testing.T) {
+	withGateway(t, func(t *testing.T, c *cluster) {
+		door := &node{conns: make(chan net.Conn), closed: make(chan struct{})}
+		server, err := native.Serve(native.Config{
+			Open: func(string, string) (net.Listener, error) { return door, nil },
+		}, c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer server.Close()
+		for _, n := range c.nodes {
+			_ = n.server.Close()
+		}
+		<-time.After(time.Minute)
+		near, far := net.Pipe()
+		defer near.Close()
+		door.conns <- far
+		var answer [wire.WelcomeBytes]byte
+		if _, err = near.Write(wire.Hello{Version: wire.Version}.Append(nil)); err == nil {
+			_, err = io.ReadFull(near, answer[:])
+		}
+		if got, _ := wire.DecodeWelcome(answer[:]); err != nil || got.Refusal != 0 || got.Cluster != 7 {
+			t.Errorf("got %+v, %v, want a welcome to cluster 7", got, err)
+		}
+	})
+}
+
+func TestStatusLacksTheClientsOfNodes(t *testing.T) {
+	withGateway(t, func(t *testing.T, c *cluster) {
+		asked, err := c.StatusFor(t.Context())
+		if err != nil || asked.Clients != nil || c.Status().Clients != nil {
+			t.Errorf("got %+v, %v, and from the last poll %+v", asked.Clients, err, c.Status().Clients)
 		}
 	})
 }
