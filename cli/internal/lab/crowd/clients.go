@@ -105,8 +105,12 @@ type nativeClient struct {
 
 func (c *nativeClient) greet() error {
 	c.greeting.Do(func() {
+		var answer [wire.WelcomeBytes]byte
 		if c.failure = c.stream.send(wire.Hello{Version: wire.Version}.Append(nil)); c.failure == nil {
-			c.failure = c.discard(wire.WelcomeBytes)
+			_, c.failure = io.ReadFull(c.in, answer[:])
+		}
+		if welcome, err := wire.DecodeWelcome(answer[:]); err == nil && welcome.Refusal != 0 {
+			c.failure = fmt.Errorf("refused: %v", welcome.Refusal)
 		}
 	})
 	return c.failure

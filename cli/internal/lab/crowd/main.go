@@ -73,7 +73,8 @@ func run(ctx context.Context, o options) (err error) {
 			return err
 		}
 	}
-	fmt.Fprint(o.out, "| load | API | clients | peak MiB | outcomes |\n|---|---|--:|--:|---|\n")
+	fmt.Fprint(o.out, "| load | API | clients | peak MiB | small query | outcomes |\n"+
+		"|---|---|--:|--:|---|---|\n")
 	rows := 0
 	for _, l := range loads {
 		for name := range strings.SplitSeq(o.apis, ",") {

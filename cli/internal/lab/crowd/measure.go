@@ -42,12 +42,12 @@ func groupsOf(l load, apis []protocol) (groups []group) {
 	return groups
 }
 
-// measure runs groups against a new process, and returns its peak and the outcomes as two cells.
+// measure runs groups against a new process, and returns the last three cells of the row.
 func measure(ctx context.Context, o options, dir string, groups []group) (row string, err error) {
 	address, server, stop, err := launch(ctx, o, dir)
 	defer stop()
 	if err != nil {
-		return "|", err
+		return "| |", err
 	}
 	c := crowd{address: address, outcomes: map[string]int{}}
 	running, cancel := context.WithCancel(ctx)
@@ -57,9 +57,8 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 		}
 	}
 	testcluster.Sleep(ctx, o.hold)
-	if failure := ask(address, query("has", "large")); failure != nil {
-		err = errors.Join(err, fmt.Errorf("a small query: %w", failure))
-	}
+	waited, failure := probe(address, server.PID())
+	err = errors.Join(err, failure)
 	peak, failure := peakMiB(server.PID())
 	cancel()
 	c.running.Wait()
@@ -70,7 +69,30 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 	for _, name := range slices.Sorted(maps.Keys(c.outcomes)) {
 		counts = append(counts, fmt.Sprint(c.outcomes[name], " ", name))
 	}
-	return fmt.Sprintf("%d | %s", peak, strings.Join(counts, ", ")), err
+	return fmt.Sprintf("%d | %s | %s", peak, waited, strings.Join(counts, ", ")), err
+}
+
+// probe sends a small query. It returns how long that took, and how much processor time the process
+// had meanwhile, which tells a process that is behind from one that the machine does not run.
+func probe(address string, pid int) (waited string, err error) {
+	began, before := time.Now(), processorTime(pid)
+	if err = ask(address, query("has", "large")); err != nil {
+		err = fmt.Errorf("a small query: %w", err)
+	}
+	return fmt.Sprintf("%.2f s, %.2f s of processor", time.Since(began).Seconds(),
+		max(processorTime(pid)-before, 0).Seconds()), err
+}
+
+// processorTime returns the time for which a process has run, or zero if it has ended.
+func processorTime(pid int) time.Duration {
+	const tick = 10 * time.Millisecond
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	_, rest, _ := strings.Cut(string(stat), ") ")
+	var user, system time.Duration
+	if fields := strings.Fields(rest); len(fields) > 12 {
+		_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system) // the kernel writes numbers
+	}
+	return (user + system) * tick
 }
 
 // launch starts a node with the keys large and small, and a gateway if the options ask for one. It
