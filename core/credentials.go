@@ -18,8 +18,11 @@ type Credentials struct {
 	Address string // remote host:port of the connection; empty: unknown
 }
 
-// MaxCredentialLength is the maximum length of each field of Credentials in bytes.
-const MaxCredentialLength = 255
+// Limits of Credentials, in bytes.
+const (
+	MaxCredentialLength = 255     // of each field
+	MaxJWTLength        = 8 << 10 // instead, of a Token that is a JSON Web Token
+)
 
 // Key returns a value that is equal for clients that present the same, on whichever connection.
 func (c *Credentials) Key() Credentials {
@@ -86,4 +89,12 @@ type UserApplier interface {
 	// ApplyAs replaces Apply for commands that have users: users[i] has sent entries[i], and is
 	// empty if nobody has.
 	ApplyAs(dst []Result, entries []Entry, users []string) ([]Result, error)
+}
+
+// ClaimsApplier is a UserApplier that also needs the claims of end users.
+type ClaimsApplier interface {
+	UserApplier
+	// ApplyWithClaims replaces ApplyAs for commands of which some have claims: claims[i] is the JSON
+	// object of users[i], and is empty unless that is an end user.
+	ApplyWithClaims(dst []Result, entries []Entry, users, claims []string) ([]Result, error)
 }

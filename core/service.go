@@ -97,6 +97,8 @@ type Request struct {
 	Credentials *Credentials
 	// User is who the client has proved to be. The node sets it while access control is on.
 	User string
+	// Claims are those of an end user, a JSON object; else empty. The node sets them with User.
+	Claims string
 	// Trace is the span that the request belongs to; nil: none. It must not be modified.
 	Trace *Trace
 }

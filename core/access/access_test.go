@@ -175,7 +175,7 @@ func TestGoldenBytes(t *testing.T) {
 	if string(got) != goldenState || s.Digest() != 0x5c47540faecd9473 {
 		t.Errorf("got digest %#x of %s", s.Digest(), got)
 	}
-	if got := (Stamp{OfSession, 300, "ann", "note"}).Append(nil); string(got) != goldenStamp {
+	if got := (Stamp{OfSession, 300, "ann", "note", ""}).Append(nil); string(got) != goldenStamp {
 		t.Errorf("got %q, want %q", got, goldenStamp)
 	}
 }
@@ -183,6 +183,9 @@ func TestGoldenBytes(t *testing.T) {
 func FuzzDecoders(f *testing.F) {
 	f.Add([]byte(goldenState))
 	f.Add([]byte(`{"change":{"op":"user add","user":"a","grants":[{"role":"read"}]}}`))
+	for n := range len(goldenEndUser) + 1 {
+		f.Add([]byte(goldenEndUser[:n]))
+	}
 	for n := range len(goldenStamp) + 1 {
 		f.Add([]byte(goldenStamp[:n]))
 	}

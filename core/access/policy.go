@@ -86,7 +86,7 @@ func (p *Policy) Upholds(user string, checked core.Index) bool {
 	if !p.Enabled || IsBuiltIn(user) {
 		return true
 	}
-	u := p.User(user)
+	u := p.Account(user)
 	return u != nil && u.Since <= checked && checked <= p.Index
 }
 
@@ -97,7 +97,7 @@ func (p *Policy) MayOwn(user string, created core.Index) bool {
 	if user == "" {
 		return true
 	}
-	u := p.User(user)
+	u := p.Account(user)
 	return created > p.began && (u == nil || created > u.Added)
 }
 

@@ -23,13 +23,17 @@ type Stamp struct {
 	Checked core.Index // Policy.Index of the policy that has allowed the request
 	User    string     // empty while access control is off
 	Note    string     // for the audit trail; empty: the entry is not recorded
+	Claims  string     // of an end user, a JSON object; else empty. They need core.FeatureLevel3.
 }
+
+// hasClaims is added to the content of an encoded stamp that has Claims.
+const hasClaims = 0x80
 
 // stampMark is long because the first released version appended whatever a client sent as a session
 // to the log. Such an entry must not be taken for one with a stamp.
 const stampMark = "\x05TLOCKUS"
 
-// MaxStamp bounds the size of a Stamp without a note.
+// MaxStamp bounds the size of a Stamp without a note and claims.
 const MaxStamp = len(stampMark) + 3 + binary.MaxVarintLen64 + MaxName
 
 // Codes of failures that reject an entry with a stamp. It was not carried out.
@@ -55,15 +59,24 @@ func NotUpgraded() *core.Failure {
 // Append appends the encoding of s to dst.
 //
 //	0  mark     8 bytes
-//	8  content  1 byte
+//	8  content  1 byte, plus hasClaims
 //	9  checked  uvarint
 //	   user     uvarint length, and the bytes
 //	   note     uvarint length, and the bytes
+//	   claims   uvarint length, and the bytes; only with hasClaims
 func (s Stamp) Append(dst []byte) []byte {
-	dst = append(append(dst, stampMark...), byte(s.Content))
+	content := byte(s.Content)
+	if s.Claims != "" {
+		content |= hasClaims
+	}
+	dst = append(append(dst, stampMark...), content)
 	dst = binary.AppendUvarint(dst, uint64(s.Checked))
 	dst = append(binary.AppendUvarint(dst, uint64(len(s.User))), s.User...)
-	return append(binary.AppendUvarint(dst, uint64(len(s.Note))), s.Note...)
+	dst = append(binary.AppendUvarint(dst, uint64(len(s.Note))), s.Note...)
+	if s.Claims == "" {
+		return dst
+	}
+	return append(binary.AppendUvarint(dst, uint64(len(s.Claims))), s.Claims...)
 }
 
 // IsStamped reports whether data begins like a stamp.
@@ -77,14 +90,23 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 	if !IsStamped(src) {
 		return Stamp{}, nil, false
 	}
-	s.Content, src = Content(src[len(stampMark)]), src[len(stampMark)+1:]
+	kind := src[len(stampMark)]
+	s.Content, src = Content(kind&^hasClaims), src[len(stampMark)+1:]
 	checked, n := binary.Uvarint(src)
 	if n <= 0 || s.Content < OfCommand || s.Content > OfNothing {
 		return Stamp{}, nil, false
 	}
 	user, src, hasUser := cutBytes(src[n:])
 	note, src, hasNote := cutBytes(src)
-	if !hasUser || !hasNote || len(user) > MaxName {
+	maxUser := MaxName
+	if kind&hasClaims != 0 {
+		claims, rest, _ := cutBytes(src)
+		if len(claims) == 0 || len(claims) > MaxClaims || s.Content > OfSession {
+			return Stamp{}, nil, false
+		}
+		s.Claims, src, maxUser = string(claims), rest, MaxEndUser
+	}
+	if !hasUser || !hasNote || len(user) > maxUser {
 		return Stamp{}, nil, false
 	}
 	if u := lookup(p.users, user); u != nil {

@@ -37,6 +37,7 @@ type Machine struct {
 	staged  []core.Entry // commands for the inner machine
 	targets []target     // for the results of staged
 	users   []string     // of staged, up to the last that has one; empty beyond its length
+	claims  []string     // likewise
 	results []core.Result
 	access  atomic.Pointer[access.State]
 

@@ -219,7 +219,7 @@ func (d *decoder) sessions() table {
 	for n := d.uvarint(MaxSessions); n > 0 && d.err == nil; n-- {
 		s := new(session)
 		if d.hasUsers {
-			s.setUser(string(d.lengthPrefixed(access.MaxName)))
+			s.setUser(string(d.lengthPrefixed(access.MaxEndUser)))
 		}
 		s.id, s.index = d.uvarint(MaxNumber), core.Index(d.uvarint(MaxNumber))
 		s.time, s.done = d.varint(), d.uvarint(MaxNumber)
@@ -267,7 +267,7 @@ func (d *decoder) keys(t *keyTable) {
 	last := core.Index(0)
 	for n := d.uvarint(MaxKeys); n > 0 && d.err == nil; n-- {
 		k := new(key)
-		k.name.User = string(d.lengthPrefixed(core.MaxKeyLength))
+		k.name.User = string(d.lengthPrefixed(max(core.MaxKeyLength, access.MaxEndUser)))
 		k.name.Key = string(d.lengthPrefixed(core.MaxKeyLength))
 		k.index, k.time = core.Index(d.uvarint(MaxNumber)), d.varint()
 		copy(k.command[:], d.bytes(len(k.command)))

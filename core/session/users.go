@@ -52,8 +52,15 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 		return append(dst, core.Result{}), nil
 	}
 	dst, err := m.applyAs(dst, &e, stamp.User)
-	if n := len(m.staged); err != nil || stamp.Note == "" || n == 0 || m.staged[n-1].Index != e.Index {
+	if n := len(m.staged); err != nil || n == 0 || m.staged[n-1].Index != e.Index {
 		return dst, err // a command that is sent again is recorded once
+	}
+	if stamp.Claims != "" {
+		m.claims = m.padded(m.claims)
+		m.claims[len(m.claims)-1] = stamp.Claims
+	}
+	if stamp.Note == "" {
+		return dst, nil
 	}
 	if err := m.flush(dst); err != nil {
 		return dst, err
@@ -73,26 +80,35 @@ func (m *Machine) record(p *access.Policy, s access.Stamp, e *core.Entry, f *cor
 
 // setUser sets the user of the command that was staged last.
 func (m *Machine) setUser(user string) {
-	m.padUsers()
+	m.users = m.padded(m.users)
 	m.users[len(m.users)-1] = user
 }
 
-// padUsers makes users as long as staged.
-func (m *Machine) padUsers() {
-	m.users = slices.Grow(m.users, len(m.staged)-len(m.users))[:len(m.staged)]
+// padded makes users or claims as long as staged.
+func (m *Machine) padded(list []string) []string {
+	return slices.Grow(list, len(m.staged)-len(list))[:len(m.staged)]
 }
 
 // applyStaged passes the staged commands to the inner machine.
 func (m *Machine) applyStaged() ([]core.Result, error) {
-	if len(m.users) == 0 {
+	if len(m.users) == 0 && len(m.claims) == 0 {
 		return m.inner.Apply(m.results[:0], m.staged)
 	}
-	defer func() { m.users = slices.Delete(m.users, 0, len(m.users)) }()
+	defer func() {
+		m.users = slices.Delete(m.users, 0, len(m.users))
+		m.claims = slices.Delete(m.claims, 0, len(m.claims))
+	}()
 	inner, ok := m.inner.(core.UserApplier)
 	if !ok {
 		return m.inner.Apply(m.results[:0], m.staged)
 	}
-	m.padUsers()
+	m.users = m.padded(m.users)
+	if len(m.claims) > 0 {
+		if inner, ok := inner.(core.ClaimsApplier); ok {
+			m.claims = m.padded(m.claims)
+			return inner.ApplyWithClaims(m.results[:0], m.staged, m.users, m.claims)
+		}
+	}
 	return inner.ApplyAs(m.results[:0], m.staged, m.users)
 }
 
