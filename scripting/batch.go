@@ -121,7 +121,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 		}
 		m.executing.set(e.Index, script.Text(o.Name), m.user)
 		s.Clock = script.Clock{Time: e.Time, Seed: seedOf(e, salt)}
-		return s.QueryCall(m.live, &o.Call, err, m.user)
+		return s.QueryCall(m.live, &o.Call, err, m.caller())
 	}), nil
 }
 
@@ -163,7 +163,7 @@ func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
 	var err error
 	a.c, err = script.OpenCallOf(item.Data, batch.MaxArguments)
 	v.s.Clock = queryClock(&v.last, v.wall, i)
-	return v.s.QueryCall(v.v, &a.c, err, v.request.User)
+	return v.s.QueryCall(v.v, &a.c, err, callerOf(v.request))
 }
 
 // callsIn yields the calls of a batch, and nothing for any other request. Of a batch that cannot be

@@ -85,6 +85,9 @@ type Machine struct {
 	users []string // of the entries of ApplyAs; else nil
 	user  string   // of the current call
 
+	allClaims []string // of users; nil: they have none
+	claims    string   // of user, unless that is empty
+
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
@@ -243,7 +246,9 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 			return dst, fmt.Errorf("command at index %d: %w", entries[i].Index, state.ErrFull)
 		}
 		if m.users != nil {
-			m.user = m.users[i]
+			if m.user = m.users[i]; m.allClaims != nil {
+				m.claims = m.allClaims[i]
+			}
 		}
 		result, err := m.apply(&entries[i], i-from)
 		if err != nil {
@@ -289,7 +294,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s := m.writer
 	s.Entry, s.Space, s.View, s.Effects = e, m.space, m.live, m.effects
-	s.User, s.IsTimer = m.user, salt > 0 && salt <= MaxFired
+	s.Caller, s.IsTimer = m.caller(), salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
 	owned := m.ownedRows()
@@ -310,7 +315,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	m.findExpiry()
 	m.effects.Commit()
 	s.Release()
-	s.Effects, s.User = nil, ""
+	s.Effects, s.Caller = nil, script.Caller{}
 	if result.Failure == nil && m.isPaced() {
 		m.freePaced(m.ownedRows() - owned)
 	}
@@ -343,7 +348,7 @@ func (m *Machine) Query(request []byte) core.Result {
 		}
 	}
 	m.writer.Clock = queryClock(&m.last, m.wall, 0)
-	result := m.installed.Load().query(m.writer, m.live, request, m.user)
+	result := m.installed.Load().query(m.writer, m.live, request, m.caller())
 	m.spent = m.writer.Used()
 	if m.writer.Broken() {
 		if writer, err := m.installed.Load().load(); err == nil { // as it did before

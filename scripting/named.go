@@ -49,14 +49,14 @@ func (i *installedScript) bind(
 
 // query answers a query of the script in s, whether its arguments have names or positions.
 func (i *installedScript) query(
-	s *script.Script, on *state.View, request []byte, user string,
+	s *script.Script, on *state.View, request []byte, from script.Caller,
 ) core.Result {
 	request, f := i.bind(s, script.Query, request)
 	if f != nil {
 		s.Reset()
 		return core.Result{Failure: f}
 	}
-	return s.Query(on, request, user)
+	return s.Query(on, request, from)
 }
 
 // functionOf returns the name of the function that a call runs.

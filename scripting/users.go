@@ -14,22 +14,47 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
-var _ core.UserApplier = (*Machine)(nil)
+var _ core.ClaimsApplier = (*Machine)(nil)
 
 // ApplyAs is Apply with a result of ctx.user() for each command; see core.UserApplier.
 func (m *Machine) ApplyAs(
 	dst []core.Result, entries []core.Entry, users []string,
 ) ([]core.Result, error) {
-	m.users = users
-	defer func() { m.users, m.user = nil, "" }()
+	return m.ApplyWithClaims(dst, entries, users, nil)
+}
+
+// ApplyWithClaims is ApplyAs with a result of ctx.claims() for each command, unless claims is nil;
+// see core.ClaimsApplier.
+func (m *Machine) ApplyWithClaims(
+	dst []core.Result, entries []core.Entry, users, claims []string,
+) ([]core.Result, error) {
+	m.users, m.allClaims = users, claims
+	defer func() { m.users, m.allClaims, m.user, m.claims = nil, nil, "", "" }()
 	return m.Apply(dst, entries)
 }
 
 // QueryAs is Query with a result of ctx.user().
 func (m *Machine) QueryAs(request []byte, user string) core.Result {
-	m.user = user
-	defer func() { m.user = "" }()
+	return m.QueryWithClaims(request, user, "")
+}
+
+// QueryWithClaims is QueryAs with a result of ctx.claims(), a JSON object; empty is nil.
+func (m *Machine) QueryWithClaims(request []byte, user, claims string) core.Result {
+	m.user, m.claims = user, claims
+	defer func() { m.user, m.claims = "", "" }()
 	return m.Query(request)
+}
+
+// caller returns who makes the current call. Timers and answers have no user, and so no claims.
+func (m *Machine) caller() script.Caller {
+	if m.user == "" {
+		return script.Caller{}
+	}
+	return script.Caller{User: m.user, Claims: m.claims}
+}
+
+func callerOf(r *core.Request) script.Caller {
+	return script.Caller{User: r.User, Claims: r.Claims}
 }
 
 // IsPublic reports whether a command needs no user: nodes fire timers by themselves.

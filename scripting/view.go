@@ -116,7 +116,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 		return script.Failed(Error, err.Error())
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
-	result := v.installed.query(v.s, on, request, v.request.User)
+	result := v.installed.query(v.s, on, request, callerOf(v.request))
 	if v.s.Broken() {
 		v.s = nil
 	}

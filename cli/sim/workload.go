@@ -136,7 +136,7 @@ func (l *workload) next(c *sim.Client) *sim.Operation {
 	last, op := l.last[c.ID], (*sim.Operation)(nil)
 	if last != nil && last.Fate > sim.Acked && last.ID%2 == 0 && !last.Open {
 		op = &sim.Operation{Name: last.Name, Args: last.Args, Query: last.Query, Level: last.Level,
-			MaxStale: last.MaxStale, User: last.User}
+			MaxStale: last.MaxStale, User: last.User, Claims: last.Claims}
 		l.watcher.madeUp[op] = l.watcher.madeUp[last]
 	} else {
 		op = l.draw()
@@ -173,7 +173,7 @@ func (l *workload) draw() *sim.Operation {
 	} else {
 		op = l.admitted(call.Command, call.Args)
 	}
-	op.User = l.calls.User()
+	op.User, op.Claims = l.calls.User(), l.calls.Claims()
 	return op
 }
 

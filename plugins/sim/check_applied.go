@@ -25,11 +25,12 @@ type appliedEntry struct {
 	entry  core.Entry // zero: not seen, or not a command
 	result core.Result
 	user   string
+	claims string
 }
 
 // applyTo applies the entry to a machine.
 func (a *appliedEntry) applyTo(m *scripting.Machine) (core.Result, error) {
-	results, err := m.ApplyAs(nil, []core.Entry{a.entry}, []string{a.user})
+	results, err := m.ApplyWithClaims(nil, []core.Entry{a.entry}, []string{a.user}, []string{a.claims})
 	if err != nil {
 		return core.Result{}, fmt.Errorf("apply entry %d: %w", a.entry.Index, err)
 	}
@@ -50,11 +51,14 @@ func (c *appliedChecker) Restored(h *Host) { delete(c.last, h.ID) }
 func (c *appliedChecker) Applied(h *Host, entries []core.Entry, results []core.Result) {
 	for i := range entries {
 		c.checkOrder(h, &entries[i])
-		user := ""
+		user, claims := "", ""
 		if h.users != nil {
 			user = h.users[i]
 		}
-		c.checkEntry(h, &entries[i], &results[i], user)
+		if h.claims != nil {
+			claims = h.claims[i]
+		}
+		c.checkEntry(h, &entries[i], &results[i], user, claims)
 		c.last[h.ID] = entries[i].Index
 	}
 }
@@ -74,16 +78,16 @@ func (c *appliedChecker) checkOrder(h *Host, e *core.Entry) {
 	}
 }
 
-func (c *appliedChecker) checkEntry(h *Host, e *core.Entry, r *core.Result, user string) {
+func (c *appliedChecker) checkEntry(h *Host, e *core.Entry, r *core.Result, user, claims string) {
 	for core.Index(len(c.entries)) <= e.Index {
 		c.entries = append(c.entries, appliedEntry{})
 	}
 	was := &c.entries[e.Index]
 	switch {
 	case was.entry.Index == 0:
-		*was = appliedEntry{*e, *r, user}
+		*was = appliedEntry{*e, *r, user, claims}
 	case was.entry.Position != e.Position, was.entry.Time != e.Time, was.user != user,
-		!bytes.Equal(was.entry.Data, e.Data):
+		was.claims != claims, !bytes.Equal(was.entry.Data, e.Data):
 		c.s.w.Fail("state machine safety", "host %d applies %v %x, elsewhere %v %x was applied",
 			h.ID, e.Position, e.Data, was.entry.Position, was.entry.Data)
 	case !sameResult(&was.result, r):

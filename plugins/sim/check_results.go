@@ -47,5 +47,6 @@ func answers(a *appliedEntry, op *Operation) bool {
 
 // isCommandOf reports whether a is the command of the operation, with its user.
 func isCommandOf(a *appliedEntry, op *Operation) bool {
-	return a != nil && bytes.Equal(a.entry.Data, op.Data) && a.user == op.User
+	return a != nil && bytes.Equal(a.entry.Data, op.Data) && a.user == op.User &&
+		a.claims == op.Claims
 }

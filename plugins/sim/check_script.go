@@ -84,7 +84,8 @@ func (c *scriptChecker) Checkpoint() {
 		}
 	}, func(op *Operation) {
 		readClock = false
-		if want := twin.QueryAs(op.Data, op.User); !readClock && !sameResult(&op.Reply.Result, &want) {
+		want := twin.QueryWithClaims(op.Data, op.User, op.Claims)
+		if !readClock && !sameResult(&op.Reply.Result, &want) {
 			w.Fail("queries", "%s %v at host %d, %v: got %x %v, want %x %v as of index %d",
 				op.Name, op.Args, op.Host, op.Level, op.Reply.Result.Value, op.Reply.Result.Failure,
 				want.Value, want.Failure, op.Reply.Index)

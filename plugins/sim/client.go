@@ -132,7 +132,7 @@ func (w *World) send(op *Operation) {
 		w.Fail("workload", "encode %s%v: %v", op.Name, op.Args, err)
 		return
 	}
-	w.Host(op.Host).Submit(w.stamped(q, op.User))
+	w.Host(op.Host).Submit(w.stamped(q, op.User, op.Claims))
 }
 
 // operationCaller receives the reply to an operation.

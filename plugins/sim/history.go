@@ -23,6 +23,7 @@ type Operation struct {
 	// User is the result of ctx.user(). Default: none, or while access control is on, the user of the
 	// client.
 	User   string
+	Claims string      // the result of ctx.claims(), a JSON object; default none
 	Host   core.NodeID // the last host that received it
 	Call   core.Instant
 	Return core.Instant // zero: not answered

@@ -27,6 +27,7 @@ type Host struct {
 	status           *core.GroupStatus // cached by Status; nil: not cached
 	store            core.Store        // of the newest incarnation
 	users            []string          // of the entries during Observer.Applied; nil: they have none
+	claims           []string          // likewise
 	inspecting       bool              // a checker reads the disk; faults do not apply
 	incarnation      uint32
 	events           engine.Events

@@ -43,17 +43,24 @@ func (m *watchedMachine) Apply(
 func (m *watchedMachine) ApplyAs(
 	dst []core.Result, entries []core.Entry, users []string,
 ) ([]core.Result, error) {
+	return m.ApplyWithClaims(dst, entries, users, nil)
+}
+
+// ApplyWithClaims implements core.ClaimsApplier.
+func (m *watchedMachine) ApplyWithClaims(
+	dst []core.Result, entries []core.Entry, users, claims []string,
+) ([]core.Result, error) {
 	before := len(dst)
-	dst, err := m.Machine.ApplyAs(dst, entries, users)
+	dst, err := m.Machine.ApplyWithClaims(dst, entries, users, claims)
 	if err == nil {
 		w, results := m.h.w, dst[before:]
 		for i := range results {
 			sum := crc32.ChecksumIEEE(results[i].Value)
 			w.record(traceApply, m.h.ID, uint64(entries[i].Index)<<32|uint64(sum))
 		}
-		m.h.users = users
+		m.h.users, m.h.claims = users, claims
 		w.tell(func(o Observer) { o.Applied(m.h, entries, results) })
-		m.h.users = nil
+		m.h.users, m.h.claims = nil, nil
 	}
 	return dst, err
 }

@@ -299,6 +299,10 @@ function ctx.client() end
 ---@return string?
 function ctx.user() end
 
+--- Returns the claims of the end user who has sent the command or query; nil for other callers.
+---@return table<string,any>?
+function ctx.claims() end
+
 timer = {}
 
 --- Has a command of this machine called at a time, and returns the id of the timer. Commands only.
@@ -431,7 +435,7 @@ function bit.bswap(x) end
 
 ---@class tidelock.Tests
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
----@field workload? fun(random:tidelock.Random,now:integer):any[] returns a random call; its field `user` is who makes it
+---@field workload? fun(random:tidelock.Random,now:integer):any[] returns a random call; its fields `user` and `claims` are who makes it
 
 ---@class tidelock.Test
 local t = {}
@@ -476,9 +480,10 @@ function t.advance(ms) end
 ---@param client? integer
 function t.as(client) end
 
---- Sets the result of `ctx.user()` for the commands and queries that follow.
+--- Sets the results of `ctx.user()` and `ctx.claims()` for the commands and queries that follow.
 ---@param name? string
-function t.as_user(name) end
+---@param claims? table<string,any>
+function t.as_user(name, claims) end
 
 --- Returns the time of the next command.
 ---@return integer

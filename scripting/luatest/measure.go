@@ -133,14 +133,14 @@ func (m *measurement) call(name string, data []byte, isQuery bool) (err error) {
 		m.costs[name] = &Cost{Name: name}
 	}
 	entries, results := []core.Entry{m.entry(data)}, make([]core.Result, 1)
-	users := []string{m.user}
+	users, claims := []string{m.user.name}, []string{m.user.claims}
 	m.meter(m.costs[name], func() (_ core.Result, used lua.Limits) {
 		if isQuery {
-			results[0] = m.machine.QueryAs(data, m.user)
+			results[0] = m.machine.QueryWithClaims(data, m.user.name, m.user.claims)
 		} else if f := m.machine.Admit(data); f != nil {
 			return core.Result{Failure: f}, used
 		} else {
-			_, err = m.machine.ApplyAs(results[:0], entries, users)
+			_, err = m.machine.ApplyWithClaims(results[:0], entries, users, claims)
 		}
 		used.Steps, used.Bytes = m.machine.Spent()
 		return results[0], used

@@ -23,24 +23,22 @@ const (
 // step is a call of a workload, with the events before and after it.
 type step struct {
 	call    Call // without a command, only time passes
-	user    string
+	user    caller
 	isQuery bool
 	pass    int64 // milliseconds, before it
 	restore bool  // one of the machines is restored from a snapshot after it
 }
 
 // lines returns the statements of a test whose calls are made by a user so far.
-func (s step) lines(user string) (lines []string) {
+func (s step) lines(user caller) (lines []string) {
 	if s.pass > 0 || s.call.Command == "" {
 		lines = append(lines, fmt.Sprintf("t.advance(%d)", s.pass))
 	}
 	switch {
 	case s.call.Command == "":
 		return lines
-	case s.user != user && s.user == "":
-		lines = append(lines, "t.as_user(nil)")
 	case s.user != user:
-		lines = append(lines, fmt.Sprintf("t.as_user(%q)", s.user))
+		lines = append(lines, s.user.statement())
 	}
 	if s.isQuery {
 		lines = append(lines, "t.query"+showCall(s.call.Command, s.call.Args))
@@ -137,7 +135,7 @@ func (f *File) unexercised(t *trial) *Failure {
 
 // linesOf returns the steps as statements of a test.
 func linesOf(steps []step) (lines []string) {
-	user := ""
+	var user caller
 	for _, s := range steps {
 		lines, user = append(lines, s.lines(user)...), s.user
 	}
@@ -164,7 +162,7 @@ func (f *File) plan(n int, seed uint64) ([]step, error) {
 		if s.call, err = w.Next(now); err != nil {
 			return nil, err
 		}
-		s.user, s.isQuery = w.User(), slices.Contains(f.queries, s.call.Command)
+		s.user, s.isQuery = w.user, slices.Contains(f.queries, s.call.Command)
 		s.restore = rng.IntN(1+n/16) == 0
 	}
 	return steps, nil

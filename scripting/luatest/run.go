@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -200,7 +199,7 @@ func (r *run) command(name string, args []any) core.Result {
 
 // ask makes a query of a call.
 func (r *run) ask(name string, args []any) core.Result {
-	return r.machine.QueryAs(r.encode(name, args), r.user)
+	return r.machine.QueryWithClaims(r.encode(name, args), r.user.name, r.user.claims)
 }
 
 func (r *run) encode(name string, args []any) []byte {
@@ -302,22 +301,15 @@ func (r *run) as() []lua.Value {
 	return nil
 }
 
-// asUser is t.as_user(name): the result of ctx.user() in the following commands and queries.
+// asUser is t.as_user(name, claims): the results of ctx.user() and ctx.claims() in the following
+// commands and queries.
 func (r *run) asUser() []lua.Value {
-	switch v := r.arg(0); {
-	case v.IsNil():
-		r.user = ""
-	case isUser(v):
-		r.user = v.Text()
-	default:
-		r.raise("t.as_user: want the name of a user or nil, got %s", r.shown(v))
+	from, err := r.callerOf(r.arg(0), r.arg(1))
+	if err != nil {
+		r.raise("t.as_user: %v", err)
 	}
+	r.user = from
 	return nil
-}
-
-// isUser reports whether a value is a name that a user can have.
-func isUser(v lua.Value) bool {
-	return v.IsString() && (access.IsName(v.Text()) || access.IsBuiltIn(v.Text()))
 }
 
 // listEvents is t.events(topic): the events of a topic, or all without one, each {topic, value}.

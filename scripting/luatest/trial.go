@@ -12,7 +12,7 @@ import (
 // happened is an entry of the log with its observable effects.
 type happened struct {
 	entry core.Entry
-	user  string
+	user  caller
 	seen  seen
 }
 
@@ -138,7 +138,7 @@ func (t *trial) step(s *step) error {
 	}
 	t.long.user = s.user
 	if s.isQuery {
-		t.count(s, t.long.machine.QueryAs(data, s.user).Failure)
+		t.count(s, t.long.machine.QueryWithClaims(data, s.user.name, s.user.claims).Failure)
 	} else if f := t.long.machine.Admit(data); f != nil {
 		t.count(s, f)
 	} else {

@@ -33,7 +33,7 @@ type Workload struct {
 	suite  *suite
 	random lua.Value
 	rng    *rand.Rand
-	user   string // of the last call
+	user   caller // of the last call
 }
 
 // HasWorkload reports whether the file has a workload.
@@ -75,12 +75,15 @@ func (w *Workload) Next(now int64) (Call, error) {
 
 // User returns the user who makes the call that Next has returned last: its field user. It is empty
 // for a call without one.
-func (w *Workload) User() string { return w.user }
+func (w *Workload) User() string { return w.user.name }
 
-// toCall reads {command, arguments..., user = name}. Arguments may be nil.
+// Claims returns the field claims of that call as a JSON object, or an empty string.
+func (w *Workload) Claims() string { return w.user.claims }
+
+// toCall reads {command, arguments..., user = name, claims = table}. Arguments may be nil.
 func (w *Workload) toCall(v lua.Value) (Call, error) {
 	s, t := w.suite, v.Table()
-	w.user = ""
+	w.user = caller{}
 	if t == nil {
 		return Call{}, errors.New("a call is a table of a command and its arguments")
 	}
@@ -89,12 +92,12 @@ func (w *Workload) toCall(v lua.Value) (Call, error) {
 		return Call{}, errors.New("a call begins with the name of a command")
 	}
 	c := Call{Command: strings.Clone(name.Text())}
+	var err error
+	if w.user, err = s.callerOf(t.Field("user"), t.Field("claims")); err != nil {
+		return Call{}, err
+	}
 	for k, v := range t.All {
-		if k.IsString() && k.Text() == "user" {
-			if !isUser(v) {
-				return Call{}, fmt.Errorf("user must be the name of a user, got %s", s.shown(v))
-			}
-			w.user = strings.Clone(v.Text())
+		if k.IsString() && (k.Text() == "user" || k.Text() == "claims") {
 			continue
 		}
 		place, whole := value.Integer(k.Float())
@@ -107,7 +110,6 @@ func (w *Workload) toCall(v lua.Value) (Call, error) {
 		if missing := int(place) - 1 - len(c.Args); missing > 0 {
 			c.Args = append(c.Args, make([]any, missing)...)
 		}
-		var err error
 		if c.Args[place-2], err = s.toGo(v); err != nil {
 			return Call{}, err
 		}

@@ -34,7 +34,7 @@ type world struct {
 	index   core.Index
 	now     int64 // milliseconds
 	client  uint64
-	user    string
+	user    caller
 	events  []scripting.Event
 	crashes []error // of timers, until they are reported or a test has read them
 	broken  error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
@@ -111,7 +111,8 @@ func (w *world) entry(data []byte) core.Entry {
 
 // apply applies an entry.
 func (w *world) apply(entry core.Entry) (core.Result, error) {
-	results, err := w.machine.ApplyAs(nil, []core.Entry{entry}, []string{w.user})
+	results, err := w.machine.ApplyWithClaims(nil, []core.Entry{entry}, []string{w.user.name},
+		[]string{w.user.claims})
 	if err != nil {
 		return core.Result{}, fmt.Errorf("apply entry %d: %w", entry.Index, err)
 	}

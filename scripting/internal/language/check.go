@@ -63,7 +63,7 @@ func undefined(use lua.Use) string {
 var writing = []string{"set", "set_all", "delete", "remove", "add", "expire", "rename"}
 
 // forQueries has the functions of ctx that queries may use. The empty one is ctx itself.
-var forQueries = []string{"", "user", "now", "random"}
+var forQueries = []string{"", "user", "claims", "now", "random"}
 
 // notInQuery returns why a query that does this always fails, or an empty string.
 func notInQuery(use lua.Use) string {

@@ -217,7 +217,7 @@ func (s *interpreter) context() map[string]lua.Native {
 			return f.Give(read(s.Entry))
 		}
 	}
-	return map[string]lua.Native{
+	library := map[string]lua.Native{
 		"user": func(f *lua.Frame, _ []lua.Value) []lua.Value { return f.Give(s.user()) },
 		"now":  s.now, "random": s.random,
 
@@ -231,6 +231,10 @@ func (s *interpreter) context() map[string]lua.Native {
 			return lua.Number(float64(e.Client))
 		}),
 	}
+	if s.Rules.Additions {
+		library["claims"] = s.claims
+	}
+	return library
 }
 
 // shownValue formats a key or an argument for messages.

@@ -138,6 +138,7 @@ func (t *trial) prepare() {
 	s.Internal = map[string]script.Signature{"back": {Variadic: true}}
 	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
 	s.Entry.Index, s.Entry.Time = 1, 1e18
+	s.Claims = `{"a":[` + strings.Repeat("{},", 678) + `{}]}` // the most tables that fit
 	s.View = s.Space.Live()
 	s.Effects.Begin(1)
 	s.Seed(1, true)

@@ -46,7 +46,7 @@ type Script struct {
 	Space   *state.Space   // for writing; nil for a query
 	Entry   *core.Entry    // of the command; nil for a query
 	Effects *effects.Store // of the command; nil if it may have none
-	User    string         // of the command or query; empty: none
+	Caller                 // of the command or query
 	IsTimer bool           // the machine has called the command, which may be internal
 	IsQuery bool           // a query runs
 	Clock   Clock          // of the query
@@ -188,8 +188,14 @@ func IsName(s string) bool {
 	return s != "" && len(s) <= state.MaxName && strings.Trim(s, letters) == ""
 }
 
-// Query answers the request of a user, who may be empty, from a view.
-func (s *Script) Query(v *state.View, request []byte, user string) core.Result {
+// Caller is who has sent a command or query. The zero value is nobody.
+type Caller struct {
+	User   string
+	Claims string // of an end user, a JSON object; else empty
+}
+
+// Query answers the request of a caller from a view.
+func (s *Script) Query(v *state.View, request []byte, from Caller) core.Result {
 	if s.CheckQuery != nil {
 		if f := s.CheckQuery(request); f != nil {
 			s.Reset()
@@ -197,13 +203,13 @@ func (s *Script) Query(v *state.View, request []byte, user string) core.Result {
 		}
 	}
 	c, err := OpenCall(request)
-	return s.QueryCall(v, &c, err, user)
+	return s.QueryCall(v, &c, err, from)
 }
 
 // QueryCall is Query for a call that was opened, with the error of that, and without CheckQuery.
-func (s *Script) QueryCall(v *state.View, c *Call, err error, user string) core.Result {
-	s.User, s.IsQuery = user, true
-	defer func() { s.User, s.IsQuery = "", false }() // a later migration would see them here only
+func (s *Script) QueryCall(v *state.View, c *Call, err error, from Caller) core.Result {
+	s.Caller, s.IsQuery = from, true
+	defer func() { s.Caller, s.IsQuery = Caller{}, false }() // or a later migration would see them
 	s.Entry, s.Space, s.View = nil, nil, v
 	s.Seed(0, false)
 	return s.Answer(Query, c, err)
