@@ -124,5 +124,5 @@ func fileKeys() (names []string) {
 	}
 	add("", Flags())
 	add(gatewayPrefix, GatewayFlags())
-	return append(names, serviceKeys...)
+	return slices.Concat(names, serviceKeys, issuerKeys)
 }

@@ -117,6 +117,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if config.Services, err = c.services(); err != nil {
 		return config, err
 	}
+	config.Issuers = c.issuers()
 	config.Backup, err = parseBackup(c.String("backup"))
 	return config, err
 }

@@ -53,6 +53,8 @@ var routeRoles = []struct {
 	{"GET /v1/watch", readers, ""},
 	{"GET /v1/watch/{topic...}", readers, "/v1/watch/paid"},
 	{"GET /v1/watch-keys/{prefix...}", readers, "/v1/watch-keys/x"},
+	{"POST /v1/stream-cookie", users, ""},
+	{"DELETE /v1/stream-cookie", everybody, ""},
 	{"GET /v1/state", readers, ""},
 	{"GET /v1/state/{collection}", readers, "/v1/state/kv"},
 	{"GET /v1/cluster/status", readers, ""},

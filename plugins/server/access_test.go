@@ -34,12 +34,13 @@ type guardedNode struct {
 	tokens    map[string]string
 }
 
-func startGuarded(t *testing.T) *guardedNode {
+func startGuarded(t *testing.T) *guardedNode { return startGuardedWith(t, Config{}) }
+
+func startGuardedWith(t *testing.T, c Config) *guardedNode {
 	n := &guardedNode{t: t, authority: must(securetest.New(t.TempDir())), tokens: map[string]string{}}
 	n.tls.Files = must(n.authority.Server(1))
-	n.Node = must(Start(t.Context(), Config{
-		ID: 1, Dir: t.TempDir(), Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0", APITLS: n.tls,
-	}))
+	c.ID, c.Dir, c.Listen, c.APIListen, c.APITLS = 1, t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", n.tls
+	n.Node = must(Start(t.Context(), c))
 	t.Cleanup(func() { _ = n.Close() })
 	n.add("none")
 	n.add("front", access.Grant{Role: access.Admin}, access.Grant{Role: access.Gateway})

@@ -63,6 +63,7 @@ type Config struct {
 	Backup *archive.Schedule // of backups that the node makes by itself; default none
 
 	Services map[string]Service // that the script may call, by name; default none
+	Issuers  map[string]Issuer  // of end users, by the user whose roles they have; default none
 
 	Transports []Plugin // default tcp; an address without TRANSPORT:// belongs to the first
 	Store      Plugin   // default wal

@@ -139,6 +139,9 @@ func checkPlugins(c Config) error {
 	if _, err := c.openServices(); err != nil {
 		return err
 	}
+	if _, err := c.openIssuers(c.Clock); err != nil {
+		return err
+	}
 	if err := c.checkPeerTLS(); err != nil {
 		return err
 	}

@@ -28,6 +28,10 @@ type layers struct {
 
 // openLayers builds the layers of a node that is not started yet.
 func (p *parts) openLayers(n *node.Node) (l layers, err error) {
+	issuers, err := p.openIssuers(p.clock())
+	if err != nil {
+		return l, err
+	}
 	d := &dispatcher{node: n, status: func() core.NodeStatus { return p.status(n) }}
 	d.machine, _ = p.made.(readier)
 	if m, ok := p.made.(timekeeper.Expiring); ok {
@@ -42,7 +46,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	d.backup = func(r core.Request) { l.backups.Submit([]core.Request{r}) }
 	l.guard, err = guard.New(guard.Config{
 		Service: d, State: n.Access(core.DefaultGroup), Machine: p.made, Store: p.store,
-		Dir: p.Dir, Clock: p.clock(), Log: p.Log,
+		Dir: p.Dir, Clock: p.clock(), Log: p.Log, Issuers: issuers,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
 			return s == nil || s.IsOpen(address)

@@ -59,10 +59,56 @@ func TestUsers(t *testing.T) { wantPassed(t, guarded, guardedTests) }
 func TestUsersInTheManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/access.md")
 	blocks := regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	if len(blocks) != 2 {
-		t.Fatalf("got %d blocks of Lua, %v; want a machine and its tests", len(blocks), err)
+	if len(blocks) != 4 {
+		t.Fatalf("got %d blocks of Lua, %v; want two machines and their tests", len(blocks), err)
 	}
 	wantPassed(t, blocks[0][1], blocks[1][1])
+	wantPassed(t, blocks[2][1], blocks[3][1])
+}
+
+const claiming = `
+local last = state.value("last")
+return {
+  name = "claiming", version = 1,
+  commands = {
+    who = function() timer.at(ctx.time() + 1, "note") return ctx.claims() end,
+    note = function() last:set(ctx.claims() or "nobody") end,
+    spoil = function() ctx.claims().tenant = "other" return ctx.claims().tenant end,
+    crash = function() if ctx.claims().tenant == "acme" then error("found") end end,
+  },
+  queries = { me = function() return ctx.claims() end, last = function() return last:get() end },
+}`
+
+func TestClaims(t *testing.T) {
+	wantPassed(t, claiming, `return { tests = { ["only end users have claims"] = function(t)
+  local claims = { tenant = "acme", groups = { "a", "b" }, level = 2 }
+  t.as_user("app:ann", claims)
+  t.equal({ t.call("who"), t.query("me"), t.call("spoil") }, { claims, claims, "acme" })
+  t.advance(1)
+  t.equal(t.query("last"), "nobody")
+  t.as_user("app:bob")
+  t.equal(t.query("me"), {})
+  t.as_user("bob")
+  t.equal(t.query("me"), nil)
+  t.equal(t.call("who"), nil)
+  for _, bad in ipairs { "text", { "list" }, { f = tostring }, { long = ("a"):rep(2048) } } do
+    t.equal((pcall(t.as_user, "app:ann", bad)), false)
+  end
+  t.equal((pcall(t.as_user, nil, claims)), false)
+end } }`)
+}
+
+func TestWorkloadHasClaims(t *testing.T) {
+	f, err := New(source("m.lua", claiming), source("m_test.lua", `return { workload = function()
+  return { "crash", user = "app:ann", claims = { tenant = "acme" } }
+end }`))
+	if err == nil {
+		_, err = f.Random(3, 1)
+	}
+	want := regexp.MustCompile(`(?s)found.*t\.as_user\("app:ann", \{ ?tenant = "acme" ?\}\)`)
+	if err == nil || !want.MatchString(err.Error()) {
+		t.Errorf("got %v", err)
+	}
 }
 
 func wantPassed(t *testing.T, machine, tests string) {

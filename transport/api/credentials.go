@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -32,8 +33,8 @@ func Credentials(header []string, state *tls.ConnectionState) *core.Credentials 
 			c.User, c.Password, _ = strings.Cut(string(pair), ":")
 		}
 	}
-	if len(header) > 1 || c.Token == "" && c.User == "" ||
-		max(len(c.Token), len(c.User), len(c.Password)) > core.MaxCredentialLength {
+	if len(header) > 1 || c.Token == "" && c.User == "" || len(c.Token) > access.MaxSecret(c.Token) ||
+		max(len(c.User), len(c.Password)) > core.MaxCredentialLength {
 		*c = core.Credentials{Token: invalidToken}
 	}
 	return c

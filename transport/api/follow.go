@@ -67,6 +67,7 @@ func (s *Streams) Follow(
 	defer leave()
 	alive := time.NewTicker(AliveTime)
 	defer alive.Stop()
+	expired := atExpiry(ctx)
 	var read *update
 	for err = c.deliver(tagged{Answer: first}); err == nil; {
 		held.Release()
@@ -79,6 +80,8 @@ func (s *Streams) Follow(
 		select {
 		case <-read.replaced:
 		case <-alive.C:
+			err = c.confirm(s.refresh(ctx, linearizable(r), c.last, stallTime))
+		case <-expired:
 			err = c.confirm(s.refresh(ctx, linearizable(r), c.last, stallTime))
 		case <-ctx.Done():
 			err = ctx.Err()

@@ -31,6 +31,8 @@ var Rules = map[string]Rule{
 	"GET /v1/watch":                  deferred(access.Topic, ""),
 	"GET /v1/watch/{topic...}":       deferred(access.Topic, ""),
 	"GET /v1/watch-keys/{prefix...}": deferred(access.Keys, ""),
+	"POST /v1/stream-cookie":         operation(access.Describe),
+	"DELETE /v1/stream-cookie":       {},
 	"GET /v1/state":                  deferred(access.Cluster, "state"),
 	"GET /v1/state/{collection}":     deferred(access.Cluster, "state"),
 	"GET /v1/cluster/status":         deferred(access.Cluster, "status"),

@@ -55,6 +55,7 @@ func (s *Streams) Watch(ctx context.Context, t Topic, yield func(Event) error) e
 	}
 	w.alive = time.NewTicker(AliveTime)
 	defer w.alive.Stop()
+	w.expired = atExpiry(ctx)
 	err := w.begin(ctx)
 	for err == nil {
 		err = w.step(ctx)
@@ -68,6 +69,7 @@ type watcher struct {
 	topic   Topic
 	yield   func(Event) error
 	alive   *time.Ticker
+	expired <-chan time.Time
 	page    *core.Hold // counts the page that is being yielded
 
 	at      Place      // everything before it was yielded; it has no History
@@ -151,6 +153,8 @@ func (w *watcher) idle(ctx context.Context) error {
 	select {
 	case <-w.streams.beyond(ctx, w.applied):
 	case <-w.alive.C:
+		w.isDue = true
+	case <-w.expired:
 		w.isDue = true
 	case <-ctx.Done():
 	}

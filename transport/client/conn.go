@@ -56,10 +56,11 @@ var (
 //  6. The timer fires at wake, and no exchange has an earlier deadline. wake is zero if there is no
 //     exchange.
 type conn struct {
-	link     net.Conn
-	address  string
-	welcome  wire.Welcome
-	onOrigin func(Origin) error // called when the server names another history
+	link       net.Conn
+	address    string
+	welcome    wire.Welcome
+	longTokens bool               // see wire.Origin
+	onOrigin   func(Origin) error // called when the server names another history
 
 	// Guarded by Client.mu.
 	origin   Origin
@@ -104,6 +105,7 @@ func dial(
 	}
 	c := newConn(link, address, welcome)
 	c.origin = Origin{Cluster: welcome.Cluster, Name: origin.Name, History: origin.History}
+	c.longTokens = origin.LongTokens
 	return c, nil
 }
 
@@ -160,6 +162,8 @@ func (c *conn) start(x *exchange, deadline time.Time) error {
 	if c.welcome.Version < wire.VersionOrigin {
 		x.request.Credentials = nil // the cluster of such a node has no users
 		x.request.Trace = nil
+	} else if !c.longTokens {
+		x.request.Credentials = wire.WithoutLongToken(x.request.Credentials)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

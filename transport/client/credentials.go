@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,10 @@ func (c *Client) identify(t *task) (err error) {
 		t.credentials = c.credentials
 	case *from == core.Credentials{}:
 		t.credentials, t.user = anonymous, "@"
+	case access.IsJWT(from.Token): // only nodes know whose it is, so each token has its own sessions
+		sum := sha256.Sum256([]byte(from.Token))
+		t.user = ":" + string(sum[:])
+		t.credentials, err = wire.EncodeCredentials(*from)
 	default:
 		t.user = cmp.Or(access.TokenUser(from.Token), from.User, from.Certificate, "@")
 		t.credentials, err = wire.EncodeCredentials(*from)

@@ -95,7 +95,7 @@ func secretOf(c *cli.Context, flag, variable string) (string, error) {
 // ReadSecret reads one line of UTF-8 or UTF-16, without a byte order mark and the end of the line.
 // It ignores blank lines. Spaces in the line are kept, because a password may have them.
 func ReadSecret(r io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(plain.NewReader(r), 4*core.MaxCredentialLength))
+	data, err := io.ReadAll(io.LimitReader(plain.NewReader(r), 4*core.MaxJWTLength))
 	secret := ""
 	for line := range strings.Lines(string(data)) {
 		if strings.TrimSpace(line) != "" {
@@ -108,8 +108,8 @@ func ReadSecret(r io.Reader) (string, error) {
 		return "", err
 	case secret == "":
 		return "", errors.New("it is empty")
-	case len(secret) > core.MaxCredentialLength:
-		return "", fmt.Errorf("it has more than %d bytes", core.MaxCredentialLength)
+	case len(secret) > access.MaxSecret(secret):
+		return "", fmt.Errorf("it has more than %d bytes", access.MaxSecret(secret))
 	case !utf8.ValidString(secret) || strings.ContainsFunc(secret, unicode.IsControl):
 		return "", errors.New("it must be one line of UTF-8 text")
 	}

@@ -1,17 +1,107 @@
 package httpapi
 
 import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+const (
+	// cookieName names the cookie with the token of an end user. Only streams accept it.
+	cookieName = "tidelock_stream"
+	// maxCookieToken is the longest token that browsers keep under that name.
+	maxCookieToken = 4096 - len(cookieName+"=")
 )
 
 // guarded puts the credentials into the context of the request, and handles it by the rule of the
 // route.
 func (r route) guarded(x *exchange) error {
-	if from := api.Credentials(x.request.Header["Authorization"], x.request.TLS); from != nil {
+	header := x.request.Header["Authorization"]
+	if len(header) == 0 && r.isStream(x) {
+		header = x.headerOfCookie()
+	}
+	from := api.Credentials(header, x.request.TLS)
+	if from != nil {
 		from.Address = x.request.RemoteAddr
 		x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
 	}
-	return api.Guarded(x.request.Context(), x.server.node.Guard, r.pattern,
+	err := api.Guarded(x.request.Context(), x.server.node.Guard, r.pattern,
 		func() error { return r.handle(x) })
+	if err != nil && from == nil && errors.Is(err, access.Anonymous()) {
+		return x.explainAnonymous(err)
+	}
+	return err
+}
+
+// isStream reports whether a request is for a stream. Such a request changes nothing.
+func (r route) isStream(x *exchange) bool {
+	return strings.HasPrefix(r.pattern, "GET /v1/watch") ||
+		r.pattern == "GET /v1/queries/{name}" && x.isFollowed()
+}
+
+// isFollowed reports whether the URL asks to follow a query.
+func (x *exchange) isFollowed() bool { return slices.Equal(x.params[followMark], []string{""}) }
+
+// headerOfCookie returns the values of the header Authorization that the cookie stands for.
+func (x *exchange) headerOfCookie() (header []string) {
+	for _, c := range x.request.CookiesNamed(cookieName) {
+		if access.IsJWT(c.Value) {
+			header = append(header, "Bearer "+c.Value)
+		}
+	}
+	return header
+}
+
+// explainAnonymous returns the refusal of a request without credentials, and says why a token in
+// another place was not used.
+func (x *exchange) explainAnonymous(refusal error) error {
+	f := &core.Failure{Code: core.CodeUnauthenticated}
+	switch {
+	case x.params.Has("access_token") || x.params.Has("token"):
+		f.Message = "a token in a URL is not accepted, because proxies log it; send the header " +
+			"Authorization, or for a stream the cookie of POST /v1/stream-cookie"
+	case len(x.headerOfCookie()) > 0:
+		f.Message = "only streams accept the cookie; send the header Authorization"
+	default:
+		return refusal
+	}
+	return f
+}
+
+// setCookie turns the token of an end user into a cookie, for the EventSource of browsers, which
+// cannot send a header. The rule of the route has checked the token.
+func (x *exchange) setCookie() error {
+	from := core.CredentialsOf(x.request.Context())
+	expires, ok := api.Expiry(from)
+	switch err := x.only(); {
+	case err != nil:
+		return err
+	case !ok:
+		return api.Malformed("the header Authorization must have the JSON Web Token of an end user")
+	case len(from.Token) > maxCookieToken:
+		return api.Malformed("the token has %d bytes, and a cookie at most %d", len(from.Token),
+			maxCookieToken)
+	}
+	x.writeCookie(from.Token, max(1, int(time.Until(expires)/time.Second)))
+	return x.sendJSON(http.StatusOK, object{"expires_ms": expires.UnixMilli()})
+}
+
+// deleteCookie removes the cookie, which a page cannot do by itself.
+func (x *exchange) deleteCookie() error {
+	x.writeCookie("", -1)
+	return x.sendJSON(http.StatusOK, object{})
+}
+
+// writeCookie names no path, so that the cookie is for /v1 under whatever prefix a proxy has.
+func (x *exchange) writeCookie(token string, seconds int) {
+	http.SetCookie(x.w, &http.Cookie{
+		Name: cookieName, Value: token, MaxAge: seconds,
+		HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
+	})
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -36,7 +35,7 @@ func (x *exchange) command() error {
 
 // query calls a query of the machine, once or as a stream.
 func (x *exchange) query() error {
-	isFollowed := slices.Equal(x.params[followMark], []string{""})
+	isFollowed := x.isFollowed()
 	if isFollowed {
 		delete(x.params, followMark)
 	}

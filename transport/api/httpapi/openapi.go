@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -43,23 +44,58 @@ func (x *exchange) openAPI() error {
 			operation["parameters"] = []object{{"name": strings.TrimSuffix(name, "}"), "in": "path",
 				"required": true, "schema": object{"type": "string"}}}
 		}
+		maps.Copy(operation, accessOf(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
 	answer := answerSchema(object{"description": "what the function returned"})
 	return x.sendJSON(http.StatusOK, object{
-		"openapi": "3.1.0",
-		"info":    withDescription(object{"title": d.Name, "version": fmt.Sprint(d.Version)}, d.Doc),
-		"paths":   paths,
-		"components": object{"schemas": object{"answer": answer, "error": object{
-			"type": "object", "required": []string{"error"}, "properties": object{
-				"error":   object{"type": "string", "description": "for programs"},
-				"message": object{"type": "string", "description": "for people"},
-				"leader":  object{"type": "string"},
-				"outcome": object{"const": "unknown",
-					"description": "the command may or may not have been carried out"},
+		"openapi":  "3.1.0",
+		"info":     withDescription(object{"title": d.Name, "version": fmt.Sprint(d.Version)}, d.Doc),
+		"paths":    paths,
+		"security": []object{{}, need("password"), need("token")}, // none while access control is off
+		"components": object{"securitySchemes": securitySchemes(), "schemas": object{
+			"answer": answer, "error": object{
+				"type": "object", "required": []string{"error"}, "properties": object{
+					"error":   object{"type": "string", "description": "for programs"},
+					"message": object{"type": "string", "description": "for people"},
+					"leader":  object{"type": "string"},
+					"outcome": object{"const": "unknown",
+						"description": "the command may or may not have been carried out"},
+				},
 			},
-		}}},
+		}},
 	})
+}
+
+// securitySchemes describes the credentials.
+func securitySchemes() object {
+	return object{
+		"password": object{"type": "http", "scheme": "basic"},
+		"token": object{"type": "http", "scheme": "bearer",
+			"description": "the token of a user, or the JSON Web Token of an end user"},
+		"streamCookie": object{"type": "apiKey", "in": "cookie", "name": cookieName,
+			"description": "from POST /v1/stream-cookie; only for streams, also of queries with ?follow"},
+	}
+}
+
+func need(scheme string) object { return object{scheme: []string{}} }
+
+// accessOf returns the fields of a route that takes other credentials than the rest.
+func accessOf(pattern string) object {
+	switch {
+	case strings.HasPrefix(pattern, "GET /v1/watch"):
+		return object{"security": []object{{}, need("password"), need("token"), need("streamCookie")}}
+	case pattern == "POST /v1/stream-cookie":
+		return object{
+			"summary":  "Turns the JSON Web Token of an end user into a cookie that streams accept.",
+			"security": []object{need("token")},
+			"responses": responses(object{"type": "object", "required": []string{"expires_ms"},
+				"properties": object{"expires_ms": object{"type": "integer", "format": "int64"}}}),
+		}
+	case pattern == "DELETE /v1/stream-cookie":
+		return object{"summary": "Removes the cookie.", "security": []object{{}}}
+	}
+	return nil
 }
 
 func isKeyValue(path string) bool { return path == "/set" || path == "/get" || path == "/del" }

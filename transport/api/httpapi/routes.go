@@ -22,6 +22,8 @@ func table() []route {
 		{"GET /v1/watch", (*exchange).watch},
 		{"GET /v1/watch/{topic...}", (*exchange).watch},
 		{"GET /v1/watch-keys/{prefix...}", (*exchange).watchKeys},
+		{"POST /v1/stream-cookie", (*exchange).setCookie},
+		{"DELETE /v1/stream-cookie", (*exchange).deleteCookie},
 		{"GET /v1/state", (*exchange).collections},
 		{"GET /v1/state/{collection}", (*exchange).rows},
 

@@ -104,7 +104,8 @@ func newConn(s *Server, link net.Conn) *conn {
 	c := &conn{server: s, link: link}
 	c.work.L, c.room.L = &c.mu, &c.mu
 	c.finalReply = wire.Reply{Outcome: wire.OutcomeClosed}
-	c.frames = wire.NewReader(c, s.config.MaxRequestBytes+wire.MaxHeadBytes+wire.MaxCredentialsBytes)
+	c.frames = wire.NewReader(c,
+		s.config.MaxRequestBytes+wire.MaxHeadBytes+wire.MaxLongCredentialsBytes)
 	c.frames.SetMeter(c)
 	c.held.Budget = s.budget.Budget
 	return c

@@ -162,7 +162,7 @@ func (s *Server) admit(link net.Conn) {
 
 // origin returns the history and the cluster of the node.
 func (s *Server) origin() wire.Origin {
-	return wire.Origin{History: s.config.History(), Name: s.name}
+	return wire.Origin{History: s.config.History(), Name: s.name, LongTokens: true}
 }
 
 // status returns the status of the node, including its clients.

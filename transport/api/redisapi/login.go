@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -46,8 +47,12 @@ func (c *conn) checkUser(who *core.Credentials) error {
 // authenticate logs in. Clients that have only a password send the user default; that password is
 // a token.
 func (c *conn) authenticate(name, password string) error {
-	if max(len(name), len(password)) > core.MaxCredentialLength {
-		return errorf("WRONGPASS a user or password has at most %d bytes", core.MaxCredentialLength)
+	most := core.MaxCredentialLength
+	if name == "default" {
+		most = access.MaxSecret(password)
+	}
+	if max(len(name), len(password)) > most {
+		return errorf("WRONGPASS a user or password has at most %d bytes", most)
 	}
 	who := &core.Credentials{User: name, Password: password, Address: c.link.RemoteAddr().String()}
 	if name == "default" {

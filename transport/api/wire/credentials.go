@@ -4,22 +4,37 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// MaxCredentialsBytes bounds Request.Credentials.
+// MaxCredentialsBytes bounds Request.Credentials, without a long token.
 const MaxCredentialsBytes = 4 * (1 + core.MaxCredentialLength)
+
+// MaxLongCredentialsBytes bounds Request.Credentials; see Origin.LongTokens.
+const MaxLongCredentialsBytes = MaxCredentialsBytes + core.MaxJWTLength
+
+// longToken takes the place of a token that follows the four fields. It is that of no user.
+const longToken = "long"
 
 // CodeQuota is the Code of an OutcomeBusy for a user who exceeds a quota.
 const CodeQuota = "quota"
 
 // EncodeCredentials returns Request.Credentials: token, user, password and certificate, each a
-// length of 1 byte and the bytes. The sender claims to have verified the certificate, so that one
-// which it has only been told about is left out. The error wraps core.ErrTooLarge.
+// length of 1 byte and the bytes. A JSON Web Token that is too long for that follows them. The
+// sender claims to have verified the certificate, so that one which it has only been told about is
+// left out. The error wraps core.ErrTooLarge.
 func EncodeCredentials(c core.Credentials) ([]byte, error) {
 	if c.Gateway != "" {
 		c.Certificate = ""
 	}
 	dst := make([]byte, 0, 4+len(c.Token)+len(c.User)+len(c.Password)+len(c.Certificate))
+	var long string
+	if most := access.MaxSecret(c.Token); len(c.Token) > most {
+		return nil, fmt.Errorf("%w: a token has %d bytes, at most %d", core.ErrTooLarge, len(c.Token),
+			most)
+	} else if len(c.Token) > core.MaxCredentialLength {
+		long, c.Token = c.Token, longToken
+	}
 	for _, field := range [...]string{c.Token, c.User, c.Password, c.Certificate} {
 		if len(field) > core.MaxCredentialLength {
 			return nil, fmt.Errorf("%w: a name, password or token has %d bytes, at most %d",
@@ -27,7 +42,17 @@ func EncodeCredentials(c core.Credentials) ([]byte, error) {
 		}
 		dst = append(append(dst, byte(len(field))), field...)
 	}
-	return dst, nil
+	return append(dst, long...), nil
+}
+
+// WithoutLongToken returns the output of EncodeCredentials for a server without Origin.LongTokens,
+// which then refuses a long token like any wrong one.
+func WithoutLongToken(encoded []byte) []byte {
+	end := 0
+	for i := 0; i < 4 && end < len(encoded); i++ {
+		end += 1 + int(encoded[end])
+	}
+	return encoded[:min(end, len(encoded))]
 }
 
 // DecodeCredentials decodes the output of EncodeCredentials. sender is the name in the verified
@@ -40,6 +65,9 @@ func DecodeCredentials(src []byte, sender string) (c core.Credentials, err error
 		}
 		end := 1 + int(src[0])
 		*field, src = string(src[1:end]), src[end:]
+	}
+	if c.Token == longToken && len(src) > core.MaxCredentialLength && len(src) <= core.MaxJWTLength {
+		c.Token, src = string(src), nil
 	}
 	switch {
 	case len(src) > 0:

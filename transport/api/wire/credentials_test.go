@@ -49,3 +49,21 @@ func FuzzCredentials(f *testing.F) {
 		}
 	})
 }
+
+func TestLongTokenFollowsTheFields(t *testing.T) {
+	sent := core.Credentials{Token: "a.b." + strings.Repeat("c", core.MaxJWTLength-4)}
+	encoded, _ := EncodeCredentials(sent)
+	if got, err := DecodeCredentials(encoded, ""); got != sent {
+		t.Errorf("got %d bytes, %v", len(got.Token), err)
+	}
+	if got := string(WithoutLongToken(encoded)); got != "\x04long\x00\x00\x00" {
+		t.Errorf("for an earlier version: got %q", got)
+	}
+	if _, err := DecodeCredentials(append(encoded, 'c'), ""); !errors.Is(err, ErrMalformed) {
+		t.Errorf("got %v", err)
+	}
+	sent.Token += "c"
+	if _, err := EncodeCredentials(sent); !errors.Is(err, core.ErrTooLarge) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -176,7 +176,7 @@ func (r *Request) Decode(payload []byte) error {
 		r.MaxStale = int64(d.Uint(math.MaxInt64))
 	}
 	if fields >= userFields {
-		r.Credentials = d.Bytes(MaxCredentialsBytes)
+		r.Credentials = d.Bytes(MaxLongCredentialsBytes)
 	}
 	if fields == tracedFields {
 		r.Trace = readTrace(&d)

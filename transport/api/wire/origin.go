@@ -21,6 +21,8 @@ const MaxOriginBytes = 4 << 10
 type Origin struct {
 	core.History        // zero: not known yet
 	Name         string `json:"cluster,omitempty"` // of the cluster
+	// LongTokens says that the server decodes tokens above core.MaxCredentialLength.
+	LongTokens bool `json:"long_tokens,omitempty"`
 }
 
 // Encode returns o in JSON, the value of an OutcomeOrigin.

@@ -14,6 +14,7 @@ type call struct {
 	request   core.Request   // as the client has sent it
 	policy    *access.Policy // by which it was checked last
 	user      string         // empty: access control was off
+	claims    string         // of an end user
 	note      string         // for the audit trail
 	usage     *usage         // that counts it; nil: none
 	isTrusted bool
@@ -24,6 +25,7 @@ type call struct {
 // stamp turns r into the request for an entry that names the user.
 func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 	s := access.Stamp{Content: of, Checked: c.policy.Index, User: c.user, Note: c.note}
+	s.Claims = c.claims
 	var head [access.MaxStamp]byte
 	stamp := s.Append(head[:0])
 	r.Kind = core.RequestStamped

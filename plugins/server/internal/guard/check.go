@@ -20,7 +20,7 @@ type batch struct {
 
 	// The calls of a connection share their credentials, which are checked once.
 	credentials *core.Credentials
-	user        *access.User
+	who         identity
 }
 
 func (g *Guard) newBatch() batch {
@@ -42,7 +42,7 @@ func (b *batch) submit() {
 // add checks a call. It answers it, has it wait, or adds it to those that are allowed.
 func (b *batch) add(c *call) {
 	in, malformed := b.guard.intentOf(&c.request)
-	c.policy, c.user, c.note = b.policy, "", in.note
+	c.policy, c.user, c.claims, c.note = b.policy, "", "", in.note
 	var err error
 	if b.policy.Enabled {
 		err = b.authorize(c, &in)
@@ -71,22 +71,22 @@ func (b *batch) authorize(c *call, in *intent) error {
 		c.user = access.RecoveryUser
 		return nil
 	case from == nil || from != b.credentials:
-		u, err := b.authenticate(c)
+		who, err := b.identify(c)
 		if err != nil {
 			return err
 		}
-		b.credentials, b.user = from, u
+		b.credentials, b.who = from, who
 	}
-	c.user = b.user.Name
-	if err := b.guard.charge(c, b.user, b.now, max(1, len(in.parts))); err != nil {
+	c.user, c.claims = b.who.name, b.who.claims
+	if err := b.guard.charge(c, b.who.account.Quota, b.now, max(1, len(in.parts))); err != nil {
 		return err
 	}
 	for _, part := range in.parts { // first, so that a refusal names the call
-		if !b.user.May(part) {
+		if !b.who.may(part) {
 			return access.Forbidden(c.user, part)
 		}
 	}
-	if !b.user.May(in.action) && !in.setsOwnPassword(from) {
+	if !b.who.may(in.action) && !in.setsOwnPassword(from) {
 		return access.Forbidden(c.user, in.action)
 	}
 	return nil
@@ -95,7 +95,7 @@ func (b *batch) authorize(c *call, in *intent) error {
 // pass carries out a call that is allowed.
 func (b *batch) pass(c *call, in *intent) {
 	r := c.request
-	r.Caller, r.User, r.Credentials = c, c.user, nil
+	r.Caller, r.User, r.Claims, r.Credentials = c, c.user, c.claims, nil
 	switch {
 	case in.access.Change != nil:
 		in.access.Change.Level = levelOfChanges(b.guard.group().FeatureLevel)
@@ -209,7 +209,7 @@ func (b *batch) read(c *call, r access.Request) {
 		return
 	case r.Check != nil && (c.policy.Enabled || c.retried > 0):
 		identity := access.Identity{Enabled: c.policy.Enabled, User: c.user}
-		if u := c.policy.User(c.user); u != nil {
+		if u := c.policy.Account(c.user); u != nil {
 			identity.Grants = u.Grants
 		}
 		value = identity

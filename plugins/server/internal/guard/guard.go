@@ -21,11 +21,12 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
-// Config has the parts of the node. All are required.
+// Config has the parts of the node. All but Issuers are required.
 type Config struct {
 	Service core.Service         // carries out what is allowed
 	State   func() *access.State // as of the newest applied entry
@@ -35,6 +36,7 @@ type Config struct {
 	IsOpen  func(address string) bool // whether a client is still connected from there
 	Clock   core.Clock
 	Log     *slog.Logger
+	Issuers *issuer.Set // of end users
 }
 
 // Namer is a machine whose commands and queries have names; see scripting.Machine.ActionOf. Those
@@ -55,6 +57,9 @@ type Guard struct {
 	retries   retries
 	buffers   sync.Pool // of *[]core.Request
 	unchecked sync.Pool // of *unchecked
+
+	fetching      fetching
+	knowsEndUsers atomic.Bool // the group was seen at core.FeatureLevel3
 
 	ctx     context.Context // ended by Close
 	cancel  context.CancelFunc
@@ -86,6 +91,9 @@ func (g *Guard) Start() {
 	g.spawn(g.awaitReplay)
 	g.spawn(g.awaitReady)
 	g.spawn(g.recordRecovery)
+	if g.config.Issuers != nil {
+		g.spawn(g.fetchKeys)
+	}
 }
 
 // Close answers the requests that wait in the guard, and ends its goroutines.
@@ -129,7 +137,8 @@ func (g *Guard) Submit(requests []core.Request) {
 func areAnonymousCalls(requests []core.Request) bool {
 	for i := range requests {
 		r := &requests[i]
-		if r.Credentials != nil || r.User != "" || r.Kind != core.RequestQuery && !r.Kind.IsCommand() {
+		if r.Credentials != nil || r.User != "" || r.Claims != "" ||
+			r.Kind != core.RequestQuery && !r.Kind.IsCommand() {
 			return false
 		}
 	}

@@ -10,11 +10,37 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// authenticate returns the user whom the credentials of a call prove. After login.ErrWaiting, the
-// call waits and is checked again.
+// identity is who has sent a call.
+type identity struct {
+	account *access.User // whose roles and quota apply
+	name    string
+	claims  string // empty unless it is an end user
+}
+
+func (who *identity) may(a core.Action) bool {
+	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.May(a)
+}
+
+// identify returns the user or the end user whom the credentials of a call prove. After
+// login.ErrWaiting, the call waits and is checked again.
+func (b *batch) identify(c *call) (identity, error) {
+	if from := c.request.Credentials; b.guard.config.Issuers != nil && from != nil &&
+		access.IsJWT(from.Token) {
+		return b.endUser(c)
+	}
+	u, err := b.authenticate(c)
+	if err != nil {
+		return identity{}, err
+	}
+	return identity{account: u, name: u.Name}, nil
+}
+
+// authenticate returns the stored user whom the credentials of a call prove.
 func (b *batch) authenticate(c *call) (*access.User, error) {
 	switch from := c.request.Credentials; {
 	case from == nil:
+	case access.IsJWT(from.Token):
+		return nil, unauthenticated("the token is a JSON Web Token, and this node has no issuer")
 	case from.Token != "":
 		u := b.policy.User(access.TokenUser(from.Token))
 		if u == nil || !u.HasToken(from.Token, b.guard.config.Clock.Wall()) {

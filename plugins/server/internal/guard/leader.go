@@ -56,6 +56,9 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 		return f
 	}
 	s, content, _ := g.config.State().Policy.DecodeStamp(data)
+	if s.Claims != "" && level < core.FeatureLevel3 {
+		return &core.Failure{Code: access.CodeNotUpgraded, Message: endUsersNeedUpgrade}
+	}
 	if s.Content != access.OfChange {
 		return nil
 	}

@@ -15,8 +15,10 @@ const maxUsages = 2 * access.MaxUsers
 
 // quotas has the usage of the users who have a quota.
 type quotas struct {
-	mu     sync.Mutex
-	byUser map[string]*usage
+	mu    sync.Mutex
+	users map[string]*usage
+	// endUsers are apart, because any number of them could make the others begin at zero.
+	endUsers map[string]*usage
 }
 
 // usage is what a user takes of this node.
@@ -46,29 +48,32 @@ func (b *bucket) fill(now core.Instant, rate, size float64) float64 {
 
 // charge counts a call as n requests against the quota of its user, once. It may overdraw the
 // bucket, which then takes longer to fill. The error is an access.QuotaError.
-func (g *Guard) charge(c *call, user *access.User, now core.Instant, n int) error {
-	q := user.Quota
+func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 	if q == (access.Quota{}) || c.usage != nil {
 		return nil
 	}
 	g.quotas.mu.Lock()
 	defer g.quotas.mu.Unlock()
-	u := g.quotas.byUser[user.Name]
+	byUser := &g.quotas.users
+	if c.claims != "" {
+		byUser = &g.quotas.endUsers
+	}
+	u := (*byUser)[c.user]
 	if u == nil {
 		u = &usage{connections: map[string]bool{}}
-		if g.quotas.byUser == nil || len(g.quotas.byUser) >= maxUsages {
-			g.quotas.byUser = map[string]*usage{}
+		if *byUser == nil || len(*byUser) >= maxUsages {
+			*byUser = map[string]*usage{}
 		}
-		g.quotas.byUser[user.Name] = u
+		(*byUser)[c.user] = u
 	}
 	size, held := int64(len(c.request.Data)), u.bytes.Load()
 	switch {
 	case q.Connections > 0 && !u.connect(c.address(), q.Connections, g.config.IsOpen):
-		return exceeded(user, q.Connections, "connections")
+		return exceeded(c.user, q.Connections, "connections")
 	case q.Bytes > 0 && held > 0 && held+size > q.Bytes: // a single request always fits
-		return exceeded(user, q.Bytes, "bytes in flight")
+		return exceeded(c.user, q.Bytes, "bytes in flight")
 	case q.Requests > 0 && u.requests.fill(now, float64(q.Requests), float64(q.Requests)) < 1:
-		return exceeded(user, q.Requests, "requests a second")
+		return exceeded(c.user, q.Requests, "requests a second")
 	case q.Requests > 0:
 		u.requests.used += float64(n)
 	}
@@ -90,6 +95,6 @@ func (u *usage) connect(address string, limit int64, isOpen func(string) bool) b
 	return true
 }
 
-func exceeded(u *access.User, limit int64, unit string) error {
-	return access.QuotaError(fmt.Sprintf("user %s exceeds the quota of %d %s", u.Name, limit, unit))
+func exceeded(user string, limit int64, unit string) error {
+	return access.QuotaError(fmt.Sprintf("user %s exceeds the quota of %d %s", user, limit, unit))
 }

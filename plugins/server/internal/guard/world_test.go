@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -23,6 +24,7 @@ type world struct {
 	dir        string
 	closed     map[string]bool // addresses of clients
 	logged     strings.Builder
+	issuers    *issuer.Set
 
 	mu       sync.Mutex
 	machine  *session.Machine
@@ -52,7 +54,7 @@ func (w *world) restart() {
 	g, err := New(Config{
 		Service: w, State: w.machine.Access, Machine: inner, Store: w, Dir: w.dir, Clock: w,
 		IsOpen: func(address string) bool { return !w.closed[address] },
-		Log:    slog.New(slog.NewTextHandler(&w.logged, nil)),
+		Log:    slog.New(slog.NewTextHandler(&w.logged, nil)), Issuers: w.issuers,
 	})
 	if err != nil {
 		w.t.Fatal(err)
