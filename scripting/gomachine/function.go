@@ -144,15 +144,31 @@ type defect struct {
 	stack []byte
 }
 
-// call runs the function.
+// call runs the function on a goroutine of its own, so that runtime.Goexit ends only that one.
 func (f *function) call(
 	state reflect.Value, ctx Context, args []reflect.Value,
 ) (r core.Result, d *defect) {
-	defer func() {
-		if p := recover(); p != nil {
-			d = &defect{"has panicked", p, debug.Stack()}
-		}
+	done := make(chan struct{})
+	go func() { // ends with the function
+		defer close(done)
+		hasReturned := false
+		defer func() {
+			if p := recover(); p != nil {
+				d = &defect{"has panicked", p, debug.Stack()}
+			} else if !hasReturned {
+				d = &defect{"has not returned", "runtime.Goexit", debug.Stack()}
+			}
+		}()
+		r, d = f.run(state, ctx, args)
+		hasReturned = true
 	}()
+	<-done
+	return r, d
+}
+
+func (f *function) run(
+	state reflect.Value, ctx Context, args []reflect.Value,
+) (core.Result, *defect) {
 	in := []reflect.Value{state.Addr()}
 	if f.hasContext {
 		in = append(in, reflect.ValueOf(ctx))
@@ -167,7 +183,7 @@ func (f *function) call(
 	}
 	data, err := gocodec.AppendResult(nil, result)
 	if err != nil {
-		return r, &defect{what: "has a result that cannot be encoded", cause: err}
+		return core.Result{}, &defect{what: "has a result that cannot be encoded", cause: err}
 	}
 	return core.Result{Value: data}, nil
 }

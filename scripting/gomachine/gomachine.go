@@ -38,6 +38,7 @@ type Spec struct {
 	// stored by github.com/vmihailenco/msgpack/v5, so New refuses a type that would not be restored
 	// as it was: one with unexported fields or interfaces, unless it encodes and decodes itself. A
 	// state is a tree: what two pointers, maps or slices share is no longer shared after a restore.
+	// Times are restored in UTC.
 	State any
 
 	// Commands and Queries have the functions by their signature, which a comment may follow:

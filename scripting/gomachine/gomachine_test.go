@@ -7,7 +7,11 @@ import (
 	"log"
 	"log/slog"
 	"math"
+	"math/big"
+	"net"
+	"net/netip"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -79,6 +83,10 @@ func open() (core.StateMachine, error) {
 			"panic": func(b *bank) { clear(b.Accounts); panic(b) },
 			"huge":  func(b *bank) uint64 { clear(b.Accounts); return math.MaxUint64 },
 			"plain": func(b *bank) error { clear(b.Accounts); return errors.New("no") },
+			"exit":  func(b *bank) { clear(b.Accounts); runtime.Goexit() },
+			"zone": func(b *bank) {
+				b.Accounts[1] = &account{Opened: time.Unix(1, 0).In(time.FixedZone("X", 3600))}
+			},
 			"knot":  func(b *bank) { b.Self = b },
 			"share": func(b *bank) { b.Accounts[1] = new(account); b.Accounts[2] = b.Accounts[1] },
 			"who":   func(_ *bank, ctx gomachine.Context) string { return fmt.Sprint(ctx) },
@@ -139,6 +147,7 @@ func TestFailedCommandsChangeNothing(t *testing.T) {
 		}{
 			{func() string { return apply(m, "add", 2, -7) }, "overdrawn: by 7"},
 			{func() string { return apply(m, "plain") }, "error: no"},
+			{func() string { return apply(m, "exit") }, "error: the command exit has not returned; it"},
 			{func() string { return apply(m, "panic") }, "error: the command panic has panicked; it was"},
 			{func() string { return apply(m, "huge") }, "error: the command huge has a result that cannot"},
 		} {
@@ -190,6 +199,100 @@ func TestStateThatRefersToItselfStopsTheMachine(t *testing.T) {
 	_, err := must(open()).Apply(nil, []core.Entry{{Data: call("knot")}})
 	if err == nil || !strings.Contains(err.Error(), "refers to itself") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestTimeWithAZoneIsLogged(t *testing.T) {
+	var log bytes.Buffer
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	apply(must(open()), "zone")
+	if want := "opened: a time in the zone X"; !strings.Contains(log.String(), want) {
+		t.Errorf("got %q, want %q", &log, want)
+	}
+}
+
+// mixed has an encoder and a decoder that do not belong together.
+type mixed int
+
+func (mixed) MarshalBinary() ([]byte, error) { return nil, nil }
+func (*mixed) UnmarshalText([]byte) error    { return nil }
+
+// priced embeds a type that encodes itself, and has an encoding that takes precedence.
+type priced struct {
+	big.Int
+	Currency string
+}
+
+func (p *priced) MarshalBinary() ([]byte, error) { return []byte(p.Currency + p.String()), nil }
+
+func (p *priced) UnmarshalBinary(b []byte) error {
+	p.Currency = string(b[:3])
+	return p.UnmarshalText(b[3:])
+}
+
+func TestStateThatWouldChangeIsRefused(t *testing.T) {
+	type amount struct {
+		big.Int
+		Currency string
+	}
+	type host struct {
+		netip.Addr
+		port int
+	}
+	type wrapped struct{ amount }
+	for _, c := range []struct {
+		state any
+		want  string
+	}{
+		{struct{ A amount }{}, "A: a gomachine_test.amount would not be encoded whole"},
+		{[]host{}, "host would not be encoded whole"},
+		{wrapped{}, "wrapped would not be encoded whole"},
+		{[]struct{ time.Time }{}, "Time: an embedded time.Time would not be restored"},
+		{[]struct{ *big.Int }{}, "Int: an embedded *big.Int would not be restored"},
+		{[]struct{ big.Float }{}, "big.Float would lose its precision"},
+		{struct{ P **int }{}, "P: a **int that points to nil"},
+		{struct{ P *[]int }{}, "P: a *[]int that points to nil"},
+		{[]*map[int]int{}, "that points to nil"},
+		{struct{ F *big.Float }{}, "F: at a restart, a big.Float would lose its precision"},
+		{[]net.IP{}, "net.IP would lose its length"},
+		{[]mixed{}, "encoded as encoding.BinaryMarshaler, but decoded as encoding.TextUnmarshaler"},
+		{map[string]big.Int{}, "a big.Int in a map cannot be encoded; use a *big.Int"},
+		{map[string]struct{ N [2]big.Int }{}, "N: a big.Int in a map"},
+	} {
+		_, err := gomachine.New(gomachine.Spec{Name: "m", State: c.state})
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%T: got %v, want %q", c.state, err, c.want)
+		}
+	}
+}
+
+func TestTypesThatEncodeThemselvesOutliveAFailure(t *testing.T) {
+	type state struct {
+		Price  *priced
+		Sums   map[netip.Addr]*big.Int
+		Lists  map[int][]big.Int
+		Simple struct{ big.Int }
+	}
+	m := must(gomachine.New(gomachine.Spec{
+		Name: "m", State: state{},
+		Commands: map[string]any{
+			"set": func(s *state) {
+				s.Price = &priced{*big.NewInt(5), "EUR"}
+				s.Sums = map[netip.Addr]*big.Int{netip.IPv6Loopback(): big.NewInt(6)}
+				s.Lists = map[int][]big.Int{1: {*big.NewInt(7)}}
+				s.Simple.SetInt64(8)
+			},
+			"fail": func(*state) error { return errOverdrawn },
+		},
+		Queries: map[string]any{"show": func(s *state) string {
+			return fmt.Sprint(s.Price.Currency, &s.Price.Int, s.Sums, &s.Lists[1][0], &s.Simple.Int)
+		}},
+	}))
+	apply(m, "set")
+	apply(m, "fail")
+	if got, want := show(m.Query(call("show"))), "EUR5 map[::1:6] 7 8"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

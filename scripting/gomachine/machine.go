@@ -33,7 +33,7 @@ type machine struct {
 	digest       uint64        // of saved
 	journal      []command     // that have succeeded since saved
 	journalBytes int
-	hasWarned    bool // of shared pointers
+	hasWarned    bool // of a state that is not restored as it is
 }
 
 type command struct {

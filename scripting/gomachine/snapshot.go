@@ -40,10 +40,10 @@ func (m *machine) save() error {
 		return nil
 	}
 	// It does no harm if the value never changes, so this is no reason to stop all nodes.
-	if err := m.codec.CheckShared(m.state); err != nil {
+	if err := m.codec.CheckExact(m.state); err != nil {
 		m.hasWarned = true
-		m.log.Error("the state shares a value, of which a failed command or a restart makes two; "+
-			"store it once, and its key elsewhere", "machine", m.description.Name, "err", err)
+		m.log.Error("a failed command or a restart changes the state", "machine", m.description.Name,
+			"err", err)
 	}
 	return nil
 }

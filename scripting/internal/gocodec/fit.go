@@ -79,6 +79,8 @@ func (f *fitter) value(t reflect.Type, depth int) error {
 			return err
 		}
 		return f.value(t.Elem(), depth)
+	case layoutOf(t).losesData:
+		return errLosesData(t)
 	case t != timeType && layoutOf(t).hasDecoder:
 		return f.verbatim(start, t, f.triesDecoders, depth)
 	case token.Kind >= value.Array && depth >= value.MaxAnswerDepth:

@@ -2,7 +2,10 @@ package gocodec
 
 import (
 	"bytes"
+	"cmp"
 	"reflect"
+	"slices"
+	"time"
 
 	library "github.com/vmihailenco/msgpack/v5"
 )
@@ -40,14 +43,16 @@ func (s *State) check(t reflect.Type, open map[reflect.Type]bool) error {
 		return refuse("a json.Number cannot be stored; use a number or a string")
 	case l.hasEncoder != l.hasDecoder:
 		return refuse("%v needs both an encoder and a decoder of its own, or neither", t)
-	case l.hasEncoder, k == reflect.Bool, k == reflect.String, isInteger(t), isFloat(t):
+	case l.hasEncoder:
+		return checkEncoder(t)
+	case k == reflect.Pointer && HasNil(t.Elem()):
+		return refuse("a %v that points to nil would become nil; leave out the pointer", t)
+	case k == reflect.Bool, k == reflect.String, isInteger(t), isFloat(t):
 	case k == reflect.Map && t.Key().Kind() == reflect.Pointer:
 		return refuse("a pointer as a key would not be equal after a restart")
 	case k == reflect.Map:
-		if err := s.check(t.Key(), open); err != nil {
-			return err
-		}
-		return s.check(t.Elem(), open)
+		return cmp.Or(s.check(t.Key(), open), s.check(t.Elem(), open), checkInMap(t.Key()),
+			checkInMap(t.Elem()))
 	case k == reflect.Pointer, k == reflect.Slice, k == reflect.Array:
 		s.hasPointer = s.hasPointer || k == reflect.Pointer
 		return s.check(t.Elem(), open)
@@ -57,6 +62,60 @@ func (s *State) check(t reflect.Type, open map[reflect.Type]bool) error {
 		return refuse("%v would hold another type after a restart; use a concrete type", t)
 	default:
 		return refuse("a %v cannot be stored", t)
+	}
+	return nil
+}
+
+// inexact has the types of the standard library that are not decoded as they were encoded, by
+// package path and name, so that no program links their packages for it.
+var inexact = map[string]string{
+	"math/big.Float": "its precision; use a big.Rat",
+	"net.IP":         "its length; use a netip.Addr",
+	"regexp.Regexp":  "its mode of matching; store its text",
+}
+
+// checkEncoder checks a type that encodes and decodes itself.
+func checkEncoder(t reflect.Type) error {
+	if loss, ok := inexact[t.PkgPath()+"."+t.Name()]; ok {
+		return refuse("at a restart, a %v would lose %s", t, loss)
+	}
+	e, d := chosen(t, encoders), chosen(t, decoders)
+	if max(e, 1) != max(d, 1) { // the first two are both MessagePack
+		return refuse("%v would be encoded as %v, but decoded as %v", t, encoders[e], decoders[d])
+	}
+	if t.Kind() == reflect.Struct {
+		for f := range t.Fields() {
+			if f.Anonymous && f.Type.Kind() != reflect.Interface && inherits(t, f.Type, encoders) {
+				return within("."+f.Name, checkEmbedded(f.Type))
+			}
+		}
+	}
+	return nil
+}
+
+// checkEmbedded checks the only field of a struct, whose encoder the struct inherits.
+func checkEmbedded(t reflect.Type) error {
+	if t == timeType || t.Kind() == reflect.Pointer { // would decode into local time, or into nil
+		return refuse("an embedded %v would not be restored as it was; give the field a name", t)
+	}
+	return checkEncoder(t)
+}
+
+// checkInMap checks a key or an element of a map. It has no address, so the library cannot call a
+// method with a pointer receiver on it or on its parts.
+func checkInMap(t reflect.Type) error {
+	switch l := layoutOf(t); {
+	case l.hasEncoder && !slices.ContainsFunc(encoders, t.Implements):
+		return refuse("a %v in a map cannot be encoded; use a *%v", t, t)
+	case l.hasEncoder:
+	case t.Kind() == reflect.Array:
+		return checkInMap(t.Elem())
+	case t.Kind() == reflect.Struct:
+		for _, f := range l.fields {
+			if err := checkInMap(f.typ); err != nil {
+				return within("."+f.name, err)
+			}
+		}
 	}
 	return nil
 }
@@ -102,10 +161,10 @@ func (s *State) Encode(v reflect.Value) ([]byte, error) {
 	return encode(nil, v, normalizer{isExact: true})
 }
 
-// CheckShared returns an error if a state that Encode accepts has two pointers to one value. Decode
-// makes two values of it.
-func (s *State) CheckShared(v reflect.Value) error {
-	if !s.hasPointer {
+// CheckExact returns an error if Decode would change a state that Encode accepts: it makes two
+// values of one that two pointers share, and converts times to UTC.
+func (s *State) CheckExact(v reflect.Value) error {
+	if !s.hasPointer && !s.hasTime {
 		return nil
 	}
 	return pointers{}.add(v)
@@ -119,17 +178,22 @@ type pointer struct {
 	typ     reflect.Type
 }
 
-// add adds the pointers in v, up to the first that was there before.
+// add adds the pointers in v, up to the first that was there before, or a time with a zone.
 func (seen pointers) add(v reflect.Value) error {
 	switch t := v.Type(); {
-	case isScalar(t) || t == timeType || layoutOf(t).hasEncoder:
+	case t == timeType:
+		if at, _ := reflect.TypeAssert[time.Time](v); at.Location() != time.UTC {
+			return refuse("a time in the zone %v becomes one in UTC; store its UTC()", at.Location())
+		}
+	case isScalar(t) || layoutOf(t).hasEncoder:
 	case t.Kind() == reflect.Pointer:
 		if v.IsNil() || t.Elem().Size() == 0 {
 			return nil
 		}
 		p := pointer{v.Pointer(), t}
 		if seen[p] {
-			return refuse("two pointers to one %v", t.Elem())
+			return refuse("two pointers to one %v get one each; store it once, and its key elsewhere",
+				t.Elem())
 		}
 		seen[p] = true
 		return seen.add(v.Elem())
@@ -139,9 +203,9 @@ func (seen pointers) add(v reflect.Value) error {
 				return within("."+f.name, err)
 			}
 		}
-	case !isScalar(t.Elem()):
-		for _, element := range v.Seq2() {
-			if err := seen.add(element); err != nil {
+	case !isScalar(t.Elem()) || t.Kind() == reflect.Map && !isScalar(t.Key()):
+		for key, element := range v.Seq2() {
+			if err := cmp.Or(seen.add(key), seen.add(element)); err != nil {
 				return within("[…]", err)
 			}
 		}

@@ -67,19 +67,58 @@ func layoutOf(t reflect.Type) *layout {
 }
 
 // losesData reports whether a struct is one of two that the library would silently cut down: a
-// time under another name, which has no exported field, and one that embeds a time beside other
-// fields, and so has the encoder of time.Time.
+// time under another name, which has no exported field, and one that has other fields beside an
+// embedded one whose encoder or decoder it inherits. Reflection does not show whether the struct
+// overrides that method, so it counts as inherited.
 func losesData(t reflect.Type, l *layout) bool {
 	if t != timeType && t.ConvertibleTo(timeType) {
 		return !l.hasEncoder
 	}
-	f, ok := t.FieldByName("Time")
-	return ok && f.Anonymous && f.Type == timeType && len(l.fields) > 1 && l.hasEncoder &&
-		!slices.ContainsFunc(encoders[:2], reflect.PointerTo(t).Implements)
+	for f := range t.Fields() {
+		if f.Anonymous && (inherits(t, f.Type, encoders) || inherits(t, f.Type, decoders)) &&
+			(hasDataBeside(t, f) || layoutOf(indirect(f.Type)).losesData) {
+			return true
+		}
+	}
+	return false
+}
+
+// inherits reports whether an embedded type has the method of the list that the library calls on t.
+func inherits(t, embedded reflect.Type, list []reflect.Type) bool {
+	i := chosen(t, list)
+	return i >= 0 && (embedded.Implements(list[i]) || reflect.PointerTo(embedded).Implements(list[i]))
+}
+
+// chosen returns the index of the interface that the library uses for t, or -1.
+func chosen(t reflect.Type, list []reflect.Type) int {
+	if i := slices.IndexFunc(list, t.Implements); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(list, reflect.PointerTo(t).Implements)
+}
+
+func hasDataBeside(t reflect.Type, one reflect.StructField) bool {
+	for f := range t.Fields() {
+		if f.Name != one.Name && f.Name != "_" && f.Type.Size() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func indirect(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
 }
 
 func errLosesData(t reflect.Type) error {
-	return refuse("a %v would not be encoded whole; give it a named field of type time.Time", t)
+	if t.ConvertibleTo(timeType) {
+		return refuse("a %v would not be encoded whole; give it a named field of type time.Time", t)
+	}
+	return refuse("a %v would not be encoded whole: it embeds a type that encodes itself; give that "+
+		"field a name", t)
 }
 
 // addFields follows getFields of the library.
@@ -108,10 +147,7 @@ func (l *layout) addFields(t reflect.Type) {
 // inline adds the fields of an embedded struct, and reports whether it has. Unless it is forced to,
 // it does not if the struct has an encoding of its own, or a name that is taken.
 func (l *layout) inline(embedded field, isForced bool) bool {
-	t := embedded.typ
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
+	t := indirect(embedded.typ)
 	inner := layoutOf(t)
 	isTaken := func(f field) bool { return l.byName[f.name].typ != nil }
 	isApart := inner.hasEncoder || inner.hasDecoder || slices.ContainsFunc(inner.fields, isTaken)

@@ -229,3 +229,17 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestInheritedEncoderDropsNoField(t *testing.T) {
+	type host struct {
+		netip.Addr
+		Port int
+	}
+	_, encoding := govalue.Append(nil, &host{Port: 80})
+	_, decoding := govalue.Decode[host](value.AppendString(nil, "abcd"))
+	for _, err := range []error{encoding, decoding} {
+		if err == nil || !strings.Contains(err.Error(), "host would not be encoded whole") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	}
+}
