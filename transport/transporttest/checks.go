@@ -63,7 +63,7 @@ func checkFaithful(w *world) error {
 			Position: core.Position{Term: 1, Index: 1}, Kind: core.EntryCommand, Data: []byte{},
 		}},
 	}
-	sent = append(sent, big, empty, PlacedSample(a.id, b.id),
+	sent = append(sent, big, empty, PlacedSample(a.id, b.id), extremeSample(a.id, b.id),
 		core.Message{Kind: core.MsgVote, From: a.id, To: b.id})
 	a.Send(b.addr, sent)
 	err = w.await("every message arrives", b.inbox, func() bool { return len(b.msgs) >= len(sent) })
@@ -318,15 +318,27 @@ func checkForeignCluster(w *world) error {
 	if err != nil {
 		return err
 	}
-	foreign, err := w.open(Node{ID: 1, Cluster: cluster + 1})
-	if err != nil {
-		return err
+	for _, other := range []core.ClusterID{cluster + 1, cluster + 1<<63} {
+		foreign, err := w.open(Node{ID: 1, Cluster: other})
+		if err == nil {
+			err = w.ignored(foreign, b, numbered(1, 2, 1))
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return w.checkIgnored(foreign, b, numbered(1, 2, 1))
+	return w.stillReceives(b)
 }
 
 // checkIgnored checks that a message does not reach b, and that others still do.
 func (w *world) checkIgnored(from, b *node, m core.Message) error {
+	if err := w.ignored(from, b, m); err != nil {
+		return err
+	}
+	return w.stillReceives(b)
+}
+
+func (w *world) ignored(from, b *node, m core.Message) error {
 	for range 5 {
 		from.Send(b.addr, []core.Message{m})
 		w.quiet()
@@ -334,6 +346,10 @@ func (w *world) checkIgnored(from, b *node, m core.Message) error {
 	if got := b.delivered(); len(got) > 0 {
 		return fmt.Errorf("node %d received %v", b.id, got[0])
 	}
+	return nil
+}
+
+func (w *world) stillReceives(b *node) error {
 	friend, err := w.open(Node{ID: 9, Cluster: cluster})
 	if err != nil {
 		return err

@@ -43,8 +43,9 @@ type verifier struct {
 	own     core.PeerIdentity
 	verdict error
 
-	mu  sync.Mutex
-	met *core.PeerIdentity
+	mu      sync.Mutex
+	met     *core.PeerIdentity
+	refusal error // the last reason given to Refused
 }
 
 // newVerifier returns a verifier whose identity has no zero field.
@@ -71,7 +72,21 @@ func (v *verifier) VerifyPeer(
 }
 
 // Refused implements core.PeerVerifier.
-func (*verifier) Refused(core.NodeID, core.PeerIdentity, error) {}
+func (v *verifier) Refused(_ core.NodeID, _ core.PeerIdentity, reason error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.refusal = reason
+}
+
+// wasRefused checks that Refused was called with a reason.
+func (v *verifier) wasRefused(reason error) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !errors.Is(v.refusal, reason) {
+		return fmt.Errorf("the refused node got no call of Refused with that reason, but %v", v.refusal)
+	}
+	return nil
+}
 
 // hasMet checks that v has verified the identity of other.
 func (v *verifier) hasMet(other *verifier) error {
@@ -120,10 +135,13 @@ func checkRefusedPeer(w *world) error {
 	for _, reason := range []error{
 		core.ErrOtherHistory, core.ErrSetBack, core.ErrRunsTwice, core.ErrOtherMachine, os.ErrClosed,
 	} {
-		a, b, err := w.pairOf(Node{Verifier: newVerifier(10, nil)},
-			Node{Verifier: newVerifier(20, reason)})
+		refused := newVerifier(10, nil)
+		a, b, err := w.pairOf(Node{Verifier: refused}, Node{Verifier: newVerifier(20, reason)})
 		if err == nil {
 			err = w.unheard(a, b)
+		}
+		if err == nil && !errors.Is(reason, os.ErrClosed) { // only the reasons of core are passed on
+			err = refused.wasRefused(reason)
 		}
 		if err != nil {
 			return fmt.Errorf("VerifyPeer returned %q: %w", reason, err)

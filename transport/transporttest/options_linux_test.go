@@ -54,6 +54,11 @@ func (f forgetful) Identity(to core.NodeID) core.PeerIdentity {
 	return is
 }
 
+// uninformed never learns that a peer refuses it.
+type uninformed struct{ core.PeerVerifier }
+
+func (uninformed) Refused(core.NodeID, core.PeerIdentity, error) {}
+
 // timeless is a connection that ignores the deadlines of reads or of writes.
 type timeless struct {
 	net.Conn
@@ -101,7 +106,11 @@ func TestEveryOptionCheckSeesItsDefect(t *testing.T) {
 			if c.Verifier != nil {
 				c.Verifier = lenient{c.Verifier}
 			}
-		}, "received a message"}},
+		}, "received a message"}, {func(c *link.Config) {
+			if c.Verifier != nil {
+				c.Verifier = uninformed{c.Verifier}
+			}
+		}, "no call of Refused"}},
 		"TLS":        {{func(c *link.Config) { c.TLS = secure.Files{} }, "node 3 has no certificate"}},
 		"SilentPeer": {{ignoreContext, "never accepts a connection"}},
 		"SilentNetwork": {

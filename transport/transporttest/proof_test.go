@@ -197,6 +197,14 @@ var defects = map[string]defect{
 
 // furtherDefects has further defects for some checks.
 var furtherDefects = map[string][]defect{
+	"ForeignCluster": {func(c *memory.Config, _ *filter, _ *broken) { c.Cluster &= 1<<32 - 1 }},
+	"Faithful": {func(_ *memory.Config, _ *filter, b *broken) { // cuts off many entries
+		b.send = func(next core.Transport, to core.Addr, msgs []core.Message) {
+			next.Send(to, copied(msgs, func(m *core.Message) {
+				m.Entries = m.Entries[:min(len(m.Entries), 4096)]
+			}))
+		}
+	}},
 	"Order": {
 		func(_ *memory.Config, _ *filter, b *broken) { // loses one message in a hundred
 			b.send = func(next core.Transport, to core.Addr, msgs []core.Message) {

@@ -85,3 +85,22 @@ func equalSnapshots(a, b *core.SnapshotMeta) bool {
 	}
 	return a.Equal(*b)
 }
+
+// manyEntries is about the number of the shortest commands that fit into a message of 1 MiB.
+const manyEntries = 20_000
+
+// extremeSample returns a message with many entries, and numbers that a float64 cannot hold.
+func extremeSample(from, to core.NodeID) core.Message {
+	const wide = 1<<60 + 1
+	m := sample(core.MsgAppend, from, to)
+	m.Term, m.Log, m.Commit = wide+2, core.Position{Term: wide, Index: wide + 4}, wide+6
+	m.Round, m.Token, m.Snapshot.Checksum = 1<<63+1, 1<<63+3, 1<<63+5
+	m.Entries = make([]core.Entry, manyEntries)
+	for i := range m.Entries {
+		m.Entries[i] = core.Entry{
+			Position: core.Position{Term: m.Term, Index: m.Log.Index + core.Index(i+1)},
+			Kind:     core.EntrySession, Time: wide + int64(i), Data: []byte{byte(i)},
+		}
+	}
+	return m
+}
