@@ -38,7 +38,7 @@ func blame(o Options, h history) error {
 	defer p.machine.Close()
 	machine, ok := p.machine.Inner().(*scripting.Machine)
 	if !ok {
-		return exit.Usagef("machine %s does not report which keys a command writes", o.Machine.Name)
+		return exit.Usagef("machine %s does not report which keys a command writes", p.plugin)
 	}
 	d := &search{options: o, player: p}
 	machine.Each(func(collection string, key any) {

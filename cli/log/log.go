@@ -25,7 +25,7 @@ type Options struct {
 	From, To core.Index
 	Last     uint64   // of show, the number of entries up to the end; zero: all
 	Machine  struct { // the plugin
-		Name    string
+		Name    string // empty: that of the directory, else the default
 		Options map[string]string
 	}
 	Query      string // of replay
@@ -38,8 +38,9 @@ func New(env connect.Env) *cli.Command {
 		"of a running node. The command does not change it.\n\n"
 	const live = "Without DIR, it reads the log of the leader, or of the node --target. " + where
 	machine := []cli.Flag{
-		&cli.StringFlag{Name: "machine", Value: defaults.Machine, EnvVars: []string{"RAFT_MACHINE"},
-			Usage: "`PLUGIN` that the node replicates"},
+		&cli.StringFlag{Name: "machine", EnvVars: []string{"RAFT_MACHINE"},
+			Usage:       "`PLUGIN` that the node replicates",
+			DefaultText: "that of DIR, else " + defaults.Machine},
 	}
 	to := &cli.Uint64Flag{Name: "to", Usage: "last `INDEX`",
 		DefaultText: "the last one; for replay, the last one known to be committed"}

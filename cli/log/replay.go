@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -20,6 +22,7 @@ import (
 type player struct {
 	history history
 	machine *session.Machine
+	plugin  string // of machine
 	state   core.State
 	from    core.SnapshotMeta // the snapshot before the first entry
 	to      core.Index
@@ -52,7 +55,10 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 	case p.to < p.from.Index:
 		p.from = core.SnapshotMeta{} // the log has all entries from the first on
 	}
-	inner, err := plugins.OpenMachine(o.Machine.Name, plugins.Env{}, o.Machine.Options)
+	if p.plugin, err = machineOf(o, h); err != nil {
+		return nil, err
+	}
+	inner, err := plugins.OpenMachine(p.plugin, plugins.Env{}, o.Machine.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +67,24 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 		return nil, errors.Join(err, p.machine.Close())
 	}
 	return p, nil
+}
+
+// machineOf returns the plugin that is to replay a log. Another machine than that of a directory
+// would show a state that no node had.
+func machineOf(o Options, h history) (string, error) {
+	dir, ok := h.(stopped)
+	if !ok || dir.Machine == "" {
+		return cmp.Or(o.Machine.Name, defaults.Machine), nil
+	}
+	if o.Machine.Name != "" && o.Machine.Name != dir.Machine {
+		return "", exit.Usagef("the data of %s belong to machine %s, but --machine is %s", o.Dir,
+			dir.Machine, o.Machine.Name)
+	}
+	if err := plugins.Validate(plugins.Machine, dir.Machine, o.Machine.Options); err != nil {
+		return "", fmt.Errorf("the data of %s belong to machine %s; use the program of its nodes: %w",
+			o.Dir, dir.Machine, err)
+	}
+	return dir.Machine, nil
 }
 
 func (p *player) restore() error {

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +29,7 @@ import (
 type Inspect struct {
 	program.Streams
 	File    string
-	Machine string
+	Machine string // empty: the default, or the one that the file names
 	JSON    bool
 }
 
@@ -40,7 +41,7 @@ func newInspect(env connect.Env) *cli.Command {
 			"  raft-client cluster snapshot inspect monday.snap\n" +
 			"  raft-client cluster snapshot inspect monday.snap --output json",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "machine", Value: defaults.Machine,
+			&cli.StringFlag{Name: "machine", DefaultText: defaults.Machine + ", else that of FILE",
 				EnvVars: []string{"RAFT_MACHINE"}, Usage: "`PLUGIN` that the state belongs to"},
 			program.OutputFlag(),
 		},
@@ -110,7 +111,7 @@ func (o Inspect) run() error {
 	for _, m := range at.Membership.Members {
 		c.Members = append(c.Members, member{m.ID, m.Addr})
 	}
-	if err := o.restore(&c); err != nil {
+	if err := o.load(&c); err != nil {
 		return err
 	}
 	if o.JSON {
@@ -121,9 +122,26 @@ func (o Inspect) run() error {
 
 func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339Nano) }
 
+// load finds the machine that reads the state. The file has only a label such as "stock version 1",
+// which may be that of a script as well as that of a plugin, so the default machine is tried first.
+func (o Inspect) load(c *content) error {
+	name := cmp.Or(o.Machine, defaults.Machine)
+	err := o.restore(name, c)
+	if !errors.Is(err, core.ErrCorrupt) {
+		return err
+	}
+	named, _, _ := strings.Cut(c.Machine, " ")
+	if o.Machine == "" && named != name && plugins.Validate(plugins.Machine, named, nil) == nil {
+		return o.restore(named, c)
+	}
+	return fmt.Errorf("the checksums are correct, but machine %s cannot read the state of %q; "+
+		"if it is that of another machine, set --machine in the program of its nodes: %w",
+		name, c.Machine, err)
+}
+
 // restore loads the state into a machine, and adds its properties to c.
-func (o Inspect) restore(c *content) (err error) {
-	inner, err := plugins.OpenMachine(o.Machine, plugins.Env{}, nil)
+func (o Inspect) restore(plugin string, c *content) (err error) {
+	inner, err := plugins.OpenMachine(plugin, plugins.Env{}, nil)
 	if err != nil {
 		return err
 	}

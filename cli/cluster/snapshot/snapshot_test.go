@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/gomachine"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -253,6 +254,39 @@ func TestInspectTellsAllThatIsInAFile(t *testing.T) {
 	for _, words := range [][]string{{"inspect"}, {"inspect", path, "--output", "xml"}, {"save"}} {
 		if got := run(t, &connecttest.Cluster{}, words...); got.Code != exit.Usage {
 			t.Errorf("%v: got %+v", words, got)
+		}
+	}
+}
+
+func init() { gomachine.Register(gomachine.Spec{Name: "tally", State: 0}) }
+
+func TestInspectUsesOrNamesTheMachineOfAFile(t *testing.T) {
+	for _, c := range []struct {
+		machine, flag string
+		code          exit.Code
+		want          string
+	}{
+		{"tally", "--output=table", exit.OK, "tally version 1"},
+		{"tally", "--machine=lua", exit.Corrupt, `lua cannot read the state of "tally version 1"`},
+		{"absent", "--output=table", exit.Corrupt, `cannot read the state of "absent version 1"`},
+	} {
+		machine := session.Wrap(must(gomachine.New(gomachine.Spec{Name: c.machine, State: 7})))
+		var file bytes.Buffer
+		w := must(backup.NewWriter(&file, backup.Meta{
+			Cluster: 99, Node: 1, Group: core.DefaultGroup, Machine: c.machine + " version 1",
+			Snapshot: core.SnapshotMeta{
+				Position:   core.Position{Term: 1, Index: 3},
+				Membership: core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter}}},
+			},
+		}))
+		must(must(machine.Snapshot()).WriteTo(w))
+		path := filepath.Join(t.TempDir(), "file.snap")
+		if err := errors.Join(w.Close(), os.WriteFile(path, file.Bytes(), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		got := run(t, &connecttest.Cluster{}, "inspect", path, c.flag)
+		if got.Code != c.code || !strings.Contains(got.Out+got.Err, c.want) {
+			t.Errorf("%s, %s: got %+v, want code %d, %s", c.machine, c.flag, got, c.code, c.want)
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 type Data struct {
 	Node      core.NodeID
 	Cluster   string
+	Machine   string // empty: an earlier version has recorded none
 	Store     core.Store
 	Snapshots core.Snapshots
 
@@ -43,7 +44,7 @@ func open(dir, suffix string) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Data{Node: owner.Node, Cluster: owner.Cluster}
+	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
 	if d.lock, err = Lock(dir); err != nil {
 		return nil, err
 	}
