@@ -35,15 +35,26 @@ func init() {
 			return tcp.Open(c, inbox)
 		}))
 	plugins.RegisterStore("forgetful", func(plugins.Env, struct{}) (core.Store, error) {
-		return struct{ core.Store }{stored.New()}, nil
+		return modest{stored.New()}, nil
 	})
 	plugins.RegisterStore("hasty", func(e plugins.Env, _ struct{}) (core.Store, error) {
-		return wal.Open(hasty{e.FS}, e.Dir, wal.Config{SegmentBytes: 4 << 10, Inline: true, Salt: 1})
+		s, err := wal.Open(hasty{e.FS}, e.Dir, wal.Config{SegmentBytes: 4 << 10, Inline: true, Salt: 1})
+		return modest{s}, err
 	})
 	plugins.RegisterMachine("dice", func(plugins.Env, struct{}) (core.StateMachine, error) {
 		m, err := scripting.New(scripting.Default(), scripting.Config{})
 		return &dice{m}, err
 	})
+}
+
+// modest refuses large updates, so that RealSizes ends at once on a store that is broken anyway.
+type modest struct{ core.Store }
+
+func (m modest) Write(batch []core.Update) error {
+	if len(batch) > 0 && len(batch[0].Entries) > 10_000 {
+		return core.ErrTooLarge
+	}
+	return m.Store.Write(batch)
 }
 
 // endless accepts any number of calls of Close.

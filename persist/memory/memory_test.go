@@ -13,6 +13,7 @@ func TestConformance(t *testing.T) {
 	persisttest.Run(t, persisttest.Subject{
 		Open:     func(vfs.FS, string) (core.Store, error) { return memory.New(), nil },
 		Volatile: true,
+		Small:    true, // the tests of plugins verify have real sizes
 	})
 }
 

@@ -13,7 +13,7 @@ func small() Config { return Config{MemtableBytes: 16 << 10, CacheBytes: 1 << 20
 
 func TestConformance(t *testing.T) {
 	open := func(fs vfs.FS, dir string) (core.Store, error) { return Open(fs, dir, small()) }
-	persisttest.Run(t, persisttest.Subject{Open: open, Background: true})
+	persisttest.Run(t, persisttest.Subject{Open: open, Background: true, Small: true})
 }
 
 func TestConformanceOnDisk(t *testing.T) {

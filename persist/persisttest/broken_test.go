@@ -169,3 +169,82 @@ func (s limited) Write(batch []core.Update) error {
 	}
 	return s.Store.Write(batch)
 }
+
+func ignoreVote(s core.Store, u *core.Update) {
+	st, err := s.State(u.Group)
+	if err == nil && u.Hard.Term == st.Hard.Term && u.Hard.Commit == st.Hard.Commit {
+		u.Hard = core.HardState{}
+	}
+}
+
+func keepVote(s core.Store, u *core.Update) {
+	if st, err := s.State(u.Group); err == nil && u.Hard.Term != 0 && u.Hard.Vote == 0 {
+		u.Hard.Vote = st.Hard.Vote
+	}
+}
+
+func cutVote(_ core.Store, u *core.Update) { u.Hard.Vote = core.NodeID(uint32(u.Hard.Vote)) }
+
+func changingMeta(change func(*core.SnapshotMeta)) persisttest.Subject {
+	return changing(func(_ core.Store, u *core.Update) {
+		if u.Snapshot != nil {
+			u.Snapshot = new(*u.Snapshot)
+			change(u.Snapshot)
+		}
+	})
+}
+
+// lazyVoter does not sync a batch that changes nothing but the vote.
+type lazyVoter struct {
+	core.Store
+	isLazy bool
+}
+
+func openLazyVoter(fs vfs.FS, dir string) (_ core.Store, err error) {
+	s := &lazyVoter{}
+	s.Store, err = openWAL(vfs.NewFaulty(fs, func(op vfs.Op) error {
+		if s.isLazy && op.Kind == vfs.OpSync {
+			return vfs.ErrPretend
+		}
+		return nil
+	}), dir)
+	return s, err
+}
+
+func (s *lazyVoter) Write(batch []core.Update) error {
+	st, err := s.State(batch[0].Group)
+	s.isLazy = err == nil && len(batch) == 1 && batch[0].Hard.Term == st.Hard.Term &&
+		batch[0].Hard.Vote != st.Hard.Vote
+	return s.Store.Write(batch)
+}
+
+// insisting is a file system that repeats a sync after an error.
+type insisting struct{ vfs.FS }
+
+type insistingFile struct{ vfs.File }
+
+func (i insisting) Create(path string) (vfs.File, error) {
+	f, err := i.FS.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	return insistingFile{f}, nil
+}
+
+func (f insistingFile) Sync() error {
+	if f.File.Sync() == nil {
+		return nil
+	}
+	return f.File.Sync()
+}
+
+type hidesDamage struct{ core.Store }
+
+func (s hidesDamage) Entries(dst []core.Entry, g core.GroupID, lo, hi core.Index, maxBytes int,
+) ([]core.Entry, error) {
+	got, err := s.Store.Entries(dst, g, lo, hi, maxBytes)
+	if errors.Is(err, core.ErrCorrupt) {
+		return dst, nil
+	}
+	return got, err
+}

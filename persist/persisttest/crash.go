@@ -26,7 +26,7 @@ var crashRules = []rule{
 }
 
 const (
-	crashBatches = 25 // length of a history with crashes
+	crashBatches = 25 // random batches of a history with crashes
 	crashSeeds   = 3  // histories
 	maxOps       = 10_000
 )
@@ -63,12 +63,18 @@ func newHistory(seed uint64) *history {
 	w, m := newWorkload(seed), model{}
 	h := &history{states: []string{m.describe()}, counts: []int{0}}
 	for range crashBatches {
-		batch := w.batch()
+		h.batches = append(h.batches, w.batch())
+	}
+	// A store may treat a batch differently that has nothing but a vote or a commit index.
+	const voter = workloadGroups + 1
+	first, steps := begin(voter), election(voter, 1, 0)
+	first.Entries, first.Hard = entries(1, 1, 2), steps[0].Hard
+	h.batches = append(h.batches, []core.Update{first}, steps[1:2], steps[2:])
+	for _, batch := range h.batches {
 		for _, u := range batch {
 			m.apply(u)
 			h.states = append(h.states, m.describe())
 		}
-		h.batches = append(h.batches, batch)
 		h.counts = append(h.counts, h.counts[len(h.counts)-1]+len(batch))
 	}
 	return h
@@ -353,7 +359,8 @@ func checkPoisoned(b *bench) error {
 	faults := []error{syscall.EIO, syscall.ENOSPC, &vfs.Short{Bytes: 40, Err: syscall.EIO}}
 	return b.everyOperation(func(h *history, seed uint64, at int) error {
 		fault := &countdown{at: at, fault: faults[at%len(faults)]}
-		fresh := &bench{Subject: b.Subject, disk: vfs.NewMemory(seed), hook: fault.hook, dir: b.dir}
+		fresh := &bench{Subject: b.Subject, disk: vfs.NewMemory(seed), dir: b.dir,
+			hook: (&unrepaired{next: fault.hook}).hook}
 		acknowledged := 0
 		if err := fresh.open(); err == nil {
 			if acknowledged, err = h.play(fresh.store); err != nil {
@@ -365,6 +372,33 @@ func checkPoisoned(b *bench) error {
 		}
 		return fresh.survives(h, acknowledged, fault.failedOp())
 	})
+}
+
+// unrepaired is a disk on which a second sync does not repair a failed one, as on Linux: if it is
+// the next operation on the file, it and all later syncs of that file succeed without effect.
+type unrepaired struct {
+	next func(vfs.Op) error
+
+	mu           sync.Mutex
+	failed, lost string // paths
+}
+
+func (u *unrepaired) hook(op vfs.Op) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	err := u.next(op)
+	switch {
+	case op.Kind != vfs.OpSync:
+		if op.Kind.Changes() && op.Path == u.failed {
+			u.failed = ""
+		}
+	case err != nil:
+		u.failed = op.Path
+	case op.Path == u.failed || op.Path == u.lost:
+		u.lost = op.Path
+		return vfs.ErrPretend
+	}
+	return err
 }
 
 // poisoned checks that a store refuses writes after this error, unless it is core.ErrFull, which

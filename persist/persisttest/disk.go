@@ -3,6 +3,7 @@ package persisttest
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -156,16 +157,20 @@ func whileHeld(reached <-chan struct{}, written, done <-chan error, what string)
 // rotPlaces is the number of offsets in each file that are damaged, one at a time.
 const rotPlaces = 24
 
-// checkRot flips bits while the store is closed. The store must report the damage or be unchanged.
+// checkRot flips bits while the store is closed, and while it is open. The store must report the
+// damage or be unchanged.
 func checkRot(b *bench) error {
 	if err := b.crashable(); err != nil {
 		return err
 	}
 	h := newHistory(1)
 	for n := 0; ; n++ {
-		place, err := b.rot(h, n)
+		place, err := b.rot(h, n, false)
 		if err != nil {
 			return fmt.Errorf("%s: %w", place, err)
+		}
+		if place, err := b.rot(h, n, true); err != nil {
+			return fmt.Errorf("%s, while the store is open: %w", place, err)
 		}
 		if place == "" && n == 0 {
 			return notApplicable("the store has no files in its directory")
@@ -177,7 +182,7 @@ func checkRot(b *bench) error {
 }
 
 // rot plays the history, damages the disk at place n, and checks the store.
-func (b *bench) rot(h *history, n int) (place string, err error) {
+func (b *bench) rot(h *history, n int, isOpen bool) (place string, err error) {
 	fresh := &bench{Subject: b.Subject, disk: vfs.NewMemory(1), dir: b.dir}
 	if err := fresh.open(); err != nil {
 		return "", err
@@ -186,13 +191,25 @@ func (b *bench) rot(h *history, n int) (place string, err error) {
 	if err = errors.Join(err, fresh.store.Close()); err != nil {
 		return "", err
 	}
-	if place, err = fresh.damage(n); err != nil || place == "" {
+	fresh.store = closed{}
+	defer func() { fresh.store.Close() }() // in whatever state it is
+	if isOpen {
+		if err := fresh.open(); err != nil {
+			return "", err
+		}
+	}
+	place, err = fresh.damage(n)
+	if isOpen && errors.Is(err, os.ErrNotExist) { // the store has just removed the file
+		return place, nil
+	}
+	if err != nil || place == "" {
 		return place, err
 	}
-	if err := fresh.open(); err != nil {
-		return place, orCorrupt(err)
+	if !isOpen {
+		if err := fresh.open(); err != nil {
+			return place, orCorrupt(err)
+		}
 	}
-	defer func() { fresh.store.Close() }() // in whatever state it is
 	got, err := describe(fresh.store)
 	if err != nil {
 		return place, orCorrupt(err)

@@ -15,6 +15,7 @@ func ExampleChecks() {
 	subject := persisttest.Subject{
 		Open:     func(vfs.FS, string) (core.Store, error) { return memory.New(), nil },
 		Volatile: true,
+		Small:    true,
 	}
 	broken := 0
 	for _, c := range persisttest.Checks() {

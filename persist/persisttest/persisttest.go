@@ -35,6 +35,9 @@ type Subject struct {
 	Volatile bool
 	// Background is set for a store with background work, whose operations vary in number and order.
 	Background bool
+	// Small leaves out the check RealSizes, which takes seconds. It is for further runs on a store
+	// that has passed it in one.
+	Small bool
 }
 
 // Check tests one rule.

@@ -195,58 +195,78 @@ func (s *keepsBatch) Groups() ([]core.GroupID, error) {
 	return s.Store.Groups()
 }
 
+type store = core.Store
+
+// brokenStores has stores by their defect.
+var brokenStores = map[string]struct {
+	check   string // one that must fail
+	subject persisttest.Subject
+}{
+	"acknowledges before the sync": {"PowerCutAfterWrite", pretending(vfs.OpSync)},
+	"is torn by a power cut":       {"PowerCut", pretending(vfs.OpSync)},
+	"never syncs a directory":      {"PowerCutAfterWrite", pretending(vfs.OpSyncDir)},
+	"shows what was never synced":  {"KillThenPowerCut", pretending(vfs.OpSync)},
+	"never writes":                 {"Reopen", pretending(vfs.OpWrite, vfs.OpSync)},
+	"goes on after a failed sync":  {"Poisoned", wrapped(func(s store) store { return goesOn{s} })},
+	"loses the second update":      {"Twin", inMemory(func(s store) store { return losesSecond{s} })},
+	"writes half of a batch": {"InvalidUpdates",
+		inMemory(func(s store) store { return oneByOne{s} })},
+	"forgets to truncate": {"EntriesReplace",
+		inMemory(func(s store) store { return forgetsTruncation{s} })},
+	"returns the wrong error": {"EntriesRange",
+		inMemory(func(s store) store { return wrongError{s} })},
+	"forgets dst": {"EntriesAppend", inMemory(func(s store) store { return losesDst{s} })},
+	"ignores maxBytes": {"EntriesBounded",
+		inMemory(func(s store) store { return unbounded{s} })},
+	"uses memory again": {"DataStays",
+		inMemory(func(s store) store { return &reusesData{Store: s} })},
+	"can be closed twice": {"Close", inMemory(func(s store) store { return closesTwice{s} })},
+	"changes what it was not told": {"FieldsInOrder",
+		inMemory(func(s store) store { return clearsHard{s} })},
+	"keeps what is the caller's": {"BatchIsCallers",
+		inMemory(func(s store) store { return &keepsBatch{Store: s} })},
+	"lists in disorder": {"Groups", inMemory(func(s store) store { return unsorted{s} })},
+	"knows every group": {"State", inMemory(func(s store) store { return inventsGroups{s} })},
+	"forgets the term before the first": {"Term",
+		inMemory(func(s store) store { return forgetsStartTerm{s} })},
+	"shows half of an update": {"ReadersBesideWrite",
+		inMemory(func(s store) store { return &showsHalves{Store: s, seen: make(chan struct{})} })},
+	"installs once":                    {"Install", changing(ignoreInstall)},
+	"forgets the vote when installing": {"Install", changing(installClearsHard)},
+	"keeps what was removed":           {"Remove", changing(ignoreRemove)},
+	"compacts too far":                 {"Compact", changing(compactTooFar)},
+	"goes on when the disk is full": {"FullDisk",
+		wrapped(func(s store) store { return goesOn{s} })},
+	"does not wait for the disk": {"SlowDisk",
+		wrapped(func(s store) store { return &asynchronous{Store: s} })},
+	"takes no lock": {"Lock", persisttest.Subject{Open: func(fs vfs.FS, dir string) (store, error) {
+		return openWAL(lockless{fs}, dir)
+	}}},
+	"limits its transactions": {"RealSizes",
+		inMemory(func(s store) store { return limited{s} })},
+	"forgets who was removed":       {"Twin", changing(forgetsRetired)},
+	"forgets a vote in its term":    {"Faithful", changing(ignoreVote)},
+	"keeps the vote of an old term": {"Faithful", changing(keepVote)},
+	"cuts a vote to 32 bits":        {"Faithful", changing(cutVote)},
+	"cuts a size to 32 bits": {"Faithful",
+		changingMeta(func(m *core.SnapshotMeta) { m.Size = int64(uint32(m.Size)) })},
+	"forgets the floor of retired ids": {"Faithful",
+		changingMeta(func(m *core.SnapshotMeta) { m.Membership.Retired.Floor = 0 })},
+	"forgets addresses for clients": {"Faithful", changingMeta(func(m *core.SnapshotMeta) {
+		m.Membership = m.Membership.WithAPIs(func(core.Member) string { return "" })
+	})},
+	"does not sync a vote": {"PowerCutAfterWrite", persisttest.Subject{Open: openLazyVoter}},
+	"repeats a failed sync": {"Poisoned", persisttest.Subject{
+		Open: func(fs vfs.FS, dir string) (store, error) { return openWAL(insisting{fs}, dir) },
+	}},
+	"hides damage from readers": {"Rot", wrapped(func(s store) store { return hidesDamage{s} })},
+	"begins anew when damaged":  {"Rot", persisttest.Subject{Open: shrugs}},
+}
+
 // TestBrokenStoresAreFound runs in virtual time, where no timer expires while a goroutine can run.
 func TestBrokenStoresAreFound(t *testing.T) {
-	type store = core.Store
 	proved := map[string]bool{}
-	for what, c := range map[string]struct {
-		check   string // one that must fail
-		subject persisttest.Subject
-	}{
-		"acknowledges before the sync": {"PowerCutAfterWrite", pretending(vfs.OpSync)},
-		"is torn by a power cut":       {"PowerCut", pretending(vfs.OpSync)},
-		"never syncs a directory":      {"PowerCutAfterWrite", pretending(vfs.OpSyncDir)},
-		"shows what was never synced":  {"KillThenPowerCut", pretending(vfs.OpSync)},
-		"never writes":                 {"Reopen", pretending(vfs.OpWrite, vfs.OpSync)},
-		"goes on after a failed sync":  {"Poisoned", wrapped(func(s store) store { return goesOn{s} })},
-		"loses the second update":      {"Twin", inMemory(func(s store) store { return losesSecond{s} })},
-		"writes half of a batch": {"InvalidUpdates",
-			inMemory(func(s store) store { return oneByOne{s} })},
-		"forgets to truncate": {"EntriesReplace",
-			inMemory(func(s store) store { return forgetsTruncation{s} })},
-		"returns the wrong error": {"EntriesRange",
-			inMemory(func(s store) store { return wrongError{s} })},
-		"forgets dst": {"EntriesAppend", inMemory(func(s store) store { return losesDst{s} })},
-		"ignores maxBytes": {"EntriesBounded",
-			inMemory(func(s store) store { return unbounded{s} })},
-		"uses memory again": {"DataStays",
-			inMemory(func(s store) store { return &reusesData{Store: s} })},
-		"can be closed twice": {"Close", inMemory(func(s store) store { return closesTwice{s} })},
-		"changes what it was not told": {"FieldsInOrder",
-			inMemory(func(s store) store { return clearsHard{s} })},
-		"keeps what is the caller's": {"BatchIsCallers",
-			inMemory(func(s store) store { return &keepsBatch{Store: s} })},
-		"lists in disorder": {"Groups", inMemory(func(s store) store { return unsorted{s} })},
-		"knows every group": {"State", inMemory(func(s store) store { return inventsGroups{s} })},
-		"forgets the term before the first": {"Term",
-			inMemory(func(s store) store { return forgetsStartTerm{s} })},
-		"shows half of an update": {"ReadersBesideWrite",
-			inMemory(func(s store) store { return &showsHalves{Store: s, seen: make(chan struct{})} })},
-		"installs once":                    {"Install", changing(ignoreInstall)},
-		"forgets the vote when installing": {"Install", changing(installClearsHard)},
-		"keeps what was removed":           {"Remove", changing(ignoreRemove)},
-		"compacts too far":                 {"Compact", changing(compactTooFar)},
-		"goes on when the disk is full": {"FullDisk",
-			wrapped(func(s store) store { return goesOn{s} })},
-		"does not wait for the disk": {"SlowDisk",
-			wrapped(func(s store) store { return &asynchronous{Store: s} })},
-		"takes no lock": {"Lock", persisttest.Subject{Open: func(fs vfs.FS, dir string) (store, error) {
-			return openWAL(lockless{fs}, dir)
-		}}},
-		"limits its transactions":  {"RealSizes", inMemory(func(s store) store { return limited{s} })},
-		"forgets who was removed":  {"Twin", changing(forgetsRetired)},
-		"begins anew when damaged": {"Rot", persisttest.Subject{Open: shrugs}},
-	} {
+	for what, c := range brokenStores {
 		proved[c.check] = true
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -266,7 +286,9 @@ func TestBrokenStoresAreFound(t *testing.T) {
 
 // TestWrappedStorePasses checks that a wrapper without a defect passes.
 func TestWrappedStorePasses(t *testing.T) {
-	persisttest.Run(t, wrapped(func(s core.Store) core.Store { return s }))
+	subject := wrapped(func(s core.Store) core.Store { return s })
+	subject.Small = true
+	persisttest.Run(t, subject)
 }
 
 func TestBrokenKeepersAreFound(t *testing.T) {

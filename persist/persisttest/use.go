@@ -72,6 +72,9 @@ const (
 
 // checkRealSizes grows a long log, shortens it in each way, and writes large entries.
 func checkRealSizes(b *bench) error {
+	if b.Small {
+		return notApplicable("Subject.Small is set")
+	}
 	const kept = realEntries - realTail
 	steps := []core.Update{begin(1)}
 	for lo := core.Index(1); lo < realEntries; lo += realBatch {

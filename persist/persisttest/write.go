@@ -21,6 +21,8 @@ var writeRules = []rule{
 		"Install, or a Compact beyond the newest snapshot.", checkInvalid},
 	{"BatchIsCallers", "The caller may reuse the batch after Write has returned, except for " +
 		"the Data of the entries, which must not be modified.", checkBatchIsCallers},
+	{"Faithful", "Store keeps the hard state, the log and the snapshot metadata of many groups.",
+		checkFaithful},
 	{"Twin", "Store keeps the hard state, the log and the snapshot metadata of many groups.",
 		checkTwin},
 }

@@ -18,7 +18,7 @@ func small() Config {
 func TestConformance(t *testing.T) {
 	persisttest.Run(t, persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
 		return Open(fs, dir, small())
-	}})
+	}, Small: true})
 }
 
 func TestConformanceOnDiskInBackground(t *testing.T) {
