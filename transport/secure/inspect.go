@@ -19,7 +19,7 @@ func (f Files) Inspect(node core.NodeID, now time.Time) []core.CertificateStatus
 	}
 	own := core.CertificateStatus{File: absolute(f.Cert)}
 	authority := core.CertificateStatus{File: absolute(f.CA)}
-	c, err := f.readValid(func(c *x509.Certificate) error { return names(c, node) })
+	c, err := f.readValid(func(c *x509.Certificate) error { return checkPeer(c, node) })
 	if err = cmp.Or(f.requireAll(), err); err != nil {
 		own.Error = err.Error()
 		return []core.CertificateStatus{own}

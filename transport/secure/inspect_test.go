@@ -2,6 +2,8 @@ package secure_test
 
 import (
 	"crypto/x509"
+	"errors"
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
@@ -10,6 +12,34 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
+
+func forServers(c *x509.Certificate) {
+	c.DNSNames, c.ExtKeyUsage = []string{"node-1"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+}
+
+func TestCertificateForServersDoesNotReplaceThatOfAPeer(t *testing.T) {
+	a := authority(t)
+	good, err := a.Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	bad, err := a.Issue(forServers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	if _, err := secure.Load(bad, 1, log); err != nil {
+		t.Errorf("at the start: %v", err)
+	}
+	d, err := secure.Load(good, 1, log)
+	err = errors.Join(err, os.Rename(bad.Cert, good.Cert), os.Rename(bad.Key, good.Key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := secure.CheckClient(d.Client(2).Certificates[0].Leaf); err != nil {
+		t.Errorf("the node dials with the new certificate: %v", err)
+	}
+}
 
 func TestInspectNamesTheFileAndItsFault(t *testing.T) {
 	a, other := authority(t), authority(t)
@@ -28,6 +58,10 @@ func TestInspectNamesTheFileAndItsFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	serverOnly, err := a.Issue(forServers)
+	if err != nil {
+		t.Fatal(err)
+	}
 	missing := good
 	missing.Key = good.Key + ".gone"
 	now := time.Now()
@@ -42,6 +76,7 @@ func TestInspectNamesTheFileAndItsFault(t *testing.T) {
 		"not yet valid":        {good, 1, now.Add(-3 * time.Hour), good.Cert, "is not valid before 20"},
 		"another node's":       {good, 2, now, good.Cert, `got ["node-1"], want node-2`},
 		"of another authority": {foreign, 1, now, foreign.Cert, "none of the authorities in " + good.CA},
+		"for servers only":     {serverOnly, 1, now, serverOnly.Cert, "its key usage lacks clientAuth"},
 		"without its key":      {missing, 1, now, good.Cert, "option tls.key: stat " + missing.Key},
 	} {
 		got := c.files.Inspect(c.node, c.now)

@@ -14,6 +14,7 @@
 package secure
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -73,7 +74,17 @@ func Load(f Files, node core.NodeID, log *slog.Logger) (*Identity, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A node without peers runs with a server's certificate; Inspect reports it. It must not replace
+	// one with which the node can dial.
+	if CheckClient(source.creds.certificate.Leaf) == nil {
+		source.fits = func(c *x509.Certificate) error { return checkPeer(c, node) }
+	}
 	return &Identity{source}, nil
+}
+
+// checkPeer returns an error unless a node can both accept and dial with the certificate.
+func checkPeer(c *x509.Certificate, node core.NodeID) error {
+	return cmp.Or(names(c, node), CheckClient(c))
 }
 
 // Server returns the configuration of the side that is dialled. It disables the resumption of
