@@ -83,7 +83,7 @@ func command(
 // find returns the directory of the log: dir/wal, or dir itself.
 func find(dir string) (string, error) {
 	for _, candidate := range []string{filepath.Join(dir, "wal"), dir} {
-		if found, _ := filepath.Glob(filepath.Join(candidate, "*.wal")); len(found) > 0 {
+		if found, _ := fs.Glob(os.DirFS(candidate), "*.wal"); len(found) > 0 {
 			return candidate, nil
 		}
 	}

@@ -146,3 +146,12 @@ func TestDamageHasAPlace(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestDirectoryIsNoPattern(t *testing.T) {
+	dir, log := open(t)
+	moved := filepath.Join(t.TempDir(), "vol[1]")
+	if err := errors.Join(log.Close(), os.Rename(dir, moved)); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exit.OK, "OK segments=1", "verify", moved)
+}

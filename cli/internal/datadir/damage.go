@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -77,12 +79,12 @@ func verifyLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 func findDirectories(dirs ...string) error {
 	for _, dir := range dirs {
 		for _, kind := range []string{"*.wal", "*.snap"} {
-			paths, err := filepath.Glob(filepath.Join(dir, kind))
+			names, err := fs.Glob(os.DirFS(dir), kind) // dir is no pattern
 			if err != nil {
 				return fmt.Errorf("look into %s: %w", dir, err)
 			}
-			for _, path := range paths {
-				if nodedir.IsDirectory(path) {
+			for _, name := range names {
+				if path := filepath.Join(dir, name); nodedir.IsDirectory(path) {
 					return &core.CorruptError{Path: path, Offset: -1, Err: nodedir.ErrDirectory}
 				}
 			}

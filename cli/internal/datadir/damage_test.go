@@ -49,7 +49,7 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		{nodedir.AuditName, audit[:9], true, false},
 	} {
 		d := whole
-		d.Dir = filepath.Join(t.TempDir(), "copy")
+		d.Dir = filepath.Join(t.TempDir(), "co[py") // which is no valid pattern
 		if err := os.CopyFS(d.Dir, os.DirFS(whole.Dir)); err != nil {
 			t.Fatal(err)
 		}
