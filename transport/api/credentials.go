@@ -14,6 +14,9 @@ import (
 // token, and ignored while access control is off: the header may be meant for a proxy.
 const invalidToken = "invalid"
 
+// invalidUser stands for a user or a password that is too long. No user can have this name.
+const invalidUser = "(invalid)"
+
 // Credentials returns the credentials in the values of the header Authorization, Basic or Bearer,
 // or else those of a connection, which is nil without TLS. It returns nil if there are none.
 func Credentials(header []string, state *tls.ConnectionState) *core.Credentials {
@@ -33,9 +36,11 @@ func Credentials(header []string, state *tls.ConnectionState) *core.Credentials 
 			c.User, c.Password, _ = strings.Cut(string(pair), ":")
 		}
 	}
-	if len(header) > 1 || c.Token == "" && c.User == "" || len(c.Token) > access.MaxSecret(c.Token) ||
-		max(len(c.User), len(c.Password)) > core.MaxCredentialLength {
+	switch {
+	case len(header) > 1, c.Token == "" && c.User == "", len(c.Token) > access.MaxSecret(c.Token):
 		*c = core.Credentials{Token: invalidToken}
+	case max(len(c.User), len(c.Password)) > core.MaxCredentialLength:
+		*c = core.Credentials{User: invalidUser, Password: invalidUser}
 	}
 	return c
 }

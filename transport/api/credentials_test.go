@@ -22,6 +22,8 @@ func TestHeaderTakesPrecedenceOverCertificate(t *testing.T) {
 		{[]string{""}, invalid}, {[]string{"Basic !"}, invalid}, {[]string{"Digest x"}, invalid},
 		{[]string{"Bearer a", "Bearer b"}, invalid},
 		{[]string{"Bearer " + strings.Repeat("t", 256)}, invalid},
+		{[]string{Authorization(&core.Credentials{User: "a", Password: strings.Repeat("p", 256)})},
+			core.Credentials{User: invalidUser, Password: invalidUser}},
 	} {
 		got := Credentials(c.header, &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{chain}})
 		if *got != c.want {
