@@ -78,7 +78,7 @@ func run(o Options) error {
 		fmt.Fprintln(o.Out, "wrote", quote.Terminal(f.path))
 	}
 	if !o.EditorOnly {
-		fmt.Fprintln(o.Out, "next: tidelock dev", quote.Shell(files[0].path))
+		fmt.Fprintln(o.Out, "next: tidelock dev", quote.Path(files[0].path))
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func sentence(o Options, r migrate.Report) string {
 	text := fmt.Sprintf("OK %s moved from %v to %v and read back. Start the node with --store %s",
 		what, o.From, o.To, o.To.Store)
 	if o.From.Dir != o.To.Dir {
-		text += fmt.Sprintf(" --data %s, and never again on %s", quote.Shell(o.To.Dir), o.From.Dir)
+		text += fmt.Sprintf(" --data %s and never again on %s", quote.Path(o.To.Dir), o.From.Dir)
 	}
 	return text
 }

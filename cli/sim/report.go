@@ -189,7 +189,7 @@ func (f *failure) print(o Options) error {
 	}
 	script := o.Script
 	if script != "" {
-		script = quote.Shell(script) + " "
+		script = quote.Path(script) + " "
 	}
 	fmt.Fprintf(&b, "to repeat it: tidelock sim %s--seed %d --seeds 1%s\n",
 		script, f.Seed, o.flags())

@@ -100,6 +100,6 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 func (r recovery) Text(w io.Writer) error {
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
 		"the file is removed. Next:\n  raft-client user password NAME --token-file %[3]s --endpoints "+
-		"ADDRESS_OF_THIS_NODE\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Shell(r.File))
+		"ADDRESS_OF_THIS_NODE\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Path(r.File))
 	return err
 }

@@ -116,5 +116,13 @@ func Shell(text string) string {
 	return "$'" + b.String() + "'"
 }
 
+// Path is Shell for the path of a file. It keeps a program from taking the path for a flag.
+func Path(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	return Shell(path)
+}
+
 // plain are the characters that need no quotes in a shell.
 const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._/:,=@+"

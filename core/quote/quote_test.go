@@ -72,3 +72,8 @@ func FuzzTerminalKeepsJSON(f *testing.F) {
 		}
 	})
 }
+
+func ExamplePath() {
+	fmt.Println(quote.Path("-rf"), quote.Path("-a b"), quote.Path("data/-1"))
+	// Output: ./-rf './-a b' data/-1
+}

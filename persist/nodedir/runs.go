@@ -110,7 +110,7 @@ func (r Runs) Compare(store core.Store, state core.State) (found string, err err
 // Missing returns the error for a log that lacks the entry r.Reach. found says what the log holds
 // instead, and empty whether that is nothing.
 func (r Runs) Missing(dir string, owner Identity, found string, empty bool) error {
-	next := "bring the whole directory back, or, if it is lost: tidelock rejoin " + quote.Shell(dir)
+	next := "bring the whole directory back, or, if it is lost: tidelock rejoin " + quote.Path(dir)
 	if len(r.Heard) == 0 {
 		next = OnlyVoter(dir, owner.Node, empty)
 	}
@@ -126,5 +126,5 @@ func OnlyVoter(dir string, node core.NodeID, empty bool) string {
 		return "bring the whole directory back, or begin anew with a backup: tidelock restore"
 	}
 	return fmt.Sprintf("bring the whole directory back, or go on with what is left: "+
-		"tidelock recover %s --survivors %d --plan", quote.Shell(dir), node)
+		"tidelock recover %s --survivors %d --plan", quote.Path(dir), node)
 }

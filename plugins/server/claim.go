@@ -80,7 +80,7 @@ func advise(err error, dir string) error {
 	if !errors.As(err, &at) {
 		return err
 	}
-	next := "if other nodes have the data: tidelock rejoin " + quote.Shell(dir)
+	next := "if other nodes have the data: tidelock rejoin " + quote.Path(dir)
 	if _, lost := nodedir.ReadIdentity(vfs.OS(), dir); lost != nil {
 		next = fmt.Sprintf("if other nodes have the data, move %s away and start the node as before", dir)
 	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {

@@ -127,7 +127,7 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 	}
 	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in use: "+
 		"node %d has heard its run %d, and %s. Bring the newest copy back; if it is lost and other "+
-		"nodes have the data: tidelock rejoin %s", v.dir, peer, is.HeardRun, here, quote.Shell(v.dir)))
+		"nodes have the data: tidelock rejoin %s", v.dir, peer, is.HeardRun, here, quote.Path(v.dir)))
 	v.end(err)
 	return err
 }

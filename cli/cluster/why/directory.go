@@ -6,6 +6,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -18,20 +20,31 @@ func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 	case errors.Is(err, plugins.ErrUnknown):
 		f.Severity = diagnose.Warning
 		f.Text = fmt.Sprintf("this program cannot look into the data directory %s of node %d", dir, id)
-		f.Next = []string{fmt.Sprintf("tidelock client cluster why --data %s, or the program that "+
-			"the node is run with", quote.Shell(dir))}
+		f.Next = []string{fmt.Sprintf("with the program that the node is run with, or: tidelock "+
+			"client cluster why --data %s", quote.Path(dir))}
 	case errors.Is(err, core.ErrCorrupt):
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of node %d are damaged: it refuses to start", id)
-		f.Next = []string{
-			fmt.Sprintf("have the other nodes give it what it lacks: tidelock rejoin %s, and start it "+
-				"as before; nothing is deleted", quote.Shell(dir)),
-			fmt.Sprintf("or have a new node take its place, with a new id: raft-client cluster add ID "+
-				"HOST:PORT, start it, and then raft-client cluster remove %d", id),
-		}
+		f.Next = repairs(id, dir)
 	default:
 		f.Text = fmt.Sprintf("the data directory %s of node %d cannot be read", dir, id)
 		f.Next = []string{"check its path and its owner; nothing was changed"}
 	}
 	return f
+}
+
+// repairs returns the next steps for a damaged directory.
+func repairs(id core.NodeID, dir string) []string {
+	if runs, err := nodedir.ReadRuns(vfs.OS(), dir); err == nil && runs.Last != 0 &&
+		len(runs.Heard) == 0 {
+		return []string{"it has never heard another node: bring back what was there, or begin anew " +
+			"with a backup: tidelock restore"}
+	}
+	return []string{
+		"have the other nodes give it what it lacks; nothing is deleted: tidelock rejoin " +
+			quote.Path(dir),
+		"then start it as before",
+		fmt.Sprintf("or have a new node take its place, with a new id: raft-client cluster add ID "+
+			"HOST:PORT, start it, and then raft-client cluster remove %d", id),
+	}
 }
