@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -69,6 +70,7 @@ func checkFailures(b *bench) error {
 		if err != nil {
 			return err
 		}
+		answers := b.answers(b.machine)
 		results, err := apply(b.machine, []core.Entry{e}, 1)
 		if err != nil {
 			return err
@@ -81,9 +83,32 @@ func checkFailures(b *bench) error {
 		if err := same(what, b.machine, before); err != nil {
 			return err
 		}
+		if err := b.sameAnswers(what, b.machine, answers); err != nil {
+			return err
+		}
 	}
 	if failed == 0 {
 		return fmt.Errorf("%w: none of its commands fails", ErrNotApplicable)
+	}
+	return nil
+}
+
+// answers returns the results of all queries. They may show what a snapshot leaves out.
+func (b *bench) answers(m core.StateMachine) []core.Result {
+	var list []core.Result
+	for _, q := range b.Queries {
+		r := m.Query(q)
+		r.Value = bytes.Clone(r.Value)
+		list = append(list, r)
+	}
+	return list
+}
+
+func (b *bench) sameAnswers(what string, m core.StateMachine, want []core.Result) error {
+	for i, got := range b.answers(m) {
+		if !equal(got, want[i]) {
+			return fmt.Errorf("%s: query %d: got %s, want %s", what, i, show(got), show(want[i]))
+		}
 	}
 	return nil
 }
@@ -199,9 +224,22 @@ func restore(m core.StateMachine, body []byte) error {
 	return nil
 }
 
+// restores is about how many states checkRestoreReplaces restores in a new machine.
+const restores = 8
+
 func checkRestoreReplaces(b *bench) error {
-	if _, err := apply(b.machine, b.rest, 7); err != nil {
-		return err
+	for part := range slices.Chunk(b.rest, 1+len(b.rest)/restores) {
+		if _, err := apply(b.machine, part, 7); err != nil {
+			return err
+		}
+		restored, err := b.copy()
+		if err != nil {
+			return err
+		}
+		what := fmt.Sprintf("restored after entry %d", part[len(part)-1].Index)
+		if err := b.sameAnswers(what, restored, b.answers(b.machine)); err != nil {
+			return err
+		}
 	}
 	if err := restore(b.machine, b.state); err != nil {
 		return err

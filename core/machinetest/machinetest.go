@@ -4,9 +4,9 @@
 //	machinetest.Run(t, machinetest.Subject{Open: open, Commands: commands, Queries: queries})
 //
 // Each Check carries the sentence of core/machine.go that it enforces, and names it when it fails.
-// A machine is seen from outside here: by its results, by the bytes of its snapshots, by its
-// digest. So the checks see no more than the commands bring about; give them some that succeed,
-// some that fail, and some that undo what others did.
+// A machine is seen from outside here: by its results, by its answers, by the bytes of its
+// snapshots, by its digest. So the checks see no more than the commands bring about; give them some
+// that succeed, some that fail, and some that undo what others did.
 package machinetest
 
 import (

@@ -405,3 +405,19 @@ func BenchmarkCommand(b *testing.B) {
 		})
 	}
 }
+
+// TestConformanceSeesWhatOnlyAQueryShows has a state whose snapshots lack the zone of a time.
+func TestConformanceSeesWhatOnlyAQueryShows(t *testing.T) {
+	s := machinetest.Subject{
+		Open: open, Commands: [][]byte{call("add", 2, 1), call("zone"), call("plain")},
+		Queries: [][]byte{call("show", 1)},
+	}
+	for _, c := range machinetest.Checks() {
+		if c.Name != "FailureLeavesNoTrace" && c.Name != "RestoreReplaces" {
+			continue
+		}
+		if err := s.Verify(c); err == nil || !strings.Contains(err.Error(), "query 0: got") {
+			t.Errorf("%s: got %v, want a query that differs", c.Name, err)
+		}
+	}
+}
