@@ -57,6 +57,10 @@ func blame(o Options, h history) error {
 	if err := p.play(); err != nil {
 		return err
 	}
+	if _, ok := machine.Running(); !ok { // a running node does not name its machine
+		return &core.Failure{Code: "not_found", Message: fmt.Sprintf(
+			"no script is installed up to entry %d; only a Lua machine reports which keys it writes", p.to)}
+	}
 	return d.report()
 }
 

@@ -32,6 +32,7 @@ func TestLogIsReplayedOnTheMachineOfItsDirectory(t *testing.T) {
 		{"tally", "blame DIR x", exit.Usage, "machine tally does not report"},
 		{"absent", "replay DIR", exit.Usage, "belong to machine absent; use the program of its nodes"},
 		{"absent", "show DIR", exit.OK, "put"},
+		{"", "blame x --to 1 --target 2", exit.Failed, "no script is installed up to entry 1"},
 		{"", "replay DIR", exit.OK, `machine="kv`},
 		{"", "replay DIR --machine tally", exit.OK, `machine="tally version 1"`},
 	} {

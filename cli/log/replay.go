@@ -97,7 +97,7 @@ func (p *player) restore() error {
 	}
 	defer body.Close()
 	if err := p.machine.Restore(body); err != nil {
-		return fmt.Errorf("restore snapshot %v: %w", p.from.Position, err)
+		return fmt.Errorf("restore snapshot %v in machine %s: %w", p.from.Position, p.plugin, err)
 	}
 	return nil
 }
