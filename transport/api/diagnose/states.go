@@ -23,6 +23,7 @@ func quarantined(v *View, r *Replica) *Finding {
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
 	f.next("raft-client cluster resync %d", r.ID)
 	f.next("if it happens again, test the memory of its machine")
+	f.next("if the cluster runs a machine in Go, check that with plugins verify --calls")
 	return &f
 }
 
