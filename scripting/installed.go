@@ -61,6 +61,10 @@ type installedScript struct {
 	readers int
 	mu      sync.Mutex
 	idle    []*script.Script // interpreters for queries on views
+
+	// large is held by a query of more than core.SmallBytes. As tables, arguments take up to a hundred
+	// times their size, which no budget counts.
+	large sync.Mutex
 }
 
 // canonical is the file name of a script whose name is not known yet.

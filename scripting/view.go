@@ -6,6 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
+// maxKeptBytes is the allocation of a query beyond which its interpreter is not used again. The
+// stack of an idle one refers to the values of its last call.
+const maxKeptBytes = 8 << 20
+
 // View freezes the state in constant time for queries beside Apply; see core.Reader.
 func (m *Machine) View() (core.View, error) {
 	m.heed()
@@ -63,7 +67,7 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 				v.s.Fetcher.Select(i - lo)
 			}
 			v.request = &requests[i]
-			answered(i, v.interpret(requests[i].Data))
+			answered(i, v.answer(requests[i].Data))
 		}
 		if v.s != nil {
 			v.s.Fetcher.Clear()
@@ -98,6 +102,19 @@ func (v *view) acquire() (err error) {
 		v.s, err = v.installed.acquire()
 	}
 	return err
+}
+
+// answer is interpret with bounds on the memory that the queries of all views hold together.
+func (v *view) answer(request []byte) core.Result {
+	if len(request) > core.SmallBytes {
+		v.installed.large.Lock()
+		defer v.installed.large.Unlock()
+	}
+	result := v.interpret(request)
+	if v.s != nil && v.s.Used().Bytes > maxKeptBytes {
+		v.s = nil
+	}
+	return result
 }
 
 // interpret answers a reserved query, or runs the script.
