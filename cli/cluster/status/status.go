@@ -32,7 +32,7 @@ func New(env connect.Env) *cli.Command {
 
 // Run prints the status, and reports its errors.
 func Run(ctx context.Context, o connect.Options) error {
-	nodes, err := o.AskAll(ctx)
+	nodes, err := o.AskForHealth(ctx)
 	if err != nil {
 		return o.Report(err, 0)
 	}

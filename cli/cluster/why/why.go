@@ -44,7 +44,7 @@ func New(env connect.Env) *cli.Command {
 }
 
 func run(ctx context.Context, o Options) error {
-	nodes, err := o.AskAll(ctx)
+	nodes, err := o.AskForHealth(ctx)
 	if err != nil {
 		return o.Report(err, 0)
 	}

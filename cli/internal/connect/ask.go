@@ -10,7 +10,14 @@ import (
 
 // AskAll requests the status of all endpoints, and searches for members that have not answered.
 // With a Target, it asks only that.
-func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) {
+func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) { return o.ask(ctx, false) }
+
+// AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm.
+func (o Options) AskForHealth(ctx context.Context) ([]diagnose.Node, error) {
+	return o.ask(ctx, true)
+}
+
+func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error) {
 	var nodes []diagnose.Node
 	for _, e := range o.Endpoints {
 		if o.Target == "" || o.Target == e.Address {
@@ -37,6 +44,9 @@ func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) {
 	}
 	if o.Target == "" {
 		nodes = diagnose.Search(ctx, c, nodes)
+	}
+	if confirms {
+		nodes = diagnose.Confirm(ctx, c, nodes)
 	}
 	return nodes, nil
 }
