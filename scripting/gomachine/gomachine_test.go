@@ -238,6 +238,7 @@ func TestStateThatWouldChangeIsRefused(t *testing.T) {
 	}
 	type host struct {
 		netip.Addr
+		//lint:ignore U1000 it only has to exist
 		port int
 	}
 	type wrapped struct{ amount }

@@ -27,6 +27,7 @@ type Inner struct {
 }
 
 type pair struct {
+	//lint:ignore U1000 the library reads its tag
 	_msgpack struct{} `msgpack:",as_array"`
 	A        *int32
 	B        string

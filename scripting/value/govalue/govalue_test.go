@@ -72,6 +72,7 @@ type tagged struct {
 }
 
 type point struct {
+	//lint:ignore U1000 the library reads its tag
 	_msgpack struct{} `msgpack:",as_array"`
 	X, Y     uint8
 }
