@@ -7,6 +7,7 @@ return {json.encode(nil), json.encode(false), json.encode("\"\\\n\r\t\1é/"), js
 return json.decode(' { "a" : [ 1 , -2.5e1 , "x\\u00e9\\ud83d\\ude00\\n\\/" , true , null ] , "b" : {} } ')
 -- want: {"a":[1,-25,"xé😀\n/",true,null],"b":[]}
 -- 5 want: {"a":[1,-25,"xé😀\n/",true],"b":[]}
+-- 7 want: {"a":[1,-25,"xé😀\n/",true,null],"b":{}}
 ----
 return json.decode(json.encode({x = {1, 2, {y = "z"}}})).x[3].y
 -- want: "z"
@@ -33,6 +34,7 @@ return json.decode('{"a":null,"b":{"a":1},"a":null}')
 ----
 return json.decode('{"a":[{"b":null},{"b":null}],"b":null}')
 -- want: {"a":[[],[]]}
+-- 7 want: {"a":[{},{}]}
 ----
 return json.decode(("["):rep(33) .. ("]"):rep(33))
 -- fails: error: json.decode: tables nest deeper than 32

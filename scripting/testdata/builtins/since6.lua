@@ -10,3 +10,6 @@ json.decode("[null]")[1] == json.null                 --: true
 json.encode(json.decode("[1,null,2]"))                 --: "[1,null,2]"
 xpcall(function() error("x", 0) end, string.upper)     --> false, "X"
 xpcall(function() return 1, 2 end, type)               --> true, 1, 2
+
+json.object and json.encode({ json.object(), {} })     --: nil --7: "[{},[]]"
+ctx.claims and type(ctx.claims())                      --: nil --7: "nil"
