@@ -79,9 +79,6 @@ func (w *writer) array(dst []byte, n, depth int) (_ []byte, err error) {
 }
 
 func (w *writer) table(dst []byte, n, depth int) (_ []byte, err error) {
-	if n == 0 {
-		return append(dst, "[]"...), nil
-	}
 	if w.looksAhead {
 		isObject, err := textKeys(w.r, n)
 		if err != nil {

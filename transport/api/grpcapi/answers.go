@@ -99,7 +99,7 @@ func (w *writer) value(number protowire.Number, depth int) error {
 		w.number(t.Number)
 	case t.Kind == value.String:
 		w.text(t.Bytes)
-	case t.Kind == value.Array || t.Len == 0:
+	case t.Kind == value.Array:
 		return w.list(t.Len, depth)
 	default:
 		return w.table(t.Len, depth)
