@@ -46,7 +46,8 @@ func unconverted(s, other *script.Script, space *state.Space) string {
 }
 
 // beginConversions sets the cursors of s, which replaces the script other, in a space that is
-// arranged for it. A push starts over. A rollback stops the steps, unless those of s had not ended.
+// arranged for it. A push starts over. A rollback stops the steps, unless those of s had not ended:
+// these go on behind the rows that either version has converted.
 func beginConversions(s, other *script.Script, space *state.Space) {
 	live := space.Live()
 	for _, c := range s.Companions {
@@ -58,13 +59,15 @@ func beginConversions(s, other *script.Script, space *state.Space) {
 		switch {
 		case live.Len(c.Of) == 0:
 		case !isRollback(s, other) && isUnfinished:
-			next = script.Conversion{Inherited: was.Inherited + 1}.Encode()
+			earlier := append(was.Earlier, was.Next)
+			next = script.Conversion{Earlier: earlier[max(0, len(earlier)-MaxPast):]}.Encode()
 		case !isRollback(s, other):
 			next = script.Conversion{}.Encode()
 		case other.Number(s.Collections[c.Of].Name) < 0: // the cursor is not one of other
 			continue
-		case was.Inherited > 0:
-			next = script.Conversion{Inherited: was.Inherited - 1}.Encode()
+		case len(was.Earlier) > 0:
+			n := len(was.Earlier) - 1
+			next = script.Conversion{Next: max(was.Next, was.Earlier[n]), Earlier: was.Earlier[:n]}.Encode()
 		}
 		space.Set(c.At, s.Single, next)
 	}
@@ -134,7 +137,7 @@ func (m *Machine) stepConversion(e *core.Entry) bool {
 
 // convertRows rewrites the rows of one step, and returns the state of the conversion after it.
 func (m *Machine) convertRows(number int, was script.Conversion) script.Conversion {
-	s, now := m.writer, script.Conversion{Inherited: was.Inherited}
+	s, now := m.writer, script.Conversion{Earlier: was.Earlier}
 	s.Entry, s.Space, s.View = nil, nil, m.live
 	m.page, now.Next = rowsOfStep(m.page[:0], m.live, number, was.Next)
 	var steps int64

@@ -157,7 +157,9 @@ func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
 		l.do(pushOver(t, l.Machine, third))
 		l.step()
 		l.do(rollbackOf(t, l.Machine)) // to a version whose conversion had not ended
-		if l.finish(); l.stored("c") != 2500 || l.stored("d") != stepRows {
+		l.restart()
+		want := 2500 - max(0, 1-steps)*stepRows // rows of the third version stay as they are
+		if l.finish(); l.stored("c") != want || l.stored("d") != stepRows {
 			t.Errorf("got %d and %d converted rows", l.stored("c"), l.stored("d"))
 		}
 	}

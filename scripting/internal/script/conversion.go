@@ -11,16 +11,16 @@ import (
 )
 
 // Conversion is the state of the conversion of a map. It is the one value of the companion
-// Converting: an array of these fields.
+// Converting: an array of these fields, with the elements of Earlier at its end.
 type Conversion struct {
 	Next string // the rows with lesser keys are converted
 
-	// Inherited is the number of versions before the running one whose conversions of the map were
-	// unfinished. A rollback to such a version starts its conversion again.
-	Inherited int
-
 	Failure string // why the row Next cannot be converted; empty: the steps go on
 	Failed  string // RowSum of that row. The steps go on when it has changed
+
+	// Earlier has Next of the versions before the running one whose conversions of the map had not
+	// ended, the latest last. A rollback to such a version continues its conversion.
+	Earlier []string
 }
 
 // RowSum returns a hash of a stored value.
@@ -31,9 +31,11 @@ func RowSum(val string) string {
 
 // Encode returns the stored form of c.
 func (c Conversion) Encode() []byte {
-	b := value.AppendString(value.AppendArray(nil, 4), c.Next)
-	b = value.AppendNumber(b, float64(c.Inherited))
-	return value.AppendString(value.AppendString(b, c.Failure), c.Failed)
+	b := value.AppendArray(nil, 3+len(c.Earlier))
+	for _, s := range append([]string{c.Next, c.Failure, c.Failed}, c.Earlier...) {
+		b = value.AppendString(b, s)
+	}
+	return b
 }
 
 // ConversionIn returns the conversion in a companion, if there is one. Its strings are copies.
@@ -43,13 +45,13 @@ func (s *Script) ConversionIn(v *state.View, at int) (c Conversion, ok bool) {
 		return c, false
 	}
 	r := value.NewReader([]byte(val))
-	r.Array()
-	next, _ := r.Next() // what is stored has been checked
-	inherited, _ := r.Next()
-	failure, _ := r.Next()
-	failed, _ := r.Next()
-	return Conversion{Text(next.Bytes), int(inherited.Number), Text(failure.Bytes),
-		Text(failed.Bytes)}, true
+	n, _ := r.Array()
+	fields := make([]string, max(n, 3))
+	for i := range fields {
+		t, _ := r.Next() // what is stored has been checked
+		fields[i] = Text(t.Bytes)
+	}
+	return Conversion{fields[0], fields[1], fields[2], fields[3:]}, true
 }
 
 // NextToConvert returns Conversion.Next of a map that Converts, unless its conversion has ended.
