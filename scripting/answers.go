@@ -119,7 +119,11 @@ func (m *Machine) operateCalls(e *core.Entry, a *arguments) (core.Result, error)
 	case c.Held == "":
 		return script.Failed(NoCall, fmt.Sprintf("the call %s is not held; it is still sent", id)), nil
 	case verb == "answer":
-		failure = m.deliver(e, c, status, body)
+		if failure = m.deliver(e, c, status, body); failure != nil { // the service's answer stays
+			held, _ := m.box().Find(script.HeldCalls, id)
+			m.box().Remove(&held)
+			m.box().Add(&c)
+		}
 	case c.Status != 0 && c.Command != "":
 		failure = m.deliver(e, c, c.Status, c.Answer)
 	default:

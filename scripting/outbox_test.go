@@ -91,6 +91,7 @@ func TestHeldCallsWaitForAnOperator(t *testing.T) {
 	l.wantAnswer("null", "get", 7)
 	l.restart()
 	l.wantLoad(0, 3)
+	l.wantNoTrace(EncodeAnswerHeld("bank:2-1", 201, nil), "error: payer.lua:13: bug")
 	l.wantNoTrace(EncodeRetryCall("bank:2-1"), "error: payer.lua:13: bug")
 
 	l.do(pushOver(t, l.Machine, payer(2, settle)))
