@@ -32,8 +32,9 @@ func EncodeProgress() ([]byte, error) { return EncodeCall(progressQuery) }
 // rows, and fails for the first row that they cannot convert. The first cursor is empty. It returns
 // a map of rows (how many it has tried), total, next (the cursor of the next page, if there is
 // one), builds (the number of orders that the command of EncodePrepare would build), and replaces
-// and language (the hash of the running script, and its version of the language). A zero Source
-// stands for the version that a rollback returns to, which converts nothing.
+// and language (the hash of the running script, and its version of the language). It has building
+// if builds exist already. A zero Source stands for the version that a rollback returns to, which
+// converts nothing.
 func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
 	return EncodeCall(trialQuery, src.Name, string(src.Text), language, cursor)
 }
@@ -117,6 +118,9 @@ func (v *view) tryRows(a *arguments) core.Result {
 	answer := map[string]any{
 		"rows": t.rows, "total": total, "builds": len(neededBuilds(v.v, v.s, s)),
 		"replaces": hex.EncodeToString(v.installed.Hash[:]), "language": v.installed.Language,
+	}
+	if slices.Contains(names, buildsName) {
+		answer["building"] = true
 	}
 	if t.next != "" {
 		answer["next"] = t.next

@@ -3,7 +3,6 @@ package script
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -23,7 +23,12 @@ const (
 	reportEvery = 2 * time.Second        // between two lines about progress
 )
 
-var errCancelled = errors.New("the build was cancelled, or another push has replaced it")
+var (
+	errCancelled = &core.Failure{Code: scripting.Outdated,
+		Message: "the build was cancelled, or another push has replaced it"}
+	errBuilding = &core.Failure{Code: scripting.Outdated, Message: "a push or rollback is building " +
+		"indexes, and this plan would drop them; wait for it, or run raft-client script cancel"}
+)
 
 // change is a push or a rollback, with the work that comes before its entry.
 type change struct {
@@ -45,7 +50,7 @@ func (c *change) run(
 ) (a answer, err error) {
 	c.reported = time.Now()
 	defer func() {
-		if c.isPrepared && (isPlan || err != nil) && !errors.Is(err, errCancelled) {
+		if c.isPrepared && (isPlan || err != nil) && err != error(errCancelled) {
 			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
 				quote.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n",
 					err)
@@ -59,6 +64,8 @@ func (c *change) run(
 	case tried.number("language") < stepsLanguage:
 		fmt.Fprintln(c.log, "warning: commands wait while the new orders are sorted; after "+
 			"raft-client script upgrade, they are built in steps")
+	case isPlan && tried["building"] == true:
+		err = errBuilding
 	default:
 		err = c.build(ctx)
 	}

@@ -26,6 +26,7 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 		"plan":      {"--plan", builds("a", true), nil, before + " @push(plan) @cancel", exit.OK},
 		"cancelled": {"--plan=false", map[string]any{"builds": []any{}}, nil, before, exit.Failed},
 		"replaced":  {"--plan=false", builds("b", true), nil, before, exit.Failed},
+		"building":  {"--plan", nil, nil, "@trial @trial", exit.Failed},
 		"duplicate": {"--plan=false", builds("a", true), &core.Failure{Code: scripting.Duplicate},
 			before + " @push @cancel", exit.Refused},
 	} {
@@ -33,7 +34,8 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 			cluster := cluster(map[string]*core.Failure{"@push": c.failure}, false)
 			answers, others := map[string][]any{
 				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "next": "a:00"},
-					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 7}},
+					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 7,
+						"building": name == "building"}},
 				"@prepare": {builds("a", false)}, "@progress": {builds("a", false), c.last},
 				"@cancel": {map[string]any{"builds": 1}},
 			}, cluster.Answer
