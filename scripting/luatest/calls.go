@@ -2,9 +2,9 @@ package luatest
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -13,10 +13,11 @@ import (
 // service, body, command}. The body is JSON text.
 func (r *run) listCalls() []lua.Value {
 	list, q := r.frame.NewTable(0, 0), scripting.CallsQuery{Limit: 1000}
-	if service := r.arg(0); service.IsString() {
+	outbox, _ := r.machine.Outbox()
+	if service := r.arg(0); service.IsString() && slices.Contains(outbox.Services, service.Text()) {
 		q.Service = service.Text()
 	} else if !service.IsNil() {
-		r.raise("t.calls: the service must be a name or nil, got %s", r.shown(service))
+		r.raise("t.calls: want a service of the script or nil, got %s", r.shown(service))
 	}
 	for _, c := range r.calls(q) {
 		call := r.frame.NewTable(0, 4)
@@ -82,11 +83,7 @@ func (r *run) bodyOf(v lua.Value) ([]byte, error) {
 	if v.IsString() {
 		return []byte(v.Text()), nil
 	}
-	encoded, err := r.values.Encode(v)
-	if err != nil {
-		return nil, err
-	}
-	return jsontext.Append(nil, new(value.NewReader(encoded)))
+	return r.values.JSON(v)
 }
 
 // enter applies a reserved command, checks the invariant, and returns the result. A failure ends

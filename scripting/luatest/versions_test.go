@@ -15,7 +15,7 @@ return { name = "m", version = %d, %s
     pay = function(k) bank:call({ k = k }, "settled", k) end,
   },
   queries = { get = function(k) return rows:get(k) end },
-  internal = { settled = function(answer, k) print("got", k)
+  internal = { settled = function(answer, k) print("got", k, answer.body)
     rows:set(k, json.decode(answer.body)) end } }`
 
 func TestCallsAndVersionsInTests(t *testing.T) {
@@ -27,10 +27,12 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 		 t.equal(t.calls(), {})`: "got 7",
 		`t.call("pay", 7) t.answer(t.calls()[1], 200, "{")`: "the call is held: error: m.lua:9",
 		`t.call("pay", 7) t.answer(t.calls()[1], 500)`:      "after others a call is sent again",
-		`t.answer("bank:1-1", 200)`:                         "is not pending",
-		`t.call("pay", 7) t.start("v1.lua")`:                "before the first command",
-		`t.start("../v1.lua")`:                              "in the directory of the test",
-		`t.start("v1.lua") t.call("fill", 1, "x") t.push()`: "cannot be converted",
+		`t.calls("bnak")`: "want a service of the script",
+		`t.call("pay", 7) t.answer(t.calls()[1], 200, json.object())`: "got 7 {}",
+		`t.answer("bank:1-1", 200)`:                                   "is not pending",
+		`t.call("pay", 7) t.start("v1.lua")`:                          "before the first command",
+		`t.start("../v1.lua")`:                                        "in the directory of the test",
+		`t.start("v1.lua") t.call("fill", 1, "x") t.push()`:           "cannot be converted",
 		`t.start("v1.lua") t.call("fill", 1, 1) t.push()
 		 t.call("fill", 1, "x")`: "a conversion has stopped",
 		`t.start("v1.lua") t.call("fill", 1500, 1) t.push() t.equal(t.query("get", 1500).w, 2)

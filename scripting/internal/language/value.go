@@ -77,6 +77,9 @@ func (s *interpreter) decodeMap(r *value.Reader, n, depth int) (lua.Value, error
 		return lua.Value{}, err
 	}
 	t, nils := lua.Map(n), lua.Map(0)
+	if n == 0 && s.Rules.Additions {
+		t.SetTag(lua.ObjectTag)
+	}
 	for range n {
 		k, err := r.Next()
 		if err == nil {

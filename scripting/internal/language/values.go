@@ -1,6 +1,7 @@
 package language
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -21,6 +22,16 @@ func Attach(vm *lua.VM) *Values {
 
 // Encode returns the canonical encoding of a value; see package value.
 func (v *Values) Encode(x lua.Value) ([]byte, error) { return v.s.encode(nil, x, 0) }
+
+// JSON returns what json.encode does.
+func (v *Values) JSON(x lua.Value) ([]byte, error) {
+	v.s.objects = true
+	encoded, err := v.s.encode(nil, x, 0)
+	if v.s.objects = false; err != nil {
+		return nil, err
+	}
+	return jsontext.Append(nil, new(value.NewReader(encoded)))
+}
 
 // Decode decodes a canonical encoding. The value may share its memory.
 func (v *Values) Decode(canonical []byte) (lua.Value, error) {
