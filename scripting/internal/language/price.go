@@ -1,6 +1,7 @@
 package language
 
 import (
+	"bytes"
 	"math/bits"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -90,11 +91,13 @@ func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, val stri
 // rankSteps returns the price of finding and copying one field of an index in a stored value. That
 // also pays for counting its tokens here.
 func rankSteps(val string) int {
-	tokens := 0
+	tokens, zeros := 0, 0 // a rank escapes each zero byte
 	for r := value.NewReader(script.Raw(val)); r.More(); tokens++ {
-		_, _ = r.Next() // what is stored has been checked
+		if t, _ := r.Next(); len(t.Bytes) <= state.MaxRanked { // what is stored has been checked
+			tokens, zeros = tokens+len(t.Bytes)/512, zeros+bytes.Count(t.Bytes, []byte{0})
+		}
 	}
-	return tokens/2 + min(len(val), state.MaxRanked)/16
+	return tokens/2 + min(len(val), state.MaxRanked)/16 + min(zeros, state.MaxRanked)/4
 }
 
 // fieldSteps returns the price of finding what a stored value is sorted by, besides that of its
