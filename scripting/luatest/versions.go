@@ -47,6 +47,9 @@ func (r *run) start() []lua.Value {
 // raft-client script push does. The conversions then wait for t.step or t.advance.
 func (r *run) push() []lua.Value {
 	src, language := r.source("t.push"), cmp.Or(r.world.file.language, scripting.NewestLanguage)
+	for r.machine.IsFreeing() && r.machine.IsWorking() { // or these rows would be tried too
+		r.enter("t.push", scripting.Fire())
+	}
 	for cursor, more := "", true; more; {
 		data, err := scripting.EncodeTrial(src, language, cursor)
 		if err != nil {
@@ -88,6 +91,9 @@ func (r *run) replaced() {
 // step is t.step(): it takes one step of a conversion, and returns whether another is due.
 func (r *run) step() []lua.Value {
 	r.enter("t.step", scripting.Fire())
+	if err := r.stoppedConversion(); err != nil {
+		r.raise("t.step: %s", err)
+	}
 	due, ok := r.machine.NextTimer()
 	return r.frame.Give(lua.Bool(ok && due <= r.now))
 }
