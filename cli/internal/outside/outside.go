@@ -58,8 +58,9 @@ func answerCommand(env connect.Env) *cli.Command {
 			status, err := strconv.Atoi(c.Args().Get(1))
 			body := c.Args().Get(2)
 			switch {
-			case err != nil || status < 100 || status > 599:
-				return exit.Usagef("STATUS must be from 100 to 599, got %q", c.Args().Get(1))
+			case err != nil || !scripting.IsFinalStatus(status):
+				return exit.Usagef("STATUS must be 2xx, or 4xx other than 401, 403, 408, 409 and 429, "+
+					"got %q", c.Args().Get(1))
 			case len(body) > scripting.MaxAnswer:
 				return exit.Usagef("BODY has %d bytes, at most %d are allowed", len(body), scripting.MaxAnswer)
 			}
