@@ -96,6 +96,9 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 			t.Errorf("call %d: got %s, want %s", i+1, got[i], want)
 		}
 	}
+	if last := got[len(got)-1]; !strings.Contains(last, "a cursor that page has returned") {
+		t.Errorf("got %s for the option after", last)
+	}
 	m := machineIn(t, readSource(t, recordedDir+"switches.lua"), 7)
 	apply(t, m, []core.Entry{commandEntry(1, encode(t, "fill")), commandEntry(2, encode(t, "drop"))})
 	if _, due := m.NextTimer(); !due {

@@ -23,7 +23,7 @@ var machine = []Mutant{
 	}, {
 		Name: "a rollback keeps the newer language", File: "scripting/lifecycle.go",
 		Old:  "before.text}, before.language,",
-		New:  "before.text}, running.Language,",
+		New:  "before.text}, i.Language,",
 		Test: "TestUpgrade", Package: "scripting",
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",

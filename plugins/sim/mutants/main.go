@@ -50,7 +50,7 @@ type Mutant struct {
 // lists has all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
-	requests, health, streams, rules,
+	requests, health, streams, rules, applications,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.
