@@ -137,7 +137,8 @@ func (b *bench) suffer(fault fileFault) error {
 			b.onCopy(left, func(c *bench) error { return c.holdsEither(before, after) }))
 	}
 	if b.onCopy(left, func(c *bench) error { return c.holds(after) }) != nil {
-		return errors.New("the batch is not in the files, and Write returned nil")
+		//lint:ignore ST1005 it begins with the name of a method
+		return errors.New("Write returned nil, and the batch is not in the files")
 	}
 	return notApplicable("the store does not use Env.FS, and no error reaches it: it maps its " +
 		"files, or opens them for each Write")
