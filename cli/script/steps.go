@@ -23,13 +23,6 @@ const (
 	reportEvery = 2 * time.Second        // between two lines about progress
 )
 
-var (
-	errCancelled = &core.Failure{Code: scripting.Outdated,
-		Message: "the build was cancelled, or another push has replaced it"}
-	errBuilding = &core.Failure{Code: scripting.Outdated, Message: "a push or rollback is building " +
-		"indexes, and this plan would drop them; wait for it, or run raft-client script cancel"}
-)
-
 // change is a push or a rollback, with the work that comes before its entry.
 type change struct {
 	session
@@ -50,7 +43,7 @@ func (c *change) run(
 ) (a answer, err error) {
 	c.reported = time.Now()
 	defer func() {
-		if c.isPrepared && (isPlan || err != nil) && err != error(errCancelled) {
+		if c.isPrepared && (isPlan || err != nil) {
 			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
 				quote.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n",
 					err)
@@ -65,7 +58,8 @@ func (c *change) run(
 		fmt.Fprintln(c.log, "warning: commands wait while the new orders are sorted; after "+
 			"raft-client script upgrade, they are built in steps")
 	case isPlan && tried["building"] == true:
-		err = errBuilding
+		err = &core.Failure{Code: scripting.Outdated, Message: "a push or rollback is building " +
+			"indexes, and this plan would drop them; wait for it, or run raft-client script cancel"}
 	default:
 		err = c.build(ctx)
 	}
@@ -107,7 +101,9 @@ func (c *change) build(ctx context.Context) error {
 	for err == nil && len(begun) > 0 {
 		builds := progress.list("builds")
 		if len(builds) == 0 || builds[0]["target"] != begun[0]["target"] {
-			return errCancelled
+			c.isPrepared = false // those that exist now belong to another push
+			return &core.Failure{Code: scripting.Outdated,
+				Message: "the build was cancelled, or another push has replaced it"}
 		}
 		for len(builds) > 0 && builds[0]["complete"] == true {
 			builds = builds[1:]
