@@ -433,9 +433,20 @@ function bit.bswap(x) end
 
 ---@alias tidelock.Random fun(lo?:integer|any[],hi?:integer):any
 
+---@class tidelock.Recent
+---@field result any of a call of the workload that has succeeded
+---@field args any[] of that call
+---@field user? string who made it
+---@field claims? table<string,any> of that user
+
+---@class tidelock.Request
+---@field body string JSON
+---@field key string the same in each attempt of a call
+
 ---@class tidelock.Tests
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
----@field workload? fun(random:tidelock.Random,now:integer):any[] returns a random call; its fields `user` and `claims` are who makes it
+---@field workload? fun(random:tidelock.Random,now:integer,recent:table<string,tidelock.Recent[]>):any[] returns a random call; its fields `user` and `claims` are who makes it
+---@field services? table<string,fun(call:tidelock.Request,random:tidelock.Random):integer?,any> by name; each returns the status and the body of a response
 
 ---@class tidelock.Test
 local t = {}

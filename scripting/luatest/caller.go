@@ -16,7 +16,8 @@ import (
 type caller struct {
 	name   string
 	claims string // a JSON object; empty: none
-	shown  string // the claims in Lua, if they were given
+
+	canonical string // the claims as a value, if they were given
 }
 
 // statement returns the statement of a test that sets the caller.
@@ -24,10 +25,10 @@ func (c caller) statement() string {
 	switch {
 	case c.name == "":
 		return "t.as_user(nil)"
-	case c.shown == "":
+	case c.canonical == "":
 		return fmt.Sprintf("t.as_user(%q)", c.name)
 	}
-	return fmt.Sprintf("t.as_user(%q, %s)", c.name, c.shown)
+	return fmt.Sprintf("t.as_user(%q, %s)", c.name, show([]byte(c.canonical)))
 }
 
 // callerOf reads a name and claims, each of which may be nil. An end user always has claims.
@@ -61,6 +62,6 @@ func (s *suite) callerOf(name, claims lua.Value) (c caller, err error) {
 	case len(c.claims) > access.MaxClaims:
 		return caller{}, fmt.Errorf("claims: %d bytes of JSON, at most %d", len(text), access.MaxClaims)
 	}
-	c.shown = show(canonical)
+	c.canonical = string(canonical)
 	return c, nil
 }

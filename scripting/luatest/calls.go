@@ -36,7 +36,7 @@ func (r *run) listCalls() []lua.Value {
 // calls returns the calls that a query selects, from all its pages.
 func (r *run) calls(q scripting.CallsQuery) (all []scripting.OutsideCall) {
 	for {
-		page, more, err := scripting.DecodeCalls(r.machine.Query(scripting.EncodeCallsQuery(q)).Value)
+		page, more, err := listCalls(r.machine, q)
 		if err != nil {
 			r.raise("list calls: %s", err)
 		}
@@ -76,14 +76,14 @@ func (r *run) answers() []lua.Value {
 }
 
 // bodyOf returns a string as it is, and other values as JSON.
-func (r *run) bodyOf(v lua.Value) ([]byte, error) {
+func (s *suite) bodyOf(v lua.Value) ([]byte, error) {
 	if v.IsNil() {
 		return nil, nil
 	}
 	if v.IsString() {
 		return []byte(v.Text()), nil
 	}
-	return r.values.JSON(v)
+	return s.values.JSON(v)
 }
 
 // enter applies a reserved command, checks the invariant, and returns the result. A failure ends

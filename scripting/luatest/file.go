@@ -1,5 +1,5 @@
 // Package luatest runs tests of Lua machines that are written in Lua: NAME_test.lua, beside the
-// machine NAME.lua, returns a table of tests and optionally a workload.
+// machine NAME.lua, returns a table of tests, and optionally a workload and services.
 //
 //	return {
 //	  tests = {
@@ -25,6 +25,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,6 +64,8 @@ type File struct {
 	workload     bool
 	workloadLine int
 	queries      []string // of the machine, without those that are commands too
+	declared     []string // the services of the machine
+	services     []string // those of them that the file answers for, sorted
 }
 
 // Test is one test of a File.
@@ -122,10 +125,13 @@ func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
 	if f.program, err = scripting.CompileLua(test); err != nil {
 		return nil, err
 	}
+	outbox, _ := m.Outbox()
+	f.declared = outbox.Services
 	s, err := f.open()
 	if err != nil {
 		return nil, err
 	}
+	f.services = slices.Sorted(maps.Keys(s.services))
 	f.Tests, f.workload = s.listed, !s.workload.IsNil()
 	_, f.workloadLine = lua.Declared(s.workload)
 	commands := m.Commands()
@@ -149,6 +155,7 @@ type suite struct {
 	listed   []Test
 	tests    map[string]lua.Value
 	workload lua.Value
+	services map[string]lua.Value
 	print    func(line string) // what the file prints; nil: it is dropped
 	problems []error
 }
@@ -156,7 +163,7 @@ type suite struct {
 // open loads the file into a new interpreter.
 func (f *File) open() (*suite, error) {
 	vm := lua.RulesOf(scripting.NewestLanguage).New(lua.DefaultLimits())
-	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}}
+	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}, services: map[string]lua.Value{}}
 	s.values = scripting.Attach(s.vm)
 	s.vm.Define("print", lua.FromNative(s.printed))
 	result, err := s.vm.Load(f.program)
@@ -179,7 +186,7 @@ func (f *File) open() (*suite, error) {
 			File: w.File, Line: w.Line, Message: w.Error(),
 		})
 	}
-	if len(s.problems) == 0 && len(s.listed) == 0 && s.workload.IsNil() {
+	if len(s.problems) == 0 && len(s.listed)+len(s.services) == 0 && s.workload.IsNil() {
 		s.refuse("the returned table has neither tests nor a workload")
 	}
 	return s, errors.Join(s.problems...)
@@ -205,6 +212,8 @@ func (s *suite) field(k, v lua.Value) {
 			s.refuse("workload is a %s; it must be a function of the file", v.TypeName())
 		}
 		s.workload = v
+	case "services":
+		s.readServices(v)
 	case "tests":
 		if v.Table() == nil {
 			s.refuse("tests is a %s; it must be a table of functions", v.TypeName())
@@ -214,7 +223,8 @@ func (s *suite) field(k, v lua.Value) {
 			s.test(k, v)
 		}
 	default:
-		s.refuse("the returned table has a field %s; there are tests and workload", s.shown(k))
+		s.refuse("the returned table has a field %s; there are tests, workload and services",
+			s.shown(k))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Cost is what all calls of one command or query have used together.
 type Cost struct {
-	Name     string        `json:"name"` // @fire for timers and rows that expire
+	Name     string        `json:"name"` // @fire for timers and expiry, @answer for answers
 	Calls    int64         `json:"calls"`
 	Failed   int64         `json:"failed"`
 	Time     time.Duration `json:"time_ns"`
@@ -40,10 +40,6 @@ type meter func(c *Cost, call func() (core.Result, lua.Limits))
 // are measured in separate runs, so that they do not distort each other. Version 5 of the language
 // counts no lines.
 func (f *File) Measure(ctx context.Context, n int, seed uint64) ([]*Cost, []Line, error) {
-	steps, err := f.plan(n, seed)
-	if err != nil {
-		return nil, nil, err
-	}
 	costs, profile := map[string]*Cost{}, new(lua.Profile)
 	runs := []measurement{{meter: measureTime}, {meter: measureAllocations}}
 	if f.language != scripting.OldestLanguage {
@@ -53,7 +49,11 @@ func (f *File) Measure(ctx context.Context, n int, seed uint64) ([]*Cost, []Line
 	}
 	for _, m := range runs {
 		m.costs = costs
-		if err := m.run(ctx, f, steps); err != nil {
+		p, err := f.plan(n, seed)
+		if err == nil {
+			err = m.run(ctx, f, p)
+		}
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -95,7 +95,7 @@ type measurement struct {
 	costs map[string]*Cost
 }
 
-func (m *measurement) run(ctx context.Context, f *File, steps []step) (err error) {
+func (m *measurement) run(ctx context.Context, f *File, p *planner) (err error) {
 	if m.world, err = newWorld(f); err != nil {
 		return err
 	}
@@ -109,26 +109,42 @@ func (m *measurement) run(ctx context.Context, f *File, steps []step) (err error
 			s.Runs, s.Used = 0, lua.Limits{}
 		}
 	}
-	fire := func() error { return m.call("@fire", scripting.Fire(), false) }
-	for _, s := range steps {
-		name := s.call.Command
-		data, err := s.call.Encode()
-		if err == nil {
-			err = m.advanceBy(m.now+s.pass, fire)
-		}
-		if err == nil {
-			m.user = s.user
-			err = m.call(name, data, s.isQuery)
-		}
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+	for s := range p.steps {
+		if err := cmp.Or(m.step(s, p), ctx.Err()); err != nil {
 			return err
 		}
 	}
-	return nil
+	return p.err
+}
+
+func (m *measurement) step(s step, p *planner) error {
+	if s.answer != 0 {
+		a, _, err := m.drawAnswer(s.answer)
+		if m.user = (caller{}); a.command != nil {
+			_, err = m.call("@answer", a.command, false)
+		}
+		return err
+	}
+	data, err := s.call.Encode()
+	if err == nil {
+		err = m.advanceBy(m.now+s.pass, func() error {
+			_, err := m.call("@fire", scripting.Fire(), false)
+			return err
+		})
+	}
+	if err != nil {
+		return err
+	}
+	m.user = s.user
+	result, err := m.call(s.call.Command, data, s.isQuery)
+	if err == nil && result.Failure == nil {
+		p.record(result.Value)
+	}
+	return err
 }
 
 // call makes a call through the meter.
-func (m *measurement) call(name string, data []byte, isQuery bool) (err error) {
+func (m *measurement) call(name string, data []byte, isQuery bool) (_ core.Result, err error) {
 	if m.costs[name] == nil {
 		m.costs[name] = &Cost{Name: name}
 	}
@@ -138,12 +154,13 @@ func (m *measurement) call(name string, data []byte, isQuery bool) (err error) {
 		if isQuery {
 			results[0] = m.machine.QueryWithClaims(data, m.user.name, m.user.claims)
 		} else if f := m.machine.Admit(data); f != nil {
-			return core.Result{Failure: f}, used
+			results[0] = core.Result{Failure: f}
+			return results[0], used
 		} else {
 			_, err = m.machine.ApplyWithClaims(results[:0], entries, users, claims)
 		}
 		used.Steps, used.Bytes = m.machine.Spent()
 		return results[0], used
 	})
-	return err
+	return results[0], err
 }

@@ -1,6 +1,8 @@
 package luatest
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -27,10 +29,19 @@ type step struct {
 	isQuery bool
 	pass    int64 // milliseconds, before it
 	restore bool  // one of the machines is restored from a snapshot after it
+
+	answer   uint64 // unless zero, the step is only a response of a service: the seed of drawAnswer
+	answered string // the statement for that response, once the step is done
 }
+
+// isPause reports whether only time passes in the step.
+func (s step) isPause() bool { return s.call.Command == "" && s.answer == 0 }
 
 // lines returns the statements of a test whose calls are made by a user so far.
 func (s step) lines(user caller) (lines []string) {
+	if s.answer != 0 {
+		return []string{s.answered}
+	}
 	if s.pass > 0 || s.call.Command == "" {
 		lines = append(lines, fmt.Sprintf("t.advance(%d)", s.pass))
 	}
@@ -90,29 +101,35 @@ func (b *Broken) Error() string {
 // Unwrap returns Err.
 func (b *Broken) Unwrap() error { return b.Err }
 
-// Random executes n calls of the workload. Time passes between them and after the last, and timers
-// fire. It checks that
+// Random executes n calls of the workload. Time passes between them and after the last, timers
+// fire, and the services of the file answer. It checks that
 //   - the invariant holds after each command;
 //   - three machines have equal states, digests, results and usage: one that executes all commands,
 //     one that is restored from snapshots now and then, and a new one that replays the log;
-//   - no call and no timer crashes: see IsCrash and TimerCrash;
+//   - no call, timer or answer crashes: see IsCrash, TimerCrash and AnswerCrash;
 //   - at least one command succeeds.
 //
-// Equal seeds give equal calls. The error is a *Broken, a *Failure of the workload, or
-// ErrNoWorkload.
+// Equal seeds give equal calls. The error is a *Broken, a *Failure of the workload or of a
+// service, or ErrNoWorkload.
 func (f *File) Random(n int, seed uint64) (Tally, error) {
-	steps, err := f.plan(n, seed)
+	p, err := f.plan(n, seed)
 	if err != nil {
 		return nil, err
 	}
-	t := f.trial(steps)
-	switch {
+	t := f.trialOf(p.steps, p.record)
+	var steps []step
+	switch failure, ok := errors.AsType[*Failure](cmp.Or(p.err, t.err)); {
+	case ok:
+		return nil, failure
 	case t.err != nil:
 		steps, err = f.shrink(t, func(t *trial) finding { return t.finding })
 	case t.crash.err != nil:
 		steps, err = f.shrink(t, func(t *trial) finding { return t.crash })
-		err = fmt.Errorf("%w\n  %d of %d calls and %d timers crashed: %s", err, t.crashedCalls, n,
-			t.crashedTimers, t.tally)
+		others := fmt.Sprintf(" and %d timers", t.crashedTimers)
+		if len(f.services) > 0 {
+			others = fmt.Sprintf(", %d timers and %d answers", t.crashedTimers, t.crashedAnswers)
+		}
+		err = fmt.Errorf("%w\n  %d of %d calls%s crashed: %s", err, t.crashedCalls, n, others, t.tally)
 	case t.succeeded == 0:
 		return t.tally, f.unexercised(t)
 	default:
@@ -137,36 +154,57 @@ func (f *File) unexercised(t *trial) *Failure {
 func linesOf(steps []step) (lines []string) {
 	var user caller
 	for _, s := range steps {
-		lines, user = append(lines, s.lines(user)...), s.user
+		if lines = append(lines, s.lines(user)...); s.call.Command != "" {
+			user = s.user
+		}
 	}
 	return lines
 }
 
-// plan draws the steps.
-func (f *File) plan(n int, seed uint64) ([]step, error) {
+// planner draws steps one by one, as each may depend on the results of those before it.
+type planner struct {
+	workload *Workload
+	rng      *rand.Rand
+	calls    int
+	err      error // the *Failure of the workload that has ended the steps
+}
+
+// plan returns a planner for n calls.
+func (f *File) plan(n int, seed uint64) (*planner, error) {
 	if n < 1 || n > MaxCommands {
 		return nil, fmt.Errorf("%d random commands asked for, want 1 to %d", n, MaxCommands)
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	w, err := f.Workload(rng)
-	if err != nil {
-		return nil, err
-	}
-	steps, now := make([]step, n), int64(StartTime)
-	for i := range steps {
-		s := &steps[i]
+	return &planner{workload: w, rng: rng, calls: n}, err
+}
+
+// steps yields the calls, and on average as many responses of services. It can be used once.
+func (p *planner) steps(yield func(step) bool) {
+	w, rng, now := p.workload, p.rng, int64(StartTime)
+	for range p.calls {
+		var s step
 		if rng.IntN(4) == 0 { // from a millisecond to minutes
 			s.pass = rng.Int64N(10 << (3 * rng.IntN(6)))
 			now += s.pass
 		}
-		if s.call, err = w.Next(now); err != nil {
-			return nil, err
+		if s.call, p.err = w.Next(now); p.err != nil {
+			return
 		}
-		s.user, s.isQuery = w.user, slices.Contains(f.queries, s.call.Command)
-		s.restore = rng.IntN(1+n/16) == 0
+		s.user, s.isQuery = w.user, slices.Contains(w.file.queries, s.call.Command)
+		if s.restore = rng.IntN(1+p.calls/16) == 0; !yield(s) {
+			return
+		}
+		for len(w.file.services) > 0 && rng.IntN(2) == 0 {
+			if !yield(step{answer: rng.Uint64() | 1}) {
+				return
+			}
+		}
 	}
-	return steps, nil
 }
+
+// record records the result of the last call, which has succeeded.
+func (p *planner) record(result []byte) { p.workload.Recorder()(result) }
 
 // shrink removes steps while a trial without them still has a finding of a kind, and returns the
 // last such finding. It first tries to remove halves, and single steps in the end.
@@ -175,6 +213,9 @@ func (f *File) shrink(first *trial, kind func(*trial) finding) ([]step, error) {
 	fails := func(fewer []step) bool {
 		trials++
 		found := kind(f.trial(fewer))
+		if _, ofService := errors.AsType[*Failure](found.err); ofService {
+			return false
+		}
 		if found.err != nil && len(found.steps) <= len(steps) && !reflect.DeepEqual(found.steps, steps) {
 			steps, err = found.steps, found.err
 			return true

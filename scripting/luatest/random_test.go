@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,9 +20,13 @@ func TestAnyHistoryIsReproduced(t *testing.T) {
 	for _, f := range machines(t) {
 		for seed := range uint64(20) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			steps, err := f.plan(1+rng.IntN(60), seed)
+			p, err := f.plan(1+rng.IntN(60), seed)
 			if err != nil {
 				t.Fatal(err)
+			}
+			steps := slices.Collect(p.steps)
+			if p.err != nil {
+				t.Fatal(p.err)
 			}
 			for i := range steps {
 				if rng.IntN(4) == 0 {

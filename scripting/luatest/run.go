@@ -144,7 +144,8 @@ func (r *run) query() []lua.Value {
 }
 
 // fails is t.fails(code, name, ...): it checks that a command or query fails with the code, and
-// returns the message.
+// returns the message. A name that is neither, such as an internal one, is sent as a command unless
+// the code is that of an unknown query.
 func (r *run) fails() []lua.Value {
 	if !r.arg(0).IsString() {
 		r.raise("t.fails: the code must be a string, got %s", r.shown(r.arg(0)))
@@ -152,7 +153,8 @@ func (r *run) fails() []lua.Value {
 	code := strings.Clone(r.arg(0).Text())
 	name, args := r.request(1)
 	do := r.ask
-	if strings.HasPrefix(name, "@") || slices.Contains(r.commands, name) {
+	if strings.HasPrefix(name, "@") || slices.Contains(r.commands, name) ||
+		code != scripting.UnknownQuery && !slices.Contains(r.machine.Queries(), name) {
 		do = r.command
 	}
 	result := do(name, args)

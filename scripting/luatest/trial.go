@@ -3,6 +3,7 @@ package luatest
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 
@@ -59,24 +60,29 @@ type trial struct {
 	log            []happened
 	done           []step // the last one may be under way
 	tally          Tally
+	record         func(result []byte) // gets the result of each call that succeeds; may be nil
 
 	finding // the failed check that has ended the trial
 
 	crash                       finding // the first; the trial continues, to count the others
 	crashedCalls, crashedTimers int
+	crashedAnswers              int
 	succeeded                   int   // commands
 	refusal                     error // the first failure of a command
 }
 
-// trial executes the steps, and then lets the timers fire that remain.
-func (f *File) trial(steps []step) *trial {
-	t := &trial{tally: Tally{}}
+// trial executes the steps, and then lets the timers fire and the services answer that remain.
+func (f *File) trial(steps []step) *trial { return f.trialOf(slices.Values(steps), nil) }
+
+// trialOf is trial for steps that may depend on what record gets.
+func (f *File) trialOf(steps iter.Seq[step], record func(result []byte)) *trial {
+	t := &trial{tally: Tally{}, record: record}
 	t.err = t.run(f, steps)
 	t.steps = t.done
 	return t
 }
 
-func (t *trial) run(f *File, steps []step) (err error) {
+func (t *trial) run(f *File, steps iter.Seq[step]) (err error) {
 	if t.long, err = newWorld(f); err != nil {
 		return err
 	}
@@ -88,8 +94,8 @@ func (t *trial) run(f *File, steps []step) (err error) {
 		return err
 	}
 	defer t.restored.close()
-	for i := range steps {
-		if err := t.step(&steps[i]); err != nil {
+	for s := range steps {
+		if err := t.step(&s); err != nil {
 			return err
 		}
 	}
@@ -101,24 +107,30 @@ func (t *trial) run(f *File, steps []step) (err error) {
 
 // The limits of drain, as a timer can set the next one without end.
 const (
-	maxDrained   = 200                         // different times
+	maxDrained   = 200                         // different times, and responses
 	maxDrainedMs = 10 * 365 * 24 * 3600 * 1000 // ten years
 )
 
-// drain advances the time from timer to timer, in one step.
-func (t *trial) drain() error {
-	from := t.long.now
-	if n := len(t.done); n > 0 && t.done[n-1].call.Command == "" { // continue that step
-		from, t.done = from-t.done[n-1].pass, t.done[:n-1]
-	}
-	t.done = append(t.done, step{pass: t.long.now - from})
+// drain lets the services answer, and advances the time from timer to timer.
+func (t *trial) drain() (err error) {
+	end, responses := t.long.now+maxDrainedMs, uint64(0)
 	for range maxDrained {
+		for ok := true; ok && responses < maxDrained; {
+			if ok, err = t.answer(responses + 1); err != nil {
+				return err
+			} else if ok {
+				responses++
+			}
+		}
 		due, ok := t.long.machine.NextTimer()
-		if !ok || due > from+maxDrainedMs {
+		if !ok || due > end {
 			break
 		}
+		if n := len(t.done); n == 0 || !t.done[n-1].isPause() { // otherwise continue that step
+			t.done = append(t.done, step{})
+		}
 		due = max(due, t.long.now)
-		t.done[len(t.done)-1].pass = due - from
+		t.done[len(t.done)-1].pass += due - t.long.now
 		if err := t.long.advance(due, t.applied); err != nil {
 			return err
 		}
@@ -127,6 +139,10 @@ func (t *trial) drain() error {
 }
 
 func (t *trial) step(s *step) error {
+	if s.answer != 0 {
+		_, err := t.answer(s.answer)
+		return err
+	}
 	t.done = append(t.done, step{pass: s.pass})
 	if err := t.long.advance(t.long.now+s.pass, t.applied); err != nil || s.call.Command == "" {
 		return err
@@ -138,9 +154,9 @@ func (t *trial) step(s *step) error {
 	}
 	t.long.user = s.user
 	if s.isQuery {
-		t.count(s, t.long.machine.QueryWithClaims(data, s.user.name, s.user.claims).Failure)
+		t.count(s, t.long.machine.QueryWithClaims(data, s.user.name, s.user.claims))
 	} else if f := t.long.machine.Admit(data); f != nil {
-		t.count(s, f)
+		t.count(s, core.Result{Failure: f})
 	} else {
 		err = t.command(s, data)
 	}
@@ -161,13 +177,37 @@ func (t *trial) command(s *step, data []byte) error {
 		return fmt.Errorf("%s failed and left a trace: the digest is %016x, was %016x", s.call.Command,
 			after, before)
 	}
-	t.count(s, result.Failure)
+	t.count(s, result)
 	return t.applied(entry, result)
 }
 
-// count records the outcome of a call. The failure may be nil.
-func (t *trial) count(s *step, f *core.Failure) {
+// answer passes a pending call to its service, and applies the response if that is final. It
+// returns false if there is no such call.
+func (t *trial) answer(seed uint64) (ok bool, err error) {
+	a, ok, err := t.long.drawAnswer(seed)
+	if err != nil || a.command == nil {
+		return ok, err
+	}
+	t.done = append(t.done, step{answer: seed, answered: a.statement})
+	t.long.user = caller{}
+	entry, result, err := t.long.append(a.command)
+	if err == nil {
+		err = t.applied(entry, result)
+	}
+	if crash := AnswerCrash(t.long.machine, a.command); crash != nil {
+		t.crashedAnswers++
+		t.crashed(crash)
+	}
+	return true, err
+}
+
+// count records the outcome of a call.
+func (t *trial) count(s *step, r core.Result) {
+	f := r.Failure
 	if f == nil {
+		if t.record != nil {
+			t.record(r.Value)
+		}
 		if t.tally["ok"]++; !s.isQuery {
 			t.succeeded++
 		}

@@ -32,8 +32,9 @@ type Workload struct {
 	file   *File
 	suite  *suite
 	random lua.Value
-	rng    *rand.Rand
-	user   caller // of the last call
+	last   Call
+	user   caller                 // of the last call
+	recent map[string][]lua.Value // by command, the oldest first
 }
 
 // HasWorkload reports whether the file has a workload.
@@ -49,16 +50,17 @@ func (f *File) Workload(source rand.Source) (*Workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Workload{file: f, suite: s, rng: rand.New(source)}
-	w.random = lua.FromNative(w.draw)
-	return w, nil
+	return &Workload{
+		file: f, suite: s, random: randomOf(rand.New(source)), recent: map[string][]lua.Value{},
+	}, nil
 }
 
 // Next draws a call for a time of the log, in milliseconds. It returns a *Failure if the workload
 // raises an error or does not return a call.
 func (w *Workload) Next(now int64) (Call, error) {
 	line := w.file.workloadLine
-	result, err := w.suite.vm.Call(w.suite.workload, w.random, lua.Number(float64(now)))
+	result, err := w.suite.vm.Call(w.suite.workload, w.random, lua.Number(float64(now)),
+		w.recentResults())
 	if err != nil {
 		return Call{}, w.suite.failure(w.file, err, line)
 	}
@@ -70,6 +72,7 @@ func (w *Workload) Next(now int64) (Call, error) {
 		return Call{}, &Failure{fmt.Sprintf("%s:%d", w.file.Path, line),
 			fmt.Sprintf("the workload returned %s: %v", w.suite.shown(result), err)}
 	}
+	w.last = call
 	return call, nil
 }
 
@@ -126,17 +129,24 @@ func (s *suite) toGo(v lua.Value) (any, error) {
 	return value.ToAny(b)
 }
 
-// draw is the function random that a workload gets: random() is from 0 up to 1, random(n) an
-// integer from 1 to n, random(lo, hi) one from lo to hi, and random(list) an element.
-func (w *Workload) draw(f *lua.Frame, args []lua.Value) []lua.Value {
+// randomOf returns the function random that workloads and services get.
+func randomOf(rng *rand.Rand) lua.Value {
+	return lua.FromNative(func(f *lua.Frame, args []lua.Value) []lua.Value {
+		return draw(rng, f, args)
+	})
+}
+
+// draw is that function: random() is from 0 up to 1, random(n) an integer from 1 to n, random(lo,
+// hi) one from lo to hi, and random(list) an element.
+func draw(rng *rand.Rand, f *lua.Frame, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
-		return f.Give(lua.Number(w.rng.Float64()))
+		return f.Give(lua.Number(rng.Float64()))
 	}
 	if list := args[0].Table(); list != nil {
 		if list.Len() == 0 {
 			f.Raisef("random: the list is empty")
 		}
-		return f.Give(list.Index(1 + w.rng.IntN(list.Len())))
+		return f.Give(list.Index(1 + rng.IntN(list.Len())))
 	}
 	bounds := [2]int64{1, 1}
 	for i, v := range args {
@@ -154,5 +164,5 @@ func (w *Workload) draw(f *lua.Frame, args []lua.Value) []lua.Value {
 	if hi < lo {
 		f.Raisef("random: there is no integer from %d to %d", lo, hi)
 	}
-	return f.Give(lua.Number(math.Min(float64(lo+w.rng.Int64N(hi-lo+1)), value.MaxInteger)))
+	return f.Give(lua.Number(math.Min(float64(lo+rng.Int64N(hi-lo+1)), value.MaxInteger)))
 }

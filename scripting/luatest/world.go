@@ -27,17 +27,18 @@ const (
 
 // world is a machine with its log.
 type world struct {
-	file    *File
-	profile *lua.Profile // may be nil
-	output  printer      // may be nil
-	machine *scripting.Machine
-	index   core.Index
-	now     int64 // milliseconds
-	client  uint64
-	user    caller
-	events  []scripting.Event
-	crashes []error // of timers, until they are reported or a test has read them
-	broken  error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
+	file     *File
+	profile  *lua.Profile // may be nil
+	output   printer      // may be nil
+	machine  *scripting.Machine
+	index    core.Index
+	now      int64 // milliseconds
+	client   uint64
+	user     caller
+	services *Services // of drawAnswer; nil: not needed yet
+	events   []scripting.Event
+	crashes  []error // of timers, until they are reported or a test has read them
+	broken   error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
 }
 
 // newWorld returns a world with a new machine.

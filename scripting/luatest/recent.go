@@ -1,0 +1,48 @@
+package luatest
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// maxRecent is the number of results of each command or query that a workload gets.
+const maxRecent = 20
+
+// Recorder returns a function that records the result of the call that Next has returned last, if
+// that call succeeds. The workload gets it in its third argument. The function may be called after
+// further calls of Next, but not concurrently with them.
+func (w *Workload) Recorder() func(result []byte) {
+	if n, variadic := lua.Parameters(w.suite.workload); n < 3 && !variadic {
+		return func([]byte) {}
+	}
+	call, user := w.last, w.user
+	return func(result []byte) {
+		args, _ := value.FromAny(nil, append([]any{}, call.Args...)) // Next has encoded them
+		fields := map[string]lua.Value{}
+		w.suite.vm.Reset()
+		for name, canonical := range map[string][]byte{
+			"result": slices.Clone(result), "args": args, "claims": []byte(user.canonical),
+		} {
+			if len(canonical) > 0 { // within the limits of a machine, so within those of a test
+				fields[name], _ = w.suite.values.Decode(canonical)
+			}
+		}
+		if user.name != "" {
+			fields["user"] = lua.String(user.name)
+		}
+		list := append(w.recent[call.Command], w.suite.record(fields))
+		w.recent[call.Command] = list[max(0, len(list)-maxRecent):]
+	}
+}
+
+// recentResults returns the third argument of the workload.
+func (w *Workload) recentResults() lua.Value {
+	t := lua.Map(len(w.recent))
+	for _, name := range slices.Sorted(maps.Keys(w.recent)) {
+		w.suite.vm.Fill(t, lua.String(name), lua.FromTable(lua.List(slices.Clone(w.recent[name]))))
+	}
+	return lua.FromTable(t)
+}

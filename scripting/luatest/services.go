@@ -1,0 +1,174 @@
+package luatest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Services answers calls to outside services with the functions in the field services of a test
+// file. It is not safe for concurrent use.
+type Services struct {
+	suite *suite
+	rng   *rand.Rand
+}
+
+// ServiceNames returns the sorted names of the services that the file answers for.
+func (f *File) ServiceNames() []string { return slices.Clone(f.services) }
+
+// Services returns the services of the file. They draw only from source.
+func (f *File) Services(source rand.Source) (*Services, error) {
+	s, err := f.open()
+	if err != nil {
+		return nil, err
+	}
+	return &Services{s, rand.New(source)}, nil
+}
+
+// Answer returns the response of a service to a request with an idempotency key and a body in JSON.
+// The status is zero if there is no response. The error is a *Failure if the function of the
+// service raises an error or returns no status of HTTP.
+func (s *Services) Answer(service, key, request string) (status int, body []byte, err error) {
+	file := s.suite.file
+	function, ok := s.suite.services[service]
+	if !ok {
+		return 0, nil, fmt.Errorf("%s has no service '%s'", file.Path, service)
+	}
+	call := s.suite.record(map[string]lua.Value{"key": lua.String(key), "body": lua.String(request)})
+	var first, second lua.Value
+	_, err = s.suite.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
+		results := f.Call(function, call, randomOf(s.rng))
+		first, second = lua.Arg(results, 0), lua.Arg(results, 1)
+		return nil
+	}))
+	_, line := lua.Declared(function)
+	if err != nil {
+		return 0, nil, s.suite.failure(file, err, line)
+	}
+	n, whole := value.Integer(first.Float())
+	switch {
+	case first.IsNil():
+		return 0, nil, nil
+	case !first.IsNumber() || !whole || n < 100 || n > 599:
+		err = fmt.Errorf("got %s, want a status from 100 to 599 or nil", s.suite.shown(first))
+	default:
+		body, err = s.suite.bodyOf(second)
+	}
+	if err != nil {
+		return 0, nil, &Failure{fmt.Sprintf("%s:%d", file.Path, line),
+			fmt.Sprintf("the answer of the service %s: %v", service, err)}
+	}
+	return int(n), body, nil
+}
+
+// readServices reads the field services of the table that the file returned.
+func (s *suite) readServices(v lua.Value) {
+	if v.Table() == nil {
+		s.refuse("services is a %s; it must be a table of functions", v.TypeName())
+		return
+	}
+	for k, v := range v.Table().All {
+		switch {
+		case !k.IsString() || !slices.Contains(s.file.declared, k.Text()):
+			s.refuse("services has a field %s; the script declares no such service", s.shown(k))
+		case v.Kind() != lua.KindClosure:
+			s.refuse("the service '%s' is a %s; it must be a function of the file", k.Text(), v.TypeName())
+		default:
+			s.services[k.Text()] = v
+		}
+	}
+}
+
+// record returns a table with the fields that are not nil.
+func (s *suite) record(fields map[string]lua.Value) lua.Value {
+	t := lua.Map(len(fields))
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if !fields[name].IsNil() {
+			s.vm.Fill(t, lua.String(name), fields[name])
+		}
+	}
+	return lua.FromTable(t)
+}
+
+// maxUnderWay is the number of calls to a service that a node sends at a time. Any of them may be
+// answered first.
+const maxUnderWay = 16
+
+// answer is the final response to a pending call.
+type answer struct {
+	command   []byte
+	statement string // of a test that gives it
+}
+
+// drawAnswer passes a pending call to its service. Equal seeds and states give equal results. It
+// returns false if no service has a call; the answer is zero if the response is not final.
+func (w *world) drawAnswer(seed uint64) (a answer, ok bool, err error) {
+	outbox, _ := w.machine.Outbox()
+	loads := slices.DeleteFunc(slices.Clone(outbox.Loads), func(l scripting.ServiceLoad) bool {
+		return l.Pending == 0 || !slices.Contains(w.file.services, l.Service)
+	})
+	if len(loads) == 0 {
+		return a, false, nil
+	}
+	if w.services == nil {
+		if w.services, err = w.file.Services(nil); err != nil {
+			return a, false, err
+		}
+	}
+	rng := rand.New(rand.NewPCG(seed, 0))
+	service := loads[rng.IntN(len(loads))].Service
+	calls, _, err := listCalls(w.machine, scripting.CallsQuery{Service: service, Limit: maxUnderWay})
+	if err != nil {
+		return a, false, err
+	}
+	i := rng.IntN(len(calls))
+	w.services.rng = rng
+	status, body, err := w.services.Answer(service, calls[i].Key(core.DefaultGroup), calls[i].Body)
+	if err != nil || !scripting.IsFinalStatus(status) {
+		return a, true, err
+	}
+	return answer{
+		scripting.EncodeAnswer(calls[i].ID, status, body),
+		fmt.Sprintf("t.answer(t.calls(%q)[%d], %d, %s)", service, i+1, status,
+			show(value.AppendString(nil, body))),
+	}, true, nil
+}
+
+// listCalls returns a page of calls.
+func listCalls(
+	m *scripting.Machine, q scripting.CallsQuery,
+) (calls []scripting.OutsideCall, more bool, err error) {
+	return scripting.DecodeCalls(m.Query(scripting.EncodeCallsQuery(q)).Value)
+}
+
+// AnswerCrash returns an error if a command that the machine has applied is the answer to a call,
+// and the function that got the answer has crashed, as IsCrash defines it. Otherwise it returns
+// nil.
+func AnswerCrash(m *scripting.Machine, command []byte) error {
+	if !scripting.IsAnswer(command) {
+		return nil
+	}
+	decoded, err := scripting.DecodeValue(command)
+	fields, _ := decoded.([]any)
+	if err != nil || len(fields) < 2 {
+		return nil // the machine has refused it
+	}
+	q := scripting.CallsQuery{IsHeld: true, IDs: []string{fmt.Sprint(fields[1])}}
+	held, _, err := listCalls(m, q)
+	if err != nil || len(held) == 0 {
+		return err
+	}
+	code, message, _ := strings.Cut(held[0].Held, ": ")
+	if f := (&core.Failure{Code: code, Message: message}); IsCrash(f) {
+		return fmt.Errorf("%s crashed with the answer %d of %s: %w", held[0].Command, held[0].Status,
+			held[0].Service, f)
+	}
+	return nil
+}
