@@ -13,7 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
-// ruleCrash is the rule that is violated if a call or a timer of the script crashes.
+// ruleCrash is the rule that is violated if a call, a timer or an answer crashes the script.
 const ruleCrash = "no crash"
 
 // watcher counts the results of the calls in a world, and reports crashes. A crash with arguments
@@ -50,6 +50,15 @@ func (c *watcher) Started(h *sim.Host) {
 		c.w.Fail(ruleCrash, "%s: a table has lost keys in this version of the language: %s", l.Place,
 			strings.Join(l.Fields, " "))
 	})
+}
+
+// Applied implements sim.Observer.
+func (c *watcher) Applied(h *sim.Host, entries []core.Entry, _ []core.Result) {
+	for i := range entries {
+		if err := luatest.AnswerCrash(h.Machine, entries[i].Data); err != nil {
+			c.w.Fail(ruleCrash, "at index %d %v", entries[i].Index, err)
+		}
+	}
 }
 
 // Ended implements sim.Observer.

@@ -62,3 +62,40 @@ return { name = "m", version = 1, commands = { ` + c.commands + ` },
 		}
 	}
 }
+
+// TestServicesAnswer runs a script that crashes if it gets a certain answer, which needs a result
+// that the workload has got, or if a query has no claims.
+func TestServicesAnswer(t *testing.T) {
+	const machine = `local rows, payments = state.map("rows"), service("payments")
+return { name = "m", version = 1, queries = { me = function() return ctx.claims().tenant end },
+  commands = {
+    place = function() rows:set(ctx.index(), true) return ctx.index() end,
+    pay = function(id) assert(rows:get(id)) payments:call({ id = id }, "settled") end },
+  internal = { settled = function(answer) assert(answer.body ~= "odd", "found") end } }`
+	for _, c := range []struct {
+		service, flags string
+		code           exit.Code
+		text           string
+	}{
+		{`return random { 200, 200, 503 }, call.key`, "", exit.OK, "0 failed"},
+		{`return 200, "odd"`, "--faults none", exit.Failed, "settled crashed with the answer 200"},
+		{`error("broken")`, "--faults none", exit.Refused, "m_test.lua:1: broken"},
+	} {
+		path := filepath.Join(t.TempDir(), "m")
+		tests := `return { services = { payments = function(call, random) ` + c.service + ` end },
+  workload = function(random, now, recent)
+    local id = recent.place and random(recent.place).result
+    return { id and "pay" or "place", id, user = "app:ann", claims = { tenant = 1 } }
+  end }`
+		for name, text := range map[string]string{path + ".lua": machine, path + "_test.lua": tests} {
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		words := strings.Fields("--seeds 1 --nodes 3 --no-shrink " + c.flags)
+		code, out, err := command(t.Context(), append(words, path+".lua")...)
+		if code != c.code || !strings.Contains(out+err, c.text) {
+			t.Errorf("%+v: got %d %s%s", c, code, out, err)
+		}
+	}
+}

@@ -61,8 +61,9 @@ func New(s program.Streams) *cli.Command {
 			"determines all of them, so that the same seed gives the same history. The simulator\n" +
 			"checks the guarantees of Raft, of the log and of the machine, and the invariant of\n" +
 			"SCRIPT. Clients run the workload in the test file of SCRIPT; without one, they call its\n" +
-			"commands and queries at random. No call of the workload and no timer may crash, and some\n" +
-			"command must succeed. Without SCRIPT and --language, the seed determines the language.\n" +
+			"commands and queries at random. The services in that file answer outside calls. No call\n" +
+			"of the workload, no timer and no answer may crash, and some command must succeed.\n" +
+			"Without SCRIPT and --language, the seed determines the language.\n" +
 			"The exit code is 1 if a check fails, and 65 if the script cannot be run.\n\n" +
 			"  tidelock sim --minutes 10\n" +
 			"  tidelock sim bank.lua --seeds 1000 --faults network,power-cut\n" +
@@ -187,6 +188,9 @@ func (o *Options) world(seed uint64) sim.Options {
 	base := sim.Options{Language: o.Language}
 	if o.machine != nil {
 		base.Script = &o.machine.source
+	}
+	if o.machine != nil && o.machine.services != nil {
+		base.Votes = sim.VotesOfDisks // calls need a history
 	}
 	if o.Least > 0 {
 		// A separate stream, so that the range does not change the other random choices.

@@ -20,6 +20,7 @@ type machine struct {
 	source   scripting.Source
 	size     int           // of the entry that installs it
 	tests    *luatest.File // nil: no test file, or one without a workload
+	services *luatest.File // nil: no test file, or one without services
 	commands []signature
 	queries  []signature
 	types    commandTypes
@@ -68,6 +69,9 @@ func load(path string, language uint32) (*machine, error) {
 	if tests.HasWorkload() {
 		m.tests = tests
 	}
+	if len(tests.ServiceNames()) > 0 {
+		m.services = tests
+	}
 	return m, nil
 }
 
@@ -93,6 +97,11 @@ type workload struct {
 	session bool                   // commands are sent in sessions, and applied once
 	last    map[int]*sim.Operation // of each client
 	watcher *watcher
+
+	records map[*sim.Operation]func(result []byte) // see luatest.Workload.Recorder
+
+	user, claims string // of the last call of the workload
+	hasDrawn     bool   // there was such a call
 }
 
 // streamCalls is the random stream for calls. It is separate, so that calls do not depend on
@@ -107,7 +116,7 @@ func (m *machine) workload(calls tallies) func(*sim.World) func(*sim.Client) *si
 // start starts the workload of a world.
 func (m *machine) start(w *sim.World, calls tallies) *workload {
 	l := &workload{m: m, w: w, rng: rand.New(rand.NewPCG(w.Options.Seed, streamCalls)),
-		watcher: watch(w, calls)}
+		watcher: watch(w, calls), records: map[*sim.Operation]func([]byte){}}
 	l.queries, l.session, l.last = 10+10*l.rng.IntN(5), l.rng.IntN(2) == 0, map[int]*sim.Operation{}
 	for _, draw := range pools {
 		l.pool = append(l.pool, draw(l.rng))
@@ -121,23 +130,52 @@ func (m *machine) start(w *sim.World, calls tallies) *workload {
 	} else {
 		l.calls, err = m.tests.Workload(l.rng)
 	}
+	if err == nil && m.services != nil {
+		err = serve(w, m.services)
+	}
 	if err != nil {
 		w.Fail(ruleWorkload, "%v", err)
 	}
 	return l
 }
 
-// ruleWorkload is the rule that is violated if the workload fails.
+// streamServices is the random stream for the responses of services.
+const streamServices = 0x7365727665
+
+// serve lets the services of a test file answer in a world.
+func serve(w *sim.World, f *luatest.File) error {
+	services, err := f.Services(rand.NewPCG(w.Options.Seed, streamServices))
+	if err != nil {
+		return err
+	}
+	for _, name := range f.ServiceNames() {
+		w.Serve(name, func(key, body string) (int, []byte) {
+			status, response, err := services.Answer(name, key, body)
+			if err != nil {
+				w.Fail(ruleWorkload, "%v", err)
+			}
+			return status, response
+		})
+	}
+	return nil
+}
+
+// ruleWorkload is the rule that is violated if the workload or a service fails.
 const ruleWorkload = "workload"
 
 // next draws an operation. Every other time it repeats one that was refused or has an unknown
 // outcome, as programs do. Without a session, the operation may then be applied twice.
 func (l *workload) next(c *sim.Client) *sim.Operation {
 	last, op := l.last[c.ID], (*sim.Operation)(nil)
+	record := l.records[last]
+	delete(l.records, last)
+	if record != nil && last.Fate == sim.Acked && last.Reply.Result.Failure == nil {
+		record(last.Reply.Result.Value)
+	}
 	if last != nil && last.Fate > sim.Acked && last.ID%2 == 0 && !last.Open {
 		op = &sim.Operation{Name: last.Name, Args: last.Args, Query: last.Query, Level: last.Level,
 			MaxStale: last.MaxStale, User: last.User, Claims: last.Claims}
-		l.watcher.madeUp[op] = l.watcher.madeUp[last]
+		l.watcher.madeUp[op], l.records[op] = l.watcher.madeUp[last], record
 	} else {
 		op = l.draw()
 	}
@@ -153,7 +191,8 @@ func (l *workload) next(c *sim.Client) *sim.Operation {
 
 func (l *workload) draw() *sim.Operation {
 	switch {
-	case l.rng.IntN(100) < l.queries || l.calls == nil && len(l.mix) == 0:
+	case l.rng.IntN(100) < l.queries && (l.calls == nil || l.hasDrawn),
+		l.calls == nil && len(l.mix) == 0:
 		return l.query()
 	case l.calls == nil:
 		return l.generated()
@@ -173,7 +212,10 @@ func (l *workload) draw() *sim.Operation {
 	} else {
 		op = l.admitted(call.Command, call.Args)
 	}
-	op.User, op.Claims = l.calls.User(), l.calls.Claims()
+	l.user, l.claims, l.hasDrawn = l.calls.User(), l.calls.Claims(), true
+	if op.User, op.Claims = l.user, l.claims; op.Name == call.Command {
+		l.records[op] = l.calls.Recorder()
+	}
 	return op
 }
 
@@ -194,6 +236,7 @@ const filler = "@none"
 
 func nothing() *sim.Operation { return &sim.Operation{Name: filler, Query: true} }
 
+// query draws a query, for the user of the last call of the workload.
 func (l *workload) query() *sim.Operation {
 	if len(l.m.queries) == 0 {
 		return nothing()
@@ -203,7 +246,9 @@ func (l *workload) query() *sim.Operation {
 	for i := range args {
 		args[i] = l.pool[l.rng.IntN(len(l.pool))]
 	}
-	return l.madeUp(l.asking(q.name, args), q)
+	op := l.asking(q.name, args)
+	op.User, op.Claims = l.user, l.claims
+	return l.madeUp(op, q)
 }
 
 // madeUp marks an operation whose arguments the simulator has drawn, if its function takes any.

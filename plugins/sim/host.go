@@ -26,6 +26,7 @@ type Host struct {
 	handler          *node.Handler     // nil while down
 	status           *core.GroupStatus // cached by Status; nil: not cached
 	store            core.Store        // of the newest incarnation
+	calls            *callHost         // likewise
 	users            []string          // of the entries during Observer.Applied; nil: they have none
 	claims           []string          // likewise
 	inspecting       bool              // a checker reads the disk; faults do not apply
@@ -101,6 +102,7 @@ func (h *Host) Start() error {
 	h.w.tell(func(o Observer) { o.Started(h) })
 	h.tick()
 	h.runTimers()
+	h.runCalls()
 	return nil
 }
 

@@ -45,9 +45,11 @@ type World struct {
 	source         scripting.Source
 	hasCollections bool       // source is that of collectionsIn
 	policy         core.Index // of the entry that turned access control on; zero: it is off
+	services       map[string]service
 
 	// Independent random streams.
 	schedule, workload, network, disk *rand.Rand
+	outside                           *rand.Rand // set by Serve
 }
 
 // Report counts what happened in a run.
@@ -89,6 +91,7 @@ const (
 	streamFaults
 	streamVotes
 	streamMachine
+	streamOutside
 )
 
 // New returns a World whose hosts run on empty disks. The observers watch it.
