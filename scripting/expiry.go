@@ -31,8 +31,8 @@ func (m *Machine) findExpiry() {
 		if c.What != script.ExpiryTimes || m.live.Len(c.At) == 0 {
 			continue
 		}
-		for _, p := range m.soonest(c, 1) {
-			next = min(next, timeOf(p.Val))
+		if ms, ok := m.live.Least(c.At); ok {
+			next = min(next, int64(ms))
 		}
 	}
 	if m.expiry.Load() != next { // a store waits for all writes of the command to reach the cache

@@ -93,13 +93,12 @@ func (a *lookahead) clear() {
 
 // store executes a store.
 func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
-	steps := p.Steps + script.SetSteps(len(p.key), len(p.val))
-	bytes := len(p.val) + m.writer.WriteBytes(len(at.Key))
-	m.spent = script.Usage{Steps: int64(steps), Bytes: int64(bytes)}
+	steps, bytes := m.writer.StorePrice(p.Store, len(p.key), len(p.val))
+	m.spent = script.Usage{Steps: int64(p.Steps + steps), Bytes: int64(bytes)}
 	if m.meter != nil {
 		m.meter.add(m.writer, p.Name, m.spent, false)
 	}
-	m.write(at, p.val)
+	m.write(p.Store, at, p.val)
 	if m.observed() {
 		m.observe(e)
 		m.space.Commit()

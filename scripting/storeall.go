@@ -22,7 +22,7 @@ func (m *Machine) storeAll(o *opened) (core.Result, bool) {
 	}
 	for left := m.items; len(left) > 0; {
 		n := min(len(left), state.MaxWarm)
-		m.storeSome(o.all.Number, o.data, left[:n])
+		m.storeSome(o.all, o.data, left[:n])
 		left = left[n:]
 	}
 	return core.Result{Value: o.all.Result}, true
@@ -64,34 +64,36 @@ func (m *Machine) readItems(o *opened) bool {
 		end := uint32(all.r.Pos())
 		mid := end - uint32(len(val))
 		m.items = append(m.items, item{mid - uint32(len(key)), mid, end})
-		steps += script.SetSteps(len(key), len(val))
-		bytes += len(val) + s.WriteBytes(1+len(key)) // a stored key begins with its kind
+		itemSteps, itemBytes := s.StorePrice(o.all, len(key), len(val))
+		steps, bytes = steps+itemSteps, bytes+itemBytes
 	}
 	return s.Take(steps, bytes) && !all.r.More()
 }
 
 // storeSome fetches up to state.MaxWarm items from memory together, and writes them.
-func (m *Machine) storeSome(number int, data []byte, some []item) {
+func (m *Machine) storeSome(st *script.Store, data []byte, some []item) {
 	var sought [state.MaxWarm]state.Sought
 	keys := m.key[:0]
 	for i, it := range some {
 		from := len(keys)
 		keys = state.StringKey(keys, data[it.key:it.val])
-		sought[i].Number, sought[i].Key = number, keys[from:]
+		sought[i].Number, sought[i].Key = st.Number, keys[from:]
 	}
 	m.key = keys
 	m.space.Warm(sought[:len(some)])
 	for i, it := range some {
-		m.write(&sought[i], data[it.val:it.end])
+		m.write(st, &sought[i], data[it.val:it.end])
 	}
 }
 
 // write writes a value of a command that cannot fail. It commits, unless there is an observer.
-func (m *Machine) write(q *state.Sought, val []byte) {
+func (m *Machine) write(st *script.Store, q *state.Sought, val []byte) {
+	index := int64(m.last.Index)
 	if m.observed() {
-		m.space.SetSought(q, val)
-	} else {
-		m.space.Put(q, val)
+		m.space.SetStamped(q, val, st.Stamping, index)
+		m.findExpiry()
+	} else if m.space.PutStamped(q, val, st.Stamping, index) {
+		m.findExpiry()
 	}
 }
 

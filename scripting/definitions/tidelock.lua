@@ -8,6 +8,7 @@
 ---@class tidelock.MapOptions
 ---@field order? string a second order: "value", or the name of a field of the values
 ---@field expires? boolean rows can expire
+---@field keep_expiry? boolean false: `set` and `set_all` forget when the row expires
 ---@field changes? boolean the index of the last change of each row is recorded
 ---@field scan? boolean the map can be read in steps
 ---@field of? tidelock.Map each row of that map has a map of its own

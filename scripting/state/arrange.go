@@ -18,12 +18,13 @@ func (s *Space) Arrange(names []string) (undo func(), err error) {
 	was := s.collections
 	now := make([]*collection, 0, len(names))
 	for _, name := range names {
-		i := slices.IndexFunc(was, func(c *collection) bool { return c.name == name })
-		if i < 0 {
-			now = append(now, s.newCollection(name, 0))
-		} else {
+		if i := slices.IndexFunc(was, hasName(name)); i >= 0 {
 			now = append(now, was[i])
+			continue
 		}
+		c := s.newCollection(name)
+		c.findHost(now)
+		now = append(now, c)
 	}
 	for _, c := range was {
 		if c.live > 0 && !slices.Contains(now, c) {

@@ -15,8 +15,11 @@ const (
 // hash hashes a key and its value within a collection. Each step folds sixteen bytes with a
 // multiplication to 128 bits. The hash detects divergence; it does not resist attacks.
 func hash(seed uint64, key, val string) uint64 {
-	h := fold(seed^mixA, uint64(len(key))<<32^uint64(len(val))^mixB)
-	return absorb(absorb(h, key), val)
+	return absorb(absorb(begin(seed, len(key), len(val)), key), val)
+}
+
+func begin(seed uint64, keyBytes, valBytes int) uint64 {
+	return fold(seed^mixA, uint64(keyBytes)<<32^uint64(valBytes)^mixB)
 }
 
 func absorb(h uint64, s string) uint64 {

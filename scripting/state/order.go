@@ -74,6 +74,15 @@ func Rank(dst []byte, t value.Token) ([]byte, bool) {
 	return dst, false
 }
 
+// numberOf decodes the number whose rank begins a key.
+func numberOf(key string) float64 {
+	bits := binary.BigEndian.Uint64(raw(key[1:]))
+	if bits>>63 == 0 {
+		return math.Float64frombits(^bits)
+	}
+	return math.Float64frombits(bits &^ (1 << 63))
+}
+
 // BehindRank is greater than every key that follows a rank.
 const BehindRank = beyond
 

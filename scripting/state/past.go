@@ -21,7 +21,7 @@ func (s *Space) keepPast(ch *change, it *item) {
 		return
 	}
 	at := s.slab.alloc(int(unsafe.Sizeof(past{})))
-	*s.past(at) = past{val: it.val, epoch: it.epoch, older: it.past}
+	*s.past(at) = past{val: it.val, epoch: it.epoch, older: it.past, stamps: it.stamps}
 	it.past, ch.kept = at, true
 	if it.flags&queued == 0 {
 		it.flags |= queued
@@ -29,18 +29,24 @@ func (s *Space) keepPast(ch *change, it *item) {
 	}
 }
 
+// sharesValue reports whether the newest past version of an item has the cell of its value. Only
+// versions that follow each other share one.
+func (s *Space) sharesValue(it *item) bool { return it.past != 0 && s.past(it.past).val == it.val }
+
 // prune drops the past versions of an item that no view needs.
 func (s *Space) prune(p place, it *item) {
-	hi := it.epoch
+	hi, newer := it.epoch, it.val
 	for link := &it.past; *link != 0; {
 		older := s.past(*link)
 		needed := s.needed(older.epoch, hi)
 		if hi = older.epoch; needed {
-			link = &older.older
+			link, newer = &older.older, older.val
 			continue
 		}
 		at := *link
-		if *link = older.older; older.val != 0 {
+		*link = older.older
+		isShared := older.val == newer || *link != 0 && older.val == s.past(*link).val
+		if older.val != 0 && !isShared {
 			s.slab.free(older.val)
 		}
 		s.slab.free(at)

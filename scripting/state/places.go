@@ -5,7 +5,7 @@ import "slices"
 // Order is one of the orders of the items of a collection.
 type Order struct {
 	Number int    // of the collection
-	By     string // an order made by Reorder; empty: by key
+	By     string // an order made by Reorder; empty: by key, which a column does not have
 }
 
 // root is the root of the tree of an order.
@@ -62,12 +62,25 @@ func (v *View) Slice(dst []Pair, o Order, place, n int, back bool) []Pair {
 	for in := c.goTo(place); in && n > 0; in = c.move(way) {
 		at := c.item()
 		if o.By != "" {
-			at = cellOf(v.s.shown(at, v.epoch))
+			entry, _ := v.s.versionAt(at, v.epoch)
+			at = cellOf(v.s.slab.text(entry))
 		}
-		dst = append(dst, Pair{v.s.key(at), v.s.shown(at, v.epoch)})
+		dst = append(dst, Pair{v.s.key(at), v.s.shown(v.all[o.Number], at, v.epoch)})
 		n--
 	}
 	return dst
+}
+
+// Least returns the least number in the order ByValue of a collection of numbers, if it has one. It
+// allocates nothing.
+func (v *View) Least(number int) (n float64, ok bool) {
+	v.lock()
+	defer v.unlock()
+	t := v.tree(Order{number, ByValue})
+	if t.root == nil {
+		return 0, false
+	}
+	return numberOf(v.s.key(t.root.items[0])), true
 }
 
 // place returns the number of items with lesser keys, and whether an item has this key.

@@ -72,10 +72,15 @@ const sortPiece = 1024
 // sort enters the items with keys below end into an order.
 func (s *Space) sort(c *collection, by, end string) {
 	o := s.orderBy(c, by)
-	at := cursor{t: &c.order}
-	for in := at.seek(o.sorted, forwards); in && at.key() < end; in = at.move(forwards) {
-		s.move(o, at.item(), "", s.slab.text(s.item(at.item()).val))
-	}
+	s.Live().ascend(c, o.sorted, func(key string, at cell) bool {
+		if key >= end || c.live == 0 {
+			return false
+		}
+		if val := s.shown(c, at, liveEpoch); val != "" {
+			s.move(o, at, "", val)
+		}
+		return true
+	})
 	o.sorted = max(o.sorted, strings.Clone(end))
 }
 
@@ -84,9 +89,9 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 	if o := c.find(by); o != nil {
 		return o
 	}
-	o := s.newCollection("", 0)
+	o := s.newCollection("")
 	if o.by = by; isIndex(by) {
-		o.faults = s.newCollection("", 0)
+		o.faults = s.newCollection("")
 		o.faults.by = by
 	}
 	c.orders = append(c.orders, o)

@@ -139,6 +139,12 @@ func (in *source) item(l *loader, c *collection, last string) string {
 		in.fail("%w", err)
 		return ""
 	}
+	if c.host != nil {
+		if _, ok := parseStamp(val); !ok {
+			in.fail("a value of %s is not an integer", c.name)
+			return ""
+		}
+	}
 	if text(key) <= last {
 		in.fail("keys out of order")
 		return ""

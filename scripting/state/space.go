@@ -12,6 +12,8 @@
 //	           └ orders  collections whose keys are in other orders; see Reorder
 //	item       ─ key, val, epoch ─> past: val, epoch ─> …   newest first, only what Views need
 //
+// When a row expires and which entry wrote it last is stored in its item; see ExpiresColumn.
+//
 // Items, keys, values and past versions are in cells of a slab, which the garbage collector does
 // not scan. Commit frees their memory. Until then, Rollback may need it, and the command may use
 // the strings that it has read.
@@ -49,6 +51,8 @@ type Space struct {
 	stale queue        // items with past versions, by epoch; only for the writer
 
 	moves uint64 // number of items added and removed
+
+	unstamped stamps // always zero
 }
 
 type collection struct {
@@ -61,6 +65,10 @@ type collection struct {
 	sum   uint64 // of the hashes of the items
 
 	orders []*collection // each has an item for every item in that order
+
+	// Only for a column, which has no items of its own.
+	host *collection
+	slot int // in stamps
 
 	// Only for a collection that is an order. It is not part of the digest.
 	by     string
@@ -79,25 +87,27 @@ const keyOffset = int(unsafe.Offsetof(item{}.flags)) + 1
 
 // version is the state of an item between two writes.
 type version struct {
-	val   cell   // zero: deleted, and kept for a view
-	hash  uint64 // of collection, key and val; zero when deleted
-	epoch uint64
-	past  cell
+	val    cell   // zero: deleted, and kept for a view
+	hash   uint64 // of collection, key and val; zero when deleted
+	epoch  uint64
+	past   cell
+	stamps stamps
 }
 
 type flags uint8
 
 const (
 	ordered flags = 1 << iota // in collection.order: it has a value
-	faded                     // in collection.gone: it was deleted, and views may show it
+	faded                     // in collection.gone: it has no value, but a past or a stamp
 	dying                     // in Space.dying
 	queued                    // in Space.stale
 )
 
 type past struct {
-	val   cell
-	epoch uint64
-	older cell
+	val    cell
+	epoch  uint64
+	older  cell
+	stamps stamps
 }
 
 // place is an item and its collection.
@@ -109,8 +119,10 @@ type place struct {
 // change is the state of an item before a write.
 type change struct {
 	place
-	was  version
-	kept bool // as the newest past
+	was    version
+	column *collection // that was written; nil: the value was
+	kept   bool        // as the newest past
+	frees  bool        // Commit frees was.val
 }
 
 // New returns a Space with empty collections of these names.
@@ -124,15 +136,18 @@ func New(names []string) *Space {
 
 // add adds a collection with capacity for so many items.
 func (s *Space) add(name string, room int) *collection {
-	c := s.newCollection(name, room)
+	c := s.newCollection(name)
+	if c.findHost(s.collections); c.host == nil {
+		c.items = newIndex(&s.slab, room)
+	}
 	s.collections = append(s.collections, c)
 	s.digest += scramble(c.seed + uint64(len(s.collections)))
 	return c
 }
 
-func (s *Space) newCollection(name string, room int) *collection {
+func (s *Space) newCollection(name string) *collection {
 	return &collection{
-		name: name, seed: hash(0, name, ""), items: newIndex(&s.slab, room),
+		name: name, seed: hash(0, name, ""), items: newIndex(&s.slab, 0),
 		order: tree{space: s, kept: true}, gone: tree{space: s},
 	}
 }
@@ -195,13 +210,18 @@ func (s *Space) SetSought(q *Sought, val []byte) {
 }
 
 func (s *Space) set(q *Sought, val []byte) {
-	s.setIn(s.collections[q.Number], q, val)
+	if c := s.collections[q.Number]; c.host != nil {
+		s.setColumn(c, q, val)
+	} else {
+		s.setIn(c, q, val)
+	}
 }
 
-func (s *Space) setIn(c *collection, q *Sought, val []byte) {
+// setIn writes to a collection that is no column, and returns the item, if there is one.
+func (s *Space) setIn(c *collection, q *Sought, val []byte) cell {
 	at := s.locate(c, q)
 	if len(val) == 0 && (at == 0 || s.item(at).val == 0) {
-		return
+		return at
 	}
 	if at == 0 {
 		at = s.insert(c, q.hash, q.Key)
@@ -213,10 +233,12 @@ func (s *Space) setIn(c *collection, q *Sought, val []byte) {
 		}
 	}
 	s.journal = append(s.journal, change{place: p, was: it.version})
-	s.keepPast(&s.journal[len(s.journal)-1], it)
-	it.epoch = s.epoch
+	ch := &s.journal[len(s.journal)-1]
+	s.keepPast(ch, it)
+	ch.frees, it.epoch = it.val != 0 && !s.sharesValue(it), s.epoch
 	s.assign(p, it, s.slab.put(val))
 	s.settle(p, it)
+	return at
 }
 
 // assign gives an item a new value.
@@ -247,7 +269,7 @@ func (s *Space) settle(p place, it *item) {
 	switch {
 	case it.val != 0:
 		now = ordered
-	case it.past != 0:
+	case !it.blank():
 		now = faded
 	}
 	if was != now {
@@ -276,8 +298,8 @@ func (c *collection) tree(f flags) *tree {
 	return nil
 }
 
-// blank reports whether the item has no value, for views neither.
-func (it *item) blank() bool { return it.val == 0 && it.past == 0 }
+// blank reports whether the item has no value and no stamp, for views neither.
+func (it *item) blank() bool { return it.val == 0 && it.past == 0 && it.stamps == stamps{} }
 
 // Mark returns the position in the journal, for Rollback.
 func (s *Space) Mark() int { return len(s.journal) }
@@ -299,7 +321,9 @@ func (s *Space) Rollback(mark int) {
 
 func (s *Space) undo(ch *change) {
 	it := s.item(ch.at)
-	if it.val != 0 {
+	if c := ch.column; c != nil {
+		s.restamp(c, ch.at, ch.was.stamps[c.slot])
+	} else if it.val != 0 {
 		s.dead = append(s.dead, it.val)
 	}
 	if ch.kept {
@@ -334,7 +358,7 @@ func (s *Space) commit() {
 	}
 	for i := range s.journal {
 		ch := &s.journal[i]
-		if !ch.kept && ch.was.val != 0 {
+		if ch.frees {
 			s.slab.free(ch.was.val)
 		}
 		if it := s.item(ch.at); it.past != 0 {

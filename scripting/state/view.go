@@ -57,7 +57,7 @@ func (s *Space) View() *View {
 	}
 	for i, c := range s.collections {
 		v.spans[i] = span{last: beyond}
-		if len(s.journal) == 0 { // what is not committed may be rolled back
+		if len(s.journal) == 0 && c.host == nil { // what is not committed may be rolled back
 			v.spans[i] = c.span()
 		}
 		v.spans[i].live, v.spans[i].sum, v.roots[i] = c.live, c.sum, c.order.root
@@ -91,16 +91,22 @@ func (v *View) Get(number int, key []byte) (val string, ok bool) {
 	v.record(number)
 	v.lock()
 	defer v.unlock()
-	items := &v.all[number].items
-	if items.n == 0 {
-		return "", false
-	}
-	at := items.find(v.s.keyHash(key), text(key))
+	c := v.all[number]
+	at := v.find(c, key)
 	if at == 0 {
 		return "", false
 	}
-	val = v.s.shown(at, v.epoch)
+	val = v.s.shown(c, at, v.epoch)
 	return val, val != ""
+}
+
+// find returns the item of a key, or zero.
+func (v *View) find(c *collection, key []byte) cell {
+	items := &c.holder().items
+	if items.n == 0 || c.live == 0 && v.epoch == liveEpoch {
+		return 0
+	}
+	return items.find(v.s.keyHash(key), text(key))
 }
 
 // GetAll is Get for up to MaxWarm keys, whose cache misses overlap, as in Warm.
@@ -114,26 +120,36 @@ func (v *View) GetAll(sought []Sought) {
 			continue
 		}
 		v.record(q.Number)
-		if at := v.s.locate(v.all[q.Number], q); at != 0 {
-			q.Val = v.s.shown(at, v.epoch)
+		c := v.all[q.Number]
+		if at := v.s.locate(c.holder(), q); at != 0 {
+			q.Val = v.s.shown(c, at, v.epoch)
 		}
 	}
 }
 
-// shown returns the value of an item in a view of this epoch, or an empty string.
-func (s *Space) shown(at cell, epoch uint64) string {
+// shown returns the value of an item of c in a view of this epoch, or an empty string.
+func (s *Space) shown(c *collection, at cell, epoch uint64) string {
+	val, stamps := s.versionAt(at, epoch)
+	if c.host != nil {
+		return stamps[c.slot].String()
+	}
+	return s.slab.text(val)
+}
+
+// versionAt returns the value and the stamps of an item in a view of this epoch.
+func (s *Space) versionAt(at cell, epoch uint64) (cell, *stamps) {
 	it := s.item(at)
 	if it.epoch <= epoch {
-		return s.slab.text(it.val)
+		return it.val, &it.stamps
 	}
 	for older := it.past; older != 0; {
 		p := s.past(older)
 		if p.epoch <= epoch {
-			return s.slab.text(p.val)
+			return p.val, &p.stamps
 		}
 		older = p.older
 	}
-	return ""
+	return 0, &s.unstamped
 }
 
 // Len returns the number of items of a collection.
@@ -161,6 +177,9 @@ const maxVisit = 1024
 // Page appends to dst the first n pairs with lo <= key, and key < hi unless hi is empty.
 func (v *View) Page(dst []Pair, number int, lo, hi string, n int) []Pair {
 	v.record(number)
+	if v.all[number].host != nil && v.Len(number) == 0 {
+		return dst // without a look at every item of the host
+	}
 	lo = max(lo, v.span(number).first)
 	for more := true; more && n > 0; {
 		var found int
@@ -177,7 +196,7 @@ func (v *View) page(dst []Pair, number int, lo, hi string, n int) ([]Pair, strin
 	v.lock()
 	defer v.unlock()
 	visits, more := 0, false
-	v.ascend(number, lo, func(key string, at cell) bool {
+	v.ascend(v.all[number], lo, func(key string, at cell) bool {
 		if hi != "" && key >= hi {
 			return false
 		}
@@ -185,7 +204,7 @@ func (v *View) page(dst []Pair, number int, lo, hi string, n int) ([]Pair, strin
 			lo, more = strings.Clone(key), n > 0 // its item may be gone when the lock is taken again
 			return false
 		}
-		if val := v.s.shown(at, v.epoch); val != "" {
+		if val := v.s.shown(v.all[number], at, v.epoch); val != "" {
 			dst = append(dst, Pair{key, val})
 			n--
 		}
@@ -195,10 +214,9 @@ func (v *View) page(dst []Pair, number int, lo, hi string, n int) ([]Pair, strin
 }
 
 // ascend visits the items that the view may have, from the key lo on.
-func (v *View) ascend(number int, lo string, visit func(key string, at cell) bool) {
-	c := v.all[number]
-	a, b := cursor{t: &c.order}, cursor{t: &c.gone}
-	inA, inB := a.seek(lo, forwards), v.spans != nil && b.seek(lo, forwards)
+func (v *View) ascend(c *collection, lo string, visit func(key string, at cell) bool) {
+	a, b := cursor{t: &c.holder().order}, cursor{t: &c.holder().gone}
+	inA, inB := a.seek(lo, forwards), v.showsGone(c) && b.seek(lo, forwards)
 	for more := true; more && (inA || inB); {
 		if inA && (!inB || a.key() < b.key()) {
 			more = visit(a.key(), a.item())
@@ -210,25 +228,28 @@ func (v *View) ascend(number int, lo string, visit func(key string, at cell) boo
 	}
 }
 
+// showsGone reports whether the view may show items of c that have no value now.
+func (v *View) showsGone(c *collection) bool { return v.spans != nil || c.host != nil }
+
 // Last returns the pair with the greatest key.
 func (v *View) Last(number int) (p Pair, ok bool) {
 	v.record(number)
 	v.lock()
 	defer v.unlock()
-	from := v.span(number).last
-	p, ok = v.lastOf(&v.all[number].order, from)
-	if v.spans != nil {
-		if gone, is := v.lastOf(&v.all[number].gone, from); is && gone.Key > p.Key {
+	c, from := v.all[number], v.span(number).last
+	p, ok = v.lastOf(c, &c.holder().order, from)
+	if v.showsGone(c) {
+		if gone, is := v.lastOf(c, &c.holder().gone, from); is && gone.Key > p.Key {
 			return gone, true
 		}
 	}
 	return p, ok
 }
 
-func (v *View) lastOf(t *tree, from string) (p Pair, ok bool) {
+func (v *View) lastOf(of *collection, t *tree, from string) (p Pair, ok bool) {
 	c := cursor{t: t}
 	for in := c.seek(from, backwards); in; in = c.move(backwards) {
-		if val := v.s.shown(c.item(), v.epoch); val != "" {
+		if val := v.s.shown(of, c.item(), v.epoch); val != "" {
 			return Pair{c.key(), val}, true
 		}
 	}

@@ -89,36 +89,42 @@ func (s *Space) locate(c *collection, q *Sought) cell {
 	return c.items.find(q.hash, text(q.Key))
 }
 
-// Put is SetSought and Commit of a value that is not empty. Nothing else may have been written
-// since the last Commit.
-func (s *Space) Put(q *Sought, val []byte) {
+// Put is SetSought and Commit of a value that is not empty, in a collection that is no column.
+// Nothing else may have been written since the last Commit.
+func (s *Space) Put(q *Sought, val []byte) { s.PutStamped(q, val, Stamping{}, 0) }
+
+// PutStamped is Put with the writes of SetStamped. It returns false if it has not changed the
+// column to.Expires.
+func (s *Space) PutStamped(q *Sought, val []byte, to Stamping, index int64) (deleted bool) {
 	if s.shared() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 	}
-	if !s.overwrite(q, val) {
-		s.set(q, val)
+	c := s.collections[q.Number]
+	at := s.locate(c, q)
+	if at == 0 || !s.overwrite(place{c, at}, val) {
+		at = s.setIn(c, q, val)
+	}
+	if to != (Stamping{}) {
+		deleted = s.stampAt(q, at, to, index)
 	}
 	if !s.settled() {
 		s.commit()
 	}
+	return deleted
 }
 
 // overwrite writes a value in place, if it fits and no view needs the present one.
-func (s *Space) overwrite(q *Sought, val []byte) bool {
-	c := s.collections[q.Number]
-	at := s.locate(c, q)
-	if at == 0 || len(c.orders) > 0 {
-		return false
-	}
-	it := s.item(at)
-	if it.epoch != s.epoch && s.needed(it.epoch, s.epoch) {
+func (s *Space) overwrite(p place, val []byte) bool {
+	it := s.item(p.at)
+	if len(p.in.orders) > 0 || s.sharesValue(it) ||
+		it.epoch != s.epoch && s.needed(it.epoch, s.epoch) {
 		return false
 	}
 	to, ok := s.slab.replace(it.val, val)
 	if ok {
 		it.epoch = s.epoch
-		s.assign(place{c, at}, it, to)
+		s.assign(p, it, to)
 	}
 	return ok
 }

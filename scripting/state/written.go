@@ -4,22 +4,21 @@ package state
 // without those rolled back. The value is the last one, or empty if the key was deleted. The
 // strings are valid until the next Commit.
 func (s *Space) Written(f func(collection, key, val string)) {
-	var seen map[cell]bool
+	var seen map[place]bool
 	if len(s.journal) > 1 {
-		seen = make(map[cell]bool, len(s.journal))
+		seen = make(map[place]bool, len(s.journal))
 	}
 	for i := range s.journal {
-		ch := &s.journal[i]
-		if seen[ch.at] || ch.in.by != "" {
+		p := s.journal[i].place
+		if c := s.journal[i].column; c != nil {
+			p.in = c
+		}
+		if seen[p] || p.in.by != "" {
 			continue
 		}
 		if seen != nil {
-			seen[ch.at] = true
+			seen[p] = true
 		}
-		val := ""
-		if it := s.item(ch.at); it.val != 0 {
-			val = s.slab.text(it.val)
-		}
-		f(ch.in.name, s.key(ch.at), val)
+		f(p.in.name, s.key(p.at), s.shown(p.in, p.at, liveEpoch))
 	}
 }

@@ -15,7 +15,7 @@ func (s *interpreter) touch(f *lua.Frame, number int, key []byte) {
 		return
 	}
 	if at, ok := s.Companion(number, script.LastChanges); ok {
-		f.Charge(script.SetSteps(len(key), 9), s.WriteBytes(len(key)))
+		f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
 		s.Space.Set(at, key, value.AppendNumber(make([]byte, 0, 9), float64(s.Entry.Index)))
 	}
 }
@@ -32,10 +32,20 @@ func (s *interpreter) changed(f *lua.Frame, args []lua.Value) []lua.Value {
 	if _, ok := s.View.Get(number, key); !ok {
 		return f.Give(lua.Value{})
 	}
-	if val, ok := s.View.Get(at, key); ok {
-		return f.Give(s.stored(f, val))
+	if index := s.storedInteger(f, at, key); !index.IsNil() {
+		return f.Give(index)
 	}
 	return f.Give(lua.Number(0))
+}
+
+// storedInteger reads a companion of integers, at the price of stored.
+func (s *interpreter) storedInteger(f *lua.Frame, number int, key []byte) lua.Value {
+	n, ok := s.View.Integer(number, key)
+	if !ok {
+		return lua.Value{}
+	}
+	f.Charge(2, 16)
+	return lua.Number(float64(n))
 }
 
 // undeclared raises an error for a method whose option the map does not have.

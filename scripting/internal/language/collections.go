@@ -183,6 +183,16 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.checkIndexes(f, number)
 }
 
+// replace is write for set and set_all, which may forget when the row expires. m:expire has paid
+// for that.
+func (s *interpreter) replace(f *lua.Frame, number int, key, val []byte) {
+	s.write(f, number, key, val)
+	if s.Collections[number].SetForgetsExpiry {
+		times, _ := s.Companion(number, script.ExpiryTimes)
+		s.Space.Set(times, key, nil)
+	}
+}
+
 func (s *interpreter) mayWrite(f *lua.Frame) {
 	if s.Space == nil {
 		s.lost = nil
@@ -206,7 +216,7 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 			if v := lua.Arg(args, 2); v.IsNil() {
 				s.write(f, number, key, nil)
 			} else {
-				s.write(f, number, key, s.encoded(f, v))
+				s.replace(f, number, key, s.encoded(f, v))
 			}
 			return nil
 		},
@@ -267,7 +277,7 @@ func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 	f.Charge(items.Places()/8, 0)
 	for k, v := range items.All {
 		s.key = s.appendKey(f, append(s.key[:0], s.row...), k)
-		s.write(f, number, s.key, s.encoded(f, v))
+		s.replace(f, number, s.key, s.encoded(f, v))
 	}
 	return nil
 }

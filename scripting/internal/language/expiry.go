@@ -39,8 +39,7 @@ func (s *interpreter) expire(f *lua.Frame, args []lua.Value) []lua.Value {
 // expires is m:expires(key): it returns the time at which a row expires, or nil.
 func (s *interpreter) expires(f *lua.Frame, args []lua.Value) []lua.Value {
 	_, times := s.expiring(f, args, "expires")
-	val, _ := s.View.Get(times, s.keyAt(f, args, 1))
-	return f.Give(s.stored(f, val))
+	return f.Give(s.storedInteger(f, times, s.keyAt(f, args, 1)))
 }
 
 // expiring returns the numbers of the map that a method was called on and of the companion with its

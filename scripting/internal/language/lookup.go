@@ -49,13 +49,21 @@ func (s *interpreter) findStores() {
 		if !ok || err != nil {
 			continue
 		}
-		if c := &s.Collections[number]; c.MapOptions != (script.MapOptions{}) || c.Indexes != nil {
+		if !s.isStorable(&s.Collections[number]) {
 			continue
 		}
 		stores[name] = &script.Store{
 			Name: name, Number: number, Steps: d.Steps, Result: slices.Clip(result),
+			Stamping: s.Stamping(number),
 		}
 	}
+}
+
+// isStorable reports whether a write to a map has the effects and the price of a script.Store.
+func (s *interpreter) isStorable(c *script.Collection) bool {
+	others := c.MapOptions
+	others.Expires, others.Changes, others.SetForgetsExpiry = false, false, false
+	return others == script.MapOptions{} && c.Indexes == nil && len(s.Companions) < fewCollections
 }
 
 // Declared implements script.Interpreter.

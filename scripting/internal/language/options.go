@@ -15,7 +15,7 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	if v.IsNil() {
 		return
 	}
-	known := s.options(5, "order", "expires", "changes", "scan", "of", "indexes")
+	known := s.options(5, "order", "expires", "changes", "scan", "of", "indexes", "keep_expiry")
 	t := s.fields(f, "state.map", v, known...)
 	if by := t.Field("order"); !by.IsNil() {
 		if !by.IsString() || by.Text() == "" || by.Text() == byKey || len(by.Text()) > value.MaxKey {
@@ -27,6 +27,11 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	o.Expires = s.flag(f, t, "state.map", "expires")
 	o.Changes = s.flag(f, t, "state.map", "changes")
 	o.Scan = s.flag(f, t, "state.map", "scan")
+	if !t.Field("keep_expiry").IsNil() {
+		if o.SetForgetsExpiry = !s.flag(f, t, "state.map", "keep_expiry"); !o.Expires {
+			f.Raisef("state.map: keep_expiry needs expires = true")
+		}
+	}
 	if owner := t.Field("of"); !owner.IsNil() {
 		o.Of = 1 + s.owner(f, owner)
 		if o.Expires || o.Changes {

@@ -10,7 +10,8 @@ import (
 
 // Companion is a hidden collection with metadata of the rows of a map, under the same keys. Its
 // name is NAME@WHAT, which no script can declare. Companions follow the declared collections in a
-// Space, so digests, snapshots and rollbacks include them.
+// Space, so digests, snapshots and rollbacks include them. The Space stores ExpiryTimes and
+// LastChanges in the rows themselves.
 type Companion struct {
 	Of, At int // the numbers of the map and of the companion
 	What   string
@@ -19,11 +20,11 @@ type Companion struct {
 // What companions store, which ends their names.
 const (
 	CompanionMark = "@"
-	ExpiryTimes   = "@expires" // when the row expires, in milliseconds; sorted by time, too
-	LastChanges   = "@changed" // the index of the last entry that wrote the row
-	RowIDs        = "@row"     // the id of a row that owns others; see RemoveRow
-	DeletedRows   = "@gone"    // ids of deleted rows whose owned rows are not deleted yet
-	Converting    = "@convert" // one Conversion, while rows are left to convert
+	ExpiryTimes   = state.ExpiresColumn // when the row expires, in milliseconds; sorted, too
+	LastChanges   = state.ChangedColumn // the index of the last entry that wrote the row
+	RowIDs        = "@row"              // the id of a row that owns others; see RemoveRow
+	DeletedRows   = "@gone"             // ids of deleted rows whose owned rows are not deleted yet
+	Converting    = "@convert"          // one Conversion, while rows are left to convert
 )
 
 // HasRowKeys reports whether the keys of the companion are those of the rows of its map.
@@ -129,6 +130,15 @@ func (s *Script) Companion(of int, what string) (at int, ok bool) {
 	return 0, false
 }
 
+// Stamping returns what m:set does to the companions of a map.
+func (s *Script) Stamping(of int) (to state.Stamping) {
+	to.Changed, _ = s.Companion(of, LastChanges)
+	if s.Collections[of].SetForgetsExpiry {
+		to.Expires, _ = s.Companion(of, ExpiryTimes)
+	}
+	return to
+}
+
 // RowOf returns the prefix of the keys of owned rows, from the encoded id of the owner; it is empty
 // without an id.
 func RowOf(val string) string {
@@ -142,14 +152,16 @@ func RowOf(val string) string {
 
 // RemoveRow deletes a row, its entries in companions, and the rows that it owns.
 func (s *Script) RemoveRow(space *state.Space, view *state.View, number int, key []byte) {
-	space.Set(number, key, nil)
 	for _, c := range s.Companions {
 		if c.Of != number || !c.HasRowKeys() {
 			continue
 		}
-		if id, ok := view.Get(c.At, key); ok && c.What == RowIDs {
-			space.Set(c.At+1, state.StringKey(nil, RowOf(id)), value.AppendBool(nil, true))
+		if c.What == RowIDs {
+			if id, ok := view.Get(c.At, key); ok {
+				space.Set(c.At+1, state.StringKey(nil, RowOf(id)), value.AppendBool(nil, true))
+			}
 		}
 		space.Set(c.At, key, nil)
 	}
+	space.Set(number, key, nil) // last: stamps without a value cost a place in another tree
 }

@@ -52,7 +52,7 @@ func (s *Script) sample(kind Kind, c *Call) core.Result {
 	p.calls, p.used = 0, 0
 	result := s.Invoke(kind, Text(c.Name), c)
 	for _, companion := range s.Companions {
-		if kind == Command && p.used&(1<<companion.Of) != 0 {
+		if kind == Command && companion.What == RowIDs && p.used&(1<<companion.Of) != 0 {
 			s.Uses(companion.At)
 		}
 	}

@@ -154,6 +154,8 @@ type MapOptions struct {
 	Of      int    // the number, from 1, of the collection whose rows own its rows; 0: none
 	Owns    bool   // its rows own rows of others
 
+	SetForgetsExpiry bool // keep_expiry = false
+
 	Converts bool // the script has a function in convert for it
 }
 
@@ -164,6 +166,16 @@ type Store struct {
 	Number int    // of the collection
 	Steps  int    // of the command without the method
 	Result []byte // encoded
+	state.Stamping
+}
+
+// StorePrice returns the steps and bytes of one item of a store. The key is a string.
+func (s *Script) StorePrice(st *Store, keyBytes, valBytes int) (steps, bytes int) {
+	write := s.WriteBytes(1 + keyBytes) // a stored key begins with its kind
+	if st.Changed == 0 {
+		return SetSteps(keyBytes, valBytes), valBytes + write
+	}
+	return SetSteps(keyBytes, valBytes) + TouchSteps(1+keyBytes), valBytes + 2*write
 }
 
 // New returns a script that is not loaded yet.
@@ -342,6 +354,9 @@ func ValueSteps(bytes int) int { return 5 + bytes/16 }
 
 // SetSteps returns the steps for setting an item.
 func SetSteps(keyBytes, valBytes int) int { return KeySteps(keyBytes) + ValueSteps(valBytes) }
+
+// TouchSteps returns the steps for recording that a row has changed.
+func TouchSteps(keyBytes int) int { return SetSteps(keyBytes, 9) }
 
 // WriteBytes returns the bytes for a write besides those of the value: the stored key, the item and
 // its entry in the journal.
