@@ -18,7 +18,7 @@ func TestGoPageShowsCodeThatRuns(t *testing.T) {
 		return string(text)
 	}
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
-	tested := words(read("orders/main.go") + read("orders/main_test.go") + read("orders/shop.lua") +
+	tested := words(read("shop/main.go") + read("shop/main_test.go") + read("shop/shop.lua") +
 		read("stock/main.go") + read("../transport/tidelock/example_test.go"))
 	blocks := regexp.MustCompile("(?s)```(?:go|lua)\n(.*?)```").
 		FindAllStringSubmatch(read("../docs/go.md"), -1)

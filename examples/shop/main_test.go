@@ -13,7 +13,7 @@ import (
 
 // TestMain makes the test binary the program, which never ends by itself.
 func TestMain(m *testing.M) {
-	if os.Getenv("RUN_ORDERS") != "" {
+	if os.Getenv("RUN_SHOP") != "" {
 		main()
 		return
 	}
@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 
 func TestProgram(t *testing.T) {
 	program := exec.Command(os.Args[0])
-	program.Env = append(os.Environ(), "RUN_ORDERS=1",
+	program.Env = append(os.Environ(), "RUN_SHOP=1",
 		"RAFT_ENDPOINTS="+servertest.Start(t, "shop.lua").Endpoints())
 	program.Stderr = t.Output()
 	out, err := program.StdoutPipe()

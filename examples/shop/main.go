@@ -1,4 +1,4 @@
-// Orders places two orders with the machine shop.lua, and prints events until it is interrupted.
+// Shop places two orders with the machine shop.lua, and prints events until it is interrupted.
 package main
 
 import (
