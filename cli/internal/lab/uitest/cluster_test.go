@@ -86,8 +86,12 @@ func (c *cluster) command(words ...string) *exec.Cmd {
 
 // serve starts a server, and waits until it listens on a port.
 func (c *cluster) serve(port int, words ...string) (kill func()) {
+	return c.launch(port, c.command(words...))
+}
+
+// launch is serve for any program.
+func (c *cluster) launch(port int, command *exec.Cmd) (kill func()) {
 	var log bytes.Buffer
-	command := c.command(words...)
 	command.Stderr = &log
 	if err := command.Start(); err != nil {
 		c.t.Fatal(err)
@@ -98,7 +102,7 @@ func (c *cluster) serve(port int, words ...string) (kill func()) {
 	})
 	c.t.Cleanup(func() {
 		if kill(); c.t.Failed() {
-			c.t.Logf("%v:\n%s", words, &log)
+			c.t.Logf("%v:\n%s", command.Args, &log)
 		}
 	})
 	eventually(c.t, func() error {
