@@ -43,6 +43,20 @@ func call(t *testing.T, c tidelock.Conn, name string, args ...any) {
 	}
 }
 
+// catchUp waits until every node that may answer c has applied what was acknowledged.
+func catchUp(t *testing.T, c tidelock.Conn) {
+	t.Helper()
+	nodes := []tidelock.Conn{c}
+	if cluster, ok := c.(*servertest.Cluster); ok {
+		nodes = []tidelock.Conn{cluster.Node(1), cluster.Node(2), cluster.Node(3)}
+	}
+	for _, n := range nodes {
+		if _, err := tidelock.Query[any](patient(t), n, "get", "n"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // pull returns a function that reads the next element, and fails at the end of the sequence.
 func pull[T any](t *testing.T, s iter.Seq2[T, error]) func() (T, error) {
 	next, stop := iter.Pull2(s)
@@ -125,9 +139,7 @@ func TestWatchBeginsWhenItIsCalledAndNamesGaps(t *testing.T) {
 		for range 5 {
 			call(t, c, "say", "a", 5, 1000)
 		}
-		if _, err := tidelock.Query[any](ctx, c, "get", "n"); err != nil { // the node has caught up
-			t.Fatal(err)
-		}
+		catchUp(t, c) // a node that is behind still has the events
 		next = pull(t, tidelock.WatchFrom[int8](ctx, c, "a", bad.Next))
 		if _, err := next(); !errors.Is(err, tidelock.ErrLost) {
 			t.Errorf("got %v, want ErrLost", err)
