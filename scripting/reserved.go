@@ -23,6 +23,8 @@ func (m *Machine) commandOf(name string) command {
 		switch name {
 		case prepareCommand:
 			return (*Machine).prepare
+		case waitCommand:
+			return (*Machine).wait
 		case cancelCommand:
 			return (*Machine).cancel
 		}
@@ -80,6 +82,8 @@ func queryOf(name string) query {
 		return (*view).listCollections
 	case rowsQuery:
 		return (*view).listRows
+	case pollQuery:
+		return (*view).poll
 	case followQuery:
 		return (*view).follow
 	case describeQuery:

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -67,6 +68,9 @@ func (t *typeTable) attach(s *script.Script) {
 func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
 	if t == nil {
 		return nil
+	}
+	if kind == script.Command {
+		data = names.CallIn(data)
 	}
 	for part, call := range callsIn(data) {
 		if f := checkCall(t[part], call); f != nil {

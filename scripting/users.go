@@ -71,6 +71,8 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 		return access.Operation(access.Describe), ""
 	case name == batch.Name:
 		return access.Operation(access.Session), ""
+	case name == pollQuery && isQuery, name == waitCommand && !isQuery: // they run no reserved call
+		return core.Action{Kind: access.Command, Name: functionOf(args.next(value.String).Bytes)}, ""
 	case name == byname.Name && isQuery:
 		return core.Action{Kind: access.Query, Name: functionOf(data)}, ""
 	case name == byname.Name:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/describe"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 
@@ -30,9 +31,14 @@ func New(env connect.Env) *cli.Command {
 		Description: "Runs a command of the machine. " + literal +
 			"  raft-client call cas x 1 2\n" +
 			"  raft-client call cas x '\"1\"' '\"2\"'         # strings, not numbers\n" +
+			"  raft-client call --wait 30s take ann     # until there is a job\n" +
 			"  raft-client call cas --help              # what the script says of cas\n" +
 			"  raft-client call transfer ann bob 12.5 '{\"note\":\"rent\"}'",
-		Flags: connect.CommandFlags(), Action: action(env, connect.Command),
+		Flags: append(connect.CommandFlags(), &cli.DurationFlag{
+			Name: "wait", DefaultText: "not at all",
+			Usage: "let a command that calls wait do so for at most this `TIME`",
+		}),
+		Action: action(env, connect.Command),
 	})
 }
 
@@ -51,6 +57,9 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 	return connect.Action(env, 1, connect.Any, func(c *cli.Context, common connect.Options) error {
 		if program.WantsHelp(c) {
 			return describe.Run(c.Context, common, c.Args().First())
+		}
+		if common.Wait = c.Duration("wait"); common.Wait < 0 {
+			return exit.Usagef("--wait must not be negative, got %v", common.Wait)
 		}
 		return run(c.Context, Options{common, call, c.Args().First(), c.Args().Tail()})
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // each calls f with the entries lo to hi, both included.
@@ -108,6 +109,7 @@ const maxShown = 60
 
 // describe formats a command: a call of a script as on a command line, anything else as bytes.
 func describe(data []byte) string {
+	data = reserved.CallIn(data)
 	if c, err := byname.Decode(data); err == nil {
 		words := []string{shorten(c.Function)}
 		for _, a := range c.Arguments {

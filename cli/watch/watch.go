@@ -97,7 +97,7 @@ func run(ctx context.Context, o Options) error {
 	}
 	defer c.Close()
 	if err = greet(ctx, o, c); err == nil {
-		remote := api.NewRemote(nodes{c, o}, o.Target)
+		remote := o.Remote(c)
 		defer remote.Close()
 		err = remote.Run(ctx, func(ctx context.Context, s *api.Streams) error {
 			return follow(ctx, o, s)
@@ -122,23 +122,6 @@ func greet(ctx context.Context, o Options, c connect.Client) error {
 	}
 	_, err = c.Do(ctx, r)
 	return err
-}
-
-// nodes is an api.RemoteClient.
-type nodes struct {
-	connect.Client
-	options Options
-}
-
-// Endpoints returns those of the flags, and those that the client has learned.
-func (n nodes) Endpoints() (addresses []string) {
-	if learner, ok := n.Client.(api.RemoteClient); ok {
-		return learner.Endpoints()
-	}
-	for _, e := range n.options.Endpoints {
-		addresses = append(addresses, e.Address)
-	}
-	return addresses
 }
 
 // follow prints events until there is an error. While no node can tell whether there are any, it

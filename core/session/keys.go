@@ -32,11 +32,15 @@ const (
 	CodeNoKeys = "no_keys"
 )
 
+// codeWaits is the failure of a command that was undone in order to wait, and will be sent again.
+// It leaves the key free. No script can choose this code.
+const codeWaits = "@wait"
+
 // keyTable holds the keys of the last hour.
 //
 // Invariants:
 //  1. queue has the keys in the order of their first use, and byName has the newest of each
-//     name. A name comes again if its user may not own the earlier key.
+//     name. A name comes again if its user may not own the earlier key, or if that has codeWaits.
 //  2. bytes is the sum of the sizes of all keys, digest the XOR of their digests.
 //  3. older is the part of bytes of the keys whose index is in an earlier block than that of the
 //     newest key. A block has evictEvery indexes.
@@ -83,8 +87,13 @@ func (m *Machine) applyKeyed(
 	}
 	t, name, sum := &m.keys, h.Key, hashOf(command)
 	k, isNewBlock := t.byName[name], !t.inNewestBlock(e.Index)
-	if k != nil && !m.mayOwn(user, k.index) {
-		if err := m.flush(dst); err != nil { // setResult needs it in byName
+	if k != nil && k.pending || k == nil && isNewBlock {
+		if err := m.flush(dst); err != nil {
+			return dst, err
+		}
+	}
+	if k != nil && (!m.mayOwn(user, k.index) || k.hasWaited()) {
+		if err := m.flush(dst); err != nil { // for the sizes of earlier keys
 			return dst, err
 		}
 		k = nil
@@ -92,11 +101,6 @@ func (m *Machine) applyKeyed(
 	if k != nil && k.command != sum {
 		return append(dst, failure(CodeKeyReused,
 			"the key was used for another command, or for other arguments")), nil
-	}
-	if k != nil && k.pending || k == nil && isNewBlock {
-		if err := m.flush(dst); err != nil {
-			return dst, err
-		}
 	}
 	if k != nil {
 		return append(dst, escapeRecorded(k.result)), nil
@@ -171,6 +175,10 @@ func (t *keyTable) expire(now int64) {
 		// The old slice refers to the removed keys. slices.Clone may return a part of it.
 		t.queue, t.removed = append([]*key(nil), t.queue...), 0
 	}
+}
+
+func (k *key) hasWaited() bool {
+	return k.result.Failure != nil && k.result.Failure.Code == codeWaits
 }
 
 func (k *key) size() int { return len(k.name.User) + len(k.name.Key) + resultSize(&k.result) }

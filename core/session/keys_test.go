@@ -193,3 +193,26 @@ func TestSetBackLetsKeysAndSessionsExpire(t *testing.T) {
 		t.Errorf("got %v, and the session %+v", got, m.table.oldest)
 	}
 }
+
+// TestCommandThatWaitsLeavesItsKeyFree also restores a snapshot that has the key twice.
+func TestCommandThatWaitsLeavesItsKeyFree(t *testing.T) {
+	w := &writer{}
+	entries := []core.Entry{
+		w.keyed("k", "wait"), w.keyed("k", "wait"), w.keyed("k", "a"), w.keyed("k", "a"),
+		w.keyed("k", "wait"),
+	}
+	want := []string{codeWaits, codeWaits, "3", "3", CodeKeyReused}
+	together, single := Wrap(&tape{}), Wrap(&tape{})
+	if got := apply(t, together, entries...); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	for i, e := range entries {
+		if got := apply(t, single, e); got[0] != want[i] {
+			t.Errorf("entry %d: got %v, want %v", i, got, want[i])
+		}
+		single = restored(t, single, &tape{})
+	}
+	if single.Digest() != together.Digest() {
+		t.Error("the digest depends on batches")
+	}
+}

@@ -26,6 +26,10 @@ func (m *tape) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, er
 			return nil, fmt.Errorf("entry %d is of %v", e.Index, e.Kind)
 		}
 		m.commands = append(m.commands, fmt.Sprint(e.Client, ":", string(e.Data)))
+		if string(e.Data) == "wait" {
+			dst = append(dst, failure(codeWaits, ""))
+			continue
+		}
 		if len(e.Data) > 0 && e.Data[0] == 'f' {
 			dst = append(dst, failure("refused", string(e.Data)))
 			continue

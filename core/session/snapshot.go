@@ -271,7 +271,9 @@ func (d *decoder) keys(t *keyTable) {
 		k.name.Key = string(d.lengthPrefixed(core.MaxKeyLength))
 		k.index, k.time = core.Index(d.uvarint(MaxNumber)), d.varint()
 		copy(k.command[:], d.bytes(len(k.command)))
-		if k.result = d.result(); k.index <= last || t.byName[k.name] != nil && !d.hasUsers {
+		k.result = d.result()
+		earlier := t.byName[k.name]
+		if k.index <= last || earlier != nil && !d.hasUsers && !earlier.hasWaited() {
 			d.fail("key %q is out of order", k.name.Key)
 		}
 		last, k.digest = k.index, k.sum()

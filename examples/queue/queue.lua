@@ -14,6 +14,7 @@ return {
     push = function(payload)
       last:set(last:get() + 1)
       jobs:set(last:get(), { payload = payload })
+      emit("pushed")
       return last:get()
     end,
 
@@ -26,6 +27,7 @@ return {
           return { number = number, payload = job.payload }
         end
       end
+      wait({ "pushed" }) -- if the client has asked to; else there is no job
     end,
 
     done = function(number, worker)

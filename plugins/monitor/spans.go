@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // maxTextBytes limits the texts of a span.
@@ -107,6 +108,7 @@ func nameOf(r *core.Request) []byte {
 	if r.Kind == core.RequestSession || r.Kind == core.RequestKeyed {
 		_, call, _ = session.Decode(call)
 	}
+	call = reserved.CallIn(call)
 	if name, ok := byname.FunctionOf(call); ok {
 		return name
 	}

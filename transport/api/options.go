@@ -18,13 +18,14 @@ type Options struct {
 	MaxStale time.Duration  // of a bounded query; zero: 1 s
 	AtLeast  core.Index     // that the state of a query includes
 	Timeout  time.Duration  // zero: DefaultTimeout
+	Wait     time.Duration  // of a command that calls wait; zero: the time is up at once
 	Target   core.NodeID    // the only node to answer
 	Key      string         // of a command; see SetKey
 	Trace    *core.Trace    // of the client; see SetTrace
 }
 
 // OptionNames are the names that Set takes.
-var OptionNames = []string{"read", "max-stale", "at-least", "timeout", "target"}
+var OptionNames = []string{"read", "max-stale", "at-least", "timeout", "target", "wait"}
 
 var levels = map[string]core.ReadLevel{
 	"linearizable": core.Linearizable, "lease": core.Lease, "bounded": core.Bounded,
@@ -46,18 +47,21 @@ func (o *Options) Set(name, text string) error {
 		} else {
 			o.AtLeast = core.Index(n)
 		}
-	case "max-stale", "timeout":
+	case "max-stale", "timeout", "wait":
 		d, err := time.ParseDuration(text)
 		if seconds, wrong := strconv.ParseUint(text, 10, 32); wrong == nil {
 			d, err = time.Duration(seconds)*time.Second, nil
 		}
 		want = "a time such as 500ms or 2s"
-		if ok = err == nil && d > 0; name == "max-stale" {
+		switch ok = err == nil && d > 0; name {
+		case "max-stale":
 			o.MaxStale = d
-		} else {
-			o.Timeout = d
+		case "wait":
+			o.Wait, ok = d, err == nil && d >= 0 && d <= MaxWait
+			want += ", at most " + MaxWait.String()
+		default:
+			o.Timeout, ok = d, ok && d <= MaxTimeout
 			want += ", at most " + MaxTimeout.String()
-			ok = ok && d <= MaxTimeout
 		}
 	default:
 		return Malformed("unknown option %s; options: %s", name, strings.Join(OptionNames, ", "))
@@ -109,4 +113,15 @@ func (o *Options) Request(kind core.RequestKind, data []byte) core.Request {
 // Context returns a context that ends after Timeout, or DefaultTimeout.
 func (o *Options) Context(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, cmp.Or(o.Timeout, DefaultTimeout))
+}
+
+// Waiting returns a command for Streams.Wait. Each of its calls has the time of Context.
+func (o Options) Waiting(s core.Service, call []byte) Waiting {
+	o.Level, o.AtLeast = core.Linearizable, 0
+	do := func(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error) {
+		ctx, cancel := o.Context(ctx)
+		defer cancel()
+		return o.Do(ctx, s, kind, data)
+	}
+	return Waiting{Call: call, Most: o.Wait, HasKey: o.Key != "", Do: do}
 }

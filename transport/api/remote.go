@@ -60,6 +60,18 @@ func (r *Remote) Run(ctx context.Context, read func(context.Context, *Streams) e
 	return err
 }
 
+// Wait is Streams.Wait. Like Run it ends with r, but keeps the outcome of a call that was sent.
+func (r *Remote) Wait(ctx context.Context, command Waiting) (reply core.Reply, err error) {
+	end := r.Run(ctx, func(ctx context.Context, s *Streams) error {
+		reply, err = s.Wait(ctx, command)
+		return nil
+	})
+	if end != nil && errors.Is(err, context.Canceled) && OutcomeOf(err).Carried == No {
+		err = end
+	}
+	return reply, err
+}
+
 // Err returns why all streams of r have ended, or nil.
 func (r *Remote) Err() error { return context.Cause(r.nodes.ctx) }
 

@@ -39,8 +39,7 @@ func patiently(
 
 // isFinal reports whether an error ends a stream for another reason than a stall.
 func isFinal(err error) bool {
-	_, isRefused := errors.AsType[*core.Failure](err)
-	return isRefused || errors.Is(err, core.ErrClosed) || errors.Is(err, ErrReplyTooLarge) ||
+	return isRefusal(err) || errors.Is(err, core.ErrClosed) || errors.Is(err, ErrReplyTooLarge) ||
 		errors.Is(err, client.ErrReplyTooLarge) || errors.Is(err, core.ErrTooLarge) ||
 		errors.Is(err, ErrWrongNode) || errors.Is(err, client.ErrRestored)
 }

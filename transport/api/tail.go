@@ -26,12 +26,15 @@ type Streams struct {
 	isAwake bool              // watch runs
 	waiter  *core.Credentials // of the newest client that waits; the waiting query needs some
 	feeds   map[feedKey]*feed
+	turns   map[string]*turn
 }
 
 // NewStreams returns the streams of a service. They end with Close.
 func NewStreams(s core.Service) *Streams {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Streams{service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}}
+	return &Streams{
+		service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}, turns: map[string]*turn{},
+	}
 }
 
 // Close ends all streams. After it no goroutine of s runs.

@@ -85,15 +85,27 @@ func (c *Client) Close() error { return c.client.Close() }
 
 // stream implements streamer.
 func (c *Client) stream(ctx context.Context, read reader) error {
+	r := c.join()
+	defer c.leave(r)
+	return r.Run(ctx, read)
+}
+
+// wait implements streamer.
+func (c *Client) wait(ctx context.Context, command api.Waiting) (core.Reply, error) {
+	r := c.join()
+	defer c.leave(r)
+	return r.Wait(ctx, command)
+}
+
+// join returns the remote for another stream.
+func (c *Client) join() *sharedRemote {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.remote == nil || c.remote.Err() != nil {
 		c.remote = &sharedRemote{Remote: api.NewRemote(c.client, "")}
 	}
-	r := c.remote
-	r.users++
-	c.mu.Unlock()
-	defer c.leave(r)
-	return r.Run(ctx, read)
+	c.remote.users++
+	return c.remote
 }
 
 // leave closes r after its last stream.

@@ -182,6 +182,19 @@ type reader = func(context.Context, *api.Streams) error
 // streamer is a *Client, or a type that embeds one.
 type streamer interface {
 	stream(ctx context.Context, read reader) error
+	wait(ctx context.Context, command api.Waiting) (core.Reply, error)
+}
+
+// wait carries out a command with the streams of a connection.
+func wait(ctx context.Context, c Conn, command api.Waiting) (reply core.Reply, err error) {
+	if c, ok := c.(streamer); ok {
+		return c.wait(ctx, command)
+	}
+	err = stream(ctx, c, func(ctx context.Context, s *api.Streams) error {
+		reply, err = s.Wait(ctx, command)
+		return err
+	})
+	return reply, err
 }
 
 // stream calls read with the streams of a connection.

@@ -17,6 +17,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -57,23 +58,40 @@ type Conn interface {
 // Call runs a command of the machine, once, and decodes its result. A result of nil is the zero T.
 // To ignore the result, use any for T.
 func Call[T any](ctx context.Context, c Conn, command string, args ...any) (T, error) {
-	return do[T](ctx, c, core.RequestCommand, command, args)
+	return do[T](ctx, c.Do, core.RequestCommand, command, args)
+}
+
+// Wait is Call for a command that calls wait in its script. It waits as long as the script says,
+// at most for the time given, and until shortly before the deadline of ctx; then the script's wait
+// returns. With Call, it returns at once.
+func Wait[T any](
+	ctx context.Context, c Conn, most time.Duration, command string, args ...any,
+) (T, error) {
+	w := api.Waiting{Most: most}
+	w.Do = func(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error) {
+		return c.Do(ctx, requestOf(kind, data))
+	}
+	return do[T](ctx, func(ctx context.Context, r core.Request) (core.Reply, error) {
+		w.Call = r.Data
+		return wait(ctx, c, w)
+	}, core.RequestCommand, command, args)
 }
 
 // Query runs a query of the machine, and decodes its result as Call does. It sees every command
 // that was acknowledged before.
 func Query[T any](ctx context.Context, c Conn, query string, args ...any) (T, error) {
-	return do[T](ctx, c, core.RequestQuery, query, args)
+	return do[T](ctx, c.Do, core.RequestQuery, query, args)
 }
 
 func do[T any](
-	ctx context.Context, c Conn, kind core.RequestKind, name string, args []any,
+	ctx context.Context, send func(context.Context, core.Request) (core.Reply, error),
+	kind core.RequestKind, name string, args []any,
 ) (result T, err error) {
 	r, err := request(kind, name, args)
 	if err != nil {
 		return result, err
 	}
-	reply, err := c.Do(ctx, r)
+	reply, err := send(ctx, r)
 	if err == nil {
 		result, err = govalue.Decode[T](reply.Result.Value)
 	} else if api.OutcomeOf(err).Carried != api.Yes {
@@ -98,6 +116,9 @@ func request(kind core.RequestKind, name string, args []any) (r core.Request, er
 			return r, fmt.Errorf("%w %d of %s: %w", ErrArgument, i+1, name, err)
 		}
 	}
-	r = core.Request{Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data}
-	return r, nil
+	return requestOf(kind, data), nil
+}
+
+func requestOf(kind core.RequestKind, data []byte) core.Request {
+	return core.Request{Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data}
 }

@@ -45,6 +45,7 @@ type Options struct {
 	AtLeast   core.Index     // of queries
 	Applied   bool           // print the index that a query saw
 	MaxStale  time.Duration  // of queries
+	Wait      time.Duration  // of commands that call wait; zero: the time is up at once
 	NoSession bool           // for commands
 	TLS       *secure.Dialer // nil: none; Connect uses it
 

@@ -165,7 +165,11 @@ func (s *Session) Call(ctx context.Context, c Call) error {
 func (s *Session) Ask(
 	ctx context.Context, kind core.RequestKind, data []byte,
 ) (any, client.Reply, error) {
-	reply, err := s.client.Do(ctx, client.Request{
+	do := s.client.Do
+	if kind == core.RequestCommand && s.options.Wait > 0 {
+		do = s.wait
+	}
+	reply, err := do(ctx, client.Request{
 		Kind: kind, Level: s.options.Level, Data: data,
 		AtLeast: s.options.AtLeast, MaxStale: s.options.MaxStale,
 		Target: s.options.Target, Local: s.options.Target != "",

@@ -195,7 +195,7 @@ func (s *interpreter) replace(f *lua.Frame, number int, key, val []byte) {
 
 func (s *interpreter) mayWrite(f *lua.Frame) {
 	if s.Space == nil {
-		s.lost = nil
+		s.lost, s.Poll.NeedsEntry = nil, true
 		f.Raisef("a query must not write; make it a command")
 	}
 }

@@ -210,7 +210,11 @@ func (s *interpreter) raiseFailure(f *lua.Frame, code, message lua.Value) {
 func (s *interpreter) context() map[string]lua.Native {
 	of := func(name string, read func(e *core.Entry) lua.Value) lua.Native {
 		return func(f *lua.Frame, _ []lua.Value) []lua.Value {
+			if s.Poll.IsOn && name == "time" {
+				return s.now(f, nil)
+			}
 			if s.Entry == nil {
+				s.Poll.NeedsEntry = true
 				f.Raisef("ctx.%s may be used in commands only; store it in a command, or pass it as an "+
 					"argument", name)
 			}

@@ -15,7 +15,9 @@ const maxAwaited = 1024
 // wait is the global function: wait(topics, ms). If the caller can wait, it ends the command by an
 // error, which undoes it. Otherwise the time is up, and it returns.
 func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
-	s.outside(f, "wait")
+	if s.notInConvert(f, "wait"); !s.Poll.IsOn {
+		s.outside(f, "wait")
+	}
 	topics, limit := f.TableArg(args, 0), lua.Arg(args, 1)
 	if topics.Len() == 0 || topics.Len() > maxAwaited {
 		f.Raisef("wait: got %d topics, want 1 to %d", topics.Len(), maxAwaited)
@@ -35,7 +37,7 @@ func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Charge(20, 16+len(topic.Text()))
 		w.Topics = append(w.Topics, strings.Clone(topic.Text()))
 	}
-	if s.MayWait && !f.IsProtected() && (limit.IsNil() || w.MS > 0) {
+	if s.Poll.HasWaited = true; s.MayWait && !f.IsProtected() && (limit.IsNil() || w.MS > 0) {
 		s.Wait = w
 		f.Raisef("the command waits")
 	}

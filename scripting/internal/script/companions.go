@@ -139,6 +139,12 @@ func (s *Script) Stamping(of int) (to state.Stamping) {
 	return to
 }
 
+// Owner is a row that owns others: its key, and the prefix of their keys.
+type Owner struct {
+	Key []byte
+	Row string
+}
+
 // RowOf returns the prefix of the keys of owned rows, from the encoded id of the owner; it is empty
 // without an id.
 func RowOf(val string) string {

@@ -53,6 +53,8 @@ type Script struct {
 	Request *core.Request  // of the query; nil: it is never abandoned
 	MayWait bool           // the caller of the command can wait
 	Wait    *batch.Wait    // set by a command that has ended in order to wait
+	Poll    Poll           // of a command that runs without an entry
+	Owners  []Owner        // whose maps the command has used
 	loops   []*Loop
 	Wrote   bool   // since the last of loops began
 	Buf     []byte // free for encoding
@@ -314,6 +316,8 @@ func (s *Script) Release() {
 	}
 	clear(s.loops)
 	s.loops, s.Wrote = s.loops[:0], false
+	clear(s.Owners)
+	s.Owners = s.Owners[:0]
 }
 
 // Loop is a view for loops over collections.

@@ -4,6 +4,8 @@
 // Package scripting answers these calls.
 package reserved
 
+import "github.com/tidelock-raft/tidelock/scripting/value"
+
 // The queries by which streams read a machine.
 const (
 	// Events reads the events that the machine has kept: @events(topic, index, limit, number). It
@@ -14,8 +16,9 @@ const (
 
 	// Changes reads the newest changes of keys: @changes(prefix, index, limit, number). The answer is
 	// like that of Events; a nil prefix matches all keys. Each change is {index, number, collection,
-	// key, op, value}: op is put, or del without a value. Changes are not replicated. If the answer
-	// has no first, this node has kept nothing yet, and begins to.
+	// key, op, owner, value}: op is put, or del without a value; only rows within rows have an owner.
+	// Changes are not replicated. If the answer has no first, this node has kept nothing yet, and
+	// begins to.
 	Changes = "@changes"
 
 	// Follow runs a query of the script unless nothing that it read has changed: @follow(call, tag).
@@ -23,6 +26,32 @@ const (
 	// or nil if the tag still holds.
 	Follow = "@follow"
 )
+
+// The calls of clients that wait, from version 7 of the language on. A condition is a text: the
+// milliseconds of a wait, or 0 without a limit; a blank; and marks that stand for its topics.
+const (
+	// Wait is the command @wait(call). It runs an encoded command that may wait. If that does, it
+	// fails with the code "@wait" and a condition as its message.
+	Wait = "@wait"
+
+	// Poll is the query @poll(call, may wait, index, marks). It answers nil if the index is not 0, and
+	// no later entry has an event with one of the marks. Otherwise it runs an encoded command without
+	// an entry, and answers a condition if that waits; [result], or its failure, if the time is up and
+	// it writes nothing; and true in every other case.
+	Poll = "@poll"
+)
+
+// CallIn returns the command within a request of Wait or Poll, and any other request as it is.
+func CallIn(request []byte) []byte {
+	r := value.NewReader(request)
+	r.Array()
+	if name, _ := r.Text(); string(name) == Wait || string(name) == Poll {
+		if t, _ := r.Next(); t.Kind == value.String {
+			return t.Bytes
+		}
+	}
+	return request
+}
 
 // The queries that read any machine without running its script.
 const (
@@ -34,7 +63,9 @@ const (
 
 	// Rows is @rows(collection, prefix, cursor, limit). It answers {next, rows}: pairs of key and
 	// value by ascending key, and the cursor of the next page if there is one. An empty prefix matches
-	// all keys, another only strings. The first page has an empty cursor.
+	// all keys, another only strings. The first page has an empty cursor. For a map within rows, the
+	// answer also has owners, one key for each row; rows are by owner first, and the prefix is the
+	// owner's.
 	Rows = "@rows"
 )
 

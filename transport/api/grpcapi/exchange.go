@@ -162,8 +162,15 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
 			len(data), most)
 	}
+	if x.kind = kind; o.Wait > 0 && kind == core.RequestCommand {
+		if end, ok := ctx.Deadline(); ok { // so that the client hears the outcome
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/10, maxMargin)))
+			defer cancel()
+		}
+		return s.streams.Wait(ctx, o.Waiting(s.service, data))
+	}
 	ctx, cancel := within(ctx, o)
 	defer cancel()
-	x.kind = kind
 	return o.Do(ctx, s.service, kind, data)
 }

@@ -131,13 +131,17 @@ func (x *exchange) readHeaders() error {
 
 // do carries a request out within the client's time.
 func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
-	ctx, cancel := x.options.Context(x.request.Context())
-	defer cancel()
 	if most := x.server.node.MaxRequestBytes; most > 0 && len(data) > most {
 		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
 			len(data), most)
 	}
-	return x.options.Do(x.counted(ctx), x.server.service, kind, data)
+	ctx := x.counted(x.request.Context())
+	if x.options.Wait > 0 && kind == core.RequestCommand {
+		return x.server.streams.Wait(ctx, x.options.Waiting(x.server.service, data))
+	}
+	ctx, cancel := x.options.Context(ctx)
+	defer cancel()
+	return x.options.Do(ctx, x.server.service, kind, data)
 }
 
 // counted returns a context with which the replies of the service count in the budget.

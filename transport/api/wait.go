@@ -1,0 +1,230 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// lastCallTime is how long before the deadline of its context a wait ends at most, so that the last
+// call has time for an outcome.
+const lastCallTime = time.Second
+
+// Waiting is a command whose client waits if the script calls wait.
+type Waiting struct {
+	Call   []byte
+	Most   time.Duration // of the wait, if the script allows as much
+	HasKey bool          // Do gives commands a key
+	// Do carries out one command, or one linearizable query.
+	Do func(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error)
+}
+
+// Wait carries out a command. If it waits, Wait calls it again after each event of its topics, and
+// a last time when the time is up. Each call is first tried as a query, and becomes an entry of the
+// log only if it would write. With a key, the first and the last call always do, because the key
+// may have a result.
+//
+// An error says of the command what it would say of its last call: calls that wait are undone.
+func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error) {
+	began := time.Now()
+	w := waiter{Waiting: command, streams: s}
+	if end, ok := ctx.Deadline(); ok {
+		left := time.Until(end)
+		w.Most = min(w.Most, left-min(left/4, lastCallTime))
+	}
+	reply, waits, err := w.call(ctx, true)
+	if !waits {
+		return reply, err
+	}
+	if w.ms > 0 && w.ms < w.Most.Milliseconds() {
+		w.Most = time.Duration(w.ms) * time.Millisecond
+	}
+	if reply, waits, err = w.await(ctx, began.Add(w.Most)); waits {
+		reply, _, err = w.call(ctx, false)
+	}
+	return reply, err
+}
+
+// waiter is one client of Wait. Its methods report whether the command still waits.
+type waiter struct {
+	Waiting
+	streams *Streams
+
+	ms    int64      // that the script has named last; zero: no limit
+	marks string     // of its topics
+	since core.Index // up to which the command has seen the events
+}
+
+// call makes the first or the last call.
+func (w *waiter) call(ctx context.Context, mayWait bool) (_ core.Reply, waits bool, _ error) {
+	reply, err := w.Do(ctx, core.RequestQuery, w.poll(mayWait, 0))
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
+		return core.Reply{}, false, &core.Failure{Code: "no_wait", Message: "clients can wait only " +
+			"for a script in version 7 of the language; see raft-client script upgrade"}
+	}
+	if w.HasKey && (err == nil || isRefusal(err)) || err == nil && needsEntry(reply) {
+		return w.submit(ctx, mayWait)
+	}
+	return w.polled(reply, err)
+}
+
+// await calls the command after each event until it no longer waits, or until end.
+func (w *waiter) await(ctx context.Context, end time.Time) (core.Reply, bool, error) {
+	idle, stop := w.streams.join(ctx)
+	defer stop()
+	idle, cancel := context.WithDeadline(idle, end)
+	defer cancel()
+	idle, hold := withOwnHold(idle, idle)
+	defer hold.Release()
+	for ; idle.Err() == nil; hold.Release() {
+		select {
+		case <-w.streams.beyond(idle, w.since):
+		case <-idle.Done():
+			continue
+		}
+		if reply, waits, err := w.retry(ctx, idle); !waits {
+			return reply, false, err
+		}
+	}
+	if ctx.Err() == nil && w.streams.ctx.Err() != nil {
+		return core.Reply{}, false, core.ErrClosed
+	}
+	return core.Reply{}, ctx.Err() == nil, ctx.Err()
+}
+
+// retry calls the command if there was an event. Waiters for the same topics take turns, and each
+// looks at the state that the one before has left, so that one job costs one entry.
+func (w *waiter) retry(ctx, idle context.Context) (core.Reply, bool, error) {
+	isDue, err := w.isDue(idle, w.streams.newest())
+	if isDue {
+		t, leave := w.streams.turnOf(w.marks)
+		defer leave()
+		select {
+		case index := <-t.token:
+			defer func() { t.token <- index }()
+			if isDue, err = w.isDue(idle, index); isDue {
+				reply, waits, err := w.submit(ctx, true)
+				index = max(index, reply.Index)
+				return reply, waits, err
+			}
+		case <-idle.Done():
+		}
+	}
+	return core.Reply{}, err == nil, err
+}
+
+// isDue reports whether the command is to be submitted, by a state that includes an index. A node
+// that cannot answer is no error: it may again before the time is up.
+func (w *waiter) isDue(ctx context.Context, atLeast core.Index) (bool, error) {
+	reply, err := patiently(ctx, w.streams.service, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Stale,
+		AtLeast: max(atLeast, w.since), Data: w.poll(true, w.since),
+	}, stallTime)
+	switch {
+	case err == nil: // a result without a wait, too, is that of a state that may be old
+		_, waits, _ := w.polled(reply, nil)
+		return !waits, nil
+	case isRefusal(err):
+		return true, nil
+	case isFinal(err):
+		return false, err
+	}
+	select {
+	case <-time.After(stallPause):
+	case <-ctx.Done():
+	}
+	return false, nil
+}
+
+// submit sends the command to the log.
+func (w *waiter) submit(ctx context.Context, mayWait bool) (core.Reply, bool, error) {
+	data := value.AppendString(value.AppendString(value.AppendArray(nil, 2), reserved.Wait), w.Call)
+	other := w.Call
+	if !mayWait {
+		data, other = other, data
+	}
+	reply, err := w.Do(ctx, core.RequestCommand, data)
+	if errors.Is(err, &core.Failure{Code: "key_reused"}) { // perhaps by the other form of the call
+		reply, err = w.Do(ctx, core.RequestCommand, other)
+	}
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == reserved.Wait {
+		w.note(f.Message, reply.Index)
+		return core.Reply{Index: reply.Index}, true, nil
+	}
+	return reply, false, err
+}
+
+// poll encodes the query reserved.Poll.
+func (w *waiter) poll(mayWait bool, since core.Index) []byte {
+	data := value.AppendString(value.AppendString(value.AppendArray(nil, 5), reserved.Poll), w.Call)
+	data = value.AppendNumber(value.AppendBool(data, mayWait), float64(since))
+	return value.AppendString(data, w.marks)
+}
+
+// polled reads an answer to reserved.Poll.
+func (w *waiter) polled(reply core.Reply, err error) (core.Reply, bool, error) {
+	if err != nil {
+		return reply, false, err
+	}
+	r := value.NewReader(reply.Result.Value)
+	switch t, _ := r.Next(); t.Kind {
+	case value.Nil:
+		w.since = reply.Index
+	case value.String:
+		w.note(string(t.Bytes), reply.Index)
+	default:
+		reply.Result.Value = reply.Result.Value[r.Pos():]
+		return reply, false, nil
+	}
+	return core.Reply{}, true, nil
+}
+
+// note records the condition of a wait, as of an index.
+func (w *waiter) note(condition string, index core.Index) {
+	ms, marks, _ := strings.Cut(condition, " ")
+	w.ms, _ = strconv.ParseInt(ms, 10, 64)
+	w.marks, w.since = marks, index
+}
+
+func needsEntry(reply core.Reply) bool {
+	r := value.NewReader(reply.Result.Value)
+	t, _ := r.Next()
+	return t.Kind == value.Bool
+}
+
+// isRefusal reports whether the machine or access control has refused a request.
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[*core.Failure](err)
+	return ok
+}
+
+// turn lets the waiters for the same topics submit one at a time.
+type turn struct {
+	token chan core.Index // of the last command that was submitted
+	users int             // guarded by Streams.mu
+}
+
+// turnOf returns the turn for the marks of topics, which exists until all its users have left.
+func (s *Streams) turnOf(marks string) (t *turn, leave func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t = s.turns[marks]; t == nil {
+		t = &turn{token: make(chan core.Index, 1)}
+		t.token <- 0
+		s.turns[marks] = t
+	}
+	t.users++
+	return t, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if t.users--; t.users == 0 {
+			delete(s.turns, marks)
+		}
+	}
+}
