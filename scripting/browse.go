@@ -1,7 +1,6 @@
 package scripting
 
 import (
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,8 +18,8 @@ const (
 	rowsQuery        = names.Rows
 )
 
-// maxCursor bounds a cursor, which is a key of package state in base64.
-const maxCursor = 2 * value.MaxKey
+// maxCursor bounds the text of a rowCursor.
+const maxCursor = 3 * value.MaxKey
 
 // listCollections answers collectionsQuery.
 func (v *view) listCollections(a *arguments) core.Result {
@@ -40,45 +39,74 @@ func (v *view) listCollections(a *arguments) core.Result {
 func (v *view) listRows(a *arguments) core.Result {
 	name, prefix, cursor := a.text(state.MaxName), a.text(value.MaxKey), a.text(maxCursor)
 	limit := int(a.whole())
-	number := slices.Index(v.v.Names(), name)
-	from, err := base64.RawURLEncoding.DecodeString(cursor)
-	switch failure := a.end(); {
-	case failure != nil:
+	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
-	case number < 0 || script.IsCompanion(name):
+	}
+	if err := v.acquire(); err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	number := v.s.Number(name)
+	if number < 0 {
 		return script.Failed(BadArguments, fmt.Sprintf("there is no collection %q", name))
+	}
+	of := v.s.Collections[number].Of
+	from, ok := parseRowCursor(cursor, of > 0)
+	switch {
 	case limit < 1 || limit > maxListed:
 		return script.Failed(BadArguments, fmt.Sprintf("limit is %d, want 1 to %d", limit, maxListed))
-	case err != nil || cursor != "" && state.CheckKey(string(from)) != nil:
+	case !ok:
 		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
 	}
 	if prefix != "" {
 		prefix = string(state.StringKey(nil, prefix))
 	}
-	pairs := v.v.Page(nil, number, max(prefix, string(from)), "", limit+1)
-	pairs = slices.DeleteFunc(pairs, func(p state.Pair) bool {
-		return !strings.HasPrefix(p.Key, prefix)
-	})
-	return core.Result{Value: encodeRows(pairs, limit)}
+	var p rowPage
+	if ids, ok := v.s.Companion(of-1, script.RowIDs); ok {
+		p = ownedPage(v.v, number, ids, prefix, from, limit+1)
+	} else {
+		p.pairs = slices.DeleteFunc(v.v.Page(nil, number, max(prefix, from.key), "", limit+1),
+			func(p state.Pair) bool { return !strings.HasPrefix(p.Key, prefix) })
+	}
+	return core.Result{Value: p.encode(limit)}
 }
 
-// encodeRows encodes up to limit pairs, and no further one beyond maxListedSize.
-func encodeRows(pairs []state.Pair, limit int) []byte {
-	var rows []byte
-	n := 0
-	for ; n < min(limit, len(pairs)) && len(rows) < maxListedSize; n++ {
-		rows = value.AppendArray(rows, 2)
-		if text, number, isString := state.SplitKey(pairs[n].Key); isString {
-			rows = value.AppendString(rows, text)
-		} else {
-			rows = value.AppendNumber(rows, float64(number))
+// rowPage has rows of a collection.
+type rowPage struct {
+	pairs  []state.Pair
+	owners []string   // the key of the owner of each pair; nil: the collection has no owner
+	next   *rowCursor // where rows after pairs may begin; nil: unknown
+}
+
+// encode encodes up to limit pairs, and no further one beyond maxListedSize.
+func (p *rowPage) encode(limit int) []byte {
+	var rows, owners []byte
+	n, fields := 0, 1
+	for ; n < min(limit, len(p.pairs)) && len(rows)+len(owners) < maxListedSize; n++ {
+		rows = appendKey(value.AppendArray(rows, 2), itemKey(p.pairs[n].Key))
+		if rows = append(rows, p.pairs[n].Val...); p.owners != nil {
+			owners = appendKey(owners, itemKey(p.owners[n]))
 		}
-		rows = append(rows, pairs[n].Val...)
 	}
-	dst := value.AppendMap(nil, 1)
-	if n < len(pairs) {
-		dst = value.AppendString(value.AppendMap(nil, 2), "next")
-		dst = value.AppendString(dst, base64.RawURLEncoding.EncodeToString([]byte(pairs[n].Key)))
+	if n < len(p.pairs) {
+		if p.next = (&rowCursor{key: p.pairs[n].Key}); p.owners != nil {
+			p.next.owner = p.owners[n]
+		}
 	}
-	return append(value.AppendArray(value.AppendString(dst, "rows"), n), rows...)
+	var dst []byte
+	if p.next != nil {
+		dst, fields = value.AppendString(value.AppendString(dst, "next"), p.next.String()), fields+1
+	}
+	if p.owners != nil {
+		dst, fields = append(value.AppendArray(value.AppendString(dst, "owners"), n), owners...), fields+1
+	}
+	dst = value.AppendArray(value.AppendString(dst, "rows"), n)
+	return slices.Concat(value.AppendMap(nil, fields), dst, rows)
+}
+
+// appendKey appends a result of itemKey.
+func appendKey(dst []byte, key any) []byte {
+	if n, ok := key.(int64); ok {
+		return value.AppendNumber(dst, float64(n))
+	}
+	return value.AppendString(dst, key.(string))
 }

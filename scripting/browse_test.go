@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -45,5 +46,53 @@ func TestStateIsReadPageByPage(t *testing.T) {
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: got %.200s", c, got)
 		}
+	}
+}
+
+const ownedScript = `local carts = state.map("carts")
+local items, notes = state.map("items", { of = carts %s }), state.map("notes", { of = carts })
+return { name = "c", version = %d, commands = {
+  add = function(cart, ...)
+    carts:set(cart, true)
+    for _, item in ipairs({ ... }) do items:of(cart):set(item, { n = 1 }) end
+  end,
+  note = function(cart) carts:set(cart, true) notes:of(cart):set(1, 1) end,
+  move = function(from, to) items:of(from):set("moved", { n = 2 }) carts:rename(from, to) end,
+  drop = function(cart) carts:delete(cart) end,
+} }`
+
+func TestRowsWithinRowsHaveTheirOwners(t *testing.T) {
+	source := func(options string, version int) Source {
+		return Source{Name: "c.lua", Text: fmt.Appendf(nil, ownedScript, options, version)}
+	}
+	l := installedIn(t, source("", 1), NewestLanguage)
+	for _, call := range [][]any{{"zoe", "a"}, {"bob", "a", "b"}, {7, "c"}, {"gone", "x"}} {
+		l.do(encode(t, "add", call...))
+	}
+	l.do(encode(t, "note", "eve"))
+	l.do(encode(t, "drop", "gone"))
+	page := func(prefix, cursor string, limit int) string {
+		return shown1(t, l.Query(encode(t, rowsQuery, "items", prefix, cursor, limit)))
+	}
+	for got, want := range map[string]string{
+		page("", "", 2):           `{"next":"AmJvYg.AmI","owners":[7,"bob"],"rows":[["c",{"n":1}],["a",`,
+		page("", "AmJvYg.AmI", 2): `{"owners":["bob","zoe"],"rows":[["b",{"n":1}],["a",`,
+		page("z", "", 5):          `{"owners":["zoe"],`,
+		page("e", "", 5):          `{"owners":[],"rows":[]}`,
+		page("", "AmI", 5):        "bad_arguments: the cursor is not",
+	} {
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	l.want(pushOver(t, l.Machine, source(`, indexes = { n = { "n", unique = true } }`, 2)),
+		`duplicate: the rows "a" within "bob" and "b" within "bob" of 'items'`)
+	for range 2 { // the first makes the machine keep changes
+		l.Query(encode(t, changesQuery))
+	}
+	l.do(encode(t, "move", "bob", "ben"))
+	want := `"key":"moved","number":0,"op":"put","owner":"ben","value"`
+	if got := shown1(t, l.Query(encode(t, changesQuery, "moved"))); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

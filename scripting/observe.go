@@ -14,6 +14,7 @@ type Write struct {
 	Collection string
 	Key        any    // a string, or an int64; "" for what state.value keeps
 	Value      []byte // canonical, of package value; nil: the key was deleted
+	Owner      any    // the key of the row that this one is within, or nil
 }
 
 // Observe has f called for each command that wrote to a collection, with one Write for each key,
@@ -30,8 +31,12 @@ func (m *Machine) observe(e *core.Entry) {
 		return
 	}
 	var writes []Write
+	owners := m.writtenOwners()
 	m.written(func(collection, key, val string) {
 		w := Write{Collection: strings.Clone(collection), Key: itemKey(key)}
+		if owner, ok := owners[rowPrefix(key)]; ok {
+			w.Owner = itemKey(owner)
+		}
 		if val != "" {
 			w.Value = []byte(val)
 		}

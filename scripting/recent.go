@@ -28,7 +28,8 @@ type change struct {
 
 func (c *change) size() int {
 	text, _ := c.Key.(string)
-	return len(c.Collection) + len(text) + len(c.Value)
+	owner, _ := c.Owner.(string)
+	return len(c.Collection) + len(text) + len(owner) + len(c.Value)
 }
 
 // recent keeps the newest changes while clients query them.
@@ -142,17 +143,17 @@ func (q *listing) addChange(c *change) {
 	if c.Value == nil {
 		fields, op = 5, "del"
 	}
+	if c.Owner != nil {
+		fields++
+	}
 	dst := value.AppendString(value.AppendMap(q.events, fields), "collection")
 	dst = value.AppendString(value.AppendString(dst, c.Collection), "index")
 	dst = value.AppendString(value.AppendNumber(dst, float64(c.index)), "key")
-	switch key := c.Key.(type) {
-	case string:
-		dst = value.AppendString(dst, key)
-	case int64:
-		dst = value.AppendNumber(dst, float64(key))
-	}
-	dst = value.AppendNumber(value.AppendString(dst, "number"), float64(c.number))
+	dst = value.AppendNumber(value.AppendString(appendKey(dst, c.Key), "number"), float64(c.number))
 	dst = value.AppendString(value.AppendString(dst, "op"), op)
+	if c.Owner != nil {
+		dst = appendKey(value.AppendString(dst, "owner"), c.Owner)
+	}
 	if c.Value != nil {
 		dst = append(value.AppendString(dst, "value"), c.Value...)
 	}

@@ -104,15 +104,16 @@ func callWithVersion(
 func indexFault(s *script.Script, space *state.Space) *core.Failure {
 	for i := range s.Collections {
 		c := &s.Collections[i]
+		shown := func(key string) string { return shownRow(s, space.Live(), i, key) }
 		for _, x := range c.Indexes {
 			switch keys := space.Fault(state.Order{Number: i, By: x.By}); len(keys) {
 			case 1:
-				return script.Failed(Refused, fmt.Sprintf("in the row %s, %s", script.ShownKey(keys[0]),
+				return script.Failed(Refused, fmt.Sprintf("in the row %s, %s", shown(keys[0]),
 					script.UnfitMessage(c, &x))).Failure
 			case 2:
 				return script.Failed(Duplicate, fmt.Sprintf(
 					"the rows %s and %s of '%s' have the same fields in the unique index '%s'",
-					script.ShownKey(keys[0]), script.ShownKey(keys[1]), c.Name, x.Name)).Failure
+					shown(keys[0]), shown(keys[1]), c.Name, x.Name)).Failure
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func suspectsCommand(env connect.Env) *cli.Command {
 			"without those keys, and with null in the holes. This command reads all rows and prints\n" +
 			"those that have null in a list. A script can also store such a null on purpose. A row that\n" +
 			"has lost keys and whose holes were filled since is not found. The rows are read page by\n" +
-			"page, while commands go on. A row within another is printed with its own key alone.\n\n" +
+			"page, while commands go on. A row within another is followed by the key of its owner.\n\n" +
 			"  raft-client script suspects",
 		Flags: connect.QueryFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
@@ -38,14 +38,18 @@ func suspectsCommand(env connect.Env) *cli.Command {
 // listSuspects prints each suspect row on a line, and then the counts.
 func (s session) listSuspects(ctx context.Context, o connect.Options) error {
 	rows, suspects := 0, 0
-	err := s.eachRow(ctx, func(collection string, key, value any) error {
+	err := s.eachRow(ctx, func(collection string, key, value, owner any) error {
 		if rows++; !hasHole(value) {
 			return nil
 		}
-		if suspects++; o.JSON {
-			return connect.PrintValue(o.Out, true, map[string]any{"collection": collection, "key": key})
+		row, text := map[string]any{"collection": collection, "key": key}, connect.JSON(key)
+		if owner != nil {
+			row["owner"], text = owner, text+" within "+connect.JSON(owner)
 		}
-		_, err := quote.Fprintf(o.Out, "%s\t%s\n", collection, connect.JSON(key))
+		if suspects++; o.JSON {
+			return connect.PrintValue(o.Out, true, row)
+		}
+		_, err := quote.Fprintf(o.Out, "%s\t%s\n", collection, text)
 		return err
 	})
 	if err != nil {
@@ -58,8 +62,11 @@ func (s session) listSuspects(ctx context.Context, o connect.Options) error {
 	return err
 }
 
+// rowFunc takes a row, and the key of its owner or nil.
+type rowFunc func(collection string, key, value, owner any) error
+
 // eachRow calls f for the rows of all collections.
-func (s session) eachRow(ctx context.Context, f func(name string, key, value any) error) error {
+func (s session) eachRow(ctx context.Context, f rowFunc) error {
 	data, err := scripting.EncodeCall(reserved.Collections)
 	if err != nil {
 		return err
@@ -79,7 +86,7 @@ func (s session) eachRow(ctx context.Context, f func(name string, key, value any
 	return nil
 }
 
-func (s session) eachRowOf(ctx context.Context, name string, f func(string, any, any) error) error {
+func (s session) eachRowOf(ctx context.Context, name string, f rowFunc) error {
 	for cursor, more := "", true; more; {
 		data, err := scripting.EncodeCall(reserved.Rows, name, "", cursor, suspectsPage)
 		page, err := s.query(ctx, data, err)
@@ -87,12 +94,14 @@ func (s session) eachRowOf(ctx context.Context, name string, f func(string, any,
 			return err
 		}
 		rows, _ := page["rows"].([]any)
-		for _, row := range rows {
+		owners, _ := page["owners"].([]any)
+		owners = append(owners, make([]any, len(rows))...)
+		for i, row := range rows {
 			pair, ok := row.([]any)
 			if !ok || len(pair) != 2 {
 				return fmt.Errorf("a row of %s is %T, want a key and a value", name, row)
 			}
-			if err := f(name, pair[0], pair[1]); err != nil {
+			if err := f(name, pair[0], pair[1], owners[i]); err != nil {
 				return err
 			}
 		}

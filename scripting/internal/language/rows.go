@@ -43,7 +43,9 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		s.Wrote = true
 		id, _ = s.View.Get(ids, w.key)
 	}
-	w.id, w.row = id, script.RowOf(id)
+	if w.id, w.row = id, script.RowOf(id); s.Space != nil {
+		s.Owners = append(s.Owners, script.Owner{Key: w.key, Row: w.row})
+	}
 	return f.Give(lua.FromObject(&lua.Object{
 		Class: s.maps, Value: w, Name: "state.map '" + c.Name + "' of a row",
 	}))
