@@ -20,6 +20,7 @@ return { name = "b", version = 1, limits = { steps = 500000 },
     secret = function() end,
     spin = function() while true do end end,
     take = function() kv:add("n", 100) wait({ "a", "b" }, 5) return "late" end,
+    again = function() wait({ "a" }, nil, { "x" }) end,
     churn = function() for i = 1, 9 do kv:set(i, 1) rows:of(i):set(1, 1) kv:delete(i) end end,
     run = function(text)
       local env = { x = 1 }
@@ -66,7 +67,7 @@ func runBatch(t *testing.T, m *Machine, isTransaction bool, names string) string
 	for _, o := range outcomes {
 		switch {
 		case o.Wait != nil:
-			words = append(words, fmt.Sprint(*o.Wait))
+			words = append(words, fmt.Sprintf("{%v %d}%s", o.Wait.Topics, o.Wait.MS, o.Wait.Call))
 		case o.Failure != nil:
 			words = append(words, o.Failure.Code)
 		default:
@@ -80,6 +81,7 @@ func TestBatchRunsEachCallAsIfItCameAlone(t *testing.T) {
 	for _, c := range []struct{ calls, pipeline, transaction string }{
 		{"add secret @fire add", "1 forbidden unknown_command 2", "3 forbidden unknown_command 4"},
 		{"add take get", "1 {[a b] 5}", `2 "late" 102`},
+		{"again", "{[a] 0}\x92\xa5again\xa1x", "null"},
 		{"add spin add", "1 limit", "2 limit limit"},
 		{"large large large add", `"xxxxx`, `"xxxxx "xxxxx limit 1`},
 	} {

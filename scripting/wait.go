@@ -38,7 +38,9 @@ func (m *Machine) wait(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	s.MayWait = true
 	result := m.execute(e, open(s, call), 0)
-	if s.Wait != nil {
+	if s.Wait != nil && s.Wait.Call != nil { // a key belongs to one call
+		result = script.Failed("no_wait", "only Redis clients can wait with other arguments")
+	} else if s.Wait != nil {
 		result.Failure = &core.Failure{Code: waitCommand, Message: conditionOf(s.Wait)}
 	}
 	s.Wait, s.MayWait = nil, false
@@ -85,7 +87,7 @@ func (v *view) poll(a *arguments) core.Result {
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
 	result, wait, ok := v.s.RunPoll(v.v, call, callerOf(v.request), mayWait)
 	switch {
-	case !ok:
+	case !ok || wait != nil && wait.Call != nil:
 		return needsEntry
 	case wait != nil:
 		return core.Result{Value: value.AppendString(nil, conditionOf(wait))}

@@ -29,6 +29,7 @@ return { name = "w", version = 1, commands = {
   numbered = function() pcall(ctx.index) return take() end,
   loud = function() pcall(emit, "x") return take() end,
   late = function() take() jobs:set("late", true) end,
+  other = function() wait({ "added" }, nil, { 1 }) end,
   never = function() return 1 end,
 } }`
 
@@ -51,6 +52,7 @@ func TestPollAnswersOnlyWhatAnEntryWouldWithoutWriting(t *testing.T) {
 		{byName("take"), `"0 ` + added + `"`, `["none"]`},
 		{encode(t, "timed"), `"0 ` + added + `"`, `["none"]`},
 		{encode(t, "busy"), `"0 ` + added + `"`, "busy: still"},
+		{encode(t, "other"), "true", "[null]"},
 		{encode(t, "late"), `"0 ` + added + `"`, "true"},
 		{encode(t, "beat"), "true", "true"}, {encode(t, "caught"), "true", "true"},
 		{encode(t, "numbered"), "true", "true"}, {encode(t, "loud"), "true", "true"},
@@ -96,6 +98,7 @@ func TestCommandThatWaitsIsUndoneAndCheckedAsItself(t *testing.T) {
 	l := waitingMachine(t, NewestLanguage)
 	waiting := func(call []byte) []byte { return encode(t, waitCommand, string(call)) }
 	l.wantNoTrace(waiting(encode(t, "take", 7)), fmt.Sprint("@wait: 7 ", markOf("added")))
+	l.wantNoTrace(waiting(encode(t, "other")), "no_wait")
 	l.wantNoTrace(waiting(Fire()), "unknown_command")
 	l.do(encode(t, "add", "a"))
 	l.want(waiting(byName("take")), `"a"`)

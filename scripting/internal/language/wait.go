@@ -12,8 +12,8 @@ import (
 // maxAwaited is the maximum number of topics of a wait.
 const maxAwaited = 1024
 
-// wait is the global function: wait(topics, ms). If the caller can wait, it ends the command by an
-// error, which undoes it. Otherwise the time is up, and it returns.
+// wait is the global function: wait(topics, ms, arguments). If the caller can wait, it ends the
+// command by an error, which undoes it. Otherwise the time is up, and it returns.
 func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
 	if s.notInConvert(f, "wait"); !s.Poll.IsOn {
 		s.outside(f, "wait")
@@ -37,9 +37,28 @@ func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Charge(20, 16+len(topic.Text()))
 		w.Topics = append(w.Topics, strings.Clone(topic.Text()))
 	}
+	if s.Rules.Additions && !lua.Arg(args, 2).IsNil() {
+		w.Call = s.nextCall(f, f.TableArg(args, 2))
+	}
 	if s.Poll.HasWaited = true; s.MayWait && !f.IsProtected() && (limit.IsNil() || w.MS > 0) {
 		s.Wait = w
 		f.Raisef("the command waits")
 	}
 	return nil
+}
+
+// nextCall encodes a call of the running command with other arguments.
+func (s *interpreter) nextCall(f *lua.Frame, arguments *lua.Table) (call []byte) {
+	n := arguments.Len()
+	f.Charge(20+n, 128)
+	call = value.AppendString(value.AppendArray(nil, 1+n), s.function)
+	for i := range n {
+		longer, err := s.encodeAt(f, call, arguments.Index(i+1), 1)
+		if err != nil {
+			s.raise(f, "wait: the arguments: ", err)
+		}
+		call = longer
+	}
+	f.Charge(len(call)/16, 2*len(call))
+	return call
 }

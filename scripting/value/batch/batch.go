@@ -6,7 +6,8 @@
 //
 //	request   ["@batch", is a transaction, [kind, call, kind, call, …]]
 //	result    [outcome, …], or nil if a check has failed
-//	outcome   result, or [code, message] of a failure, or [milliseconds, topic, …] of a wait
+//	outcome   result, or [code, message] of a failure, or [milliseconds, topic, …] of a wait,
+//	          whose last element is [call] if the command has given other arguments
 //
 // Scripts of language version 5 have no batches. Package scripting runs them.
 package batch
@@ -109,7 +110,8 @@ func (b *Batch) allows(last, next Kind) bool {
 // Wait is what a command waits for.
 type Wait struct {
 	Topics []string
-	MS     int64 // at most so many milliseconds; zero: no limit
+	MS     int64  // at most so many milliseconds; zero: no limit
+	Call   []byte // what to call from now on; nil: the same again
 }
 
 // Outcome is how a call has ended.
@@ -122,9 +124,13 @@ type Outcome struct {
 func (o Outcome) Append(dst []byte) []byte {
 	switch {
 	case o.Wait != nil:
-		dst = value.AppendNumber(value.AppendArray(dst, 1+len(o.Wait.Topics)), float64(o.Wait.MS))
+		dst = value.AppendArray(dst, 1+len(o.Wait.Topics)+min(len(o.Wait.Call), 1))
+		dst = value.AppendNumber(dst, float64(o.Wait.MS))
 		for _, topic := range o.Wait.Topics {
 			dst = value.AppendString(dst, topic)
+		}
+		if len(o.Wait.Call) > 0 {
+			dst = value.AppendString(value.AppendArray(dst, 1), o.Wait.Call)
 		}
 		return dst
 	case o.Failure != nil:
@@ -160,15 +166,22 @@ func readOutcome(r *value.Reader) (o Outcome, ok bool) {
 	}
 	first, _ := r.Next()
 	var texts []string
-	for range head.Len - 1 {
+	var call []byte
+	for i := range head.Len - 1 {
 		t, _ := r.Next()
+		if t.Kind == value.Array && t.Len == 1 && i > 0 && i == head.Len-2 {
+			if call, ok = r.Text(); !ok || first.Kind != value.Number {
+				return o, false
+			}
+			break
+		}
 		if t.Kind != value.String {
 			return o, false
 		}
 		texts = append(texts, string(t.Bytes))
 	}
 	if first.Kind == value.Number {
-		return Outcome{Wait: &Wait{Topics: texts, MS: int64(first.Number)}}, true
+		return Outcome{Wait: &Wait{Topics: texts, MS: int64(first.Number), Call: call}}, true
 	}
 	o.Failure = &core.Failure{Code: string(first.Bytes), Message: texts[0]}
 	return o, first.Kind == value.String

@@ -13,7 +13,7 @@ import (
 const (
 	goldenName     = "\x93\xa6@batch"
 	goldenItems    = "\xc3\x98\x04\xa1a\x05\xa1b\x01\xa1c\x02\xa1d"
-	goldenOutcomes = "\x93\xa1v\x92\xa1c\xa1m\x93\x07\xa1s\xa1t"
+	goldenOutcomes = "\x94\xa1v\x92\xa1c\xa1m\x93\x07\xa1s\xa1t\x93\x07\xa1s\x91\xa1c"
 )
 
 func TestEncodingNeverChanges(t *testing.T) {
@@ -26,7 +26,7 @@ func TestEncodingNeverChanges(t *testing.T) {
 		t.Errorf("got %q, decoded %v, %v", got, decoded, err)
 	}
 	outcomes, ran, err := DecodeOutcomes(nil, []byte(goldenOutcomes))
-	again := value.AppendArray(nil, 3)
+	again := value.AppendArray(nil, 4)
 	for _, o := range outcomes {
 		again = o.Append(again)
 	}

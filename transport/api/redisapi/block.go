@@ -36,6 +36,9 @@ type waitingCall struct {
 
 // block answers a command that has asked to wait, at the entry with this index.
 func (c *conn) block(one *call, wait *batch.Wait, index core.Index) {
+	if wait.Call != nil {
+		one.data = slices.Clone(wait.Call)
+	}
 	c.flush()
 	held := c.server.newLasting() // also for what the connection keeps meanwhile
 	size := len(one.data) + len(wait.Topics)*subscriptionBytes + c.work.Bytes() + c.in.hold.Bytes()
