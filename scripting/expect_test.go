@@ -158,7 +158,8 @@ func TestBuiltins(t *testing.T) {
 		program, all := expectations(t, path, false)
 		total += len(all)
 		for _, language := range languages {
-			if language == OldestLanguage && strings.HasSuffix(path, "since6.lua") {
+			if language == OldestLanguage && strings.HasSuffix(path, "since6.lua") ||
+				language < 7 && strings.HasSuffix(path, "since7.lua") {
 				continue
 			}
 			told := answers(t, program, language)

@@ -246,7 +246,8 @@ function emit(topic, value) end
 --- Undoes the command, which is called again after an event. Returns when the time is up.
 ---@param topics string[]
 ---@param ms? integer
-function wait(topics, ms) end
+---@param arguments? any[]
+function wait(topics, ms, arguments) end
 
 --- Returns a function whose global variables are the fields of `env`, or nil and a message.
 ---@param text string
@@ -356,6 +357,82 @@ function msgpack.unpack(data) end
 ---@param j? integer
 ---@return any ...
 function table.unpack(list, i, j) end
+
+-- # Formats of Redis
+
+cjson = {}
+
+--- Returns JSON as Redis writes it: 14 digits, keys in the order of `pairs`, an empty table as `{}`.
+---@param value any
+---@param settings? tidelock.CJSON
+---@return string
+function cjson.encode(value, settings) end
+
+--- Parses JSON as Redis does. Numbers are rounded, and `null` is `cjson.null` everywhere.
+---@param text string
+---@param settings? tidelock.CJSON
+---@return any
+function cjson.decode(text, settings) end
+
+--- The same as `json.null`.
+---@type userdata
+cjson.null = json.null
+
+---@class tidelock.CJSON
+---@field max_depth? integer tables within each other; at most 1000, the default
+---@field invalid_numbers? boolean|"null" whether `inf` and `nan` are taken; by default only by `decode`
+---@field precision? integer digits of a number; at most 14, the default
+---@field sparse_ratio? integer a list may have so many places for each element (2); 0 is any number
+---@field sparse_safe? integer a list may always have so many places (10)
+---@field sparse_convert? boolean a sparser list is written as an object, instead of failing
+
+cmsgpack = {}
+
+--- Returns the MessagePack of each value, joined. Tables deeper than 16 become `nil`.
+---@param ... any
+---@return string
+function cmsgpack.pack(...) end
+
+--- Returns all values, at most 8000.
+---@param data string
+---@return any ...
+function cmsgpack.unpack(data) end
+
+--- Returns the offset of the rest, or -1, and the value at an offset, which is counted from 0.
+---@param data string
+---@param offset? integer
+---@return integer
+---@return any
+function cmsgpack.unpack_one(data, offset) end
+
+--- The same for up to `limit` values.
+---@param data string
+---@param limit integer
+---@param offset? integer
+---@return integer
+---@return any ...
+function cmsgpack.unpack_limit(data, limit, offset) end
+
+struct = {}
+
+--- Returns values as bytes. The options are `< > ! x b B h H i I l L T f d s c`; `!`, `i`, `I` and
+--- `c` take a size. Without `>`, the least significant byte comes first.
+---@param format string
+---@param ... number|string
+---@return string
+function struct.pack(format, ...) end
+
+--- Returns the values at a position, and the position behind them.
+---@param format string
+---@param data string
+---@param position? integer
+---@return any ...
+function struct.unpack(format, data, position) end
+
+--- Returns the number of bytes of a format.
+---@param format string
+---@return integer
+function struct.size(format) end
 
 -- # Bits
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
+	"github.com/tidelock-raft/tidelock/scripting/internal/redislib"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -25,6 +26,7 @@ func (s *interpreter) defineFormats() {
 	s.vm.Fill(json, lua.String("null"), s.null)
 	if s.Rules.Additions {
 		s.vm.Fill(json, lua.String("object"), lua.FromNative(newObject))
+		redislib.Define(s.vm, s.null, lua.MaxString)
 	}
 	s.vm.Define("json", lua.FromTable(json))
 	s.vm.Define("msgpack", lua.FromTable(s.vm.Library(map[string]lua.Native{
