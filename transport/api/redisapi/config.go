@@ -18,6 +18,7 @@ var ignoredSettings = map[string]string{
 	"hash-max-listpack-entries": "128", "hash-max-listpack-value": "64",
 	"zset-max-listpack-entries": "128", "zset-max-listpack-value": "64",
 	"list-max-listpack-size": "-2", "list-compress-depth": "0", "set-max-intset-entries": "512",
+	"stream-node-max-entries": "100", "stream-node-max-bytes": "4096",
 }
 
 // maxSettingBytes limits the value of a setting.

@@ -119,10 +119,10 @@ func (v *converter) convertKind() bool {
 	case is("set", value.Array):
 		v.w.set(t.Len)
 		v.convertAll(t.Len)
-	case is("pairs", value.Array) && v.w.isRESP3:
+	case is("pairs", value.Array) && v.w.isRESP3, is("keyed", value.Array) && !v.w.isRESP3:
 		v.w.array(t.Len)
 		v.convertAll(t.Len)
-	case is("pairs", value.Array), is("map", value.Array):
+	case is("pairs", value.Array), is("map", value.Array), is("keyed", value.Array):
 		v.w.pairs(t.Len)
 		for range t.Len {
 			v.r.Array()
