@@ -34,6 +34,7 @@ func (b *batchRun) open(
 	if language == OldestLanguage {
 		return s.Answer(k, &a.c, nil).Failure
 	}
+	b.Scopes = s.Scopes
 	if err := b.Decode(a.c.R); err != nil {
 		return script.Failed(BadArguments, err.Error()).Failure
 	}
@@ -58,9 +59,9 @@ func (b *batchRun) run(
 		case steps <= 0:
 			o.Result = script.Failed(Limit, fmt.Sprintf("more than %d steps in all", s.Limits().Steps))
 		default:
-			s.MayWait = item.Kind == batch.Blocking
+			s.MayWait, s.Scope = item.Kind == batch.Blocking, item.Scope
 			o.Result = do(i, item)
-			o.Wait, s.Wait, s.MayWait = s.Wait, nil, false
+			o.Wait, s.Wait, s.MayWait, s.Scope = s.Wait, nil, false, 0
 			steps -= s.Used().Steps
 		}
 		if item.Kind == batch.Check {
@@ -170,7 +171,7 @@ func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
 // decoded, no call runs.
 func callsIn(data []byte) iter.Seq2[script.Kind, []byte] {
 	return func(yield func(script.Kind, []byte) bool) {
-		var b batch.Batch
+		b := batch.Batch{Scopes: batch.MaxScopes}
 		if name, a, _ := reserved(data); name != batch.Name || b.Decode(a.c.R) != nil {
 			return
 		}

@@ -58,7 +58,8 @@ func (p *parts) scriptStatus() *core.ScriptStatus {
 	runs, installed := machine.Running()
 	local := machine.Local()
 	hash := sha256.Sum256(local.Text)
-	if !installed || runs.Hash == hash || machine.IsLocalOutdated() {
+	if !installed || runs.Hash == hash || machine.IsLocalOutdated() ||
+		runs.Hash == sha256.Sum256(machine.LocalIn(scripting.OldestLanguage).Text) {
 		return nil
 	}
 	return &core.ScriptStatus{

@@ -52,7 +52,7 @@ func (i *installer) run(ctx context.Context) error {
 	answer := make(replies, 1)
 	for waiting := false; !i.machine.Ready(); {
 		if due, language := i.due(); !waiting && due {
-			data, err := scripting.EncodeInstallIn(i.machine.Local(), language)
+			data, err := scripting.EncodeInstallIn(i.machine.LocalIn(language), language)
 			if err != nil {
 				return fmt.Errorf("encode the local script: %w", err)
 			}
@@ -92,7 +92,7 @@ func (i *installer) due() (due bool, language uint32) {
 // logScript logs the running script, and whether it differs from the local one.
 func (i *installer) logScript() {
 	runs, _ := i.machine.Running()
-	local := i.machine.Local()
+	local := i.machine.LocalIn(runs.Language)
 	if !i.chosen || runs.Hash == sha256.Sum256(local.Text) {
 		i.log.Info("script is ready", "script", runs.String(), "index", uint64(runs.Index))
 		return

@@ -31,6 +31,11 @@ function state.map(name, options) end
 ---@return tidelock.Value
 function state.value(name, initial) end
 
+--- Lets Redis clients choose one of n scopes, at most 16. Returns a function that reads the scope of a call, or sets it. Only while the script loads.
+---@param n integer
+---@return fun(scope?:integer):integer
+function state.scopes(n) end
+
 ---@class tidelock.Value
 local v = {}
 
@@ -164,6 +169,12 @@ function m:expire(key, ms) end
 ---@param key tidelock.Key
 ---@return integer?
 function m:expires(key) end
+
+--- Returns the number of rows from `lo` to before `hi` that have a time.
+---@param lo? tidelock.Key
+---@param hi? tidelock.Key
+---@return integer
+function m:expiring(lo, hi) end
 
 --- Returns the map within a row of the owner, and fails without such a row. Needs the option `of`.
 ---@param key tidelock.Key

@@ -259,7 +259,7 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 		"changed": s.changed, "scan": s.scan, "of": s.of, "rename": s.rename,
 	}
 	if s.Rules.Additions {
-		methods["page"] = s.listPage
+		methods["page"], methods["expiring"] = s.listPage, s.countExpiring
 	}
 	return methods
 }

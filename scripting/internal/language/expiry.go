@@ -42,6 +42,29 @@ func (s *interpreter) expires(f *lua.Frame, args []lua.Value) []lua.Value {
 	return f.Give(s.storedInteger(f, times, s.keyAt(f, args, 1)))
 }
 
+// countExpiring is m:expiring(lo, hi): it returns the number of rows in a range that have a time.
+func (s *interpreter) countExpiring(f *lua.Frame, args []lua.Value) []lua.Value {
+	number, times := s.expiring(f, args, "expiring")
+	lo, hi := s.span(f, args)
+	if f.Charge(seekSteps, 0); lo == "" && hi == "" {
+		return f.Give(lua.Number(float64(s.View.Len(times))))
+	}
+	n := 0
+	for more := true; more; {
+		s.page = s.View.Page(s.page[:0], number, lo, hi, script.PageSize)
+		for _, p := range s.page {
+			f.Charge(script.KeySteps(len(p.Key)), 0)
+			if _, ok := s.View.Integer(times, script.Raw(p.Key)); ok {
+				n++
+			}
+		}
+		if more = len(s.page) == script.PageSize; more {
+			lo = s.page[script.PageSize-1].Key + "\x00"
+		}
+	}
+	return f.Give(lua.Number(float64(n)))
+}
+
 // expiring returns the numbers of the map that a method was called on and of the companion with its
 // times.
 func (s *interpreter) expiring(f *lua.Frame, args []lua.Value, method string) (number, times int) {

@@ -62,10 +62,14 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	s.vm.Define("strict", lua.FromNative(s.declareStrict))
 	s.vm.Define("compile", lua.FromNative(compile))
 	s.vm.Define("sha1", lua.FromNative(sha1Hex))
+	declarations := map[string]lua.Native{"map": s.declareMap, "value": s.declareValue}
+	if rules.Additions {
+		declarations["scopes"] = s.declareScopes
+	}
 	for name, functions := range map[string]map[string]lua.Native{
 		"timer": {"at": s.timerAt, "cancel": s.timerCancel},
 		"ctx":   s.withoutConvert("ctx", s.context()),
-		"state": {"map": s.declareMap, "value": s.declareValue},
+		"state": declarations,
 	} {
 		s.vm.Define(name, lua.FromTable(s.vm.Library(functions)))
 	}
@@ -107,7 +111,7 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	}
 	s.function, s.kind = name, kind
 	result := s.run(f)
-	s.function = ""
+	s.function, s.Scope = "", 0
 	return result
 }
 

@@ -33,6 +33,7 @@ type Script struct {
 	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
 	Services          []string             // outside services
+	Scopes            int                  // see batch.Item; zero: the script has declared none
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items
@@ -55,6 +56,7 @@ type Script struct {
 	Wait    *batch.Wait    // set by a command that has ended in order to wait
 	Poll    Poll           // of a command that runs without an entry
 	Owners  []Owner        // whose maps the command has used
+	Scope   uint8          // of the call
 	loops   []*Loop
 	Wrote   bool   // since the last of loops began
 	Buf     []byte // free for encoding

@@ -23,11 +23,16 @@ for name, unit in pairs { expire = "ex", pexpire = "px", expireat = "exat", pexp
     if c.nx and old or c.xx and not old then return false end
     old = old or math.huge
     if c.gt and at <= old or c.lt and at >= old then return false end
-    return keys:expire(key, at)
+    return db.expire(key, at)
   end
 end
 
-function commands.persist(key) return keys:expires(key) ~= nil and keys:expire(key, nil) end
+function commands.persist(key)
+  if not keys:expires(key) then return false end
+  keys:expire(key, nil)
+  db.notify("g", "persist", key)
+  return true
+end
 
 -- left returns the time from `since` until a key expires, in units of so many milliseconds.
 local function left(key, since, unit)

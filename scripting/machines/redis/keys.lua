@@ -1,16 +1,14 @@
--- Keys of any type.
+-- Keys of any type, and databases.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local commands, queries, keys = db.commands, db.queries, db.keys
+local names, watch, notify = require "names", require "watch", require "notify"
+local commands, queries, keys, rows, scope = db.commands, db.queries, db.keys, names.rows, names.scope
 
 -- For one key, del returns a boolean as in the key-value machine. To Redis clients that is 1 or 0.
 function commands.del(key1, ...)
   local n = 0
   for _, key in ipairs { key1, ... } do
-    if keys:has(key) then
-      keys:delete(key)
-      n = n + 1
-    end
+    if db.delete(key) then n = n + 1 end
   end
   return ... and n or n == 1
 end
@@ -23,28 +21,83 @@ function queries.exists(key1, ...)
   return n
 end
 
-function commands.flushall(...)
+commands.unlink, queries.touch = commands.del, queries.exists
+
+local function flush(range, ...)
   parse.choice(parse.optional(...) or "sync", { sync = true, async = true })
-  keys:remove {}
+  watch.note_all(range)
+  notify.forget(range)
+  rows:remove(range)
   return reply.OK
 end
 
-commands.unlink, queries.touch, commands.flushdb = commands.del, queries.exists, commands.flushall
+function commands.flushall(...) return flush({}, ...) end
+function commands.flushdb(...) return flush(names.range(scope()), ...) end
 
 function queries.type(key) return { ok = db.type_name(keys:get(key)) } end
-function queries.dbsize() return keys:len() end
-function queries.randomkey() return reply.column(db.sample(keys, 1), 1)[1] end
+function queries.dbsize() return rows:count(names.range(scope())) end
 
--- The API calls watch for WATCH and again for EXEC, which goes on if the results are equal.
-function queries.watch(key1, ...)
-  local list = { key1, ... }
-  for i, key in ipairs(list) do list[i] = keys:changed(key) or false end
+function queries.randomkey()
+  local range = names.range(scope())
+  local n = rows:count(range)
+  if n == 0 then return nil end
+  range.skip, range.limit = ctx.random(n) - 1, 1
+  return names.key(rows:keys(range)[1])
+end
+
+-- keyspace returns {database, keys, keys that expire} for each database that has keys. It reads the
+-- keys of all but the largest.
+function queries.keyspace()
+  local list, largest, rest = {}, nil, rows:expiring()
+  for n = 0, names.DATABASES - 1 do
+    local row = { n, rows:count(names.range(n)), 0 }
+    if row[2] > 0 then list[#list + 1] = row end
+    if not largest or row[2] > largest[2] then largest = row end
+  end
+  for _, row in ipairs(list) do
+    if row ~= largest and rest > 0 then
+      local range = names.range(row[1])
+      row[3] = rows:expiring(range.from, range.to)
+      rest = rest - row[3]
+    end
+  end
+  largest[3] = rest
   return list
 end
 
+-- within calls f with another database selected.
+local function within(database, f, ...)
+  local selected = scope()
+  scope(database)
+  local result = f(...)
+  scope(selected)
+  return result
+end
+
+-- arrive gives a row the name of a key that does not exist.
+local function arrive(name, key)
+  local new = names.of(key)
+  names.rename(name, new, key)
+  if rows:expires(new) then watch.note(new) end
+  db.announce(key, db.kind(key))
+end
+
+-- leave returns the name of a key whose row is about to move.
+local function leave(key)
+  local name = names.of(key)
+  if rows:get(name) == db.STREAM then db.announce(key, db.STREAM) end
+  watch.note(name)
+  return name
+end
+
 function commands.rename(key, newkey)
-  if not keys:rename(key, newkey) then fail("err", "no such key") end
-  db.announce(newkey, keys:get(newkey))
+  if not keys:has(key) then fail("err", "no such key") end
+  if key == newkey then return reply.OK end
+  keys:delete(newkey)
+  arrive(leave(key), newkey)
+  db.notify(nil, nil, newkey, true)
+  db.notify("g", "rename_from", key)
+  db.notify("g", "rename_to", newkey)
   return reply.OK
 end
 
@@ -54,62 +107,93 @@ function commands.renamenx(key, newkey)
   return true
 end
 
--- contents returns the value of the row of a key, and its elements if it has some.
-local function contents(key)
-  local value = keys:get(key)
-  return value, type(value) == "number" and db.read(key, value):range() or nil
+local function same_objects() fail("err", "source and destination objects are the same") end
+
+function commands.move(key, database)
+  local to = db.database(database)
+  if to == scope() then same_objects() end
+  if not keys:has(key) or within(to, keys.has, keys, key) then return false end
+  within(to, arrive, leave(key), key)
+  within(to, db.notify, nil, nil, key, true)
+  db.notify("g", "move_from", key)
+  within(to, db.notify, "g", "move_to", key)
+  return true
+end
+
+-- park moves the rows of the selected database to names behind those of all databases, numbered
+-- from `first` on. It returns their keys.
+local function park(first)
+  local list = rows:keys(names.range(scope()))
+  for i, name in ipairs(list) do
+    list[i] = names.key(name)
+    names.rename(leave(list[i]), names.MARK .. "\255" .. (first + i), "")
+  end
+  return list
+end
+
+local function unpark(first, list)
+  for i, key in ipairs(list) do
+    arrive(names.MARK .. "\255" .. (first + i), key)
+    db.notify(nil, nil, key)
+  end
+end
+
+function commands.swapdb(index1, index2)
+  parse.integer(index1, "invalid first DB index")
+  local b, a = db.database(index2, "invalid second DB index"), db.database(index1)
+  if a == b then return reply.OK end
+  notify.forget(names.range(a))
+  notify.forget(names.range(b))
+  local of_a = within(a, park, 0)
+  local of_b = within(b, park, #of_a)
+  within(b, unpark, 0, of_a)
+  within(a, unpark, #of_a, of_b)
+  return reply.OK
+end
+
+local function copy_row(name, key)
+  local value = rows:get(name)
+  keys:delete(key)
+  db.create(key, db.kind_of(value), value)
+  for _, map in ipairs(type(value) == "number" and db.maps[db.kind_of(value)] or {}) do
+    local copy = map:of(names.of(key))
+    for _, row in ipairs(map:of(name):range()) do copy:set(row[1], row[2]) end
+  end
+  keys:expire(key, rows:expires(name))
+  db.notify("g", "copy_to", key)
 end
 
 function commands.copy(source, destination, ...)
   local options = parse.options({ ... }, { replace = 0, db = 1 })
-  if parse.integer(options.db or "0") ~= 0 then fail("err", "DB index is out of range") end
-  if source == destination then fail("err", "source and destination objects are the same") end
-  if not keys:has(source) or keys:has(destination) and not options.replace then return false end
-  local value, rows = contents(source)
-  if rows then db.store(destination, value, rows) else db.replace(destination, value) end
-  keys:expire(destination, keys:expires(source))
+  local to = options.db and db.database(options.db) or scope()
+  if source == destination and to == scope() then same_objects() end
+  if not keys:has(source) or not options.replace and within(to, keys.has, keys, destination) then
+    return false
+  end
+  within(to, copy_row, names.of(source), destination)
   return true
-end
-
--- A dump is {string} or {type, rows} in MessagePack. Redis has another format.
-function queries.dump(key)
-  local value, rows = contents(key)
-  return value and msgpack.pack { db.text(value) or value, rows }
-end
-
--- ROWS has the Lua types of the name and the value of an element, for each type of key.
-local ROWS = { "string string", "number string", "string boolean", "string number" }
-
-local function load_dump(key, dump)
-  local value, rows = unpack(msgpack.unpack(dump))
-  if type(value) == "string" then return db.replace(key, value) end
-  for _, row in ipairs(rows) do
-    assert(type(row[1]) .. " " .. type(row[2]) == ROWS[value] and row[2] and row[2] == row[2])
-  end
-  assert(db.store(key, value, rows) > 0)
-end
-
-function commands.restore(key, ttl, dump, ...)
-  local options = parse.options({ ... }, { replace = 0, absttl = 0, idletime = 1, freq = 1 })
-  if keys:has(key) and not options.replace then fail("busykey", "Target key name already exists.") end
-  if parse.integer(ttl) < 0 then fail("err", "Invalid TTL value, must be >= 0") end
-  if not pcall(load_dump, key, dump) then fail("err", "DUMP payload version or checksum are wrong") end
-  if ttl ~= "0" then
-    keys:expire(key, parse.deadline("restore", options.absttl and "pxat" or "px", ttl))
-  end
-  return reply.OK
 end
 
 -- MEMORY USAGE is an estimate: the bytes of the data, and so many for each row.
 local ROW_BYTES = 64
 
+local function size(value)
+  if type(value) ~= "table" then return #tostring(value) end
+  local bytes = 0
+  for _, part in pairs(value) do bytes = bytes + 1 + size(part) end
+  return bytes
+end
+
 function queries.memory(subcommand, key, ...)
   parse.choice(subcommand, { usage = true })
   parse.options({ ... }, { samples = 1 })
-  local value, rows = contents(key)
-  local bytes = ROW_BYTES + #key + #(db.text(value) or "")
-  for _, row in ipairs(rows or {}) do
-    bytes = bytes + ROW_BYTES + #tostring(row[1]) + #tostring(row[2])
+  local value = keys:get(key)
+  if value == nil then return nil end
+  local bytes = ROW_BYTES + #key + size(value)
+  for _, map in ipairs(db.maps[db.kind_of(value)]) do
+    for name, element in map:of(names.of(key)):pairs() do
+      bytes = bytes + ROW_BYTES + size(name) + size(element)
+    end
   end
-  return value and bytes
+  return bytes
 end

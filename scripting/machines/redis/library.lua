@@ -10,7 +10,9 @@ for _, functions in ipairs { db.commands, db.queries } do
     callable[name] = { f = f, least = count, most = variadic and math.huge or count }
   end
 end
-callable.watch, callable.get.f = nil, db.get
+for name in pairs(db.private) do callable[name] = nil end
+callable.get.f = db.get
+callable.select = { least = 1, most = 1, f = function(n) db.select(n) return reply.OK end }
 callable.echo = { least = 1, most = 1, f = tostring }
 callable.ping = { least = 0, most = 1, f = function(text) return text or { ok = "PONG" } end }
 

@@ -1,71 +1,76 @@
--- Lists: maps from integer positions to items. The pops are in pops.lua.
+-- Lists. The pops are in pops.lua.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local commands, queries, LIST = db.commands, db.queries, db.LIST
-
--- Pushes leave a gap between positions, for LINSERT. A list that is never empty has room for
--- 2^53 / GAP pushes at each end.
-local GAP = 256
-
--- push adds items at one end, and returns the new length.
-local function push(key, right, items)
-  local list = db.write(key, LIST)
-  local position = right and list:last() or list:first() or 0
-  for _, item in ipairs(items) do
-    position = position + (right and GAP or -GAP)
-    list:set(position, item)
-  end
-  return list:len()
-end
+local sequence = require "sequence"
+local commands, queries, open, notify = db.commands, db.queries, sequence.open, db.notify
 
 for name, right in pairs { lpush = false, rpush = true } do
-  commands[name] = function(key, element, ...) return push(key, right, { element, ... }) end
+  local function push(key, element, ...)
+    local n = sequence.push(key, right, { element, ... })
+    notify("l", name, key)
+    return n
+  end
+  commands[name] = push
   commands[name .. "x"] = function(key, element, ...)
-    return db.keys:has(key) and push(key, right, { element, ... }) or 0
+    return db.keys:has(key) and push(key, element, ...) or 0
   end
 end
 
-function queries.llen(key) return db.read(key, LIST):len() end
+function queries.llen(key)
+  local list = open(key)
+  return list and list:len() or 0
+end
 
 function queries.lrange(key, start, stop)
-  local list = db.read(key, LIST)
-  return reply.column(list:range(parse.span(start, stop, list:len())), 2)
+  local list = open(key)
+  local span = parse.span(start, stop, list and list:len() or 0)
+  return list and list:slice(span.skip, span.limit) or {}
 end
 
--- at returns the position and the item at an index, or nil.
-local function at(list, index)
-  local i = parse.integer(index)
-  return list:at(math.min(i < 0 and -i or i + 1, 2 ^ 53), { reverse = i < 0 })
+-- index_in reads an index, which counts from the end if it is negative. It returns nil outside.
+local function index_in(list, text)
+  local i, n = parse.integer(text), list:len()
+  return i >= -n and i < n and i % n or nil
 end
 
-function queries.lindex(key, index) return (select(2, at(db.read(key, LIST), index))) end
+function queries.lindex(key, index)
+  local list = open(key)
+  local i = list and index_in(list, index)
+  return i and list:slice(i, 1)[1]
+end
 
 function commands.lset(key, index, element)
-  local list = db.read(key, LIST)
-  if list == db.empty then fail("err", "no such key") end
-  list:set(at(list, index) or fail("err", "index out of range"), element)
+  local list = open(key) or fail("err", "no such key")
+  list:set(index_in(list, index) or fail("err", "index out of range"), element)
+  sequence.close(key, list, "lset")
   return reply.OK
 end
 
 function commands.ltrim(key, start, stop)
-  local list = db.read(key, LIST)
-  local kept = parse.span(start, stop, list:len())
-  list:remove { skip = kept.skip + kept.limit }
-  list:remove { limit = kept.skip }
-  db.prune(key, list)
+  local list = open(key)
+  local n = list and list:len() or 0
+  local kept = parse.span(start, stop, n)
+  if list then
+    list:trim(true, n - kept.skip - kept.limit)
+    list:trim(false, kept.skip)
+    sequence.close(key, list, "ltrim")
+  end
   return reply.OK
 end
 
 local PAGE = 64
 
--- find returns the positions of an element among `within` items from one end, at most `most`.
+-- find returns the indexes of an element among `within` items from one end, at most `most`.
 local function find(list, element, reverse, most, within)
-  local found, n = {}, math.min(list:len(), within or math.huge)
-  for skip = 0, n - 1, PAGE do
-    local page = list:range { skip = skip, limit = math.min(PAGE, n - skip), reverse = reverse }
-    for _, row in ipairs(page) do
-      if row[2] == element then
-        found[#found + 1] = row[1]
+  local found, n = {}, list and list:len() or 0
+  within = math.min(n, within or n)
+  for skip = 0, within - 1, PAGE do
+    local limit = math.min(PAGE, within - skip)
+    local first = reverse and n - skip - limit or skip
+    local page = list:slice(first, limit)
+    for i = reverse and limit or 1, reverse and 1 or limit, reverse and -1 or 1 do
+      if page[i] == element then
+        found[#found + 1] = first + i - 1
         if #found == most then return found end
       end
     end
@@ -75,7 +80,12 @@ end
 
 function commands.lrem(key, count, element)
   count = parse.integer(count)
-  return db.remove(key, LIST, find(db.read(key, LIST), element, count < 0, math.abs(count)))
+  local list = open(key)
+  local found = find(list, element, count < 0, math.abs(count))
+  if #found == 0 then return 0 end
+  list:remove(count < 0 and sequence.reversed(found) or found)
+  sequence.close(key, list, "lrem")
+  return #found
 end
 
 function queries.lpos(key, element, ...)
@@ -88,25 +98,22 @@ function queries.lpos(key, element, ...)
   if rank <= -2 ^ 63 then fail("err", "value is out of range") end
   local count = parse.count(options.count or "1", 0, "COUNT can't be negative")
   local maxlen = parse.count(options.maxlen or "0", 0, "MAXLEN can't be negative")
-  local list, first, indexes = db.read(key, LIST), math.abs(rank), {}
+  local list, first, indexes = open(key), math.abs(rank), {}
   local found = find(list, element, rank < 0, count > 0 and first + count - 1, maxlen > 0 and maxlen)
-  for i = first, #found do indexes[#indexes + 1] = list:rank(found[i]) - 1 end
+  for i = first, #found do indexes[#indexes + 1] = found[i] end
   return options.count and indexes or indexes[1]
 end
 
 function commands.linsert(key, where, pivot, element)
-  local step, list = parse.choice(where, { before = -1, after = 1 }), db.read(key, LIST)
-  local position = find(list, pivot, false, 1)[1]
-  if not position then return list == db.empty and 0 or -1 end
-  local direction = { reverse = step < 0 }
-  local neighbour = list:at(list:rank(position, direction) + 1, direction) or position + step * GAP
-  position = position + step * math.ceil(math.abs(neighbour - position) / 2)
-  while element do -- without a gap, items move on by one position until there is one
-    local displaced = list:get(position)
-    list:set(position, element)
-    position, element = position + step, displaced
+  local step, list = parse.choice(where, { before = 0, after = 1 }), open(key)
+  local index = find(list, pivot, false, 1)[1]
+  if not index then return list and -1 or 0 end
+  index = index + step
+  if index == 0 or index == list:len() then
+    list:push(index > 0, { element })
+  else
+    list:insert(index, element)
   end
+  sequence.close(key, list, "linsert")
   return list:len()
 end
-
-return { push = push }

@@ -1,22 +1,35 @@
 -- Commands that take from an end of a list or a sorted set, and their blocking forms.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local lists = require "lists"
+local sequence = require "sequence"
 local commands, LIST, ZSET = db.commands, db.LIST, db.ZSET
 
 local ENDS = { [LIST] = { left = false, right = true }, [ZSET] = { min = false, max = true } }
 
--- take removes up to count rows from the first of some keys that exists. It returns the rows and
--- that key, or nil.
+local POPS = { [false] = "lpop", [true] = "rpop" }
+
+local function take_items(key, reverse, count)
+  local list = sequence.open(key)
+  local items = list and list:pop(reverse, count)
+  if list and count > 0 then sequence.close(key, list, POPS[reverse]) end
+  return items
+end
+
+local function take_members(key, reverse, count)
+  local map = db.read(key, ZSET)
+  if map == db.empty then return nil end
+  local rows = map:range { by = "value", reverse = reverse, limit = count }
+  for _, row in ipairs(rows) do map:delete(row[1]) end
+  if count > 0 then db.prune(key, ZSET, map, reverse and "zpopmax" or "zpopmin") end
+  return reply.doubles(rows)
+end
+
+-- take removes up to count elements from the first of some keys that exists. It returns the items,
+-- or each {member, score}, and that key; or nil.
 local function take(keys, kind, reverse, count)
   for _, key in ipairs(keys) do
-    local map = db.read(key, kind)
-    if map ~= db.empty then
-      local rows = map:range { by = kind == ZSET and "value" or "key", reverse = reverse, limit = count }
-      for _, row in ipairs(rows) do map:delete(row[1]) end
-      db.prune(key, map)
-      return rows, key
-    end
+    local taken = (kind == LIST and take_items or take_members)(key, reverse, count)
+    if taken then return taken, key end
   end
 end
 
@@ -43,7 +56,7 @@ local function blocking_pop(kind, reverse)
     local ms = milliseconds(table.remove(keys))
     local rows, key = take(keys, kind, reverse, 1)
     if not rows then return block(keys, kind, ms) end
-    return kind == LIST and { key, rows[1][2] } or { key, unpack(reply.doubles(rows)[1]) }
+    return kind == LIST and { key, rows[1] } or { key, unpack(rows[1]) }
   end
 end
 
@@ -52,9 +65,9 @@ for name, reverse in pairs { lpop = false, rpop = true } do
   commands[name] = function(key, ...)
     local count, extra = ...
     if extra then parse.wrong_count(name) end
-    local rows = take({ key }, LIST, reverse, count and parse.count(count, 0) or 1)
-    if not count then return rows and rows[1][2] end
-    return rows and reply.column(rows, 2) or reply.NO_ARRAY
+    local items = take_items(key, reverse, count and parse.count(count, 0) or 1)
+    if not count then return items and items[1] end
+    return items or reply.NO_ARRAY
   end
 end
 
@@ -62,7 +75,7 @@ for name, reverse in pairs { zpopmin = false, zpopmax = true } do
   commands["b" .. name] = blocking_pop(ZSET, reverse)
   commands[name] = function(key, ...)
     local count = parse.optional(...)
-    local rows = reply.doubles(take({ key }, ZSET, reverse, parse.count(count or "1", 0)) or {})
+    local rows = take_members(key, reverse, parse.count(count or "1", 0)) or {}
     return count and { pairs = rows } or rows[1] or {}
   end
 end
@@ -74,7 +87,7 @@ local function pop_many(kind, numkeys, args)
   local count = parse.options(args, { count = 1 }, n + 2).count or "1"
   if #args > n + 3 then parse.syntax_error() end
   local rows, key = take(keys, kind, reverse, parse.count(count, 1, "count should be greater than 0"))
-  return rows and { key, kind == LIST and reply.column(rows, 2) or reply.doubles(rows) }, keys
+  return rows and { key, rows }, keys
 end
 
 for name, kind in pairs { lmpop = LIST, zmpop = ZSET } do
@@ -90,12 +103,16 @@ end
 
 function commands.lmove(source, destination, from, to)
   from, to = parse.choice(from, ENDS[LIST]), parse.choice(to, ENDS[LIST])
-  local list = db.read(source, LIST)
-  local position, item = list:at(1, { reverse = from })
-  if not position then return nil end
-  list:delete(position)
-  lists.push(destination, to, { item }) -- if it fails, the deletion is undone
-  db.prune(source, list)
+  local list = sequence.open(source)
+  if not list then return nil end
+  local item = list:pop(from, 1)[1]
+  if source == destination then
+    list:push(to, { item })
+  else
+    sequence.push(destination, to, { item }) -- if it fails, the pop is undone
+  end
+  db.notify("l", to and "rpush" or "lpush", destination)
+  sequence.close(source, list, POPS[from])
   return item
 end
 

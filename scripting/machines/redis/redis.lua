@@ -4,12 +4,20 @@
 -- parameters of a function are the arguments that its command requires. A first parameter that is
 -- called `key` is the only key that a query reads: client tracking relies on that.
 
-local db = require "db"
+if not state.scopes then
+  error("this version of redis needs version 7 of the language: run raft-client cluster upgrade", 0)
+end
+
+local db, names, notify = require "db", require "names", require "notify"
+local versions, watch = require "versions", require "watch"
 
 require "strings"
+require "bits"
+require "bitfield"
 require "counters"
 require "lcs"
 require "keys"
+require "dump"
 require "expiry"
 require "scan"
 require "sort"
@@ -26,11 +34,19 @@ function db.commands.publish(channel, message)
   return { subscribers = channel }
 end
 
+db.commands.set_keyspace_events, db.queries.get_keyspace_events = notify.set, notify.get
+db.internal.report_expired = notify.report_expired
+for _, name in ipairs { "keyspace", "set_keyspace_events", "get_keyspace_events" } do
+  db.private[name] = true
+end
+
 require "scripts" -- last: it offers the commands above to scripts
 
 for _, functions in ipairs { db.commands, db.queries } do
   for _, f in pairs(functions) do strict(f) end
 end
+
+db.queries.watch = watch.query
 
 -- put is that of the key-value machine: it takes any value, and get returns it as it was.
 function db.commands.put(key, value)
@@ -41,14 +57,22 @@ end
 
 return {
   name = "redis",
-  version = 1,
+  version = 2,
   limits = { steps = 50000000, bytes = 512 * 1024 * 1024 },
   commands = db.commands,
   queries = db.queries,
+  internal = db.internal,
+  migrate = versions.migrate,
+  rollback = versions.rollback,
 
   invariant = function()
-    for key, value in db.keys:pairs() do
-      if type(value) == "number" then assert(db.read(key, value):first(), key .. " is empty") end
+    for name, value in names.rows:pairs() do
+      local elements = type(value) == "number" and db.elements[db.kind_of(value)]
+      assert(not elements or elements:of(name):first(), name .. " is empty")
+      if elements and value < 0 then
+        for _, row in elements:of(name):pairs() do value = value + #row end
+        assert(value == 0, name .. " has the wrong length")
+      end
     end
   end,
 }

@@ -1,27 +1,52 @@
 -- KEYS, and the commands that read in steps.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local glob = require "glob"
-local queries = db.queries
+local glob, names = require "glob", require "names"
+local queries, rows = db.queries, names.rows
 
 -- Keys are sorted, so only those with the literal prefix of the pattern are read.
 function queries.keys(pattern)
-  local matches, prefix, found = glob(pattern), pattern:match("^[^*?[\\]*"), {}
-  for key in db.keys:pairs(prefix) do
-    if key:sub(1, #prefix) ~= prefix then break end
-    if matches(key) then found[#found + 1] = key end
+  local matches, found = glob(pattern), {}
+  for _, start in ipairs(names.starts(pattern:match("^[^*?[\\]*"))) do
+    for name in rows:pairs(start, start < names.MARK and names.MARK or nil) do
+      if name:sub(1, #start) ~= start then break end
+      local key = names.key(name)
+      if matches(key) then found[#found + 1] = key end
+    end
   end
   return found
+end
+
+local FEW_KEYS, MAX_PASSED = 100, 1000
+
+-- selected scans the selected database. All databases have one order, so a step passes over the
+-- keys of others, and a small database is returned at once.
+local selected = {}
+
+function selected:scan(cursor, count)
+  local database, found = db.selected(), {}
+  local range = names.range(database)
+  local n, page, after = rows:count(range), nil, 0
+  if n == 0 or cursor == 0 and n < rows:len() and n <= FEW_KEYS then
+    page = rows:range(range)
+  else
+    local scaled = math.min(math.floor(count * rows:len() / n), MAX_PASSED)
+    page, after = rows:scan(cursor, math.max(count, scaled))
+  end
+  for _, row in ipairs(page) do
+    if names.database(row[1]) == database then found[#found + 1] = { names.key(row[1]), row[2] } end
+  end
+  return found, after
 end
 
 -- scan returns the next cursor and the names of rows, each followed by show(value) if there is show.
 local function scan(map, cursor, args, show)
   if not cursor:find("^%d+$") or #cursor > 20 then fail("err", "invalid cursor") end
-  local options = parse.options(args, { match = 1, count = 1, type = map == db.keys and 1 })
+  local options = parse.options(args, { match = 1, count = 1, type = map == selected and 1 })
   local count, matches = parse.integer(options.count or "10"), glob(options.match or "*")
   if count < 1 then parse.syntax_error() end
-  local found, rows, after = {}, map:scan(math.min(tonumber(cursor), 2 ^ 53), count)
-  for _, row in ipairs(rows) do
+  local found, page, after = {}, map:scan(math.min(tonumber(cursor), 2 ^ 53), math.min(count, 2 ^ 30))
+  for _, row in ipairs(page) do
     if matches(row[1]) and (not options.type or options.type:lower() == db.type_name(row[2])) then
       found[#found + 1] = row[1]
       if show then found[#found + 1] = show(row[2]) end
@@ -30,7 +55,7 @@ local function scan(map, cursor, args, show)
   return { tostring(after), found }
 end
 
-function queries.scan(cursor, ...) return scan(db.keys, cursor, { ... }) end
+function queries.scan(cursor, ...) return scan(selected, cursor, { ... }) end
 function queries.sscan(key, cursor, ...) return scan(db.read(key, db.SET), cursor, { ... }) end
 
 function queries.hscan(key, cursor, ...)

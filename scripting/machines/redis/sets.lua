@@ -4,21 +4,23 @@ local db, parse, reply = require "db", require "parse", require "reply"
 local commands, queries, SET = db.commands, db.queries, db.SET
 
 function commands.sadd(key, member, ...)
-  local set, added = db.write(key, SET), 0
-  for _, name in ipairs { member, ... } do
+  local list = { member, ... }
+  local set, added = db.write(key, SET, db.longest(list)), 0
+  for _, name in ipairs(list) do
     if not set:has(name) then
       set:set(name, true)
       added = added + 1
     end
   end
+  if added > 0 then db.notify("s", "sadd", key) end
   return added
 end
 
-function commands.srem(key, member, ...) return db.remove(key, SET, { member, ... }) end
+function commands.srem(key, member, ...) return db.remove(key, SET, { member, ... }, "srem") end
 
 function commands.smove(source, destination, member)
   if not db.keys:has(source) then return false end
-  local found = db.read(source, SET):has(member)
+  local found = db.read(source, SET, #member):has(member)
   db.read(destination, SET) -- checks its type
   if found and source ~= destination then
     commands.srem(source, member)
@@ -29,10 +31,11 @@ end
 
 function queries.scard(key) return db.read(key, SET):len() end
 function queries.smembers(key) return { set = db.read(key, SET):keys() } end
-function queries.sismember(key, member) return db.read(key, SET):has(member) end
+function queries.sismember(key, member) return db.read(key, SET, #member):has(member) end
 
 function queries.smismember(key, member, ...)
-  local set, list = db.read(key, SET), { member, ... }
+  local list = { member, ... }
+  local set = db.read(key, SET, db.longest(list))
   for i = 1, #list do list[i] = set:has(list[i]) end
   return list
 end
@@ -46,7 +49,7 @@ end
 function commands.spop(key, ...)
   local count = parse.count(parse.optional(...) or "1", 0)
   local members = reply.column(db.sample(db.read(key, SET), count), 1)
-  db.remove(key, SET, members)
+  db.remove(key, SET, members, "spop")
   return ... and { set = members } or members[1]
 end
 
@@ -86,7 +89,8 @@ function operations.union(maps)
 end
 
 local function read_all(keys)
-  for i, key in ipairs(keys) do keys[i] = db.read(key, SET) end
+  local length = db.longest_in(keys)
+  for i, key in ipairs(keys) do keys[i] = db.read(key, SET, length) end
   return keys
 end
 
@@ -95,7 +99,7 @@ for name, operation in pairs(operations) do
     return { set = reply.column(operation(read_all { key1, ... }), 1) }
   end
   commands["s" .. name .. "store"] = function(destination, key1, ...)
-    return db.store(destination, SET, operation(read_all { key1, ... }))
+    return db.store(destination, SET, operation(read_all { key1, ... }), "s" .. name .. "store")
   end
 end
 

@@ -1,7 +1,7 @@
 -- SORT.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local lists = require "lists"
+local sequence = require "sequence"
 
 local OPTIONS = { asc = 0, desc = 0, alpha = 0, by = 1, get = 1, store = 1, limit = 2 }
 
@@ -14,14 +14,14 @@ local function lookup(pattern, element)
   local key = before .. element .. (rest or after)
   local value = db.keys:get(key)
   if not field then return db.text(value) end
-  return value == db.HASH and db.read(key, db.HASH):get(field) or nil
+  return db.kind_of(value) == db.HASH and db.queries.hget(key, field) or nil
 end
 
 local function elements(key, reverse)
-  local kind = db.keys:get(key)
-  if kind ~= db.LIST and kind ~= db.ZSET then kind = db.SET end
-  local rows = db.read(key, kind):range { by = kind == db.ZSET and "value" or "key", reverse = reverse }
-  return reply.column(rows, kind == db.LIST and 2 or 1)
+  local kind = db.kind(key)
+  if kind == db.LIST then return reverse and sequence.reversed(sequence.all(key)) or sequence.all(key) end
+  local map = db.read(key, kind == db.ZSET and kind or db.SET)
+  return reply.column(map:range { by = kind == db.ZSET and "value" or "key", reverse = reverse }, 1)
 end
 
 local function order(list, options)
@@ -60,8 +60,14 @@ function db.commands.sort(key, ...)
     end
   end
   if not options.store then return result end
+  if #result == 0 then
+    db.delete(options.store)
+    return 0
+  end
   db.keys:delete(options.store)
-  return result[1] and lists.push(options.store, true, result) or 0
+  sequence.push(options.store, true, result)
+  db.notify("l", "sortstore", options.store)
+  return #result
 end
 
 function db.queries.sort_ro(key, ...)

@@ -1,9 +1,9 @@
 -- Strings.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local commands, queries, keys = db.commands, db.queries, db.keys
+local names = require "names"
+local commands, queries, keys, rows, name_of = db.commands, db.queries, db.keys, names.rows, names.of
 
-local MAX_LENGTH = 1024 * 1024 - 5 -- a value has at most 1 MiB when it is encoded
 local UNITS = { "ex", "px", "exat", "pxat" }
 local SET = { nx = 0, xx = 0, get = 0, keepttl = 0, ex = 1, px = 1, exat = 1, pxat = 1 }
 local GETEX = { persist = 0, ex = 1, px = 1, exat = 1, pxat = 1 }
@@ -22,11 +22,15 @@ end
 
 local function set_with(key, value, options)
   if options.nx and options.xx then parse.syntax_error() end
-  local at = deadline("set", options) or options.keepttl and keys:expires(key)
+  local at, kept = deadline("set", options), options.keepttl and keys:expires(key)
   local old, exists = options.get and db.get(key), keys:has(key)
   if options.nx and exists or options.xx and not exists then return old end
   db.replace(key, value)
-  if at then keys:expire(key, at) end
+  if at then db.expire(key, at) end
+  if kept then
+    keys:expire(key, kept)
+    db.notify(nil, nil, key)
+  end
   if options.get then return old end
   return reply.OK
 end
@@ -43,29 +47,29 @@ function commands.getset(key, value) return set_with(key, value, { get = true })
 for name, unit in pairs { setex = "ex", psetex = "px" } do
   commands[name] = function(key, time, value)
     db.replace(key, value)
-    keys:expire(key, parse.deadline(name, unit, time))
+    db.expire(key, parse.deadline(name, unit, time))
     return reply.OK
   end
 end
 
 function queries.get(key)
-  local value = keys:get(key)
-  local kind = type(value)
-  if kind == "number" then db.wrong_type() end
-  if kind == "table" then return value[1] end
-  return value
+  local value = rows:get(name_of(key))
+  if value == nil or type(value) == "string" then return value end
+  if db.kind_of(value) ~= db.STRING then db.wrong_type() end
+  return value[1]
 end
 
 function commands.getdel(key)
   local value = db.get(key)
-  keys:delete(key)
+  db.delete(key)
   return value
 end
 
 function commands.getex(key, ...)
   local options = parse.options({ ... }, GETEX)
   local value, at = db.get(key), deadline("getex", options)
-  if at or options.persist then keys:expire(key, at) end
+  if at then db.expire(key, at) end
+  if options.persist then commands.persist(key) end
   return value
 end
 
@@ -103,48 +107,35 @@ function queries.getrange(key, start, stop)
   return value:sub(start + 1, stop + 1)
 end
 
--- overwrite stores old with a part at an offset, and returns the new length.
-local function overwrite(key, old, offset, part)
-  if offset + #part > MAX_LENGTH then
-    fail("err", "string exceeds maximum allowed size (" .. MAX_LENGTH .. " bytes)")
+local strings = {}
+
+-- padded returns a text with zeros behind it, up to a length.
+function strings.padded(text, length)
+  if length > db.MAX_LENGTH then
+    fail("err", "string exceeds maximum allowed size (" .. db.MAX_LENGTH .. " bytes)")
   end
-  local padding = string.rep("\0", offset - #old)
-  local value = old:sub(1, offset) .. padding .. part .. old:sub(offset + #part + 1)
-  keys:set(key, value)
-  return #value
+  return length > #text and text .. string.rep("\0", length - #text) or text
+end
+
+-- overwrite stores old, which may be nil, with a part at an offset. It returns the new length.
+function strings.overwrite(key, old, offset, part, event)
+  local text = strings.padded(old or "", offset + #part)
+  text = text:sub(1, offset) .. part .. text:sub(offset + #part + 1)
+  keys:set(key, text)
+  db.notify("$", event, key, not old)
+  return #text
 end
 
 function commands.append(key, value)
-  local old = db.get(key) or ""
-  return overwrite(key, old, #old, value)
+  local old = db.get(key)
+  return strings.overwrite(key, old, #(old or ""), value, "append")
 end
 
 function commands.setrange(key, offset, value)
   offset = parse.integer(offset)
   if offset < 0 then fail("err", "offset is out of range") end
-  local old = db.get(key) or ""
-  return value == "" and #old or overwrite(key, old, offset, value)
+  local old = db.get(key)
+  return value == "" and #(old or "") or strings.overwrite(key, old, offset, value, "setrange")
 end
 
--- locate returns the offset of the byte with a bit, and the mask of the bit.
-local function locate(offset)
-  local message = "bit offset is not an integer or out of range"
-  offset = parse.count(offset, 0, message)
-  if offset >= 2 ^ 32 then fail("err", message) end
-  return math.floor(offset / 8), bit.rshift(128, offset % 8)
-end
-
-function queries.getbit(key, offset)
-  local at, mask = locate(offset)
-  return bit.band((db.get(key) or ""):byte(at + 1) or 0, mask) ~= 0
-end
-
-function commands.setbit(key, offset, value)
-  local at, mask = locate(offset)
-  if value ~= "0" and value ~= "1" then fail("err", "bit is not an integer or out of range") end
-  local old = db.get(key) or ""
-  local byte = old:byte(at + 1) or 0
-  local was = bit.band(byte, mask)
-  overwrite(key, old, at, string.char(byte - was + (value == "1" and mask or 0)))
-  return was ~= 0
-end
+return strings

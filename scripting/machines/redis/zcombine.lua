@@ -12,8 +12,9 @@ local function inputs(command, numkeys, args)
   local n = parse.integer(numkeys)
   if n < 1 then fail("err", "at least 1 input key is needed for '" .. command .. "' command") end
   local maps = parse.head(args, n)
+  local length = db.longest_in(maps)
   for i, key in ipairs(maps) do
-    maps[i] = db.read(key, db.keys:get(key) == db.SET and db.SET or db.ZSET)
+    maps[i] = db.read(key, db.kind(key) == db.SET and db.SET or db.ZSET, length)
   end
   return maps
 end
@@ -50,7 +51,8 @@ for name in pairs(operations) do
     return reply.members(rows, options.withscores)
   end
   db.commands["z" .. name .. "store"] = function(destination, numkeys, key1, ...)
-    return db.store(destination, db.ZSET, (combine(name, "store", numkeys, { key1, ... })))
+    local rows = combine(name, "store", numkeys, { key1, ... })
+    return db.store(destination, db.ZSET, rows, "z" .. name .. "store")
   end
 end
 

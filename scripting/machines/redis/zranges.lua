@@ -35,13 +35,16 @@ function by.lex(min, max)
 end
 
 function queries.zcount(key, min, max) return db.read(key, ZSET):count(by.score(min, max)) end
-function queries.zlexcount(key, min, max) return db.read(key, ZSET):count(by.lex(min, max)) end
+
+function queries.zlexcount(key, min, max)
+  return db.read(key, ZSET, math.max(#min, #max)):count(by.lex(min, max))
+end
 
 for name, range in pairs(by) do
   commands["zremrangeby" .. name] = function(key, min, max)
-    local zset = db.read(key, ZSET)
+    local zset = db.read(key, ZSET, math.max(#min, #max))
     local n = zset:remove(range(min, max, zset))
-    db.prune(key, zset)
+    if n > 0 then db.prune(key, ZSET, zset, "zremrangeby" .. name) end
     return n
   end
 end
@@ -57,7 +60,7 @@ local function rows(key, start, stop, o)
     fail("err", "syntax error, WITHSCORES not supported in combination with BYLEX")
   end
   if o.rev and choose ~= by.rank then start, stop = stop, start end
-  local zset = db.read(key, ZSET)
+  local zset = db.read(key, ZSET, math.max(#start, #stop))
   local range = choose(start, stop, zset)
   range.reverse = o.rev
   if o.limit then
@@ -75,7 +78,7 @@ end
 
 function commands.zrangestore(destination, source, start, stop, ...)
   local o = parse.options({ ... }, { byscore = 0, bylex = 0, rev = 0, limit = 2 })
-  return db.store(destination, ZSET, rows(source, start, stop, o))
+  return db.store(destination, ZSET, rows(source, start, stop, o), "zrangestore")
 end
 
 -- The older commands are ZRANGE with options.

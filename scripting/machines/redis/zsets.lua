@@ -1,7 +1,7 @@
 -- Sorted sets: maps from members to scores, with a second order by score.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local commands, queries, ZSET = db.commands, db.queries, db.ZSET
+local commands, queries, ZSET, notify = db.commands, db.queries, db.ZSET, db.notify
 
 local FLAGS = { nx = true, xx = true, gt = true, lt = true, ch = true, incr = true }
 
@@ -34,35 +34,40 @@ local function add(zset, member, score, f)
   return score, old
 end
 
-local NO_FLAGS = {}
-
 function commands.zadd(key, score, member, ...)
-  if not ... and not FLAGS[score:lower()] then -- the usual call needs no tables
-    score = parse.float(score)
-    local _, old = add(db.write(key, ZSET), member, score, NO_FLAGS)
+  local x = not ... and tonumber(score)
+  if x and x - x == 0 and score:byte(1) > 32 and score:byte(-1) > 32 then -- the usual call
+    local zset = db.write(key, ZSET, #member)
+    local old = zset:get(member)
+    if x ~= old then
+      zset:set(member, x)
+      notify("z", "zadd", key)
+    end
     return old and 0 or 1
   end
-  local args, n = { score, member, ... }, 0
+  local args, added, changed = { score, member, ... }, 0, 0
   local f, first = flags(args)
   for i = first, #args, 2 do args[i] = parse.float(args[i]) end
-  local zset = (f.xx and db.read or db.write)(key, ZSET)
+  local zset, new, old = (f.xx and db.read or db.write)(key, ZSET, db.longest(args, first + 1, 2))
   for i = first, #args, 2 do
-    local new, old = add(zset, args[i + 1], args[i], f)
-    if f.incr then return new and { double = new } end
-    if new and (not old or f.ch and new ~= old) then n = n + 1 end
+    new, old = add(zset, args[i + 1], args[i], f)
+    if new and not old then added = added + 1 end
+    if new ~= old then changed = changed + 1 end
   end
-  return n
+  if changed > 0 then notify("z", f.incr and "zincr" or "zadd", key) end
+  if f.incr then return new and { double = new } end
+  return f.ch and changed or added
 end
 
 function commands.zincrby(key, increment, member)
   return commands.zadd(key, "incr", increment, member)
 end
 
-function commands.zrem(key, member, ...) return db.remove(key, ZSET, { member, ... }) end
+function commands.zrem(key, member, ...) return db.remove(key, ZSET, { member, ... }, "zrem") end
 function queries.zcard(key) return db.read(key, ZSET):len() end
 
 function queries.zscore(key, member)
-  local score = db.read(key, ZSET):get(member)
+  local score = db.read(key, ZSET, #member):get(member)
   return score and { double = score }
 end
 
@@ -74,7 +79,7 @@ end
 
 for name, reverse in pairs { zrank = false, zrevrank = true } do
   queries[name] = function(key, member)
-    local rank = db.read(key, ZSET):rank(member, { by = "value", reverse = reverse })
+    local rank = db.read(key, ZSET, #member):rank(member, { by = "value", reverse = reverse })
     return rank and rank - 1
   end
 end

@@ -13,3 +13,4 @@ xpcall(function() return 1, 2 end, type)               --> true, 1, 2
 
 json.object and json.encode({ json.object(), {} })     --: nil --7: "[{},[]]"
 ctx.claims and type(ctx.claims())                      --: nil --7: "nil"
+state.scopes and select(2, pcall(state.scopes, 2)):find("while the script loads") ~= nil --: nil --7: true

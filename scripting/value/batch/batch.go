@@ -9,6 +9,8 @@
 //	outcome   result, or [code, message] of a failure, or [milliseconds, topic, …] of a wait,
 //	          whose last element is [call] if the command has given other arguments
 //
+// A kind has 8 times the scope of the call added to it.
+//
 // Scripts of language version 5 have no batches. Package scripting runs them.
 package batch
 
@@ -27,6 +29,7 @@ const Name = "@batch"
 const (
 	MaxItems     = 32 << 10
 	MaxArguments = 64 << 10 // of one call
+	MaxScopes    = 16
 )
 
 // ErrInvalid is wrapped by the errors of Decode and DecodeOutcomes.
@@ -46,6 +49,9 @@ const (
 	Want  Kind = 5
 )
 
+// scopeStep is what each scope adds to an encoded kind.
+const scopeStep = 8
+
 // IsCommand reports whether an item of this kind may write.
 func (k Kind) IsCommand() bool { return k == Command || k == Blocking }
 
@@ -53,6 +59,9 @@ func (k Kind) IsCommand() bool { return k == Command || k == Blocking }
 type Item struct {
 	Kind Kind
 	Data []byte
+	// Scope is a number that the script can read during the call, such as that of a database. Only a
+	// script that declares state.scopes takes others than 0.
+	Scope uint8
 }
 
 // Batch is a list of calls.
@@ -61,6 +70,8 @@ type Batch struct {
 	// the client sends the rest again.
 	IsTransaction bool
 	Items         []Item
+	// Scopes is the number of scopes that Decode accepts. Default: 1.
+	Scopes int
 }
 
 // Append appends the request.
@@ -68,7 +79,8 @@ func (b Batch) Append(dst []byte) []byte {
 	dst = value.AppendString(value.AppendArray(dst, 3), Name)
 	dst = value.AppendArray(value.AppendBool(dst, b.IsTransaction), 2*len(b.Items))
 	for _, item := range b.Items {
-		dst = value.AppendString(value.AppendNumber(dst, float64(item.Kind)), item.Data)
+		dst = value.AppendNumber(dst, float64(item.Kind)+scopeStep*float64(item.Scope))
+		dst = value.AppendString(dst, item.Data)
 	}
 	return dst
 }
@@ -89,11 +101,16 @@ func (b *Batch) Decode(r value.Reader) error {
 	for i := range list.Len / 2 {
 		n, _ := r.Number()
 		data, _ := r.Next()
+		var scope uint8
+		if n >= scopeStep && n < scopeStep*float64(b.Scopes) {
+			scope = uint8(n / scopeStep)
+			n -= scopeStep * float64(scope)
+		}
 		if !(n >= 1 && n <= float64(Want)) || data.Kind != value.String || !b.allows(last, Kind(n)) {
 			return fmt.Errorf("%w: item %d", ErrInvalid, i+1)
 		}
 		last = Kind(n)
-		b.Items = append(b.Items, Item{last, data.Bytes})
+		b.Items = append(b.Items, Item{last, data.Bytes, scope})
 	}
 	if last == Check || r.More() {
 		return fmt.Errorf("%w: wrong length", ErrInvalid)

@@ -17,8 +17,9 @@ const (
 )
 
 func TestEncodingNeverChanges(t *testing.T) {
-	b := Batch{true, []Item{
-		{Check, []byte("a")}, {Want, []byte("b")}, {Query, []byte("c")}, {Command, []byte("d")},
+	b := Batch{IsTransaction: true, Items: []Item{
+		{Check, []byte("a"), 0}, {Want, []byte("b"), 0}, {Query, []byte("c"), 0},
+		{Command, []byte("d"), 0},
 	}}
 	var decoded Batch
 	err := decoded.Decode(value.NewReader([]byte(goldenItems)))
@@ -47,6 +48,21 @@ func TestInvalidItemsAreRefused(t *testing.T) {
 		err := b.Decode(value.NewReader(b.Append(nil)[len(goldenName):]))
 		if !errors.Is(err, ErrInvalid) {
 			t.Errorf("%d items, the first of kind %d: got %v", len(kinds), kinds[0], err)
+		}
+	}
+}
+
+func TestOnlyDeclaredScopesAreDecoded(t *testing.T) {
+	const golden = "\xc2\x92\x7b\xa1a"
+	b := Batch{Items: []Item{{Blocking, []byte("a"), 15}}, Scopes: MaxScopes}
+	if got := string(b.Append(nil)); got != goldenName+golden {
+		t.Errorf("got %q", got)
+	}
+	for _, scopes := range []int{0, 15, MaxScopes} {
+		got := Batch{Scopes: scopes}
+		err := got.Decode(value.NewReader([]byte(golden)))
+		if scopes == MaxScopes && !reflect.DeepEqual(got, b) || scopes < MaxScopes && err == nil {
+			t.Errorf("%d scopes: got %v, %v", scopes, got, err)
 		}
 	}
 }

@@ -32,6 +32,7 @@ type waiter struct {
 type waitingCall struct {
 	credentials core.Credentials
 	data        string
+	db          uint8
 }
 
 // block answers a command that has asked to wait, at the entry with this index.
@@ -48,7 +49,7 @@ func (c *conn) block(one *call, wait *batch.Wait, index core.Index) {
 	}
 	defer held.release()
 	w := &waiter{
-		call: waitingCall{c.login.Load().Key(), string(one.data)},
+		call: waitingCall{c.login.Load().Key(), string(one.data), one.db},
 		turn: make(chan struct{}, 1), unblock: make(chan error, 1),
 	}
 	defer c.server.hub.remove(w)

@@ -53,9 +53,9 @@ func (c *conn) summary() string {
 	}
 	c.server.hub.mu.Lock()
 	defer c.server.hub.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=0 sub=%d psub=%d resp=%d\n",
+	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=%d sub=%d psub=%d resp=%d\n",
 		c.id, c.link.RemoteAddr(), c.link.LocalAddr(), *c.label.Load(), time.Since(c.opened)/time.Second,
-		flags, len(c.channels[byName]), len(c.channels[byPattern]), version)
+		flags, c.db.Load(), len(c.channels[byName]), len(c.channels[byPattern]), version)
 }
 
 func (c *conn) clientInfo([]string) error {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -139,15 +138,4 @@ func (c *conn) ping(args []string) error {
 		c.w.text(args[0])
 	}
 	return nil
-}
-
-func (c *conn) selectDB(args []string) error {
-	n, err := strconv.Atoi(args[0])
-	if err != nil {
-		return errInteger
-	}
-	if n != 0 {
-		return errorf("ERR DB index is out of range")
-	}
-	return c.ok()
 }

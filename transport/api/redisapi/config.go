@@ -3,13 +3,18 @@ package redisapi
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
 // fixedSettings describe Tidelock in the terms of Redis.
 var fixedSettings = map[string]string{
 	"appendonly": "yes", "appendfsync": "always", "databases": "1", "maxmemory": "0",
-	"maxmemory-policy": "noeviction", "notify-keyspace-events": "", "timeout": "0",
+	"maxmemory-policy": "noeviction", eventsSetting: "", "timeout": "0",
 }
 
 // ignoredSettings tune what only Redis has. CONFIG SET remembers them, because tools set them.
@@ -20,6 +25,14 @@ var ignoredSettings = map[string]string{
 	"list-max-listpack-size": "-2", "list-compress-depth": "0", "set-max-intset-entries": "512",
 	"stream-node-max-entries": "100", "stream-node-max-bytes": "4096",
 }
+
+// eventsSetting is replicated if the machine has databases: eventsQuery reads it, and eventsCommand
+// sets it.
+const (
+	eventsSetting = "notify-keyspace-events"
+	eventsQuery   = "get_keyspace_events"
+	eventsCommand = "set_keyspace_events"
+)
 
 // maxSettingBytes limits the value of a setting.
 const maxSettingBytes = 256
@@ -36,11 +49,58 @@ func (c *conn) configGet(patterns []string) error {
 			return matches(strings.ToLower(p), name)
 		})
 	})
+	if err := c.readMachineSettings(all); err != nil {
+		return err
+	}
 	c.w.pairs(len(all))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		c.w.text(name, all[name])
 	}
 	return nil
+}
+
+// readMachineSettings corrects those of the settings that depend on the machine. It removes one
+// that the user may not read.
+func (c *conn) readMachineSettings(settings map[string]string) error {
+	_, hasDatabases := settings["databases"]
+	_, hasEvents := settings[eventsSetting]
+	if !hasDatabases && !hasEvents {
+		return nil
+	}
+	m, err := c.machineThat((*machine).hasDatabases)
+	if err != nil || !m.hasDatabases() {
+		return err
+	}
+	if hasDatabases {
+		settings["databases"] = strconv.Itoa(batch.MaxScopes)
+	}
+	if !hasEvents {
+		return nil
+	}
+	reply, err := c.send(value.AppendString(value.AppendArray(nil, 1), eventsQuery), false)
+	switch {
+	case codeOf(err) == core.CodeForbidden:
+		delete(settings, eventsSetting)
+	case err != nil:
+		return err
+	default:
+		settings[eventsSetting] = string(textOf(reply.Result.Value))
+	}
+	return nil
+}
+
+// setEvents sets eventsSetting on all nodes.
+func (c *conn) setEvents(flags string) error {
+	m, err := c.machineThat((*machine).hasDatabases)
+	switch {
+	case err != nil:
+	case m.hasDatabases():
+		data := value.AppendString(value.AppendArray(nil, 2), eventsCommand)
+		_, err = c.send(value.AppendString(data, flags), true)
+	case flags != "":
+		err = errorf("ERR CONFIG SET failed - %s needs version 2 of the machine redis", eventsSetting)
+	}
+	return err
 }
 
 func (c *conn) configSet(args []string) error {
@@ -54,7 +114,7 @@ func (c *conn) configSet(args []string) error {
 		switch fixed, isFixed := fixedSettings[name]; {
 		case len(pair[1]) > maxSettingBytes:
 			return errorf("ERR CONFIG SET failed - a value has at most %d bytes", maxSettingBytes)
-		case isIgnored:
+		case isIgnored || name == eventsSetting:
 			changed[name] = pair[1]
 		case !isFixed:
 			return errorf("ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
@@ -62,6 +122,12 @@ func (c *conn) configSet(args []string) error {
 		case pair[1] != fixed:
 			return errorf("ERR CONFIG SET failed - %s is always '%s'", name, fixed)
 		}
+	}
+	if flags, ok := changed[eventsSetting]; ok {
+		if err := c.setEvents(flags); err != nil {
+			return err
+		}
+		delete(changed, eventsSetting)
 	}
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()

@@ -42,6 +42,7 @@ type conn struct {
 
 	// For any goroutine:
 	isRESP3 atomic.Bool
+	db      atomic.Uint32                    // of SELECT
 	label   atomic.Pointer[string]           // of CLIENT SETNAME
 	login   atomic.Pointer[core.Credentials] // nil: anonymous
 	waiter  atomic.Pointer[waiter]           // nil: it is not blocked
@@ -198,6 +199,8 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 		return nil
 	case own.flags&noTransaction != 0:
 		return errorf("ERR Command not allowed inside a transaction")
+	case string(c.name) == "select":
+		return c.queueSelect(args[0])
 	}
 	return c.enqueue(step{run: run}, size+len(raw)*itemBytes, memory)
 }
@@ -215,7 +218,7 @@ func (c *conn) dispatchCall(args [][]byte) error {
 	if err := c.takeForCall(callBytes+c.tracker.cost(args)+f.cost(args, limit), size); err != nil {
 		return err
 	}
-	next := call{function: f, keys: c.tracker.keysOf(f, args)}
+	next := call{function: f, db: c.selected(), keys: c.tracker.keysOf(f, args)}
 	if c.tx.isOpen {
 		if next.data, err = f.appendCall(nil, args, limit); err != nil {
 			return c.recheck(f, err)

@@ -11,7 +11,7 @@ import (
 )
 
 func Example() {
-	machine, _ := scripting.New(scripting.Redis(), scripting.Config{Language: 7})
+	machine, _ := scripting.New(scripting.NewestRedis(), scripting.Config{Language: 7})
 	defer machine.Close()
 	listener, _ := net.Listen("tcp", "127.0.0.1:0")
 	server := New(Config{}, Node{})

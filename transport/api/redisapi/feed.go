@@ -208,7 +208,7 @@ func (h *hub) deliver(f *feed, e api.Event) {
 		h.wake(topic, e.Next.Index)
 		h.publish(f, topic, e)
 	case string(fieldText(e.Value, "collection")) == keysCollection:
-		f.invalidate(string(fieldText(e.Value, "key")))
+		f.invalidateRow(string(fieldText(e.Value, "key")))
 	}
 }
 

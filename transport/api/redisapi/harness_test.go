@@ -32,7 +32,7 @@ type node struct {
 
 // withRedis runs a test against the machine redis.
 func withRedis(t *testing.T, test func(n *node)) {
-	with(t, scripting.Redis(), scripting.NewestLanguage, test)
+	with(t, scripting.NewestRedis(), scripting.NewestLanguage, test)
 }
 
 func with(t *testing.T, src scripting.Source, language uint32, test func(n *node)) {

@@ -140,6 +140,7 @@ func (c *conn) reset([]string) error {
 	c.leaveFeeds()
 	c.setVersion(false)
 	c.endTransaction()
+	c.db.Store(0)
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
 	c.w.status("RESET")

@@ -24,14 +24,15 @@ type call struct {
 	*function
 	data []byte
 	keys []string // to track
+	db   uint8
 }
 
 // item returns the call as an item of a batch. A command gets the given kind.
 func (c *call) item(command batch.Kind) batch.Item {
 	if c.IsQuery {
-		return batch.Item{Kind: batch.Query, Data: c.data}
+		return batch.Item{Kind: batch.Query, Data: c.data, Scope: c.db}
 	}
-	return batch.Item{Kind: command, Data: c.data}
+	return batch.Item{Kind: command, Data: c.data, Scope: c.db}
 }
 
 // pipeline has the calls that are not answered yet, and memory that is reused.

@@ -17,7 +17,7 @@ func TestWhatClientsSendFirstGetsOneReplyEach(t *testing.T) {
 	withRedis(t, func(n *node) {
 		c := n.dial()
 		c.say("HELLO 4; HELLO 2", "-NOPROTO … *14 $6 server $5 redis … $7 modules *0")
-		c.say("CLIENT SETINFO lib-name x; SELECT 0; SELECT 1", "+OK +OK -ERR DB index is out of range")
+		c.say("CLIENT SETINFO lib-name x; SELECT 0; SELECT 16", "+OK +OK -ERR DB index is out of range")
 		c.say("CLIENT MAINT_NOTIFICATIONS on", "-ERR unknown subcommand 'MAINT_NOTIFICATIONS'…")
 		c.say("CLUSTER SLOTS", "-ERR This instance has cluster support disabled")
 		c.say("set a 1; INFO", "+OK $… redis_version:7.0.15 … loading:0 … db0:keys=1")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
@@ -17,7 +18,8 @@ type transaction struct {
 	hasFailed bool // a command was not queued, or a key not watched
 	checks    []batch.Item
 	steps     []step
-	bytes     int // of checks and steps
+	db        uint8 // for the next step
+	bytes     int   // of checks and steps
 }
 
 // step is a queued command: a call of the machine, or else run.
@@ -66,7 +68,7 @@ func (c *conn) multi([]string) error {
 	if c.tx.isOpen {
 		return errorf("ERR MULTI calls can not be nested")
 	}
-	c.tx.isOpen = true
+	c.tx.isOpen, c.tx.db = true, c.selected()
 	return c.ok()
 }
 
@@ -99,11 +101,8 @@ func (c *conn) addCheck(keys []string) error {
 	if err := c.work.Take(callCopies*size, size); err != nil {
 		return err
 	}
-	data := value.AppendString(value.AppendArray(nil, 1+len(keys)), watchQuery)
-	for _, key := range keys {
-		data = value.AppendString(data, key)
-	}
-	outcomes, _, err := c.submit(batch.Batch{Items: []batch.Item{{Kind: batch.Query, Data: data}}}, 1)
+	item := batch.Item{Kind: batch.Query, Data: watchCall(keys, 0), Scope: c.selected()}
+	outcomes, index, err := c.submit(batch.Batch{Items: []batch.Item{item}}, 1)
 	if err != nil {
 		return err
 	}
@@ -111,12 +110,48 @@ func (c *conn) addCheck(keys []string) error {
 	if o.Failure != nil {
 		return o.Failure
 	}
-	if err := c.reserve(2, len(data)+len(o.Value), cap(data)+len(o.Value)); err != nil {
+	want := o.Value
+	m, err := c.machineThat(func(m *machine) bool { return m.hasDatabases() || !hasAbsentKey(want) })
+	if err != nil {
 		return err
 	}
-	c.tx.checks = append(c.tx.checks,
-		batch.Item{Kind: batch.Check, Data: data}, batch.Item{Kind: batch.Want, Data: o.Value})
+	if item.Kind = batch.Check; m.hasDatabases() {
+		item.Data = watchCall(keys, index)
+	}
+	if err := c.reserve(2, len(item.Data)+len(want), cap(item.Data)+len(want)); err != nil {
+		return err
+	}
+	c.tx.checks = append(c.tx.checks, item, batch.Item{Kind: batch.Want, Data: want})
 	return c.ok()
+}
+
+// watchCall encodes a call of watchQuery. With an index, the result also changes if a key has been
+// deleted after it.
+func watchCall(keys []string, since core.Index) []byte {
+	n := 1 + len(keys)
+	if since != 0 {
+		n++
+	}
+	data := value.AppendString(value.AppendArray(nil, n), watchQuery)
+	for _, key := range keys {
+		data = value.AppendString(data, key)
+	}
+	if since != 0 {
+		data = value.AppendNumber(value.AppendArray(data, 1), float64(since))
+	}
+	return data
+}
+
+// hasAbsentKey reports whether a result of watchQuery is a list with false in it.
+func hasAbsentKey(result []byte) bool {
+	r := value.NewReader(result)
+	n, _ := r.Next()
+	for range n.Len {
+		if t, _ := r.Next(); t.Kind == value.Bool {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *conn) exec([]string) error {

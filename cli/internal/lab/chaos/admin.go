@@ -127,14 +127,16 @@ func (n *nemesis) replaceNode(old *testcluster.Node) (heal func(), whom string) 
 
 // push installs the next version of the script, and reports whether it is running.
 func (n *nemesis) push() bool {
-	if leader, s := n.cluster.Leader(); leader == nil || strings.Contains(s.Machine, "v2") {
+	next, version := scripting.Source{Name: "chaos.lua", Text: []byte(machine)}, 1
+	if n.options.redis {
+		next, version = scripting.NewestRedis(), 2
+	}
+	leader, s := n.cluster.Leader()
+	if leader == nil || strings.Contains(s.Machine, fmt.Sprint("v", version+1)) {
 		return leader != nil
 	}
-	next := scripting.Source{Name: "chaos.lua", Text: []byte(machine)}
-	if n.options.redis {
-		next = scripting.Redis()
-	}
-	next.Text = []byte(strings.Replace(string(next.Text), "version = 1", "version = 2", 1))
+	next.Text = []byte(strings.Replace(string(next.Text), fmt.Sprint("version = ", version),
+		fmt.Sprint("version = ", version+1), 1))
 	n.cluster.finding(n.tryPush(next))
 	return false
 }

@@ -2,7 +2,7 @@ return {
   ["a hash ends with its last field"] = function(t)
     t.equal(t.call("hset", "h", "b", 1, "a", 2, "b", 3), 2)
     t.equal(t.call("hincrby", "h", "a", 5), 7)
-    t.equal(t.query("hgetall", "h"), { map = { { "a", "7" }, { "b", "3" } } })
+    t.equal(t.query("hgetall", "h"), { map = { { "b", "3" }, { "a", "7" } } })
     t.equal(t.call("hdel", "h", "a", "b", "c"), 2)
     t.equal(t.query("type", "h"), { ok = "none" })
   end,

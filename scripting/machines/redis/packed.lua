@@ -1,0 +1,72 @@
+-- Small hashes, as one text: "\255field\254value\255field\254value\255". UTF-8 has neither byte; a
+-- hash with one of them is not packed.
+
+local MAX_BYTES = 1024
+
+local packed = { EMPTY = "\255" }
+
+local function is_plain(text) return not (text:find("\255", 1, true) or text:find("\254", 1, true)) end
+
+-- locate returns the first byte of the entry of a field, the byte before its value, and the one behind.
+local function locate(text, field)
+  local first, last = text:find("\255" .. field .. "\254", 1, true)
+  if first then return first, last, (text:find("\255", last, true)) end
+end
+
+function packed.get(text, field)
+  if #field > MAX_BYTES then return nil end
+  local first, last, behind = locate(text, field)
+  return first and is_plain(field) and text:sub(last + 1, behind - 1) or nil
+end
+
+-- set returns the new text, and 1 if the field is new or else 0. It returns nil if the field does
+-- not fit.
+function packed.set(text, field, value)
+  if #text + #field + #value > MAX_BYTES or not is_plain(field .. value) then return nil end
+  local first, last, behind = locate(text, field)
+  if first then return text:sub(1, last) .. value .. text:sub(behind), 0 end
+  return text .. field .. "\254" .. value .. "\255", 1
+end
+
+-- delete returns the text without a field, or nil if it has no such field.
+function packed.delete(text, field)
+  if not packed.get(text, field) then return nil end
+  local first, _, behind = locate(text, field)
+  return text:sub(1, first) .. text:sub(behind + 1)
+end
+
+-- rows returns each {field, value}, in the order in which they were added.
+function packed.rows(text)
+  local rows, at = {}, 1
+  while at < #text do
+    local middle, behind = text:find("\254", at, true), text:find("\255", at + 1, true)
+    rows[#rows + 1] = { text:sub(at + 1, middle - 1), text:sub(middle + 1, behind - 1) }
+    at = behind
+  end
+  return rows
+end
+
+local methods = {}
+local META = { __index = methods }
+
+function methods:get(field) return packed.get(self[1], field) end
+function methods:has(field) return packed.get(self[1], field) ~= nil end
+function methods:len() return #self:range() end
+function methods:at(i) return unpack(self:range()[i]) end
+function methods:scan() return self:range(), 0 end
+
+function methods:range()
+  self[2] = self[2] or packed.rows(self[1])
+  return self[2]
+end
+
+function methods:keys()
+  local list = {}
+  for i, row in ipairs(self:range()) do list[i] = row[1] end
+  return list
+end
+
+-- map returns an object with the methods of a map that the queries of hashes use.
+function packed.map(text) return setmetatable({ text }, META) end
+
+return packed

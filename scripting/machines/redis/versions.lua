@@ -1,0 +1,29 @@
+-- Changes between versions. Version 1 had database 0 alone, and a row for each element. Those forms
+-- are still in use, so only the keys that begin with names.MARK have to move.
+
+local names = require "names"
+local rows = names.rows
+
+local versions = {}
+
+function versions.migrate(from)
+  if from > 1 then return end
+  local marked = rows:keys(names.MARK)
+  for i, key in ipairs(marked) do rows:rename(key, i) end -- a new name may be an old one
+  for i, key in ipairs(marked) do
+    local name = names.of(key)
+    rows:rename(i, name)
+    names.label(name, key)
+  end
+end
+
+function versions.rollback(to)
+  if to > 1 then return end
+  for name, value in rows:pairs() do
+    if name >= names.MARK or type(value) == "number" or type(value) == "table" and value[2] then
+      fail("refused", "version 1 can take over only strings of database 0, and there are other keys")
+    end
+  end
+end
+
+return versions
