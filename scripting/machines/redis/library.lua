@@ -1,118 +1,55 @@
--- The global variables of the scripts that EVAL runs, except KEYS and ARGV.
+-- The global variables of the scripts that EVAL runs. The table `redis` is in calls.lua.
+--
+-- A run of a script is a table with
+--
+--   keys, args    KEYS and ARGV
+--   read_only     whether it may not write
+--   resp          the version of the protocol in which it gets replies
+--   environment   its global variables
+--
+-- What a script sets, such as the seed of math.random or the precision of cjson, ends with its run.
 
-local db, reply = require "db", require "reply"
+local calls = require "calls"
 
--- callable has the commands that are defined by now, and the arguments that they take.
-local callable = {}
-for _, functions in ipairs { db.commands, db.queries } do
-  for name, f in pairs(functions) do
-    local _, count, variadic = strict(f)
-    callable[name] = { f = f, least = count, most = variadic and math.huge or count }
-  end
-end
-for name in pairs(db.private) do callable[name] = nil end
-callable.get.f = db.get
-callable.select = { least = 1, most = 1, f = function(n) db.select(n) return reply.OK end }
-callable.echo = { least = 1, most = 1, f = tostring }
-callable.ping = { least = 0, most = 1, f = function(text) return text or { ok = "PONG" } end }
+local READ_ONLY = "Attempt to modify a readonly table"
 
--- to_lua converts a reply to what a script gets for it in RESP 2.
-local function to_lua(r)
-  if r == nil or r == json.null then return false end
-  if type(r) == "boolean" then return r and 1 or 0 end
-  if type(r) ~= "table" then return r end
-  if r.ok then return { ok = r.ok } end
-  if r.double then return reply.score(r.double) end
-  if r.integer then return tonumber(r.integer) end
-  if r.no_array then return false end
-  if r.subscribers then return 0 end -- replicas do not know them
-  local list = {}
-  for i, row in ipairs(r.map or r.pairs or {}) do
-    list[2 * i - 1] = to_lua(row[1])
-    list[2 * i] = to_lua(row[2])
-  end
-  for i, element in ipairs(r.set or r) do list[i] = to_lua(element) end
-  return list
+local function refuse_write() error(READ_ONLY, 2) end
+
+-- guard returns a table that shows the fields of another, and cannot be assigned to.
+local function guard(fields)
+  return setmetatable({}, { __index = fields, __newindex = refuse_write, __metatable = calls.NOTHING })
 end
 
-local redis = {
-  LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
-  REDIS_VERSION = "7.0.15", REDIS_VERSION_NUM = 0x07000f,
-  sha1hex = sha1,
-}
-
-function redis.call(...)
-  local args, n = { ... }, select("#", ...)
-  if n == 0 then fail("err", "Please specify at least one argument for this redis lib call") end
-  for i = 1, n do
-    if type(args[i]) == "number" then
-      args[i] = reply.score(args[i])
-    elseif type(args[i]) ~= "string" then
-      fail("err", "Lua redis lib command arguments must be strings or integers")
-    end
-  end
-  local command = callable[args[1]:lower()] or fail("err", "Unknown Redis command called from script")
-  if n - 1 < command.least or n - 1 > command.most then
-    fail("err", "Wrong number of args calling Redis command from script")
-  end
-  return to_lua(command.f(unpack(args, 2)))
+local function copy(from, to)
+  for name, value in pairs(from) do to[name] = value end
+  return to
 end
 
--- error_text returns what pcall has caught as an error of Redis.
-local function error_text(e)
-  if type(e) ~= "table" then return "ERR " .. tostring(e) end
-  if type(e.err) == "string" then return e.err end
-  return tostring(e.code or "err"):upper() .. " " .. tostring(e.message or "unknown error")
-end
-
-function redis.pcall(...)
-  local ok, result = pcall(redis.call, ...)
-  if ok then return result end
-  return { err = error_text(result) }
-end
-
-function redis.error_reply(text) return { err = (text:gsub("^%-", "")) } end
-function redis.status_reply(text) return { ok = text } end
-function redis.replicate_commands() return true end
-function redis.log() end -- a machine touches nothing outside
-
-function redis.setresp(version)
-  if version ~= 2 then fail("err", "scripts get their replies in RESP 2 only") end
-end
+-- unplaced removes a line of this file from the beginning of a message.
+local function unplaced(e) return type(e) == "string" and e:gsub("^library%.lua:%d+: ", "") or e end
 
 -- caught turns the failure of a command into its text, which scripts expect from pcall.
 local function caught(ok, ...)
+  if ok then return ok, ... end
   local e = ...
-  if not ok and type(e) == "table" and (e.err or e.code and e.message) then
-    return false, error_text(e)
+  if type(e) == "table" and (e.err or e.code and e.message) then return false, calls.error_text(e) end
+  return false, unplaced(e)
+end
+
+local function each(iterate)
+  return function(t, f)
+    for key, value in iterate(t) do
+      local result = f(key, value)
+      if result ~= nil then return result end
+    end
   end
-  return ok, ...
 end
 
-local function encode_json(value)
-  return type(value) == "table" and next(value) == nil and "{}" or json.encode(value)
-end
-
-local function pack_all(...)
-  local parts = { ... }
-  for i = 1, select("#", ...) do parts[i] = msgpack.pack(parts[i]) end
-  return table.concat(parts)
-end
-
--- without_nulls replaces json.null by nil, which cmsgpack gives for it.
-local function without_nulls(value)
-  if value == json.null then return nil end
-  if type(value) ~= "table" then return value end
-  local copy = {}
-  for key, element in pairs(value) do copy[key] = without_nulls(element) end
-  return copy
-end
-
-local globals = {
-  redis = redis, string = string, math = math, bit = bit,
-  table = setmetatable({ getn = function(t) return #t end }, { __index = table }),
-  cjson = { encode = encode_json, decode = json.decode, null = json.null },
-  cmsgpack = { pack = pack_all, unpack = function(s) return without_nulls(msgpack.unpack(s)) end },
+-- shared has the variables that are the same in every run.
+local shared = {
+  bit = bit, cmsgpack = cmsgpack, struct = struct,
+  string = copy(string, { gfind = string.gmatch }),
+  table = copy(table, { getn = function(t) return #t end, foreach = each(pairs), foreachi = each(ipairs) }),
   pcall = function(...) return caught(pcall(...)) end,
   assert = assert, error = error, getmetatable = getmetatable, ipairs = ipairs, next = next,
   pairs = pairs, rawequal = rawequal, rawget = rawget, rawset = rawset, select = select,
@@ -120,10 +57,119 @@ local globals = {
   unpack = unpack, xpcall = xpcall, _VERSION = "Lua 5.1",
 }
 
-setmetatable(globals, {
-  __index = function(_, name)
-    error("Script attempted to access nonexistent global variable '" .. name .. "'", 2)
-  end,
-})
+-- makers has a function for each other variable, which a run calls when it first uses that.
+local makers = {}
 
-return { globals = globals, error_text = error_text }
+function makers.KEYS(run) return run.keys end
+function makers.ARGV(run) return run.args end
+function makers._G(run) return run.environment end
+function makers.redis(run) return guard(calls.new(run)) end
+
+function makers.loadstring(run)
+  return function(text, name) return compile(text, run.environment, name) end
+end
+
+local MATH = { __index = copy(math, { mod = math.fmod }) }
+local HALF, MOST_RANDOM = 2 ^ 24, 2 ^ 31 - 1
+
+-- After randomseed, random gives the numbers of lrand48, as in Redis. Its 48 bits are two halves.
+function makers.math()
+  local own, high, low = setmetatable({}, MATH), nil, nil
+  local function draw()
+    if not high then return ctx.random(MOST_RANDOM) - 1 end
+    local product = low * 0xECE66D + 11
+    high, low = (high * 0xECE66D + low * 0x5DE + math.floor(product / HALF)) % HALF, product % HALF
+    return (high * 128 + math.floor(low / 2 ^ 17)) % MOST_RANDOM
+  end
+  function own.randomseed(seed)
+    seed = bit.tobit((math.modf(seed))) % 2 ^ 32
+    high, low = math.floor(seed / 256), seed % 256 * 65536 + 0x330E
+  end
+  function own.random(lo, hi)
+    local x = draw() / MOST_RANDOM
+    if not lo then return x end
+    lo, hi = hi and math.modf(lo) or 1, math.modf(hi or lo)
+    if lo > hi then error("bad argument to 'random' (interval is empty)", 2) end
+    return math.floor(x * (hi - lo + 1)) + lo
+  end
+  return guard(own)
+end
+
+-- A setting of cjson is {its table, its name there, its default, the greatest value of a number}.
+local SETTINGS = {
+  encode_max_depth = { { "encode", "max_depth", 1000, 2 ^ 31 - 1 } },
+  decode_max_depth = { { "decode", "max_depth", 1000, 2 ^ 31 - 1 } },
+  encode_number_precision = { { "encode", "precision", 14, 14 } },
+  encode_invalid_numbers = { { "encode", "invalid_numbers", false } },
+  decode_invalid_numbers = { { "decode", "invalid_numbers", true } },
+  encode_keep_buffer = { { "encode", "keep_buffer", true } },
+  encode_sparse_array = {
+    { "encode", "sparse_convert", false }, { "encode", "sparse_ratio", 2, 2 ^ 31 - 1 },
+    { "encode", "sparse_safe", 10, 2 ^ 31 - 1 },
+  },
+}
+local SWITCHES, MOST_DEPTH = { [true] = true, [false] = false, on = true, off = false, null = "null" }, 1000
+
+-- configure changes the settings for which there is a value, and returns all of the list.
+local function configure(chosen, list, ...)
+  local now = {}
+  for i, setting in ipairs(list) do
+    local which, name, default, most = unpack(setting)
+    local value = select(i, ...)
+    if value ~= nil then
+      if most then value = tonumber(value) else value = SWITCHES[value] end
+      if value == nil or most and not (value >= (#list > 1 and 0 or 1) and value <= most) then
+        error("bad argument #" .. i .. " (invalid setting)", 2)
+      end
+      chosen[which] = chosen[which] or {}
+      chosen[which][name] = name == "max_depth" and math.min(value, MOST_DEPTH) or value
+    end
+    now[i] = (chosen[which] or {})[name]
+    if now[i] == nil then now[i] = default end
+  end
+  return unpack(now)
+end
+
+function makers.cjson()
+  local chosen = {}
+  return guard(setmetatable({
+    null = cjson.null, new = makers.cjson, _NAME = "cjson", _VERSION = "2.1.0",
+    encode = function(value) return cjson.encode(value, chosen.encode) end,
+    decode = function(text) return cjson.decode(text, chosen.decode) end,
+  }, {
+    __index = function(_, name)
+      return SETTINGS[name] and function(...) return configure(chosen, SETTINGS[name], ...) end
+    end,
+  }))
+end
+
+local RUN = {} -- the key of the run among its variables
+
+local VARIABLES = {
+  __index = function(variables, name)
+    local value = shared[name] or makers[name] and makers[name](variables[RUN])
+    if value == nil then
+      error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
+    end
+    variables[name] = value
+    return value
+  end,
+}
+
+local library = {}
+
+-- environment returns the global variables of a run.
+function library.environment(run)
+  run.environment = guard(setmetatable({ [RUN] = run }, VARIABLES))
+  return run.environment
+end
+
+-- error_text returns the reply for an error that has ended a script.
+function library.error_text(e)
+  local text = calls.error_text(unplaced(e))
+  local at = text:find("attempt to change a table that was made while the script loaded", 1, true)
+    or text:find("cannot change a protected metatable", 1, true)
+  return at and text:sub(1, at - 1) .. READ_ONLY or text
+end
+
+return library

@@ -28,6 +28,10 @@ require "zsets"
 require "zranges"
 require "zcombine"
 require "pops"
+require "streams"
+require "stream_groups"
+require "stream_reads"
+require "stream_info"
 
 function db.commands.publish(channel, message)
   emit(channel, message)

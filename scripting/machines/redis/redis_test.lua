@@ -4,6 +4,7 @@ local tests = {}
 for _, file in ipairs {
   require "tests/strings", require "tests/keys", require "tests/hashes", require "tests/lists",
   require "tests/sets", require "tests/zsets", require "tests/scripts",
+  require "tests/streams",
 } do
   for name, test in pairs(file) do tests[name] = test end
 end
@@ -14,6 +15,8 @@ local FORMS = {
   "hdel K V", "rpush K V V", "lpop K N", "lrem K N V", "ltrim K N N", "linsert K before V V",
   "rpoplpush K K", "sadd K V", "spop K", "smove K K V", "sinterstore K K K", "zadd K N V",
   "zadd K xx N V", "zpopmin K", "zremrangebyscore K N N", "zdiffstore K 2 K K",
+  "xadd K maxlen 2 * V V", "xgroup create K V 0 mkstream", "xreadgroup group V V streams K >",
+  "xautoclaim K V V N 0", "xgroup destroy K V",
 }
 local WORDS = { K = { "a", "b", "c", "d" }, V = { "x", "y", "1" }, N = { "-1", "0", "1", "2" } }
 

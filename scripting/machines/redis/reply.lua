@@ -7,6 +7,7 @@
 --   {set = {a, b}}                    a set
 --   {map = {{a, 1}, {b, 2}}}          a map; a flat array in RESP 2
 --   {pairs = {{a, 1}, {b, 2}}}        an array of pairs; flat in RESP 2
+--   {keyed = {{a, 1}, {b, 2}}}        a map; an array of pairs in RESP 2
 --   {no_array = true}                 the null array
 --   {subscribers = channel}           the number of subscribers at the node of the client
 

@@ -43,7 +43,7 @@ func TestBlockingEnds(t *testing.T) {
 		c.say("blmove a b left left 0", "")
 		other.say("client unblock 1 error; client unblock 2", ":1 :0")
 		c.hear(time.Second, "-UNBLOCKED …")
-		c.say(`eval "return redis.call('blpop', 'l', 0)" 0; blpop l 0`, "$-1")
+		c.say(`eval "return redis.call('blpop', 'l', 0)" 0; blpop l 0`, "-ERR … not allowed from …")
 		other.say("client list; client kill id 1", "$…flags=b… :1")
 		c.hear(time.Second, "EOF")
 	})

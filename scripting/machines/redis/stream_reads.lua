@@ -1,0 +1,225 @@
+-- Commands that deliver entries of streams: XREAD, XREADGROUP and the claims.
+
+local db, parse, reply = require "db", require "parse", require "reply"
+local ids, streams, groups = require "stream_ids", require "streams", require "stream_groups"
+local commands, STREAM = db.commands, db.STREAM
+
+-- A read that waits is called again with this before each id, and with the id that `$` stood for.
+local AGAIN = "again:"
+
+-- A read without COUNT that has waited returns at most so many entries of a stream.
+local MOST_AFTER_WAIT = 1000
+
+local function parse_timeout(text)
+  local ms = parse.integer(text, "timeout is not an integer or out of range")
+  if ms < 0 then fail("err", "timeout is negative") end
+  return math.min(ms, 2 ^ 53)
+end
+
+local function need_group_command(is_group, option)
+  if is_group then return end
+  fail("err", "The " .. option .. " option is only supported by XREADGROUP. You called XREAD instead.")
+end
+
+-- parse_read returns the options of a read. The n keys follow args[at], and the ids follow them.
+local function parse_read(args, is_group)
+  local options, i = {}, 1
+  while true do
+    local word = args[i] and args[i]:lower()
+    if word == "streams" and args[i + 1] then
+      break
+    elseif word == "block" and args[i + 1] then
+      options.block, i = parse_timeout(args[i + 1]), i + 2
+    elseif word == "count" and args[i + 1] then
+      local count = streams.limit(args[i + 1])
+      options.count, i = count > 0 and count or nil, i + 2
+    elseif word == "group" and args[i + 2] then
+      need_group_command(is_group, "GROUP")
+      options.group, options.consumer, i = args[i + 1], args[i + 2], i + 3
+    elseif word == "noack" then
+      need_group_command(is_group, "NOACK")
+      options.noack, i = true, i + 1
+    else
+      parse.syntax_error()
+    end
+  end
+  options.at, options.n = i, (#args - i) / 2
+  if options.n % 1 ~= 0 then
+    fail("err", "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.")
+  end
+  if is_group and not options.group then fail("err", "Missing GROUP option for XREADGROUP") end
+  return options
+end
+
+-- read_plain returns the entries after an id, if there are any, and the id for the next call.
+local function read_plain(key, id, options)
+  if options.has_waited and db.kind(key) ~= STREAM then return nil, id end
+  local s = streams.open(key)
+  if id == ">" then
+    fail("err", "The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+      .. "<consumer> option.")
+  end
+  if id == "$" then return nil, ids.text(s and s.head.last or ids.MIN) end
+  local from = ids.parse(id)
+  local rows = s and streams.range(s, { from = from, open = "from", limit = options.count })
+  return rows and rows[1] and rows, id
+end
+
+-- deliver returns the entries that are new to a group, if there are any.
+local function deliver(g, options)
+  local s, row = g.stream, g.row
+  local rows = s.entries:range { from = row.last, open = "from", limit = options.count }
+  if #rows == 0 then return nil end
+  groups.see(g, options.consumer)
+  local first = streams.first(s)
+  for _, entry in ipairs(rows) do
+    local id = entry[1]
+    local is_counted = row.read and not groups.has_gap(s, first, id)
+    row.last, row.read = id, is_counted and row.read + 1 or groups.entries_until(s, first, id)
+    if not options.noack then groups.assign(g, id, options.consumer, ctx.time(), 1) end
+    entry[1] = ids.text(id)
+  end
+  groups.save(g)
+  return rows
+end
+
+-- redeliver returns the pending entries of a consumer after an id.
+local function redeliver(g, after, options)
+  groups.see(g, options.consumer)
+  local selected = groups.select(g, options.consumer, { from = after, to = ids.MAX, open = "from" })
+  selected.limit = options.count
+  local rows = g.pending:range(selected)
+  for i, row in ipairs(rows) do
+    local id = groups.untag(g, row[1])
+    local fields = g.stream.entries:get(id)
+    if fields then groups.assign(g, id, options.consumer, ctx.time(), row[2].count + 1) end
+    rows[i] = { ids.text(id), fields or reply.NO_ARRAY }
+  end
+  return rows
+end
+
+-- read_group is read_plain for XREADGROUP.
+local function read_group(key, id, options)
+  if options.has_waited and db.kind(key) ~= STREAM then
+    fail("unblocked", "the stream key no longer exists")
+  end
+  local g = options.has_waited and (groups.open(streams.open(key), options.group)
+    or fail("nogroup", "the consumer group this client was blocked on no longer exists"))
+    or groups.need(key, options.group, " in XREADGROUP with GROUP option")
+  if id == "$" then
+    fail("err", "The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+      .. "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID "
+      .. "would just return an empty result set.")
+  end
+  if id == ">" then return deliver(g, options), id end
+  return redeliver(g, ids.parse(id), options)
+end
+
+local function read(args, is_group)
+  local options, found, topics = parse_read(args, is_group), {}, {}
+  options.has_waited = args[#args]:sub(1, #AGAIN) == AGAIN
+  if options.has_waited then options.count = options.count or MOST_AFTER_WAIT end
+  for i = options.at + 1, options.at + options.n do
+    local key, id = args[i], args[i + options.n]
+    local rows, again = (is_group and read_group or read_plain)(
+      key, options.has_waited and id:sub(#AGAIN + 1) or id, options)
+    if rows then
+      found[#found + 1] = { key, rows }
+    else
+      topics[#topics + 1], args[i + options.n] = db.topic(key, STREAM), AGAIN .. again
+    end
+  end
+  if #found > 0 then return { keyed = found } end
+  if options.block then wait(topics, options.block > 0 and options.block or nil, args) end
+  return reply.NO_ARRAY
+end
+
+function commands.xread(option1, key1, id1, ...) return read({ option1, key1, id1, ... }, false) end
+
+function commands.xreadgroup(option1, group, consumer, option2, key1, id1, ...)
+  return read({ option1, group, consumer, option2, key1, id1, ... }, true)
+end
+
+-- claim gives a pending entry to options.consumer, unless it was delivered too recently. It returns
+-- the reply for that. If the stream no longer has the entry, it drops it and returns nil and true.
+local function claim(g, id, p, options)
+  local fields = g.stream.entries:get(id)
+  if not fields then
+    if p then g.pending:delete(g.tag .. id) end
+    return nil, true
+  end
+  if p and options.least_idle > 0 and ctx.time() - p.time < options.least_idle then return nil end
+  if not p and not options.force then return nil end
+  local count = options.retrycount or (p and p.count or 1) + (options.justid and 0 or 1)
+  groups.see(g, options.consumer)
+  groups.assign(g, id, options.consumer, options.time or ctx.time(), count)
+  return options.justid and ids.text(id) or { ids.text(id), fields }
+end
+
+-- parse_claim reads the options of XCLAIM from args[i] on.
+local function parse_claim(options, args, i)
+  while args[i] do
+    local word, text = args[i]:lower(), args[i + 1]
+    local invalid = "Invalid " .. word:upper() .. " option argument for XCLAIM"
+    if word == "force" or word == "justid" then
+      options[word], i = true, i - 1
+    elseif text and (word == "idle" or word == "time") then
+      local n = parse.integer(text, invalid)
+      local time = word == "idle" and ctx.time() - n or n
+      options.time = time >= 0 and time <= ctx.time() and time or nil
+    elseif text and word == "retrycount" then
+      local n = streams.counter(text, invalid)
+      options.retrycount = n >= 0 and n or nil
+    elseif text and word == "lastid" then
+      options.last = ids.parse(text)
+    else
+      fail("err", "Unrecognized XCLAIM option '" .. args[i] .. "'")
+    end
+    i = i + 2
+  end
+end
+
+function commands.xclaim(key, group, consumer, min_idle_time, id1, ...)
+  local g, args, wanted, claimed = groups.need(key, group), { id1, ... }, {}, {}
+  local least_idle = parse.integer(min_idle_time, "Invalid min-idle-time argument for XCLAIM")
+  for i, text in ipairs(args) do
+    wanted[i] = ids.read(text)
+    if not wanted[i] then break end
+  end
+  local options = { consumer = consumer, least_idle = least_idle }
+  parse_claim(options, args, #wanted + 1)
+  if options.last and options.last > g.row.last then
+    g.row.last = options.last
+    groups.save(g)
+  end
+  for _, id in ipairs(wanted) do
+    claimed[#claimed + 1] = claim(g, id, g.pending:get(g.tag .. id), options)
+  end
+  return claimed
+end
+
+-- XAUTOCLAIM looks at so many pending entries for each that it may return.
+local ATTEMPTS = 10
+
+function commands.xautoclaim(key, group, consumer, min_idle_time, start, ...)
+  local least_idle = parse.integer(min_idle_time, "Invalid min-idle-time argument for XAUTOCLAIM")
+  local from = ids.interval(start, "+").from
+  local options = parse.options({ ... }, { count = 1, justid = 0 })
+  local count = parse.integer(options.count or "100", "COUNT must be > 0")
+  if count < 1 or count >= 2 ^ 59 then fail("err", "COUNT must be > 0") end
+  options.consumer, options.least_idle = consumer, least_idle
+  local g, claimed, deleted, attempts = groups.need(key, group), {}, {}, ATTEMPTS * count
+  for tagged, p in g.pending:pairs(g.tag .. from, g.stop) do
+    local id = groups.untag(g, tagged)
+    if attempts == 0 or #claimed + #deleted == count then return { ids.text(id), claimed, deleted } end
+    local entry, is_deleted = claim(g, id, p, options)
+    claimed[#claimed + 1], attempts = entry, attempts - 1
+    if is_deleted then deleted[#deleted + 1] = ids.text(id) end
+  end
+  return { "0-0", claimed, deleted }
+end
+
+-- blocks reports whether the arguments of a read have BLOCK.
+local function blocks(args, is_group) return parse_read(args, is_group).block ~= nil end
+
+return { blocks = blocks }
