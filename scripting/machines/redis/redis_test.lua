@@ -2,6 +2,7 @@
 
 local tests = {}
 for _, file in ipairs {
+  require "tests/bits", require "tests/forms", require "tests/notify",
   require "tests/strings", require "tests/keys", require "tests/hashes", require "tests/lists",
   require "tests/sets", require "tests/zsets", require "tests/scripts",
   require "tests/streams",
@@ -17,6 +18,7 @@ local FORMS = {
   "zadd K xx N V", "zpopmin K", "zremrangebyscore K N N", "zdiffstore K 2 K K",
   "xadd K maxlen 2 * V V", "xgroup create K V 0 mkstream", "xreadgroup group V V streams K >",
   "xautoclaim K V V N 0", "xgroup destroy K V",
+  "move K N", "swapdb N N", "lpush K V V V V V V V V V", "bitop or K K K", "set_keyspace_events KEA",
 }
 local WORDS = { K = { "a", "b", "c", "d" }, V = { "x", "y", "1" }, N = { "-1", "0", "1", "2" } }
 

@@ -64,9 +64,11 @@ function db.commands.sort(key, ...)
     db.delete(options.store)
     return 0
   end
-  db.keys:delete(options.store)
+  local is_new = not db.keys:delete(options.store)
+  db.keys:set(options.store, db.LIST)
   sequence.push(options.store, true, result)
-  db.notify("l", "sortstore", options.store)
+  db.announce(options.store, db.LIST)
+  db.notify("l", "sortstore", options.store, is_new)
   return #result
 end
 

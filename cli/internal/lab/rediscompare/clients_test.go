@@ -30,6 +30,9 @@ func TestBesideRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Run("replies are equal", s.testReplies)
+	t.Run("replies are equal in all forms of data", s.testForms)
+	t.Run("notifications are equal", s.testNotifications)
+	t.Run("transactions fail alike", s.testWatch)
 	t.Run("keys are copied", s.testCopy)
 	t.Run("clients outlive the leader", s.testClients)
 }
