@@ -23,8 +23,32 @@ end
 
 commands.unlink, queries.touch = commands.del, queries.exists
 
+-- within calls f with another database selected.
+local function within(database, f, ...)
+  local selected = scope()
+  scope(database)
+  local ok, result = pcall(f, ...) -- a script may catch the error, and go on
+  scope(selected)
+  if not ok then error(result, 0) end
+  return result
+end
+
+local MAX_SEARCHED, MAX_WOKEN = 10000, 100
+
+-- wake_readers announces the first streams in a range, whose groups are about to be deleted.
+local function wake_readers(range)
+  local n, first = 0, { from = range.from, to = range.to, open = "to", limit = MAX_SEARCHED }
+  for _, name in ipairs(rows:keys(first)) do
+    if n < MAX_WOKEN and rows:get(name) == db.STREAM then
+      within(names.database(name), db.announce, names.key(name), db.STREAM)
+      n = n + 1
+    end
+  end
+end
+
 local function flush(range, ...)
   parse.choice(parse.optional(...) or "sync", { sync = true, async = true })
+  wake_readers(range)
   watch.note_all(range)
   notify.forget(range)
   rows:remove(range)
@@ -63,15 +87,6 @@ function queries.keyspace()
   end
   largest[3] = rest
   return list
-end
-
--- within calls f with another database selected.
-local function within(database, f, ...)
-  local selected = scope()
-  scope(database)
-  local result = f(...)
-  scope(selected)
-  return result
 end
 
 -- arrive gives a row the name of a key that does not exist.
