@@ -107,16 +107,16 @@ local function new_value(field, old)
 end
 
 local function run(key, fields, length)
-  local before, results = db.get(key), {}
+  local before, results, event = db.get(key), {}, nil
   local text = before or ""
   if length then text = strings.padded(text, length) end
   for i, field in ipairs(fields) do
     local old = read(text, field)
     local new = field.overflow and new_value(field, old)
-    if new then text = write(text, field, new) end
+    if new then text, event = write(text, field, new), "setbit" end
     results[i] = field.overflow and not new and json.null or to_reply(field.incrby and new or old)
   end
-  if length and text ~= before then strings.overwrite(key, before, 0, text, "setbit") end
+  if length and text ~= before then strings.overwrite(key, before, 0, text, event) end
   return results
 end
 

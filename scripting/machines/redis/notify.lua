@@ -55,13 +55,13 @@ local function follow(flags, key)
 end
 
 -- event reports a change of a key of the selected database, and before it that the key is new.
--- Without a class, the key has changed in a way that has no event.
+-- The event is nil for a change that Redis does not report.
 function notify.event(class, event, key, is_new)
   local flags = setting:get()
   if not flags then return end
   if has(flags, "x") then follow(flags, key) end
   if is_new then publish(flags, "n", "new", key, scope()) end
-  if class then publish(flags, class, event, key, scope()) end
+  if event then publish(flags, class, event, key, scope()) end
 end
 
 -- forget is called for a range of rows that are deleted without events.
