@@ -12,6 +12,30 @@ import redis
 PAGE = 500
 
 
+def fields(reply):
+    return {name.decode(): value for name, value in zip(reply[::2], reply[1::2])}
+
+
+def stream(source, key):
+    """Yields the commands that build a stream with its groups, from Redis 7 on."""
+    s = fields(source.execute_command("XINFO", "STREAM", key, "FULL", "COUNT", 0))
+    if "entries-added" not in s:
+        raise redis.ResponseError("streams are copied only from Redis 7 or later")
+    yield "XADD", key, "MAXLEN", 0, "0-1", "", ""  # it may have no entries
+    yield "XSETID", key, "0-0"
+    yield from (("XADD", key, entry, *values) for entry, values in s["entries"])
+    yield ("XSETID", key, s["last-generated-id"], "ENTRIESADDED", s["entries-added"],
+           "MAXDELETEDID", s["max-deleted-entry-id"])
+    for g in map(fields, s["groups"]):
+        read = -1 if g["entries-read"] is None else g["entries-read"]
+        yield "XGROUP", "CREATE", key, g["name"], g["last-delivered-id"], "ENTRIESREAD", read
+        for consumer in map(fields, g["consumers"]):
+            yield "XGROUP", "CREATECONSUMER", key, g["name"], consumer["name"]
+        for entry, consumer, time, count in g["pending"]:
+            yield ("XCLAIM", key, g["name"], consumer, 0, entry, "TIME", time, "RETRYCOUNT", count,
+                   "FORCE", "JUSTID")
+
+
 def elements(source, key, kind):
     """Yields the commands that build a key."""
     if kind == b"string":
@@ -25,6 +49,8 @@ def elements(source, key, kind):
     elif kind == b"list":
         for i in range(0, source.llen(key), PAGE):
             yield from (("RPUSH", key, item) for item in source.lrange(key, i, i + PAGE - 1))
+    elif kind == b"stream":
+        yield from stream(source, key)
     elif kind != b"none":
         raise redis.ResponseError("Tidelock has no type " + kind.decode())
 
@@ -43,6 +69,7 @@ def copy(source, target, key):
 if len(sys.argv) != 3:
     sys.exit(__doc__)
 source, target = (redis.Redis.from_url(url) for url in sys.argv[1:])
+target.response_callbacks.clear()  # replies are not read, and that for XCLAIM fails with JUSTID
 copied = failed = 0
 for key in source.scan_iter(count=PAGE):
     try:

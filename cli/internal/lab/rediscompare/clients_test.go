@@ -33,6 +33,8 @@ func TestBesideRedis(t *testing.T) {
 	t.Run("replies are equal in all forms of data", s.testForms)
 	t.Run("notifications are equal", s.testNotifications)
 	t.Run("transactions fail alike", s.testWatch)
+	t.Run("streams are equal", s.testStreams)
+	t.Run("libraries are equal", s.testLibraries)
 	t.Run("keys are copied", s.testCopy)
 	t.Run("clients outlive the leader", s.testClients)
 }
@@ -48,17 +50,20 @@ func (s *servers) testCopy(t *testing.T) {
 	err := theirs.Eval(t.Context(), `redis.call('flushall') for i = 1, 1200 do
 		redis.call('rpush', 'L', i) redis.call('hset', 'H', i, -i) redis.call('sadd', 'S', i)
 		redis.call('zadd', 'Z', i / 7, i) end
-		redis.call('xadd', 'X', '*', 'f', 'v')
+		for i = 1, 4 do redis.call('xadd', 'X', i, 'f', i, 'f', '') end redis.call('xdel', 'X', 4)
+		redis.call('xgroup', 'create', 'X', 'g', 0) redis.call('xadd', 'E', 'maxlen', 0, 5, 'f', 1)
+		redis.call('xreadgroup', 'group', 'g', 'ann', 'count', 2, 'streams', 'X', '>')
+		redis.call('set', 'too long', ('v'):rep(5 * 2 ^ 20))
 		return redis.call('setex', 'T', 9000, '\0\255')`, nil).Err()
 	out, failed := exec.Command(python, "../../../../examples/redis/copy_keys.py",
 		"redis://"+s.redisAddress, "redis://"+s.Members()[0].API).CombinedOutput()
 	if err != nil || failed == nil ||
-		!strings.HasSuffix(string(out), "stream\n5 keys copied, 1 failed\n") {
+		!strings.HasSuffix(string(out), "\n7 keys copied, 1 failed\n") {
 		t.Fatalf("got %v, %v, %s", err, failed, out)
 	}
 	compare(t, ours, theirs, []string{
 		"get T", "persist T", "persist L", "lrange L 0 -1", "hgetall H", "smembers S",
-		"zrange Z 0 -1 withscores",
+		"zrange Z 0 -1 withscores", "xinfo stream X full", "xinfo stream E",
 	})
 }
 

@@ -25,7 +25,15 @@ var words = map[string]string{
 
 // testReplies sends the same random commands to both, in both versions of the protocol.
 func (s *servers) testReplies(t *testing.T) {
-	text, err := os.ReadFile("testdata/forms.txt")
+	s.compareForms(t, "testdata/forms.txt", words, []string{
+		"flushall", "set t1 5", "hset h1 a 1 b x", "rpush l1 a b a 1", "sadd s1 a b 1",
+		"zadd z1 1 a 1 b 2 c", "zadd lex 0 a 0 ab 0 b 0 c",
+	})
+}
+
+// compareForms compares rounds of commands from a file. Each begins with the same ones.
+func (s *servers) compareForms(t *testing.T, file string, words map[string]string, first []string) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,8 +42,7 @@ func (s *servers) testReplies(t *testing.T) {
 		ours, theirs := dial(t, s.Members()[0].API, protocol), dial(t, s.redisAddress, protocol)
 		r := rand.New(rand.NewPCG(1, uint64(protocol)))
 		for range 300 {
-			lines := []string{"flushall", "set t1 5", "hset h1 a 1 b x", "rpush l1 a b a 1", "sadd s1 a b 1",
-				"zadd z1 1 a 1 b 2 c", "zadd lex 0 a 0 ab 0 b 0 c"}
+			lines := slices.Clone(first)
 			for range 100 {
 				line := strings.Fields(forms[r.IntN(len(forms))])
 				for i, word := range line {
@@ -82,6 +89,9 @@ func replies(t *testing.T, c *redis.Client, lines []string) (all []string) {
 		v, err := command.(*redis.Cmd).Result()
 		if list, ok := v.([]any); ok && strings.Contains(unordered, " "+command.Name()+" ") {
 			slices.SortFunc(list, func(a, b any) int { return cmp.Compare(a.(string), b.(string)) })
+		}
+		if command.Name() == "xinfo" || command.Name() == "xpending" {
+			v = withoutTimes(command.Name(), v)
 		}
 		all = append(all, fmt.Sprintf("%q %v", v, err))
 	}
