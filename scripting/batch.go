@@ -46,6 +46,8 @@ func (b *batchRun) run(
 	s *script.Script, v *state.View, do func(i int, item batch.Item) core.Result,
 ) core.Result {
 	defer clear(b.Items)
+	s.ShareChunks(true)
+	defer s.ShareChunks(false)
 	b.outcomes = b.outcomes[:0]
 	n, steps := 0, s.Limits().Steps
 	for i, item := range b.Items {

@@ -21,6 +21,7 @@ return { name = "b", version = 1, limits = { steps = 500000 },
     spin = function() while true do end end,
     take = function() kv:add("n", 100) wait({ "a", "b" }, 5) return "late" end,
     again = function() wait({ "a" }, nil, { "x" }) end,
+    costly = function() return compile("return 1 --" .. ("x"):rep(22000), {})() end,
     churn = function() for i = 1, 9 do kv:set(i, 1) rows:of(i):set(1, 1) kv:delete(i) end end,
     run = function(text)
       local env = { x = 1 }
@@ -91,6 +92,25 @@ func TestBatchRunsEachCallAsIfItCameAlone(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", c.calls, got, want)
 			}
 		}
+	}
+}
+
+func TestBatchPaysOnceForCompilingAText(t *testing.T) {
+	m, calls := newBatchMachine(t), strings.Repeat("costly ", 50)
+	if got, want := runBatch(t, m, true, calls), strings.Repeat(" 1", 50)[1:]; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	runBatch(t, m, true, "costly")
+	if got := m.writer.Used().Steps; got < 8*22000 {
+		t.Errorf("the next batch took %d steps, want the whole price", got)
+	}
+	old, err := New(Source{Name: "b.lua", Text: []byte(batchScript)}, Config{Language: Language})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer old.Close()
+	if got, want := runBatch(t, old, true, calls), "1 1 1 limit"; !strings.HasPrefix(got, want) {
+		t.Errorf("version 6: got %s, want %s", got, want)
 	}
 }
 

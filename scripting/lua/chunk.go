@@ -1,6 +1,10 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // A chunk is source text that is compiled while a script runs. Its global variables are the fields
 // of a table, which it captures as a variable with this name.
@@ -14,6 +18,20 @@ const (
 	chunkOverhead = 64
 )
 
+// maxShared is the number of chunks that calls share; see ShareChunks.
+const maxShared = 16
+
+// sharedChunk is a chunk that a call has paid for.
+type sharedChunk struct {
+	chunkKey
+	proto *proto
+}
+
+// ShareChunks begins or ends a series of calls that pay only once for compiling a text, if it is
+// among the last 16 different ones. The calls must be the same on all replicas. In version 6 it has
+// no effect.
+func (vm *VM) ShareChunks(on bool) { vm.shared, vm.isSharing = nil, on && vm.rules.WorstCasePrices }
+
 // CompileChunk returns a function whose body is text, and whose global variables are the fields of
 // env. Its messages have name as their file. The error is a *SyntaxError.
 func (f *Frame) CompileChunk(name, text string, env *Table) (Value, error) {
@@ -21,15 +39,32 @@ func (f *Frame) CompileChunk(name, text string, env *Table) (Value, error) {
 		return Value{}, &SyntaxError{name, 0, fmt.Sprintf(
 			"the text has %d bytes, at most %d are allowed", len(text), MaxSource)}
 	}
-	key := chunkKey{name, text}
-	if f.Charge(key.size()*chunkSteps, key.size()*chunkBytes); f.vm.rules.WorstCasePrices {
-		f.Charge(compileSteps(text))
-	}
-	p, err := f.vm.chunks.get(key)
+	p, err := f.chunk(chunkKey{name, text})
 	if err != nil {
 		return Value{}, err
 	}
 	return fromClosure(&closure{proto: p, upvalues: []Value{FromTable(env)}}), nil
+}
+
+// chunk charges for a chunk, and returns its compilation.
+func (f *Frame) chunk(key chunkKey) (*proto, error) {
+	vm := f.vm
+	for _, c := range vm.shared {
+		if c.size() == key.size() {
+			if f.Charge(key.size()/stepBytes, chunkOverhead); c.chunkKey == key {
+				return c.proto, nil
+			}
+		}
+	}
+	if f.Charge(key.size()*chunkSteps, key.size()*chunkBytes); vm.rules.WorstCasePrices {
+		f.Charge(compileSteps(key.text))
+	}
+	p, err := vm.chunks.get(key)
+	if err == nil && vm.isSharing {
+		key = chunkKey{strings.Clone(key.name), strings.Clone(key.text)} // they may be in the state
+		vm.shared = slices.Insert(vm.shared[:min(len(vm.shared), maxShared-1)], 0, sharedChunk{key, p})
+	}
+	return p, err
 }
 
 func compileChunk(key chunkKey) (*proto, error) {

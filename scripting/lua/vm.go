@@ -56,6 +56,8 @@ type VM struct {
 	random        uint64
 	seeded        bool
 	chunks        chunkCache
+	shared        []sharedChunk // the newest first
+	isSharing     bool
 
 	// Mark and Rollback undo the effects of a failed pcall on the host. If set, pcall calls Mark
 	// before the function and, if the function fails, Rollback with the result of Mark.

@@ -156,6 +156,7 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 
 func (s *interpreter) Has(kind script.Kind) bool     { return !s.others[kind].IsNil() }
 func (s *interpreter) Seed(seed uint64, ok bool)     { s.vm.Seed(seed, ok) }
+func (s *interpreter) ShareChunks(on bool)           { s.vm.ShareChunks(on) }
 func (s *interpreter) Reset()                        { s.vm.Reset() }
 func (s *interpreter) Take(steps, bytes int) bool    { return s.vm.Take(steps, bytes) }
 func (s *interpreter) Used() script.Usage            { return s.vm.Used() }

@@ -226,4 +226,5 @@ func (s *interpreter) Reset()                     { s.vm.Abandon() }
 func (s *interpreter) Take(steps, bytes int) bool { return s.vm.Take(steps, bytes) }
 func (s *interpreter) Used() script.Usage         { return script.Usage(s.vm.Used()) }
 func (s *interpreter) Limits() script.Usage       { return script.Usage(s.vm.Limits()) }
+func (s *interpreter) ShareChunks(bool)           {} // it has no compile
 func (s *interpreter) Broken() bool               { return s.vm.Broken() }

@@ -92,6 +92,8 @@ type Interpreter interface {
 	// Watch makes calls end, with the failure Limit, soon after isAbandoned returns true. It is only
 	// for interpreters that run no commands.
 	Watch(isAbandoned func() bool)
+	// ShareChunks is lua.VM.ShareChunks.
+	ShareChunks(on bool)
 	// Broken reports whether the interpreter must be replaced.
 	Broken() bool
 	// Declared returns where a command or query is, and the names of its parameters, or nil if they
