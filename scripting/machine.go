@@ -2,11 +2,12 @@ package scripting
 
 import (
 	"cmp"
-	_ "embed" // for the default machine
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"runtime"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -26,21 +27,6 @@ type Source struct {
 	Text []byte // the file, or what sandbox.Bundle makes of it and what it requires
 }
 
-//go:embed machines/kv.lua
-var kv []byte
-
-//go:embed machines/first/kv.lua
-var firstKV []byte
-
-// KV is the machine that a node installs in a new log when no other is asked for: a map from keys
-// to values. Replicas take its text from the log, so it may change from version to version.
-func KV() Source { return Source{Name: "kv.lua", Text: slices.Clone(kv)} }
-
-// Default is the first version of KV, for programs that run it with New. Their logs do not hold the
-// script, so replicas of different versions agree only as long as its text never changes. Unlike
-// KV, its command incr loses counts beyond 2^53.
-func Default() Source { return Source{Name: "kv.lua", Text: slices.Clone(firstKV)} }
-
 // Config configures a Machine.
 type Config struct {
 	Readers int // idle interpreters kept for queries on views; default: one per processor
@@ -54,7 +40,8 @@ type Config struct {
 type Machine struct {
 	config    Config
 	local     Source
-	localAs   Identity // of local, without an index
+	localAs   Identity                   // of local, without an index
+	earlier   func() [][sha256.Size]byte // of local, if it is a built-in machine
 	installed atomic.Pointer[installedScript]
 	last      core.Entry     // the newest entry applied, without its data
 	time      atomic.Int64   // of last, for other goroutines; see LastTime
@@ -146,7 +133,11 @@ func withoutScript(local Source, c Config) *Machine {
 		c.Readers = runtime.GOMAXPROCS(0)
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
-	return &Machine{config: c, local: local, effects: effects.New(), nextTold: effects.Never}
+	m := &Machine{config: c, local: local, effects: effects.New(), nextTold: effects.Never}
+	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
+		return builtInOf(m.localAs.Name, local).earlierHashes()
+	})
+	return m
 }
 
 // activate runs another script from now on, on a space with its collections.

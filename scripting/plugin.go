@@ -15,7 +15,7 @@ type options struct {
 
 func init() {
 	plugins.RegisterMachine("lua", func(_ plugins.Env, o options) (core.StateMachine, error) {
-		src := KV()
+		src := NewestKV()
 		if o.Script != "" {
 			var err error
 			if src, err = ReadSource(o.Script); err != nil {

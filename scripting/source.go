@@ -16,10 +16,11 @@ import (
 // ReadSource reads a script and, from its directory and below, the modules that it requires
 // directly or indirectly. Missing modules and sources that are too long are errors of New. Files
 // may have a byte-order mark, be UTF-16, and begin with a #! line: see sandbox.Typed. Errors are
-// those of the file system. The path "redis" is NewestRedis, unless there is such a file.
+// those of the file system. The paths "kv" and "redis" are the newest versions of the built-in
+// machines, unless there is such a file.
 func ReadSource(path string) (Source, error) {
-	if isRedis(path) {
-		return NewestRedis(), nil
+	if src, ok := builtInAt(path); ok {
+		return src, nil
 	}
 	src := Source{Name: filepath.Base(path)}
 	text, err := readFile(os.Open(path))

@@ -56,12 +56,11 @@ func (p *parts) scriptStatus() *core.ScriptStatus {
 		return nil
 	}
 	runs, installed := machine.Running()
-	local := machine.Local()
-	hash := sha256.Sum256(local.Text)
-	if !installed || runs.Hash == hash || machine.IsLocalOutdated() ||
-		runs.Hash == sha256.Sum256(machine.LocalIn(scripting.OldestLanguage).Text) {
+	if !installed || machine.IsLocal(runs.Hash) || machine.IsLocalOutdated() {
 		return nil
 	}
+	local := machine.Local()
+	hash := sha256.Sum256(local.Text)
 	return &core.ScriptStatus{
 		Runs: runs.String(), Local: fmt.Sprintf("%s sha256:%x", local.Name, hash[:6]),
 	}

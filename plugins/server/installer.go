@@ -92,8 +92,8 @@ func (i *installer) due() (due bool, language uint32) {
 // logScript logs the running script, and whether it differs from the local one.
 func (i *installer) logScript() {
 	runs, _ := i.machine.Running()
-	local := i.machine.LocalIn(runs.Language)
-	if !i.chosen || runs.Hash == sha256.Sum256(local.Text) {
+	local := i.machine.Local()
+	if !i.chosen || i.machine.IsLocal(runs.Hash) {
 		i.log.Info("script is ready", "script", runs.String(), "index", uint64(runs.Index))
 		return
 	}

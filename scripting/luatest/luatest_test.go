@@ -51,7 +51,7 @@ func TestDefaultMachinePassesItsTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := New(scripting.KV(), scripting.Source{Name: "kv_test.lua", Text: text})
+	f, err := New(scripting.NewestKV(), scripting.Source{Name: "kv_test.lua", Text: text})
 	if err != nil || !f.HasWorkload() || len(f.Tests) == 0 {
 		t.Fatalf("got %+v, %v", f, err)
 	}

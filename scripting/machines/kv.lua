@@ -1,59 +1,349 @@
--- kv: a map from keys to values, the machine that runs when no other is named.
+-- kv: a map from keys to values, with times to live, revisions, transactions and locks. It is the
+-- machine that runs when no other is named. The revision of a key is the index of the entry of the
+-- log that wrote it last, and 0 if there is no such key. A key may also be an integer.
 
-local kv = state.map("kv")
+local kv = state.map("kv", { expires = true, keep_expiry = false, changes = true })
+local since = state.value("since", 0)                -- the revision of keys from version 1
+local locks = state.map("locks", { expires = true }) -- from name to {owner, token}
+local tokens = state.value("tokens", 0)              -- the last one given out
+
+local CONDITION = { key = true, revision = true, value = true, lock = true, token = true }
+local WRITE = { op = true, key = true, value = true, ttl_ms = true }
+local MAX_TTL, MAX_PAGE, PAGE_BYTES, MAX_DELETED = 2^42, 10000, 512 * 1024, 5000
+
+local function need(ok, message)
+  if not ok then fail("bad_arguments", message) end
+end
+
+-- number returns a number, also for decimal text, or nil. Command lines and URLs send text.
+local function number(x)
+  if type(x) == "number" then return x end
+  local n = type(x) == "string" and x:find("^%-?%d[%d.eE+-]*$") and tonumber(x)
+  return n and math.abs(n) < 2^53 and n or nil
+end
+
+local function integer(x, name, least, most)
+  local n = number(x)
+  if n and n % 1 == 0 and n >= least and n <= most then return n end
+  need(false, name .. " must be an integer from " .. least .. " to " .. most)
+end
+
+-- same is ==, except that a number also equals text that is this number.
+local function same(a, b)
+  return a == b or type(a) ~= type(b) and (number(a) or a) == (number(b) or b)
+end
+
+local function deadline(ttl_ms) return ctx.time() + integer(ttl_ms, "ttl_ms", 1, MAX_TTL) end
+
+-- left returns the milliseconds until a row expires, or nil.
+local function left(map, key)
+  local at = map:expires(key)
+  return at and math.max(1, at - ctx.now())
+end
+
+local function revision(key)
+  local index = kv:changed(key)
+  return index == 0 and since:get() or index or 0
+end
+
+local function expect(key, want)
+  local got = revision(key)
+  if got ~= integer(want, "a revision", 0, 2^53) then
+    fail("conflict", "the revision of " .. key .. " is " .. got .. ", not " .. want)
+  end
+end
+
+local function write(key, value, ttl_ms)
+  need(value ~= nil, "put needs a key and a value; use del to delete")
+  kv:set(key, value)
+  if ttl_ms ~= nil then kv:expire(key, deadline(ttl_ms)) end
+end
+
+-- update changes a value, and keeps its time to live.
+local function update(key, value)
+  local at = kv:expires(key)
+  kv:set(key, value)
+  if at then kv:expire(key, at) end
+end
+
+local function del(key)
+  local had = kv:has(key)
+  kv:delete(key)
+  return had
+end
+
+local function entry(key)
+  local value = kv:get(key)
+  if value == nil then return nil end
+  return { key = key, value = value, revision = revision(key), ttl_ms = left(kv, key) }
+end
+
+-- within returns up to n keys with a prefix, beginning at the key from. All keys have the prefix "".
+local function within(prefix, from, n)
+  need(type(prefix) == "string", "prefix must be a string")
+  if prefix == "" then return kv:keys(from, nil, n) end
+  -- The keys end before the prefix with its last byte below 255 raised by one.
+  local last = #prefix
+  while prefix:byte(last) == 255 do last = last - 1 end
+  local to = last > 0 and prefix:sub(1, last - 1) .. string.char(prefix:byte(last) + 1) or nil
+  return kv:keys(type(from) == "string" and from > prefix and from or prefix, to, n)
+end
+
+-- page returns read(key) for as many keys as fit, and the key at which the next page begins.
+local function page(prefix, from, limit, read)
+  limit = integer(limit or 1000, "limit", 1, MAX_PAGE)
+  local items, bytes = {}, 0
+  for i, key in ipairs(within(prefix or "", from, limit + 1)) do
+    if i > limit or bytes > PAGE_BYTES then return items, key end
+    local item = read(key)
+    bytes = bytes + #msgpack.pack(item)
+    if i > 1 and bytes > PAGE_BYTES then return items, key end
+    items[i] = item
+  end
+  return items
+end
+
+-- each returns ipairs of a list of tables. A field that is misspelled must not be passed over.
+local function each(list, name, fields)
+  need(type(list) == "table" and (#list > 0 or next(list) == nil), name .. " must be a list")
+  for _, item in pairs(list) do
+    need(type(item) == "table", name .. " must be a list of tables")
+    for field in pairs(item) do need(fields[field], name .. " have no field " .. field) end
+  end
+  return ipairs(list)
+end
+
+local function check(c)
+  if c.lock ~= nil or c.token ~= nil then
+    need(c.lock ~= nil, "a condition with a token needs a lock")
+    local lock, token = locks:get(c.lock), integer(c.token, "token", 1, 2^53)
+    if not lock or lock.token ~= token then
+      fail("conflict", "the lock " .. c.lock .. " is not held with the token " .. token)
+    end
+    if c.key == nil and c.revision == nil and c.value == nil then return end
+  end
+  need(c.key ~= nil and (c.revision ~= nil or c.value ~= nil),
+    "a condition needs a key with a revision or a value, or a lock with a token")
+  if c.revision ~= nil then expect(c.key, c.revision) end
+  if c.value == nil then return end
+  local value = kv:get(c.key)
+  if value == nil or not same(value, c.value) and msgpack.pack(value) ~= msgpack.pack(c.value) then
+    fail("conflict", "the value of " .. c.key .. " has changed")
+  end
+end
+
+local function held(name, owner)
+  local lock = locks:get(name)
+  if lock and lock.owner == owner then return lock end
+  fail("not_held", name .. " is not held by " .. tostring(owner))
+end
 
 return {
   name = "kv",
-  version = 1,
+  version = 2,
+  limits = { steps = 5000000, bytes = 128 * 1024 * 1024 }, -- a write costs twice that of version 1
+
+  migrate = function(from) if from == 1 then since:set(ctx.index()) end end,
 
   commands = {
+    --- Sets a key, which then has no time to live.
+    ---@param key string
+    ---@param value any
+    ---@return "OK"
     put = function(key, value)
       if value == nil then fail("bad_arguments", "put needs a key and a value; use del to delete") end
       kv:set(key, value)
       return "OK"
     end,
 
-    -- put_all puts everything that a table has from keys to values, together.
+    --- Puts everything that a table has from keys to values, together.
+    ---@param items table
+    ---@return "OK"
     put_all = function(items)
       if items == nil then fail("bad_arguments", "put_all needs a table from keys to values") end
       kv:set_all(items)
       return "OK"
     end,
 
-    -- del tells whether there was something to delete.
-    del = function(key)
-      local had = kv:has(key)
-      kv:delete(key)
-      return had
+    --- Puts a key that expires, or only if it has a revision. Otherwise it fails with conflict.
+    ---@param key string
+    ---@param value any
+    ---@param ttl_ms? integer the time to live, in milliseconds
+    ---@param if_revision? integer 0: only if there is no such key
+    ---@return integer # the new revision
+    put_with = function(key, value, ttl_ms, if_revision)
+      if if_revision ~= nil then expect(key, if_revision) end
+      write(key, value, ttl_ms)
+      return ctx.index()
     end,
 
-    -- cas writes new if the value is old; nil stands for no value, on either side.
+    --- Gives a key a new time to live, or none.
+    ---@param key string
+    ---@param ttl_ms? integer
+    ---@return boolean # whether there is such a key
+    set_ttl = function(key, ttl_ms)
+      if ttl_ms == nil then return kv:expire(key, nil) end
+      return kv:expire(key, deadline(ttl_ms))
+    end,
+
+    --- Deletes a key.
+    ---@param key string
+    ---@return boolean # whether there was something to delete
+    del = function(key) return del(key) end,
+
+    --- Deletes a key if it has a revision. Otherwise it fails with conflict.
+    ---@param key string
+    ---@param if_revision integer
+    ---@return boolean # whether there was something to delete
+    del_if = function(key, if_revision)
+      expect(key, if_revision)
+      return del(key)
+    end,
+
+    --- Deletes up to 5000 keys that begin with a prefix. Call it again while there are more.
+    ---@param prefix string
+    ---@return { deleted: integer, more: boolean }
+    del_prefix = function(prefix)
+      local keys = within(prefix, nil, MAX_DELETED + 1)
+      local n = math.min(#keys, MAX_DELETED)
+      for i = 1, n do kv:delete(keys[i]) end
+      return { deleted = n, more = #keys > n }
+    end,
+
+    --- Writes new if the value is old; nil stands for no value, on either side.
+    ---@param key string
+    ---@param old? any
+    ---@param new? any
+    ---@return "OK"
     cas = function(key, old, new)
-      if kv:get(key) ~= old then fail("conflict", "the value has changed") end
-      kv:set(key, new)
+      if not same(kv:get(key), old) then fail("conflict", "the value has changed") end
+      update(key, new)
       return "OK"
     end,
 
-    -- incr adds to a number, from zero, and tells the sum. From 2^53 on a number no longer changes
-    -- when one is added.
+    --- Adds to a number, from zero. Text that is a number stays text.
+    ---@param key string
+    ---@param by? number
+    ---@return number # the sum
     incr = function(key, by)
-      local n = kv:get(key) or 0
-      if type(n) ~= "number" then fail("not_a_number", "the value is a " .. type(n)) end
       by = by or 1
+      local value = kv:get(key) or 0
+      local n = number(value) or fail("not_a_number", "the value is a " .. type(value))
       local sum = n + by
-      if not (sum > -2^53 and sum < 2^53) or sum == n and by ~= 0 then
+      -- From 2^53 on a number no longer changes when one is added.
+      if not (sum > -2^53 and sum < 2^53) or sum == n and tonumber(by) ~= 0 then
         fail("out_of_range", n .. " + " .. by .. " cannot be kept exactly; integers end at 2^53")
       end
-      kv:set(key, sum)
+      update(key, type(value) == "string" and tostring(sum) or sum)
       return sum
+    end,
+
+    --- Makes all writes if all conditions hold. Otherwise it fails with conflict.
+    ---@param conditions? { key?: string, revision?: integer, value?: any, lock?: string, token?: integer }[]
+    ---@param writes { op: "put"|"del", key: string, value?: any, ttl_ms?: integer }[]
+    ---@return integer # the revision of the keys that were put
+    txn = function(conditions, writes)
+      if conditions == nil then conditions = {} end
+      for _, c in each(conditions, "conditions", CONDITION) do check(c) end
+      for _, w in each(writes, "writes", WRITE) do
+        need(w.key ~= nil and (w.op == "put" or w.op == "del"), "a write needs a key, and op put or del")
+        if w.op == "put" then write(w.key, w.value, w.ttl_ms) else kv:delete(w.key) end
+      end
+      return ctx.index()
+    end,
+
+    --- Takes a lock for a time, or fails with held. Its owner may repeat the call.
+    ---@param name string
+    ---@param owner string what no other client calls itself
+    ---@param ttl_ms integer
+    ---@return integer # the fencing token, which is higher for each new owner
+    lock = function(name, owner, ttl_ms)
+      need(type(owner) == "string" and owner ~= "", "owner must be a string that is not empty")
+      local lock = locks:get(name)
+      if lock and lock.owner ~= owner then fail("held", name .. " is held by " .. lock.owner) end
+      if not lock then
+        lock = { owner = owner, token = tokens:get() + 1 }
+        tokens:set(lock.token)
+        locks:set(name, lock)
+      end
+      locks:expire(name, deadline(ttl_ms))
+      return lock.token
+    end,
+
+    --- Keeps a lock for a time from now on, or fails with not_held.
+    ---@param name string
+    ---@param owner string
+    ---@param ttl_ms integer
+    ---@return integer # the fencing token
+    renew = function(name, owner, ttl_ms)
+      local lock = held(name, owner)
+      locks:expire(name, deadline(ttl_ms))
+      return lock.token
+    end,
+
+    --- Releases a lock, or fails with not_held.
+    ---@param name string
+    ---@param owner string
+    ---@return "OK"
+    unlock = function(name, owner)
+      held(name, owner)
+      locks:delete(name)
+      return "OK"
     end,
   },
 
   queries = {
+    --- Returns the value of a key, or nil.
+    ---@param key string
     get = function(key) return kv:get(key) end,
+
+    --- Reports whether there is such a key.
+    ---@param key string
+    ---@return boolean
     has = function(key) return kv:has(key) end,
+
+    --- Returns the number of keys.
+    ---@return integer
     len = function() return kv:len() end,
+
+    --- Returns a key with its value, its revision and what is left of its time to live, or nil.
+    ---@param key string
+    ---@return { key: string|integer, value: any, revision: integer, ttl_ms?: integer }?
+    entry = function(key) return entry(key) end,
+
+    --- Returns a page of the entries whose keys begin with a prefix.
+    ---@param prefix? string
+    ---@param from? string next of the page before
+    ---@param limit? integer at most 10000 (default 1000)
+    ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string|integer }
+    list = function(prefix, from, limit)
+      local entries, next = page(prefix, from, limit, entry)
+      return { entries = entries, next = next }
+    end,
+
+    --- Returns a page of the keys that begin with a prefix.
+    ---@param prefix? string
+    ---@param from? string next of the page before
+    ---@param limit? integer at most 10000 (default 1000)
+    ---@return { keys: (string|integer)[], next?: string|integer }
+    list_keys = function(prefix, from, limit)
+      local keys, next = page(prefix, from, limit, function(key) return key end)
+      return { keys = keys, next = next }
+    end,
+
+    --- Returns the keys from lo to before hi, in one answer.
     keys = function(lo, hi, limit) return kv:keys(lo, hi, limit) end,
+
+    --- Returns {key, value} for the keys from lo to before hi, in one answer.
     range = function(lo, hi, limit) return kv:range(lo, hi, limit) end,
+
+    --- Returns who holds a lock, or nil.
+    ---@param name string
+    ---@return { owner: string, token: integer, ttl_ms: integer }?
+    holder = function(name)
+      local lock = locks:get(name)
+      if lock then lock.ttl_ms = left(locks, name) end
+      return lock
+    end,
   },
 }

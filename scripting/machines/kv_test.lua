@@ -85,6 +85,129 @@ return {
       t.equal(t.query("len"), 7)
     end,
 
+    ["incr and cas take text that is a number"] = function(t)
+      t.call("put", "x", "1")
+      t.equal(t.call("incr", "x"), 2)
+      t.equal(t.query("get", "x"), "2")
+      t.call("cas", "x", 2, 3)
+      t.call("cas", "x", "3", "1.50")
+      t.fails("conflict", "cas", "x", "1.5", 0)
+      t.call("cas", "x", 1.5, "9007199254740993")
+      t.fails("conflict", "cas", "x", 2 ^ 53, 0)
+      for _, text in ipairs { "9007199254740993", "", " 1", "0x10", "inf", "nan", "1e999", "1-1" } do
+        t.call("put", "x", text)
+        t.fails("not_a_number", "incr", "x")
+        t.fails("conflict", "cas", "x", nil, 0)
+      end
+    end,
+
+    ["a key expires"] = function(t)
+      t.call("put_with", "x", 1, 1000)
+      t.call("put_with", "y", 1, "5000")
+      t.advance(900)
+      t.call("del", "z") -- queries have the time of the last command
+      t.equal(t.query("entry", "x").ttl_ms, 100)
+      t.advance(100)
+      t.equal(t.query("keys"), { "y" })
+      for _, ttl in ipairs { 0, -1, 0.5, "soon", 2 ^ 52, false } do
+        t.fails("bad_arguments", "put_with", "x", 1, ttl)
+        t.fails("bad_arguments", "set_ttl", "y", ttl)
+      end
+    end,
+
+    ["put ends a time to live, and incr and cas keep it"] = function(t)
+      for _, k in ipairs { "put", "all", "with", "ttl", "incr", "cas" } do t.call("put_with", k, 1, 1000) end
+      t.call("put", "put", "2")
+      t.call("put_all", { all = "2" })
+      t.call("put_with", "with", 2)
+      t.equal(t.call("set_ttl", "ttl"), true)
+      t.equal(t.call("set_ttl", "none", 5), false)
+      t.call("incr", "incr")
+      t.call("cas", "cas", 1, 2)
+      t.advance(1000)
+      t.equal(t.query("keys"), { "all", "put", "ttl", "with" })
+    end,
+
+    ["a revision never comes back"] = function(t)
+      local first = t.call("put_with", "x", "a", nil, 0)
+      t.equal(t.query("entry", "x"), { key = "x", value = "a", revision = first })
+      t.fails("conflict", "put_with", "x", "b", nil, 0)
+      t.call("put", "x", "a")
+      t.fails("conflict", "put_with", "x", "b", nil, first)
+      t.fails("conflict", "del_if", "x", first)
+      t.fails("bad_arguments", "del_if", "x")
+      local second = t.query("entry", "x").revision
+      t.equal(t.call("del_if", "x", second), true)
+      t.equal(t.query("entry", "x"), nil)
+      t.fails("conflict", "put_with", "x", "b", nil, second)
+    end,
+
+    ["a prefix is read in pages"] = function(t)
+      for _, k in ipairs { 1, 2, "a", "a/", "a/1", "a/\255", "a0", "\255", "\255\255x" } do t.call("put", k, 0) end
+      t.equal(t.query("list_keys", "a/", nil, 2), { keys = { "a/", "a/1" }, next = "a/\255" })
+      t.equal(t.query("list_keys", "a/", "a/\255", 2), { keys = { "a/\255" } })
+      t.equal(t.query("list_keys", "a/", 1, 1).keys, { "a/" })
+      t.equal(t.query("list_keys", "a/", "b"), { keys = {} })
+      t.equal(t.query("list_keys", "a/\255").keys, { "a/\255" })
+      t.equal(t.query("list_keys", "\255").keys, { "\255", "\255\255x" })
+      t.equal(t.query("list_keys", nil, nil, 1), { keys = { 1 }, next = 2 })
+      t.equal(t.query("list", "a0").entries, { t.query("entry", "a0") })
+      t.equal(t.call("del_prefix", "a/"), { deleted = 3, more = false })
+      t.equal(t.query("len"), 6)
+      t.fails("bad_arguments", "del_prefix")
+    end,
+
+    ["a page ends before it is too large"] = function(t)
+      for _, k in ipairs { "a", "b", "c" } do t.call("put", k, { k:rep(200000) }) end
+      t.call("put", "d", ("d"):rep(900000))
+      t.equal(t.query("list").next, "c")
+      t.equal(t.query("list", "", "c").next, "d")
+      t.equal(#t.query("list", "", "d").entries, 1)
+    end,
+
+    ["a transaction makes all writes or none"] = function(t)
+      local a = t.call("put_with", "a", { n = 1 })
+      t.call("put", "b", "7")
+      local writes = { { op = "put", key = "c", value = false, ttl_ms = 1000 }, { op = "del", key = "b" } }
+      for _, c in ipairs {
+        { key = "a", revision = 0 }, { key = "a", value = { n = 2 } }, { key = "b", value = 8 },
+        { key = "c", value = false }, { key = "a", revision = a, value = 1 }, { lock = "l", token = 1 },
+      } do
+        t.fails("conflict", "txn", { { key = "c", revision = 0 }, c }, writes)
+      end
+      for _, c in ipairs { { key = "a" }, { key = "a", revison = 0 }, { revision = 0 }, { token = 1 }, 1 } do
+        t.fails("bad_arguments", "txn", { c }, writes)
+      end
+      t.fails("bad_arguments", "txn", { key = "a", revision = 0 }, writes)
+      t.fails("bad_arguments", "txn", {}, { writes[1], { op = "put", key = "d" } })
+      t.fails("bad_arguments", "txn", {}, { writes[1], { op = "delete", key = "d" } })
+      t.equal(t.query("keys"), { "a", "b" })
+      local now = t.call("txn", { { key = "a", revision = a, value = { n = 1 } }, { key = "b", value = 7 } }, writes)
+      t.equal(t.query("keys"), { "a", "c" })
+      t.equal(t.query("entry", "c").revision, now)
+      t.advance(1000)
+      t.equal(t.query("keys"), { "a" })
+    end,
+
+    ["a lock has one owner, and each a higher token"] = function(t)
+      local ann = t.call("lock", "l", "ann", 1000)
+      t.equal(t.call("lock", "l", "ann", 1000), ann)
+      t.fails("held", "lock", "l", "bob", 1000)
+      t.fails("not_held", "renew", "l", "bob", 1000)
+      t.fails("not_held", "unlock", "l", "bob")
+      t.advance(900)
+      t.equal(t.call("renew", "l", "ann", 1000), ann)
+      t.advance(900)
+      t.equal(t.query("holder", "l").owner, "ann")
+      t.call("txn", { { lock = "l", token = ann } }, {})
+      t.advance(100)
+      t.fails("not_held", "renew", "l", "ann", 1000)
+      t.equal(t.call("lock", "l", "bob", 1000) > ann, true)
+      t.fails("conflict", "txn", { { lock = "l", token = ann } }, {})
+      t.call("unlock", "l", "bob")
+      t.equal(t.query("holder", "l"), nil)
+    end,
+
     ["a snapshot holds everything"] = function(t)
       t.call("put", "x", { 1, 2.5, "three" })
       t.restore()
@@ -98,7 +221,9 @@ return {
     return random {
       { "put", k, random(3) }, { "put", k, random { "x", "y", true } }, { "del", k },
       { "cas", k, random(3), random(3) }, { "incr", k, random(-2, 2) },
-      { "put_all", items },
+      { "put_all", items }, { "put_with", k, random(3), random(500) }, { "del_prefix", "a" },
+      { "txn", { { key = key(random), revision = 0 } }, { { op = "put", key = k, value = "txn" } } },
+      { random { "lock", "renew" }, "l", random { "ann", "bob" }, random(500) },
     }
   end,
 }

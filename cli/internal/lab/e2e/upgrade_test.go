@@ -92,7 +92,7 @@ func TestNodeWithAnotherFileRunsWhatTheLogSays(t *testing.T) {
 	c.Client(t, "get", "y", "--read", "stale", "--target", target).Want(t, exit.OK, "2\n")
 	c.Client(t, "script", "push", other).Want(t, exit.Refused, "this machine is other")
 	o := c.Client(t, "script", "show", "--source", "--read", "stale", "--target", target)
-	if o.Out != string(scripting.KV().Text) {
+	if o.Out != string(scripting.NewestKV().Text) {
 		t.Errorf("the node with another file runs\n%s", o.Out)
 	}
 }

@@ -1,0 +1,104 @@
+package scripting
+
+import (
+	"bytes"
+	"crypto/sha256"
+	_ "embed" // for the default machine
+	"os"
+	"slices"
+)
+
+//go:embed machines/kv.lua
+var newestKV []byte
+
+//go:embed machines/first/kv_exact.lua
+var exactKV []byte
+
+//go:embed machines/first/kv.lua
+var firstKV []byte
+
+// NewestKV is the machine that a node installs in a new log when no other is asked for: a map from
+// keys to values, with times to live, revisions, transactions and locks. It needs version 7 of the
+// language. Replicas take its text from the log, so it may change from version to version.
+func NewestKV() Source { return Source{Name: "kv.lua", Text: slices.Clone(newestKV)} }
+
+// KV is version 1 of NewestKV, which runs in all versions of the language. A node installs it while
+// the cluster may have nodes of earlier versions.
+func KV() Source { return Source{Name: "kv.lua", Text: slices.Clone(exactKV)} }
+
+// Default is the first text of KV, for programs that run it with New. Their logs do not hold the
+// script, so replicas of different versions agree only as long as its text never changes. Unlike
+// KV, its command incr loses counts beyond 2^53.
+func Default() Source { return Source{Name: "kv.lua", Text: slices.Clone(firstKV)} }
+
+// builtIn is a machine that is part of the program.
+type builtIn struct {
+	name     string
+	newest   func() Source
+	language uint32          // that newest needs
+	earlier  []func() Source // the texts that were released before, newest first
+}
+
+func builtIns() []builtIn {
+	return []builtIn{
+		{"kv", NewestKV, 7, []func() Source{KV, Default}},
+		{"redis", NewestRedis, 7, []func() Source{Redis}},
+	}
+}
+
+// builtInAt returns the built-in machine that a path names, unless there is such a file.
+func builtInAt(path string) (Source, bool) {
+	for _, b := range builtIns() {
+		if b.name != path {
+			continue
+		}
+		if info, err := os.Stat(path); err != nil || info.IsDir() {
+			return b.newest(), true
+		}
+	}
+	return Source{}, false
+}
+
+// builtInOf returns the built-in machine whose newest version a script is, or the zero value.
+func builtInOf(name string, src Source) builtIn {
+	for _, b := range builtIns() {
+		if b.name == name && bytes.Equal(b.newest().Text, src.Text) {
+			return b
+		}
+	}
+	return builtIn{}
+}
+
+// earlierHashes returns the hashes of the earlier texts.
+func (b builtIn) earlierHashes() (hashes [][sha256.Size]byte) {
+	for _, source := range b.earlier {
+		hashes = append(hashes, sha256.Sum256(source().Text))
+	}
+	return hashes
+}
+
+// Successor returns the newest version of a built-in machine, kv or redis, if the script with this
+// hash is one of its earlier versions.
+func Successor(hash [sha256.Size]byte) (Source, bool) {
+	for _, b := range builtIns() {
+		if slices.Contains(b.earlierHashes(), hash) {
+			return b.newest(), true
+		}
+	}
+	return Source{}, false
+}
+
+// LocalIn returns the script to install in a version of the language. That is Local or, in place of
+// a built-in machine that needs a later version, its version before.
+func (m *Machine) LocalIn(language uint32) Source {
+	if b := builtInOf(m.localAs.Name, m.local); language < b.language {
+		return b.earlier[0]()
+	}
+	return m.local
+}
+
+// IsLocal reports whether the script with this hash is Local or, if that is a built-in machine, an
+// earlier version of it. It may be called from any goroutine.
+func (m *Machine) IsLocal(hash [sha256.Size]byte) bool {
+	return hash == m.localAs.Hash || slices.Contains(m.earlier(), hash)
+}
