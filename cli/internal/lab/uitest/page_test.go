@@ -130,14 +130,14 @@ func events(c *cluster, b *browser) {
 
 func scriptPushed(c *cluster, b *browser) {
 	b.view("machine")
-	b.see("#script", "kv version 1")
+	b.see("#script", "kv version 2")
 	script, err := filepath.Abs("testdata/greet.lua")
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	c.run("client", "script", "push", "--timeout", "1m", script)
 	b.t.Log("script pushed:", b.see("#script, #commands :is(h3, label)",
-		"^kv version 2 greet who count$"))
+		"^kv version 3 greet who count$"))
 	b.call("greet", "you\t2", `"hello hello you"`)
 	b.await(`document.querySelector("#commands input").placeholder`, "^string$")
 	b.call("greet", "7\t1", `"hello 7"`)

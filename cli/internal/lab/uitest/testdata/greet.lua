@@ -5,7 +5,7 @@ local greeted = state.map("greeted")
 
 return {
   name = "kv",
-  version = 2,
+  version = 3,
 
   commands = {
     --- Greets somebody.
