@@ -260,7 +260,9 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 // apply executes an entry; m.ahead has decoded its call as number n.
 func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.last.Position, m.last.Kind, m.last.Time = e.Position, e.Kind, e.Time
-	m.beforeEntry(e)
+	if len(m.writer.Owned) > 0 || m.expiry.Load() <= e.Time/1e6 {
+		m.beforeEntry(e)
+	}
 	p := &m.ahead.calls[n]
 	if p.Store != nil {
 		return m.store(e, p, &m.ahead.sought[n]), nil

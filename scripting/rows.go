@@ -104,9 +104,6 @@ func (m *Machine) freeRowsOfOne(c script.Companion, left int) int {
 
 // beforeEntry deletes expired rows, and rows without an owner.
 func (m *Machine) beforeEntry(e *core.Entry) {
-	if len(m.writer.Companions) == 0 {
-		return
-	}
 	if now := e.Time / 1e6; m.expiry.Load() <= now {
 		m.removeExpired(e, now)
 	}

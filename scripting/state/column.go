@@ -26,6 +26,11 @@ const (
 // stamps are the integers of an item in the columns of its collection, by collection.slot.
 type stamps [2]stamp
 
+const (
+	expiresSlot = iota
+	changedSlot
+)
+
 // stamp is an integer with its sign bit inverted. Zero is none.
 type stamp uint64
 
@@ -66,6 +71,9 @@ func (st stamp) hash(seed uint64, key string) uint64 {
 	if st == 0 {
 		return 0
 	}
+	if st.isUsual() {
+		return st.finish(absorb(begin(seed, len(key), usualBytes), key))
+	}
 	var room [maxStamp]byte
 	return hash(seed, key, text(st.appendTo(room[:0])))
 }
@@ -73,21 +81,17 @@ func (st stamp) hash(seed uint64, key string) uint64 {
 // isUsual reports whether the encoding is 0xce and four bytes, as that of most indexes is.
 func (st stamp) isUsual() bool { return uint64(st.integer())-1<<16 < 1<<32-1<<16 }
 
-// rehash returns now.hash - was.hash. Usual stamps share the work for the key.
-func rehash(seed uint64, key string, was, now stamp) uint64 {
-	if !was.isUsual() || !now.isUsual() {
-		return now.hash(seed, key) - was.hash(seed, key)
-	}
-	h := absorb(begin(seed, len(key), 5), key)
-	of := func(st stamp) uint64 {
-		return fold((0xce|uint64(bits.ReverseBytes32(uint32(st)))<<8)^mixC, h)
-	}
-	return of(now) - of(was)
+// usualBytes is the length of a stamp that isUsual.
+const usualBytes = 5
+
+// finish is the last step of the hash of a stamp that isUsual; h has absorbed the key.
+func (st stamp) finish(h uint64) uint64 {
+	return fold((0xce|uint64(bits.ReverseBytes32(uint32(st)))<<8)^mixC, h)
 }
 
 // findHost makes a new collection a column of one of those before it, if its name says so.
 func (c *collection) findHost(before []*collection) {
-	for slot, suffix := range [...]string{ExpiresColumn, ChangedColumn} {
+	for slot, suffix := range [...]string{expiresSlot: ExpiresColumn, changedSlot: ChangedColumn} {
 		name, ok := strings.CutSuffix(c.name, suffix)
 		if !ok || slices.IndexFunc(before, hasName(c.name)) >= 0 {
 			continue
@@ -140,7 +144,7 @@ func (s *Space) setColumn(c *collection, q *Sought, val []byte) {
 // restamp changes the stamp of an item in a column, and updates counts and digests.
 func (s *Space) restamp(c *collection, at cell, st stamp) {
 	slot := &s.item(at).stamps[c.slot]
-	change := rehash(c.seed, s.key(at), *slot, st)
+	change := st.hash(c.seed, s.key(at)) - slot.hash(c.seed, s.key(at))
 	c.sum += change
 	s.digest += change
 	if *slot != 0 {
@@ -181,16 +185,25 @@ func (s *Space) setStamps(q *Sought, to Stamping, index int64) {
 // stampAt is setStamps for an item that Put has just written, so that no view shows its version and
 // nothing is rolled back. It reports whether a time may have been deleted.
 func (s *Space) stampAt(q *Sought, at cell, to Stamping, index int64) (deleted bool) {
-	host := s.collections[q.Number]
-	if c := s.collections[to.Expires]; c.host == host && s.item(at).stamps[c.slot] == 0 {
+	host, it := s.collections[q.Number], s.item(at)
+	if c := s.collections[to.Expires]; c.host == host && it.stamps[expiresSlot] == 0 {
 		to.Expires = 0
 	}
-	if c := s.collections[to.Changed]; c.host == host && len(c.orders) == 0 {
-		s.restamp(c, at, stampOf(index))
-		to.Changed = 0
-	}
-	if to != (Stamping{}) {
+	c, was, now := s.collections[to.Changed], it.stamps[changedSlot], stampOf(index)
+	switch key := text(q.Key); {
+	case to.Expires != 0 || c.host != host || len(c.orders) > 0:
 		s.setStamps(q, to, index)
+	case was.isUsual() && now.isUsual(): // restamp, with one pass over the key
+		h := begin(c.seed, len(key), usualBytes)
+		if n := len(key); n >= 8 && n <= 16 { // absorb, without its two calls
+			h = fold(word(key)^mixC, word(key[n-8:])>>(8*(16-n))^h)
+		} else {
+			h = absorb(h, key)
+		}
+		change := now.finish(h) - was.finish(h)
+		c.sum, s.digest, it.stamps[changedSlot] = c.sum+change, s.digest+change, now
+	default:
+		s.restamp(c, at, now)
 	}
 	return to.Expires != 0
 }
