@@ -64,29 +64,6 @@ func (x *exchange) call() (name string, a arguments, err error) {
 	return name, a, err
 }
 
-// keyValue returns the handler of a function of the machine kv, whose parameters have these names.
-func keyValue(kind core.RequestKind, name string, parameters ...string) func(*exchange) error {
-	return func(x *exchange) error {
-		d, err := api.Describe(x.request.Context(), x.server.service)
-		if err != nil {
-			return err
-		}
-		if !api.IsKeyValue(d) {
-			return problem(http.StatusNotFound, "no_route",
-				"%s is for the machine kv, and %s runs; see GET /openapi.json", x.request.URL.Path, d.Name)
-		}
-		a, err := x.arguments()
-		if err != nil {
-			return err
-		}
-		data, err := a.encode(name, parameters)
-		if err != nil {
-			return err
-		}
-		return x.answer(kind, data)
-	}
-}
-
 // answer carries out a call and writes {"value":…,"index":…}.
 func (x *exchange) answer(kind core.RequestKind, data []byte) error {
 	reply, err := x.do(kind, data)

@@ -30,7 +30,8 @@ func (x *exchange) openAPI() error {
 	}
 	for _, r := range table() {
 		method, path, _ := strings.Cut(r.pattern, " ")
-		if strings.Contains(path, "/{name}") || d.Name != "kv" && isKeyValue(path) {
+		short := shortOperation(d, method, path)
+		if strings.Contains(path, "/{name}") || short == nil && formsOf(method, path) != nil {
 			continue
 		}
 		path = strings.Replace(path, "...}", "}", 1)
@@ -44,6 +45,7 @@ func (x *exchange) openAPI() error {
 			operation["parameters"] = []object{{"name": strings.TrimSuffix(name, "}"), "in": "path",
 				"required": true, "schema": object{"type": "string"}}}
 		}
+		maps.Copy(operation, short)
 		maps.Copy(operation, accessOf(r.pattern))
 		item[strings.ToLower(method)] = operation
 	}
@@ -97,8 +99,6 @@ func accessOf(pattern string) object {
 	}
 	return nil
 }
-
-func isKeyValue(path string) bool { return path == "/set" || path == "/get" || path == "/del" }
 
 // responses describes the answer of an operation, whose schema may be nil, and its errors.
 func responses(schema object) object {

@@ -50,12 +50,16 @@ func header(name, description string) object {
 	}
 }
 
-func operationOf(prefix string, f core.Function) object {
-	answer := ref("answer")
-	if f.Result.Type != "" {
-		answer = answerSchema(
-			withDescription(valuetype.OrAny(f.Result.Type).ResultSchema(), f.Result.Doc))
+// resultSchema returns the schema of the answer to a call.
+func resultSchema(f core.Function) object {
+	if f.Result.Type == "" {
+		return ref("answer")
 	}
+	return answerSchema(withDescription(valuetype.OrAny(f.Result.Type).ResultSchema(), f.Result.Doc))
+}
+
+func operationOf(prefix string, f core.Function) object {
+	answer := resultSchema(f)
 	o := object{
 		"operationId": prefix + f.Name, "summary": f.Signature(), "responses": responses(answer),
 	}

@@ -3,8 +3,6 @@ package httpapi
 import (
 	"net/http"
 	"strings"
-
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 // route is a line of the table of routes.
@@ -36,11 +34,14 @@ func table() []route {
 		{"POST /v1/cluster/transfer", cluster("transfer")},
 		{"POST /v1/cluster/resync", cluster("resync")},
 
-		{"POST /set", keyValue(core.RequestCommand, "put", "key", "value")},
-		{"GET /get", keyValue(core.RequestQuery, "get", "key")},
-		{"GET /del", keyValue(core.RequestCommand, "del", "key")},
-		{"POST /del", keyValue(core.RequestCommand, "del", "key")},
-		{"DELETE /del", keyValue(core.RequestCommand, "del", "key")},
+		{"POST /set", (*exchange).keyValue},
+		{"GET /get", (*exchange).keyValue},
+		{"GET /del", (*exchange).keyValue},
+		{"POST /del", (*exchange).keyValue},
+		{"DELETE /del", (*exchange).keyValue},
+		{"GET /entry", (*exchange).keyValue},
+		{"GET /keys", (*exchange).keyValue},
+		{"POST /txn", (*exchange).keyValue},
 
 		{"GET /metrics", report(metricsType, Monitor.Metrics)},
 		{"GET /v1/debug/log", report(textType, Monitor.Log)},
