@@ -32,10 +32,10 @@ func checkCommand(env connect.Env) *cli.Command {
 			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
 			"items in each collection before and after. Until raft-client cluster upgrade has run, one\n" +
 			"node tests the script on a copy of the state instead.\n\n" +
-			"  raft-client script check kv2.lua",
-		Flags: connect.Flags(),
+			"  raft-client script check shop.lua",
+		Flags: append(connect.Flags(), forceFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return push(c.Context, PushOptions{common, c.Args().First(), true})
+			return push(c.Context, PushOptions{common, c.Args().First(), true}, c.Bool("force"))
 		}),
 	}
 }
@@ -46,27 +46,34 @@ func pushCommand(env connect.Env) *cli.Command {
 		Description: "Replaces the running script, on all nodes at the same index of the log. If the\n" +
 			"script is refused or its function migrate fails, nothing changes. Before that, the\n" +
 			"functions of convert are tried on all rows, and new indexes are built, while the running\n" +
-			"script goes on.\n\n" +
-			"  raft-client script push kv2.lua\n" +
-			"  raft-client script push kv2.lua --plan   # the same as check",
-		Flags: append(connect.Flags(), planFlag()),
+			"script goes on. FILE may be kv or redis: the newest version of that built-in machine.\n\n" +
+			"  raft-client script push kv\n" +
+			"  raft-client script push shop.lua\n" +
+			"  raft-client script push shop.lua --plan   # the same as check",
+		Flags: append(connect.Flags(), planFlag(), forceFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return push(c.Context, PushOptions{common, c.Args().First(), c.Bool("plan")})
+			return push(c.Context, PushOptions{common, c.Args().First(), c.Bool("plan")},
+				c.Bool("force"))
 		}),
 	}
 }
 
 // push installs the new version through the log or, with Plan, tries it.
-func push(ctx context.Context, o PushOptions) error {
+func push(ctx context.Context, o PushOptions, force bool) error {
 	src, err := scripting.ReadSource(o.File)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	return Push(ctx, o, src)
+	return pushSource(ctx, o, src, isBuiltIn(o.File, src) && !force)
 }
 
 // Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
+	return pushSource(ctx, o, src, false)
+}
+
+// pushSource is Push. With succeeds, src is a built-in machine and replaces only its own versions.
+func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succeeds bool) error {
 	o.NoSession = o.NoSession || o.Plan // a session would change the state
 	return withSession(o.Options, func(s session) error {
 		language, err := s.language(ctx)
@@ -75,11 +82,16 @@ func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 		}
 		machine, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 		if err != nil {
-			return exit.Mark(err, exit.ErrRefused)
+			return s.notLoaded(ctx, src, language, err)
 		}
 		outbox, _ := machine.Outbox()
 		if err := cmp.Or(machine.Close(), checkServices(ctx, o.Options, outbox.Services)); err != nil {
 			return err
+		}
+		if succeeds {
+			if isDone, err := s.checkSuccession(ctx, o.Options, src, language); isDone || err != nil {
+				return err
+			}
 		}
 		printWarnings(o.Options, src)
 		c := change{session: s, src: src, language: language, log: o.Err}

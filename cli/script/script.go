@@ -24,8 +24,8 @@ func New(env connect.Env) *cli.Command {
 		Name: "script", Usage: "show and change the script that the cluster runs",
 		Description: "A new script is an entry of the log: all nodes change to it at one index.\n\n" +
 			"  raft-client script show\n" +
-			"  raft-client script push kv2.lua --plan\n" +
-			"  raft-client script push kv2.lua\n" +
+			"  raft-client script push shop.lua --plan\n" +
+			"  raft-client script push shop.lua\n" +
 			"  raft-client script rollback\n" +
 			"  raft-client script upgrade",
 		Subcommands: []*cli.Command{showCommand(env), checkCommand(env), pushCommand(env),

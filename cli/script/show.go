@@ -26,7 +26,7 @@ func showCommand(env connect.Env) *cli.Command {
 		Description: "Prints the name, the version and the hash of the running script, and the index\n" +
 			"of the log at which it was installed. The next lines are the earlier versions that script\n" +
 			"rollback can return to, newest first. Then follow the indexes that are being built, and\n" +
-			"the maps whose rows are being converted.\n\n" +
+			"the maps whose rows are being converted, and a newer version of a built-in machine.\n\n" +
 			"  raft-client script show\n" +
 			"  raft-client script show --source > running.lua",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
@@ -47,6 +47,9 @@ func show(ctx context.Context, o ShowOptions) error {
 		}
 		source, _ := running["source"].(string)
 		delete(running, "source")
+		if version, ok := newerVersion(running); ok {
+			running["available"] = version
+		}
 		switch {
 		case o.Source:
 			_, err = io.WriteString(o.Out, program.Data(o.Out, source))
@@ -73,6 +76,11 @@ func printScript(w io.Writer, running answer) error {
 			quote.Fprintf(table, "before\t%v\t%v\t%v\t%v\n", e["version"], e["index"], e["hash"], language)
 		}
 	}
-	defer printProgress(w, running)
-	return table.Flush()
+	err := table.Flush()
+	printProgress(w, running)
+	if version, ok := running["available"]; ok {
+		quote.Fprintf(w, "version %v of %v is available: raft-client script push %[2]v\n", version,
+			running["name"])
+	}
+	return err
 }

@@ -91,7 +91,7 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 
 // upgradeFirst returns the error for a cluster that cannot use the newest version of the language.
 // It names a node of an earlier version if the leader reports one.
-func (s session) upgradeFirst(ctx context.Context) error {
+func (s session) upgradeFirst(ctx context.Context) *core.Failure {
 	why := "raft-client cluster upgrade has to run first"
 	var failure *core.Failure
 	if _, _, err := s.Upgrade(ctx, true); errors.As(err, &failure) {

@@ -1,0 +1,84 @@
+package script
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+func forceFlag() cli.Flag {
+	return &cli.BoolFlag{
+		Name: "force", Usage: "let the built-in kv or redis replace another script of that name",
+	}
+}
+
+// isBuiltIn reports whether scripting.ReadSource has taken a path for a built-in machine. The
+// source of a file has the name of the file.
+func isBuiltIn(path string, src scripting.Source) bool { return src.Name == path+".lua" }
+
+// versionOf returns the version of a script, if it loads in the newest version of the language.
+func versionOf(src scripting.Source) (version int, ok bool) {
+	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	if err != nil {
+		return 0, false
+	}
+	defer m.Close()
+	return m.Version(), true
+}
+
+// newerVersion returns the newest version of the built-in machine, if an earlier one runs.
+func newerVersion(running answer) (version int, ok bool) {
+	hash, _ := running.hash("hash") // an invalid one has no successor
+	if src, ok := scripting.Successor(hash); ok {
+		return versionOf(src)
+	}
+	return 0, false
+}
+
+// notLoaded returns the error for a script that does not load in the language of the cluster.
+func (s session) notLoaded(
+	ctx context.Context, src scripting.Source, language uint32, why error,
+) error {
+	if _, ok := versionOf(src); ok {
+		why = fmt.Errorf("%s needs version %d of the language, and the cluster has %d: %s (%v)", src.Name,
+			scripting.NewestLanguage, language, s.upgradeFirst(ctx).Message, why)
+	}
+	return exit.Mark(why, exit.ErrRefused)
+}
+
+// checkSuccession returns an error unless the running script is a version of the built-in machine
+// src. Another one of that name would lose its functions. If src runs already, it prints that.
+func (s session) checkSuccession(
+	ctx context.Context, o connect.Options, src scripting.Source, language uint32,
+) (isDone bool, err error) {
+	hash, err := s.replaced(ctx, src, language)
+	if err != nil {
+		return false, err
+	}
+	if _, ok := scripting.Successor(hash); ok {
+		return false, nil // the cluster refuses one of another name
+	}
+	if hash != sha256.Sum256(src.Text) {
+		return false, &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf(
+			"the running script is no earlier version of the built-in %s; if it has that name, --force "+
+				"replaces it", strings.TrimSuffix(src.Name, ".lua"))}}
+	}
+	data, err := scripting.EncodeScript()
+	running, err := s.query(ctx, data, err)
+	if err != nil {
+		return false, err
+	}
+	fmt.Fprintln(o.Err, "nothing to do: the newest version runs already")
+	return true, printInstalled(o, answer{
+		"name": running["name"], "version": running["version"], "hash": running["hash"],
+		"index": running["index"],
+	})
+}
