@@ -42,7 +42,8 @@ func TestStoresStampAsTheInterpreter(t *testing.T) {
 		clear(slow.writer.Stores)
 		clear(slow.writer.StoresAll)
 		random := rand.New(rand.NewPCG(1, 2))
-		key := func() string { return strings.Repeat("k", []int{3, 7, 8, 15, 16, 31, 32}[random.IntN(7)]) }
+		lengths := []int{3, 7, 8, 15, 16, 31, 32}
+		key := func() string { return strings.Repeat("k", lengths[random.IntN(len(lengths))]) }
 		for i := range 2000 {
 			calls := [][]byte{
 				encode(t, "put", key(), fmt.Sprint(i)), encode(t, "expire", key(), random.IntN(20)),

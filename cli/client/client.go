@@ -13,10 +13,13 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/keys"
+	"github.com/tidelock-raft/tidelock/cli/lock"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/put"
 	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/cli/status"
+	"github.com/tidelock-raft/tidelock/cli/txn"
 	"github.com/tidelock-raft/tidelock/cli/users"
 	"github.com/tidelock-raft/tidelock/cli/watch"
 )
@@ -37,7 +40,7 @@ func New(name string, s program.Streams) *cli.Command {
 		Subcommands: append([]*cli.Command{
 			put.New(env), get.New(env), del.New(env), call.New(env), call.NewQuery(env), describe.New(env),
 			batch.New(env), watch.New(env), log.New(env), status.New(env), script.New(env), cluster.New(env),
-			outside.New(env),
+			outside.New(env), keys.New(env), txn.New(env), lock.New(env),
 		}, users.New(env)...),
 	}
 }

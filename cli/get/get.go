@@ -2,11 +2,17 @@
 package get
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // Options are the options of get.
@@ -20,16 +26,75 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "get", Usage: "print the value of a key", ArgsUsage: "KEY",
 		Description: "Prints the value of a key. If there is no such key, it prints (nil), or null\n" +
-			"with --output json, and the exit code is 0 as well.\n\n" +
+			"with --output json, and the exit code is 0 as well. With --prefix, it prints a line with\n" +
+			"key, tab and value for any number of keys. With that or --details, JSON has key, value,\n" +
+			"revision and ttl_ms.\n\n" +
 			"  raft-client get x\n" +
+			"  raft-client get x --details\n" +
+			"  raft-client get --prefix app/\n" +
 			"  raft-client get x --read stale --target 3   # from the state of node 3",
-		Flags: connect.QueryFlags(),
+		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
+			Name: "prefix", Usage: "print all keys that begin with KEY",
+		}, &cli.BoolFlag{
+			Name: "details", Usage: "also print the revision, and what is left of the time to live",
+		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return run(c.Context, Options{common, c.Args().First()})
+			o := Options{common, c.Args().First()}
+			if !c.Bool("prefix") && !c.Bool("details") {
+				return o.Run(c.Context, connect.Query("get", o.Key))
+			}
+			return entries{o, c.Bool("prefix"), c.Bool("details")}.run(c.Context)
 		}),
 	}
 }
 
-func run(ctx context.Context, o Options) error {
-	return o.Run(ctx, connect.Query("get", o.Key))
+// entries is get with --prefix or --details.
+type entries struct {
+	Options
+	isPrefix, hasDetails bool
+}
+
+func (e entries) run(ctx context.Context) error {
+	return keyvalue.With(e.Options.Options, func(s keyvalue.Session) error {
+		out := keyvalue.NewOutput(e.Out)
+		print := func(entry any, index core.Index) error { return e.print(out, entry, index) }
+		if e.isPrefix {
+			return cmp.Or(s.Each(ctx, "list", "entries", e.Key, print), out.Flush())
+		}
+		entry, reply, err := s.Do(ctx, connect.Query("entry", e.Key))
+		if err != nil {
+			return err
+		}
+		return cmp.Or(print(entry, reply.Index), out.Flush())
+	})
+}
+
+// print prints a result of the query entry.
+func (e entries) print(w io.Writer, entry any, index core.Index) error {
+	fields, ok := entry.(map[string]any)
+	switch {
+	case entry == nil:
+		return connect.PrintValue(w, e.JSON, nil)
+	case !ok:
+		return keyvalue.Unexpected("entry", entry)
+	case e.JSON:
+		if e.Applied {
+			fields["index"] = int64(index)
+		}
+		return connect.PrintValue(w, true, fields)
+	}
+	line := connect.Text(fields["value"])
+	if e.isPrefix {
+		line = connect.Text(fields["key"]) + "\t" + line
+	}
+	if e.hasDetails {
+		line += " revision=" + connect.Text(fields["revision"])
+		if ttl, err := time.ParseDuration(connect.Text(fields["ttl_ms"]) + "ms"); err == nil {
+			line += " ttl=" + ttl.String()
+		}
+	}
+	if e.Applied {
+		line += fmt.Sprint(" index=", index)
+	}
+	return connect.PrintValue(w, false, line)
 }

@@ -3,15 +3,13 @@ package put
 
 import (
 	"context"
-	"fmt"
-	"io"
-	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 )
 
 // Options are the options of put.
@@ -25,16 +23,20 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "put", Aliases: []string{"set"}, Usage: "set a key to a value", ArgsUsage: "KEY VALUE",
 		Description: "Sets a key to a value, a string, and prints the index of the command in the\n" +
-			"log.\n\n" +
+			"log, which is the new revision of the key. Without --ttl, the key does not expire.\n\n" +
 			"  raft-client put x 1\n" +
 			"  raft-client put x 2 --target 3   # only through node 3\n" +
+			"  raft-client put session/7 ann --ttl 30s\n" +
+			"  raft-client put x 3 --if-revision 12\n" +
 			"  raft-client put cert --file cert.pem\n\n" +
 			"The command opens a session, so it is retried when no answer comes, and applied only\n" +
 			"once. If there is still no answer at the time-out, its outcome is unknown.",
 		Flags: append(connect.CommandFlags(), &cli.StringFlag{
 			Name: "file", DefaultText: "none",
 			Usage: "the value is the content of `FILE`, unchanged; - is standard input",
-		}),
+		}, &cli.DurationFlag{
+			Name: "ttl", DefaultText: "never", Usage: "`TIME` after which the key expires",
+		}, keyvalue.RevisionFlag()),
 		Action: func(c *cli.Context) error {
 			arguments := 2
 			if c.String("file") != "" {
@@ -44,37 +46,37 @@ func New(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			value := c.Args().Get(1)
+			var ttl time.Duration
+			if c.IsSet("ttl") {
+				if ttl, err = keyvalue.TTL(c, time.Millisecond); err != nil {
+					return err
+				}
+			}
+			value := []byte(c.Args().Get(1))
 			if arguments == 1 {
 				if c.NArg() == 2 {
 					return exit.Usagef("put: use either VALUE or --file")
 				}
-				if value, err = read(env.In, c.String("file")); err != nil {
-					return common.Report(exit.Mark(err, exit.ErrUsage), 0)
+				if value, err = keyvalue.ReadFile(env.In, c.String("file")); err != nil {
+					return common.Report(err, 0)
 				}
 			}
-			return run(c.Context, Options{common, c.Args().Get(0), value})
+			return run(c.Context, Options{common, c.Args().Get(0), string(value)}, ttl,
+				keyvalue.Revision(c))
 		},
 	}
 }
 
-// read returns the content of a file, or of standard input if the path is a hyphen.
-func read(input io.Reader, path string) (string, error) {
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return "", err
-		}
-		defer file.Close()
-		input = file
+func run(ctx context.Context, o Options, ttl time.Duration, revision *uint64) error {
+	if ttl == 0 && revision == nil {
+		return o.Run(ctx, connect.Command("put", o.Key, o.Value))
 	}
-	value, err := io.ReadAll(io.LimitReader(input, scripting.MaxCall+1))
-	if err == nil && len(value) > scripting.MaxCall {
-		err = fmt.Errorf("%s is larger than %d MiB, the limit of a command", path, scripting.MaxCall>>20)
+	args := []any{o.Key, o.Value, nil, nil}
+	if ttl != 0 {
+		args[2] = ttl.Milliseconds()
 	}
-	return string(value), err
-}
-
-func run(ctx context.Context, o Options) error {
-	return o.Run(ctx, connect.Command("put", o.Key, o.Value))
+	if revision != nil {
+		args[3] = *revision
+	}
+	return keyvalue.Write(ctx, o.Options, connect.Command("put_with", args...))
 }

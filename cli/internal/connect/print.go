@@ -39,8 +39,8 @@ type outcome struct {
 	Index  core.Index `json:"index"`
 }
 
-// printOutcome prints the result of a call and its index in the log.
-func (o Options) printOutcome(value any, r client.Reply) error {
+// PrintOutcome prints the result of a call and its index in the log.
+func (o Options) PrintOutcome(value any, r client.Reply) error {
 	if o.JSON {
 		out := outcome{Value: data.ToJSON(value), Index: r.Index}
 		if r.Leader != 0 {

@@ -158,7 +158,7 @@ func (s *Session) Call(ctx context.Context, c Call) error {
 	if c.Kind == core.RequestCommand && value == nil && !s.options.JSON {
 		value = "OK"
 	}
-	return s.options.printOutcome(value, reply)
+	return s.options.PrintOutcome(value, reply)
 }
 
 // Ask makes an encoded call and returns its result.

@@ -36,6 +36,8 @@ type Cluster struct {
 	// Backups[n] is the result of the n-th call of Backup; the last one is also that of later calls.
 	Backups []Backup
 
+	machine func(client.Request) (client.Reply, error) // see Running; replaces Answer
+
 	mu     sync.Mutex
 	Config client.Config // of the last Connect
 	Calls  []string      // so far
@@ -108,6 +110,9 @@ func (c *Cluster) Do(_ context.Context, r client.Request) (client.Reply, error) 
 	time.Sleep(c.Latency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.machine != nil {
+		return c.machine(r)
+	}
 	call := Call(r)
 	c.Calls = append(c.Calls, call)
 	answer := c.Value

@@ -27,6 +27,7 @@ const (
 	Unhealthy   Code = 5  // the cluster answers, but has a problem
 	Usage       Code = 64 // the command line, the environment or the data directory is invalid
 	Refused     Code = 65 // the script cannot be run
+	NoLock      Code = 75 // a lock was not free in time, or was lost
 )
 
 // The errors that other packages mark their errors with to choose a code.
@@ -52,6 +53,17 @@ func Mark(err, mark error) error {
 	}
 	return &marked{err, mark}
 }
+
+// coded is an error with its exit code.
+type coded struct {
+	error
+	code Code
+}
+
+func (c *coded) Unwrap() error { return c.error }
+
+// WithCode returns err with this exit code, whatever it wraps.
+func WithCode(err error, code Code) error { return &coded{err, code} }
 
 // Usagef returns an ErrUsage with this text.
 func Usagef(format string, args ...any) error {
@@ -113,6 +125,9 @@ func classify(err error) kind {
 func Of(err error) Code {
 	if err == nil {
 		return OK
+	}
+	if c, ok := errors.AsType[*coded](err); ok {
+		return c.code
 	}
 	return classify(err).code
 }

@@ -29,15 +29,15 @@ var variables = []string{
 	"RAFT_TRACE_RATIO", "RAFT_TRACE_RPC", "RAFT_TRANSPORT", "RAFT_USER",
 }
 
-// secrets are the variables that have no flag.
-var secrets = []string{"RAFT_PASSWORD", "RAFT_TOKEN"}
+// flagless are the variables that have no flag: secrets, and those that lock sets for its command.
+var flagless = []string{"RAFT_PASSWORD", "RAFT_TOKEN", "RAFT_LOCK_NAME", "RAFT_LOCK_TOKEN"}
 
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
 var foreign = regexp.MustCompile(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
 
 // warn prints a warning for each variable that begins with RAFT_ and that no program reads.
 func warn(w io.Writer, root *cli.Command, environment []string) {
-	known := slices.Concat(Variables(root), variables, secrets)
+	known := slices.Concat(Variables(root), variables, flagless)
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, "RAFT_") || slices.Contains(known, name) ||
