@@ -2,6 +2,7 @@
 
 local db, parse, hashes = require "db", require "parse", require "hashes"
 local commands, queries, keys = db.commands, db.queries, db.keys
+local rows, name_of, notifying = require("names").rows, require("names").of, db.notifying
 
 local sums = state.map("sums") -- empty between calls: only a map adds exactly
 
@@ -28,10 +29,12 @@ local function add_float(old, by, message)
 end
 
 local function increment_by(key, n, by)
-  local old = db.get(key)
+  local name = name_of(key)
+  local old = rows:get(name)
+  if old and type(old) ~= "string" then old = db.get(key) end
   local text, sum = add_integer(old, n, by)
-  keys:set(key, text)
-  db.notify("$", "incrby", key, not old)
+  if old then rows:set(name, text) else keys:set(key, text) end
+  if notifying:get() then db.notify("$", "incrby", key, not old) end
   return sum
 end
 

@@ -36,6 +36,7 @@ local db = {
   STRING = STRING, HASH = HASH, LIST = LIST, SET = SET, ZSET = ZSET, STREAM = STREAM,
   MAX_LENGTH = 1024 * 1024 - 5, -- of a string
   keys = keys, empty = empty, elements = elements, texts = texts, notify = notify,
+  notifying = require("notify").setting, -- frequent commands read it to save a call of notify
   maps = { [STRING] = {}, [STREAM] = {} }, -- by type, all that a row may own
   checks = {},                             -- by type, a function that raises for a wrong RESTORE
   commands = {}, queries = {}, internal = {}, -- the other files add theirs

@@ -4,12 +4,7 @@ local db, parse, reply = require "db", require "parse", require "reply"
 local names, packed = require "names", require "packed"
 local commands, queries, HASH, notify = db.commands, db.queries, db.HASH, db.notify
 local rows, name_of, fields, MAX = names.rows, names.of, db.elements[HASH], names.MAX
-
-local function set_in(map, field, value)
-  local added = map:has(field) and 0 or 1
-  map:set(field, value)
-  return added
-end
+local notifying = db.notifying
 
 -- packed_text returns the text for the value of a row if that is a packed hash, or may become one.
 local function packed_text(found)
@@ -26,16 +21,16 @@ end
 local function set(key, field, value, event)
   local name = name_of(key)
   local found = rows:get(name)
-  local text, added, is_new = found ~= HASH and packed_text(found), nil, false
+  local text, added = found ~= HASH and packed_text(found)
   if text then text, added = packed.set(text, field, value) end
   if text then
     save(key, name, text)
-    is_new = not found
   else
     local map = found == HASH and #field <= MAX and fields:of(name) or db.write(key, HASH, #field)
-    added = set_in(map, field, value)
+    added = map:has(field) and 0 or 1
+    map:set(field, value)
   end
-  notify("h", event, key, is_new)
+  if notifying:get() then notify("h", event, key, text and not found) end
   return added
 end
 
@@ -62,7 +57,10 @@ function commands.hset(key, field, value, ...)
   if added then return added end
   local hash = db.write(key, HASH, db.longest(args, 1, 2))
   added = 0
-  for i = 1, #args, 2 do added = added + set_in(hash, args[i], args[i + 1]) end
+  for i = 1, #args, 2 do
+    if not hash:has(args[i]) then added = added + 1 end
+    hash:set(args[i], args[i + 1])
+  end
   notify("h", "hset", key)
   return added
 end

@@ -3,11 +3,12 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local sequence = require "sequence"
 local commands, queries, open, notify = db.commands, db.queries, sequence.open, db.notify
+local push_one, notifying = sequence.push_one, db.notifying
 
 for name, right in pairs { lpush = false, rpush = true } do
   local function push(key, element, ...)
-    local n = sequence.push(key, right, { element, ... })
-    notify("l", name, key)
+    local n = ... and sequence.push(key, right, { element, ... }) or push_one(key, right, element)
+    if notifying:get() then notify("l", name, key) end
     return n
   end
   commands[name] = push

@@ -109,7 +109,7 @@ function commands.lmove(source, destination, from, to)
   if source == destination then
     list:push(to, { item })
   else
-    sequence.push(destination, to, { item }) -- if it fails, the pop is undone
+    sequence.push_one(destination, to, item) -- if it fails, the pop is undone
   end
   db.notify("l", to and "rpush" or "lpush", destination)
   sequence.close(source, list, POPS[from])

@@ -8,7 +8,7 @@
 
 local db, names = require "db", require "names"
 local rows, name_of, LIST, texts = names.rows, names.of, db.LIST, db.texts
-local items = db.elements[LIST]
+local items, insert = db.elements[LIST], table.insert
 
 local WIDTH = 8
 local MAX_FIRST, MAX_CELL = 64, 256 -- bytes of the item that begins a packed list, and of a cell
@@ -105,7 +105,7 @@ local function push_cells(self, right, cells)
       map:set(position, row)
       position, row = position + (right and 1 or -1), {}
     end
-    table.insert(row, right and #row + 1 or 1, cells[i])
+    insert(row, right and #row + 1 or 1, cells[i])
   end
   if row[1] then map:set(position, row) end
   self.n = self.n + #cells
@@ -216,6 +216,30 @@ function sequence.push(key, right, list)
   items_of_key:push(right, list)
   items_of_key:save()
   return items_of_key:len()
+end
+
+-- push_one is push for one item. It takes a short cut for the usual call.
+function sequence.push_one(key, right, item)
+  local name = name_of(key)
+  local found = rows:get(name)
+  if found == LIST then
+    local map = items:of(name)
+    map:set(right and map:last() + GAP or map:first() - GAP, item)
+    return map:len()
+  end
+  if type(found) ~= "number" or found > 0 or #item > MAX_CELL then
+    return sequence.push(key, right, { item })
+  end
+  local map, position, row = items:of(name)
+  if right then position, row = map:last() else position, row = map:first() end
+  if row[WIDTH] then
+    map:set(right and position + 1 or position - 1, { item })
+  else
+    insert(row, right and #row + 1 or 1, item)
+    map:set(position, row)
+  end
+  rows:set(name, found - 1)
+  return 1 - found
 end
 
 -- close saves a list, reports the change, and deletes the key if no items are left.

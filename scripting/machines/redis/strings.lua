@@ -3,6 +3,7 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local names = require "names"
 local commands, queries, keys, rows, name_of = db.commands, db.queries, db.keys, names.rows, names.of
+local scope, MARK, MAX, notifying, OK = names.scope, names.MARK, names.MAX, db.notifying, reply.OK
 
 local UNITS = { "ex", "px", "exat", "pxat" }
 local SET = { nx = 0, xx = 0, get = 0, keepttl = 0, ex = 1, px = 1, exat = 1, pxat = 1 }
@@ -37,8 +38,14 @@ end
 
 function commands.set(key, value, ...)
   if ... then return set_with(key, value, parse.options({ ... }, SET)) end
-  db.replace(key, value)
-  return reply.OK
+  if scope() ~= 0 or key >= MARK or #key > MAX or notifying:get() then
+    db.replace(key, value)
+  else -- the same, where the key is its own name and nothing is reported
+    local old = rows:get(key)
+    if old and (type(old) == "number" or rows:expires(key)) then keys:delete(key) end
+    rows:set(key, value)
+  end
+  return OK
 end
 
 function commands.setnx(key, value) return set_with(key, value, { nx = true }) ~= nil end

@@ -2,6 +2,7 @@
 
 local db, parse, reply = require "db", require "parse", require "reply"
 local commands, queries, ZSET, notify = db.commands, db.queries, db.ZSET, db.notify
+local notifying = db.notifying
 
 local FLAGS = { nx = true, xx = true, gt = true, lt = true, ch = true, incr = true }
 
@@ -41,7 +42,7 @@ function commands.zadd(key, score, member, ...)
     local old = zset:get(member)
     if x ~= old then
       zset:set(member, x)
-      notify("z", "zadd", key)
+      if notifying:get() then notify("z", "zadd", key) end
     end
     return old and 0 or 1
   end
