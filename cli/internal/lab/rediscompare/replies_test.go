@@ -5,8 +5,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -24,35 +22,14 @@ var words = map[string]string{
 }
 
 // testReplies sends the same random commands to both, in both versions of the protocol.
-func (s *servers) testReplies(t *testing.T) {
-	s.compareForms(t, "testdata/forms.txt", words, []string{
-		"flushall", "set t1 5", "hset h1 a 1 b x", "rpush l1 a b a 1", "sadd s1 a b 1",
-		"zadd z1 1 a 1 b 2 c", "zadd lex 0 a 0 ab 0 b 0 c",
-	})
-}
+func (s *servers) testReplies(t *testing.T) { s.compareRounds(t, newGenerator(t, nil, "forms")) }
 
-// compareForms compares rounds of commands from a file. Each begins with the same ones.
-func (s *servers) compareForms(t *testing.T, file string, words map[string]string, first []string) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	forms := strings.FieldsFunc(string(text), func(r rune) bool { return r == ';' || r == '\n' })
+// compareRounds compares 30,000 commands in each version of the protocol.
+func (s *servers) compareRounds(t *testing.T, g *generator) {
 	for protocol := 2; protocol <= 3; protocol++ {
 		ours, theirs := dial(t, s.Members()[0].API, protocol), dial(t, s.redisAddress, protocol)
-		r := rand.New(rand.NewPCG(1, uint64(protocol)))
 		for range 300 {
-			lines := slices.Clone(first)
-			for range 100 {
-				line := strings.Fields(forms[r.IntN(len(forms))])
-				for i, word := range line {
-					if choices := strings.Fields(words[word]); len(choices) > 0 {
-						line[i] = choices[r.IntN(len(choices))]
-					}
-				}
-				lines = append(lines, strings.Join(line, " "))
-			}
-			compare(t, ours, theirs, lines)
+			compare(t, ours, theirs, g.round(100))
 		}
 	}
 }

@@ -14,16 +14,20 @@ var streamWords = map[string]string{
 	"A": "x1 x1 x1 x1 x1 x1 x2 x2 t1", "C": "g1 g1 g1 g2", "U": "ann bo",
 	"I": "0 1 2 2-1 3 3 4 9 10 10-1 11 x 9-" + greatest, "J": "10-* 10-* 11-* 0-* " + greatest + "-*",
 	"B": "- - + + 0 2 (2 (2-1 9 10 (0-0 (+ (" + greatest, "D": "0 0 $ > 2 9-" + greatest + " +",
-	"V": words["V"], "N": "-2 -1 0 1 2 5", "P": words["P"],
+	"N": "-2 -1 0 1 2 5",
 }
 
-// testStreams is testReplies for streams.
-func (s *servers) testStreams(t *testing.T) {
-	s.compareForms(t, "testdata/streams.txt", streamWords, []string{
-		"flushall", "set t1 5", "xadd x1 1 a 1", "xadd x1 2 a 2", "xadd x1 2-1 a 3 b 4", "xadd x1 3 a 5",
+// newStreamGenerator returns a generator whose rounds begin with a stream that has a group.
+func newStreamGenerator(t *testing.T) *generator {
+	g := newGenerator(t, streamWords, "streams")
+	g.first = []string{
+		"xadd x1 1 a 1", "xadd x1 2 a 2", "xadd x1 2-1 a 3 b 4", "xadd x1 3 a 5",
 		"xgroup create x1 g1 0", "xreadgroup group g1 ann count 2 streams x1 >",
-	})
+	}
+	return g
 }
+
+func (s *servers) testStreams(t *testing.T) { s.compareRounds(t, newStreamGenerator(t)) }
 
 // varying are the fields of XINFO that depend on the clock or on how Redis stores a stream.
 var varying = []any{"idle", "radix-tree-keys", "radix-tree-nodes"}

@@ -48,6 +48,7 @@ func longWords() map[string]string {
 // generator makes random commands from forms.
 type generator struct {
 	*rand.Rand
+	first []string // more commands that begin a round
 	forms []string
 	words map[string]string
 }
@@ -91,7 +92,7 @@ func (g *generator) round(n int) []string {
 	return slices.Concat([]string{
 		"flushall", "set t1 5", "hset h1 a 1 b x", "rpush l1 a b a 1", "sadd s1 a b 1",
 		"zadd z1 1 a 1 b 2 c", lex, "copy lex z2",
-	}, g.lines(n), []string{"select 0"})
+	}, g.first, g.lines(n), []string{"select 0"})
 }
 
 // testForms compares the replies for bits, databases, long lists, and long keys and elements.
@@ -118,11 +119,11 @@ func (s *servers) testForms(t *testing.T) {
 // testNotifications compares the messages that each command causes.
 func (s *servers) testNotifications(t *testing.T) {
 	ours, theirs := dial(t, s.Members()[0].API, 3), dial(t, s.redisAddress, 3)
-	g := newGenerator(t, nil, "forms", "forms", "bits", "databases")
+	g, streams := newGenerator(t, nil, "forms", "forms", "bits", "databases"), newStreamGenerator(t)
 	got, want := listen(t, ours), listen(t, theirs)
 	for i := 0; i < 150 && !t.Failed(); i++ {
 		var lines []string
-		for _, line := range g.round(100) {
+		for _, line := range append(g.round(100), streams.round(30)...) {
 			lines = append(lines, line, "publish __key_end line")
 		}
 		compare(t, ours, theirs, lines)
