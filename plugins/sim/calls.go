@@ -31,6 +31,12 @@ func (w *World) Serve(name string, answer func(key, body string) (status int, re
 	}
 }
 
+// callObserver is an Observer of outside calls.
+type callObserver interface {
+	// calling is called when a host sends a request.
+	calling(h *Host, r outbox.Request)
+}
+
 // callHost is the outbox.Host of one incarnation of a host, as outbox.Runner is that of a real
 // node.
 type callHost struct {
@@ -136,6 +142,11 @@ const outsideTrouble = 20
 // Send implements outbox.Host. The request arrives even if the host stops meanwhile.
 func (c *callHost) Send(r outbox.Request, done func(outbox.Response)) {
 	w := c.h.w
+	w.tell(func(o Observer) {
+		if o, ok := o.(callObserver); ok {
+			o.calling(c.h, r)
+		}
+	})
 	there, isLost := w.drawWay()
 	w.After(there, func() {
 		response := outbox.Response{}

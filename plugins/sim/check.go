@@ -31,6 +31,10 @@ func Checkers(w *World) []Observer {
 		newInvariantChecker(s.w),
 		newScriptChecker(applied),
 		newCollectionsChecker(applied),
+		newIndexesChecker(applied),
+		newConversionsChecker(applied),
+		newSentChecker(applied),
+		newAnswersChecker(applied),
 		newResourcesChecker(s),
 	}
 }

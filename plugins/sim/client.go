@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Client sends one operation after the other to random hosts.
@@ -207,7 +208,7 @@ func (w *World) Install(limit core.Instant) error {
 			return true
 		}
 		if leader != nil && (asked == nil || w.now > asked.Call+Second/10) {
-			asked = &Operation{Name: "@install", Data: data, Host: leader.ID, Call: w.now}
+			asked = &Operation{Name: reserved.Install, Data: data, Host: leader.ID, Call: w.now}
 			w.submit(asked, nil)
 		}
 		return false

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -21,7 +22,8 @@ type drawer struct {
 // Draw returns base with every zero field drawn from the seed: the size of the cluster, its
 // configuration, and the length of the run. Unless base has a Script, it also draws the version of
 // the language. Unless base has a Workload either, half of the worlds after version 5 get a machine
-// with all kinds of collection, whose clients have users and keys.
+// with all kinds of collection, whose clients have users and keys. The other half, from version 7
+// on and with VotesOfDisks, get one with indexes, conversions and outside calls.
 func Draw(seed uint64, base Options) Options {
 	o := base
 	o.Seed = seed
@@ -73,10 +75,19 @@ func drawMachine(o *Options, base Options) {
 		language = scripting.OldestLanguage + rng.Uint32N(language-scripting.OldestLanguage)
 	}
 	pick(&o.Language, language)
-	if o.Language == scripting.OldestLanguage || base.Workload != nil || rng.IntN(2) == 0 {
+	switch {
+	case o.Language == scripting.OldestLanguage || base.Workload != nil:
+		return
+	case rng.IntN(2) != 0:
+		o.Script = new(collectionsIn(1))
+	case o.Language >= applicationLanguage && o.Votes == VotesOfDisks:
+		o.Script = new(applicationIn(1))
+		// Its operations and snapshots are larger than those of the others.
+		o.Wait = cmp.Or(base.Wait, max(o.Wait, Millisecond*25*core.Instant(o.Clients)))
+		o.ChunkBytes = cmp.Or(base.ChunkBytes, max(o.ChunkBytes, 4<<10))
+	default:
 		return
 	}
-	o.Script = new(collectionsIn(1))
 	r, room := &o.Engine.Raft, len(o.Script.Text)+scriptRoom
 	if r.MaxMessageBytes > 0 { // otherwise the default, which is large
 		r.MaxMessageBytes = max(r.MaxMessageBytes, room)

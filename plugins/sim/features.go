@@ -21,7 +21,26 @@ const (
 	featureUpgraded                  // the same script went on in a newer version of the language
 	featureRolledBack                // a rollback replaced the script
 	featureDowngraded                // a rollback returned to an older version of the language
-	features          = iota
+
+	// The features of machines/application.lua; see also stepsCounter.
+	featureAnswered      // the script got the answer to a call
+	featureSentByTwo     // two hosts sent the same call
+	featureLateAnswer    // an answer found no call
+	featureRetried       // the operator retried a held call
+	featureResumed       // the operator resumed the calls of another history
+	featureDuplicate     // duplicates kept a script from taking over
+	featureUnconvertible // a call read a row that cannot be converted
+	featureLaterForm     // a script read a row that a later version had converted
+	featureCancelled     // a build that was half done was cancelled
+	featureMovedInBuild
+	featureMovedInConversion
+	featurePushedInBuild
+	featurePushedInConversion
+	featureRolledBackInBuild
+	featureRolledBackInConversion
+	featureRestoredInBuild
+	featureRestoredInConversion
+	features = iota
 )
 
 var featureNames = [features]string{
@@ -29,6 +48,11 @@ var featureNames = [features]string{
 	"scan in steps", "row expired", "changes and map within a row", "row renamed",
 	"command of a user", "forbidden by allow", "command with a key", "result of a key repeated",
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",
+	"call answered", "call sent by two hosts", "answer without a call", "held call retried",
+	"calls resumed", "push refused for duplicates", "row not convertible", "row of a later form",
+	"build cancelled", "row renamed in a build", "row renamed in a conversion", "push in a build",
+	"push in a conversion", "rollback in a build", "rollback in a conversion",
+	"snapshot restored in a build", "snapshot restored in a conversion",
 }
 
 func (w *World) countFeature(f feature) { w.Coverage.features[f]++ }

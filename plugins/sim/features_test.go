@@ -12,10 +12,11 @@ import (
 // their checkers judge every kind of collection, users, keys and changes of the script.
 func TestEveryFeatureIsUsed(t *testing.T) {
 	var total Coverage
-	for seed := uint64(1); seed <= 200 && slices.Contains(total.features[:], 0); seed++ {
+	counts := total.features[:featureAnswered] // see TestApplicationMeetsEverything for the others
+	for seed := uint64(1); seed <= 200 && slices.Contains(counts, 0); seed++ {
 		o := Draw(seed, Options{Nodes: 1, Clients: 3, Wait: 20 * Millisecond, Span: 3 * Second,
 			Schedule: Schedule{}})
-		if o.Script == nil && !slices.Contains(total.features[:featureValue], 0) {
+		if isApplication(o) || o.Script == nil && !slices.Contains(total.features[:featureValue], 0) {
 			continue // it could only add to the languages
 		}
 		out := Run(o)
@@ -24,7 +25,7 @@ func TestEveryFeatureIsUsed(t *testing.T) {
 		}
 		total.Add(&out.Coverage)
 	}
-	for f, n := range total.features {
+	for f, n := range counts {
 		if n == 0 {
 			t.Errorf("not reached: %s", featureNames[f])
 		}

@@ -35,6 +35,9 @@ func (w *World) healAndCheck() error {
 	if err := w.Until(patience, "fate of every operation", w.allAnswered); err != nil {
 		return err
 	}
+	if err := w.application.settle(chosen); err != nil {
+		return err
+	}
 	if err := w.converge(chosen); err != nil {
 		return err
 	}
@@ -43,6 +46,9 @@ func (w *World) healAndCheck() error {
 	}
 	all := w.membersOf(w.undamaged())
 	w.heal(all)
+	if err := w.application.settle(all); err != nil { // a host may have held back a command
+		return err
+	}
 	if err := w.converge(all); err != nil {
 		return err
 	}

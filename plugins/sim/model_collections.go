@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // collectionsModel is machines/collections.lua without its registers, on plain maps, with the
@@ -84,8 +85,8 @@ var collectionModels = map[string]func(*collectionsModel, modelCall) string{
 	"fill": (*collectionsModel).fill, "move": (*collectionsModel).move,
 	"drop": (*collectionsModel).drop, "board": (*collectionsModel).board,
 	"everyone": (*collectionsModel).everyone, "cart": (*collectionsModel).cart,
-	"@install": (*collectionsModel).install, "@push": (*collectionsModel).push,
-	"@upgrade": (*collectionsModel).upgrade, "@rollback": (*collectionsModel).rollback,
+	reserved.Install: (*collectionsModel).install, reserved.Push: (*collectionsModel).push,
+	reserved.Upgrade: (*collectionsModel).upgrade, reserved.Rollback: (*collectionsModel).rollback,
 }
 
 // answer executes a call. ok is false if the model does not have it.
@@ -96,7 +97,7 @@ func (m *collectionsModel) answer(c modelCall) (told string, ok bool) {
 	switch f := collectionModels[c.name]; {
 	case f == nil:
 		return "", false
-	case len(m.scripts) == 0 && c.name != "@install": // a stale query, at a host that is behind
+	case len(m.scripts) == 0 && c.name != reserved.Install: // a stale query, at a host that is behind
 		return "!" + scripting.NoScript, true
 	case c.user == guest && (c.name == "prune" || c.name == "drop"):
 		m.count(featureForbidden)

@@ -8,23 +8,40 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-var until = flag.Int("sim.until", 0, "run seeds from 1 on until one fails, so many at most")
+var (
+	until = flag.Int("sim.until", 0, "run seeds from 1 on until one fails, so many at most")
+	rule  = flag.String("sim.rule", "", "with -sim.until, the rule of application.lua to violate")
+)
 
 // TestUntilCaught runs seeds until a checker reports a violation. The command mutants runs it with
 // a fault in production code. Each seed runs with the registers in version 5 of the language, so
 // that new operations do not change the worlds that notice faults of consensus, and again if it
 // draws the machine with collections.
 func TestUntilCaught(t *testing.T) {
+	if *rule != "" {
+		untilViolated(t)
+		return
+	}
 	for n := 1; n <= *until; n++ {
 		fmt.Println("run", n) // before the run, which may panic
 		worlds := []Options{Draw(uint64(n), Options{Language: scripting.OldestLanguage})}
-		if drawn := Draw(uint64(n), Options{}); drawn.Script != nil {
+		if drawn := Draw(uint64(n), Options{}); drawn.Script != nil && !isApplication(drawn) {
 			worlds = append(worlds, drawn)
 		}
 		for _, world := range worlds {
 			if o := Run(world); o.Failed() {
 				t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
 			}
+		}
+	}
+}
+
+// untilViolated runs worlds with machines/application.lua until one violates the wanted rule.
+func untilViolated(t *testing.T) {
+	for n, seed := 1, uint64(1); n <= *until; n++ {
+		o := Run(drawApplication(seed, Options{}))
+		if seed = o.Options.Seed + 1; o.Rule() == *rule {
+			t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
 		}
 	}
 }

@@ -56,7 +56,8 @@ func (w *World) watch(extra ...Observer) {
 			w.oracle = s
 		}
 	}
-	w.observers = append(append(w.observers, newStateCounter(w, w.oracle)), extra...)
+	w.observers = append(w.observers, newStateCounter(w, w.oracle), newStepsCounter())
+	w.observers = append(w.observers, extra...)
 }
 
 func (w *World) play() error {
@@ -68,6 +69,11 @@ func (w *World) play() error {
 	}
 	if w.hasCollections {
 		if err := w.enableAccess(); err != nil {
+			return err
+		}
+	}
+	if w.application != nil {
+		if err := w.application.start(); err != nil {
 			return err
 		}
 	}

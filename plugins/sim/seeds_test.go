@@ -18,6 +18,9 @@ var (
 	shrink  = flag.Bool("sim.shrink", false, "shrink the schedule of a seed that fails")
 
 	language = flag.Uint("sim.language", 0, "with -sim.first, the version of the language; 0: by seed")
+
+	applications = flag.Bool("sim.applications", false,
+		"with -sim.first, skip the seeds that do not run application.lua")
 )
 
 // fixed is the number of seeds, from 101 on, that run in every test of the package.
@@ -83,7 +86,7 @@ func runRange(t *testing.T, seed uint64) {
 	var virtual float64
 	var events, failed uint64
 	began := time.Now()
-	n := 0
+	n, next := 0, seed
 	goOn := func() bool {
 		if *minutes > 0 {
 			return time.Since(began).Minutes() < *minutes
@@ -91,7 +94,12 @@ func runRange(t *testing.T, seed uint64) {
 		return n < number()
 	}
 	for ; goOn(); n++ {
-		o := runSeed(t, Draw(seed+uint64(n), Options{Language: uint32(*language)}), *once, &total)
+		drawn := Draw(next, Options{Language: uint32(*language)})
+		if *applications {
+			drawn = drawApplication(next, Options{})
+		}
+		o := runSeed(t, drawn, *once, &total)
+		next = drawn.Seed + 1
 		virtual += seconds(o.Report.Virtual)
 		events += o.Report.Events
 		if o.Failed() {

@@ -83,6 +83,9 @@ func (k *timekeeper) Replied(_ uint64, r core.Reply) {
 	default:
 		k.h.w.countState(StateFired)
 	}
+	if r.Err == nil {
+		pause = max(pause, k.h.w.application.stepPause())
+	}
 	k.waiting, k.notBefore = false, k.h.w.now+pause
 	k.look(pause)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 //go:embed machines/registers.lua
@@ -26,8 +27,12 @@ func (w *World) registers() bool {
 }
 
 // DefaultWorkload draws operations on Registers. The mix of keys and operations is drawn once for
-// each world. If Draw has chosen the machine with collections, it draws operations on these too.
+// each world. If Draw has chosen the machine with collections, it draws operations on these too;
+// the machine with outside calls has operations of its own.
 func DefaultWorkload(w *World) func(c *Client) *Operation {
+	if w.application != nil {
+		return applicationWorkload(w)
+	}
 	kinds := operationKinds
 	if w.hasCollections {
 		kinds = slices.Concat(kinds, collectionKinds)
@@ -185,7 +190,7 @@ func push(m *mix, c *Client) *Operation {
 	if err != nil {
 		c.w.Fail("workload", "encode a script: %v", err)
 	}
-	return &Operation{Name: "@push", Args: []any{running.Version + 1}, Data: data}
+	return &Operation{Name: reserved.Push, Args: []any{running.Version + 1}, Data: data}
 }
 
 // rollback returns a rollback of the running script.
@@ -198,13 +203,13 @@ func rollback(m *mix, c *Client) *Operation {
 	if err != nil {
 		c.w.Fail("workload", "encode a rollback: %v", err)
 	}
-	return &Operation{Name: "@rollback", Args: []any{running.Version}, Data: data}
+	return &Operation{Name: reserved.Rollback, Args: []any{running.Version}, Data: data}
 }
 
 // running returns the script of a random host.
 func (c *Client) running() (id scripting.Identity, ok bool) {
 	h := c.w.Hosts[c.w.workload.IntN(len(c.w.Hosts))]
-	if !h.Up() || !c.w.registers() || !h.Machine.Ready() {
+	if !h.Up() || !c.w.registers() && c.w.application == nil || !h.Machine.Ready() {
 		return id, false
 	}
 	return h.Machine.Running()

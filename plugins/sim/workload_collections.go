@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 //go:embed machines/collections.lua
@@ -105,5 +106,5 @@ func upgradeLanguage(m *mix, c *Client) *Operation {
 	if err != nil {
 		c.w.Fail("workload", "encode an upgrade: %v", err)
 	}
-	return &Operation{Name: "@upgrade", Args: []any{running.Version}, Data: data}
+	return &Operation{Name: reserved.Upgrade, Args: []any{running.Version}, Data: data}
 }

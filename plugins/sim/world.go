@@ -43,8 +43,9 @@ type World struct {
 	violation      *Violation
 	trace          uint64
 	source         scripting.Source
-	hasCollections bool       // source is that of collectionsIn
-	policy         core.Index // of the entry that turned access control on; zero: it is off
+	hasCollections bool         // source is that of collectionsIn
+	policy         core.Index   // of the entry that turned access control on; zero: it is off
+	application    *application // nil unless source is that of applicationIn
 	services       map[string]service
 
 	// Independent random streams.
@@ -92,6 +93,7 @@ const (
 	streamVotes
 	streamMachine
 	streamOutside
+	streamApplication
 )
 
 // New returns a World whose hosts run on empty disks. The observers watch it.
@@ -112,6 +114,9 @@ func build(o Options) *World {
 	stream := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(o.Seed, n)) }
 	w.schedule, w.workload = stream(streamSchedule), stream(streamWorkload)
 	w.network, w.disk = stream(streamNetwork), stream(streamDisk)
+	if bytes.Equal(w.source.Text, applicationLua) {
+		w.application = &application{w: w, rng: stream(streamApplication), responses: map[string]string{}}
+	}
 	w.Net = newNetwork(w)
 	for id := range core.NodeID(o.Nodes) {
 		h := newHost(w, id+1)

@@ -5,19 +5,50 @@ var applications = []Mutant{
 	{
 		Name: "a build misses writes behind its cursor", File: "scripting/state/space.go",
 		Old: "if s.key(at) < o.sorted {", New: "if o.sorted == beyond {",
-		Test: "TestBuildChangesNoOutcome", Package: "scripting",
+		Violates: "an index is sorted",
 	}, {
 		Name: "a row is renamed behind the cursor unconverted",
 		File: "scripting/internal/language/rows.go",
 		Old:  "val = s.current(f, number, script.Text(a), val)", New: "",
-		Test: "TestScriptSeesOneFormAtEachStep", Package: "scripting",
+		Violates: "a script sees converted rows",
 	}, {
 		Name: "an answer leaves its call pending", File: "scripting/answers.go",
 		Old: "\tm.box().Remove(&c)\n\tm.space.Commit()\n", New: "",
-		Test: "TestAnswerIsAppliedOnce", Package: "scripting",
+		Violates: "a call has one answer",
 	}, {
 		Name: "a restored cluster sends calls", File: "plugins/internal/outbox/caller.go",
 		Old: "(o.History != 0 || o.Made <= h.From)", New: "o.History != 0",
 		Test: "TestAnotherHistorySendsNothingUntilItIsResumed", Package: "plugins/internal/outbox",
+	}, {
+		Name: "a push does not finish a build", File: "scripting/state/reorder.go",
+		Old: "\t\t\tif sorts {",
+		New: "\t\t\tif sorts && !slices.ContainsFunc(c.orders, func(o *collection) bool {\n" +
+			"return o.by == name }) {",
+		Violates: "an index is whole",
+	}, {
+		Name: "a push overlooks duplicates", File: "scripting/replace.go",
+		Old: "\t\t\tcase 2:", New: "\t\t\tcase 3:",
+		Violates: "an index is unique",
+	}, {
+		Name: "a conversion may change a converted row",
+		File: "scripting/internal/language/convert.go",
+		Old:  "if s.callConverter(f, number, key, next) != next {", New: "if false {",
+		Violates: "a row is converted once",
+	}, {
+		Name: "a retry by an operator changes the key", File: "scripting/internal/script/outbox.go",
+		Old: "uint64(c.Time), uint64(c.Number)}", New: "uint64(c.Queued), uint64(c.Number)}",
+		Violates: "a call has one key",
+	}, {
+		Name: "a command that fails leaves its calls", File: "scripting/internal/language/services.go",
+		Old: "\tbox.Add(&c)\n", New: "\tbox.Add(&c)\n\ts.Space.Commit()\n",
+		Violates: "only committed calls are sent",
+	}, {
+		Name: "a caller resumes the calls of another history", File: "plugins/internal/outbox/caller.go",
+		Old: "history.ID != 0 && !IsPaused(o, history) {", New: "history.ID != 0 {",
+		Violates: "no call in another history",
+	}, {
+		Name: "a call is not sent again after an error", File: "plugins/internal/outbox/caller.go",
+		Old: "r.String()\n\t\tc.end(q, &again)", New: "r.String()\n\t\tc.end(q, nil)",
+		Violates: "every call is answered",
 	},
 }

@@ -42,6 +42,8 @@ type Mutant struct {
 	// Rule, if set, names the checker of cli/internal/lab/rules that must report a violation. Whole
 	// nodes run until it does.
 	Rule string
+	// Violates, if set, is the rule that a simulated cluster with application.lua must violate.
+	Violates string
 	// With is a second change, in another file, for a rule that is checked in two places. Only its
 	// File, Old and New are used.
 	With *Mutant
@@ -147,7 +149,8 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 	if out, err := output(".", buildLimit, "go", build...); err != nil {
 		return "", fmt.Errorf("DOES NOT COMPILE: %s", out)
 	}
-	args := []string{"-test.run", "^TestUntilCaught$", "-sim.until", fmt.Sprint(seeds)}
+	args := []string{"-test.run", "^TestUntilCaught$", "-sim.until", fmt.Sprint(seeds),
+		"-sim.rule", m.Violates}
 	if m.Test != "" {
 		args = []string{"-test.run", "^" + strings.ReplaceAll(m.Test, "/", "$/^") + "$"}
 	}
@@ -156,7 +159,8 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 			m.Rule}
 	}
 	out, err := output(folder, runLimit, binary, args...)
-	if err == nil || m.Rule != "" && !errors.Is(err, errLate) && !caughtLine.MatchString(out) {
+	needsRule := m.Rule != "" || m.Violates != ""
+	if err == nil || needsRule && !errors.Is(err, errLate) && !caughtLine.MatchString(out) {
 		return "", errSurvived
 	}
 	if errors.Is(err, errLate) {

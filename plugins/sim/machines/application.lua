@@ -1,0 +1,86 @@
+-- application: indexes, conversions and calls to an outside service. Each version has other indexes
+-- than its neighbours, and another form of the rows. model_application.go is its model.
+
+local version = 1
+
+local indexes = {
+  { group = { "g", "n" } },
+  { group = { "n", "g" } },
+  { group = { "g" }, ref = { "u", unique = true } },
+}
+
+local rows = state.map("rows", { indexes = indexes[(version - 1) % 3 + 1] })
+local filled = state.value("filled", false)
+local answers = state.map("answers")
+local twice = state.value("twice", false)
+local payments = service("payments")
+
+local commands, queries = {}, {}
+
+function commands.fill(count, mark)
+  if filled:get() then return false end
+  filled:set(true)
+  for key = 1, count do rows:set(key, { g = key % 50, n = key % 37, f = version, c = key % 100 }) end
+  return true
+end
+
+function commands.write(key, row, mark)
+  row.f = version
+  rows:set(key, row)
+end
+
+function commands.remove(key, mark) rows:delete(key) end
+function commands.move(from, to, mark) return rows:rename(from, to) end
+
+function commands.regroup(key, g, mark)
+  local row = rows:get(key)
+  if not row then return {} end
+  local was = row.g
+  row.g = g
+  rows:set(key, row)
+  row.g = was
+  return { rows = { { key, row } } }
+end
+
+function commands.order(count, keep, mark)
+  for i = 1, count do
+    local id = ctx.index() .. "." .. i
+    payments:call(id, "settled", id)
+  end
+  if not keep then fail("undone", "these calls must not be sent") end
+end
+
+function queries.row(key) return { rows = rows:range { from = key, limit = 1 } } end
+
+function queries.group(first, reverse)
+  local all, page, after = {}, nil, nil
+  repeat
+    page, after = rows:page { by = "group", prefix = { first }, reverse = reverse, limit = 16, after = after }
+    for _, row in ipairs(page) do all[#all + 1] = row end
+  until not after
+  return { rows = all, count = rows:count { by = "group" } }
+end
+
+function queries.answers() return answers:range() end
+function queries.twice() return twice:get() end
+
+local function settled(answer, id)
+  if answers:has(id) then twice:set(id) end
+  answers:set(id, answer.status .. " " .. answer.body)
+end
+
+-- f is the form of a row. c changes with each form, so it shows every step that was left out or
+-- repeated. A row with p changes at each call, which the machine has to refuse.
+local function convert(row)
+  while row.f < version do
+    row.f = row.f + 1
+    row.c = (row.c * 3 + row.f) % 101
+  end
+  if row.p then row.c = row.c + 1 end
+  return row
+end
+
+return {
+  name = "application", version = version, commands = commands, queries = queries,
+  internal = { settled = settled }, convert = { rows = convert },
+}
