@@ -84,6 +84,8 @@ func queryOf(name string) query {
 		return (*view).listRows
 	case pollQuery:
 		return (*view).poll
+	case timersQuery:
+		return (*view).listTimers
 	case followQuery:
 		return (*view).follow
 	case describeQuery:

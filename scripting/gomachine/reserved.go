@@ -16,7 +16,7 @@ import (
 // lacks says what the reserved calls of a Lua machine are for.
 var lacks = map[string]string{
 	reserved.Events: "events", reserved.Changes: "keys to watch", batch.Name: "batches",
-	reserved.Collections: "collections", reserved.Rows: "collections",
+	reserved.Collections: "collections", reserved.Rows: "collections", reserved.Timers: "timers",
 	reserved.Script: "script", reserved.Push: "script", reserved.Install: "script",
 	reserved.Rehearse: "script", reserved.Rollback: "script", reserved.Upgrade: "script",
 }

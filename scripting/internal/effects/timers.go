@@ -3,8 +3,10 @@ package effects
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // TimerID identifies a timer. Timers fire in the order of their ids.
@@ -96,4 +98,26 @@ func (s *Store) findFirstTimer() {
 		due = timerOf(s.page[0].Key).Due
 	}
 	s.due.Store(due)
+}
+
+// Timers yields the first timers in a view, each with its encoded call. The view may be nil.
+func Timers(v *state.View, limit int) iter.Seq2[TimerID, string] {
+	return func(yield func(TimerID, string) bool) {
+		if v == nil || limit == 0 {
+			return
+		}
+		for _, p := range v.Page(nil, timersAt, "", "", limit) {
+			if !yield(timerOf(p.Key), p.Val) {
+				return
+			}
+		}
+	}
+}
+
+// CountTimers returns the number of timers in a view, which may be nil.
+func CountTimers(v *state.View) int {
+	if v == nil {
+		return 0
+	}
+	return v.Len(timersAt)
 }

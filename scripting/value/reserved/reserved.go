@@ -67,6 +67,10 @@ const (
 	// answer also has owners, one key for each row; rows are by owner first, and the prefix is the
 	// owner's.
 	Rows = "@rows"
+
+	// Timers is @timers(limit). It answers {count, timers}: the number of timers, and the first of
+	// them as {id, due, call}, with the command and its arguments as a list.
+	Timers = "@timers"
 )
 
 // The calls that install, replace and describe scripts. Package scripting has their encoders.
