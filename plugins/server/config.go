@@ -93,6 +93,8 @@ type Config struct {
 	IsCutOff func(peer core.NodeID) bool
 	// AllowSameVersion is for development: see scripting.Machine.AllowSameVersion.
 	AllowSameVersion bool
+	// Development has further settings for that; default none.
+	Development Development
 	// ListenAPI opens the ports for clients, on a network of the program's own; default net.Listen.
 	ListenAPI func(network, address string) (net.Listener, error)
 	// DialAPI connects to that port of another node, to ask for its status; default TCP, and TLS

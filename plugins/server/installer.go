@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -23,6 +24,7 @@ type installer struct {
 	machine *scripting.Machine
 	chosen  bool // the local script was named by the user
 	log     *slog.Logger
+	newest  uint32 // version of the language
 }
 
 // install starts the installer, if the machine is a Lua machine. end stops it and waits.
@@ -31,7 +33,8 @@ func (p *parts) install(ctx context.Context, service core.Service) (end func()) 
 	if !ok {
 		return func() {}
 	}
-	i := &installer{service, machine, p.Machine.Options["script"] != "", p.Log}
+	i := &installer{service, machine, p.Machine.Options["script"] != "", p.Log,
+		cmp.Or(p.Development.Language, scripting.NewestLanguage)}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { // ended by cancel, or by a script
@@ -52,6 +55,7 @@ func (i *installer) run(ctx context.Context) error {
 	answer := make(replies, 1)
 	for waiting := false; !i.machine.Ready(); {
 		if due, language := i.due(); !waiting && due {
+			language = min(language, i.newest)
 			data, err := scripting.EncodeInstallIn(i.machine.LocalIn(language), language)
 			if err != nil {
 				return fmt.Errorf("encode the local script: %w", err)

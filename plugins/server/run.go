@@ -117,6 +117,7 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 		p.made = machine
 		p.lostKeys.watch(machine, p.Log)
 		p.output.watch(machine)
+		c.Development.watch(machine)
 		p.keepers.watch(g, machine)
 		if err == nil {
 			err = p.watchOutbox(g, machine)

@@ -46,7 +46,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	d.backup = func(r core.Request) { l.backups.Submit([]core.Request{r}) }
 	l.guard, err = guard.New(guard.Config{
 		Service: d, State: n.Access(core.DefaultGroup), Machine: p.made, Store: p.store,
-		Dir: p.Dir, Clock: p.clock(), Log: p.Log, Issuers: issuers,
+		Dir: p.Dir, Clock: p.clock(), Log: p.Log, Issuers: issuers, UserOf: p.Development.UserOf,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
 			return s == nil || s.IsOpen(address)

@@ -46,6 +46,9 @@ func (b *batch) add(c *call) {
 	var err error
 	if b.policy.Enabled {
 		err = b.authorize(c, &in)
+	} else if userOf, r := b.guard.config.UserOf, &c.request; userOf != nil && r.Credentials != nil &&
+		(r.Kind == core.RequestQuery || r.Kind.IsCommand()) {
+		c.user, c.claims = userOf(r.Credentials.Token)
 	}
 	switch {
 	case err == nil && malformed != nil:
@@ -103,7 +106,7 @@ func (b *batch) pass(c *call, in *intent) {
 	case r.Kind == core.RequestAccess:
 		b.read(c, in.access)
 		return
-	case !b.policy.Enabled:
+	case !b.policy.Enabled && c.user == "":
 		c.note = ""
 	case r.Kind == core.RequestCommand:
 		c.stamp(&r, access.OfCommand, r.Data)

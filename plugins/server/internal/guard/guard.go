@@ -26,7 +26,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
-// Config has the parts of the node. All but Issuers are required.
+// Config has the parts of the node. All but Issuers and UserOf are required.
 type Config struct {
 	Service core.Service         // carries out what is allowed
 	State   func() *access.State // as of the newest applied entry
@@ -36,7 +36,8 @@ type Config struct {
 	IsOpen  func(address string) bool // whether a client is still connected from there
 	Clock   core.Clock
 	Log     *slog.Logger
-	Issuers *issuer.Set // of end users
+	Issuers *issuer.Set                              // of end users
+	UserOf  func(token string) (user, claims string) // see server.Development
 }
 
 // Namer is a machine whose commands and queries have names; see scripting.Machine.ActionOf. Those
