@@ -8,12 +8,16 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/describe"
+	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
 
@@ -32,7 +36,8 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "batch", Usage: "run the commands in a file", ArgsUsage: "FILE",
 		Description: "Runs the command on each line, in order: put, get, del, call and query as on\n" +
-			"the command line. Spaces separate words; 'single' and \"double\" quotes protect spaces.\n" +
+			"the command line, or any other command or query of the machine, as in cas x 1 2.\n" +
+			"Spaces separate words; 'single' and \"double\" quotes protect spaces.\n" +
 			"Outside of single quotes, a backslash protects the next character. Lines that begin with\n" +
 			"# are comments. Errors are printed with the line number, and the exit code is that of\n" +
 			"the first error. FILE may be - for standard input.\n\n" +
@@ -70,10 +75,10 @@ func run(ctx context.Context, o Options) error {
 func (o Options) lines(ctx context.Context, session *connect.Session, input io.Reader) error {
 	scanner := plain.Lines(input, maxLineBytes)
 	var first error
-	number := 0
+	number, p := 0, &parser{options: o.Options}
 	for scanner.Scan() && ctx.Err() == nil && (first == nil || !o.StopOnError) {
 		number++
-		if err := line(ctx, session, scanner.Text()); err != nil {
+		if err := p.line(ctx, session, scanner.Text()); err != nil {
 			err = o.Report(err, number)
 			if first == nil {
 				first = err
@@ -96,71 +101,67 @@ func (o Options) lines(ctx context.Context, session *connect.Session, input io.R
 	return first
 }
 
-func line(ctx context.Context, session *connect.Session, text string) error {
+// parser parses the lines of a batch.
+type parser struct {
+	options connect.Options
+	machine core.Description // fetched when a line needs it
+}
+
+func (p *parser) line(ctx context.Context, session *connect.Session, text string) error {
 	words, err := words.Split(text)
 	if err != nil || len(words) == 0 {
 		return err
 	}
-	call, err := parse(words)
+	call, err := p.parse(ctx, words)
 	if err != nil {
 		return err
 	}
 	return session.Call(ctx, call)
 }
 
-// verb is a command that a line may have.
+// verb is a command of raft-client that a line may have. Its arguments are strings.
 type verb struct {
-	name  string
-	least int
-	most  int
-	usage string
-	call  func(args []string) (connect.Call, error)
-}
-
-// withLiterals returns a constructor of calls whose arguments may be JSON.
-func withLiterals(
-	call func(string, ...any) connect.Call,
-) func(args []string) (connect.Call, error) {
-	return func(a []string) (connect.Call, error) {
-		args, err := connect.Literals(a[1:])
-		return call(a[0], args...), err
-	}
-}
-
-// withStrings returns a constructor of calls with this name, whose arguments are strings.
-func withStrings(
-	name string, call func(string, ...any) connect.Call,
-) func(args []string) (connect.Call, error) {
-	return func(a []string) (connect.Call, error) {
-		args := make([]any, len(a))
-		for i := range a {
-			args[i] = a[i]
-		}
-		return call(name, args...), nil
-	}
+	name, function string
+	kind           core.RequestKind
+	usage          string // a word for each argument
 }
 
 var verbs = []verb{
-	{"put", 2, 2, "KEY VALUE", withStrings("put", connect.Command)},
-	{"set", 2, 2, "KEY VALUE", withStrings("put", connect.Command)},
-	{"get", 1, 1, "KEY", withStrings("get", connect.Query)},
-	{"del", 1, 1, "KEY", withStrings("del", connect.Command)},
-	{"call", 1, connect.Any, "COMMAND [ARGS…]", withLiterals(connect.Command)},
-	{"query", 1, connect.Any, "NAME [ARGS…]", withLiterals(connect.Query)},
+	{"put", "put", core.RequestCommand, "KEY VALUE"}, {"set", "put", core.RequestCommand, "KEY VALUE"},
+	{"get", "get", core.RequestQuery, "KEY"}, {"del", "del", core.RequestCommand, "KEY"},
 }
 
-func parse(words []string) (connect.Call, error) {
-	args := words[1:]
-	for _, v := range verbs {
-		if v.name != words[0] {
-			continue
-		}
-		if len(args) < v.least || v.most != connect.Any && len(args) > v.most {
-			return connect.Call{}, exit.Usagef("%s: wrong number of arguments: got %d, want %s",
-				v.name, len(args), v.usage)
-		}
-		return v.call(args)
+func (v verb) call(args []string) (connect.Call, error) {
+	if len(args) != len(strings.Fields(v.usage)) {
+		return connect.Call{}, exit.Usagef("%s: wrong number of arguments: got %d, want %s",
+			v.name, len(args), v.usage)
 	}
-	return connect.Call{}, exit.Usagef("unknown command %q; commands of a batch: put, get, "+
-		"del, call, query", words[0])
+	c := connect.Call{Kind: v.kind, Name: v.function}
+	for _, arg := range args {
+		c.Args = append(c.Args, arg)
+	}
+	return c, nil
+}
+
+func (p *parser) parse(ctx context.Context, words []string) (_ connect.Call, err error) {
+	names := []string{"call", "query"}
+	for _, v := range verbs {
+		if names = append(names, v.name); v.name == words[0] {
+			return v.call(words[1:])
+		}
+	}
+	if kind, _ := calls.CutKind(words); kind != "" { // as on the command line, without types
+		return calls.FromWords(words, core.Description{})
+	}
+	if calls.NeedsLookup(words, p.machine) {
+		p.machine, err = describe.Fetch(ctx, p.options)
+	}
+	if exit.Of(err) == exit.Failed { // the machine does not describe itself
+		return connect.Call{}, exit.Usagef("unknown command %q; commands of a batch: put, get, "+
+			"del, call, query", words[0])
+	}
+	if err != nil {
+		return connect.Call{}, err
+	}
+	return calls.FromWords(words, p.machine, names...)
 }

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,6 +42,8 @@ func clusterForTest() *connecttest.Cluster {
 		switch {
 		case strings.HasPrefix(call, "cas"):
 			return nil, &core.Failure{Code: "conflict", Message: "no"}
+		case strings.HasPrefix(call, "query @describe"):
+			return nil, &core.Failure{Code: "unknown", Message: "it has no description"}
 		case strings.HasPrefix(call, "query get"):
 			return "1", nil
 		case strings.HasPrefix(call, "query len"):
@@ -57,8 +60,8 @@ func TestBatchRunsEachLine(t *testing.T) {
 		t.Errorf("got code %d %q\n%s\nwant\n%s", got.Code, got.Err, got.Out, want.Out)
 	}
 	want := []string{`put ["x","1"]`, `put ["a key","its \"value\""]`, `query get ["x"]`,
-		`cas ["x",1,2]`, `query len []`, `del ["x"]`, `put ["y","1"]`}
-	if !slices.Equal(cluster.Calls, want) || cluster.Closed != 1 {
+		`cas ["x",1,2]`, `query len []`, `del ["x"]`, `put ["y","1"]`, `query @describe []`}
+	if !slices.Equal(cluster.Calls, want) || cluster.Closed != 2 {
 		t.Errorf("got calls %q, want %q", cluster.Calls, want)
 	}
 }
@@ -97,5 +100,25 @@ func TestInputThatCannotBeRead(t *testing.T) {
 		`"line":2}` + "\n"
 	if got.Code != exit.Usage || got.Out != want {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestPlainCallsAreLookedUpOnce(t *testing.T) {
+	cluster := &connecttest.Cluster{Answer: func(call string) (any, error) {
+		if !strings.HasPrefix(call, "query @describe") {
+			return nil, nil
+		}
+		text, err := json.Marshal(core.Description{Name: "m", Functions: []core.Function{
+			{Name: "buy", Parameters: []string{"item"}, Annotations: []core.Annotation{{Type: "string"}}},
+			{Name: "left", IsQuery: true},
+		}})
+		return string(text), err
+	}}
+	got := cluster.Run(t, New, "buy 7 2\nleft '[1]'\ncall buy 7\nbyu\n", "batch", "-")
+	want := []string{`query @describe []`, `buy ["7",2]`, `query left [[1]]`, `buy [7]`,
+		`query @describe []`}
+	if !slices.Equal(cluster.Calls, want) || got.Code != exit.Usage ||
+		!strings.Contains(got.Out, `the nearest name is buy","line":4`) {
+		t.Errorf("got %+v after %q, want %q", got, cluster.Calls, want)
 	}
 }

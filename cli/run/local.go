@@ -19,20 +19,21 @@ const (
 
 // local is a machine without a cluster, with its own clock.
 type local struct {
-	src     scripting.Source
-	config  scripting.Config
-	machine *scripting.Machine
-	index   core.Index
-	now     int64             // milliseconds
-	last    int64             // the time of the newest entry
-	events  []scripting.Event // of the line
-	number  int               // of the line
-	broken  bool              // a line was invalid, or an invariant did not hold
+	src       scripting.Source
+	config    scripting.Config
+	machine   *scripting.Machine
+	described core.Description // of the script
+	index     core.Index
+	now       int64             // milliseconds
+	last      int64             // the time of the newest entry
+	events    []scripting.Event // of the line
+	number    int               // of the line
+	broken    bool              // a line was invalid, or an invariant did not hold
 }
 
 // use replaces the machine.
 func (l *local) use(m *scripting.Machine) {
-	l.machine = m
+	l.machine, l.described = m, m.Describe()
 	m.OnEvents(func(events []scripting.Event) { l.events = append(l.events, events...) })
 }
 
@@ -63,7 +64,7 @@ const (
 
 // do runs one line. After an error the machine cannot continue.
 func (l *local) do(line []byte) (out outcome, err error) {
-	r, err := calls.Parse(line)
+	r, err := calls.ParseFor(l.described, line)
 	if errors.Is(err, calls.ErrCharacter) {
 		err = fmt.Errorf("line %d: %w", l.number, err)
 	}

@@ -37,8 +37,9 @@ func New(s program.Streams) *cli.Command {
 		Description: "Reads calls from standard input, one per line, and prints the result, the\n" +
 			"cost and the digest of the state. The clock starts at 0, and each line takes a\n" +
 			"millisecond. The same input always gives the same output.\n\n" +
-			"  [\"put\",\"x\",\"1\"]              a command\n" +
-			"  {\"query\":[\"get\",\"x\"]}        a query\n" +
+			"  put x 1                      a command or query, as in tidelock dev\n" +
+			"  [\"put\",\"x\",\"1\"]              a command in JSON\n" +
+			"  {\"query\":[\"get\",\"x\"]}        a query in JSON\n" +
 			"  {\"time\":60000}               set the clock to one minute\n\n" +
 			"  tidelock run bank.lua < calls.jsonl\n" +
 			"  tidelock run bank.lua --restore-between < calls.jsonl",
@@ -75,7 +76,7 @@ func run(ctx context.Context, o Options) error {
 	in := plain.Lines(o.In, maxLine)
 	for in.Scan() && ctx.Err() == nil {
 		l.number++
-		if len(bytes.TrimSpace(in.Bytes())) == 0 {
+		if line := bytes.TrimSpace(in.Bytes()); len(line) == 0 || line[0] == '#' {
 			continue
 		}
 		if err := l.line(out, in.Bytes()); err != nil {

@@ -79,7 +79,8 @@ func TestEachLineHasItsOutcome(t *testing.T) {
 
 func TestBadLinesChangeNothing(t *testing.T) {
 	for _, line := range []string{
-		`add`, `"add"`, `1`, `null`, `{}`, `[]`, `[1]`, `["add",1`, `["add",1] 2`, `["add",1]["add",1]`,
+		`ad 1`, `add "1`, `call`,
+		`"add"`, `1`, `null`, `{}`, `[]`, `[1]`, `["add",1`, `["add",1] 2`, `["add",1]["add",1]`,
 		`{"query":[]}`, `{"query":"get"}`, `{"query":["get"],"limit":1}`, `{"time":"now"}`,
 		`{"time":-1}`, `{"time":1.5}`, `{"time":9223372036854775807}`, `["add",9007199254740993]`,
 		`["no name"]`, `["` + strings.Repeat("x", 100) + `"]`, `{"time":null}`, `{"query":null}`,
@@ -233,5 +234,14 @@ func TestOtherEncodings(t *testing.T) {
 	const want = "warning: m.lua:2: byte 0xe9 in a string is not UTF-8"
 	if code != exit.Failed || !strings.HasPrefix(warnings, want) {
 		t.Errorf("got code %d, %s\nwant %s", code, warnings, want)
+	}
+}
+
+func TestPlainCallsEqualThoseInJSON(t *testing.T) {
+	const get = `{"query":["get"]}` + "\n"
+	_, want, _ := runLine(t, "[\"add\",2]\n[\"add\",3]\n"+get+get, counter)
+	code, got, err := runLine(t, "# a comment\nadd 2\n  call add '3'\r\nget\nquery get", counter)
+	if code != exit.OK || got != want || strings.Count(got, `{"result":5,`) != 3 {
+		t.Errorf("got %d %s%s, want %s", code, got, err, want)
 	}
 }

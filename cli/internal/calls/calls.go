@@ -1,4 +1,5 @@
-// Package calls parses calls of a machine, one per line, for commands such as tidelock run.
+// Package calls parses calls of a machine, one per line: in JSON for tidelock run, and in the plain
+// form, such as put x 1, for that command, tidelock dev and raft-client batch.
 package calls
 
 import (
