@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/describe"
+	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
-	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -33,7 +30,7 @@ func (s *shell) on(ctx context.Context, args []string) error {
 }
 
 func (s *shell) stale(ctx context.Context, args []string) error {
-	_, call := cutKind(args[1:])
+	_, call := calls.CutKind(args[1:])
 	return s.callAt(ctx, args[0], core.Stale, append([]string{"query"}, call...))
 }
 
@@ -63,62 +60,35 @@ func (s *shell) call(ctx context.Context, o connect.Options, words []string) err
 	return connect.PrintValue(s.Out, s.JSON, result)
 }
 
-// cutKind removes a leading word call or query.
-func cutKind(words []string) (kind string, rest []string) {
-	if len(words) > 0 && (words[0] == "call" || words[0] == "query") {
-		return words[0], words[1:]
-	}
-	return "", words
-}
-
 // request encodes the words [call|query] NAME ARGS…, unless the prompt may not make this call.
 func (s *shell) request(ctx context.Context, words []string) (r client.Request, err error) {
-	kind, words := cutKind(words)
-	if len(words) == 0 {
-		return r, exit.Usagef("usage: %s NAME [ARGS…]", kind)
+	d := *s.machine.Load()
+	if calls.NeedsLookup(words, d) {
+		d = s.tryRefresh(ctx)
 	}
-	isQuery := kind == "query"
-	if kind == "" {
-		found, err := describe.Named(*s.machine.Load(), words[0])
-		if err != nil {
-			found, err = describe.Named(s.tryRefresh(ctx), words[0], s.commandNames()...)
-		}
-		if err != nil {
-			return r, err
-		}
-		isQuery = len(found) > 0 && found[0].IsQuery
+	c, err := calls.FromWords(words, d, s.commandNames()...)
+	if err == nil && c.Kind == core.RequestCommand {
+		err = s.mayWrite()
 	}
-	if r.Kind = core.RequestQuery; !isQuery {
-		if r.Kind, err = core.RequestCommand, s.mayWrite(); err != nil {
-			return r, err
-		}
-	}
-	f, _ := s.machine.Load().Find(words[0], isQuery)
-	args, err := arguments(f, words[1:])
 	if err == nil {
-		r.Data, err = scripting.EncodeCall(words[0], args...)
+		r.Kind, r.Credentials = c.Kind, devcluster.As(s.user, s.claims)
+		r.Data, err = scripting.EncodeCall(c.Name, c.Args...)
 	}
 	return r, exit.Mark(err, exit.ErrUsage)
 }
 
-// arguments is connect.Literals, but a word such as 12 stays a string if the parameter needs one.
-func arguments(f core.Function, words []string) ([]any, error) {
-	words = slices.Clone(words)
-	for i, word := range words {
-		t := valuetype.OrAny(f.Annotation(i).Type)
-		data, err := jsonvalue.Literal(nil, []byte(word))
-		if text := value.AppendString(nil, word); (err != nil || !t.Accepts(data)) && t.Accepts(text) &&
-			f.Annotation(i).Type != "" {
-			quoted, _ := jsonvalue.Append(nil, text) // every string has a form
-			words[i] = string(quoted)
-		}
+// send is exchange with a decoded result.
+func send(ctx context.Context, o connect.Options, r client.Request) (any, error) {
+	result, err := exchange(ctx, o, r)
+	if err != nil {
+		return nil, err
 	}
-	return connect.Literals(words)
+	return scripting.DecodeValue(result)
 }
 
-// send sends a request with a client of its own. Unlike raft-client --target, it lets the target
-// forward the request, and waits while that knows no leader.
-func send(ctx context.Context, o connect.Options, r client.Request) (any, error) {
+// exchange sends a request with a client of its own. Unlike raft-client --target, it lets the
+// target forward the request, and waits while that knows no leader.
+func exchange(ctx context.Context, o connect.Options, r client.Request) ([]byte, error) {
 	c, err := o.OpenClient()
 	if err != nil {
 		return nil, err
@@ -130,7 +100,7 @@ func send(ctx context.Context, o connect.Options, r client.Request) (any, error)
 		reply, err := c.Do(ctx, r)
 		switch {
 		case err == nil:
-			return scripting.DecodeValue(reply.Value)
+			return reply.Value, nil
 		case !errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrUnknownOutcome):
 			return nil, err
 		case pause(ctx, retryPause) != nil:

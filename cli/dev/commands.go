@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/cluster/status"
 	"github.com/tidelock-raft/tidelock/cli/describe"
+	"github.com/tidelock-raft/tidelock/cli/internal/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
@@ -24,9 +25,27 @@ type command struct {
 
 func (c command) usage() string { return strings.TrimSpace(c.name + " " + c.arguments) }
 
-func commands() []command {
-	const many = math.MaxInt
+// many is the limit of arguments that have none.
+const many = math.MaxInt
+
+// yielding returns the commands that a function of the machine with the same name takes precedence
+// over, because scripts used these names before the prompt did.
+func yielding() []command {
 	return []command{
+		{"as", "[USER [CLAIMS…]|off]", 0, many, true, (*shell).as, "make calls as a user"},
+		{"state", "[NAME [PREFIX]]", 0, 2, false, (*shell).showState,
+			"show the collections, or the rows of one"},
+		{"timers", "", 0, 0, false, (*shell).showTimers, "show the timers that fire next"},
+		{"events", "[TOPIC]", 0, 1, false, (*shell).showEvents, "show the newest events"},
+		{"calls", "[SERVICE]", 0, 1, false, (*shell).listCalls, "show the calls to outside services"},
+		{"answer", "ID STATUS [BODY]", 2, 3, true, (*shell).answer,
+			"answer a call; a service stands for its oldest"},
+		{"services", "[on|off]", 0, 1, true, (*shell).setServices, "let the test file answer calls"},
+	}
+}
+
+func commands() []command {
+	return slices.Insert([]command{
 		{"call", "NAME [ARGS…]", 1, many, false, explicit("call"), "run a command of the machine"},
 		{"query", "NAME [ARGS…]", 1, many, false, explicit("query"), "run a query of the machine"},
 		{"on", "NODE CALL", 2, many, false, (*shell).on, "send a command or query to one node"},
@@ -46,7 +65,20 @@ func commands() []command {
 		{"sleep", "2s", 1, 1, false, (*shell).sleep, "wait"},
 		{"help", "[NAME]", 0, 1, false, (*shell).help, "describe everything, or one command"},
 		{"quit", "", 0, 0, false, (*shell).quit, "leave; so does Ctrl-D"},
+	}, 4, yielding()...)
+}
+
+// commandFor returns the command that the first word of a line names. With a leading dot, that is
+// never a function of the machine.
+func (s *shell) commandFor(word string) (command, bool) {
+	if name, ok := strings.CutPrefix(word, "."); ok {
+		return commandNamed(name)
 	}
+	if slices.ContainsFunc(yielding(), func(c command) bool { return c.name == word }) &&
+		!calls.NeedsLookup([]string{word}, *s.machine.Load()) {
+		return command{}, false
+	}
+	return commandNamed(word)
 }
 
 func commandNamed(name string) (command, bool) {
@@ -96,7 +128,11 @@ func (s *shell) help(ctx context.Context, args []string) error {
 	}
 	for _, name := range names {
 		c, _ := commandNamed(name)
-		s.printf("  %-26s%s", c.usage(), c.help)
+		usage := c.usage()
+		if _, ok := s.commandFor(name); !ok {
+			usage = "." + usage
+		}
+		s.printf("  %-26s%s", usage, c.help)
 	}
 	return nil
 }
@@ -107,13 +143,13 @@ func (s *shell) complete(before []string) (candidates []string, hint string) {
 		candidates, _ = s.completeCall(nil)
 		return append(candidates, s.commandNames()...), ""
 	}
-	c, ok := commandNamed(before[0])
+	c, ok := s.commandFor(before[0])
 	switch {
 	case !ok || c.name == "call" || c.name == "query":
 		return s.completeCall(before)
 	case len(before) > 1 && slices.Contains([]string{"on", "stale", "load"}, c.name):
 		return s.completeCall(before[2:])
-	case len(before) == 1 && c.name == "write":
+	case len(before) == 1 && (c.name == "write" || c.name == "services"):
 		candidates = []string{"on", "off"}
 	case len(before) == 1 && strings.HasPrefix(c.arguments, "NODE"):
 		candidates = []string{"leader"}
@@ -128,7 +164,7 @@ func (s *shell) complete(before []string) (candidates []string, hint string) {
 
 // completeCall completes the name of a function, or an argument whose type lists strings.
 func (s *shell) completeCall(before []string) (candidates []string, hint string) {
-	kind, before := cutKind(before)
+	kind, before := calls.CutKind(before)
 	for _, f := range s.machine.Load().Functions {
 		switch {
 		case kind != "" && f.IsQuery != (kind == "query"):

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/prompt"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
@@ -36,9 +37,10 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "dev", Usage: "try a script at a prompt, on three nodes", ArgsUsage: "[SCRIPT]",
 		Description: "Runs three nodes in this process, with the script or the key-value machine, and\n" +
-			"reads commands: those of the machine, and others that kill nodes, cut the network or\n" +
-			"advance the time. Type help for a list. When the script is saved, it is checked, tested\n" +
-			"and pushed, and the state is kept. The data are removed at the end.\n\n" +
+			"reads commands: those of the machine, and others that show its state, answer its outside\n" +
+			"calls, kill nodes, cut the network or advance the time. Type help for a list. When the\n" +
+			"script is saved, it is checked, tested and pushed, and the state is kept. The data are\n" +
+			"removed at the end.\n\n" +
 			"With --endpoints on the command line, the prompt is for that cluster, and read-only.\n\n" +
 			"  tidelock dev shop.lua\n" +
 			"  tidelock dev shop.lua <commands.txt\n" +
@@ -57,12 +59,20 @@ func New(env connect.Env) *cli.Command {
 				Usage: "`OPTION=VALUE` of one of these, such as store.wal.segment=1MiB; repeatable"},
 			&cli.BoolFlag{Name: "write", DisableDefaultText: true,
 				Usage: "with --endpoints, allow commands from the beginning"},
+			source.LanguageFlag(),
 		),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			o := Options{Options: common, IsLive: program.Said(c, "endpoints"), Write: c.Bool("write")}
 			o.Script, o.Bind, o.Port = c.Args().First(), c.String("bind"), c.Int("port")
 			if highest := 1<<16 - devcluster.Size; o.Port < 0 || o.Port > highest {
 				return exit.Usagef("--port must be from 1 to %d, got %d", highest, o.Port)
+			}
+			if c.IsSet("language") && o.Script == "" {
+				return exit.Usagef("--language needs a SCRIPT")
+			}
+			var err error
+			if o.Language, err = source.Language(c); err != nil {
+				return err
 			}
 			if err := o.choosePlugins(c); err != nil {
 				return err
@@ -90,7 +100,10 @@ func run(ctx context.Context, o Options) (err error) {
 		if s.seen = readFiles(o.Script); s.seen.err != nil {
 			return exit.Mark(s.seen.err, exit.ErrUsage)
 		}
-		if err := check(o.Err, s.seen.script); err != nil {
+		if err := check(o.Err, s.seen.script, o.Language); err != nil {
+			return err
+		}
+		if o.Services, err = s.declaredServices(); err != nil {
 			return err
 		}
 	}
@@ -113,6 +126,16 @@ func run(ctx context.Context, o Options) (err error) {
 	defer s.prompt.Close()
 	s.Out, s.Err = s.prompt, s.prompt
 	defer s.stopLoad()
+	if !o.IsLive {
+		s.cluster.OnOutput(outputTo(s.prompt, time.Now))
+		defer s.cluster.OnOutput(nil)
+		defer s.cluster.Respond(nil)
+	}
+	if o.Script != "" {
+		if err := s.loadServices(); err != nil {
+			s.printf("warning: %v", err)
+		}
+	}
 	return s.loop(ctx)
 }
 

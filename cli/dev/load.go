@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
@@ -38,8 +39,14 @@ type load struct {
 	waited   time.Duration // for these answers
 }
 
+// loadCall is a request of a load.
+type loadCall struct {
+	client.Request
+	succeeded func(result []byte) // may be nil
+}
+
 // generator returns the next request of a load.
-type generator func() (client.Request, error)
+type generator func() (loadCall, error)
 
 func (s *shell) setLoad(ctx context.Context, args []string) error {
 	if len(args) == 0 || args[0] == "off" || args[0] == "0" {
@@ -86,7 +93,7 @@ func (s *shell) stopLoad() {
 func (s *shell) generator(ctx context.Context, words []string) (generator, error) {
 	if len(words) > 0 {
 		r, err := s.request(ctx, words)
-		return func() (client.Request, error) { return r, nil }, err
+		return func() (loadCall, error) { return loadCall{Request: r}, nil }, err
 	}
 	switch err := s.mayWrite(); {
 	case err != nil:
@@ -96,29 +103,38 @@ func (s *shell) generator(ctx context.Context, words []string) (generator, error
 	case s.Script != "" || s.IsLive || s.Machine.Name != defaults.Machine:
 		return nil, exit.Usagef("there is no workload; name a call: load 100/s NAME ARGS…")
 	}
-	return func() (r client.Request, err error) {
+	return func() (r loadCall, err error) {
 		r.Data, err = scripting.EncodeCall("incr", fmt.Sprint("load:", rand.IntN(loadKeys)))
 		return r, err
 	}, nil
 }
 
 func (s *shell) workload() (generator, error) {
-	f, err := luatest.New(s.seen.script, s.seen.tests)
+	f, err := luatest.NewIn(s.seen.script, s.seen.tests, s.Language)
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now
-	if s.cluster != nil {
-		now = s.cluster.Now
-	}
 	w, err := f.Workload(rand.NewPCG(rand.Uint64(), 0))
-	return func() (r client.Request, _ error) {
-		call, err := w.Next(now().UnixMilli())
+	var mu sync.Mutex // of w
+	user, claims := s.user, s.claims
+	return func() (r loadCall, _ error) {
+		mu.Lock()
+		defer mu.Unlock()
+		call, err := w.Next(s.now().UnixMilli())
 		if err != nil {
 			return r, err
 		}
 		if _, isCommand := s.machine.Load().Find(call.Command, false); !isCommand {
 			r.Kind = core.RequestQuery
+		}
+		if r.Credentials = devcluster.As(user, claims); w.User() != "" && !s.IsLive {
+			r.Credentials = devcluster.As(w.User(), w.Claims())
+		}
+		record := w.Recorder()
+		r.succeeded = func(result []byte) {
+			mu.Lock()
+			defer mu.Unlock()
+			record(result)
 		}
 		r.Data, err = call.Encode()
 		return r, err
@@ -143,9 +159,11 @@ func (l *load) run(ctx context.Context, c connect.Client, next generator) error 
 		calls.Go(func() { // ends with the answer, or with ctx
 			defer func() { <-inFlight }()
 			start := time.Now()
-			switch _, err := c.Do(ctx, r); exit.Of(err) {
+			switch reply, err := c.Do(ctx, r.Request); exit.Of(err) {
 			case exit.OK:
-				l.record("ok", time.Since(start))
+				if l.record("ok", time.Since(start)); r.succeeded != nil {
+					r.succeeded(reply.Value)
+				}
 			case exit.Failed:
 				l.record(exit.BodyOf(err).Error, time.Since(start))
 			default:

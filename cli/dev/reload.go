@@ -84,7 +84,7 @@ func (s *shell) reload(ctx context.Context, _ []string) error {
 func (s *shell) verify(ctx context.Context) error {
 	err := s.seen.err
 	if err == nil {
-		err = check(s.Out, s.seen.script)
+		err = check(s.Out, s.seen.script, s.Language)
 	}
 	if err == nil && s.seen.hasTests {
 		err = s.test(ctx)
@@ -96,8 +96,8 @@ func (s *shell) verify(ctx context.Context) error {
 }
 
 // check prints the errors and warnings of a script.
-func check(w io.Writer, src scripting.Source) (err error) {
-	for _, f := range scripting.Check(src) {
+func check(w io.Writer, src scripting.Source, language uint32) (err error) {
+	for _, f := range scripting.CheckIn(src, language) {
 		if f.Warning {
 			fmt.Fprintln(w, "warning:", quote.Lines(f.ScriptError.Error()))
 			continue
@@ -109,7 +109,7 @@ func check(w io.Writer, src scripting.Source) (err error) {
 }
 
 func (s *shell) test(ctx context.Context) error {
-	f, err := luatest.New(s.seen.script, s.seen.tests)
+	f, err := luatest.NewIn(s.seen.script, s.seen.tests, s.Language)
 	if err != nil {
 		return err
 	}
@@ -138,10 +138,13 @@ func (s *shell) test(ctx context.Context) error {
 }
 
 func (s *shell) push(ctx context.Context) error {
-	o := script.PushOptions{Options: s.Options.Options}
+	if err := s.addServices(ctx); err != nil {
+		return err
+	}
+	o := script.PushOptions{Options: s.Options.Options, Language: s.Language}
 	o.Err = io.Discard // check has printed the warnings
 	if err := script.Push(ctx, o, s.seen.script); err != nil {
 		return err
 	}
-	return s.refresh(ctx)
+	return errors.Join(s.loadServices(), s.refresh(ctx))
 }

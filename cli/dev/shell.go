@@ -20,7 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
-// shell executes lines. Only machine is used by other goroutines than that of loop.
+// shell executes lines. Other goroutines than that of loop use only machine, printf and now.
 type shell struct {
 	Options
 	cluster *devcluster.Cluster // nil: the cluster is live
@@ -29,6 +29,11 @@ type shell struct {
 	seen    files // when they were last handled
 	polled  files // at the last poll
 	load    *load // nil: none runs
+
+	user, claims string // of calls; see the command as
+
+	responders map[string]devcluster.Responder // the services of the test file
+	isManual   bool                            // they do not answer
 }
 
 // pollPeriod is the time between two looks at the files of the script.
@@ -65,6 +70,8 @@ func (s *shell) readLine(ctx context.Context) (string, error) {
 		text += " (read-only)"
 	} else if s.IsLive {
 		text += " (live)"
+	} else if s.user != "" {
+		text += " (" + quote.Terminal(s.user) + ")"
 	}
 	var line string
 	done := make(chan error, 1)
@@ -115,7 +122,7 @@ func (s *shell) execute(ctx context.Context, line string) error {
 	if n := len(list); n > 1 && list[n-1] == "--help" {
 		return s.help(ctx, list[n-2:n-1])
 	}
-	c, ok := commandNamed(list[0])
+	c, ok := s.commandFor(list[0])
 	switch args := list[1:]; {
 	case !ok:
 		return s.call(ctx, s.Options.Options, list)

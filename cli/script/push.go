@@ -23,6 +23,8 @@ type PushOptions struct {
 	connect.Options
 	File string
 	Plan bool // only try
+
+	Language uint32 // the newest version to ask for; default the newest that all nodes know
 }
 
 func checkCommand(env connect.Env) *cli.Command {
@@ -35,7 +37,8 @@ func checkCommand(env connect.Env) *cli.Command {
 			"  raft-client script check shop.lua",
 		Flags: append(connect.Flags(), forceFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return push(c.Context, PushOptions{common, c.Args().First(), true}, c.Bool("force"))
+			o := PushOptions{Options: common, File: c.Args().First(), Plan: true}
+			return push(c.Context, o, c.Bool("force"))
 		}),
 	}
 }
@@ -52,8 +55,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"  raft-client script push shop.lua --plan   # the same as check",
 		Flags: append(connect.Flags(), planFlag(), forceFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return push(c.Context, PushOptions{common, c.Args().First(), c.Bool("plan")},
-				c.Bool("force"))
+			o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
+			return push(c.Context, o, c.Bool("force"))
 		}),
 	}
 }
@@ -80,6 +83,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		if err != nil {
 			return err
 		}
+		language = min(language, cmp.Or(o.Language, language))
 		machine, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 		if err != nil {
 			return s.notLoaded(ctx, src, language, err)

@@ -44,18 +44,23 @@ type Config struct {
 	Bind   string // host to listen on
 	Port   int    // of node 1, which the others follow; default: the usual one, or else a free one
 
+	Language uint32   // of the script; default: the newest
+	Services []string // that the script may call; see Cluster.Respond
+
 	// The plugins, with names and options.
 	Transport, Store, Machine server.Plugin
 }
 
 // Cluster is a running cluster. Only Now may be called concurrently with other methods.
 type Cluster struct {
-	config  Config
-	dir     string
-	log     *os.File
-	peers   int // the port of node 1 for its peers
-	clock   *clock
-	members map[core.NodeID]*member
+	config   Config
+	dir      string
+	log      *os.File
+	peers    int // the port of node 1 for its peers
+	clock    *clock
+	members  map[core.NodeID]*member
+	output   output
+	services *services
 }
 
 type member struct {
@@ -78,11 +83,16 @@ func Start(config Config) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
+	services, err := startServices()
+	if err != nil {
+		return nil, err
+	}
 	dir, err := os.MkdirTemp("", "tidelock-dev-")
 	if err != nil {
+		services.close()
 		return nil, fmt.Errorf("make data directory: %w", err)
 	}
-	c := &Cluster{config: config, dir: dir, peers: peers,
+	c := &Cluster{config: config, dir: dir, peers: peers, services: services,
 		clock: &clock{Clock: node.NewClock()}, members: map[core.NodeID]*member{}}
 	for id := core.NodeID(1); id <= Size; id++ {
 		c.members[id] = &member{disk: disk{FS: vfs.OS()}}
@@ -140,6 +150,7 @@ func (c *Cluster) Close() error {
 		}
 	}
 	stopping.Wait()
+	c.services.close()
 	return errors.Join(c.log.Close(), os.RemoveAll(c.dir))
 }
 
@@ -191,6 +202,10 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		IsCutOff: func(peer core.NodeID) bool { return !m.hears(c.members[peer]) },
 		Log:      slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
 		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true,
+		Services: c.services.configure(c.config.Services),
+		Development: server.Development{
+			Language: c.config.Language, Printer: &printer{output: &c.output}, UserOf: userOf,
+		},
 	}
 	for peer := core.NodeID(1); peer <= Size; peer++ {
 		if peer != id {

@@ -40,11 +40,14 @@ func listCommand(env connect.Env) *cli.Command {
 			"  raft-client calls list payments --output json",
 		Flags: connect.QueryFlags(),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
-			return withSession(o, func(s *connect.Session) error {
-				return list(c.Context, o, s, c.Args().First())
-			})
+			return List(c.Context, o, c.Args().First())
 		}),
 	}
+}
+
+// List prints the calls to a service, or to all if that is empty. It reports its errors.
+func List(ctx context.Context, o connect.Options, service string) error {
+	return withSession(o, func(s *connect.Session) error { return list(ctx, o, s, service) })
 }
 
 func list(ctx context.Context, o connect.Options, s *connect.Session, service string) error {

@@ -1,0 +1,153 @@
+package dev
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// maxShown is the number of rows, timers or events that a command shows.
+const maxShown = 50
+
+// inspect makes a reserved query.
+func (s *shell) inspect(ctx context.Context, name string, args ...any) (any, error) {
+	data, err := scripting.EncodeCall(name, args...)
+	if err != nil {
+		return nil, err
+	}
+	return send(ctx, s.Options.Options, client.Request{Kind: core.RequestQuery, Data: data})
+}
+
+// listOf returns the elements of a decoded list.
+func listOf(v any) []any {
+	list, _ := v.([]any)
+	return list
+}
+
+// fieldOf returns a field of a decoded table, or nil.
+func fieldOf(v any, name string) any {
+	fields, _ := v.(map[string]any)
+	return fields[name]
+}
+
+// show prints records as a table with a column for each of some fields, or as lines of JSON. A note
+// follows the table, unless it is empty.
+func (s *shell) show(records []any, note string, fields ...string) error {
+	if s.JSON {
+		for _, r := range records {
+			if err := connect.PrintValue(s.Out, true, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	var b strings.Builder
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, strings.ToUpper(strings.Join(fields, "\t")))
+	for _, r := range records {
+		cells := make([]string, len(fields))
+		for i, name := range fields {
+			cells[i] = quote.Terminal(connect.Text(fieldOf(r, name)))
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
+	}
+	_ = table.Flush() // a strings.Builder does not fail
+	s.printf("%s", strings.TrimSuffix(b.String()+note, "\n"))
+	return nil
+}
+
+// showState lists the collections, or the first rows of one.
+func (s *shell) showState(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		all, err := s.inspect(ctx, reserved.Collections)
+		if err != nil {
+			return err
+		}
+		return s.show(listOf(all), "", "name", "rows")
+	}
+	page, err := s.inspect(ctx, reserved.Rows, args[0], strings.Join(args[1:], ""), "", maxShown)
+	if err != nil {
+		return err
+	}
+	var rows []any
+	fields, owners, note := []string{"key", "value"}, listOf(fieldOf(page, "owners")), ""
+	for i, row := range listOf(fieldOf(page, "rows")) {
+		pair := append(listOf(row), nil, nil)
+		record := map[string]any{"key": pair[0], "value": pair[1]}
+		if i < len(owners) {
+			record["owner"], fields = owners[i], []string{"owner", "key", "value"}
+		}
+		rows = append(rows, record)
+	}
+	if fieldOf(page, "next") != nil {
+		note = fmt.Sprintf("these are the first %d rows", len(rows))
+	}
+	return s.show(rows, note, fields...)
+}
+
+// showTimers lists the timers that fire next.
+func (s *shell) showTimers(ctx context.Context, _ []string) error {
+	page, err := s.inspect(ctx, reserved.Timers, maxShown)
+	if err != nil {
+		return err
+	}
+	timers, note := listOf(fieldOf(page, "timers")), ""
+	if count, _ := fieldOf(page, "count").(int64); count > int64(len(timers)) {
+		note = fmt.Sprintf("these are the first %d of %d timers", len(timers), count)
+	}
+	for _, t := range timers {
+		due, _ := fieldOf(t, "due").(int64)
+		if fields, ok := t.(map[string]any); ok && !s.JSON {
+			fields["due"] = time.UnixMilli(due).UTC().Format(time.RFC3339)
+			fields["in"] = time.UnixMilli(due).Sub(s.now()).Round(time.Second).String()
+		}
+	}
+	return s.show(timers, note, "due", "in", "id", "call")
+}
+
+// maxEventPages bounds the search for the newest events, as others may be emitted meanwhile.
+const maxEventPages = 100
+
+// showEvents lists the newest events of a topic, or of all.
+func (s *shell) showEvents(ctx context.Context, args []string) error {
+	var topic any
+	if len(args) > 0 {
+		topic = args[0]
+	}
+	var events []any
+	next, count := []any{0, 0}, 0
+	for range maxEventPages {
+		page, err := s.inspect(ctx, reserved.Events, topic, next[0], nil, next[1])
+		if err != nil {
+			return err
+		}
+		found := listOf(fieldOf(page, "events"))
+		if next = listOf(fieldOf(page, "next")); len(found) == 0 || len(next) != 2 {
+			break
+		}
+		events, count = append(events, found...), count+len(found)
+		events = events[max(0, len(events)-maxShown):]
+	}
+	note := ""
+	if count > len(events) {
+		note = fmt.Sprintf("these are the last %d of %d events", len(events), count)
+	}
+	return s.show(events, note, "index", "topic", "value")
+}
+
+// now returns the time of day of the nodes.
+func (s *shell) now() time.Time {
+	if s.cluster == nil {
+		return time.Now()
+	}
+	return s.cluster.Now()
+}
