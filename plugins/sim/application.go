@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -17,6 +18,9 @@ type application struct {
 	responses map[string]string // by the body of a request: the final status, a blank and the body
 	isPaused  bool              // the outbox is of another history, and nobody has asked to resume it
 	isHealing bool              // the service and the operator cause no more trouble
+
+	restoredAt core.Index // the entries up to it count as those of restoredHistory; zero: none do
+	settledAt  core.Index // the calls of the entries up to it have ended
 }
 
 // paymentService is the service that the machine calls.
@@ -38,7 +42,7 @@ func (a *application) start() error {
 		if err := a.awaitHistory(isRestored); err != nil {
 			return err
 		}
-		a.isPaused = true
+		a.isPaused, a.restoredAt = true, w.Leader().Status().LastIndex
 	}
 	w.Serve(paymentService, a.respond)
 	a.operate()
@@ -55,6 +59,14 @@ func (a *application) awaitHistory(isWanted func(core.HistoryID) bool) error {
 		o, _ := h.Machine.Outbox()
 		return isWanted(o.History)
 	})
+}
+
+// historyOf returns the history of a host as its caller sees it. a may be nil.
+func (a *application) historyOf(h *Host) core.History {
+	if a == nil || a.restoredAt == 0 {
+		return h.history
+	}
+	return core.History{ID: h.history.ID, After: restoredHistory, From: a.restoredAt}
 }
 
 // respond is the service. Like a real one, it repeats its final response to a request.
@@ -77,7 +89,8 @@ func (a *application) operate() {
 		return
 	}
 	o, ok := h.Machine.Outbox()
-	if ok && o.History == restoredHistory && (a.isHealing || a.rng.IntN(8) == 0) {
+	isPaused := ok && h.history.ID != 0 && outbox.IsPaused(o, a.historyOf(h))
+	if isPaused && (a.isHealing || a.rng.IntN(8) == 0) {
 		a.isPaused = false
 		a.submit(h, scripting.EncodeResumeCalls(h.history.ID))
 		a.w.countFeature(featureResumed)
@@ -139,6 +152,7 @@ func (a *application) settle(hosts []*Host) error {
 		w.Fail(ruleAnswered, "%v", err)
 		return w.Err()
 	}
+	a.settledAt = w.commonLeader(hosts).Status().AppliedIndex
 	return w.Until(patience, "end of builds and conversions", isIdle((*scripting.Machine).IsWorking))
 }
 

@@ -85,10 +85,11 @@ func (c *callHost) Outbox() (scripting.Outbox, bool) { return c.h.Machine.Outbox
 
 // Leads implements outbox.Host.
 func (c *callHost) Leads() (core.Term, core.History) {
+	history := c.h.w.application.historyOf(c.h)
 	if s := c.h.Status(); s.Role == "leader" {
-		return s.Term, c.h.history
+		return s.Term, history
 	}
-	return 0, c.h.history
+	return 0, history
 }
 
 // Now implements outbox.Host.

@@ -42,7 +42,13 @@ func (c *answersChecker) Checkpoint() {
 	if w.application == nil {
 		return
 	}
-	h, got := w.Leader(), map[any]any{}
+	var h *Host // the one that is furthest ahead
+	for _, other := range w.Hosts {
+		if other.Up() && (h == nil || other.Status().AppliedIndex > h.Status().AppliedIndex) {
+			h = other
+		}
+	}
+	got := map[any]any{}
 	pairs, _ := c.ask(h, "answers").([]any)
 	for _, element := range pairs {
 		if pair, _ := element.([]any); len(pair) == 2 {
@@ -51,6 +57,9 @@ func (c *answersChecker) Checkpoint() {
 	}
 	for i := range c.applied.entries {
 		a := &c.applied.entries[i]
+		if a.entry.Index > w.application.settledAt { // a command that the network has held back
+			break
+		}
 		if scripting.IsAnswer(a.entry.Data) && decoded(string(a.result.Value)) == false {
 			w.countFeature(featureLateAnswer)
 		}
