@@ -70,6 +70,7 @@ var commands = map[string]command{
 		"no-evict": {(*conn).accept, 1, 1, user, 0},
 		"no-touch": {(*conn).accept, 1, 1, user, 0},
 		"info":     {(*conn).clientInfo, 0, 0, user, 0},
+		"reply":    {(*conn).clientReply, 1, 1, user, 0},
 		"tracking": {(*conn).clientTracking, 1, many, user, 0},
 		"caching":  {(*conn).clientCaching, 1, 1, checked, 0},
 		"list":     {(*conn).clientList, 0, 0, operator, 0},

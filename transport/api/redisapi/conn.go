@@ -30,6 +30,7 @@ type conn struct {
 	hasLooked bool // for a newer script, since input was read
 	session   clientSession
 	pipeline  pipeline
+	muting    muting
 	tx        transaction
 	tracker   *tracker // nil: tracking is off
 	feeds     map[feedKey]*feed
@@ -125,12 +126,15 @@ func (c *conn) refuse(busy error) error {
 	}
 	c.w.error(errorText(busy))
 	c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen || c.in.wasWatch
+	c.endCommand()
 	return nil
 }
 
 // flush sends the replies so far.
 func (c *conn) flush() {
 	c.w.end()
+	c.dropMuted()
+	c.muting.audible = 0
 	isOpen := false
 	if c.w.buf, isOpen = c.out.send(c.w.buf); !isOpen {
 		c.isDone = true
@@ -162,6 +166,7 @@ func (c *conn) dispatch(args [][]byte) {
 	if c.tracker != nil && !c.tx.isOpen && string(c.name) != "client" {
 		c.tracker.isException = false
 	}
+	c.endCommand()
 }
 
 // dispatchOwn is dispatch for a command of the API.
@@ -191,13 +196,17 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 	}
 	switch {
 	case !isQueued:
+		if m := c.muting; m.isOn && own.flags == subscribing {
+			c.unmute()
+			defer c.mute(m.left)
+		}
 		if !c.isDone {
 			c.w.begin(false) // those that change something have short replies, but for EXEC
 			run()
 			c.w.end()
 		}
 		return nil
-	case own.flags&noTransaction != 0:
+	case own.flags&noTransaction != 0 || isClientReply(c.name, args):
 		return errorf("ERR Command not allowed inside a transaction")
 	case string(c.name) == "select":
 		return c.queueSelect(args[0])

@@ -143,6 +143,7 @@ func (c *conn) reset([]string) error {
 	c.db.Store(0)
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
+	c.unmute()
 	c.w.status("RESET")
 	return nil
 }
