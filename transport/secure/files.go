@@ -46,6 +46,19 @@ func (f Files) KeyPair() (tls.Certificate, error) {
 	return creds.certificate, nil
 }
 
+// ReadAuthorities reads a file like Files.CA. For an empty path it returns nil, which in
+// tls.Config.RootCAs stands for the authorities of the system.
+func ReadAuthorities(path string) (*x509.CertPool, error) {
+	if path == "" {
+		return nil, nil
+	}
+	text, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return parseAuthorities(path, text)
+}
+
 // requireAll returns an error unless all files are named and exist.
 func (f Files) requireAll() error {
 	for _, file := range f.named() {
@@ -140,12 +153,19 @@ func (f Files) parse(c contents) (creds *credentials, err error) {
 		}
 	}
 	if f.CA != "" {
-		creds.authorities = x509.NewCertPool()
-		if !creds.authorities.AppendCertsFromPEM([]byte(c[2])) {
-			return nil, fmt.Errorf("option tls.ca: %s holds no certificate", f.CA)
+		if creds.authorities, err = parseAuthorities(f.CA, c[2]); err != nil {
+			return nil, fmt.Errorf("option tls.ca: %w", err)
 		}
 	}
 	return creds, nil
+}
+
+func parseAuthorities(path, text string) (*x509.CertPool, error) {
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM([]byte(text)) {
+		return nil, fmt.Errorf("%s holds no certificate", path)
+	}
+	return pool, nil
 }
 
 // source holds credentials and replaces them when their files change.

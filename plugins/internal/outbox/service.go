@@ -7,7 +7,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -25,6 +24,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Config describes an outside service. Its files are read for each request, so they can be replaced
@@ -69,17 +69,14 @@ func NewService(c Config) (*Service, error) {
 	case c.Timeout < 0:
 		return nil, fmt.Errorf("timeout must be positive, got %v", c.Timeout)
 	}
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
-		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxFile,
+	authorities, err := secure.ReadAuthorities(c.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("ca_file: %w", err)
 	}
-	if c.CAFile != "" {
-		pem, err := os.ReadFile(c.CAFile)
-		pool := x509.NewCertPool()
-		if err != nil || !pool.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("ca_file: %w", cmp.Or(err, errors.New("it has no certificate")))
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
+	transport := &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: authorities},
+		Proxy:           http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
+		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxFile,
 	}
 	s := &Service{c, &http.Client{
 		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),

@@ -101,7 +101,7 @@ func TestErrorsOfAConfigurationQuoteNothing(t *testing.T) {
 		"encoding is":          {URL: url, Encoding: "xml"},
 		":2: want Name: value": {URL: url, HeadersFile: file(t, "\nBearer secret")},
 		":1: want whsec_":      {URL: url, SecretFile: file(t, "secret")},
-		"has no certificate":   {URL: url, CAFile: file(t, "secret")},
+		"holds no certificate": {URL: url, CAFile: file(t, "secret")},
 	} {
 		_, err := NewService(c)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {

@@ -8,9 +8,7 @@
 package issuer
 
 import (
-	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,7 +16,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,6 +23,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Config describes an issuer. URL and Audience are required.
@@ -94,16 +92,13 @@ func newIssuer(name string, c Config) (*issuer, error) {
 	} else if err := checkURL(c.KeysURL, true); err != nil {
 		return nil, fmt.Errorf("keys_url %w", err)
 	}
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxDocument,
+	authorities, err := secure.ReadAuthorities(c.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("ca_file: %w", err)
 	}
-	if c.CAFile != "" {
-		pem, err := os.ReadFile(c.CAFile)
-		pool := x509.NewCertPool()
-		if err != nil || !pool.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("ca_file: %w", cmp.Or(err, errors.New("it has no certificate")))
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
+	transport := &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: authorities},
+		Proxy:           http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxDocument,
 	}
 	i := &issuer{Config: c, name: name, wake: make(chan struct{}, 1), client: &http.Client{
 		Transport:     transport,

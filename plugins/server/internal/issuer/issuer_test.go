@@ -244,7 +244,8 @@ func TestKeysURLAndCAFile(t *testing.T) {
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	block := &pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}
-	if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
+	withMark := append([]byte("\ufeff"), pem.EncodeToMemory(block)...) // as Notepad saves it
+	if err := os.WriteFile(file, withMark, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	i := open(t, Config{URL: "urn:shop", KeysURL: server.URL + "/keys", CAFile: file}).issuers[0]
