@@ -134,6 +134,9 @@ func (m *Machine) operateCalls(e *core.Entry, a *arguments) (core.Result, error)
 		return reply(c.ID), nil
 	}
 	if failure != nil {
+		if failure.Code == UnknownCommand { // that would say that there is no outbox
+			failure = &core.Failure{Code: Refused, Message: failure.Message}
+		}
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
 	}
 	return core.Result{Value: m.writer.Nothing}, nil

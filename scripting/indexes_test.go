@@ -406,3 +406,33 @@ func TestMistakesWithIndexesAreNamed(t *testing.T) {
 	l.wantAnswer("must be such", "keys", map[string]any{"by": "ab", "prefix": []any{nil, 1}})
 	l.wantAnswer("limit must be an integer from 1 on", "page", map[string]any{"limit": 0})
 }
+
+// TestLookupsAndStoresBypassNothing has functions that need no interpreter on a plain map.
+func TestLookupsAndStoresBypassNothing(t *testing.T) {
+	source := func(version int, options, more string) Source {
+		src := ledger(version, options, more)
+		src.Text = bytes.Replace(src.Text, []byte("expires = true,"), nil, 1)
+		return src
+	}
+	l := installedIn(t, source(1, "", ""), NewestLanguage)
+	if len(l.writer.Lookups) != 1 || len(l.writer.Stores) != 1 {
+		t.Fatalf("got the lookups %v and the stores %v", l.writer.Lookups, l.writer.Stores)
+	}
+	l.call("fill", 1, 1500)
+	indexed := source(2, ledgerIndexes, "")
+	l.prepare(indexed)
+	l.step()
+	l.want(encode(t, "set", 1, map[string]any{"a": 2, "b": 2}), "null") // behind the cursor
+	l.finish()
+	l.want(pushOver(t, l.Machine, indexed), "duplicate: the rows 1 and 2 ")
+	l.call("set", 1, map[string]any{"a": 1, "b": 1})
+	l.want(pushOver(t, l.Machine, indexed), `{"hash"`)
+	l.wantNoTrace(encode(t, "set", 1, map[string]any{"a": 2, "b": 2}), Duplicate)
+
+	l.want(pushOver(t, l.Machine, source(3, "", addC)), `{"hash"`)
+	view, _ := l.View()
+	defer view.Release()
+	if got := shown1(t, view.Query(encode(t, "get", 1500))); !strings.Contains(got, `"c":1500`) {
+		t.Errorf("got %s in a view, want a converted row", got)
+	}
+}

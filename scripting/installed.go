@@ -46,6 +46,7 @@ type installedScript struct {
 	program  script.Program // nil: none is installed yet
 	text     []byte
 	types    *typeTable
+	services []string
 	previous []scriptVersion // that a rollback can return to, newest first
 	label    string          // the Identity as text
 	head     []byte          // the beginning of snapshots; see appendHead
@@ -78,7 +79,7 @@ func newInstalledScript(
 	return &installedScript{
 		Identity: Identity{Name: s.Name, Version: s.Version, Hash: sha256.Sum256(src.Text),
 			Language: language},
-		program: p, text: src.Text, readers: readers, types: types,
+		program: p, text: src.Text, readers: readers, types: types, services: s.Services,
 	}
 }
 

@@ -62,6 +62,8 @@ type Machine struct {
 	outbox   atomic.Pointer[Outbox]
 	onOutbox func() // may be nil
 
+	outboxSum uint64 // the digest of that collection when outbox was made
+
 	builds  []build // decoded from buildsName
 	stopped atomic.Pointer[[]string]
 

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -54,6 +56,34 @@ func (m *Machine) Outbox() (Outbox, bool) {
 		return *o, true
 	}
 	return Outbox{}, false
+}
+
+// ServicesAfter returns the services of the script that a push, its plan or a rollback would
+// install. It returns nil for other commands, and for those that will fail. It loads that script,
+// and may be called from any goroutine.
+func (m *Machine) ServicesAfter(command []byte) []string {
+	name, a, ok := reserved(command)
+	if !ok || name != pushCommand && name != rollbackCommand {
+		return nil
+	}
+	running := m.installed.Load()
+	var src Source
+	var language uint32
+	if name == pushCommand {
+		src, language = a.source()
+		language, _ = planned(name, language)
+		if !knowsLanguage(language) || !bytes.Contains(src.Text, []byte("service")) {
+			return nil
+		}
+	}
+	if from := a.hash(); a.problem != "" || from != running.Hash && from != [sha256.Size]byte{} {
+		return nil
+	}
+	next, _, failure := running.loadTarget(src, language)
+	if failure != nil {
+		return nil
+	}
+	return next.services
 }
 
 // OnOutbox has f called after each batch that may have changed the outbox, on the goroutine that
@@ -180,6 +210,10 @@ func (v *view) listCalls(a *arguments) core.Result {
 	case kind != script.PendingCalls && kind != script.HeldCalls || after != "" && !ok:
 		return script.Failed(BadArguments, callsQuery+": not a kind of calls, or not an id")
 	}
+	if service != "" && len(rows) == 0 && !v.knowsService(service, at) {
+		return script.Failed(NoCall, fmt.Sprintf("the script has no service %q, and no call names it",
+			service))
+	}
 	prefix := script.CallsKey(kind, service)
 	lo, most := prefix, len(rows)+limit
 	if after != "" {
@@ -195,6 +229,16 @@ func (v *view) listCalls(a *arguments) core.Result {
 	}
 	head := value.AppendBool(value.AppendArray(nil, 1+2*n), n < len(rows))
 	return core.Result{Value: append(head, page...)}
+}
+
+// knowsService reports whether the script declares a service, or the outbox has calls to it. at is
+// the number of the outbox, or -1.
+func (v *view) knowsService(name string, at int) bool {
+	if at < 0 {
+		return false
+	}
+	return script.Outbox{View: v.v, At: at}.Load(name).Bytes > 0 ||
+		slices.Contains(v.installed.services, name)
 }
 
 // box returns the outbox, which must exist.
@@ -216,7 +260,7 @@ func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
 	}
 }
 
-// publishOutbox updates the result of Outbox.
+// publishOutbox updates the result of Outbox, if the calls or the services have changed.
 func (m *Machine) publishOutbox() {
 	if m.outboxAt < 0 {
 		if m.outbox.Load() != nil {
@@ -224,9 +268,14 @@ func (m *Machine) publishOutbox() {
 		}
 		return
 	}
+	was, sum := m.outbox.Load(), m.live.DigestOf(state.Reads(1)<<(m.outboxAt%64))
+	if was != nil && sum == m.outboxSum && slices.Equal(was.Services, m.writer.Services) {
+		return
+	}
 	o := Outbox{Services: m.writer.Services, Loads: m.box().Loads()}
 	o.Made, o.History, _ = m.box().Origin()
-	was := m.outbox.Swap(&o)
+	m.outboxSum = sum
+	m.outbox.Store(&o)
 	if m.onOutbox != nil && (was == nil || len(o.Loads)+len(was.Loads) > 0) {
 		m.onOutbox()
 	}

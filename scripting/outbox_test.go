@@ -125,6 +125,7 @@ func TestCallsOutliveARollbackToVersion6(t *testing.T) {
 	if o, _ := l.Outbox(); o.Made != 5 || !strings.Contains(l.calls(true)[0].Held, "settled") {
 		t.Errorf("got %+v and %+v", o, l.calls(true))
 	}
+	l.wantNoTrace(EncodeRetryCall(l.calls(true)[0].ID), "refused: internal has no function")
 }
 
 func TestOutboxHasALimitAndAReserve(t *testing.T) {
@@ -140,4 +141,39 @@ func TestOutboxHasALimitAndAReserve(t *testing.T) {
 		t.Errorf("got %+v, want the calls of the timer too", o.Loads)
 	}
 	l.want(encode(t, "tell", strings.Repeat("x", 64<<10)), "error: payer.lua:7: call: body and")
+}
+
+func TestOutboxIsPublishedOnlyWhenItChanges(t *testing.T) {
+	l, told := installedIn(t, payer(1, settle), NewestLanguage), 0
+	l.call("pay", 7)
+	l.OnOutbox(func() { told++ })
+	l.call("regret")
+	if n := testing.AllocsPerRun(10, l.publishOutbox); n != 0 || told != 0 {
+		t.Errorf("got %v allocations and %d notifications without a change", n, told)
+	}
+	if l.call("pay", 8); told != 1 {
+		t.Errorf("got %d notifications of a new call", told)
+	}
+	l.wantLoad(2, 0)
+}
+
+func TestUnknownServiceIsNotAnEmptyList(t *testing.T) {
+	l := installedIn(t, payer(1, settle), NewestLanguage)
+	want := func(service string, isKnown bool) {
+		t.Helper()
+		f := l.Query(EncodeCallsQuery(CallsQuery{Service: service, IsHeld: true})).Failure
+		if isKnown != (f == nil) || f != nil && f.Code != NoCall {
+			t.Errorf("%s: got %v", service, f)
+		}
+	}
+	want("bank", true)
+	want("bnak", false)
+	l.call("tell", 1)
+	other := payer(2, settle)
+	other.Text = []byte(strings.Replace(string(other.Text), `"bank"`, `"mail"`, 1))
+	l.do(pushOver(t, l.Machine, other))
+	want("mail", true)
+	want("bank", true) // it has a call
+	l.do(EncodeAnswer("bank:2-1", 200, nil))
+	want("bank", false)
 }

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -88,8 +87,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		if err != nil {
 			return s.notLoaded(ctx, src, language, err)
 		}
-		outbox, _ := machine.Outbox()
-		if err := cmp.Or(machine.Close(), checkServices(ctx, o.Options, outbox.Services)); err != nil {
+		if err := machine.Close(); err != nil {
 			return err
 		}
 		if succeeds {
@@ -98,7 +96,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 			}
 		}
 		printWarnings(o.Options, src)
-		c := change{session: s, src: src, language: language, log: o.Err}
+		c := change{session: s, src: src, language: language, options: o.Options}
 		if o.Plan {
 			report, err := c.plan(ctx)
 			if err != nil {

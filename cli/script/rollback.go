@@ -48,7 +48,7 @@ func rollback(ctx context.Context, o connect.Options, skips bool) error {
 			return s.command(ctx, data, err)
 		}
 		var installed answer
-		switch c := (change{session: s, language: language, log: o.Err}); {
+		switch c := (change{session: s, language: language, options: o}); {
 		case language >= stepsLanguage:
 			installed, err = c.run(ctx, false, last)
 		case skips:

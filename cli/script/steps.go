@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -28,7 +29,7 @@ type change struct {
 	session
 	src      scripting.Source // zero: a rollback
 	language uint32
-	log      io.Writer // for progress
+	options  connect.Options // Err gets the progress
 
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // rows
@@ -45,7 +46,7 @@ func (c *change) run(
 	defer func() {
 		if c.isPrepared && (isPlan || err != nil) {
 			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
-				quote.Fprintf(c.log, "warning: raft-client script cancel has to drop the builds: %v\n",
+				quote.Fprintf(c.options.Err, "warning: raft-client script cancel has to drop the builds: %v\n",
 					err)
 			}
 		}
@@ -55,7 +56,7 @@ func (c *change) run(
 	case err != nil:
 	case tried.number("builds") == 0:
 	case tried.number("language") < stepsLanguage:
-		fmt.Fprintln(c.log, "warning: commands wait while the new orders are sorted; after "+
+		fmt.Fprintln(c.options.Err, "warning: commands wait while the new orders are sorted; after "+
 			"raft-client script upgrade, they are built in steps")
 	case isPlan && tried["building"] == true:
 		err = &core.Failure{Code: scripting.Outdated, Message: "a push or rollback is building " +
@@ -69,7 +70,8 @@ func (c *change) run(
 	return last()
 }
 
-// tryRows tries the functions of convert on all rows, and returns the answer for the last page.
+// tryRows checks the services and tries the functions of convert on all rows. It returns the answer
+// for the last page.
 func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 	for cursor, more := "", true; more; cursor, more = page["next"].(string) {
 		data, err := scripting.EncodeTrial(c.src, c.language, cursor)
@@ -82,9 +84,13 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 		}
 		if cursor == "" {
 			c.from = from // the last entry fails if it has changed
+			services, _ := page["services"].(string)
+			if err := checkServices(ctx, c.options, strings.Fields(services)); err != nil {
+				return nil, err
+			}
 		}
 		if c.converts += page.number("rows"); c.isTimeToReport() {
-			fmt.Fprintf(c.log, "trying convert: %d of %d rows\n", c.converts, page.number("total"))
+			fmt.Fprintf(c.options.Err, "trying convert: %d of %d rows\n", c.converts, page.number("total"))
 		}
 	}
 	return page, nil
@@ -112,7 +118,7 @@ func (c *change) build(ctx context.Context) error {
 			return nil
 		}
 		if c.isTimeToReport() {
-			fmt.Fprintln(c.log, quote.Terminal(describeBuild(builds[0])))
+			fmt.Fprintln(c.options.Err, quote.Terminal(describeBuild(builds[0])))
 		}
 		select {
 		case <-ctx.Done():

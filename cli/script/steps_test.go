@@ -57,3 +57,32 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 		})
 	}
 }
+
+func TestPushAndRollbackNeedTheServicesOnAllMembers(t *testing.T) {
+	file := script(t, string(scripting.Default().Text))
+	for _, words := range [][]string{{"script", "push", file}, {"script", "rollback"}} {
+		for _, has := range []bool{true, false} {
+			cluster := cluster(nil, false)
+			node := cluster.Nodes["127.0.0.1:8101"]
+			node.Node, node.Groups[0].Members = 1, []core.MemberStatus{{ID: 1, Role: "voter"}}
+			node.Services = []core.ServiceStatus{
+				{Name: "bank", IsConfigured: true}, {Name: "mail", IsConfigured: has},
+			}
+			cluster.Nodes["127.0.0.1:8101"] = node
+			others := cluster.Answer
+			cluster.Answer = func(call string) (any, error) {
+				if name := nameOf(call); name != "@script" && name != "@trial" {
+					return others(call)
+				}
+				return map[string]any{"hash": hash1, "replaces": hash1, "language": 7,
+					"services": "bank mail"}, nil
+			}
+			got := cluster.Run(t, New, "", words...)
+			isRefused := got.Code == exit.Refused && strings.HasSuffix(names(cluster), "@trial") &&
+				strings.Contains(got.Out+got.Err, "node 1 has no [service.mail]")
+			if has && got.Code != exit.OK || !has && !isRefused {
+				t.Errorf("%s, configured %v: got %+v by %s", words[1], has, got, names(cluster))
+			}
+		}
+	}
+}

@@ -38,7 +38,9 @@ func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byt
 	if !ok {
 		return f
 	}
-	f = p.admitAnswer(command)
+	if f = p.admitAnswer(command); f == nil {
+		f = p.admitServices(command)
+	}
 	if m, ok := p.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
 	}

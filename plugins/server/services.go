@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -56,4 +57,17 @@ func (p *parts) admitAnswer(command []byte) *core.Failure {
 	}
 	return &core.Failure{Code: scripting.UnknownCommand,
 		Message: "only a node may propose the answer of a service"}
+}
+
+// admitServices refuses a push or a rollback to a script with a service that this node could not
+// call. Of the other members, it knows no configuration; raft-client asks them.
+func (p *parts) admitServices(command []byte) *core.Failure {
+	if p.calls == nil {
+		return nil
+	}
+	if name := p.calls.Lacks(command); name != "" {
+		return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script calls the "+
+			"service %s, and the configuration of node %d has no [service.%[1]s]", name, p.ID)}
+	}
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -124,7 +123,7 @@ func operate(ctx context.Context, o connect.Options, data []byte) error {
 // command runs a command, and prints its index and the new id of the call, if it has one.
 func command(ctx context.Context, o connect.Options, s *connect.Session, data []byte) error {
 	result, reply, err := s.Ask(ctx, core.RequestCommand, data)
-	if f, ok := errors.AsType[*core.Failure](err); ok && strings.HasSuffix(f.Message, "'@calls'") {
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
 		return &core.Failure{Code: scripting.NoCall, Message: "no script has had a service"}
 	}
 	if err != nil {

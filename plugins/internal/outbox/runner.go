@@ -136,6 +136,17 @@ func (r *Runner) Owns(command []byte) bool {
 	return r.own[string(command)] > 0
 }
 
+// Lacks returns a service that the script would have after a command and the configuration has
+// not, or an empty string. It may be called from any goroutine.
+func (r *Runner) Lacks(command []byte) string {
+	for _, name := range r.machine.ServicesAfter(command) {
+		if !r.Has(name) {
+			return name
+		}
+	}
+	return ""
+}
+
 // Status returns the services of the configuration, of the script and of the outbox, by name.
 func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
 	o, ok := r.machine.Outbox()

@@ -70,6 +70,7 @@ func TestCallOutlivesItsLeaderAndWaitsAfterARestore(t *testing.T) {
 	c.Client(t, "call", "settled", "{}", "7").Want(t, exit.Failed, "unknown_command")
 	other := strings.Replace(fmt.Sprintf(payingScript, 2), `"bank"`, `"mail"`, 1)
 	c.Client(t, "script", "push", write("other.lua", other)).Want(t, exit.Refused, "[service.mail]")
+	c.Client(t, "calls", "list", "mail").Want(t, exit.Failed, "no_call")
 	backup := filepath.Join(dir, "pending.snap")
 	c.Client(t, "cluster", "snapshot", "save", backup).Want(t, exit.OK, "OK")
 
