@@ -173,17 +173,64 @@ func TestEachCallHasOneKeyAndOneAnswer(t *testing.T) {
 	}
 }
 
-func TestServiceThatHangsDelaysNoOther(t *testing.T) {
-	w := newWorld(t, 1)
-	w.respond = func(r Request) *Response {
-		return map[string]*Response{"b": {Status: 200}}[r.Service]
+// deposed is the Host of a node that still takes itself for the leader.
+type deposed struct{ *world }
+
+func (d deposed) Leads() (core.Term, core.History) { return 1, d.history }
+
+// TestLeaderIsLostAtEachStepOfACall replaces the leader after each event from the command to the
+// reply to @answer. The old one dies, or goes on sending and proposing.
+func TestLeaderIsLostAtEachStepOfACall(t *testing.T) {
+	for _, dies := range []bool{true, false} {
+		stages, twice := map[string]bool{}, false
+		for steps := range 8 {
+			w := newWorld(t, 1)
+			w.caller = New(deposed{w}, 1)
+			w.run(time.Second)
+			w.pay("a", 0)
+			for i := 0; i < steps && len(w.events) > 0; i++ {
+				e := w.events[0]
+				w.now, w.events = e.at, w.events[1:]
+				e.do()
+			}
+			stages[fmt.Sprint(len(w.sent["0"]), " sent, answers: ", w.answers(0))] = true
+			if dies {
+				w.events, w.wakeAt = nil, 0
+			}
+			w.term, w.caller = 2, New(w, 1)
+			w.caller.Changed()
+			w.run(time.Hour)
+			sent := w.sent["0"]
+			if w.answers(0) != "1" || len(sent) > 2 || sent[0].key != sent[len(sent)-1].key {
+				t.Errorf("after %d steps: got %s answers for the attempts %v", steps, w.answers(0), sent)
+			}
+			twice = twice || len(sent) == 2
+		}
+		if len(stages) != 3 || !twice {
+			t.Errorf("got the stages %v; a request was repeated: %v", stages, twice)
+		}
 	}
-	for n := range 100 {
-		w.pay("a", n)
-	}
-	w.pay("b", 100)
-	if w.run(time.Second); w.answers(100) != "1" || w.open["a"] != Parallel {
-		t.Errorf("got %s answers beside %d open requests", w.answers(100), w.open["a"])
+}
+
+func TestBadServiceDelaysNoOther(t *testing.T) {
+	for name, bad := range map[string]*Response{
+		"hangs": nil, "refuses the secret": {Status: 401},
+		"floods": {Status: 500, Body: make([]byte, scripting.MaxAnswer+1)},
+	} {
+		w := newWorld(t, 1)
+		w.respond = func(r Request) *Response {
+			if w.open["a"] > Parallel {
+				t.Errorf("%s: got %d open requests", name, w.open["a"])
+			}
+			return map[string]*Response{"a": bad, "b": {Status: 200}}[r.Service]
+		}
+		for n := range 100 {
+			w.pay("a", n)
+		}
+		w.pay("b", 100)
+		if w.run(30 * time.Microsecond); w.answers(100) != "1" || len(w.sent) <= Parallel {
+			t.Errorf("%s: got %s answers beside %d requests", name, w.answers(100), len(w.sent))
+		}
 	}
 }
 
