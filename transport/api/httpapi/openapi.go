@@ -82,11 +82,16 @@ func securitySchemes() object {
 
 func need(scheme string) object { return object{scheme: []string{}} }
 
+// streamSecurity returns the credentials that a stream accepts.
+func streamSecurity() []object {
+	return []object{{}, need("password"), need("token"), need("streamCookie")}
+}
+
 // accessOf returns the fields of a route that takes other credentials than the rest.
 func accessOf(pattern string) object {
 	switch {
 	case strings.HasPrefix(pattern, "GET /v1/watch"):
-		return object{"security": []object{{}, need("password"), need("token"), need("streamCookie")}}
+		return object{"security": streamSecurity()}
 	case pattern == "POST /v1/stream-cookie":
 		return object{
 			"summary":  "Turns the JSON Web Token of an end user into a cookie that streams accept.",

@@ -1,7 +1,10 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -31,6 +34,21 @@ func TestOpenAPIIsValid(t *testing.T) {
 			queries = { same = function(a, ...) end } }`,
 	} {
 		validDocument(t, machine(t, scripting.Source{Name: "x.lua", Text: []byte(text)}))
+	}
+}
+
+func TestOnlyStreamsAreDescribedWithTheCookie(t *testing.T) {
+	document := validDocument(t, machine(t, scripting.Source{Name: "x.lua", Text: []byte(`return {
+		name = "x", version = 1, commands = { c = function() end }, queries = { q = function() end } }`)}))
+	for route, want := range map[[2]string]bool{
+		{"GET", "/v1/queries/q"}: true, {"GET", "/v1/watch"}: true, {"POST", "/v1/queries/q"}: false,
+		{"POST", "/v1/commands/c"}: false, {"POST", "/v1/stream-cookie"}: false,
+	} {
+		o := document.Paths.Find(route[1]).GetOperation(route[0])
+		schemes := fmt.Sprint(*cmp.Or(o.Security, &document.Security))
+		if strings.Contains(schemes, "streamCookie") != want || !strings.Contains(schemes, "token") {
+			t.Errorf("%s: got %s", route, schemes)
+		}
 	}
 }
 

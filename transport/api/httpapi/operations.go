@@ -40,7 +40,7 @@ func pathOf(f core.Function, checksTypes bool) object {
 		}
 		parameters = append(parameters, withDescription(p, a.Doc))
 	}
-	get["parameters"] = parameters
+	get["parameters"], get["security"] = parameters, streamSecurity() // the cookie, for ?follow
 	return object{"post": post, "get": get}
 }
 
