@@ -216,8 +216,9 @@ function service(name) end
 local s = {}
 
 --- Stores a request, which the leader sends after the command has committed, and returns its id. The
---- internal function `command` gets the answer, and then the further arguments. Only in commands.
----@param body any sent as JSON
+--- body is sent as JSON. The internal function `command` gets an `Answer`, and then the further
+--- arguments. Only in commands.
+---@param body any
 ---@param command? string
 ---@param ... any
 ---@return string
@@ -602,8 +603,9 @@ function t.restore() end
 ---@return {id:string,service:string,body:string,command:string?}[]
 function t.calls(service) end
 
---- Answers a call. A body that is no string is sent as JSON. If the call is then held, the test ends.
----@param call table|string one of `t.calls()`, or its id
+--- Answers one of `t.calls()`, or the call with this id. A body that is no string is sent as JSON. If
+--- the call is then held, the test ends.
+---@param call table|string
 ---@param status integer
 ---@param body? any
 function t.answer(call, status, body) end
