@@ -83,10 +83,11 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
-chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs: FOR=10m SEED=number
+chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -rules -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -orders -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
 churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
 	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)

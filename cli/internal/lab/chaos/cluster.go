@@ -20,7 +20,7 @@ import (
 var machine string
 
 // maxNodes bounds the nodes of a run, including removed ones. Their ports are chosen at the start,
-// so that clients can have all endpoints. With -rules, every node is replaced several times.
+// so that clients can have all endpoints. With -rules or -orders, more nodes are replaced.
 const maxNodes, maxNodesOfRules = 16, 64
 
 // cluster is a cluster with a network of proxies between its nodes.
@@ -74,6 +74,8 @@ func (c *cluster) prepare() error {
 	}
 	if c.options.redis {
 		c.script = "redis"
+	} else if c.options.orders {
+		c.script, most = filepath.Join(c.dir, firstOrders), maxNodesOfRules
 	} else if err := os.WriteFile(c.script, []byte(text), 0o600); err != nil {
 		return err
 	}
@@ -107,6 +109,9 @@ func (c *cluster) newcomer() *testcluster.Node {
 func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Place) []string {
 	flags := append(p.Flags(how, others), "--cluster", c.name, "--script", c.script,
 		"--store.wal.segment", "1MiB", "--clock-drift", "1000", "--procs", fmt.Sprint(1+p.ID%3))
+	if c.options.orders {
+		flags = append(flags, "--config", filepath.Join(c.dir, ordersConfig))
+	}
 	if !c.options.rules {
 		return append(flags, "--snapshot-entries", "2000")
 	}

@@ -5,6 +5,7 @@
 //	go run ./cli/internal/lab/chaos -for 60s -seed 7     one minute, with this schedule of faults
 //	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
 //	go run ./cli/internal/lab/chaos -rules               a gateway, and the checkers of package rules
+//	go run ./cli/internal/lab/chaos -orders              examples/orders, with restores
 //
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
@@ -15,6 +16,8 @@
 // With -rules, the clients are those of package rules: all protocols, streams, backups, users and
 // pushes. The lanes then alternate with single long faults, and with procedures of an operator such
 // as a restore. One round of these phases takes about ten minutes.
+//
+// With -orders, end users place and pay orders, and the lanes alternate with restores.
 //
 // The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
 // the nodes and the history, and prints its name.
@@ -48,6 +51,7 @@ type options struct {
 	programs string // their directory; empty: build them
 	redis    bool
 	rules    bool
+	orders   bool
 	verbose  bool
 	out      io.Writer
 }
@@ -61,9 +65,10 @@ func main() {
 	flag.BoolVar(&o.verbose, "v", false, "print every fault")
 	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
 	flag.BoolVar(&o.rules, "rules", false, "check the rules above the core, through all APIs")
+	flag.BoolVar(&o.orders, "orders", false, "pay orders of examples/orders, and restore backups")
 	flag.Parse()
-	if o.rules && o.redis {
-		fmt.Fprintln(os.Stderr, "chaos: -rules and -redis run different scripts; choose one")
+	if o.rules && o.redis || o.orders && (o.rules || o.redis) {
+		fmt.Fprintln(os.Stderr, "chaos: -rules, -redis and -orders run different scripts; choose one")
 		os.Exit(2)
 	}
 	logging.Disable() // go-redis logs each connection that fails
@@ -105,6 +110,9 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 		clients = "a gateway, clients of all protocols"
 	}
 	fmt.Fprintf(o.out, "seed %d: %d nodes, %s, %v\n", o.seed, nodes, clients, o.duration)
+	if o.orders {
+		return runOrders(ctx, dir, o)
+	}
 	c, err := newCluster(ctx, dir, o)
 	if err != nil {
 		return false, err

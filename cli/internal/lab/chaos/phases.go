@@ -154,21 +154,27 @@ func (n *nemesis) restore(ctx context.Context, _ *rand.Rand) {
 			c.finding(c.signal(one, syscall.SIGKILL))
 		}
 		file := n.clients.LastBackup()
-		c.name += "+"
-		c.finding(os.Mkdir(c.backups(), 0o700))
-		for _, one := range c.Members() {
-			c.finding(c.restoreNode(one, file))
-		}
 		n.clients.Restored(file)
-		config := c.Config()
-		config.Cluster = core.ClusterIDOf(c.name)
-		c.finding(c.Connect(config))
-		for _, one := range c.Members() {
-			c.finding(c.start(one))
-		}
-		n.awaitWhole()
+		n.startFrom(file)
 	})
 	testcluster.Sleep(ctx, longHold)
+}
+
+// startFrom restores all nodes, which are down, as a cluster of another name, and starts them.
+func (n *nemesis) startFrom(backup string) {
+	c := n.cluster
+	c.name += "+"
+	c.finding(os.Mkdir(c.backups(), 0o700))
+	for _, one := range c.Members() {
+		c.finding(c.restoreNode(one, backup))
+	}
+	config := c.Config()
+	config.Cluster = core.ClusterIDOf(c.name)
+	c.finding(c.Connect(config))
+	for _, one := range c.Members() {
+		c.finding(c.start(one))
+	}
+	n.awaitWhole()
 }
 
 // restoreNode replaces the data of a node that is down by a backup.
