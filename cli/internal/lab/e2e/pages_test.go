@@ -13,7 +13,7 @@ import (
 
 var (
 	// fileName matches the name of the file that the next example is saved as.
-	fileName = regexp.MustCompile("`(\\w+\\.lua)`:\n\n$")
+	fileName = regexp.MustCompile("`(\\w+\\.(?:lua|ini))`:\n\n$")
 	// prompted matches a line that is typed at the prompt of tidelock dev.
 	prompted = regexp.MustCompile(`(?m)^\w+> (.*)$`)
 	// varying matches what differs from run to run in the output of commands.
@@ -45,11 +45,15 @@ func TestPagesAreTrue(t *testing.T) {
 func follow(t *testing.T, page string) {
 	var script strings.Builder
 	var commands, want []string
+	address := fmt.Sprintf("127.%d.%d.30", 1+rand.IntN(250), 1+rand.IntN(250))
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p)' EXIT\nln -s %s/* .\n", programs.dir)
 	parts := strings.Split(page, "```") // text and examples by turns
 	for i := 1; i < len(parts); i += 2 {
 		language, text, _ := strings.Cut(parts[i], "\n")
 		switch language {
+		case "ini":
+			text = strings.ReplaceAll(text, "127.0.0.1", address)
+			fallthrough
 		case "lua", "diff":
 			name := fileName.FindStringSubmatch(parts[i-1])
 			if name == nil {
@@ -65,11 +69,13 @@ func follow(t *testing.T, page string) {
 					command = fmt.Sprintf("for _ in {1..%d}; do %s >got; grep -qxF '%s' got && break; done; "+
 						"cat got", statusTries, command, first)
 				}
+				if strings.HasPrefix(command, "raft-client watch") { // it has no time limit of its own
+					command = fmt.Sprint("timeout ", Patience.Seconds(), " ", command)
+				}
 				fmt.Fprintf(&script, "echo '<next>'\n%s\n", command+typedInput(output))
 			}
 		}
 	}
-	address := fmt.Sprintf("127.%d.%d.30", 1+rand.IntN(250), 1+rand.IntN(250))
 	endpoints := fmt.Sprintf("%[1]s:8101,%[1]s:8102,%[1]s:8103", address)
 	shell := exec.Command("bash", "-c", script.String())
 	shell.Dir = t.TempDir()
