@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -153,43 +151,4 @@ func TestLeaderRefusesAScriptWhoseServiceItLacks(t *testing.T) {
 			t.Errorf("step %d: got %v, want %s", i, err, step.want)
 		}
 	}
-}
-
-// BenchmarkOutsideCalls measures calls from their command to their applied answer, on three nodes
-// with logs on disk, and a server that answers at once.
-func BenchmarkOutsideCalls(b *testing.B) {
-	var requests, paid atomic.Int64
-	c := paying(b, func(http.ResponseWriter, *http.Request) { requests.Add(1) })
-	c.Transports = []Plugin{{Name: "memory", Options: map[string]string{"network": b.TempDir()}}}
-	var n *Node
-	for c.ID = 1; c.ID <= 3; c.ID++ {
-		c.Dir, c.Listen, c.APIListen = b.TempDir(), fmt.Sprint("127.0.0.1:", c.ID), "127.0.0.1:0"
-		c.Peers = nil
-		for _, id := range []core.NodeID{c.ID%3 + 1, (c.ID+1)%3 + 1} {
-			c.Peers = append(c.Peers, Peer{ID: id, Addr: fmt.Sprint("127.0.0.1:", id)})
-		}
-		n = must(Start(b.Context(), c))
-		defer n.Close()
-	}
-	valueOf(b, n, core.RequestQuery, "answers") // waits for the script
-	b.ResetTimer()
-	var clients sync.WaitGroup
-	for range 16 {
-		clients.Go(func() { // ends with the last command
-			for paid.Add(1) <= int64(b.N) {
-				if got := valueOf(b, n, core.RequestCommand, "pay"); !strings.HasPrefix(got, "bank:") {
-					b.Error(got)
-				}
-			}
-		})
-	}
-	clients.Wait()
-	for poll := time.Tick(time.Millisecond); !b.Failed(); <-poll {
-		if valueOf(b, n, core.RequestQuery, "answers") == fmt.Sprint(b.N) {
-			break
-		}
-	}
-	b.StopTimer()
-	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "calls/s")
-	b.ReportMetric(float64(requests.Load())/float64(b.N), "requests/call")
 }
