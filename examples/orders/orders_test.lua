@@ -91,13 +91,21 @@ return {
     end,
   },
 
-  workload = function(random)
-    local call = random {
-      { "place", "r" .. random(200), { { sku = "tea", count = random(3), cents = 350 } } },
-      { "pay", random(20) }, { "pay", random(100) }, { "cancel", random(100) }, { "mine" },
-    }
-    call.user = "app:" .. random { "ann", "bob" }
-    call.claims = { tenant = random { "acme", "other" }, role = random { "staff", "customer" } }
-    return call
+  workload = function(random, now, recent)
+    if not recent.place or random(3) == 1 then
+      return {
+        "place", "r" .. random(2000), { { sku = "tea", count = random(3), cents = 350 } },
+        user = "app:" .. random { "ann", "bob" }, claims = { tenant = random { "acme", "other" } },
+      }
+    end
+    local placed = random(recent.place)
+    return { random { "pay", "pay", "cancel", "order" }, placed.result, user = placed.user, claims = placed.claims }
   end,
+
+  services = {
+    payments = function(call, random)
+      if json.decode(call.body).amount > 1000 then return 402, "declined" end
+      return random { 200, 200, 503 }, { id = "ch_" .. call.key }
+    end,
+  },
 }
