@@ -74,9 +74,9 @@ func NewService(c Config) (*Service, error) {
 		return nil, fmt.Errorf("ca_file: %w", err)
 	}
 	transport := &http.Transport{
-		TLSClientConfig: &tls.Config{RootCAs: authorities},
-		Proxy:           http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
+		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
 		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxFile,
+		TLSClientConfig: &tls.Config{RootCAs: authorities},
 	}
 	s := &Service{c, &http.Client{
 		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),

@@ -39,7 +39,8 @@ func TestOpenAPIIsValid(t *testing.T) {
 
 func TestOnlyStreamsAreDescribedWithTheCookie(t *testing.T) {
 	document := validDocument(t, machine(t, scripting.Source{Name: "x.lua", Text: []byte(`return {
-		name = "x", version = 1, commands = { c = function() end }, queries = { q = function() end } }`)}))
+		name = "x", version = 1,
+		commands = { c = function() end }, queries = { q = function() end } }`)}))
 	for route, want := range map[[2]string]bool{
 		{"GET", "/v1/queries/q"}: true, {"GET", "/v1/watch"}: true, {"POST", "/v1/queries/q"}: false,
 		{"POST", "/v1/commands/c"}: false, {"POST", "/v1/stream-cookie"}: false,

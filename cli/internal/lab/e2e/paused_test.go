@@ -86,7 +86,7 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 	c.Client(t, "script", "push", next, "--plan").Want(t, exit.OK, "OK")
 	c.Client(t, "call", "tell", "pending").Want(t, exit.OK, "")
 	c.Client(t, "call", "begin").Want(t, exit.OK, "")
-	Eventually(t, "a refused request", func() bool { return strings.Contains(b.from("first"), "bill") })
+	Eventually(t, "a refusal", func() bool { return strings.Contains(b.from("first"), "bill") })
 	backup, report := filepath.Join(b.dir, "backup"), filepath.Join(b.dir, "diag.tar.gz")
 	c.Client(t, "cluster", "snapshot", "save", backup).Want(t, exit.OK, "OK")
 	c.tool(t, "diag", report, "--profile", "0", "--endpoints", c.Endpoints()).Want(t, exit.OK, "")

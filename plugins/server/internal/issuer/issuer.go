@@ -97,8 +97,8 @@ func newIssuer(name string, c Config) (*issuer, error) {
 		return nil, fmt.Errorf("ca_file: %w", err)
 	}
 	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxDocument,
 		TLSClientConfig: &tls.Config{RootCAs: authorities},
-		Proxy:           http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxDocument,
 	}
 	i := &issuer{Config: c, name: name, wake: make(chan struct{}, 1), client: &http.Client{
 		Transport:     transport,
