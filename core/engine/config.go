@@ -13,6 +13,9 @@ const (
 	MaxCommandBytes = MaxMessageBytes - 1<<10 // the largest that fits a message
 )
 
+// MaxLargeCommandBytes is the highest Config.MaxLargeCommandBytes that all transports carry.
+const MaxLargeCommandBytes = 6<<20 - 1<<10
+
 // Config configures an engine. A zero field means its default.
 type Config struct {
 	// Node is this node's id. Required.
@@ -69,6 +72,10 @@ type Config struct {
 	// message of Raft.MaxMessageBytes.
 	MaxCommandBytes int
 
+	// MaxLargeCommandBytes replaces MaxCommandBytes from core.FeatureLevel3 on, if it is higher.
+	// Nodes of earlier versions refuse messages with such commands.
+	MaxLargeCommandBytes int
+
 	// Admit returns why a leader must keep a request out of the log, which is then the answer, or
 	// nil. It depends on nothing but its arguments. Default: every request is admitted.
 	Admit func(kind core.RequestKind, data []byte) *core.Failure
@@ -106,6 +113,9 @@ func (c Config) withDefaults() Config {
 	c.DigestTicks = cmp.Or(c.DigestTicks, 100)
 	c.Raft.MaxMessageBytes = cmp.Or(c.Raft.MaxMessageBytes, MaxMessageBytes)
 	c.MaxCommandBytes = cmp.Or(c.MaxCommandBytes, c.Raft.MaxMessageBytes-1<<10)
+	if c.MaxLargeCommandBytes > 0 {
+		c.Raft.MaxEntryBytes = cmp.Or(c.Raft.MaxEntryBytes, c.MaxLargeCommandBytes+1<<10)
+	}
 	c.MaxForwards = cmp.Or(c.MaxForwards, 16_384)
 	c.ForwardTicks = cmp.Or(c.ForwardTicks, 1_000)
 	c.Raft.Leases = c.Raft.Leases || c.ClockDriftPPM > 0

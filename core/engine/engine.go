@@ -107,6 +107,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 		if g := e.touched(a.Group); g != nil && a.Restores == g.restores {
 			g.raft.Applied(a.Index)
 			g.readiness.applied = a.Index
+			e.forwards.applied(g.id, a.Index, out)
 		}
 	}
 	for i := range in.Noted {

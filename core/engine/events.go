@@ -145,6 +145,8 @@ type Call struct {
 	From   core.NodeID // the node that forwarded the command, if Caller is nil
 	Addr   core.Addr   // where From is
 	Traced *Traced     // of a forwarded command; nil: it has no trace
+
+	Applies bool // From understands AppendApplied
 }
 
 // Traced is the trace of a forwarded command, and when the command arrived.
@@ -159,6 +161,14 @@ type Answer struct {
 	Caller core.Caller
 	Reply  core.Reply
 }
+
+// OwnResult is the error in the Answer to a forwarded command that the leader has answered by
+// AppendApplied. This replica has applied the entry at Reply.Index, or a snapshot that includes it.
+// The caller of the engine replaces the error by the result, or by core.ErrUnknownOutcome.
+type OwnResult struct{ Group core.GroupID }
+
+// Error implements error.
+func (OwnResult) Error() string { return "engine: the result is that of this replica" }
 
 // RoleChange reports a new role, term or leader of a replica.
 type RoleChange struct {

@@ -15,9 +15,13 @@ import (
 //	status   1 byte: 0 ok, 1 failed  leader  uvarint, only with reason 1
 //	ok:      value, to the end
 //	failed:  code length uvarint, code, message to the end
+//
+// From feature level 3 on, status 2 with nothing after it stands for a result that the receiver
+// takes from its own machine.
 const (
-	replyOK     = 0
-	replyFailed = 1
+	replyOK      = 0
+	replyFailed  = 1
+	replyApplied = 2
 
 	refusedNotLeader = 1
 	refusedBusy      = 2
@@ -39,6 +43,17 @@ func AppendReply(dst []byte, index core.Index, r core.Result) []byte {
 	code := r.Failure.Code[:min(len(r.Failure.Code), maxCodeBytes)]
 	dst = binary.AppendUvarint(append(dst, replyFailed), uint64(len(code)))
 	return append(append(dst, code...), r.Failure.Message...)
+}
+
+// AppendApplied is AppendReply for a result that is too large to be sent. It needs Call.Applies.
+func AppendApplied(dst []byte, index core.Index) []byte {
+	return append(binary.AppendUvarint(dst, uint64(index)), replyApplied)
+}
+
+// decodeApplied decodes what AppendApplied has appended. It returns false for other replies.
+func decodeApplied(src []byte) (core.Index, bool) {
+	index, n := binary.Uvarint(src)
+	return core.Index(index), n > 0 && len(src) == n+1 && src[n] == replyApplied
 }
 
 func decodeReply(src []byte, r *core.Reply) error {

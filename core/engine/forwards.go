@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/internal/ring"
 )
@@ -15,6 +17,15 @@ type forwards struct {
 	clock   int // ticks so far
 	waiting map[uint64]forwarded
 	order   ring.Ring[deadline]
+	awaited []awaited
+}
+
+// awaited is a forwarded command whose result this replica computes itself. Its token may have left
+// forwards.waiting.
+type awaited struct {
+	group core.GroupID
+	token uint64
+	index core.Index
 }
 
 // forwarded is a request of a client that was forwarded.
@@ -67,6 +78,27 @@ func (f *forwards) take(token uint64, g core.GroupID) (forwarded, bool) {
 		f.order.Pop()
 	}
 	return w, true
+}
+
+// await has a command answered once this replica has applied its entry.
+func (f *forwards) await(token uint64, g core.GroupID, index core.Index) {
+	if w, ok := f.waiting[token]; ok && w.group == g && len(f.awaited) < f.limit {
+		f.awaited = append(f.awaited, awaited{g, token, index})
+	}
+}
+
+// applied answers the awaited commands of a group up to an index; see OwnResult.
+func (f *forwards) applied(g core.GroupID, index core.Index, out *Effects) {
+	f.awaited = slices.DeleteFunc(f.awaited, func(a awaited) bool {
+		if a.group != g || a.index > index {
+			return false
+		}
+		if w, ok := f.take(a.token, g); ok {
+			reply := core.Reply{Index: a.index, Leader: w.to, Err: OwnResult{g}}
+			out.Answers = append(out.Answers, Answer{w.token, w.caller, reply})
+		}
+		return true
+	})
 }
 
 // lost answers the requests that were forwarded to an unreachable node, or to any node if to is

@@ -29,8 +29,8 @@ func (e *Engine) requests(in *Events, out *Effects) {
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		case q.Local && !g.leads() && (q.Kind != core.RequestQuery || !answeredLocally(q.Level)):
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
-		case len(q.Data) > e.config.MaxCommandBytes:
-			g.answer(q.Caller, q.Token, core.ErrTooLarge, out)
+		case g.isTooLarge(q.Data):
+			g.answer(q.Caller, q.Token, g.tooLarge(q.Data), out)
 		case q.Kind == core.RequestQuery:
 			e.query(g, in.Requests[i:i+1], out)
 		case g.leads(), q.Kind == 0: // invalid; forwarded, it would be taken for a command
@@ -39,6 +39,31 @@ func (e *Engine) requests(in *Events, out *Effects) {
 		default:
 			e.forward(g, q, out)
 		}
+	}
+}
+
+// level returns the feature level of the newest membership in the log.
+func (g *group) level() core.FeatureLevel {
+	return g.raft.MembershipAt(math.MaxUint64).FeatureLevel()
+}
+
+// isTooLarge reports whether the data of a request exceeds the limit at the group's feature level.
+func (g *group) isTooLarge(data []byte) bool {
+	return len(data) > g.config.MaxCommandBytes &&
+		(len(data) > g.config.MaxLargeCommandBytes || g.level() < core.FeatureLevel3)
+}
+
+// tooLarge returns the error for data that isTooLarge. If there are two limits, it names the one
+// that holds.
+func (g *group) tooLarge(data []byte) error {
+	switch small, large := g.config.MaxCommandBytes, g.config.MaxLargeCommandBytes; {
+	case large <= small:
+		return core.ErrTooLarge
+	case g.level() < core.FeatureLevel3:
+		return fmt.Errorf("%w: %d bytes, at most %d until cluster upgrade has run", core.ErrTooLarge,
+			len(data), small)
+	default:
+		return fmt.Errorf("%w: %d bytes, at most %d", core.ErrTooLarge, len(data), large)
 	}
 }
 
@@ -73,7 +98,7 @@ func (g *group) handleAsLeader(
 // refusal returns why a request must not get into the log, or nil.
 func (g *group) refusal(kind core.RequestKind, data []byte) *core.Failure {
 	if g.config.AdmitAt != nil {
-		return g.config.AdmitAt(g.raft.MembershipAt(math.MaxUint64).FeatureLevel(), kind, data)
+		return g.config.AdmitAt(g.level(), kind, data)
 	}
 	admit := g.config.Admit
 	if g.config.AdmitBesideEarlier != nil && !g.raft.MembershipAt(math.MaxUint64).Placed {
@@ -227,12 +252,13 @@ func (e *Engine) forwarded(g *group, m *core.Message, wall int64, out *Effects) 
 	case !g.duplicates.isNew(m):
 	case !g.leads():
 		g.refuse(&c, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
-	case len(m.Data) > e.config.MaxCommandBytes:
+	case g.isTooLarge(m.Data):
 		g.refuse(&c, core.ErrTooLarge, out)
 	default:
 		if t, ok := m.Trace(); ok {
 			c.Traced = &Traced{t, e.now}
 		}
+		c.Applies = g.level() >= core.FeatureLevel3
 		kind := cmp.Or(core.RequestKind(min(m.Round, math.MaxUint8)), core.RequestCommand)
 		g.handleAsLeader(kind, m.Data, g.logTime(e.now, wall), c, out)
 	}
@@ -240,6 +266,11 @@ func (e *Engine) forwarded(g *group, m *core.Message, wall int64, out *Effects) 
 
 // forwardReply passes the leader's answer to the caller.
 func (e *Engine) forwardReply(g *group, m *core.Message, out *Effects) {
+	if index, ok := decodeApplied(m.Data); ok && !m.Reject {
+		e.forwards.await(m.Token, g.id, index)
+		e.forwards.applied(g.id, g.readiness.applied, out)
+		return
+	}
 	f, ok := e.forwards.take(m.Token, g.id)
 	if !ok {
 		return

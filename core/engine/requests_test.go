@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -502,5 +503,25 @@ func TestRemovedNodeAnswersAtOnce(t *testing.T) {
 	d.step()
 	if !errors.Is(n[1].Err, core.ErrUnknownOutcome) || !errors.Is(n[2].Err, core.ErrNotLeader) {
 		t.Errorf("got %v and %v", n[1].Err, n[2].Err)
+	}
+}
+
+func TestLargeCommandsNeedFeatureLevel3(t *testing.T) {
+	placed := members(1, 2, 3).Place(func(m core.Member) core.DiskID { return core.DiskID(m.ID) })
+	for level, sizes := range map[core.FeatureLevel][2]int{
+		core.FeatureLevel2: {MaxCommandBytes, MaxCommandBytes + 1},
+		core.FeatureLevel3: {MaxLargeCommandBytes, MaxLargeCommandBytes + 1},
+	} {
+		c := Config{Node: 1, Disk: 1, MaxLargeCommandBytes: MaxLargeCommandBytes}
+		d, n := newDeskOf(t, c, placed.AtLevel(level)), notes{}
+		heartbeat(d)
+		d.ask(n, command(1, sizes[0]))
+		d.ask(n, command(2, sizes[1]))
+		d.step()
+		err := n[2].Err
+		if sent := d.take(core.MsgForward); len(sent) != 1 || !errors.Is(err, core.ErrTooLarge) ||
+			!strings.Contains(err.Error(), fmt.Sprint("at most ", sizes[0])) {
+			t.Errorf("level %d: %d commands were forwarded, and the second got %v", level, len(sent), err)
+		}
 	}
 }

@@ -142,6 +142,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	}
 	for _, m := range h.machines {
 		m.start()
+		m.large.expire(h.now)
 	}
 	for _, g := range out.Hurry {
 		if p := h.machine(g).pace; p != nil {
@@ -167,6 +168,10 @@ func (h *Handler) carryOut(out *engine.Effects) {
 func (h *Handler) answer() {
 	for i := range h.out.Answers {
 		a := &h.out.Answers[i]
+		if own, ok := a.Reply.Err.(engine.OwnResult); ok {
+			a.Caller.Replied(a.Token, h.machine(own.Group).large.complete(a.Reply))
+			continue
+		}
 		a.Caller.Replied(a.Token, a.Reply)
 	}
 }

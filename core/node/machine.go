@@ -29,6 +29,7 @@ type machine struct {
 	pace        *pace                 // of the newest snapshot; nil: there was none
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
 	leadership  leadership
+	large       largeResults
 
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
@@ -262,6 +263,7 @@ func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
 			return fmt.Errorf("apply entries %v to %v: %w", first, last, err)
 		}
 		m.results = results
+		m.keepLarge(commands, calls)
 	}
 	m.reply(entries, calls)
 	clear(m.results)
@@ -315,7 +317,7 @@ func (m *machine) reply(entries []core.Entry, calls []engine.Call) {
 			m.replies.Add(c.Addr, core.Message{
 				Kind: core.MsgForwardReply, Group: m.group, From: m.handler.config.Engine.Node,
 				To: c.From, Term: c.Term, Token: c.Token,
-				Data: engine.AppendReply(nil, c.Index, result),
+				Data: forwardedReply(c, result),
 			})
 		}
 	}

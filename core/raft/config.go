@@ -73,9 +73,11 @@ type Config struct {
 	// caller must persist Output.History.
 	NewHistory core.HistoryID
 
-	// MaxMessageBytes limits the entries of one Append, and therefore each entry, by Entry.Size.
-	// Default 1 MiB.
+	// MaxMessageBytes limits the entries of one Append by Entry.Size, and each entry unless
+	// MaxEntryBytes is higher. Default 1 MiB.
 	MaxMessageBytes int
+	// MaxEntryBytes allows larger entries, each of which is sent in an Append of its own.
+	MaxEntryBytes int
 	// MaxInflight limits the unacknowledged Appends with entries per follower. Default 256.
 	MaxInflight int
 	// MaxInflightBytes limits the unacknowledged bytes of entries per follower: once they reach it,
@@ -113,6 +115,7 @@ func (c Config) withDefaults() (Config, error) {
 		{"ElectionTicks", &c.ElectionTicks, 10},
 		{"HeartbeatTicks", &c.HeartbeatTicks, 1},
 		{"MaxMessageBytes", &c.MaxMessageBytes, 1 << 20},
+		{"MaxEntryBytes", &c.MaxEntryBytes, 0},
 		{"MaxInflight", &c.MaxInflight, 256},
 		{"MaxInflightBytes", &c.MaxInflightBytes, 16 << 20},
 		{"MaxUncommittedBytes", &c.MaxUncommittedBytes, 64 << 20},

@@ -21,7 +21,8 @@ var ErrProposal = errors.New("raft: entry cannot be proposed")
 //   - core.ErrBusy if too many bytes are uncommitted, or leadership is being transferred or given
 //     up; and, for a membership, if the previous change or the leader's first entry is not
 //     committed.
-//   - core.ErrTooLarge if an entry exceeds MaxMessageBytes, or all of them MaxUncommittedBytes.
+//   - core.ErrTooLarge if an entry exceeds MaxMessageBytes and MaxEntryBytes, or all of them
+//     MaxUncommittedBytes.
 //   - ErrProposal if the kind of an entry is unknown.
 //   - core.ErrMembership if a membership is invalid, restores or forgets a removed node, or may
 //     follow the current one only by way of a joint membership.
@@ -32,12 +33,12 @@ func (r *Raft) Propose(entries []core.Entry) error {
 	if r.role != Leader {
 		return &core.NotLeaderError{Leader: r.leader}
 	}
-	bytes := 0
+	bytes, most := 0, max(r.config.MaxMessageBytes, r.config.MaxEntryBytes)
 	for i := range entries {
 		e := &entries[i]
 		bytes += e.Size()
 		switch {
-		case e.Size() > r.config.MaxMessageBytes || bytes > r.config.MaxUncommittedBytes:
+		case e.Size() > most || bytes > r.config.MaxUncommittedBytes:
 			return core.ErrTooLarge
 		case !e.Kind.Valid():
 			return fmt.Errorf("%w: it is of %v", ErrProposal, e.Kind)

@@ -67,7 +67,7 @@ const (
 	realEntries  = 360_000
 	realBatch    = 120_000 // entries in one Write, as on a follower that catches up
 	realTail     = 60_000  // entries that are replaced, and again that a snapshot replaces
-	commandBytes = 4 << 20 // the largest command of a client
+	commandBytes = 6 << 20 // the largest command of a client
 )
 
 // checkRealSizes grows a long log, shortens it in each way, and writes large entries.

@@ -24,7 +24,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	env := p.env()
 	env.Listen = core.Addr(p.clientsAt())
 	env.Clients = &plugins.Clients{
-		MaxConns: p.APIConnections, MaxRequestBytes: engine.MaxCommandBytes,
+		MaxConns: p.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
 		APIAddr: p.apiAddr, History: p.records.history, Guard: p.guard, Monitor: p.Monitor,
 		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
 	}

@@ -104,6 +104,7 @@ func (p *parts) nodeConfig() node.Config {
 			ClockDriftPPM:   p.ClockDrift,
 			AdmitAt:         p.admitUser,
 			SnapshotEntries: p.SnapshotEntries, SnapshotBytes: p.SnapshotBytes, Readiness: true,
+			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
 		OnHistory: p.records.learn,
 		Cluster:   core.ClusterIDOf(p.Cluster), Version: p.Version,

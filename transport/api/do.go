@@ -49,9 +49,9 @@ func doForClient(
 		r.Credentials = core.CredentialsOf(ctx)
 	}
 	reply, err := (&Sender{Hold: holdOf(ctx)}).Do(ctx, s, r, retry)
-	if n := len(reply.Result.Value); err == nil && n > MaxReplyBytes {
+	if n := len(reply.Result.Value); err == nil && n > MaxLargeReplyBytes {
 		reply.Result.Value = nil
-		err = fmt.Errorf("%w: %d bytes, at most %d", ErrReplyTooLarge, n, MaxReplyBytes)
+		err = fmt.Errorf("%w: %d bytes, at most %d", ErrReplyTooLarge, n, MaxLargeReplyBytes)
 	}
 	return reply, err
 }

@@ -37,7 +37,7 @@ var (
 	// ErrNoLeader is returned by Do if the cluster had no leader until the deadline. The request was
 	// not carried out.
 	ErrNoLeader = errors.New("api: no leader")
-	// ErrReplyTooLarge is returned by Do for a value beyond MaxReplyBytes, and by TakeReply. The
+	// ErrReplyTooLarge is returned by Do for a value beyond MaxLargeReplyBytes, and by TakeReply. The
 	// request was carried out.
 	ErrReplyTooLarge = errors.New("api: reply too large")
 	// ErrWrongNode is returned by Options.CheckTarget.

@@ -314,11 +314,11 @@ func TestBatchRefusesWhatReaderWouldRefuse(t *testing.T) {
 			m.Snapshot = &core.SnapshotMeta{Size: -1}
 		}, codec.ErrInvalid},
 		"data": {func(m *core.Message) {
-			m.Data = make([]byte, codec.DefaultDataBytes+1)
+			m.Data = make([]byte, codec.LargeDataBytes+1)
 		}, core.ErrTooLarge},
 		"entry data": {func(m *core.Message) {
 			m.Entries = []core.Entry{entry(2, 6)}
-			m.Entries[0].Data = make([]byte, codec.DefaultDataBytes+1)
+			m.Entries[0].Data = make([]byte, codec.LargeDataBytes+1)
 		}, core.ErrTooLarge},
 		"entries": {func(m *core.Message) {
 			m.Entries = make([]core.Entry, codec.DefaultEntries+1)
@@ -326,7 +326,7 @@ func TestBatchRefusesWhatReaderWouldRefuse(t *testing.T) {
 		"frame": {func(m *core.Message) {
 			for i := range core.Index(3) {
 				m.Entries = append(m.Entries, entry(2, 6+i))
-				m.Entries[i].Data = make([]byte, codec.DefaultDataBytes)
+				m.Entries[i].Data = make([]byte, codec.LargeDataBytes)
 			}
 		}, core.ErrTooLarge},
 	} {

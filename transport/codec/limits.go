@@ -8,7 +8,7 @@ import (
 // Limits bound a frame. Both ends of a connection use the same; zero fields mean the defaults.
 type Limits struct {
 	MaxFrameBytes int // of a frame's payload; default DefaultFrameBytes
-	MaxDataBytes  int // of the Data of one entry or message; default DefaultDataBytes
+	MaxDataBytes  int // of the Data of one entry or message; default LargeDataBytes
 	MaxMessages   int // in a frame; default DefaultMessages
 	MaxEntries    int // in all messages of a frame; default DefaultEntries
 }
@@ -16,7 +16,8 @@ type Limits struct {
 // The defaults of Limits.
 const (
 	DefaultFrameBytes = 8 << 20
-	DefaultDataBytes  = 4 << 20
+	DefaultDataBytes  = 4 << 20 // in versions below feature level 3
+	LargeDataBytes    = 6 << 20
 	DefaultMessages   = 1 << 14 // 2.5 MiB of core.Message once decoded
 	DefaultEntries    = 1 << 17 // 8 MiB of core.Entry once decoded
 )
@@ -32,7 +33,7 @@ var (
 func (l Limits) OrDefaults() Limits {
 	return Limits{
 		MaxFrameBytes: cmp.Or(l.MaxFrameBytes, DefaultFrameBytes),
-		MaxDataBytes:  cmp.Or(l.MaxDataBytes, DefaultDataBytes),
+		MaxDataBytes:  cmp.Or(l.MaxDataBytes, LargeDataBytes),
 		MaxMessages:   cmp.Or(l.MaxMessages, DefaultMessages),
 		MaxEntries:    cmp.Or(l.MaxEntries, DefaultEntries),
 	}

@@ -134,7 +134,7 @@ func TestServerRefusesWhatNoNodeSends(t *testing.T) {
 		"gap":             {func(m *peerpb.Message) { m.Entries = entry(2, 7, 2) }, "t2/i7 after t2/i5"},
 		"wide entry kind": {func(m *peerpb.Message) { m.Entries = entry(2, 6, 256+2) }, "kind 258"},
 		"snapshot":        {func(m *peerpb.Message) { m.Snapshot = &peerpb.Snapshot{} }, "membership"},
-		"data": {func(m *peerpb.Message) { m.Data = make([]byte, codec.DefaultDataBytes+1) },
+		"data": {func(m *peerpb.Message) { m.Data = make([]byte, codec.LargeDataBytes+1) },
 			"limit"},
 	} {
 		m := valid()

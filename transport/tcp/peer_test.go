@@ -232,7 +232,7 @@ func TestUnsendableMessagesAreLeftOut(t *testing.T) {
 		a, ra := w.open(t, 1, "a", func(c *Config) { c.MaxPeers = 2 })
 		_, rb := w.open(t, 2, "b")
 		large, unknown := message(1, 2), message(1, 2)
-		large.Data, unknown.Kind = make([]byte, codec.DefaultDataBytes+1), 99
+		large.Data, unknown.Kind = make([]byte, codec.LargeDataBytes+1), 99
 		a.Send("b", []core.Message{message(1, 2), large, unknown, message(3, 2), message(1, 2)})
 		a.Send("c", []core.Message{message(1, 3)})
 		a.Send("d", []core.Message{message(1, 4), message(1, 4)}) // one peer too many

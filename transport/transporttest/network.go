@@ -73,7 +73,7 @@ func checkSlowPeer(w *world) error {
 // checkBig sends a message of bigBytes, which every transport must carry, and one of hugeBytes,
 // which it may drop.
 const (
-	bigBytes  = 3 << 20
+	bigBytes  = 6<<20 - 1<<10
 	hugeBytes = 64 << 20
 )
 

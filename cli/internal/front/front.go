@@ -89,7 +89,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	server, err := clients.Serve(clients.Config{
 		Listen: o.Listen, APIs: o.APIs, TLS: o.TLS, Open: o.Open,
 		Env: plugins.Env{Log: o.Log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
-			MaxConns: o.Connections, MaxRequestBytes: engine.MaxCommandBytes, Monitor: monitor,
+			MaxConns: o.Connections, MaxRequestBytes: engine.MaxLargeCommandBytes, Monitor: monitor,
 			Guard: g, History: g.History, StatusAt: config.StatusAt, Endpoints: ids,
 		}},
 	}, service{monitor.Measure(g), g})

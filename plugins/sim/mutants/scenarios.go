@@ -31,7 +31,7 @@ var scenarios = []Mutant{
 		Test: "TestNoQuorumBoundedMemory",
 	}, {
 		Name: "a follower forwards commands above the size limit", File: "core/engine/requests.go",
-		Old:  "case len(q.Data) > e.config.MaxCommandBytes:",
+		Old:  "case g.isTooLarge(q.Data):",
 		New:  "case len(q.Data) > 1<<30:",
 		Test: "TestBigEntriesBounded",
 	}, {

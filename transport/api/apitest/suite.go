@@ -51,7 +51,7 @@ var outcomes = []row{
 	{"a query without an answer has changed nothing", core.RequestQuery, nil, 504, 4, api.No,
 		api.Body{Error: "timeout"}},
 	{"a reply that is too large is no refusal", 0,
-		&core.Reply{Result: core.Result{Value: make([]byte, api.MaxReplyBytes+1)}}, 500, 11, api.Yes,
+		&core.Reply{Result: core.Result{Value: make([]byte, api.MaxLargeReplyBytes+1)}}, 500, 11, api.Yes,
 		api.Body{Error: "reply_too_large"}},
 }
 

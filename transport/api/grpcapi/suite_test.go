@@ -64,7 +64,7 @@ func serveOn(t *testing.T, l net.Listener, s core.Service) {
 func dial(t *testing.T, address string, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	options = append(options, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(2*api.MaxReplyBytes)))
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(2*api.MaxLargeReplyBytes)))
 	c, err := grpc.NewClient(address, options...)
 	if err != nil {
 		t.Fatal(err)

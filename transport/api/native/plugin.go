@@ -3,6 +3,7 @@ package native
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 func init() {
@@ -10,7 +11,7 @@ func init() {
 		return &shared{ended: make(chan struct{}), config: Config{
 			APIAddr: e.Clients.APIAddr, History: e.Clients.History, Logger: e.Log, Guard: e.Clients.Guard,
 			MaxConns: e.Clients.MaxConns, MaxRequestBytes: e.Clients.MaxRequestBytes,
-			Budget: e.Clients.Budget,
+			Budget: e.Clients.Budget, MaxReplyBytes: api.MaxLargeReplyBytes,
 		}}, nil
 	})
 }
