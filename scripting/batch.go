@@ -14,11 +14,16 @@ import (
 )
 
 // A batch ends early when its calls have taken as many steps as one may, or when their results have
-// enoughResults bytes. A transaction cannot end early: its remaining calls fail for lack of steps,
-// and results beyond maxResults bytes are replaced by failures.
+// enoughResults bytes. A transaction cannot end early.
+//
+// With lua.Rules.LargeValues, a transaction fails as a whole if a call exceeds a limit, or if the
+// results exceed maxLargeResults bytes: a client must not lose what it has read and then deleted.
+// Otherwise its remaining calls fail for lack of steps, and results beyond maxResults bytes are
+// replaced by failures.
 const (
-	enoughResults = 512 << 10
-	maxResults    = enoughResults + value.MaxSize + 8 // with the head of a string
+	enoughResults   = 512 << 10
+	maxResults      = enoughResults + value.MaxSize + 8 // with the head of a string
+	maxLargeResults = enoughResults + value.MaxResultSize + 8
 )
 
 // batchRun has the memory for running batches, which it reuses.
@@ -45,7 +50,7 @@ func (b *batchRun) open(
 func (b *batchRun) run(
 	s *script.Script, v *state.View, do func(i int, item batch.Item) core.Result,
 ) core.Result {
-	defer clear(b.Items)
+	defer b.release()
 	s.ShareChunks(true)
 	defer s.ShareChunks(false)
 	b.outcomes = b.outcomes[:0]
@@ -72,12 +77,36 @@ func (b *batchRun) run(
 			}
 			continue
 		}
-		b.add(o)
+		if !s.Rules.LargeValues {
+			b.add(o)
+		} else if b.outcomes = o.Append(b.outcomes); b.IsTransaction {
+			if f := b.exceeded(o, n+1); f != nil {
+				return core.Result{Failure: f}
+			}
+		}
 		if n++; !b.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
 			break
 		}
 	}
 	return s.Result(append(value.AppendArray(s.Buf[:0], n), b.outcomes...))
+}
+
+func (b *batchRun) release() {
+	if clear(b.Items); cap(b.outcomes) > script.MaxKeptBuffer {
+		b.outcomes = nil
+	}
+}
+
+// exceeded returns why a transaction fails after the outcome of its call number n, or nil.
+func (b *batchRun) exceeded(o batch.Outcome, n int) *core.Failure {
+	switch {
+	case o.Failure != nil && o.Failure.Code == Limit:
+		return script.Failed(Limit, fmt.Sprintf("command %d: %s", n, o.Failure.Message)).Failure
+	case len(b.outcomes) > maxLargeResults:
+		return script.Failed(Limit,
+			fmt.Sprintf("the results have more than %d bytes", maxLargeResults)).Failure
+	}
+	return nil
 }
 
 func prefetch(s *script.Script, v *state.View, items []batch.Item) {
@@ -111,7 +140,25 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	if f := m.batches.open(s, m.installed.Load().Language, script.Command, a); f != nil {
 		return core.Result{Failure: f}, nil
 	}
-	o := &m.batched
+	if !m.batches.IsTransaction || !s.Rules.LargeValues {
+		return m.runBatch(e), nil
+	}
+	owned := m.ownedRows()
+	m.inTransaction = true
+	result := m.runBatch(e)
+	if m.inTransaction = false; result.Failure != nil {
+		m.space.Rollback(0)
+		m.effects.Abort()
+	}
+	if m.commit(e); result.Failure == nil && m.isPaced() {
+		m.freePaced(m.ownedRows() - owned)
+	}
+	return result, nil
+}
+
+// runBatch executes the calls of the batch that was opened.
+func (m *Machine) runBatch(e *core.Entry) core.Result {
+	s, o := m.writer, &m.batched
 	defer func() { *o = opened{} }()
 	return m.batches.run(s, m.live, func(i int, item batch.Item) core.Result {
 		c, err := script.OpenCallOf(item.Data, batch.MaxArguments)
@@ -125,7 +172,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 		m.executing.set(e.Index, script.Text(o.Name), m.user)
 		s.Clock = script.Clock{Time: e.Time, Seed: seedOf(e, salt)}
 		return s.QueryCall(m.live, &o.Call, err, m.caller())
-	}), nil
+	})
 }
 
 // batch answers the query batch.Name.

@@ -60,7 +60,11 @@ func runBatch(t *testing.T, m *Machine, isTransaction bool, names string) string
 	}
 	e := commandEntry(m.last.Index+1, b.Append(nil))
 	e.Time = 5e9
-	outcomes, _, err := batch.DecodeOutcomes(nil, apply(t, m, []core.Entry{e})[0].Value)
+	result := apply(t, m, []core.Entry{e})[0]
+	if result.Failure != nil {
+		return "all: " + result.Failure.Code
+	}
+	outcomes, _, err := batch.DecodeOutcomes(nil, result.Value)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,8 +87,8 @@ func TestBatchRunsEachCallAsIfItCameAlone(t *testing.T) {
 		{"add secret @fire add", "1 forbidden unknown_command 2", "3 forbidden unknown_command 4"},
 		{"add take get", "1 {[a b] 5}", `2 "late" 102`},
 		{"again", "{[a] 0}\x92\xa5again\xa1x", "null"},
-		{"add spin add", "1 limit", "2 limit limit"},
-		{"large large large add", `"xxxxx`, `"xxxxx "xxxxx limit 1`},
+		{"add spin add", "1 limit", "all: limit"},
+		{"large large large add", `"xxxxx`, `"xxxxx "xxxxx "xxxxx 1`},
 	} {
 		m := newBatchMachine(t)
 		for i, want := range []string{c.pipeline, c.transaction} {

@@ -11,7 +11,8 @@ import (
 
 // The limits of a call.
 const (
-	MaxCall      = script.MaxCall // bytes of a command or query
+	MaxCall      = script.MaxCall      // bytes of a command or query
+	MaxLargeCall = script.MaxLargeCall // from version 7 of the language on
 	MaxArguments = script.MaxArguments
 )
 
@@ -33,8 +34,8 @@ func EncodeCall(name string, args ...any) ([]byte, error) {
 			return nil, fmt.Errorf("encode argument %d of %s: %w", i+1, name, err)
 		}
 	}
-	if len(data) > MaxCall {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrCall, len(data), MaxCall)
+	if len(data) > MaxLargeCall {
+		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrCall, len(data), MaxLargeCall)
 	}
 	return data, nil
 }

@@ -207,9 +207,12 @@ func TestFiringIsBounded(t *testing.T) {
 	}
 }
 
-// TestHistoryForgetsTheOldest fills the history twice, by number and by size.
+// TestHistoryForgetsTheOldest fills the history twice, by number and by size, with the limits of
+// version 6.
 func TestHistoryForgetsTheOldest(t *testing.T) {
+	src := Source{Name: "clockwork.lua", Text: []byte(clockwork)}
 	b := newBell(t)
+	b.m = machineIn(t, src, Language)
 	for range 10 {
 		b.call("say", "t", 900)
 	}
@@ -255,7 +258,7 @@ func TestHistoryForgetsTheOldest(t *testing.T) {
 	if size := len(snapshotOf(t, b.m)); size > MaxKeptSize+64<<10 {
 		t.Errorf("the snapshot has %d bytes", size)
 	}
-	restored := clockworkMachine(t)
+	restored := machineIn(t, src, Language)
 	if err := restored.Restore(bytes.NewReader(snapshotOf(t, b.m))); err != nil {
 		t.Fatal(err)
 	}

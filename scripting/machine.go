@@ -71,6 +71,8 @@ type Machine struct {
 	batched opened       // the current call of the batch
 	wall    func() int64 // see UseClock
 
+	inTransaction bool // commands are not committed, because a later one may undo them
+
 	users []string // of the entries of ApplyAs; else nil
 	user  string   // of the current call
 
@@ -80,11 +82,12 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
-	observer  func(*core.Entry, []Write) // nil: none
-	meter     *Meter                     // nil: none
-	recent    recent
-	executing executing
-	restored  bool // last is unknown if it is zero
+	observer    func(*core.Entry, []Write) // nil: none
+	meter       *Meter                     // nil: none
+	recent      recent
+	subscribers subscribers
+	executing   executing
+	restored    bool // last is unknown if it is zero
 }
 
 var (
@@ -153,6 +156,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 		was.close()
 	}
 	m.writer, m.space, m.live = s, space, space.Live()
+	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.findExpiry()
 	m.findOutbox()
 	m.builds, _ = buildsIn(m.live) // Restore has checked them
@@ -292,7 +296,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Caller, s.IsTimer = m.caller(), salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
-	owned := m.ownedRows()
+	owned, mark := m.ownedRows(), m.space.Mark()
 	result, done := m.storeAll(o)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
@@ -302,19 +306,29 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.meter.add(s, script.Text(o.Name), m.spent, result.Failure != nil && s.Wait == nil)
 	}
 	if result.Failure != nil {
-		m.space.Rollback(0)
+		m.space.Rollback(mark)
 		m.effects.Rollback(0)
 	}
+	if m.inTransaction {
+		m.effects.Hold()
+		s.EndLoops()
+	} else {
+		m.commit(e)
+	}
+	s.Effects, s.Caller = nil, script.Caller{}
+	if result.Failure == nil && m.isPaced() && !m.inTransaction {
+		m.freePaced(m.ownedRows() - owned)
+	}
+	return result
+}
+
+// commit commits a command or a transaction.
+func (m *Machine) commit(e *core.Entry) {
 	m.observe(e)
 	m.space.Commit()
 	m.findExpiry()
 	m.effects.Commit()
-	s.Release()
-	s.Effects, s.Caller = nil, script.Caller{}
-	if result.Failure == nil && m.isPaced() {
-		m.freePaced(m.ownedRows() - owned)
-	}
-	return result
+	m.writer.Release()
 }
 
 // seedOf returns the seed of the random numbers of a command.

@@ -185,7 +185,7 @@ func TestEncodeCallRefuses(t *testing.T) {
 	for _, err := range []error{
 		second(EncodeCall("no blanks")), second(EncodeCall("")),
 		second(EncodeCall("f", make([]any, 65)...)),
-		second(EncodeCall("f", strings.Repeat("x", MaxCall))),
+		second(EncodeCall("f", strings.Repeat("x", MaxLargeCall))),
 	} {
 		if !errors.Is(err, ErrCall) {
 			t.Errorf("got %v, want ErrCall", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Calls whose names begin with @ are reserved for the machine: no script can declare such a name.
@@ -27,6 +28,8 @@ func (m *Machine) commandOf(name string) command {
 			return (*Machine).wait
 		case cancelCommand:
 			return (*Machine).cancel
+		case names.Announce:
+			return (*Machine).announce
 		}
 	}
 	if m.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
@@ -90,6 +93,12 @@ func queryOf(name string) query {
 		return (*view).follow
 	case describeQuery:
 		return (*view).describe
+	case names.Receivers:
+		return (*view).receivers
+	case names.Subscribers:
+		return (*view).countSubscribers
+	case names.Subscribed:
+		return (*view).subscribed
 	}
 	return nil
 }

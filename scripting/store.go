@@ -55,7 +55,7 @@ func (a *lookahead) decode(s *script.Script, live *state.View, entries []core.En
 
 func (p *put) open(s *script.Script, data []byte, o *opened) {
 	*p = put{}
-	c, err := script.OpenCall(data)
+	c, err := s.Open(data)
 	if err == nil && c.Arguments > 0 {
 		r := c.R
 		p.key, _ = r.Text()
@@ -71,7 +71,7 @@ func (p *put) open(s *script.Script, data []byte, o *opened) {
 
 // open decodes a call for execute.
 func open(s *script.Script, data []byte) *opened {
-	c, err := script.OpenCall(data)
+	c, err := s.Open(data)
 	o := openedBy(s, c, err, data)
 	return &o
 }

@@ -86,10 +86,11 @@ func (m *Machine) storeSome(st *script.Store, data []byte, some []item) {
 	}
 }
 
-// write writes a value of a command that cannot fail. It commits, unless there is an observer.
+// write writes a value of a command that cannot fail. It commits, unless there is an observer or a
+// transaction.
 func (m *Machine) write(st *script.Store, q *state.Sought, val []byte) {
 	index := int64(m.last.Index)
-	if m.observed() {
+	if m.observed() || m.inTransaction {
 		m.space.SetStamped(q, val, st.Stamping, index)
 		m.findExpiry()
 	} else if m.space.PutStamped(q, val, st.Stamping, index) {

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 var _ core.ClaimsApplier = (*Machine)(nil)
@@ -77,6 +78,8 @@ func (m *Machine) ActionOf(data []byte, isQuery bool) (a core.Action, note strin
 		return core.Action{Kind: access.Query, Name: functionOf(data)}, ""
 	case name == byname.Name:
 		return core.Action{Kind: access.Command, Name: functionOf(data)}, ""
+	case name == names.Announce && !isQuery:
+		return core.Action{Kind: access.Topic, Name: script.Text(args.next(value.String).Bytes)}, ""
 	case isReserved && isQuery:
 		return reservedAction(name, args), ""
 	case isReserved:
@@ -101,8 +104,10 @@ func (m *Machine) PartsOf(data []byte) (parts []core.Action) {
 // reservedAction returns the action of a reserved query. All others than these are for admins.
 func reservedAction(name string, a *arguments) core.Action {
 	switch name {
-	case describeQuery:
+	case describeQuery, names.Receivers: // whoever may publish gets the count
 		return access.Operation(access.Describe)
+	case names.Subscribers, names.Subscribed:
+		return access.Operation("status")
 	case followQuery: // it runs no reserved query
 		return core.Action{Kind: access.Query, Name: functionOf(a.next(value.String).Bytes)}
 	case collectionsQuery, rowsQuery:

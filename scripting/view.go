@@ -15,7 +15,7 @@ func (m *Machine) View() (core.View, error) {
 	m.heed()
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.space.View(), effects: m.effects.View(),
-		recent: &m.recent, wall: m.wall,
+		recent: &m.recent, subscribers: &m.subscribers, wall: m.wall,
 	}, nil
 }
 
@@ -24,7 +24,7 @@ func (m *Machine) liveView() *view {
 	m.heed()
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
-		recent: &m.recent, wall: m.wall, request: &core.Request{},
+		recent: &m.recent, subscribers: &m.subscribers, wall: m.wall, request: &core.Request{},
 	}
 }
 
@@ -33,10 +33,11 @@ type view struct {
 	last      core.Entry // the newest one applied
 	v         *state.View
 
-	effects *state.View // of events and timers; nil: there are none
-	recent  *recent
-	wall    func() int64 // may be nil
-	batches batchRun
+	effects     *state.View // of events and timers; nil: there are none
+	recent      *recent
+	subscribers *subscribers
+	wall        func() int64 // may be nil
+	batches     batchRun
 
 	s       *script.Script // nil: none was needed yet
 	sought  [state.MaxWarm]state.Sought

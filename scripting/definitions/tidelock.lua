@@ -342,7 +342,7 @@ json = {}
 ---@return string
 function json.encode(value) end
 
---- Parses at most 1 MiB of JSON.
+--- Parses at most 8 MiB of JSON.
 ---@param text string
 ---@return any
 function json.decode(text) end
@@ -358,7 +358,7 @@ msgpack = {}
 ---@return string
 function msgpack.pack(value) end
 
---- Parses at most 1 MiB of MessagePack.
+--- Parses at most 8 MiB of MessagePack.
 ---@param data string
 ---@return any
 function msgpack.unpack(data) end

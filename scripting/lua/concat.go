@@ -1,5 +1,7 @@
 package lua
 
+import "strconv"
+
 // stepBytes is the number of bytes that are copied or compared for one step.
 const stepBytes = 64
 
@@ -84,8 +86,8 @@ func (f *Frame) concatMeta(parts []Value, i int, s *location) Value {
 
 // checkLength ends the call if a string of this size would be too long.
 func (f *Frame) checkLength(size int) {
-	if size > MaxString {
-		f.abort("a string of more than 1 MiB")
+	if size > MaxString && size > f.vm.rules.MaxString() {
+		f.abort("a string of more than " + strconv.Itoa(f.vm.rules.MaxString()>>20) + " MiB")
 	}
 }
 

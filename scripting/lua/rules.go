@@ -49,6 +49,10 @@ type Rules struct {
 	// the row exists and has no value.
 	NullDeletes bool
 
+	// LargeValues raises the limits of strings, values, results, calls and events, and undoes a
+	// transaction in which a call exceeds a limit. Otherwise its other calls stay in force.
+	LargeValues bool
+
 	// Additions defines the names, options and fields that version 7 adds, and lets messages name
 	// them. Otherwise they are absent, and messages keep their wording.
 	Additions bool
@@ -70,8 +74,17 @@ func RulesOf(version uint32) Rules {
 		ErrorMessages:    since7,
 		ExactSums:        since7,
 		NullDeletes:      since7,
+		LargeValues:      since7,
 		Additions:        since7,
 	}
+}
+
+// MaxString returns the limit of the bytes of a string that a script makes.
+func (r *Rules) MaxString() int {
+	if r.LargeValues {
+		return 8 << 20
+	}
+	return MaxString
 }
 
 // Rules returns the rules that the VM was made with.

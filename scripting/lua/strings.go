@@ -64,8 +64,8 @@ func stringChar(f *Frame, args []Value) []Value {
 
 func stringRep(f *Frame, args []Value) []Value {
 	s, n := f.TextArg(args, 0), max(0, f.int32Arg(args, 1))
-	if len(s) > 0 && n > MaxString/len(s) {
-		f.checkLength(MaxString + 1)
+	if most := f.vm.rules.MaxString(); len(s) > 0 && n > most/len(s) {
+		f.checkLength(most + 1)
 	}
 	f.Charge(len(s)*n/stepBytes, 0)
 	return f.giveString(strings.Repeat(s, n))

@@ -10,7 +10,7 @@ import (
 // The limits of one call.
 const (
 	MaxDepth  = 2000    // nested calls
-	MaxString = 1 << 20 // bytes of a string
+	MaxString = 1 << 20 // bytes of a string in version 6; see Rules.MaxString
 	MaxCaught = 200     // nested calls of pcall
 
 	window           = 256       // registers that one function may use

@@ -102,7 +102,7 @@ func TestLengthsAreRefusedAlike(t *testing.T) {
 		"not a shortest number":       item(text(4, 0x85, 0x00, stringKey), text(3, 0x04, 0xa3)),
 		"not a shortest number ":      item(text(4, 0x05, stringKey), text(3, 0x84, 0x00, 0xa3)),
 		"number 4111, at most 4110":   item(text(4110, 0x8f, 0x20, stringKey), text(3, 0x04, 0xa3)),
-		"number 1048577, at most 104": item(text(4, 0x05, stringKey), text(1<<20, 0x81, 0x80, 0x40)),
+		"number 4259841, at most 425": item(text(4, 0x05, stringKey), text(0, 0x81, 0x80, 0x84, 0x02)),
 	} {
 		quick, slow := error(nil), error(nil)
 		_, quick = Read(bufio.NewReaderSize(bytes.NewReader(b), 2<<20))

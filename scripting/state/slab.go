@@ -10,7 +10,7 @@ import (
 type cell uint64
 
 const (
-	lengthBits  = 21 // value.MaxSize, and an item with the longest key
+	lengthBits  = 23 // value.MaxLargeSize
 	granuleBits = 13
 	granule     = 8 // bytes; cells begin at multiples of it
 
@@ -94,7 +94,7 @@ func (s *slab) replace(c cell, b []byte) (cell, bool) {
 	return c&^(1<<lengthBits-1) | cell(len(b)), true
 }
 
-// alloc returns a new cell of n bytes, whose content is arbitrary; n is from 1 to value.MaxSize.
+// alloc returns a new cell of n bytes, from 1 to value.MaxLargeSize. Its content is arbitrary.
 func (s *slab) alloc(n int) cell {
 	if n > maxShared {
 		return cell(s.add(block{used: 1}, n))<<(lengthBits+granuleBits) | cell(n)

@@ -97,8 +97,8 @@ func TestCellsOfEverySizeWasteLittle(t *testing.T) {
 		last = class
 	}
 	var s slab
-	big := bytes.Repeat([]byte("x"), value.MaxSize)
-	if c := s.put(big); s.text(c) != string(big) || c.len() != value.MaxSize {
+	big := bytes.Repeat([]byte("x"), value.MaxLargeSize)
+	if c := s.put(big); s.text(c) != string(big) || c.len() != value.MaxLargeSize {
 		t.Error("the largest value does not fit")
 	}
 	if s.put(nil) != 0 || s.text(0) != "" {

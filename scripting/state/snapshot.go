@@ -130,12 +130,13 @@ func (in *source) item(l *loader, c *collection, last string) string {
 	key, val, size := in.buffered()
 	if size == 0 {
 		in.key = append(in.key[:0], in.text(rowSize+1+value.MaxKey)...)
-		key, val = in.key, in.text(value.MaxSize)
+		key, val = in.key, in.text(value.MaxLargeSize)
 	}
 	if in.err != nil {
 		return ""
 	}
-	if err := cmp.Or(CheckKey(text(key)), value.Check(val)); err != nil {
+	err := cmp.Or(CheckKey(text(key)), value.CheckWithin(val, value.MaxLargeSize))
+	if err != nil {
 		in.fail("%w", err)
 		return ""
 	}
@@ -166,7 +167,7 @@ func (in *source) buffered() (key, val []byte, size int) {
 	if !ok {
 		return nil, nil, 0
 	}
-	if val, rest, ok = cut(rest, value.MaxSize); !ok {
+	if val, rest, ok = cut(rest, value.MaxLargeSize); !ok {
 		return nil, nil, 0
 	}
 	return key, val, len(all) - len(rest)

@@ -15,6 +15,11 @@ emit("f", function() end)
 ----
 emit("large", ("x"):rep(65536))
 -- fails: error: emit: an event of more than 65536 bytes
+-- 7 want: null
+----
+emit("large", { ("x"):rep(2^19), ("x"):rep(2^19 + 2^10) })
+-- fails: error: emit: this value cannot be stored: more than 1048576 bytes
+-- 7 fails: error: emit: an event of more than 1049600 bytes
 ----
 -- what a caught error undid does not count
 for i = 1, 2000 do pcall(function() emit("t", i) error("no") end) end
@@ -26,8 +31,9 @@ return {pcall(emit, "t", 0)}
 for i = 1, 1001 do emit("t", i) end
 -- fails: error: emit: more than 1000 events and timers set or cancelled in one command
 ----
-for i = 1, 20 do emit("t", ("x"):rep(60000)) end
+for i = 1, 140 do emit("t", ("x"):rep(60000)) end
 -- fails: error: emit: more than 1048576 bytes of events in one command
+-- 7 fails: error: emit: more than 8388608 bytes of events in one command
 ----
 while true do pcall(emit, "t", 1) end
 -- fails: limit: more than

@@ -111,6 +111,7 @@ return t[1]
 local s = "x"
 for i = 1, 40 do s = s .. s end
 -- fails: limit: chunk.lua:2: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:2: a string of more than 8 MiB
 ----
 local t, s = {}, ("x"):rep(1000000)
 for i = 1, 100 do t[i] = s .. i end
@@ -118,6 +119,7 @@ for i = 1, 100 do t[i] = s .. i end
 ----
 return ("x"):rep(1e9)
 -- fails: limit: chunk.lua:1: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:1: a string of more than 8 MiB
 ----
 return string.find(("a"):rep(10000), ("a*"):rep(20) .. "b")
 -- fails: limit: chunk.lua:1: more than 2000000 steps
@@ -176,6 +178,7 @@ kv:set("a", {[true] = 1})
 ----
 kv:set("a", ("x"):rep(1024 * 1024))
 -- fails: error: chunk.lua:1: this value cannot be stored: more than 1048576 bytes
+-- 7 want: null
 ----
 return function() end
 -- fails: error: the result of run: a function cannot be stored or returned

@@ -91,8 +91,9 @@ local t = {} t.t = t
 return json.encode(t)
 -- fails: error: json.encode: tables nest deeper than 32, or a table contains itself
 ----
-return json.encode(("\1"):rep(200000))
+return #json.encode(("\1"):rep(200000))
 -- fails: error: json.encode: more than 1048576 bytes
+-- 7 want: 1200002
 ----
 while true do json.encode({("x"):rep(100000)}) end
 -- fails: limit: chunk.lua:1: more than

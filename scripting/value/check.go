@@ -10,9 +10,12 @@ import (
 
 // Check returns an error unless src is exactly one value within the limits, in canonical form.
 // Errors wrap ErrInvalid.
-func Check(src []byte) error {
-	if len(src) > MaxSize {
-		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrInvalid, len(src), MaxSize)
+func Check(src []byte) error { return CheckWithin(src, MaxSize) }
+
+// CheckWithin is Check with another limit than MaxSize.
+func CheckWithin(src []byte, maxSize int) error {
+	if len(src) > maxSize {
+		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrInvalid, len(src), maxSize)
 	}
 	if IsString(src) {
 		return nil

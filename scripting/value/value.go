@@ -32,6 +32,12 @@ const (
 	MaxInteger = 1 << 53 // a float64 cannot represent all integers beyond it
 )
 
+// The limits that replace MaxSize from version 7 of the language on.
+const (
+	MaxLargeSize  = 4<<20 + 64<<10 // bytes of a stored value: a string of 4 MiB, and tables around it
+	MaxResultSize = 33 << 20       // bytes of a result: 32 MiB of strings, likewise
+)
+
 // MaxAnswerDepth is the depth to which results are read. An answer of the machine itself, such as a
 // page of events, has tables of its own around values of MaxDepth.
 const MaxAnswerDepth = MaxDepth + 6

@@ -24,18 +24,30 @@ var errEffects = fmt.Errorf("more than %d events and timers set or cancelled in 
 
 // Emit adds an event; val is the encoded [topic, value].
 func (s *Store) Emit(val []byte) error {
-	size := s.madeSize() + len(val)
+	last := s.lastMade()
+	size := last.size + len(val)
 	switch {
-	case s.space.Mark() == MaxEffects:
+	case s.Mark() == MaxEffects:
 		return errEffects
-	case len(val) > MaxEvent:
-		return fmt.Errorf("an event of more than %d bytes", MaxEvent)
-	case size > MaxEmitted:
-		return fmt.Errorf("more than %d bytes of events in one command", MaxEmitted)
+	case len(val) > s.most.event:
+		return fmt.Errorf("an event of more than %d bytes", s.most.event)
+	case size-s.held.size > s.most.emitted:
+		return fmt.Errorf("more than %d bytes of events in one command", s.most.emitted)
 	}
-	s.made = append(s.made, made{s.space.Mark(), size})
+	s.made = append(s.made, made{s.space.Mark(), size, last.withValue + valuesIn(val)})
 	s.space.Set(eventsAt, s.eventKey(s.events+len(s.made)-1), val)
 	return nil
+}
+
+// valuesIn returns 1 if an encoded event has a value, and otherwise 0.
+func valuesIn(val []byte) int {
+	r := value.NewReader(val)
+	_, _ = r.Next() // the array
+	_, _ = r.Next() // the topic
+	if t, err := r.Next(); err == nil && t.Kind == value.Nil {
+		return 0
+	}
+	return 1
 }
 
 // OnEvents has Notify call f with the events committed since its last call.

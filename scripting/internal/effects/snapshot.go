@@ -21,7 +21,7 @@ func Read(in *bufio.Reader, checkCall func([]byte) error) (*state.Space, error) 
 		return nil, fmt.Errorf("%w: collections %q, want %q", state.ErrFormat, space.Names(), names)
 	}
 	live := space.Live()
-	if live.Len(eventsAt) > MaxKept+1 || live.Len(timersAt) > MaxTimers {
+	if live.Len(eventsAt) > maxLargeKept+1 || live.Len(timersAt) > MaxTimers {
 		return nil, fmt.Errorf("%w: %d events and %d timers", state.ErrFormat, live.Len(eventsAt),
 			live.Len(timersAt))
 	}
@@ -54,7 +54,7 @@ func checkEvent(p state.Pair) error {
 	if len(p.Key) != len(firstString)+12 || p.Key[:1] != firstString {
 		return errors.New("not the key of an event")
 	}
-	if head.Kind != value.Array || head.Len != 2 || len(p.Val) > MaxEvent {
+	if head.Kind != value.Array || head.Len != 2 || len(p.Val) > maxLargeEvent {
 		return errors.New("not an event")
 	}
 	if topic, _ := r.Next(); topic.Kind != value.String || len(topic.Bytes) > MaxTopic {

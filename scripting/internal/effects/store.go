@@ -34,6 +34,22 @@ const (
 	MaxTimerCall = 64 << 10  // bytes of a timer's command and arguments
 )
 
+// limits are the limits of events that depend on the version of the language.
+type limits struct {
+	event, emitted, keptSize int // as MaxEvent, MaxEmitted and MaxKeptSize
+	// kept is the number of events in the history. MaxKept of them may have a value, so those without
+	// one, which only wake waiting commands, do not push the others out.
+	kept int
+}
+
+// The limits from version 7 of the language on.
+const (
+	maxLargeEvent    = 1<<20 + 1<<10
+	maxLargeEmitted  = 8 << 20
+	maxLargeKeptSize = 32 << 20
+	maxLargeKept     = 64 << 10
+)
+
 // Never is the time of a timer that does not exist.
 const Never = math.MaxInt64
 
@@ -42,16 +58,19 @@ const Never = math.MaxInt64
 type Store struct {
 	space *state.Space
 	live  *state.View
+	most  limits
 
 	// Derived from the space, or about the current entry.
 	index   core.Index // of the current entry
-	events  int        // emitted by earlier commands of the entry
+	events  int        // committed by earlier commands of the entry
 	ids     uint32     // made by NewID for the entry
 	timers  uint32     // set by the entry, including those rolled back
-	made    []made     // the events of the current command, in order
+	made    []made     // the events since Commit, in order
+	held    made       // the mark of the journal and the bytes of made, at the last Hold
 	changed bool       // a timer was set or cancelled
 
 	kept, keptSize int // events in the history, and their bytes
+	withValue      int // of kept
 	page           []state.Pair
 	key            []byte
 
@@ -60,9 +79,12 @@ type Store struct {
 	batch   []Event       // for the next call of onEvent
 }
 
-// made is an event of the current command: the mark of the journal before it, and the bytes of the
-// events up to it.
-type made struct{ mark, size int }
+// made is an event that is not committed.
+type made struct {
+	mark      int // of the journal before it
+	size      int // bytes of the events up to it
+	withValue int // number of those that have a value
+}
 
 // The collections of the space.
 const (
@@ -82,22 +104,40 @@ const firstString = "\x02"
 func New() *Store {
 	s := &Store{}
 	s.Replace(state.New(names))
+	s.UseLargeLimits(false)
 	return s
+}
+
+// UseLargeLimits selects the limits of version 7 of the language, or the earlier ones. It is called
+// between commands, and before Replace.
+func (s *Store) UseLargeLimits(large bool) {
+	s.Trim() // by the old limits, as on a replica whose batch of entries has ended here
+	s.most = limits{MaxEvent, MaxEmitted, MaxKeptSize, MaxKept}
+	if large {
+		s.most = limits{maxLargeEvent, maxLargeEmitted, maxLargeKeptSize, maxLargeKept}
+	}
 }
 
 // Replace replaces all events and timers by those that Read has returned.
 func (s *Store) Replace(space *state.Space) {
 	s.space, s.live = space, space.Live()
-	s.kept, s.keptSize = 0, 0
+	s.kept, s.keptSize, s.withValue = 0, 0, 0
 	for lo := firstString; ; lo = s.page[len(s.page)-1].Key + "\x00" {
 		if s.page = s.live.Page(s.page[:0], eventsAt, lo, "", pageSize); len(s.page) == 0 {
 			break
 		}
 		for _, p := range s.page {
-			s.kept, s.keptSize = s.kept+1, s.keptSize+len(p.Val)
+			s.count(raw(p.Val), 1)
 		}
 	}
 	s.findFirstTimer()
+}
+
+// count adds an event to the counts of the history if sign is 1, and subtracts it if sign is -1.
+func (s *Store) count(val []byte, sign int) {
+	s.kept += sign
+	s.keptSize += sign * len(val)
+	s.withValue += sign * valuesIn(val)
 }
 
 // Space returns the space, for reading.
@@ -141,7 +181,7 @@ func (s *Store) Mark() int {
 	if s == nil {
 		return 0
 	}
-	return s.space.Mark()
+	return s.space.Mark() - s.held.mark
 }
 
 // Rollback undoes the changes since Mark returned mark.
@@ -149,18 +189,31 @@ func (s *Store) Rollback(mark int) {
 	if s == nil {
 		return
 	}
+	mark += s.held.mark
 	s.space.Rollback(mark)
 	for len(s.made) > 0 && s.made[len(s.made)-1].mark >= mark {
 		s.made = s.made[:len(s.made)-1]
 	}
 }
 
-// Commit commits the effects of a command. The history may exceed its limits until Trim.
+// Hold ends a command of a transaction, whose effects wait for Commit or Abort.
+func (s *Store) Hold() { s.held = made{mark: s.space.Mark(), size: s.lastMade().size} }
+
+// Abort undoes all changes since Commit.
+func (s *Store) Abort() {
+	s.held = made{}
+	s.Rollback(0)
+}
+
+// Commit commits the effects of a command, or of a transaction. The history may exceed its limits
+// until Trim.
 func (s *Store) Commit() {
 	if s.space.Mark() == 0 {
 		return
 	}
-	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+s.madeSize()
+	last := s.lastMade()
+	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+last.size
+	s.withValue, s.held = s.withValue+last.withValue, made{}
 	if s.onEvent != nil && len(s.made) > 0 {
 		lo := string(s.eventKey(s.events))
 		s.page = s.live.Page(s.page[:0], eventsAt, lo, "", len(s.made))
@@ -171,7 +224,7 @@ func (s *Store) Commit() {
 	s.events += len(s.made)
 	s.made = s.made[:0]
 	s.space.Commit()
-	if s.kept > MaxKept+pageSize || s.keptSize > MaxKeptSize {
+	if s.excess() > pageSize || s.keptSize > s.most.keptSize {
 		s.Trim()
 	}
 	if s.changed {
@@ -179,25 +232,28 @@ func (s *Store) Commit() {
 	}
 }
 
-// madeSize returns the bytes of the events of the current command.
-func (s *Store) madeSize() int {
+// lastMade returns the newest event that is not committed, or the zero value.
+func (s *Store) lastMade() made {
 	if len(s.made) == 0 {
-		return 0
+		return made{}
 	}
-	return s.made[len(s.made)-1].size
+	return s.made[len(s.made)-1]
 }
+
+// excess returns how many events at least have to be dropped because of their number.
+func (s *Store) excess() int { return max(s.kept-s.most.kept, s.withValue-MaxKept) }
 
 // Trim drops the oldest events until the history is within its limits. It must be called between
 // commands, before the history is read. The result does not depend on how often it was called.
 func (s *Store) Trim() {
-	for s.kept > MaxKept || s.keptSize > MaxKeptSize {
-		s.page = s.live.Page(s.page[:0], eventsAt, firstString, "", max(1, s.kept-MaxKept))
+	for s.excess() > 0 || s.keptSize > s.most.keptSize {
+		s.page = s.live.Page(s.page[:0], eventsAt, firstString, "", max(1, s.excess()))
 		if len(s.page) == 0 {
 			break // two entries had the same index, which no log has
 		}
 		lost := eventOf(s.page[len(s.page)-1]).Index
 		for _, p := range s.page {
-			s.kept, s.keptSize = s.kept-1, s.keptSize-len(p.Val)
+			s.count(raw(p.Val), -1)
 			s.space.Set(eventsAt, raw(p.Key), nil)
 		}
 		s.space.Set(eventsAt, lostKey(), value.AppendNumber(nil, float64(lost)))

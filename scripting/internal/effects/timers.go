@@ -45,7 +45,7 @@ func timerOf(key string) TimerID {
 func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
 	id := TimerID{due, s.index, s.timers}
 	switch {
-	case s.space.Mark() == MaxEffects:
+	case s.Mark() == MaxEffects:
 		return id, errEffects
 	case len(call) > MaxTimerCall:
 		return id, fmt.Errorf("a command of more than %d bytes", MaxTimerCall)
@@ -65,7 +65,7 @@ func (s *Store) Cancel(id TimerID) (bool, error) {
 	if _, ok := s.live.Get(timersAt, s.key); !ok {
 		return false, nil
 	}
-	if s.space.Mark() == MaxEffects {
+	if s.Mark() == MaxEffects {
 		return false, errEffects
 	}
 	s.changed = true

@@ -26,7 +26,7 @@ func (s *interpreter) defineFormats() {
 	s.vm.Fill(json, lua.String("null"), s.null)
 	if s.Rules.Additions {
 		s.vm.Fill(json, lua.String("object"), lua.FromNative(newObject))
-		redislib.Define(s.vm, s.null, lua.MaxString)
+		redislib.Define(s.vm, s.null, s.Rules.MaxString())
 	}
 	s.vm.Define("json", lua.FromTable(json))
 	s.vm.Define("msgpack", lua.FromTable(s.vm.Library(map[string]lua.Native{
@@ -54,8 +54,8 @@ func newObject(f *lua.Frame, _ []lua.Value) []lua.Value {
 func (s *interpreter) encodeFor(
 	f *lua.Frame, isJSON bool, dst []byte, v lua.Value,
 ) ([]byte, error) {
-	s.objects = isJSON
-	defer func() { s.objects = false }() // after an exceeded limit too
+	s.objects, s.largeSize = isJSON, s.Rules.MaxString()
+	defer func() { s.objects, s.largeSize = false, 0 }() // after an exceeded limit too
 	return s.encodeAt(f, dst, v, 0)
 }
 
@@ -70,8 +70,8 @@ func (s *interpreter) writes(name string, write func(canonical []byte) ([]byte, 
 		s.noteLoss(f, name)
 		f.Charge(len(canonical)/4, 2*len(canonical))
 		written, err := write(canonical)
-		if err == nil && len(written) > value.MaxSize {
-			err = script.ErrSize
+		if err == nil && len(written) > s.Rules.MaxString() {
+			err = script.SizeError(s.Rules.MaxString())
 		}
 		if err != nil {
 			s.raise(f, name+": ", err)
@@ -88,8 +88,8 @@ func (s *interpreter) reads(name string, read func(source string) (lua.Value, er
 		if !source.IsString() {
 			f.Raisef("%s: the argument must be a string, not %s", name, source.TypeName())
 		}
-		if len(source.Text()) > value.MaxSize {
-			f.Raisef("%s: %s", name, script.ErrSize)
+		if most := s.Rules.MaxString(); len(source.Text()) > most {
+			f.Raisef("%s: %s", name, script.SizeError(most))
 		}
 		f.Charge(len(source.Text())/4, 64)
 		x, err := read(source.Text())

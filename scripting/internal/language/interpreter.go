@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // interpreter runs scripts on package lua.
@@ -26,6 +27,7 @@ type interpreter struct {
 	kind       script.Kind        // of function
 	function   string             // the one that was invoked, while it runs
 	objects    bool               // encode keeps lua.ObjectTag
+	largeSize  int                // replaces value.MaxLargeSize in encode, unless it is zero
 	converters []lua.Value        // the functions of convert, by collection
 	converting bool               // one of them runs
 	strict     map[lua.Value]bool // the functions that were passed to strict
@@ -142,11 +144,15 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}
-	s.objects = true
+	s.objects, s.largeSize = true, value.MaxResultSize
 	encoded, err := s.encode(s.Buf[:0], v, 0)
-	s.objects = false
+	s.objects, s.largeSize = false, 0
 	if err != nil {
-		return script.FailedBy(script.Error, fmt.Errorf("the result of %s: %w", name, err))
+		code := script.Error
+		if _, isSize := err.(script.SizeError); isSize && s.Rules.LargeValues {
+			code = script.Limit
+		}
+		return script.FailedBy(code, fmt.Errorf("the result of %s: %w", name, err))
 	}
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})

@@ -118,8 +118,8 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 	case lua.KindNumber:
 		dst = value.AppendNumber(dst, v.Float())
 	case lua.KindString:
-		if len(v.Text()) > value.MaxSize {
-			return nil, script.ErrSize
+		if len(v.Text()) > value.MaxSize && len(v.Text()) > s.maxSize() {
+			return nil, script.SizeError(s.maxSize())
 		}
 		if depth > 0 || len(v.Text()) > value.MaxSize/2 { // it may be copied in vain
 			if err := s.spendMore(len(v.Text()) / 128); err != nil {
@@ -137,10 +137,18 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 		}
 		dst = value.AppendNil(dst)
 	}
-	if len(dst) > value.MaxSize {
-		return nil, script.ErrSize
+	if len(dst) > value.MaxSize && len(dst) > s.maxSize() {
+		return nil, script.SizeError(s.maxSize())
 	}
 	return dst, nil
+}
+
+// maxSize returns the limit of the bytes that encode makes.
+func (s *interpreter) maxSize() int {
+	if !s.Rules.LargeValues {
+		return value.MaxSize
+	}
+	return cmp.Or(s.largeSize, value.MaxLargeSize)
 }
 
 func (s *interpreter) encodeTable(dst []byte, t *lua.Table, depth int) (_ []byte, err error) {

@@ -25,5 +25,11 @@ const (
 // Errors about values that are too large.
 var (
 	ErrDepth = fmt.Errorf("tables nest deeper than %d", value.MaxDepth)
-	ErrSize  = fmt.Errorf("more than %d bytes", value.MaxSize)
+	ErrSize  = fmt.Errorf("%w", SizeError(value.MaxSize))
 )
+
+// SizeError is the error for a value beyond so many bytes.
+type SizeError int
+
+// Error implements error.
+func (e SizeError) Error() string { return fmt.Sprintf("more than %d bytes", int(e)) }

@@ -10,6 +10,7 @@ import (
 // The limits of a call.
 const (
 	MaxCall      = 4 << 20 // bytes of a command or query
+	MaxLargeCall = 6 << 20 // with lua.Rules.LargeValues
 	MaxArguments = 64
 )
 
@@ -30,10 +31,22 @@ func CheckCall(data []byte) error {
 // the client.
 func OpenCall(data []byte) (Call, error) { return OpenCallOf(data, MaxArguments) }
 
+// Open is OpenCall with the limit of bytes that the script's version of the language has.
+func (s *Script) Open(data []byte) (Call, error) {
+	if len(data) > MaxCall && !s.Rules.LargeValues {
+		return Call{}, longCall(len(data), MaxCall)
+	}
+	return OpenCall(data)
+}
+
+func longCall(size, most int) error {
+	return fmt.Errorf("a call of %d bytes, at most %d are allowed", size, most)
+}
+
 // OpenCallOf is OpenCall with another limit of arguments.
 func OpenCallOf(data []byte, maxArguments int) (Call, error) {
-	if len(data) > MaxCall {
-		return Call{}, fmt.Errorf("a call of %d bytes, at most %d are allowed", len(data), MaxCall)
+	if len(data) > MaxLargeCall {
+		return Call{}, longCall(len(data), MaxLargeCall)
 	}
 	c := Call{R: value.NewReader(data)}
 	n, ok := c.R.Array()

@@ -220,7 +220,7 @@ func (s *Script) Query(v *state.View, request []byte, from Caller) core.Result {
 			return core.Result{Failure: f}
 		}
 	}
-	c, err := OpenCall(request)
+	c, err := s.Open(request)
 	return s.QueryCall(v, &c, err, from)
 }
 
@@ -305,23 +305,35 @@ func (s *Script) Rollback(mark int) {
 	}
 }
 
+// MaxKeptBuffer is the size of a result beyond which its buffers are not used again.
+const MaxKeptBuffer = 2 << 20
+
 // Result returns a result. It reuses the memory of the previous one if they are equal, as most are.
 func (s *Script) Result(encoded []byte) core.Result {
+	if len(encoded) > MaxKeptBuffer {
+		s.Buf = nil // it belongs to the result
+		return core.Result{Value: encoded}
+	}
 	if s.Buf = encoded; !bytes.Equal(encoded, s.last) {
 		s.last = s.keep(Text(encoded))
 	}
 	return core.Result{Value: s.last}
 }
 
-// Release ends the loops of a command.
+// Release ends the loops of a command, and forgets its owners.
 func (s *Script) Release() {
+	s.EndLoops()
+	clear(s.Owners)
+	s.Owners = s.Owners[:0]
+}
+
+// EndLoops ends the loops of a command.
+func (s *Script) EndLoops() {
 	for _, l := range s.loops {
 		l.View.Release()
 	}
 	clear(s.loops)
 	s.loops, s.Wrote = s.loops[:0], false
-	clear(s.Owners)
-	s.Owners = s.Owners[:0]
 }
 
 // Loop is a view for loops over collections.

@@ -34,7 +34,7 @@ local keys = {}
 
 local db = {
   STRING = STRING, HASH = HASH, LIST = LIST, SET = SET, ZSET = ZSET, STREAM = STREAM,
-  MAX_LENGTH = 1024 * 1024 - 5, -- of a string
+  MAX_LENGTH = 4 * 1024 * 1024, -- of a string
   keys = keys, empty = empty, elements = elements, texts = texts, notify = notify,
   notifying = require("notify").setting, -- frequent commands read it to save a call of notify
   maps = { [STRING] = {}, [STREAM] = {} }, -- by type, all that a row may own

@@ -4,7 +4,6 @@ cjson.encode("/\127\n\200")                         --: "\34\92/\92u007f\92n\200
 cjson.encode({ [2] = 1 })                           --: "[null,1]"
 cjson.encode({ [11] = 1 })                          --: error: excessively sparse array
 cjson.encode({ [11] = 1 }, { sparse_convert = true }) --: "{\3411\34:1}"
-cjson.encode({ [2 ^ 40] = 1 }, { sparse_ratio = 0 }) --: error: the string would have more than
 cjson.encode(1 / 0)                                 --: error: must not be NaN or Inf
 cjson.encode(-1 / 0, { invalid_numbers = true })    --: "-inf"
 cjson.encode(0 / 0, { invalid_numbers = "null" })   --: "null"

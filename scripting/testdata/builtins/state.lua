@@ -21,7 +21,7 @@ kv:set("f", function() end)                            --: error: this value can
 kv:set("f", setmetatable({}, {}))                      --: error: a table with a metatable cannot be stored
 kv:set("f", {[1.5] = 1})                               --: error: the key '1.5' in a table cannot be stored
 kv:set("f", {[true] = 1})                              --: error: a boolean as a key in a table
-kv:set("f", ("x"):rep(2^20))                           --: error: more than 1048576 bytes
+(kv:set("f", ("x"):rep(2^20))), kv:set("f", nil), kv:has("f") --: error: more than 1048576 bytes --7: nil, nil, false
 kv.get("a")                                            --: error: call methods with a colon, as in kv:get(key)
 kv:nothing()                                           --: error: state.map 'kv' has no method 'nothing'; kv:get(key) reads a key  --5: error: there is no method 'nothing'
 state.map("later")                                     --: error: state.map may be used only while the script loads

@@ -66,6 +66,7 @@ while true do local g = f f = function() return g end end
 local s = "x"
 while true do s = s .. s end
 -- fails: limit: chunk.lua:2: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:2: a string of more than 8 MiB
 ----
 local t = {}
 while true do t[#t + 1] = ("x"):rep(2^20) end
@@ -87,25 +88,30 @@ return ("x"):rep(0/0)
 -- fails: error: chunk.lua:1: ... not a number
 ----
 local t = {}
-for i = 1, 200 do t[i] = ("x"):rep(10000) end
+for i = 1, 500 do t[i] = ("x"):rep(10000) end
 return table.concat(t, ("y"):rep(10000))
 -- fails: limit: chunk.lua:3: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:3: a string of more than 8 MiB
 ----
 return (("x"):rep(1000):gsub("x", ("y"):rep(10000)))
 -- fails: limit: chunk.lua:1: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:1: more than 2000000 steps
 ----
-return (("x"):rep(1000):gsub(".*", ("%0"):rep(2000)))
+return (("x"):rep(1000):gsub(".*", ("%0"):rep(9000)))
 -- fails: limit: chunk.lua:1: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:1: a string of more than 8 MiB
 ----
 return ("%s"):rep(200):format(unpack({("x"):rep(2^20)}))
 -- fails: error: chunk.lua:1: ... value expected
 ----
-local s = ("x"):rep(2^19)
-return ("%s%s%s"):format(s, s, s)
+local s = ("x"):rep(2^20)
+return ("%s"):rep(9):format(s, s, s, s, s, s, s, s, s)
 -- fails: limit: chunk.lua:2: a string of more than 1 MiB
+-- 7 fails: limit: chunk.lua:2: a string of more than 8 MiB
 ----
-return ("%q"):format(("\0"):rep(2^19))
+return #("%q"):format(("\0"):rep(2^19))
 -- fails: limit: chunk.lua:1: a string of more than 1 MiB
+-- 7 want: 2097154
 ----
 return unpack({}, 1, 1e9)
 -- fails: error: chunk.lua:1: too many results to unpack

@@ -141,9 +141,10 @@ return t
 -- fails: error: the result of run: tables nest deeper than 32
 ----
 local t, s = {}, ("x"):rep(1e5)
-for i = 1, 20 do t[i] = s end
+for i = 1, 400 do t[i] = s end
 return t
 -- fails: error: the result of run: more than 1048576 bytes
+-- 7 fails: limit: ... more than 200000 steps
 ----
 local t = {}
 t[0/0] = 1
@@ -178,6 +179,7 @@ kv:set(("k"):rep(1e5), 1)
 ----
 kv:set("a", ("v"):rep(2^20))
 -- fails: error: chunk.lua:1: this value cannot be stored: more than 1048576 bytes
+-- 7 want: null
 ----
 kv:set("a", 0/0) kv:set("b", -(0/0)) kv:set("c", -0)
 return {kv:get("a") ~= kv:get("a"), 1 / kv:get("c") > 0, kv:len()}

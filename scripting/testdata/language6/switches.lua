@@ -49,6 +49,7 @@ function cases.fill()
   return rows:len()
 end
 function cases.drop() owners:delete("board") return true end
+function cases.long_string() return #("x"):rep(2 ^ 20 + 1) end
 function cases.additions() return select(2, pcall(seen.range, seen, { after = 1 })) end
 
 local commands = {}

@@ -53,6 +53,31 @@ func CallIn(request []byte) []byte {
 	return request
 }
 
+// The calls by which servers count their subscribers together, from version 7 of the language on.
+// The counts are not replicated: no script, snapshot, digest or result of a command has them.
+const (
+	// Announce is the command @announce(topic, holder, sequence, is pattern, name, count, …), in which
+	// all that follows sequence is one array. It reports the subscriptions that one stream serves;
+	// holder is a random number for that stream. An empty topic is that of a stream of all topics,
+	// another is the only name allowed. A count holds for AnnounceSeconds, or until one comes with
+	// a higher sequence. The result is nil.
+	Announce = "@announce"
+
+	// Receivers is the query @receivers(topic, index). It answers the number of subscriptions, by
+	// name or by a pattern that Matches, that an event of that entry has had.
+	Receivers = "@receivers"
+
+	// Subscribers is the query @subscribers(topics). It answers the subscriptions by name of each.
+	Subscribers = "@subscribers"
+
+	// Subscribed is the query @subscribed(are patterns, pattern). It answers, in ascending order, the
+	// names or the patterns that have subscribers and match the pattern.
+	Subscribed = "@subscribed"
+)
+
+// AnnounceSeconds is how long a count of Announce holds.
+const AnnounceSeconds = 15
+
 // The queries that read any machine without running its script.
 const (
 	// Describe has no arguments. It answers the core.Description as a string of JSON.

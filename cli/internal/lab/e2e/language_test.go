@@ -125,5 +125,5 @@ func TestRecordedMistakesAreReplayed(t *testing.T) {
 	dir := unpack(t, recorded+"/node.tar.gz")
 	replay := programs.Start(t, dir, "tidelock", "log", "replay", "node")
 	check(t, replay, exit.OK, text(t, recorded, "replayed")+"\n"+
-		`lost keys: index=5 switches.lua:57, row seen "holes": 7=true`)
+		`lost keys: index=5 switches.lua:58, row seen "holes": 7=true`)
 }

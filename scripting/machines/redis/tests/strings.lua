@@ -28,7 +28,7 @@ return {
     t.equal(t.call("setrange", "k", 2, "ab"), 4)
     t.equal(t.call("setbit", "k", 1, 1), false)
     t.equal(t.query("getrange", "k", 0, -2), "@\0a")
-    t.fails("err", "setrange", "k", 2 ^ 20, "x")
+    t.fails("err", "setrange", "k", 2 ^ 22, "x")
   end,
 
   ["lcs finds the common subsequence"] = function(t)
