@@ -45,11 +45,11 @@ type Route struct {
 	FirstHistory bool
 }
 
-// Forward carries out a request of another client as Service does, and answers its Caller. A query
-// whose client has left is given up when its current attempt has timed out.
+// Forward carries out a request of another client as Service does, and answers its Caller. A query,
+// or a command in a session, whose client has left is given up when its current attempt has failed.
 func (c *Client) Forward(r core.Request, route Route) {
 	ctx := dueBefore(r.Deadline)
-	if r.Kind == core.RequestQuery {
+	if r.Kind == core.RequestQuery || r.Kind == core.RequestSession {
 		ctx.client, _ = r.Caller.(core.Leaver)
 		ctx.token = r.Token
 	}
@@ -112,7 +112,7 @@ type due struct {
 	context.Context
 	at time.Time // zero: no deadline
 
-	client core.Leaver // of a query; may be nil
+	client core.Leaver // may be nil
 	token  uint64
 }
 

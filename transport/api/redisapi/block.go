@@ -86,12 +86,16 @@ func (c *conn) await(w *waiter, one *call, ms int64) (err error) {
 		if c.isDone || err != nil {
 			break
 		}
+		c.stopAt(gone)
 		outcomes, index, failed := c.submit(batch.Batch{Items: []batch.Item{one.item(kind)}}, 1)
+		c.stopAt(nil)
 		if failed != nil {
+			c.giveUp(one, failed)
 			return failed
 		}
 		if outcomes[0].Wait == nil {
-			c.answer(one.function, outcomes[0].Result)
+			c.hasLeft = isClosed(gone) && c.isHangUp()
+			c.deliver(one, outcomes[0].Result)
 			break
 		}
 		err = c.enlist(w, outcomes[0].Wait.Topics, index)

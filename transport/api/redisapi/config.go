@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // fixedSettings describe Tidelock in the terms of Redis.
@@ -19,7 +20,7 @@ var fixedSettings = map[string]string{
 
 // ignoredSettings tune what only Redis has. CONFIG SET remembers them, because tools set them.
 var ignoredSettings = map[string]string{
-	"save": "", "proto-max-bulk-len": "1048576", "client-query-buffer-limit": "8388608",
+	"save": "", "proto-max-bulk-len": "4194304", "client-query-buffer-limit": "8388608",
 	"hash-max-listpack-entries": "128", "hash-max-listpack-value": "64",
 	"zset-max-listpack-entries": "128", "zset-max-listpack-value": "64",
 	"list-max-listpack-size": "-2", "list-compress-depth": "0", "set-max-intset-entries": "512",
@@ -46,7 +47,7 @@ func (c *conn) configGet(patterns []string) error {
 	c.server.mu.Unlock()
 	maps.DeleteFunc(all, func(name, _ string) bool {
 		return !slices.ContainsFunc(patterns, func(p string) bool {
-			return matches(strings.ToLower(p), name)
+			return reserved.Matches(strings.ToLower(p), name)
 		})
 	})
 	if err := c.readMachineSettings(all); err != nil {

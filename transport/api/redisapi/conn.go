@@ -26,6 +26,11 @@ type conn struct {
 	name   []byte // of the current command, in small letters
 	isDone bool   // no further command is read
 
+	arrived   time.Time  // when input was read last
+	hasLeft   bool       // the client has hung up while the last command that may take was under way
+	lastIndex core.Index // of the last batch
+	published published  // by that batch
+
 	wasUser   bool // it may know the names of the functions
 	hasLooked bool // for a newer script, since input was read
 	session   clientSession
@@ -57,7 +62,7 @@ func newConn(s *Server, link net.Conn, id int64) *conn {
 		feeds: map[feedKey]*feed{}, channels: [2]map[string]bool{{}, {}},
 	}
 	c.in.hold.Budget, c.w.hold.Budget, c.work.Budget = s.budget, s.budget, s.budget
-	c.out.counted.Budget = s.budget
+	c.out.counted.Budget, c.out.wrote = s.budget, make(chan struct{}, 1)
 	c.queued, c.subscribed, c.tracked = s.newLasting(), s.newLasting(), s.newLasting()
 	c.in.earlyHold = s.newLasting()
 	c.hangUp.in, c.hangUp.draining = &c.in, s.draining
@@ -73,11 +78,15 @@ func (c *conn) serve() {
 	var writing sync.WaitGroup
 	writing.Go(c.out.run) // ends with close
 	for !c.isDone && c.server.draining.Err() == nil {
+		isEarly := c.in.early.Len() > 0
 		err := c.in.fill()
+		if !isEarly {
+			c.arrived = time.Now()
+		}
 		if err == nil {
 			err = c.answerArrived()
 		}
-		for errors.Is(err, core.ErrBusy) {
+		for errors.Is(err, core.ErrBusy) || err == errLongCommand {
 			if err = c.refuse(err); err == nil {
 				err = c.answerArrived()
 			}
@@ -119,28 +128,34 @@ func (c *conn) answerArrived() (err error) {
 	return err
 }
 
-// refuse answers a command that the budget has no room for, and discards the rest of it.
-func (c *conn) refuse(busy error) error {
-	if err := c.in.skip(); err != nil {
+// refuse answers a command that the budget or the input has no room for, and discards the rest of
+// it.
+func (c *conn) refuse(why error) error {
+	size, err := c.in.skip()
+	if err != nil {
 		return err
 	}
-	c.w.error(errorText(busy))
+	if most := c.server.maxBatchBytes - itemBytes; size > most || why == errLongCommand {
+		why = errorf("ERR the command has %d bytes, at most %d", size, most)
+	}
+	c.w.error(errorText(why))
 	c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen || c.in.wasWatch
 	c.endCommand()
 	return nil
 }
 
-// flush sends the replies so far.
-func (c *conn) flush() {
+// flush sends the replies so far, and reports whether the output has taken them.
+func (c *conn) flush() (isOpen bool) {
 	c.w.end()
 	c.dropMuted()
 	c.muting.audible = 0
-	isOpen := false
+	c.out.awaitRoom(len(c.w.buf))
 	if c.w.buf, isOpen = c.out.send(c.w.buf); !isOpen {
 		c.isDone = true
 	}
 	c.w.start = 0
 	c.w.hold.Set(cap(c.w.buf))
+	return isOpen
 }
 
 // dispatch answers a command, or adds it to the pipeline or the transaction.

@@ -7,5 +7,6 @@
 //
 // Start with conn.go, then read pipeline.go and session.go. commands.go lists what the API answers
 // by itself. Subscriptions, blocked commands and tracking share the streams of feed.go.
+// count.go counts the subscribers of all nodes, and pop.go keeps pops from losing elements.
 // docs/redis.md is the manual.
 package redisapi

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -29,6 +31,8 @@ type hub struct {
 	streams *api.Streams
 	running sync.WaitGroup // the goroutines of feeds
 
+	sharesCounts atomic.Bool // the machine is known to keep counts of subscribers
+
 	mu          sync.Mutex // guards the rest, and the fields of feeds, waiters and trackers
 	feeds       map[feedKey]*feed
 	subscribers [2]map[string]map[*conn]subscription // by name, and by pattern
@@ -50,6 +54,17 @@ type feed struct {
 	conns    map[*conn]bool
 	trackers map[*tracker]bool
 	stop     context.CancelFunc
+
+	counts           map[channel]int // of the subscriptions that it serves
+	holder, sequence int64           // of its announcements
+}
+
+// withUser returns a context with the credentials of the feed.
+func (k feedKey) withUser(ctx context.Context) context.Context {
+	if k.credentials == (core.Credentials{}) {
+		return ctx
+	}
+	return core.WithCredentials(ctx, &k.credentials)
 }
 
 func newHub(s core.Service) *hub {
@@ -117,11 +132,13 @@ func (c *conn) feed(key feedKey, after core.Index) (*feed, error) {
 // leaveFeeds ends subscriptions and tracking.
 func (c *conn) leaveFeeds() {
 	c.stopTracking()
+	changed := changedCounts{}
 	for kind, names := range c.channels {
 		for name := range names {
-			c.removeSubscription(kind, name)
+			c.removeSubscription(channel{kind, name}, changed)
 		}
 	}
+	_ = c.announce(changed, leaveTime)
 	h := c.server.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -136,11 +153,11 @@ func (c *conn) leaveFeeds() {
 
 // start starts a feed. The caller holds mu.
 func (h *hub) start(key feedKey, from core.Index) *feed {
-	ctx, stop := context.WithCancel(context.Background())
-	if key.credentials != (core.Credentials{}) {
-		ctx = core.WithCredentials(ctx, &key.credentials)
+	ctx, stop := context.WithCancel(key.withUser(context.Background()))
+	f := &feed{
+		feedKey: key, from: from, conns: map[*conn]bool{}, trackers: map[*tracker]bool{}, stop: stop,
+		counts: map[channel]int{}, holder: rand.Int64N(value.MaxInteger),
 	}
-	f := &feed{key, from, map[*conn]bool{}, map[*tracker]bool{}, stop}
 	h.feeds[key] = f
 	h.running.Go(func() { // ends with stop, or when the user loses the right
 		h.follow(ctx, f, api.Place{Index: from})
@@ -150,6 +167,8 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 	})
 	if key.isKeys {
 		h.running.Go(func() { h.watchLeader(ctx, f) }) // ends with stop
+	} else {
+		h.running.Go(func() { h.renew(ctx, f) }) // likewise
 	}
 	return f
 }

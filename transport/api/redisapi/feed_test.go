@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 func TestBlockedClientsAreServedInOrder(t *testing.T) {
@@ -114,8 +115,27 @@ func TestPatterns(t *testing.T) {
 		"* ": true, "a*c a/bcc": true, "a*c abcd": false, "a? a": false, `\* *`: true, `\* a`: false,
 		"[c-a]x bx": true, "[^ab] a": false, "[^ab] c": true, "[a a": true, "*a*b bba": false,
 	} {
-		if pattern, text, _ := strings.Cut(pair, " "); matches(pattern, text) != want {
+		if pattern, text, _ := strings.Cut(pair, " "); reserved.Matches(pattern, text) != want {
 			t.Errorf("%q: got %v", pair, !want)
 		}
 	}
+}
+
+func TestWakeUpsDoNotPushMessagesOut(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c, subscriber := n.dial(), n.dial()
+		subscriber.say("subscribe news", "*3 …")
+		create := `eval "for i = 1, 1000 do redis.call('zadd', ARGV[1] .. i, 1, 'ann') end" 0 `
+		c.say("multi; publish news first; "+create+"a; "+create+"b; "+create+"c; "+create+"d; "+
+			create+"e; publish news last; exec", "+OK … :1")
+		subscriber.hear(time.Second, "*3 $7 message $4 news $5 first *3 $7 message $4 news $4 last")
+	})
+}
+
+func TestServerCountsItsOwnSubscribersInVersion6(t *testing.T) {
+	with(t, scripting.Redis(), 6, func(n *node) {
+		n.dial().say("subscribe a; psubscribe ?", "*3 …")
+		n.dial().say("publish a x; pubsub numsub a b; pubsub channels; pubsub numpat",
+			":2 *4 $1 a :1 $1 b :0 *1 $1 a :1")
+	})
 }

@@ -6,9 +6,15 @@ import (
 	"time"
 )
 
-// hangUpGrace is how long a query runs before its connection is watched. A client that has only
-// closed its sending half looks like one that has left, and still gets answers to short queries.
-const hangUpGrace = 250 * time.Millisecond
+const (
+	// hangUpGrace is how long a request runs before its connection is watched. A client that has only
+	// closed its sending half looks like one that has left, and still gets answers to short requests.
+	hangUpGrace = 250 * time.Millisecond
+	// noticeTime is how long it may take to see that a connection has ended already.
+	noticeTime = time.Millisecond
+)
+
+const errHungUp = replyError("TRYAGAIN the command was not carried out: the client has hung up")
 
 // hangUp finds out whether a client has left while its query runs. Nobody reads the connection
 // then, so the calls of hasLeft by the machine start the reading. Short queries cause none.
@@ -22,6 +28,7 @@ type hangUp struct {
 	gone      <-chan struct{} // of input.watch; nil: it does not run
 	stop      func()
 	isGone    bool
+	left      <-chan struct{} // of the command under way; see stopAt
 }
 
 // begin is called before a query is submitted.
@@ -47,7 +54,7 @@ func (h *hangUp) hasLeft() bool {
 	defer h.mu.Unlock()
 	switch {
 	case !h.isWaiting:
-		return false
+		return isClosed(h.left)
 	case h.isGone:
 	case h.since.IsZero():
 		h.since = time.Now()
@@ -61,4 +68,62 @@ func (h *hangUp) hasLeft() bool {
 		}
 	}
 	return h.isGone
+}
+
+// stopAt keeps the commands of the connection from being submitted or repeated once left is closed,
+// also by a gateway. Nil ends that.
+func (c *conn) stopAt(left <-chan struct{}) {
+	c.session.left = left
+	c.hangUp.mu.Lock()
+	defer c.hangUp.mu.Unlock()
+	c.hangUp.left = left
+}
+
+// watchWhileTaking watches the connection while a command is under way that may take something.
+// It begins a grace after the command has arrived. The function stop sets hasLeft.
+func (c *conn) watchWhileTaking(grace time.Duration) (stop func()) {
+	left, quit, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	waited := time.Since(c.arrived)
+	go func() { // ends with stop
+		defer close(done)
+		select {
+		case <-time.After(grace - waited):
+		case <-quit:
+			return
+		}
+		gone, stop := c.in.watch()
+		defer stop()
+		select {
+		case <-gone:
+		case <-quit:
+		}
+		if isClosed(gone) && c.isHangUp() {
+			close(left)
+		}
+	}()
+	if waited >= hangUpGrace { // behind commands that have taken long
+		select {
+		case <-left:
+		case <-time.After(noticeTime):
+		}
+	}
+	c.stopAt(left)
+	return func() {
+		close(quit)
+		<-done
+		c.stopAt(nil)
+		c.hasLeft = isClosed(left)
+	}
+}
+
+// isHangUp reports whether input.watch has ended because the client has left.
+func (c *conn) isHangUp() bool { return !c.in.isFlooded && c.server.draining.Err() == nil }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }

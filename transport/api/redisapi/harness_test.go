@@ -26,8 +26,11 @@ type node struct {
 	links   chan net.Conn
 	entries atomic.Int64 // commands that were submitted
 	lose    atomic.Int64 // so many of the next ones are applied, but their outcome is unknown
+	late    atomic.Int64 // the next one is applied, and answered after so many milliseconds
 	slow    atomic.Int64 // the next query runs for so many milliseconds, unless it is abandoned
 	ended   atomic.Int64 // slow queries that were abandoned
+
+	onCommand atomic.Pointer[func(*core.Request)] // sees the requests of sessions first
 }
 
 // withRedis runs a test against the machine redis.
@@ -76,6 +79,9 @@ func (n *node) Submit(requests []core.Request) {
 			continue
 		}
 		if r.Kind == core.RequestSession {
+			if f := n.onCommand.Load(); f != nil {
+				(*f)(&r)
+			}
 			_, command, _ := session.Decode(r.Data)
 			if f := n.machine.Inner().(*scripting.Machine).Admit(command); f != nil {
 				r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: f}})
@@ -86,9 +92,22 @@ func (n *node) Submit(requests []core.Request) {
 				r.Caller.Replied(r.Token, core.Reply{Err: core.ErrUnknownOutcome})
 				r.Caller = make(answer, 1)
 			}
+			if ms := n.late.Swap(0); ms > 0 {
+				r.Caller = delayed{r.Caller, time.Duration(ms) * time.Millisecond}
+			}
 		}
 		n.Node.Submit([]core.Request{r})
 	}
+}
+
+// delayed passes a reply on after some time.
+type delayed struct {
+	core.Caller
+	by time.Duration
+}
+
+func (d delayed) Replied(token uint64, r core.Reply) {
+	time.AfterFunc(d.by, func() { d.Caller.Replied(token, r) })
 }
 
 // peer is a client.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strconv"
@@ -21,25 +23,25 @@ var infoSections = []struct {
 	lines func(c *conn) string
 }{
 	{"Server", func(c *conn) string {
-		return fmt.Sprintf("redis_version:%s redis_mode:standalone server_name:tidelock arch_bits:%d "+
-			"uptime_in_seconds:%d", redisVersion, strconv.IntSize, time.Since(c.server.started)/time.Second)
+		up := time.Since(c.server.started)
+		return fmt.Sprintf("redis_version:%s redis_mode:standalone server_name:tidelock os:%s "+
+			"arch_bits:%d process_id:%d uptime_in_seconds:%d uptime_in_days:%d", redisVersion,
+			runtime.GOOS, strconv.IntSize, os.Getpid(), up/time.Second, up/(24*time.Hour))
 	}},
 	{"Clients", func(c *conn) string {
-		return fmt.Sprintf("connected_clients:%d blocked_clients:%d", len(c.server.connections()),
-			c.server.blocked.Load())
+		return fmt.Sprintf("connected_clients:%d maxclients:%d blocked_clients:%d",
+			len(c.server.connections()), c.server.maxConns, c.server.blocked.Load())
 	}},
-	{"Memory", func(*conn) string {
-		heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-		metrics.Read(heap)
-		return fmt.Sprintf("used_memory:%d maxmemory:0 maxmemory_policy:noeviction",
-			heap[0].Value.Uint64())
-	}},
+	{"Memory", (*conn).memory},
 	{"Persistence", func(*conn) string { return "loading:0 aof_enabled:1" }},
 	{"Stats", func(c *conn) string {
-		c.server.mu.Lock()
-		defer c.server.mu.Unlock()
-		return fmt.Sprintf("total_connections_received:%d total_commands_processed:%d",
-			c.server.lastID, c.server.processed.Load())
+		s := c.server
+		names, patterns := s.hub.subscribed(byName), s.hub.subscribed(byPattern)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return fmt.Sprintf("total_connections_received:%d total_commands_processed:%d evicted_keys:0 "+
+			"pubsub_channels:%d pubsub_patterns:%d pops_put_back:%d pops_lost:%d", s.lastID,
+			s.processed.Load(), names, patterns, s.popsPutBack.Load(), s.popsLost.Load())
 	}},
 	{"Replication", func(*conn) string { return "role:master connected_slaves:0" }},
 	{"Cluster", func(*conn) string { return "cluster_enabled:0" }},
@@ -61,19 +63,66 @@ func (c *conn) info(args []string) error {
 	return nil
 }
 
-// keyspace returns the number of keys, if the machine tells it. It needs no leader.
-func (c *conn) keyspace() string {
+// memory describes the process: its heap, and all that the runtime has taken from the system.
+func (c *conn) memory() string {
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(samples)
+	used, mapped := samples[0].Value.Uint64(), samples[1].Value.Uint64()-samples[2].Value.Uint64()
+	s := c.server
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.peakMemory = max(s.peakMemory, used)
+	return bytesLines("used_memory", used) + bytesLines("used_memory_rss", mapped) +
+		bytesLines("used_memory_peak", s.peakMemory) + bytesLines("maxmemory", 0) +
+		fmt.Sprintf("maxmemory_policy:noeviction mem_fragmentation_ratio:%.2f mem_clients_normal:%d",
+			float64(mapped)/float64(used), s.budget.Used())
+}
+
+// bytesLines returns the lines for a number of bytes: exact, and as Redis writes it for people.
+func bytesLines(name string, n uint64) string {
+	short := fmt.Sprintf("%dB", n)
+	for i, unit := range "KMGT" {
+		if size := uint64(1) << (10 * (i + 1)); n >= size {
+			short = fmt.Sprintf("%.2f%c", float64(n)/float64(size), unit)
+		}
+	}
+	return fmt.Sprintf("%s:%d %s_human:%s ", name, n, name, short)
+}
+
+// keyspace returns the numbers of keys, if the machine tells them. It needs no leader. Version 1 of
+// the machine redis does not count those that expire.
+func (c *conn) keyspace() (lines string) {
+	numbers, err := c.staleNumbers("keyspace")
+	if err != nil {
+		if numbers, _ = c.staleNumbers("dbsize"); len(numbers) == 1 && numbers[0] != "0" {
+			return "db0:keys=" + numbers[0]
+		}
+		return ""
+	}
+	for db := range slices.Chunk(numbers[:len(numbers)/3*3], 3) {
+		lines += fmt.Sprintf("db%s:keys=%s,expires=%s,avg_ttl=0 ", db[0], db[1], db[2])
+	}
+	return lines
+}
+
+// staleNumbers returns the numbers in the result of a stale query without arguments.
+func (c *conn) staleNumbers(query string) (numbers []string, err error) {
 	ctx, cancel := context.WithTimeout(c.server.ctx, time.Second)
 	defer cancel()
 	reply, err := api.Do(ctx, c.server.service, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Stale,
-		Data: value.AppendString(value.AppendArray(nil, 1), "dbsize"), Credentials: c.login.Load(),
+		Data: value.AppendString(value.AppendArray(nil, 1), query), Credentials: c.login.Load(),
 	})
-	r := value.NewReader(reply.Result.Value)
-	if n, _ := r.Next(); err == nil && n.Number > 0 {
-		return fmt.Sprintf("db0:keys=%.0f", n.Number)
+	for r := value.NewReader(reply.Result.Value); err == nil && r.More(); {
+		var t value.Token
+		if t, err = r.Next(); t.Kind == value.Number {
+			numbers = append(numbers, strconv.FormatFloat(t.Number, 'f', 0, 64))
+		}
 	}
-	return ""
+	return numbers, err
 }
 
 // listCommands is COMMAND. It describes the functions of the machine.

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,12 +17,13 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// The limits of the input. A command that is too large for a batch gets an error; one that exceeds
-// these also ends the connection.
+// The limits of the input. A command that is too large for a batch or the buffer gets an error;
+// one that exceeds the other limits also ends the connection.
 const (
 	inputBytes     = 16 << 10 // the usual size of the buffer
 	maxInputBytes  = 8 << 20
-	maxInlineBytes = 8 << 10 // of a command that is a plain line
+	maxSkipBytes   = 512 << 20 // of a command that is read only to be refused
+	maxInlineBytes = 8 << 10   // of a command that is a plain line
 )
 
 // protocolError ends a connection. Its text is sent to the client.
@@ -29,9 +31,8 @@ type protocolError string
 
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
-func errLongCommand() error {
-	return protocolError(fmt.Sprintf("a command has more than %d bytes", maxInputBytes))
-}
+// errLongCommand is returned by fill for a command beyond maxInputBytes. The caller has to skip it.
+var errLongCommand = errors.New("redisapi: the command does not fit into the buffer")
 
 // input reads the commands of a connection.
 type input struct {
@@ -124,7 +125,7 @@ func (in *input) parse() (isComplete bool, err error) {
 func (in *input) fill() error {
 	switch n := len(in.rest); {
 	case n == maxInputBytes:
-		return errLongCommand()
+		return errLongCommand
 	case n == len(in.buf):
 		if err := in.hold.Buffer(n, n); err != nil {
 			return err
@@ -167,18 +168,18 @@ func (in *input) close() {
 	in.earlyHold.release()
 }
 
-// skip discards the array that rest begins with, as its bytes arrive.
-func (in *input) skip() error {
+// skip discards the array that rest begins with, as its bytes arrive. It returns the bytes of its
+// strings.
+func (in *input) skip() (total int, err error) {
 	n, err := in.length('*')
-	total := 0
 	in.wasWatch = false
 	for i := 0; i < n && err == nil; i++ {
 		var size int
 		if size, err = in.length('$'); err != nil {
 			break
 		}
-		if total += size; total > maxInputBytes {
-			return errLongCommand()
+		if total += size; total > maxSkipBytes {
+			return 0, protocolError(fmt.Sprintf("a command has more than %d bytes", maxSkipBytes))
 		}
 		in.wasWatch = in.wasWatch || i == 0 && size == len("watch") &&
 			(len(in.rest) < size || bytes.EqualFold(in.rest[:size], []byte("watch")))
@@ -189,7 +190,7 @@ func (in *input) skip() error {
 			in.rest = in.rest[size:]
 		}
 	}
-	return err
+	return total, err
 }
 
 // length reads a line that has a mark and a length.

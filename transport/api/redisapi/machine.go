@@ -30,13 +30,18 @@ type function struct {
 	core.Function
 	isRedis   bool
 	installed core.Index // of its script
+
+	mayTake       bool // something that is lost if the client does not get the reply
+	isBlockingPop bool
 }
 
 func newMachine(d core.Description, hasBatch bool) *machine {
 	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch, d.Installed}
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
-			m.functions[name(f.Name)] = &function{f, m.isRedis, m.installed}
+			one := &function{Function: f, isRedis: m.isRedis, installed: m.installed}
+			one.classify()
+			m.functions[name(f.Name)] = one
 		}
 	}
 	return m

@@ -24,6 +24,7 @@ type output struct {
 	link   net.Conn
 	budget *core.Budget
 	ready  chan struct{} // has room for one signal
+	wrote  chan struct{} // likewise; signals that a part was written
 
 	mu        sync.Mutex
 	queued    [][]byte
@@ -44,6 +45,24 @@ func (o *output) hold() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.isHolding = true
+}
+
+// awaitRoom waits until n more bytes are within maxOutputBytes, for as long as the client reads. A
+// pipeline can produce large replies faster than any client takes them.
+func (o *output) awaitRoom(n int) {
+	for {
+		o.mu.Lock()
+		isFull := !o.isClosed && o.unsent+n > maxOutputBytes && n <= maxOutputBytes
+		o.mu.Unlock()
+		if !isFull {
+			return
+		}
+		select {
+		case <-o.wrote:
+		case <-time.After(slowTime):
+			return
+		}
+	}
 }
 
 // send queues replies, and then the pushes that were held. It returns a buffer for further replies,
@@ -215,6 +234,7 @@ func (o *output) write(buf []byte) error {
 			o.written, o.parts = 0, o.parts+1
 		}
 		o.mu.Unlock()
+		signal(o.wrote)
 	}
 	return nil
 }

@@ -17,6 +17,11 @@ const (
 	maxPipelined = 1024
 	// itemBytes is what a call adds to a batch besides its data, at most.
 	itemBytes = 6
+	// maxJoinedBytes is the size up to which the calls of a pipeline share a batch. Clusters of all
+	// feature levels accept it.
+	maxJoinedBytes = 2<<20 - 1<<10 - headerBytes
+	// maxRecordedBytes is the largest reply that a session keeps until its next command.
+	maxRecordedBytes = 2 << 20
 )
 
 // call is a call of the machine.
@@ -95,16 +100,26 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 	if !c.server.machine.Load().hasBatch {
 		return 1, c.runPlain(&calls[0])
 	}
-	p, size := &c.pipeline, 0
+	p, size, mayTake := &c.pipeline, 0, false
 	for p.items = p.items[:0]; n < len(calls); n++ {
-		if size += itemBytes + len(calls[n].data); size > c.server.maxBatchBytes {
+		size += itemBytes + len(calls[n].data)
+		if n > 0 && (size > min(c.server.maxBatchBytes, maxJoinedBytes) ||
+			calls[0].isBlockingPop || calls[n].isBlockingPop) {
 			break
 		}
+		mayTake = mayTake || calls[n].mayTake
 		c.track(calls[n].keys)
 		p.items = append(p.items, calls[n].item(batch.Blocking))
 	}
+	stop := func() {}
+	if calls[0].isBlockingPop {
+		stop = c.watchWhileTaking(0)
+	} else if mayTake {
+		stop = c.watchWhileTaking(hangUpGrace)
+	}
 	outcomes, index, err := c.submit(batch.Batch{Items: p.items}, n)
-	if err != nil {
+	if stop(); err != nil {
+		c.giveUp(&calls[0], err)
 		return n, err
 	}
 	for i, o := range outcomes {
@@ -112,7 +127,7 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 			c.block(&calls[i], o.Wait, index)
 			return i + 1, nil
 		}
-		c.answer(calls[i].function, o.Result)
+		c.deliver(&calls[i], o.Result)
 	}
 	return len(outcomes), nil
 }
@@ -121,6 +136,7 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 func (c *conn) runPlain(one *call) error {
 	reply, err := c.send(one.data, !one.IsQuery)
 	if err == nil {
+		c.lastIndex = reply.Index
 		c.answer(one.function, reply.Result)
 	}
 	return err
@@ -142,6 +158,9 @@ func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error)
 	}
 	if err != nil {
 		return nil, 0, err
+	}
+	if c.lastIndex = reply.Index; writes && len(reply.Result.Value) > maxRecordedBytes {
+		c.session.close() // or all nodes would keep the reply while the client is idle
 	}
 	var ran bool
 	p.outcomes, ran, err = batch.DecodeOutcomes(p.outcomes[:0], reply.Result.Value)

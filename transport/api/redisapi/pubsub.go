@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -21,7 +22,7 @@ var kindPrefixes = [...]string{byName: "", byPattern: "p"}
 const (
 	maxSubscriptions = 16 << 10 // of a connection
 	maxChannelBytes  = 256      // as of a topic
-	// subscriptionBytes is the memory for a subscription beside its name: three entries in maps, and
+	// subscriptionBytes is the memory for a subscription beside its name: four entries in maps, and
 	// a map for the subscribers.
 	subscriptionBytes = 512
 	// readyPrefix begins the topics by which the machine redis wakes blocked commands. Patterns do
@@ -74,13 +75,18 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 		return err
 	}
 	c.out.hold()
+	changed, start := changedCounts{}, len(c.w.buf)
 	for i, name := range names {
 		if !c.channels[kind][name] {
-			c.addSubscription(kind, name, subscription{feeds[i], now.Index})
+			c.addSubscription(channel{kind, name}, subscription{feeds[i], now.Index}, changed)
 		}
-		c.confirm(kindPrefixes[kind]+"subscribe", &name)
+		c.confirm(kindPrefixes[kind]+"subscribe", &name, c.subscriptions())
 	}
-	return nil
+	if err = c.announce(changed, c.server.config.Timeout); err != nil {
+		c.w.buf, c.w.start = c.w.buf[:start], start
+		c.isDone = true // messages may be on their way already
+	}
+	return err
 }
 
 func (c *conn) unsubscribeFrom(kind int, names []string) error {
@@ -88,18 +94,23 @@ func (c *conn) unsubscribeFrom(kind int, names []string) error {
 		names = slices.Sorted(maps.Keys(c.channels[kind]))
 	}
 	if len(names) == 0 {
-		c.confirm(kindPrefixes[kind]+"unsubscribe", nil)
+		c.confirm(kindPrefixes[kind]+"unsubscribe", nil, c.subscriptions())
 	}
-	for _, name := range names {
-		c.removeSubscription(kind, name)
-		c.flush() // no message may follow the confirmation
-		c.confirm(kindPrefixes[kind]+"unsubscribe", &name)
+	changed, left := changedCounts{}, make([]int, len(names))
+	for i, name := range names {
+		c.removeSubscription(channel{kind, name}, changed)
+		left[i] = c.subscriptions()
+	}
+	c.flush() // no message may follow the confirmation
+	_ = c.announce(changed, leaveTime)
+	for i, name := range names {
+		c.confirm(kindPrefixes[kind]+"unsubscribe", &name, left[i])
 	}
 	return nil
 }
 
 // confirm writes a confirmation. It is not refused: the subscription has been counted.
-func (c *conn) confirm(what string, name *string) {
+func (c *conn) confirm(what string, name *string, subscriptions int) {
 	c.w.begin(true)
 	if name != nil {
 		c.w.buf = slices.Grow(c.w.buf, freeBytes+len(*name))
@@ -111,11 +122,11 @@ func (c *conn) confirm(what string, name *string) {
 	} else {
 		c.w.text(*name)
 	}
-	c.w.integer(int64(c.subscriptions()))
+	c.w.integer(int64(subscriptions))
 }
 
-func (c *conn) addSubscription(kind int, name string, s subscription) {
-	h := c.server.hub
+func (c *conn) addSubscription(ch channel, s subscription, changed changedCounts) {
+	h, kind, name := c.server.hub, ch.kind, ch.name
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.subscribers[kind][name] == nil {
@@ -123,14 +134,16 @@ func (c *conn) addSubscription(kind int, name string, s subscription) {
 	}
 	h.subscribers[kind][name][c], c.channels[kind][name] = s, true
 	c.subscribed.add(subscriptionBytes + len(name))
+	s.feed.count(ch, 1, changed)
 }
 
-func (c *conn) removeSubscription(kind int, name string) {
-	h := c.server.hub
+func (c *conn) removeSubscription(ch channel, changed changedCounts) {
+	h, kind, name := c.server.hub, ch.kind, ch.name
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c.channels[kind][name] {
 		c.subscribed.free(subscriptionBytes + len(name))
+		h.subscribers[kind][name][c].feed.count(ch, -1, changed)
 	}
 	if delete(c.channels[kind], name); len(c.channels[kind]) == 0 {
 		c.channels[kind] = map[string]bool{} // a map does not shrink
@@ -150,7 +163,7 @@ func (h *hub) eachReceiver(channel string, do func(*conn, subscription, ...strin
 		return
 	}
 	for pattern, conns := range h.subscribers[byPattern] {
-		if matches(pattern, channel) {
+		if reserved.Matches(pattern, channel) {
 			for c, s := range conns {
 				do(c, s, "pmessage", pattern, channel)
 			}
@@ -172,14 +185,6 @@ func (h *hub) publish(f *feed, channel string, e api.Event) {
 	})
 }
 
-// receivers returns the number of subscriptions that match a channel.
-func (h *hub) receivers(channel string) (n int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.eachReceiver(channel, func(*conn, subscription, ...string) { n++ })
-	return n
-}
-
 // dropSubscribers disconnects the subscribers of a feed that has lost events or is stalled: the
 // protocol has no other way to tell them. The caller holds mu, under which connections change their
 // channels.
@@ -189,46 +194,4 @@ func (h *hub) dropSubscribers(f *feed) {
 			c.out.close(api.StallTime)
 		}
 	}
-}
-
-// subscribed returns the number of names or patterns that have subscribers.
-func (h *hub) subscribed(kind int) int {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.subscribers[kind])
-}
-
-func (c *conn) pubsubChannels(args []string) error {
-	h := c.server.hub
-	size := h.subscribed(byName) * argumentBytes
-	if err := c.work.Take(size, size); err != nil {
-		return err
-	}
-	h.mu.Lock()
-	names := slices.Collect(maps.Keys(h.subscribers[byName]))
-	h.mu.Unlock()
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return len(args) > 0 && !matches(args[0], name)
-	})
-	slices.Sort(names)
-	c.w.array(len(names))
-	c.w.text(names...)
-	return nil
-}
-
-func (c *conn) pubsubNumsub(names []string) error {
-	h := c.server.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	c.w.array(2 * len(names))
-	for _, name := range names {
-		c.w.text(name)
-		c.w.integer(int64(len(h.subscribers[byName][name])))
-	}
-	return nil
-}
-
-func (c *conn) pubsubNumpat([]string) error {
-	c.w.integer(int64(c.server.hub.subscribed(byPattern)))
-	return nil
 }

@@ -115,7 +115,7 @@ func (v *converter) convertKind() bool {
 	case is("no_array", value.Bool):
 		v.w.nullArray()
 	case is("subscribers", value.String):
-		v.w.integer(v.server.hub.receivers(string(t.Bytes)))
+		v.writeReceivers(string(t.Bytes))
 	case is("set", value.Array):
 		v.w.set(t.Len)
 		v.convertAll(t.Len)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -18,7 +19,7 @@ import (
 
 const (
 	defaultTimeout      = 10 * time.Second
-	defaultRequestBytes = 2<<20 - 1<<10
+	defaultRequestBytes = 6<<20 - 1<<10
 	// headerBytes is the room in a request for the headers of a user, a session and a batch.
 	headerBytes = 512
 )
@@ -39,16 +40,20 @@ func (c Config) Validate() error {
 
 // Node describes the node of the API.
 type Node struct {
-	MaxRequestBytes int          // default: about 2 MiB
+	MaxRequestBytes int          // default: about 6 MiB
 	Guard           core.Guard   // nil: only the service checks clients
 	Budget          *core.Budget // nil: one of its own
+	MaxConns        int          // for INFO; zero: unknown
+	Log             *slog.Logger // nil: none
 }
 
 // Server is the API. It implements core.Server.
 type Server struct {
 	config        Config
 	maxBatchBytes int
+	maxConns      int
 	guard         core.Guard
+	log           *slog.Logger
 	started       time.Time
 	service       core.Service // set by Serve
 	machine       atomic.Pointer[machine]
@@ -59,16 +64,19 @@ type Server struct {
 	processed atomic.Int64 // commands
 	blocked   atomic.Int64 // connections
 
+	popsPutBack, popsLost atomic.Int64 // see putBack
+
 	draining context.Context // ends when Drain begins
 	drain    context.CancelFunc
 	ctx      context.Context // ends when Drain stops waiting
 	cancel   context.CancelFunc
-	running  sync.WaitGroup // a goroutine for each connection
+	running  sync.WaitGroup // a goroutine for each connection and each putBack
 
-	mu       sync.Mutex
-	conns    map[int64]*conn
-	lastID   int64
-	settings map[string]string // of CONFIG
+	mu         sync.Mutex
+	conns      map[int64]*conn
+	lastID     int64
+	settings   map[string]string // of CONFIG
+	peakMemory uint64            // the highest that INFO has seen
 }
 
 // New returns a server for a node.
@@ -77,6 +85,7 @@ func New(c Config, n Node) *Server {
 	s := &Server{
 		config: c, maxBatchBytes: cmp.Or(n.MaxRequestBytes, defaultRequestBytes) - headerBytes,
 		guard: n.Guard, budget: cmp.Or(n.Budget, core.NewBudget(0)),
+		maxConns: n.MaxConns, log: cmp.Or(n.Log, slog.New(slog.DiscardHandler)),
 		started: time.Now(), conns: map[int64]*conn{}, settings: maps.Clone(ignoredSettings),
 	}
 	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)

@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,7 +19,7 @@ func TestWhatClientsSendFirstGetsOneReplyEach(t *testing.T) {
 		c.say("CLIENT SETINFO lib-name x; SELECT 0; SELECT 16", "+OK +OK -ERR DB index is out of range")
 		c.say("CLIENT MAINT_NOTIFICATIONS on", "-ERR unknown subcommand 'MAINT_NOTIFICATIONS'…")
 		c.say("CLUSTER SLOTS", "-ERR This instance has cluster support disabled")
-		c.say("set a 1; INFO", "+OK $… redis_version:7.0.15 … loading:0 … db0:keys=1")
+		c.say("set a 1; INFO", "+OK $… redis_version:7.0.15 … loading:0 … db0:keys=1,…")
 		c.say("COMMAND INFO get nope", "*2 *10 $3 get :2 *1 +readonly :1 :1 :1 *0 *0 *0 *0 $-1")
 		c.say("CONFIG SET hash-max-ziplist-value 9; CONFIG GET hash-max-l*-value appendonly",
 			"+OK *4 $10 appendonly $3 yes $23 hash-max-listpack-value $1 9")
@@ -174,11 +173,14 @@ func TestInputHasLimits(t *testing.T) {
 		}
 		n.dial().say("POST / HTTP/1.0; Host: x; set web 1", "-ERR unknown … EOF")
 		c := n.dial()
-		c.say(array("set", "k", strings.Repeat("x", 3<<20))+"dbsize", "-ERR the command has … :0")
+		for _, size := range []int{7 << 20, maxInputBytes + 1} {
+			c.say(array("set", "k", strings.Repeat("x", size))+"dbsize",
+				"-ERR the command has … bytes, at most 6289914 :0")
+		}
 		c.say(array(strings.Fields("rpush l"+strings.Repeat(" x", 10000))...), ":10000")
 		c.say("setrange k 1000000 x", ":1000001")
 		_, _ = io.WriteString(c, strings.Repeat("get k\r\n", 140))
-		synctest.Wait()
+		<-time.After(2 * slowTime)
 		c.hear(time.Second, "EOF")
 	})
 }
@@ -217,5 +219,41 @@ func TestCodeOfAScriptIsNotTakenForOneOfTheAPI(t *testing.T) {
 		n.dial().say("c tryagain; c unknown; c unauthenticated; c session_expired; c no_script",
 			"-MACHINE_TRYAGAIN mine -MACHINE_UNKNOWN mine -MACHINE_UNAUTHENTICATED mine "+
 				"-MACHINE_SESSION_EXPIRED mine -NO_SCRIPT mine")
+	})
+}
+
+func TestTransactionBeyondALimitChangesNothing(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c := n.dial()
+		c.say("setrange page 4194303 x; rpush l a b", ":4194304 :2")
+		c.say("multi; lpop l; "+strings.Repeat("get page; ", 9)+"del page; exec",
+			"+OK … -EXECABORT … the results have more than 35127304 bytes")
+		c.say("multi; mget"+strings.Repeat(" page", 9)+"; del page l; exec",
+			"+OK … -EXECABORT … command 1: the result of mget: more than 34603008 bytes")
+		c.say("strlen page; llen l", ":4194304 :2")
+	})
+}
+
+func TestPipelineWaitsForAClientThatReads(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c := n.dial()
+		c.say("setrange page 4194303 x", ":4194304")
+		c.send(strings.Repeat("get page; ", 20) + "quit")
+		_ = c.SetReadDeadline(time.Time{})
+		<-time.After(slowTime / 2)
+		got, _ := io.Copy(io.Discard, c)
+		if want := int64(20*(4<<20+len("$4194304\r\n\r\n")) + len("+OK\r\n")); got != want {
+			t.Errorf("got %d bytes, want %d", got, want)
+		}
+	})
+}
+
+func TestInfoHasWhatToolsRead(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c := n.dial()
+		c.say("set a 1; set b 1 ex 9; select 3; set c 1", "+OK +OK +OK +OK")
+		c.say("info", "… redis_version:7.0.15 … uptime_in_days:0 … connected_clients:1 … "+
+			"used_memory_human:…M … used_memory_peak_human:… maxmemory_policy:noeviction … "+
+			"db0:keys=2,expires=1,avg_ttl=0 db3:keys=1,expires=0,avg_ttl=0")
 	})
 }

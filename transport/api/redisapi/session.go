@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -22,6 +23,8 @@ type clientSession struct {
 	id          uint64 // zero: none is open
 	sequence    uint64
 	sender      api.Sender
+	left        <-chan struct{} // closed when the client has hung up; nil: that does not matter
+	timeout     time.Duration   // zero: Config.Timeout
 }
 
 // unheard is the core.Caller of a request whose reply does not matter.
@@ -47,13 +50,16 @@ func (s *clientSession) command(data []byte) (core.Reply, error) {
 
 // attempt sends a command in the session, which it opens if there is none.
 func (s *clientSession) attempt(data []byte) (core.Reply, error) {
-	if s.id == 0 {
+	if s.id == 0 && !isClosed(s.left) {
 		switch err := s.open(); {
 		case codeOf(err) == core.CodeForbidden: // the refusal of the command itself names it
 			return s.send(core.RequestCommand, bytes.Clone(data), api.Retry{})
 		case err != nil:
 			return core.Reply{}, err
 		}
+	}
+	if isClosed(s.left) {
+		return core.Reply{}, errHungUp
 	}
 	s.sequence++
 	h := session.Header{
@@ -97,6 +103,7 @@ func (s *clientSession) close() {
 			Caller: unheard{},
 		}})
 	}
+	s.id = 0
 }
 
 // notCarriedOut converts the error of a request that had no command of the client in it.
@@ -117,13 +124,17 @@ func (s *clientSession) repeat(
 	return reply, s.sender.WasUnknown(), err
 }
 
-// send submits a request of the connection within Config.Timeout.
+// send submits a request of the connection within its timeout.
 func (s *clientSession) send(
 	kind core.RequestKind, data []byte, retry api.Retry,
 ) (core.Reply, error) {
-	retry.Timeout = s.server.config.Timeout
-	return s.sender.Do(s.server.ctx, s.server.service, core.Request{
+	retry.Timeout, retry.Closed = cmp.Or(s.timeout, s.server.config.Timeout), s.left
+	reply, err := s.sender.Do(s.server.ctx, s.server.service, core.Request{
 		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data,
 		Credentials: s.credentials,
 	}, retry)
+	if err == core.ErrClosed && isClosed(s.left) {
+		err = errHungUp
+	}
+	return reply, err
 }

@@ -208,7 +208,15 @@ func (c *conn) submitTransaction(t *transaction) ([]batch.Outcome, error) {
 			b.Items = append(b.Items, s.item(batch.Command))
 		}
 	}
+	stop := func() {}
+	if slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() }) {
+		stop = c.watchWhileTaking(hangUpGrace) // it may read, and then delete
+	}
 	outcomes, _, err := c.submit(b, len(b.Items)-len(t.checks))
+	stop()
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "limit" {
+		return nil, errorf("EXECABORT Transaction discarded because of: ERR %s", f.Message)
+	}
 	i := slices.IndexFunc(t.steps, func(s step) bool { return s.run == nil })
 	if err != nil && i >= 0 {
 		err = c.recheck(t.steps[i].function, err) // the first call has the oldest description

@@ -30,7 +30,10 @@ return { name = "limits", version = 1,
   queries = {
     ask = count,
     get = function(key) return kv:get(key) end,
-    text = function(n) return string.rep("x", n) end,
+    text = function(n)
+      local s = string.rep("x", 7000000)
+      return { s, s, s, s, string.rep("x", n - 4 * #s) }
+    end,
   },
 }`
 
@@ -70,20 +73,20 @@ var limits = []struct {
 	refusal    string
 	request    func(p protocol, n int) []byte
 }{
-	{"bytes of a command", notRedis, 2_096_128, "2096128",
+	{"bytes of a command", notRedis, 6_290_432, "6290432",
 		of(func(n int) call { return command("count", sized("count", n)...) })},
-	{"bytes of a query", notRedis, 2_096_128, "2096128",
+	{"bytes of a query", notRedis, 6_290_432, "6290432",
 		of(func(n int) call { return query("ask", sized("ask", n)...) })},
-	{"bytes of a command", "redis", 2_095_610, "2095610",
+	{"bytes of a command", "redis", 6_289_914, "6289914",
 		of(func(n int) call { return command("count", sized("count", n)...) })},
 	{"arguments", notRedis, 64, "64",
 		of(func(n int) call { return command("count", slices.Repeat([]any{"x"}, n)...) })},
 	{"arguments", "redis", 65_536, "65536",
 		of(func(n int) call { return command("count", slices.Repeat([]any{"x"}, n)...) })},
-	{"bytes of a value", everyAPI, 1 << 20, "1048576",
+	{"bytes of a value", everyAPI, 4_259_840, "4259840",
 		of(func(n int) call { return command("put", "k", text(n-5)) })},
-	{"bytes of a result", everyAPI, 1 << 20, "1048576",
-		of(func(n int) call { return query("text", n-5) })},
+	{"bytes of a result", everyAPI, 33 << 20, "34603008",
+		of(func(n int) call { return query("text", n-1-5*5) })},
 	{"bytes of a key", everyAPI, 4096, "4096",
 		of(func(n int) call { return command("put", text(n), 1) })},
 	{"depth", everyAPI, 32, "32", of(func(n int) call { return command("put", "k", nested(n)) })},
@@ -92,8 +95,8 @@ var limits = []struct {
 		of(func(n int) call { return command("emit", text(n), 1) })},
 	{"depth of an event", everyAPI, 31, "32",
 		of(func(n int) call { return command("emit", "t", nested(n)) })},
-	{"bytes of an event", everyAPI, 64 << 10, "65536",
-		of(func(n int) call { return command("emit", "t", text(n-6)) })},
+	{"bytes of an event", everyAPI, 1<<20 + 1<<10, "1049600",
+		of(func(n int) call { return command("emit", "t", text(n-8)) })},
 
 	{"bytes of a body", "http", 16 << 20, "16777216", func(_ protocol, n int) []byte {
 		return httpRequest("/v1/queries/ask", append(bytes.Repeat([]byte(" "), n-2), "[]"...))
@@ -190,7 +193,7 @@ func TestLimitsOfATransaction(t *testing.T) {
 	for extra, want := range []string{"", "EXECABORT"} {
 		for name, calls := range map[string][]call{
 			"commands": slices.Repeat([]call{command("count")}, 32_768+extra),
-			"bytes":    {command("count", sized("count", 2_095_610-7-6+extra)...), command("count")},
+			"bytes":    {command("count", sized("count", 6_289_914-7-6+extra)...), command("count")},
 		} {
 			if got, _, _ := strings.Cut(run(calls...).Message, " "); got != want {
 				t.Errorf("%s, %d beyond the limit: got %q, want %q", name, extra, got, want)
