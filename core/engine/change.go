@@ -138,6 +138,19 @@ func nextMembership(
 		first, err = placeDisks(s)
 		return first.Members, first, err
 	}
+	next, first, err = enterSteps(s, change)
+	if change.Force && errors.Is(err, core.ErrMembership) {
+		// The disks of a majority must be known, so the new voters have to answer first.
+		change.Force = false
+		return enterSteps(s, change)
+	}
+	return next, first, err
+}
+
+// enterSteps is nextMembership for the steps of a change.
+func enterSteps(
+	s raft.Status, change core.Change,
+) (next []core.Member, first core.Membership, err error) {
 	if next, err = applySteps(s.Membership, change); err != nil {
 		return nil, first, err
 	}

@@ -119,3 +119,19 @@ func TestAdmissionIsForTheNodeItself(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// TestForcedVoterWaitsForItsDisk: one disk of two is no majority, so the node joins first.
+func TestForcedVoterWaitsForItsDisk(t *testing.T) {
+	p := newPool(t, Config{Disk: 11}, 1)
+	leader := p.lead()
+	if !leader.engine.Status()[0].Placed {
+		p.do(leader, asking(t, core.Change{Places: true}))
+	}
+	add := core.Change{Force: true, Steps: []core.ChangeStep{step(core.ChangeAdd, 2)}}
+	if got := said(p.do(leader, asking(t, add))); got != "ok" {
+		t.Fatalf("got %s", got)
+	}
+	if got := leader.engine.Status()[0].Members; len(got) != 2 || got[1].Role != "joining" {
+		t.Errorf("got %+v, want node 2 joining", got)
+	}
+}

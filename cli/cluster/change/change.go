@@ -39,7 +39,8 @@ var verbs = []verb{
 			"  raft-client cluster add 4 10.0.0.4:9004 --learner",
 		[]cli.Flag{&cli.BoolFlag{Name: "learner", Usage: "keep the node a learner, which never votes"}}},
 	{core.ChangePromote, "make learners voters", false,
-		"Makes learners voters once they have caught up; with --force, at once.\n\n" +
+		"Makes learners voters once they have caught up; with --force, at once, as long as the\n" +
+			"disks of a majority are known.\n\n" +
 			"  raft-client cluster promote 4", nil},
 	{core.ChangeDemote, "make voters learners", false,
 		"Makes voters learners, which have all data but do not count for a majority.\n\n" +
