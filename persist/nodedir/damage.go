@@ -38,6 +38,8 @@ func Damaged(err error, dir string) error {
 		return &core.CorruptError{Path: access.Path, Offset: -1, Err: ErrDirectory}
 	case errors.As(err, &renamed) && IsDirectory(renamed.New):
 		return &core.CorruptError{Path: renamed.New, Offset: -1, Err: ErrDirectory}
+	case errors.Is(err, core.ErrNoSnapshot) && errors.As(err, &access):
+		return &core.CorruptError{Path: access.Path, Offset: -1, Err: access.Err}
 	case errors.Is(err, core.ErrNoSnapshot):
 		return &core.CorruptError{Path: Snapshots(dir), Offset: -1, Err: err}
 	case errors.Is(err, core.ErrCorrupt) && !named:

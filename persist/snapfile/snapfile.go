@@ -67,7 +67,7 @@ func (d *Directory) Open(g core.GroupID, at core.Position) (core.SnapshotReader,
 	n := name{g, at}
 	f, err := d.fs.Open(d.path(n))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: group %d, %v", core.ErrNoSnapshot, g, at)
+		return nil, &fs.PathError{Op: "open", Path: d.path(n), Err: core.ErrNoSnapshot}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)

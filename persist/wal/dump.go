@@ -17,6 +17,9 @@ type Report struct {
 	Groups                    []core.GroupID
 	Closed                    bool  // there is a proof of the last batch, so no batch is missing
 	Unfinished                error // why the bytes behind the end are no batch; nil: there are none
+
+	// Snapshot is the snapshot of the default group; its Size is zero if there is none.
+	Snapshot core.SnapshotMeta
 }
 
 // Verify reads a log and checks every record. It changes nothing. Errors are those of Open. The log
@@ -56,6 +59,9 @@ func inspect(fsys vfs.FS, dir string, visit func(*segment, int64, frame, []byte)
 	if err = r.run(fsys.Open, dir, list); err == nil {
 		report.Segments = len(r.segments)
 		report.Groups = r.ids()
+		if g := r.groups[core.DefaultGroup]; g != nil {
+			report.Snapshot = g.Snapshot
+		}
 		report.Closed = r.proved > 0
 		report.Unfinished = r.cause
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -68,10 +69,13 @@ func verifyLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
 	list, err := d.Snapshots.List(core.DefaultGroup)
+	if s := report.Snapshot; s.Size > 0 && !slices.Contains(list, s.Position) {
+		list = append(list, s.Position)
+	}
 	for _, at := range list {
 		err = errors.Join(err, d.readSnapshot(core.DefaultGroup, at))
 	}
-	return err
+	return nodedir.Damaged(err, dir)
 }
 
 // findDirectories returns an error if a directory has the name of a segment or of a snapshot.

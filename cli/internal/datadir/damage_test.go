@@ -39,7 +39,7 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		{"wal/0000000000000001.wal", "", true, true},
 		{"wal/0000000000000001.wal", audit, true, true},
 		{snapshot, "directory", true, true},
-		{snapshot, "gone", true, false},
+		{snapshot, "gone", true, true},
 		{snapshot, "", true, true},
 		{snapshot, audit, true, true},
 		{"lock", "directory", true, true},
@@ -62,7 +62,9 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		case "directory":
 			err = os.Mkdir(path, 0o700)
 		case "gone":
-			named = filepath.Dir(path)
+			if c.file != snapshot {
+				named = filepath.Dir(path)
+			}
 		default:
 			write(t, path, c.kind)
 		}
