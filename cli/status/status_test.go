@@ -118,3 +118,17 @@ func TestJSONHoldsTheWholeStatus(t *testing.T) {
 		t.Errorf("got %s", got.Out)
 	}
 }
+
+func TestDefaultEndpointsOfNoMemberAreLeftOut(t *testing.T) {
+	cluster := &connecttest.Cluster{Nodes: map[string]core.NodeStatus{
+		"127.0.0.1:8101": nodeForTest(1, core.GroupStatus{Group: 1, Role: "leader", Term: 1, Leader: 1,
+			Members: []core.MemberStatus{{ID: 1, Role: "voter"}}}),
+	}}
+	check(t, cluster.Run(t, New, "", "status"), exit.OK,
+		"NODE  ROLE    TERM  LEADER  COMMIT  APPLIED  LAG  LAST  ENDPOINT",
+		"1     leader  1     1       0       0        0    0     127.0.0.1:8101")
+	named := cluster.Run(t, New, "", "status", "--endpoints", "127.0.0.1:8101,127.0.0.1:8102")
+	if !strings.Contains(named.Out, "unreachable") {
+		t.Errorf("an endpoint that was named is missing in\n%s", named.Out)
+	}
+}

@@ -27,7 +27,14 @@ func printTable(w io.Writer, nodes []diagnose.Node) error {
 				"-", fmt.Sprintf("%s (%s)", n.Endpoint, n.Error)})
 			continue
 		}
+		if n.IsGateway() && len(n.Status.Groups) == 0 {
+			rows = append(rows, []string{"-", "-", "gateway", "-", "-", "-", "-", "-", "-", "-",
+				fmt.Sprintf("%s (%s)", n.Endpoint, n.Status.Unreached)})
+		}
 		for _, g := range n.Status.Groups {
+			if n.IsGateway() {
+				g.Role = "gateway"
+			}
 			quarantined = quarantined || g.Quarantined != nil
 			rows = append(rows, []string{number(n.ID), fmt.Sprint(g.Group), g.Role, fmt.Sprint(g.Term),
 				number(g.Leader), fmt.Sprint(g.CommitIndex), fmt.Sprint(g.AppliedIndex),

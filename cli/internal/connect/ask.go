@@ -45,6 +45,9 @@ func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error
 	if o.Target == "" {
 		nodes = diagnose.Search(ctx, c, nodes)
 	}
+	if o.Target == "" && o.isGuessed {
+		nodes = diagnose.WithoutGuesses(nodes)
+	}
 	if confirms {
 		nodes = diagnose.Confirm(ctx, c, nodes)
 	}

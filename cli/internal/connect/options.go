@@ -50,6 +50,8 @@ type Options struct {
 	TLS       *secure.Dialer // nil: none; Connect uses it
 
 	Credentials *core.Credentials // nil: none; Connect uses them
+
+	isGuessed bool // Endpoints are defaultEndpoints, which nobody has named
 }
 
 // defaultEndpoints are those of nodes 1 to 3 on this machine, with default ports.
@@ -132,6 +134,7 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	if o.Endpoints, err = ParseEndpoints(c.String("endpoints")); err != nil {
 		return o, err
 	}
+	o.isGuessed = !c.IsSet("endpoints")
 	if err = o.parseTLS(c); err != nil {
 		return o, err
 	}

@@ -38,7 +38,8 @@ const (
 
 // rules detect one problem each. The most severe come first.
 var rules = []func(*View) []Finding{
-	nobodyAnswers, otherEntries, noQuorum, wrongTransport, tlsMismatch, wrongCertificate,
+	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
+	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	longCommands,

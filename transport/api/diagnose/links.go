@@ -247,16 +247,29 @@ func unresolvedName(v *View) (list []Finding) {
 			}
 			if about != to {
 				about = to
-				list = append(list, to.finding(Error, "unresolved_name", "node %d is expected at %s, and the "+
-					"name %s does not resolve", to.ID, to.Member.Addr, name))
-				list[len(list)-1].next("on the machine of node %d: getent hosts %s", o.from.ID,
-					operand(name))
-				if v.Leader != nil {
-					list[len(list)-1].next("or say where it is: raft-client cluster address %d HOST:PORT", to.ID)
-				}
+				list = append(list, v.nameFinding(o))
 			}
 			list[len(list)-1].saw("node %d cannot send to it: %s", o.from.ID, o.text)
 		}
 	}
 	return list
+}
+
+// nameFinding returns the finding about a name that does not resolve. That of a container or a pod
+// exists only while it runs.
+func (v *View) nameFinding(o brokenLink) Finding {
+	to, name := o.to, o.name()
+	f := to.finding(Error, "unresolved_name", "node %d is expected at %s, and the name %s does not "+
+		"resolve", to.ID, to.Member.Addr, name)
+	lead := ""
+	if to.Group == nil {
+		f.Text += "; it does not answer here either, and a container that is stopped has no name"
+		f.next("start node %d as before; under Compose: docker compose start %s", to.ID, operand(name))
+		lead = "if it runs, "
+	}
+	f.next("%son the machine of node %d: getent hosts %s", lead, o.from.ID, operand(name))
+	if v.Leader != nil {
+		f.next("or say where it is: raft-client cluster address %d HOST:PORT", to.ID)
+	}
+	return f
 }

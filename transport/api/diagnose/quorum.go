@@ -53,6 +53,9 @@ func (v *View) partition(h VoterSet) (there, away VoterSet) {
 
 // Summary returns a line with the numbers of voters and of tolerated failures.
 func (v *View) Summary() string {
+	if len(v.Voters) == 0 && v.gateway() != nil {
+		return "only a gateway answers, and it reaches no leader"
+	}
 	if len(v.Voters) == 0 {
 		return "no node answers that knows the members"
 	}
@@ -103,7 +106,7 @@ func count(n int, what string) string {
 }
 
 func nobodyAnswers(v *View) []Finding {
-	if len(v.answered())+len(v.Foreign) > 0 {
+	if len(v.answered())+len(v.Foreign) > 0 || v.gateway() != nil {
 		return nil
 	}
 	f := finding(Error, "nobody_answers", v.Replicas, "no node answers here")

@@ -73,7 +73,7 @@ func (v *View) Overview() Overview {
 			ContactMS: -1})
 	}
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.ID == 0 {
+		if n := &v.Nodes[i]; n.ID == 0 && !n.IsGateway() {
 			s.Nodes = append(s.Nodes, v.row(&Replica{Node: n}))
 		}
 	}
@@ -90,7 +90,9 @@ func (v *View) row(r *Replica) Row {
 		line.Member, line.Outgoing = r.Member.Role, r.Member.Outgoing
 	}
 	if r.Node == nil {
-		line.Error = "its endpoint is unknown"
+		if line.Error = "its endpoint is unknown"; r.Member != nil && r.Member.Alive {
+			line.Error = "it answers its leader, and " + line.Error
+		}
 		return line
 	}
 	line.Endpoint, line.Error = r.Node.Endpoint, r.Node.Error

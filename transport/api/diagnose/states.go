@@ -162,7 +162,13 @@ func changePending(v *View) []Finding {
 func versionSkew(v *View) []Finding {
 	seen := map[string][]*Replica{}
 	for _, r := range v.answered() {
-		seen[r.Node.Status.Version] = append(seen[r.Node.Status.Version], r)
+		version := r.Node.Status.Version
+		for other := range seen {
+			if sourceOf(other) == sourceOf(version) {
+				version = other
+			}
+		}
+		seen[version] = append(seen[version], r)
 	}
 	if len(seen) < 2 {
 		return nil
@@ -175,6 +181,21 @@ func versionSkew(v *View) []Finding {
 	f.next("finish the upgrade, one node at a time: raft-client cluster transfer, stop, replace, " +
 		"start")
 	return []Finding{f}
+}
+
+// commitDigits is the length of the shortest abbreviation of a commit.
+const commitDigits = 7
+
+// sourceOf returns what the versions of all builds of a commit have in common: the beginning of its
+// hash, or else its tag. Make uses git describe (c1506ae, v1.0.0-3-gc1506ae), and go build uses a
+// pseudo-version (v1.0.1-0.20260102030405-c1506aec0123). They disagree on what is dirty.
+func sourceOf(version string) string {
+	version = strings.TrimSuffix(strings.TrimSuffix(version, "-dirty"), "+dirty")
+	hash := strings.TrimPrefix(version[strings.LastIndex(version, "-")+1:], "g")
+	if len(hash) >= commitDigits && strings.Trim(hash, "0123456789abcdef") == "" {
+		return hash[:commitDigits]
+	}
+	return strings.Trim(version, "()")
 }
 
 func scriptMismatch(v *View, r *Replica) *Finding {

@@ -65,6 +65,7 @@ func (v *View) combine() *View {
 			r.Node, r.Group = n, n.Group()
 		}
 	}
+	v.adoptRelayed()
 	v.findLeader()
 	v.findMembers()
 	for _, r := range v.Replicas {

@@ -1,0 +1,71 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// IsGateway reports whether a gateway has answered. Its status is that of a node without the id: of
+// the leader, if it reaches that.
+func (n *Node) IsGateway() bool { return n.Status != nil && n.Status.Node == 0 }
+
+// gateway returns the first gateway of this cluster that has answered, or nil.
+func (v *View) gateway() *Node {
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.IsGateway() && !slices.Contains(v.Foreign, n) {
+			return n
+		}
+	}
+	return nil
+}
+
+// adoptRelayed uses the status of the leader that a gateway has passed on, unless the leader has
+// answered by itself.
+func (v *View) adoptRelayed() {
+	n := v.gateway()
+	if n == nil {
+		return
+	}
+	if g := n.Group(); g != nil && g.Role == "leader" && v.replica(g.Leader).Group == nil {
+		r := v.replica(g.Leader)
+		r.Node, r.Group = n, g
+	}
+}
+
+// onlyGateway detects that a gateway answers and no node does, so that most rules have no evidence.
+func onlyGateway(v *View) []Finding {
+	n := v.gateway()
+	if n == nil || slices.ContainsFunc(v.answered(), func(r *Replica) bool { return r.Node != n }) {
+		return nil
+	}
+	f := finding(Warning, "gateway", nil, "%s is a gateway, and the nodes cannot be asked from here",
+		n.Endpoint)
+	switch g := n.Group(); {
+	case v.Leader != nil:
+		f.saw("it has passed on the status of node %d, which leads; only that was checked", v.Leader.ID)
+	case g != nil:
+		f.Severity = Error
+		f.saw("it reaches no leader, but a %s in term %d", g.Role, g.Term)
+	default:
+		f.Severity = Error
+		f.saw("%s", n.Status.Unreached)
+	}
+	f.next("have the gateway ask all nodes: curl %s", quote.Shell(n.Endpoint+"/v1/cluster/why"))
+	f.next("or, where the nodes are reached: raft-client cluster why --endpoints LIST")
+	return []Finding{f}
+}
+
+// WithoutGuesses removes the endpoints that have not answered and stand for no member. It is for
+// endpoints that are a default, and keeps all as long as no answer names the members.
+func WithoutGuesses(nodes []Node) []Node {
+	var known []core.MemberStatus
+	for i := range nodes {
+		known = append(known, members(&nodes[i])...)
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
+		return len(known) > 0 && n.Status == nil && !core.IsDenied(n.Err) &&
+			!slices.ContainsFunc(known, func(m core.MemberStatus) bool { return m.ID == n.ID })
+	})
+}
