@@ -73,6 +73,9 @@ func (g routed) Submit(requests []core.Request) {
 	for _, r := range requests {
 		route := client.Route{FirstHistory: true}
 		switch {
+		case v.split != nil:
+			r.Caller.Replied(r.Token, core.Reply{Err: v.split})
+			continue
 		case r.Node != 0:
 			if route.Only = v.addresses[r.Node]; route.Only == "" {
 				r.Caller.Replied(r.Token, core.Reply{

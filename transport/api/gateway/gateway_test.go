@@ -1,11 +1,13 @@
 package gateway_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -44,6 +46,7 @@ type node struct {
 	server *native.Server
 	conns  chan net.Conn
 	closed chan struct{}
+	own    atomic.Pointer[core.History] // nil: that of the cluster
 }
 
 // cluster has three nodes, of which node 1 leads.
@@ -66,9 +69,11 @@ func (n *node) Submit(requests []core.Request) {
 }
 
 func (n *node) Status() core.NodeStatus {
-	return core.NodeStatus{Node: n.id, Cluster: 7, History: n.history.Load(),
+	return core.NodeStatus{Node: n.id, Cluster: 7, History: n.origin(),
 		Groups: []core.GroupStatus{{Group: core.DefaultGroup, Leader: 1}}}
 }
+
+func (n *node) origin() *core.History { return cmp.Or(n.own.Load(), n.history.Load()) }
 
 func (n *node) Addr() net.Addr { return &net.UnixAddr{} }
 func (n *node) Close() error   { close(n.closed); return nil }
@@ -100,10 +105,12 @@ func withGateway(t *testing.T, test func(*testing.T, *cluster)) {
 		c.history.Store(&core.History{ID: 5})
 		var err error
 		for i, address := range addresses {
-			n := &node{c, core.NodeID(i + 1), nil, make(chan net.Conn), make(chan struct{})}
+			n := &node{
+				cluster: c, id: core.NodeID(i + 1), conns: make(chan net.Conn), closed: make(chan struct{}),
+			}
 			if n.server, err = native.Serve(native.Config{
 				Open:    func(string, string) (net.Listener, error) { return n, nil },
-				History: func() core.History { return *c.history.Load() },
+				History: func() core.History { return *n.origin() },
 			}, n); err != nil {
 				t.Fatal(err)
 			}
@@ -240,6 +247,32 @@ func TestStatusLacksTheClientsOfNodes(t *testing.T) {
 		asked, err := c.StatusFor(t.Context())
 		if err != nil || asked.Clients != nil || c.Status().Clients != nil {
 			t.Errorf("got %+v, %v, and from the last poll %+v", asked.Clients, err, c.Status().Clients)
+		}
+	})
+}
+
+// TestClustersAreNotMixed: the gateway has met one cluster first, and then finds others.
+func TestClustersAreNotMixed(t *testing.T) {
+	withGateway(t, func(t *testing.T, c *cluster) {
+		ask := func() error {
+			<-time.After(time.Second)
+			_, err := api.Do(t.Context(), c, core.Request{Kind: core.RequestQuery})
+			return err
+		}
+		c.nodes["b"].own.Store(&core.History{ID: 8})
+		if err := ask(); err != nil {
+			t.Errorf("with one stranger of three: %v", err)
+		}
+		c.nodes["c"].own.Store(&core.History{ID: 9})
+		if err := ask(); !errors.Is(err, client.ErrSplit) {
+			t.Errorf("with three clusters: got %v, want %v", err, client.ErrSplit)
+		}
+		if s := c.Status(); len(s.Groups) > 0 || !strings.Contains(s.Unreached, "c is of") {
+			t.Errorf("with three clusters: got %+v", s)
+		}
+		c.nodes["c"].own.Store(nil)
+		if err := ask(); err != nil {
+			t.Errorf("afterwards: %v", err)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,8 @@ type view struct {
 	addresses map[core.NodeID]string // of the nodes that have answered
 	ids       []core.NodeID          // of the same nodes
 
-	isReplaced bool // no node of the cluster answers, and one of a sibling does: see isSibling
+	isReplaced bool  // no node of the cluster answers, and one of a sibling does: see isSibling
+	split      error // why no node is served, though some answer: see mixed
 }
 
 // node is the answer of one endpoint.
@@ -157,8 +159,40 @@ func (p *poller) publish() *view {
 	if v.isReplaced = v.isReplaced && len(v.ids) == 0; len(v.ids) == 0 {
 		v.best.status = unreached(p.origin, stranger)
 	}
+	if err := p.mixed(v); err != nil {
+		v = &view{origin: p.origin, best: node{status: unreached(p.origin, nil)}, split: err}
+		v.best.status.Unreached = err.Error()
+	}
 	p.view.Store(v)
 	return v
+}
+
+// mixed returns a client.ErrSplit if the endpoints belong to several running clusters, and the one
+// that the gateway has met first does not have most of them. Members that have lost their data do
+// not count, nor do nodes that were restored.
+func (p *poller) mixed(v *view) error {
+	own, _ := v.best.status.Group(core.DefaultGroup)
+	var origins []client.Origin
+	var list []string
+	for _, address := range p.addresses {
+		s := p.polled[address].status
+		if s == nil || s.History == nil {
+			continue
+		}
+		isMember := slices.ContainsFunc(own.Members, func(m core.MemberStatus) bool {
+			return m.ID == s.Node
+		})
+		if o := originOf(*s); o.Fits(p.origin) || !isMember && s.History.After == 0 {
+			origins, list = append(origins, o), append(list, fmt.Sprintf("%s is of %v", address, o))
+		}
+	}
+	best, lead := client.Prevailing(origins)
+	if len(origins) == 0 || lead > 0 && (best.Fits(p.origin) || len(v.ids) == 0) {
+		return nil
+	}
+	return fmt.Errorf("%w, which a gateway does not mix: %s; nodes form one cluster if they are "+
+		"started with --peers, or with a file that has [nodes]", client.ErrSplit,
+		strings.Join(list, ", "))
 }
 
 // isSibling reports whether a node belongs to a running cluster that continues the same history as
