@@ -70,6 +70,11 @@ func (s *Server) routes() http.Handler {
 		})
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" && r.Method == http.MethodGet &&
+			strings.Contains(r.Header.Get("Accept"), "text/html") {
+			http.Redirect(w, r, "/ui", http.StatusFound)
+			return
+		}
 		s.serve(w, r, func(x *exchange) error { return x.notFound(mux) })
 	})
 	return mux
@@ -84,6 +89,10 @@ func (x *exchange) notFound(mux *http.ServeMux) error {
 		if _, pattern := mux.Handler(other); pattern != "/" {
 			allowed = append(allowed, method)
 		}
+	}
+	if x.request.URL.Path == "/" {
+		return problem(http.StatusNotFound, "no_route",
+			"no route /; GET /openapi.json lists the routes, and /ui is the page")
 	}
 	if len(allowed) == 0 {
 		return problem(http.StatusNotFound, "no_route",

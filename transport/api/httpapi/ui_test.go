@@ -51,3 +51,15 @@ func TestStateAndParametersAreListed(t *testing.T) {
 		}
 	}
 }
+
+func TestRootLeadsToThePage(t *testing.T) {
+	url := machine(t, shop)
+	r, _ := ask(t, "GET", url+"/", "", "Accept: text/html,*/*;q=0.8")
+	if r.StatusCode != http.StatusOK || r.Request.URL.Path != "/ui" {
+		t.Errorf("a browser: got %s at %s", r.Status, r.Request.URL)
+	}
+	r, text := ask(t, "GET", url+"/", "")
+	if r.StatusCode != http.StatusNotFound || !strings.Contains(text, "/ui") {
+		t.Errorf("a program: got %s, %s", r.Status, text)
+	}
+}
