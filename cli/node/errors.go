@@ -36,7 +36,8 @@ func ExitError(err error) error {
 // flagNames are the flags of the fields that errors name.
 var flagNames = map[server.Field]string{
 	"ID": "id", "Peers": "peers", "Peers.API": "peer-apis", "Join": "join", "Cluster": "cluster",
-	"Dir": "data", "BasePort": "base-port", "Listen": "listen", "Advertise": "advertise",
+	"Bind": "bind", "Dir": "data", "BasePort": "base-port", "Listen": "listen",
+	"Advertise": "advertise",
 	"APIListen": "api-listen", "APIConnections": "api-connections", "Transports": "transport",
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",

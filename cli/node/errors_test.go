@@ -66,7 +66,11 @@ func TestInvalidConfigsNameFlags(t *testing.T) {
 		{server.Config{ID: 1, Tick: time.Microsecond}, "--tick is 1µs, want at least 1ms"},
 		{server.Config{ID: 1, Heartbeat: 5 * time.Millisecond},
 			"--heartbeat is 5ms, want at least one --tick, 10ms"},
-		{server.Config{ID: 1, Election: 150 * time.Millisecond},
+		{server.Config{ID: 1, Bind: "h:1"}, `--bind: "h:1" is neither an IP address nor a name; ` +
+			"ports go into --listen and --api-listen"},
+		{server.Config{ID: 1, Election: 15 * time.Millisecond},
+			"--election is 15ms, want at least two --tick, 20ms"},
+		{server.Config{ID: 1, Election: 150 * time.Millisecond, Heartbeat: 100 * time.Millisecond},
 			"--election is 150ms, want at least two --heartbeat, 200ms"},
 		{server.Config{ID: 1, SnapshotEntries: -1}, "--snapshot-entries is -1, want no less than 0"},
 		{server.Config{ID: 1, SnapshotBytes: -1}, "--snapshot-bytes is -1, want no less than 0"},

@@ -55,8 +55,8 @@ func flags() []cli.Flag {
 			Usage: "`TIME` between ticks, the unit of --heartbeat and --election",
 		},
 		&cli.DurationFlag{
-			Name: "heartbeat", Value: defaults.Heartbeat, EnvVars: variable("heartbeat"),
-			Usage: "`TIME` between heartbeats of the leader",
+			Name: "heartbeat", DefaultText: "a fifth of election, at most 100ms",
+			EnvVars: variable("heartbeat"), Usage: "`TIME` between heartbeats of the leader",
 		},
 		&cli.DurationFlag{
 			Name: "election", Value: defaults.Election, EnvVars: variable("election"),

@@ -58,8 +58,7 @@ func defaultConfig() server.Config {
 		Transports: []server.Plugin{{Name: "tcp", Options: map[string]string{}}},
 		Store:      server.Plugin{Name: "wal", Options: map[string]string{}},
 		Machine:    server.Plugin{Name: "lua", Options: map[string]string{}},
-		Tick:       10 * time.Millisecond, Heartbeat: 100 * time.Millisecond,
-		Election: 500 * time.Millisecond,
+		Tick:       10 * time.Millisecond, Election: 500 * time.Millisecond,
 	}
 }
 
@@ -164,6 +163,38 @@ func TestLinesThatCannotBe(t *testing.T) {
 		_, code, text := run(t, line)
 		if code != exit.Usage || text != "raft-node: "+want+"\nTry: raft-node --help\n" {
 			t.Errorf("%s: got code %d, %s\nwant %s", line, code, text, want)
+		}
+	}
+}
+
+// completed returns the configuration of a command line with its defaults.
+func completed(t *testing.T, line string) server.Config {
+	t.Helper()
+	config, code, text := run(t, line)
+	config, err := config.Complete()
+	if code != exit.OK || err != nil {
+		t.Fatalf("%s: %s%v", line, text, err)
+	}
+	return config
+}
+
+func TestHeartbeatFollowsElection(t *testing.T) {
+	for flags, want := range map[string]string{
+		"": "100ms", "--election 150ms": "30ms", "--election 170ms": "30ms", "--election 20ms": "10ms",
+		"--election 5s": "100ms", "--tick 200ms": "200ms", "--election 150ms --heartbeat 70ms": "70ms",
+	} {
+		if got := completed(t, "--id 1 "+flags).Heartbeat.String(); got != want {
+			t.Errorf("%s: got %s, want %s", flags, got, want)
+		}
+	}
+}
+
+func TestBindMayHaveBrackets(t *testing.T) {
+	saved(t, "[nodes]\n1 = ::1")
+	for _, flags := range []string{"--bind [::1]", "--bind ::1", "--bind [::1] --config c.ini"} {
+		c := completed(t, "--id 1 "+flags)
+		if c.APIListen != "[::1]:8101" || c.Advertise != "[::1]:9001" {
+			t.Errorf("%s: got %s and %s", flags, c.APIListen, c.Advertise)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func valuesOf(c server.Config) map[string]string {
 	return map[string]string{
 		"data": c.Dir, "listen": listen, "advertise": c.Advertise, "api-listen": c.APIListen,
 		"api-connections": fmt.Sprint(c.APIConnections), "peers": strings.Join(peers, ","),
-		"peer-apis": strings.Join(apis, ","),
+		"peer-apis": strings.Join(apis, ","), "heartbeat": c.Heartbeat.String(),
 	}
 }
 

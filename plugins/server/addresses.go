@@ -17,6 +17,13 @@ func (c Config) withAddresses() (Config, error) {
 	if c.BasePort < 1 || c.BasePort > 65535 {
 		return c, invalid("BasePort", " is %d, want 1 to 65535", c.BasePort)
 	}
+	if inner, ok := strings.CutPrefix(c.Bind, "["); ok && strings.HasSuffix(inner, "]") {
+		c.Bind = strings.TrimSuffix(inner, "]")
+	}
+	if core.CheckHost(c.Bind) != nil {
+		return c, invalid("Bind", ": %q is neither an IP address nor a name; ports go into %s and %s",
+			c.Bind, Field("Listen"), Field("APIListen"))
+	}
 	host := c.Bind
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		host = defaults.Bind // of peers without an address

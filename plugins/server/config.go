@@ -72,7 +72,7 @@ type Config struct {
 
 	Seed            uint64        // of all random choices; default random
 	Tick            time.Duration // the unit of the next two; default 10ms
-	Heartbeat       time.Duration // time between heartbeats of the leader; default 100ms
+	Heartbeat       time.Duration // between heartbeats; default Election/5, at most 100ms
 	Election        time.Duration // minimum time without a heartbeat before an election; default 500ms
 	Priority        int           // 0 for the preferred leader; others wait longer for an election
 	ClockDrift      int           // maximum drift of all clocks in ppm; default: no lease reads
@@ -137,7 +137,6 @@ func (c Config) complete() (Config, error) {
 	c.Store.Name = cmp.Or(c.Store.Name, defaults.Store)
 	c.Machine.Name = cmp.Or(c.Machine.Name, defaults.Machine)
 	c.Tick = cmp.Or(c.Tick, defaults.Tick)
-	c.Heartbeat = cmp.Or(c.Heartbeat, defaults.Heartbeat)
 	c.Election = cmp.Or(c.Election, defaults.Election)
 	c.Seed = cmp.Or(c.Seed, rand.Uint64())
 	if c.Log == nil {
@@ -155,16 +154,33 @@ func (c Config) complete() (Config, error) {
 	if c, err = c.withAddresses(); err != nil {
 		return c, err
 	}
+	if c, err = c.withHeartbeat(); err != nil {
+		return c, err
+	}
 	if err = c.checkNumbers(); err == nil {
 		c.APIConnections, err = connections(c.APIConnections, clients.MaxFiles())
 	}
 	return c, err
 }
 
-func (c Config) checkNumbers() error {
+// withHeartbeat sets Heartbeat, if it is zero, to the whole ticks in a fifth of Election.
+func (c Config) withHeartbeat() (Config, error) {
 	switch {
 	case c.Tick < time.Millisecond:
-		return invalid("Tick", " is %v, want at least 1ms", c.Tick)
+		return c, invalid("Tick", " is %v, want at least 1ms", c.Tick)
+	case c.Heartbeat != 0:
+	case c.Election < 2*c.Tick:
+		return c, invalid("Election", " is %v, want at least two %s, %v", c.Election, Field("Tick"),
+			2*c.Tick)
+	default:
+		const heartbeats = defaults.Election / defaults.Heartbeat
+		c.Heartbeat = max(min(c.Election/heartbeats, defaults.Heartbeat).Truncate(c.Tick), c.Tick)
+	}
+	return c, nil
+}
+
+func (c Config) checkNumbers() error {
+	switch {
 	case c.Heartbeat < c.Tick:
 		return invalid("Heartbeat", " is %v, want at least one %s, %v", c.Heartbeat, Field("Tick"),
 			c.Tick)
