@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -26,7 +27,7 @@ type Env struct {
 	// does not detect a node with older data, or a node of another cluster with the same name.
 	Verifier core.PeerVerifier
 
-	Clients *Clients // for APIs; transports only use APIAddr. A plugin never gets nil
+	Clients *Clients // for APIs; transports use APIAddr and ServeHTTP. Never nil
 }
 
 // Clients is what an API gets from its node.
@@ -46,6 +47,9 @@ type Clients struct {
 	Monitor Monitor
 	// Budget bounds the memory that the clients of all APIs hold; nil: each API has its own.
 	Budget *core.Budget
+	// ServeHTTP is for transports. It hands a connection that begins with a request of HTTP/1 to the
+	// API, and reports whether that has taken it. It does not block, and may be nil.
+	ServeHTTP func(net.Conn) bool
 }
 
 // The errors of this package. Test for them with errors.Is.

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,6 +51,7 @@ type Config struct {
 type Server struct {
 	config  Config
 	ports   []*port.Port // the first is the shared one
+	web     *port.Port   // that of the HTTP API; nil: it does not run
 	opened  []core.Server
 	running sync.WaitGroup // a goroutine for each API
 }
@@ -120,11 +122,15 @@ func (s *Server) open(a API, on *port.Port, service core.Service) error {
 		return err
 	}
 	protocol := server.Protocol()
+	isHTTP := slices.Contains(protocol.ALPN, "http/1.1")
 	if protocol.Address != "" {
 		if on, err = s.listen(protocol.Address); err != nil {
 			return err
 		}
 		protocol.First = nil
+	}
+	if isHTTP {
+		s.web = on
 	}
 	listener := on.Share(protocol)
 	s.opened = append(s.opened, server)
@@ -162,6 +168,15 @@ func (s *Server) connections() (most, limit int) {
 
 // Addr returns the address that the APIs share.
 func (s *Server) Addr() string { return s.ports[0].Addr().String() }
+
+// RouteHTTP serves a connection of HTTP/1 that another port has accepted as if the port of the HTTP
+// API had, with the same limits and the same demand for TLS. It returns false without that API.
+func (s *Server) RouteHTTP(c net.Conn) bool {
+	if s.web != nil {
+		s.web.Route(c)
+	}
+	return s.web != nil
+}
 
 // IsOpen reports whether a connection from a remote address, host:port, is open.
 func (s *Server) IsOpen(address string) bool {

@@ -35,6 +35,12 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	return clients.Serve(c, &machineService{Service: service, machine: p.made})
 }
 
+// serveHTTP implements plugins.Clients.ServeHTTP.
+func (p *parts) serveHTTP(c net.Conn) bool {
+	api := p.served.Load()
+	return api != nil && api.RouteHTTP(c)
+}
+
 // machineService is a service that describes its machine, as far as the machine can.
 type machineService struct {
 	core.Service

@@ -125,7 +125,8 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 		return machine, err
 	}
 	p.transport = func(inbox core.Inbox) (core.Transport, error) {
-		env.Verifier, env.Clients = p.verifier(), &plugins.Clients{APIAddr: p.apiAddr}
+		env.Verifier = p.verifier()
+		env.Clients = &plugins.Clients{APIAddr: p.apiAddr, ServeHTTP: p.serveHTTP}
 		return p.openPeerPorts(env, inbox)
 	}
 	return p, nil

@@ -51,6 +51,9 @@ type Config struct {
 	Verifier core.PeerVerifier
 	// APIAddr, if set, returns where clients find a node; see ClientHint.
 	APIAddr func(core.NodeID) string
+	// ServeHTTP, if set, is offered the connections of HTTP clients while the transport listens on a
+	// loopback address without TLS. It must not block. If it returns true, it owns the connection.
+	ServeHTTP func(net.Conn) bool
 }
 
 // Validate returns an error for the first invalid field.

@@ -302,7 +302,7 @@ func (t *Transport) admit(raw net.Conn) *Conn {
 }
 
 // handshake makes the TLS handshake, if TLS is configured, and passes the connection to the
-// protocol.
+// protocol, or to Config.ServeHTTP.
 func (l *listener) handshake(c *Conn) {
 	t := l.t
 	if t.identity != nil {
@@ -311,6 +311,9 @@ func (l *listener) handshake(c *Conn) {
 			_ = c.Close() // unused, so the error is irrelevant
 			return
 		}
+	} else if t.servesClients() && c.handOver() {
+		t.remove(c)
+		return
 	}
 	select {
 	case l.ready <- c:

@@ -55,6 +55,7 @@ func Plugin(
 			QueueMessages: o.QueueMessages, QueueBytes: int(o.QueueBytes), MaxInbound: o.MaxInbound,
 			HandshakeTimeout: o.HandshakeTimeout, WriteTimeout: o.WriteTimeout,
 			IdleTimeout: o.IdleTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
+			ServeHTTP: e.Clients.ServeHTTP,
 		}, e.Inbox)
 	}
 }

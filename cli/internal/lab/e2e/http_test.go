@@ -70,22 +70,6 @@ func TestEveryNodeServesHTTP(t *testing.T) {
 	}
 }
 
-// TestPortForNodesNamesThatForClients sends HTTP to the port where a node listens for its peers.
-func TestPortForNodesNamesThatForClients(t *testing.T) {
-	n := programs.Cluster(t, 1).Node(1)
-	response, err := http.Get("http://" + n.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	_, port, _ := strings.Cut(n.API, ":")
-	if err != nil || response.StatusCode != http.StatusMisdirectedRequest ||
-		!strings.Contains(string(text), "clients connect to port "+port) {
-		t.Errorf("got %s, %s, %v", response.Status, text, err)
-	}
-}
-
 // listen streams events of a node from those behind an id on, until the stream ends.
 func (n *Node) listen(ctx context.Context, id string, heard func(id string, value int64)) {
 	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+n.API+"/v1/watch/told", nil)
