@@ -92,6 +92,8 @@ var routeRoles = []struct {
 	{"/tidelock.v1.KeyValue/Put", writers, &apipb.PutRequest{Content: &apipb.PutRequest_Data{}}},
 	{"/tidelock.v1.KeyValue/Get", readers, &emptypb.Empty{}},
 	{"/tidelock.v1.KeyValue/Delete", writers, &emptypb.Empty{}},
+	{"/tidelock.v1.Servers/StartServer", operators, &apipb.ServerRequest{Id: 1}},
+	{"/tidelock.v1.Servers/StopServer", operators, &apipb.ServerRequest{Id: 1}},
 	{"/grpc.health.v1.Health/Check", everybody, &emptypb.Empty{}},
 	{"/grpc.health.v1.Health/List", everybody, &emptypb.Empty{}},
 	{"/grpc.health.v1.Health/Watch", everybody, &emptypb.Empty{}},

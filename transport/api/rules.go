@@ -76,6 +76,9 @@ var Rules = map[string]Rule{
 	"/grpc.health.v1.Health/List":   {},
 	"/grpc.health.v1.Health/Watch":  {},
 
+	"/tidelock.v1.Servers/StartServer": operation("change"),
+	"/tidelock.v1.Servers/StopServer":  operation("change"),
+
 	"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo":      {},
 	"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": {},
 

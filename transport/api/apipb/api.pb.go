@@ -32,6 +32,50 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ServerRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // of the node
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerRequest) Reset() {
+	*x = ServerRequest{}
+	mi := &file_transport_api_apipb_api_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerRequest) ProtoMessage() {}
+
+func (x *ServerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_api_apipb_api_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
+func (*ServerRequest) Descriptor() ([]byte, []int) {
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ServerRequest) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
 // Request calls a command or a query of the machine.
 type Request struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -43,7 +87,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[0]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -55,7 +99,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[0]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -68,7 +112,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{0}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Request) GetName() string {
@@ -99,7 +143,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[1]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -111,7 +155,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[1]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -124,7 +168,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{1}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Answer) GetResult() isAnswer_Result {
@@ -186,7 +230,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[2]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -198,7 +242,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[2]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -211,7 +255,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{2}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *WatchRequest) GetTopic() string {
@@ -247,7 +291,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[3]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -259,7 +303,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[3]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -272,7 +316,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{3}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Event) GetId() string {
@@ -307,7 +351,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[4]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -319,7 +363,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[4]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -332,7 +376,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{4}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Lost) GetFrom() uint64 {
@@ -359,7 +403,7 @@ type ClusterRequest struct {
 
 func (x *ClusterRequest) Reset() {
 	*x = ClusterRequest{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[5]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -371,7 +415,7 @@ func (x *ClusterRequest) String() string {
 func (*ClusterRequest) ProtoMessage() {}
 
 func (x *ClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[5]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -384,7 +428,7 @@ func (x *ClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRequest.ProtoReflect.Descriptor instead.
 func (*ClusterRequest) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{5}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ClusterRequest) GetOperation() string {
@@ -415,7 +459,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[6]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +471,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[6]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +484,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{6}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutRequest) GetKey() string {
@@ -501,7 +545,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[7]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +557,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[7]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +570,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{7}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRequest) GetKey() string {
@@ -552,7 +596,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_transport_api_apipb_api_proto_msgTypes[8]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +608,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_api_apipb_api_proto_msgTypes[8]
+	mi := &file_transport_api_apipb_api_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +621,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{8}
+	return file_transport_api_apipb_api_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeleteRequest) GetKey() string {
@@ -591,7 +635,9 @@ var File_transport_api_apipb_api_proto protoreflect.FileDescriptor
 
 const file_transport_api_apipb_api_proto_rawDesc = "" +
 	"\n" +
-	"\x1dtransport/api/apipb/api.proto\x12\vtidelock.v1\x1a\x1bgoogle/protobuf/empty.proto\x1a\x1cgoogle/protobuf/struct.proto\"I\n" +
+	"\x1dtransport/api/apipb/api.proto\x12\vtidelock.v1\x1a\x1bgoogle/protobuf/empty.proto\x1a\x1cgoogle/protobuf/struct.proto\"\x1f\n" +
+	"\rServerRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"I\n" +
 	"\aRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x04args\x18\x02 \x03(\v2\x16.google.protobuf.ValueR\x04args\"n\n" +
@@ -638,7 +684,11 @@ const file_transport_api_apipb_api_proto_rawDesc = "" +
 	"\bKeyValue\x123\n" +
 	"\x03Put\x12\x17.tidelock.v1.PutRequest\x1a\x13.tidelock.v1.Answer\x123\n" +
 	"\x03Get\x12\x17.tidelock.v1.GetRequest\x1a\x13.tidelock.v1.Answer\x129\n" +
-	"\x06Delete\x12\x1a.tidelock.v1.DeleteRequest\x1a\x13.tidelock.v1.AnswerB7Z5github.com/tidelock-raft/tidelock/transport/api/apipbb\x06proto3"
+	"\x06Delete\x12\x1a.tidelock.v1.DeleteRequest\x1a\x13.tidelock.v1.Answer2\x8e\x01\n" +
+	"\aServers\x12A\n" +
+	"\vStartServer\x12\x1a.tidelock.v1.ServerRequest\x1a\x16.google.protobuf.Empty\x12@\n" +
+	"\n" +
+	"StopServer\x12\x1a.tidelock.v1.ServerRequest\x1a\x16.google.protobuf.EmptyB7Z5github.com/tidelock-raft/tidelock/transport/api/apipbb\x06proto3"
 
 var (
 	file_transport_api_apipb_api_proto_rawDescOnce sync.Once
@@ -652,50 +702,55 @@ func file_transport_api_apipb_api_proto_rawDescGZIP() []byte {
 	return file_transport_api_apipb_api_proto_rawDescData
 }
 
-var file_transport_api_apipb_api_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_transport_api_apipb_api_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_transport_api_apipb_api_proto_goTypes = []any{
-	(*Request)(nil),         // 0: tidelock.v1.Request
-	(*Answer)(nil),          // 1: tidelock.v1.Answer
-	(*WatchRequest)(nil),    // 2: tidelock.v1.WatchRequest
-	(*Event)(nil),           // 3: tidelock.v1.Event
-	(*Lost)(nil),            // 4: tidelock.v1.Lost
-	(*ClusterRequest)(nil),  // 5: tidelock.v1.ClusterRequest
-	(*PutRequest)(nil),      // 6: tidelock.v1.PutRequest
-	(*GetRequest)(nil),      // 7: tidelock.v1.GetRequest
-	(*DeleteRequest)(nil),   // 8: tidelock.v1.DeleteRequest
-	(*structpb.Value)(nil),  // 9: google.protobuf.Value
-	(*structpb.Struct)(nil), // 10: google.protobuf.Struct
-	(*emptypb.Empty)(nil),   // 11: google.protobuf.Empty
+	(*ServerRequest)(nil),   // 0: tidelock.v1.ServerRequest
+	(*Request)(nil),         // 1: tidelock.v1.Request
+	(*Answer)(nil),          // 2: tidelock.v1.Answer
+	(*WatchRequest)(nil),    // 3: tidelock.v1.WatchRequest
+	(*Event)(nil),           // 4: tidelock.v1.Event
+	(*Lost)(nil),            // 5: tidelock.v1.Lost
+	(*ClusterRequest)(nil),  // 6: tidelock.v1.ClusterRequest
+	(*PutRequest)(nil),      // 7: tidelock.v1.PutRequest
+	(*GetRequest)(nil),      // 8: tidelock.v1.GetRequest
+	(*DeleteRequest)(nil),   // 9: tidelock.v1.DeleteRequest
+	(*structpb.Value)(nil),  // 10: google.protobuf.Value
+	(*structpb.Struct)(nil), // 11: google.protobuf.Struct
+	(*emptypb.Empty)(nil),   // 12: google.protobuf.Empty
 }
 var file_transport_api_apipb_api_proto_depIdxs = []int32{
-	9,  // 0: tidelock.v1.Request.args:type_name -> google.protobuf.Value
-	9,  // 1: tidelock.v1.Answer.value:type_name -> google.protobuf.Value
-	9,  // 2: tidelock.v1.Event.event:type_name -> google.protobuf.Value
-	4,  // 3: tidelock.v1.Event.lost:type_name -> tidelock.v1.Lost
-	10, // 4: tidelock.v1.ClusterRequest.arguments:type_name -> google.protobuf.Struct
-	9,  // 5: tidelock.v1.PutRequest.value:type_name -> google.protobuf.Value
-	0,  // 6: tidelock.v1.Machine.Call:input_type -> tidelock.v1.Request
-	0,  // 7: tidelock.v1.Machine.Query:input_type -> tidelock.v1.Request
-	0,  // 8: tidelock.v1.Machine.Follow:input_type -> tidelock.v1.Request
-	2,  // 9: tidelock.v1.Machine.Watch:input_type -> tidelock.v1.WatchRequest
-	11, // 10: tidelock.v1.Machine.Describe:input_type -> google.protobuf.Empty
-	11, // 11: tidelock.v1.Machine.Status:input_type -> google.protobuf.Empty
-	5,  // 12: tidelock.v1.Machine.Cluster:input_type -> tidelock.v1.ClusterRequest
-	6,  // 13: tidelock.v1.KeyValue.Put:input_type -> tidelock.v1.PutRequest
-	7,  // 14: tidelock.v1.KeyValue.Get:input_type -> tidelock.v1.GetRequest
-	8,  // 15: tidelock.v1.KeyValue.Delete:input_type -> tidelock.v1.DeleteRequest
-	1,  // 16: tidelock.v1.Machine.Call:output_type -> tidelock.v1.Answer
-	1,  // 17: tidelock.v1.Machine.Query:output_type -> tidelock.v1.Answer
-	1,  // 18: tidelock.v1.Machine.Follow:output_type -> tidelock.v1.Answer
-	3,  // 19: tidelock.v1.Machine.Watch:output_type -> tidelock.v1.Event
-	10, // 20: tidelock.v1.Machine.Describe:output_type -> google.protobuf.Struct
-	10, // 21: tidelock.v1.Machine.Status:output_type -> google.protobuf.Struct
-	10, // 22: tidelock.v1.Machine.Cluster:output_type -> google.protobuf.Struct
-	1,  // 23: tidelock.v1.KeyValue.Put:output_type -> tidelock.v1.Answer
-	1,  // 24: tidelock.v1.KeyValue.Get:output_type -> tidelock.v1.Answer
-	1,  // 25: tidelock.v1.KeyValue.Delete:output_type -> tidelock.v1.Answer
-	16, // [16:26] is the sub-list for method output_type
-	6,  // [6:16] is the sub-list for method input_type
+	10, // 0: tidelock.v1.Request.args:type_name -> google.protobuf.Value
+	10, // 1: tidelock.v1.Answer.value:type_name -> google.protobuf.Value
+	10, // 2: tidelock.v1.Event.event:type_name -> google.protobuf.Value
+	5,  // 3: tidelock.v1.Event.lost:type_name -> tidelock.v1.Lost
+	11, // 4: tidelock.v1.ClusterRequest.arguments:type_name -> google.protobuf.Struct
+	10, // 5: tidelock.v1.PutRequest.value:type_name -> google.protobuf.Value
+	1,  // 6: tidelock.v1.Machine.Call:input_type -> tidelock.v1.Request
+	1,  // 7: tidelock.v1.Machine.Query:input_type -> tidelock.v1.Request
+	1,  // 8: tidelock.v1.Machine.Follow:input_type -> tidelock.v1.Request
+	3,  // 9: tidelock.v1.Machine.Watch:input_type -> tidelock.v1.WatchRequest
+	12, // 10: tidelock.v1.Machine.Describe:input_type -> google.protobuf.Empty
+	12, // 11: tidelock.v1.Machine.Status:input_type -> google.protobuf.Empty
+	6,  // 12: tidelock.v1.Machine.Cluster:input_type -> tidelock.v1.ClusterRequest
+	7,  // 13: tidelock.v1.KeyValue.Put:input_type -> tidelock.v1.PutRequest
+	8,  // 14: tidelock.v1.KeyValue.Get:input_type -> tidelock.v1.GetRequest
+	9,  // 15: tidelock.v1.KeyValue.Delete:input_type -> tidelock.v1.DeleteRequest
+	0,  // 16: tidelock.v1.Servers.StartServer:input_type -> tidelock.v1.ServerRequest
+	0,  // 17: tidelock.v1.Servers.StopServer:input_type -> tidelock.v1.ServerRequest
+	2,  // 18: tidelock.v1.Machine.Call:output_type -> tidelock.v1.Answer
+	2,  // 19: tidelock.v1.Machine.Query:output_type -> tidelock.v1.Answer
+	2,  // 20: tidelock.v1.Machine.Follow:output_type -> tidelock.v1.Answer
+	4,  // 21: tidelock.v1.Machine.Watch:output_type -> tidelock.v1.Event
+	11, // 22: tidelock.v1.Machine.Describe:output_type -> google.protobuf.Struct
+	11, // 23: tidelock.v1.Machine.Status:output_type -> google.protobuf.Struct
+	11, // 24: tidelock.v1.Machine.Cluster:output_type -> google.protobuf.Struct
+	2,  // 25: tidelock.v1.KeyValue.Put:output_type -> tidelock.v1.Answer
+	2,  // 26: tidelock.v1.KeyValue.Get:output_type -> tidelock.v1.Answer
+	2,  // 27: tidelock.v1.KeyValue.Delete:output_type -> tidelock.v1.Answer
+	12, // 28: tidelock.v1.Servers.StartServer:output_type -> google.protobuf.Empty
+	12, // 29: tidelock.v1.Servers.StopServer:output_type -> google.protobuf.Empty
+	18, // [18:30] is the sub-list for method output_type
+	6,  // [6:18] is the sub-list for method input_type
 	6,  // [6:6] is the sub-list for extension type_name
 	6,  // [6:6] is the sub-list for extension extendee
 	0,  // [0:6] is the sub-list for field type_name
@@ -706,12 +761,12 @@ func file_transport_api_apipb_api_proto_init() {
 	if File_transport_api_apipb_api_proto != nil {
 		return
 	}
-	file_transport_api_apipb_api_proto_msgTypes[1].OneofWrappers = []any{
+	file_transport_api_apipb_api_proto_msgTypes[2].OneofWrappers = []any{
 		(*Answer_Value)(nil),
 		(*Answer_Data)(nil),
 	}
-	file_transport_api_apipb_api_proto_msgTypes[2].OneofWrappers = []any{}
-	file_transport_api_apipb_api_proto_msgTypes[6].OneofWrappers = []any{
+	file_transport_api_apipb_api_proto_msgTypes[3].OneofWrappers = []any{}
+	file_transport_api_apipb_api_proto_msgTypes[7].OneofWrappers = []any{
 		(*PutRequest_Value)(nil),
 		(*PutRequest_Data)(nil),
 	}
@@ -721,9 +776,9 @@ func file_transport_api_apipb_api_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_api_apipb_api_proto_rawDesc), len(file_transport_api_apipb_api_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_transport_api_apipb_api_proto_goTypes,
 		DependencyIndexes: file_transport_api_apipb_api_proto_depIdxs,

@@ -569,3 +569,153 @@ var KeyValue_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "transport/api/apipb/api.proto",
 }
+
+const (
+	Servers_StartServer_FullMethodName = "/tidelock.v1.Servers/StartServer"
+	Servers_StopServer_FullMethodName  = "/tidelock.v1.Servers/StopServer"
+)
+
+// ServersClient is the client API for Servers service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Servers starts and stops the nodes of `tidelock up`. Only its gateway does so, only for calls over
+// a loopback address, and with access control only for the role operate.
+type ServersClient interface {
+	// StartServer returns once the node listens. A node that runs is left as it is.
+	StartServer(ctx context.Context, in *ServerRequest, opts ...grpc.CallOption) (*emptypb.Empty, error)
+	// StopServer returns once the process has ended. A leader hands over first.
+	StopServer(ctx context.Context, in *ServerRequest, opts ...grpc.CallOption) (*emptypb.Empty, error)
+}
+
+type serversClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewServersClient(cc grpc.ClientConnInterface) ServersClient {
+	return &serversClient{cc}
+}
+
+func (c *serversClient) StartServer(ctx context.Context, in *ServerRequest, opts ...grpc.CallOption) (*emptypb.Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(emptypb.Empty)
+	err := c.cc.Invoke(ctx, Servers_StartServer_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *serversClient) StopServer(ctx context.Context, in *ServerRequest, opts ...grpc.CallOption) (*emptypb.Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(emptypb.Empty)
+	err := c.cc.Invoke(ctx, Servers_StopServer_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ServersServer is the server API for Servers service.
+// All implementations must embed UnimplementedServersServer
+// for forward compatibility.
+//
+// Servers starts and stops the nodes of `tidelock up`. Only its gateway does so, only for calls over
+// a loopback address, and with access control only for the role operate.
+type ServersServer interface {
+	// StartServer returns once the node listens. A node that runs is left as it is.
+	StartServer(context.Context, *ServerRequest) (*emptypb.Empty, error)
+	// StopServer returns once the process has ended. A leader hands over first.
+	StopServer(context.Context, *ServerRequest) (*emptypb.Empty, error)
+	mustEmbedUnimplementedServersServer()
+}
+
+// UnimplementedServersServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedServersServer struct{}
+
+func (UnimplementedServersServer) StartServer(context.Context, *ServerRequest) (*emptypb.Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method StartServer not implemented")
+}
+func (UnimplementedServersServer) StopServer(context.Context, *ServerRequest) (*emptypb.Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method StopServer not implemented")
+}
+func (UnimplementedServersServer) mustEmbedUnimplementedServersServer() {}
+func (UnimplementedServersServer) testEmbeddedByValue()                 {}
+
+// UnsafeServersServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ServersServer will
+// result in compilation errors.
+type UnsafeServersServer interface {
+	mustEmbedUnimplementedServersServer()
+}
+
+func RegisterServersServer(s grpc.ServiceRegistrar, srv ServersServer) {
+	// If the following call panics, it indicates UnimplementedServersServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Servers_ServiceDesc, srv)
+}
+
+func _Servers_StartServer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ServerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ServersServer).StartServer(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Servers_StartServer_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ServersServer).StartServer(ctx, req.(*ServerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Servers_StopServer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ServerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ServersServer).StopServer(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Servers_StopServer_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ServersServer).StopServer(ctx, req.(*ServerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Servers_ServiceDesc is the grpc.ServiceDesc for Servers service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Servers_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "tidelock.v1.Servers",
+	HandlerType: (*ServersServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "StartServer",
+			Handler:    _Servers_StartServer_Handler,
+		},
+		{
+			MethodName: "StopServer",
+			Handler:    _Servers_StopServer_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "transport/api/apipb/api.proto",
+}

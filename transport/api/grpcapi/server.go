@@ -72,8 +72,9 @@ type Server struct {
 	ctx    context.Context // ended by Drain
 	drain  context.CancelFunc
 
-	service core.Service // set by Serve, like id
+	service core.Service // set by Serve, like the next two
 	id      core.NodeID
+	nodes   supervisor    // nil: the service is none
 	serving chan struct{} // closed once they are set
 
 	mu      sync.Mutex
@@ -109,6 +110,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	r := registrar{g, s}
 	apipb.RegisterMachineServer(r, &machine{server: s})
 	apipb.RegisterKeyValueServer(r, apipb.UnimplementedKeyValueServer{}) // all are in direct
+	apipb.RegisterServersServer(r, &servers{server: s})
 	healthpb.RegisterHealthServer(r, &health{server: s})
 	reflection.Register(r)
 	return g
@@ -128,6 +130,7 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 	id := service.Status().Node // may take a while in a gateway
 	s.mu.Lock()
 	s.service, s.id, s.streams = api.Batched(service), id, api.NewStreams(service)
+	s.nodes, _ = service.(supervisor)
 	if s.ctx.Err() != nil {
 		s.streams.Close()
 	}
