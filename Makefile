@@ -21,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: prices released monitoring docker release test-docker test-package test-redis compare-redis
+.PHONY: prices released monitoring docker release test-docker test-up test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -43,6 +43,9 @@ e2e: ## run the tests that start real processes
 
 test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
 	examples/docker/test.sh $(firstword $(RELEASED))
+
+test-up: build ## type the commands of a first day, on the default ports of a network namespace
+	cli/up/test.sh
 
 test-package: ## install and run the .deb in a new Debian root with systemd; needs root
 	cli/packaging/test.sh
@@ -146,19 +149,19 @@ compare-redis: ## redis-benchmark on three nodes and on Redis, within two minute
 budget: ## print where the processor time of a write goes
 	cd examples/compare && go run . budget
 
-cluster: build ## start nodes in the background, with all their files in ./cluster: NODES=3
-	NODES=$(NODES) examples/cluster.sh start
+cluster: build ## start nodes and a gateway in the background, with their files in ./cluster: NODES=3
+	./tidelock up $(if $(NODES),--nodes $(NODES),$(if $(wildcard cluster/node1 cluster/up.json),,--nodes 3))
 
 status: ## show the nodes of `make cluster`
-	examples/cluster.sh status
+	./tidelock up status
 
 logs: ## print the logs of the nodes of `make cluster`, and what follows
-	examples/cluster.sh logs
+	./tidelock up logs --follow
 
 stop: ## stop the nodes of `make cluster`; their data stays
-	examples/cluster.sh stop
+	./tidelock up down
 
-demo: build ## write, kill the leader, go on, lose nothing: on a fresh cluster of its own
+demo: build ## write and read on the running cluster; without one, also kill the leader of a fresh cluster
 	examples/demo.sh
 
 clean: ## remove the programs

@@ -37,6 +37,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/run"
 	"github.com/tidelock-raft/tidelock/cli/sim"
 	"github.com/tidelock-raft/tidelock/cli/test"
+	"github.com/tidelock-raft/tidelock/cli/up"
 	"github.com/tidelock-raft/tidelock/cli/version"
 	"github.com/tidelock-raft/tidelock/cli/wal"
 )
@@ -47,10 +48,12 @@ func Main() {
 }
 
 func command(s program.Streams) *cli.Command {
+	start, stop := up.New(s)
 	return &cli.Command{
 		Name: "tidelock", Usage: "run a replicated Lua script on a cluster",
 		Subcommands: []*cli.Command{
 			node.New("node", s), client.New("client", s), gateway.New(s), plugins.New(s),
+			start, stop,
 			create.New(s), dev.New(connect.Env{Streams: s, Connect: connect.Dial}), profile.New(s),
 			check.New(s), test.New(s), run.New(s), sim.New(s), migratestore.New(s),
 			restore.New(s), rejoin.New(s), wal.New(s), certs.New(s),

@@ -2,6 +2,8 @@
 package gateway
 
 import (
+	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/logqueue"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
@@ -60,7 +63,7 @@ func unattended(s program.Streams, c *cli.Context) error {
 	if err == nil {
 		slog.SetDefault(o.log)
 		defer garbage.Tend(1)()
-		err = front.Run(c.Context, front.Config{
+		err = run(c.Context, s.In, front.Config{
 			Listen: o.Listen, Nodes: o.Nodes, APIs: o.APIs, Connections: o.Connections,
 			DrainDelay: o.DrainDelay, TLS: o.security.server, Client: o.security.clientConfig(),
 			Log: o.log, NewMonitor: o.newMonitor, Watch: o.security.watch,
@@ -71,6 +74,18 @@ func unattended(s program.Streams, c *cli.Context) error {
 	}
 	program.Report(queue, c, err)
 	return exit.Reported(err)
+}
+
+// run runs the gateway and, for tidelock up, the nodes of the plan that in has.
+func run(ctx context.Context, in io.Reader, c front.Config) (err error) {
+	if !supervisor.IsAsked() {
+		return front.Run(ctx, c)
+	}
+	if c.Supervisor, ctx, err = supervisor.Open(ctx, in, c.Log); err != nil {
+		return err
+	}
+	err = front.Run(ctx, c)
+	return errors.Join(err, c.Supervisor.Close())
 }
 
 func newLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }

@@ -15,6 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // settings are the flags of a node, after the configuration file has set those that neither the
@@ -184,7 +187,7 @@ func (s *settings) listenAt(self configfile.Node, from origin) error {
 	if err != nil {
 		return err
 	}
-	listen := net.JoinHostPort(s.String("bind"), port)
+	listen := net.JoinHostPort(strings.Trim(s.String("bind"), "[]"), port)
 	if transport != "" {
 		listen = transport + "://" + listen
 	}
@@ -231,4 +234,25 @@ func (s *settings) checkID() error {
 	}
 	return exit.Usagef("--id is %d, and %s has the nodes %s; add it to [nodes], and use --join to "+
 		"join them", s.id(), s.file.Path, list)
+}
+
+// warnIfAlone warns of a file that is written for several nodes, but names no other.
+func (s *settings) warnIfAlone(c server.Config) {
+	sets := func(names ...string) bool {
+		return slices.ContainsFunc(s.file.Settings, func(s configfile.Setting) bool {
+			return slices.Contains(names, s.Name)
+		})
+	}
+	if len(c.Peers)+len(s.file.Nodes) > 0 || sets("id") ||
+		!sets(configfile.BasePort, configfile.BaseAddress, configfile.StatePath) {
+		return
+	}
+	c, err := c.Complete()
+	if err != nil {
+		return // the start reports it
+	}
+	if runs, err := nodedir.ReadRuns(vfs.OS(), c.Dir); err != nil || len(runs.Heard) == 0 {
+		c.Log.Warn("this node is a cluster of its own: the file has no section [nodes]; list all "+
+			"nodes there, or start them together with tidelock up --config", "file", s.file.Path)
+	}
 }

@@ -140,3 +140,19 @@ func TestPrintPrintsAFileThatSetsTheSame(t *testing.T) {
 	}
 	check(t, got, want)
 }
+
+func TestNodeOfAFileWithoutNodesSaysThatItIsAlone(t *testing.T) {
+	const three = "base_address = 127.0.0.1\nbase_port = 9001\npersistent_state_path = state\n"
+	for _, c := range []struct {
+		text, flags string
+		want        bool
+	}{
+		{three, "", true}, {three, "--peers 2", false}, {three + "id = 1", "", false},
+		{three + "[nodes]\n1 = a", "", false}, {"priority = 1", "", false},
+	} {
+		_, code, log := run(t, "--id 1 --config "+saved(t, c.text)+" "+c.flags)
+		if code != exit.OK || strings.Contains(log, "a cluster of its own") != c.want {
+			t.Errorf("%q %s: got %d, %s; want a warning: %v", c.text, c.flags, code, log, c.want)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package node
 import (
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -21,4 +23,19 @@ func (o Options) Config(c *cli.Context) (server.Config, error) {
 	}
 	config, err := o.config(s)
 	return config, s.explain(err)
+}
+
+// IDs returns the nodes of the section [nodes] of a configuration file. An empty path has none.
+func IDs(path string) (ids []core.NodeID, err error) {
+	if path == "" {
+		return nil, nil
+	}
+	file, err := configfile.Read(path, fileKeys())
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range file.Nodes {
+		ids = append(ids, n.ID)
+	}
+	return ids, nil
 }

@@ -32,6 +32,7 @@ func (o Options) run(c *cli.Context) error {
 	o.Err = io.MultiWriter(tail, queue)
 	config, err := o.config(s)
 	if err == nil {
+		s.warnIfAlone(config)
 		setProcs(c.Int("procs"), config)
 		err = o.runMonitored(c, config, tail)
 	}

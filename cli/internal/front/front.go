@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -37,6 +38,8 @@ type Config struct {
 	Client      client.Config  // towards nodes, without endpoints
 	Log         *slog.Logger
 
+	// Supervisor, if set, starts and stops nodes for the clients of gRPC.
+	Supervisor *supervisor.Supervisor
 	// Open opens the listener of a port; default net.Listen.
 	Open func(network, address string) (net.Listener, error)
 	// NewMonitor returns the monitor for one history.
@@ -52,6 +55,12 @@ const membersPause = time.Second
 type service struct {
 	core.Service
 	api.RemoteDescriber
+}
+
+// supervising is a service that starts and stops its nodes.
+type supervising struct {
+	service
+	*supervisor.Supervisor
 }
 
 // Run serves until ctx ends.
@@ -86,15 +95,23 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	}
 	closeGateway := sync.OnceValue(g.Close)
 	defer func() { err = errors.Join(err, closeGateway()) }()
+	measured := service{monitor.Measure(g), g}
+	var served core.Service = measured
+	if o.Supervisor != nil {
+		served = supervising{measured, o.Supervisor}
+	}
 	server, err := clients.Serve(clients.Config{
 		Listen: o.Listen, APIs: o.APIs, TLS: o.TLS, Open: o.Open,
 		Env: plugins.Env{Log: o.Log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
 			MaxConns: o.Connections, MaxRequestBytes: engine.MaxLargeCommandBytes, Monitor: monitor,
 			Guard: g, History: g.History, StatusAt: config.StatusAt, Endpoints: ids,
 		}},
-	}, service{monitor.Measure(g), g})
+	}, served)
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
+	}
+	if o.Supervisor != nil {
+		o.Supervisor.SetGateway(g, server.Addr())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	if o.Watch != nil {

@@ -1,0 +1,75 @@
+package supervisor
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"reflect"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// reportPause is the time between two looks of a node at its own status.
+const reportPause = 100 * time.Millisecond
+
+// State is the state of a process.
+type State struct {
+	PID     int           // zero: it has ended
+	Role    string        // of a node that listens
+	Problem string        // why it is not ready, or has ended; empty: it is ready
+	Code    exit.Code     // of a process that has ended by itself
+	Members []core.NodeID // of a leader
+}
+
+func starting(pid int) State { return State{PID: pid, Problem: "starting"} }
+
+// stateOf returns the state of this process.
+func stateOf(status core.NodeStatus) State {
+	g, _ := status.Group(core.DefaultGroup)
+	state := State{PID: os.Getpid(), Role: g.Role}
+	checks, _ := api.Checks(status, false)
+	for _, check := range checks {
+		if !check.OK && state.Problem == "" {
+			state.Problem = check.Message
+		}
+	}
+	for _, m := range g.Members {
+		if g.Role == "leader" {
+			state.Members = append(state.Members, m.ID)
+		}
+	}
+	return state
+}
+
+// Attend connects a node to the supervisor that has started it, if one has. The context that it
+// returns ends when the node is to stop. report reports the state of the running node until then.
+func Attend(
+	ctx context.Context,
+) (_ context.Context, report func(status func() core.NodeStatus, done <-chan struct{})) {
+	if os.Getenv(supervisedVariable) == "" {
+		return ctx, func(func() core.NodeStatus, <-chan struct{}) {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	go func() { // ends when the supervisor closes the pipe, or ends itself
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		cancel()
+	}()
+	return ctx, func(status func() core.NodeStatus, done <-chan struct{}) {
+		var last State
+		for tick := time.Tick(reportPause); ; {
+			if state := stateOf(status()); !reflect.DeepEqual(state, last) {
+				last = state
+				_ = json.NewEncoder(os.Stdout).Encode(state) // fails if the supervisor has ended
+			}
+			select {
+			case <-tick:
+			case <-done:
+				return
+			}
+		}
+	}
+}
