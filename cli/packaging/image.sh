@@ -10,4 +10,4 @@ arch=$(docker version --format '{{.Server.Arch}}')
 CGO_ENABLED=0 GOOS=linux GOARCH=$arch \
 	go build -C "$2" -trimpath -ldflags "${3:--s -w}" -o "$context" ./cli/tidelock
 chmod 755 "$context/tidelock"
-docker build --quiet --target prebuilt --tag "$1" "$context"
+docker build --quiet --tag "$1" "$context"

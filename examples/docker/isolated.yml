@@ -8,3 +8,5 @@ services:
   node3: *isolated
   node4: *isolated
   node5: *isolated
+  node6: *isolated
+  balancer: *isolated

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # test.sh [COMMIT]: runs docker-compose.yml under writes while nodes stop, move and are cut off. Then
-# it upgrades a cluster of the released version, COMMIT. Needs Docker with Compose, curl and jq, but
-# no registry. It uses a project and images of its own, and removes them. GATEWAY_PORT= chooses a free
-# port instead of 8001.
+# it follows docs/deploy.md, and upgrades a cluster of the released version, COMMIT. Needs Docker with
+# Compose, curl, jq and haproxy, but no registry. It uses a project and images of its own, and removes
+# them. GATEWAY_PORT= chooses a free port instead of 8001.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
@@ -13,11 +13,14 @@ work=$(mktemp -d)
 nodes=(1 2 3 4 5)
 writers=()
 export TIDELOCK_IMAGE=$project:new COMPOSE_HTTP_TIMEOUT=300
-export NODE1_PORT='' NODE2_PORT='' NODE3_PORT='' NODE4_PORT='' NODE5_PORT=''
+export NODE1_PORT='' NODE2_PORT='' NODE3_PORT='' NODE4_PORT='' NODE5_PORT='' NODE6_PORT=''
+export HAPROXY_IMAGE=$project:haproxy BALANCER_PORT='' TIDELOCK_CERTS=$work/certs
+files=(-f docker-compose.yml -f examples/docker/isolated.yml)
+scheme=http
 tool=(docker compose)
 docker compose version &>/dev/null || tool=(docker-compose)
 
-compose() { "${tool[@]}" -p $project -f docker-compose.yml -f examples/docker/isolated.yml "$@"; }
+compose() { "${tool[@]}" -p $project "${files[@]}" "$@"; }
 
 clean_up() {
 	local code=$?
@@ -25,9 +28,9 @@ clean_up() {
 	((${#writers[@]} == 0)) || kill "${writers[@]}"
 	((code == 0)) || compose logs --no-color --tail 30
 	{
-		compose down --volumes --timeout 0
+		COMPOSE_PROFILES=node6,balancer compose down --volumes --timeout 0
 		docker network rm ${project}_minority
-		docker rmi $project:new $project:old
+		docker rmi $project:new $project:old $project:haproxy
 	} &>/dev/null
 	rm -rf "$work"
 	echo "docker: $passed passed, $((code != 0)) failed"
@@ -44,8 +47,11 @@ client() { docker exec "$(container gateway)" tidelock client "$@"; }
 # ask SERVICE PATH [FLAG…]: prints the body and the status of an answer.
 ask() {
 	local at=$gateway
-	[ "$1" = gateway ] || at=$(docker port "$(container "$1")" "810${1#node}") || return
-	curl -sS --noproxy '*' --max-time 90 -w ' %{http_code}' "${@:3}" "http://$at$2" | tr -d '\n'
+	case $1 in
+	node*) at=$(docker port "$(container "$1")" "810${1#node}") || return ;;
+	balancer) at=$(docker port "$(container "$1")" 8000) || return ;;
+	esac
+	curl -sS --noproxy '*' --max-time 90 -w ' %{http_code}' "${@:3}" "$scheme://$at$2" | tr -d '\n'
 }
 
 # call PATH [FLAG…]: asks the gateway, with enough time for a busy machine.
@@ -180,9 +186,71 @@ test_restart() {
 	pass "all containers are stopped, removed and started: the counter is still $(acknowledged)"
 }
 
+test_backup_and_restore() {
+	local n restoring=()
+	compose exec -T gateway tidelock client cluster snapshot save - --timeout 60s >"$work/monday.snap"
+	quietly compose down --volumes --timeout 0
+	chmod 644 "$work/monday.snap"
+	export TIDELOCK_CLUSTER=second
+	for n in "${nodes[@]}"; do
+		quietly compose run --rm -T -v "$work/monday.snap:/backup:ro" "node$n" restore /backup &
+		restoring+=($!)
+		((n > 1)) || wait $! # the first creates the network and the volumes
+	done
+	for n in "${restoring[@]:1}"; do wait "$n"; done
+	pass "a backup is restored into five new volumes"
+}
+
+test_tls() {
+	local n
+	quietly ./tidelock certs init --dir "$TIDELOCK_CERTS"
+	for n in "${nodes[@]}" 6; do
+		quietly ./tidelock certs node "$n" --hosts "node$n" --dir "$TIDELOCK_CERTS"
+	done
+	quietly ./tidelock certs gateway --dir "$TIDELOCK_CERTS"
+	chmod 700 "$TIDELOCK_CERTS" && chmod 644 "$TIDELOCK_CERTS"/{ca.pem,node-*,gateway.*}
+	files+=(-f examples/docker/tls.yml)
+	scheme=https
+	export CURL_CA_BUNDLE=$TIDELOCK_CERTS/ca.pem
+	quietly compose up -d
+	serving
+	counted_once
+	scheme=http prints 'tls_required.* 400$' ask node1 /readyz
+	eventually prints '^5$' statuses \
+		'map(select(.cluster_name == "second" and .peer_ports[0].tls == "required")) | length'
+	pass "the restored cluster runs with TLS: the counter is still $(acknowledged)"
+}
+
+test_further_node_and_balancer() {
+	local n
+	quietly client cluster add 6 node6:9006 --timeout 60s
+	quietly compose up -d node6 balancer
+	eventually prints '^6 voters, tolerates 2' client cluster status
+	pass "node 6 has joined"
+	quietly docker stop "$(container node1)"
+	eventually prints 'start node 1' explanation
+	for n in 1 2 3 4 5 6; do # a connection for each node
+		prints "^\{\"value\":$(acknowledged)," ask balancer '/get?key=n' -H 'Raft-Timeout: 60s'
+	done
+	pass "without node 1, why says to start it, and the load balancer answers from the others"
+	COMPOSE_PROFILES=node6,balancer quietly compose down --volumes --timeout 0
+	files=("${files[@]:0:4}") scheme=http
+	unset TIDELOCK_CLUSTER CURL_CA_BUNDLE
+}
+
+explanation() { client cluster why || true; }
+
+# build_balancer: makes an image of this machine's haproxy, in place of that of the registry.
+build_balancer() {
+	local program
+	program=$(PATH=$PATH:/usr/sbin command -v haproxy) || fail "haproxy is not installed"
+	{ echo "$program" && ldd "$program" | grep -o '/[^ ]*'; } | tar -chP --files-from - |
+		docker import - $project:haproxy \
+			--change "CMD [\"$program\", \"-db\", \"-f\", \"/usr/local/etc/haproxy/haproxy.cfg\"]"
+}
+
 test_upgrade() {
 	local n state old='map(select(.version == "released")) | length'
-	quietly compose down --volumes --timeout 0
 	rm "$work/answers"
 	TIDELOCK_IMAGE=$project:old quietly compose up -d "${nodes[@]/#/node}"
 	quietly compose up -d gateway # the released version has none
@@ -204,12 +272,13 @@ test_upgrade() {
 }
 
 trap clean_up EXIT
-quietly make docker IMAGE=$project:new
+quietly make build # Compose builds the image
+quietly build_balancer
 mkdir "$work/released"
 .ci/released "$released" "$work/released"
 quietly cli/packaging/image.sh $project:old "$work/released" \
 	"-s -w -X $(go list -m)/cli/internal/build.version=released"
-pass "the images are built"
+pass "the programs are built"
 
 test_start
 start_writes
@@ -218,4 +287,7 @@ test_leader_ends kill 137
 test_new_address
 test_partition
 test_restart
+test_backup_and_restore
+test_tls
+test_further_node_and_balancer
 test_upgrade
