@@ -43,7 +43,7 @@ func (s *servers) StopServer(ctx context.Context, r *apipb.ServerRequest) (*empt
 // check returns why a call is refused, whoever its user is.
 func (s *servers) check(ctx context.Context) error {
 	if s.server.nodes == nil {
-		return &statusError{codes.Unimplemented, "no_servers",
+		return &statusError{codes.FailedPrecondition, "no_servers",
 			"only the gateway of tidelock up starts and stops nodes"}
 	}
 	if p, ok := peer.FromContext(ctx); !ok || !isLoopback(p.Addr) || !isLoopback(p.LocalAddr) {

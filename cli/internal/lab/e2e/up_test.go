@@ -143,7 +143,7 @@ func TestGatewayOfUpStartsAndStopsNodes(t *testing.T) {
 	l := newLocal(t, 1)
 	l.up(t, "--config "+l.config+" --election 100ms", exit.OK, "up:")
 	servers, one := serversAt(t, l.gateway), &apipb.ServerRequest{Id: 1}
-	wantCode(t, codes.Unimplemented)(serversAt(t, l.Node(1).API).StopServer(t.Context(), one))
+	wantCode(t, codes.FailedPrecondition)(serversAt(t, l.Node(1).API).StopServer(t.Context(), one))
 	wantCode(t, codes.InvalidArgument)(servers.StopServer(t.Context(), &apipb.ServerRequest{}))
 	wantCode(t, codes.OK)(servers.StopServer(t.Context(), one))
 	if pid := l.pid(t, "1"); pid != 0 {
