@@ -41,7 +41,7 @@ func TestRefusedScriptIsToldOnceAndNotTriedAgain(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&told, nil))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		i := &installer{refusing{&asked}, machine, false, log}
+		i := &installer{refusing{&asked}, machine, false, log, scripting.NewestLanguage}
 		if err := i.run(ctx); err != nil || asked != 1 ||
 			strings.Count(told.String(), "level=ERROR") != 1 || !strings.Contains(told.String(), "bad: ") {
 			t.Errorf("asked %d times, told %q, %v", asked, told.String(), err)
