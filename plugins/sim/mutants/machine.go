@@ -4,8 +4,8 @@ package main
 var machine = []Mutant{
 	{
 		Name: "a failed command keeps its writes", File: "scripting/machine.go",
-		Old: "\t\tm.space.Rollback(0)\n",
-		New: "",
+		Old: "\t\tm.space.Rollback(mark)\n",
+		New: "\t\t_ = mark\n",
 	}, {
 		Name: "random numbers depend on the work that the process has done before",
 		File: "scripting/machine.go",
