@@ -38,7 +38,10 @@ func (v *view) listCollections(a *arguments) core.Result {
 // listRows answers rowsQuery.
 func (v *view) listRows(a *arguments) core.Result {
 	name, prefix, cursor := a.text(state.MaxName), a.text(value.MaxKey), a.text(maxCursor)
-	limit := int(a.whole())
+	limit, separator := int(a.whole()), ""
+	if a.left > 0 {
+		separator = a.text(value.MaxKey)
+	}
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -63,6 +66,8 @@ func (v *view) listRows(a *arguments) core.Result {
 	var p rowPage
 	if ids, ok := v.s.Companion(of-1, script.RowIDs); ok {
 		p = ownedPage(v.v, number, ids, prefix, from, limit+1)
+	} else if separator != "" {
+		p = folderPage(v.v, number, prefix, from.key, separator, limit)
 	} else {
 		p.pairs = slices.DeleteFunc(v.v.Page(nil, number, max(prefix, from.key), "", limit+1),
 			func(p state.Pair) bool { return !strings.HasPrefix(p.Key, prefix) })
@@ -70,11 +75,40 @@ func (v *view) listRows(a *arguments) core.Result {
 	return core.Result{Value: p.encode(limit)}
 }
 
+// folderPage reads up to n rows and folders with a prefix, from a key on. A folder stands for all
+// keys that begin alike up to the first separator after the prefix.
+func folderPage(v *state.View, number int, prefix, from, separator string, n int) (p rowPage) {
+	p.folders = []string{}
+	size := 0
+	for lo := max(prefix, from); ; {
+		found := v.Page(nil, number, lo, "", 1)
+		if len(found) == 0 || !strings.HasPrefix(found[0].Key, prefix) {
+			return p
+		}
+		key := found[0].Key
+		if len(p.pairs)+len(p.folders) == n || size >= maxListedSize/2 { // so encode takes all
+			p.next = &rowCursor{key: key}
+			return p
+		}
+		start := max(len(prefix), 1)
+		at := strings.Index(key[start:], separator)
+		if _, _, isString := state.SplitKey(key); at < 0 || !isString {
+			p.pairs, lo = append(p.pairs, found[0]), key+"\x00"
+			size += len(key) + len(found[0].Val) + len("heads of both")
+			continue
+		}
+		folder := key[:start+at+len(separator)]
+		p.folders, size = append(p.folders, folder), size+len(folder)
+		lo = folder + strings.Repeat("\xff", 2+value.MaxKey-len(folder)) // above all of its keys
+	}
+}
+
 // rowPage has rows of a collection.
 type rowPage struct {
-	pairs  []state.Pair
-	owners []string   // the key of the owner of each pair; nil: the collection has no owner
-	next   *rowCursor // where rows after pairs may begin; nil: unknown
+	folders []string // beginnings of keys; nil: none were asked for
+	pairs   []state.Pair
+	owners  []string   // the key of the owner of each pair; nil: the collection has no owner
+	next    *rowCursor // where rows after pairs may begin; nil: unknown
 }
 
 // encode encodes up to limit pairs, and no further one beyond maxListedSize.
@@ -93,6 +127,12 @@ func (p *rowPage) encode(limit int) []byte {
 		}
 	}
 	var dst []byte
+	if p.folders != nil {
+		dst, fields = value.AppendArray(value.AppendString(dst, "folders"), len(p.folders)), fields+1
+		for _, folder := range p.folders {
+			dst = appendKey(dst, itemKey(folder))
+		}
+	}
 	if p.next != nil {
 		dst, fields = value.AppendString(value.AppendString(dst, "next"), p.next.String()), fields+1
 	}

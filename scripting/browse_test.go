@@ -49,6 +49,25 @@ func TestStateIsReadPageByPage(t *testing.T) {
 	}
 }
 
+func TestKeysAreListedInFolders(t *testing.T) {
+	m := one(t, `local kv = state.map("kv")
+		return { name = "b", version = 1, commands = { fill = function()
+			kv:set_all({ [47] = 1, a = 2, ["a/"] = 3, ["a/b/c"] = 4, ["a/\255"] = 5, ["b/x"] = 6, c = 7 })
+		end } }`)
+	apply(t, m, []core.Entry{commandEntry(1, encode(t, "fill"))})
+	for _, c := range [][3]string{
+		{"", "", `{"folders":["a/"],"next":"AmIveA","rows":[[47,1],["a",2]]}`},
+		{"", "AmIveA", `{"folders":["b/"],"rows":[["c",7]]}`},
+		{"a/", "", `{"folders":["a/b/"],"rows":[["a/",3],[`},
+		{"b", "", `{"folders":["b/"],"rows":[]}`},
+	} {
+		got := shown1(t, m.Query(encode(t, rowsQuery, "kv", c[0], c[1], 3, "/")))
+		if !strings.HasPrefix(got, c[2]) {
+			t.Errorf("got %s, want %s", got, c[2])
+		}
+	}
+}
+
 const ownedScript = `local carts = state.map("carts")
 local items, notes = state.map("items", { of = carts %s }), state.map("notes", { of = carts })
 return { name = "c", version = %d, commands = {

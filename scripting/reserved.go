@@ -85,6 +85,8 @@ func queryOf(name string) query {
 		return (*view).listCollections
 	case rowsQuery:
 		return (*view).listRows
+	case filesQuery:
+		return (*view).listFiles
 	case pollQuery:
 		return (*view).poll
 	case timersQuery:

@@ -110,9 +110,9 @@ func reservedAction(name string, a *arguments) core.Action {
 		return access.Operation("status")
 	case followQuery: // it runs no reserved query
 		return core.Action{Kind: access.Query, Name: functionOf(a.next(value.String).Bytes)}
-	case collectionsQuery, rowsQuery:
+	case collectionsQuery, rowsQuery, timersQuery:
 		return access.Operation("state")
-	case scriptQuery:
+	case scriptQuery, filesQuery:
 		return access.Operation("source")
 	case eventsQuery, changesQuery:
 		var q listing

@@ -19,6 +19,7 @@ var lacks = map[string]string{
 	reserved.Collections: "collections", reserved.Rows: "collections", reserved.Timers: "timers",
 	reserved.Script: "script", reserved.Push: "script", reserved.Install: "script",
 	reserved.Rehearse: "script", reserved.Rollback: "script", reserved.Upgrade: "script",
+	reserved.Files: "script",
 }
 
 // other answers a call of a name that no function has.

@@ -90,8 +90,13 @@ const (
 	// value by ascending key, and the cursor of the next page if there is one. An empty prefix matches
 	// all keys, another only strings. The first page has an empty cursor. For a map within rows, the
 	// answer also has owners, one key for each row; rows are by owner first, and the prefix is the
-	// owner's.
+	// owner's. A fifth argument is a separator: keys that have it after the prefix are then left out,
+	// and folders has their distinct beginnings up to it.
 	Rows = "@rows"
+
+	// Files has no arguments. It answers {files, hash, index, language, name, version} of the script;
+	// each file is {name, text}, the main one first.
+	Files = "@files"
 
 	// Timers is @timers(limit). It answers {count, timers}: the number of timers, and the first of
 	// them as {id, due, call}, with the command and its arguments as a list.
