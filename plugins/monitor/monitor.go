@@ -46,6 +46,7 @@ type Monitor struct {
 	timeline *timeline
 	tracer   *tracer    // nil: no traces
 	node     *collector // nil: a gateway
+	recent   recent
 }
 
 // New returns a monitor. Errors: those of Traces.Validate.
@@ -55,6 +56,7 @@ func New(c Config) (*Monitor, error) {
 	}
 	m := &Monitor{
 		config: c, registry: prometheus.NewRegistry(), clock: node.NewClock(), timeline: &timeline{},
+		recent: recent{places: map[string]int{}},
 	}
 	m.registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -83,8 +85,10 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 	m.timeline.register(m.histogram("write_stage_duration_seconds"))
 }
 
-// CountConnections implements plugins.Monitor.
+// CountConnections implements plugins.Monitor. Clients are served from then on, so it also begins
+// to take the samples of Recent.
 func (m *Monitor) CountConnections(count func() (open, limit int)) {
+	defer m.recent.start(m.Metrics)
 	m.onScrape(func(s scrape) {
 		open, limit := count()
 		s.put("client_connections", float64(open))
@@ -123,6 +127,7 @@ func (m *Monitor) Log() ([]byte, error) {
 
 // Close sends the remaining spans, for at most 2 s.
 func (m *Monitor) Close() {
+	m.recent.close()
 	if m.tracer != nil {
 		m.tracer.close()
 	}
