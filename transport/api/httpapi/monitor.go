@@ -35,6 +35,14 @@ type Monitor interface {
 	Settings() ([]byte, error)
 }
 
+// recentOf returns the samples of the last hour, which package plugins/monitor keeps.
+func recentOf(m Monitor) ([]byte, error) {
+	if m, ok := m.(interface{ Recent() ([]byte, error) }); ok {
+		return m.Recent()
+	}
+	return nil, problem(http.StatusNotFound, "no_route", "the monitor of this program keeps no samples")
+}
+
 // report returns a handler that sends the result of a method of the monitor.
 func report(contentType string, method func(Monitor) ([]byte, error)) func(*exchange) error {
 	return func(x *exchange) error {

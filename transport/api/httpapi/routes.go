@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // route is a line of the table of routes.
@@ -22,8 +24,11 @@ func table() []route {
 		{"GET /v1/watch-keys/{prefix...}", (*exchange).watchKeys},
 		{"POST /v1/stream-cookie", (*exchange).setCookie},
 		{"DELETE /v1/stream-cookie", (*exchange).deleteCookie},
-		{"GET /v1/state", (*exchange).collections},
+		{"GET /v1/state", inspect(reserved.Collections)},
 		{"GET /v1/state/{collection}", (*exchange).rows},
+		{"GET /v1/script", inspect(reserved.Files)},
+		{"GET /v1/timers", inspect(reserved.Timers)},
+		{"GET /v1/users", (*exchange).users},
 
 		{"GET /v1/cluster/status", cluster("status")},
 		{"GET /v1/cluster/members", cluster("members")},
@@ -44,6 +49,7 @@ func table() []route {
 		{"POST /txn", (*exchange).keyValue},
 
 		{"GET /metrics", report(metricsType, Monitor.Metrics)},
+		{"GET /v1/metrics/recent", report(jsonType, recentOf)},
 		{"GET /v1/debug/log", report(textType, Monitor.Log)},
 		{"GET /v1/debug/config", report(jsonType, Monitor.Settings)},
 		{"GET /v1/debug/pprof/{profile}", (*exchange).profile},

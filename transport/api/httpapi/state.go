@@ -2,35 +2,59 @@ package httpapi
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// collections lists the collections of the script.
-func (x *exchange) collections() error {
+// inspect returns the handler of a reserved query without arguments.
+func inspect(query string) func(*exchange) error {
+	return func(x *exchange) error {
+		if err := x.only(); err != nil {
+			return err
+		}
+		return x.answer(core.RequestQuery, value.AppendString(value.AppendArray(nil, 1), query))
+	}
+}
+
+// users lists the users, without their secrets.
+func (x *exchange) users() error {
 	if err := x.only(); err != nil {
 		return err
 	}
-	data := value.AppendString(value.AppendArray(nil, 1), reserved.Collections)
-	return x.answer(core.RequestQuery, data)
+	request, err := json.Marshal(access.Request{Users: true})
+	if err != nil {
+		return err
+	}
+	reply, err := x.do(core.RequestAccess, request)
+	if err != nil {
+		return err
+	}
+	return x.sendDocument(jsonType, fmt.Appendf(nil, "%s\n", reply.Result.Value))
 }
 
 // rows answers with a page of the rows of a collection.
 func (x *exchange) rows() error {
-	if err := x.only("prefix", "limit", "cursor"); err != nil {
+	if err := x.only("prefix", "limit", "cursor", "separator"); err != nil {
 		return err
 	}
 	limit, err := strconv.ParseUint(cmp.Or(x.params.Get("limit"), "100"), 10, 32)
 	if err != nil {
 		return api.Malformed("limit must be a positive integer, got %q", x.params.Get("limit"))
 	}
-	data := value.AppendString(value.AppendArray(nil, 5), reserved.Rows)
+	separator := x.params.Get("separator") // nodes of earlier versions take none
+	data := value.AppendString(value.AppendArray(nil, 5+min(len(separator), 1)), reserved.Rows)
 	data = value.AppendString(data, x.request.PathValue("collection"))
 	data = value.AppendString(data, x.params.Get("prefix"))
 	data = value.AppendString(data, x.params.Get("cursor"))
-	return x.answer(core.RequestQuery, value.AppendNumber(data, float64(limit)))
+	if data = value.AppendNumber(data, float64(limit)); separator != "" {
+		data = value.AppendString(data, separator)
+	}
+	return x.answer(core.RequestQuery, data)
 }
