@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 )
 
 // TestPage uses the page of node 1. Each step continues where the one before has ended.
@@ -21,7 +20,8 @@ func TestPage(t *testing.T) {
 	b := newBrowser(t)
 	b.do(chromedp.Navigate("http://" + local(c.ports[1]) + "/ui"))
 	for _, step := range []func(*cluster, *browser){
-		healthy, arithmetic, calls, keys, events, scriptPushed, members, failures, gateway,
+		healthy, arithmetic, calls, keys, editing, events, scriptPushed, members, failures, recent,
+		gateway,
 	} {
 		step(c, b)
 	}
@@ -35,11 +35,16 @@ func healthy(c *cluster, b *browser) {
 	b.t.Log("charts:", b.see("#charts p", `^[1-9]\S*/s entries .* [1-9]\S*/s commands [1-9]\S*/s `+
 		`queries [\d.]+ m?s median [\d.]+ m?s p99`))
 	b.await(`document.querySelector("#charts .line").getAttribute("d")`, `^M\d.*L\d.*L100,\d`)
+	b.see("#charts .plot", `^\S+/s \S+/s 0 −10 min −5 min now `)
+	b.see("#charts p", `\d+ MiB resident [\d.]+ MiB heap [\d.]+ \w+ free$`)
+	b.see("#storage", `^Disk of node 1 ok Free .* Backups not scheduled`)
+	b.press("#span", "2")
 	if *shots != "" { // wait until the charts are full
 		b.await(`document.querySelector("#charts .line").getAttribute("d")`, `(L[^L]+){20}`)
 	}
 	b.look("healthy")
 	b.press("#theme", "D")
+	b.await("getComputedStyle(document.body).colorScheme", "^dark$")
 	b.do(chromedp.Reload())
 	b.await("getComputedStyle(document.body).colorScheme", "^dark$")
 	b.press("#theme", "A")
@@ -73,34 +78,18 @@ func (b *browser) call(name, arguments, want string) {
 	})
 }
 
-func calls(_ *cluster, b *browser) {
+func calls(c *cluster, b *browser) {
 	b.view("machine")
 	b.see("form[aria-label=cas] label", "^key old new$")
-	b.call("put", "<b>k</b>\t<i>v</i>", `"OK"`)
-	b.call("get", "<b>k</b>", `"<i>v</i>"`)
+	b.call("put", "<b>k\t<i>v</i>", `"OK"`)
+	b.call("get", "<b>k", `"<i>v</i>"`)
 	b.call("cas", "visits\tx\ty", "conflict: the value has changed")
-	b.call("has", "9007199254740993", "malformed")
-	b.look("machine")
-}
-
-func keys(c *cluster, b *browser) {
-	items := []string{fmt.Sprintf(`"long":[%q,"end"]`, strings.Repeat("x", 200))}
-	for i := range 55 {
-		items = append(items, fmt.Sprintf(`"user:%02d":{"score":%[1]d}`, i))
+	b.call("put", "n\t9007199254740993", "malformed")
+	b.call("put", "7\tseven", `"OK"`)
+	if got := c.run("client", "get", "7"); got != "seven" {
+		b.t.Errorf("the key that was typed: got %s, want seven", got)
 	}
-	c.run("client", "call", "put_all", "{"+strings.Join(items, ",")+"}")
-	b.view("keys")
-	b.see("#key-rows", `^"<b>k</b>" "<i>v</i>" "long" \["x+… "user:00"`)
-	b.press("#key-rows summary", "\r")
-	b.see("#key-rows pre", `"end"`)
-	b.press("#browse input", "user:\r")
-	b.see("#key-rows", `^"user:00".*"user:49" {"score":49}$`)
-	b.press("#next", "\r")
-	b.see("#key-rows", `^"user:50".*"user:54" {"score":54}$`)
-	b.look("keys")
-	b.press("#previous", "\r")
-	b.see("#key-rows", `^"user:00"`)
-	b.press("#browse input", kb.Backspace)
+	b.look("machine")
 }
 
 // cause runs a command of the client until its event is shown. A stream answers before it has
@@ -130,23 +119,30 @@ func events(c *cluster, b *browser) {
 
 func scriptPushed(c *cluster, b *browser) {
 	b.view("machine")
-	b.see("#script", "kv version 2")
+	b.see("#machine-name", "kv version 2")
 	script, err := filepath.Abs("testdata/greet.lua")
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	c.run("client", "script", "push", "--timeout", "1m", script)
-	b.t.Log("script pushed:", b.see("#script, #commands :is(h3, label)",
+	b.t.Log("script pushed:", b.see("#machine-name, #commands :is(h3, label)",
 		"^kv version 3 greet who count$"))
 	b.call("greet", "you\t2", `"hello hello you"`)
 	b.await(`document.querySelector("#commands input").placeholder`, "^string$")
 	b.call("greet", "7\t1", `"hello 7"`)
 	b.call("echo", "\"1\"\t2, true", `[ "1", 2, true ]`)
 	b.look("pushed")
+	b.view("script")
+	b.see("#timer-state, #timer-rows", `^2 timers .* in \d+ h greet \["you",0\] .*\["7",0\]$`)
+	b.see("#files", `^kv version 3, .* kv.lua -- The next version`)
+	b.look("script")
 	b.view("keys")
 	b.see("#browse", `greeted \(2\)`)
 	b.press("#browse select", "g")
-	b.see("#key-rows", `^"7" 1 "you" 2$`)
+	b.see("#key-rows", `^7 1 you 2$`)
+	b.press("#key-rows button", "\r")
+	b.see("#entry h2, #entry button", "^Row Close$")
+	b.press("#entry-close", "\r")
 	b.view("events")
 	b.press("#watch select", "E")
 	cause(c, b, "call greet all 1", `greeted "all"`)
@@ -165,9 +161,9 @@ func failures(c *cluster, b *browser) {
 	b.t.Log("no majority:", b.see("#verdict", "^No majority.*no leader: nothing can be committed"))
 	b.see("#findings", "no_quorum")
 	b.look("no-majority")
-	b.view("keys")
+	b.do(chromedp.Evaluate[chromedp.Void](`location.hash = "#/keys?collection=greeted"`))
 	b.press("#browse [name=stale]", " ")
-	b.see("#key-rows", `"all" 1 "you" 2`)
+	b.see("#key-rows", `all 1 you 2`)
 	b.view("events")
 
 	c.kill[1]()
@@ -178,6 +174,20 @@ func failures(c *cluster, b *browser) {
 	b.see("#verdict", "^Healthy")
 	c.run("client", "call", "greet", "again", "1")
 	b.see("#event-rows", `greeted "again".*greeted "all"`)
+}
+
+// recent gives the page an hour of samples, with 60 entries a minute.
+func recent(_ *cluster, b *browser) {
+	b.view("overview")
+	b.press("#span", "1 h")
+	b.await(`await (async () => {
+		const real = fetch, samples = Array.from({ length: 361 },
+			(_, i) => ({ age: 3600 - 10 * i, values: [10 * i] }));
+		window.fetch = (path, options) => path !== "/v1/metrics/recent" ? real(path, options)
+			: Promise.resolve(Response.json({ series: ["tidelock_applied_entries_total"], samples }));
+		await (await import("/ui/charts.js?again")).refresh();
+		return document.querySelector("#charts .line").getAttribute("d");
+	})()`, `^M0\.\d+,0L0\.\d+,0L`)
 }
 
 func gateway(c *cluster, b *browser) {

@@ -84,7 +84,8 @@ function row({ event, data, time }) {
 function subject(data) {
   if (!data.op) return badge("accent", data.topic);
   const tone = data.op === "del" ? "bad" : "accent";
-  return [badge(tone, data.op), ` ${data.collection} `, json(data.key)];
+  return [badge(tone, data.op), ` ${data.collection} `, "owner" in data && [json(data.owner), " › "],
+    json(data.key)];
 }
 
 onSubmit(byId("watch"), restart);

@@ -12,7 +12,15 @@ export const integer = (n) => whole.format(n);
 export const rate = (perSecond) => `${short.format(Math.round(perSecond * 10) / 10)}/s`;
 export const count = (n, one, many) => `${integer(n)} ${n === 1 ? one : many}`;
 
+export function bytes(n) {
+  const power = Math.min(Math.max(Math.floor(Math.log2(n) / 10), 0), 4);
+  const scaled = n / 1024 ** power;
+  return `${integer(Number(scaled.toFixed(scaled < 10 ? 1 : 0)))} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
 export function duration(seconds) {
+  if (seconds >= 2 * 86400) return `${integer(Math.round(seconds / 86400))} days`;
+  if (seconds >= 2 * 3600) return `${integer(Math.round(seconds / 3600))} h`;
   if (seconds >= 120) return `${integer(Math.round(seconds / 60))} min`;
   if (seconds >= 0.9995) return `${short.format(seconds)} s`;
   return `${short.format(Math.round(seconds * 1e5) / 100)} ms`;
@@ -29,6 +37,15 @@ export const facts = (values) =>
 export function failure(error) {
   return notice("bad", h("b", {}, error.code ?? "error"), ": ", error.message,
     error.isUnknown && ". It may or may not have been carried out; check before you repeat it.");
+}
+
+// plain shows the beginning of a key or value: a string as text, anything else in JSON. So does an
+// empty string, and one with blanks at its ends.
+export function plain(value) {
+  const isText = typeof value === "string" && value !== "" && value === value.trim();
+  const text = isText ? value : JSON.stringify(value ?? null);
+  return h(isText ? "span" : "code", { class: "plain" },
+    text.length > MAX_INLINE ? `${text.slice(0, MAX_INLINE)}…` : text);
 }
 
 // json shows a value in one line. A long one can be unfolded.

@@ -12,13 +12,13 @@ export { refresh as enter };
 export async function refresh() {
   try {
     const { info, paths } = await ask("/openapi.json");
-    update(byId("script"), h("h2", {}, info.title, " ", h("small", {}, `version ${info.version}`)));
+    update(byId("machine-name"), h("h2", {}, info.title, " ", h("small", {}, `version ${info.version}`)));
     const description = JSON.stringify([info, paths]);
     if (description === described) return;
     described = description;
     for (const kind of ["commands", "queries"]) byId(kind).replaceChildren(...forms(kind, paths));
   } catch (error) {
-    update(byId("script"), failure(error));
+    update(byId("machine-name"), failure(error));
   }
 }
 

@@ -11,16 +11,19 @@ import * as keys from "./keys.js";
 import * as machine from "./machine.js";
 import * as members from "./members.js";
 import * as overview from "./overview.js";
+import * as script from "./script.js";
+import * as users from "./users.js";
 
 const POLL_MS = 1000;
 const THEME = "tidelock.theme";
 
-// A view may export enter, leave, and refresh, which is polled while the view is shown.
-const views = new Map(Object.entries({ overview, members, machine, keys, events }));
+// A view may export enter, which gets the parameters in #/VIEW?PARAMETERS; leave; and refresh, which
+// is polled while the view is shown.
+const views = new Map(Object.entries({ overview, members, machine, script, keys, events, users }));
 let current;
 
 function navigate() {
-  const wanted = location.hash.slice("#/".length);
+  const [wanted, parameters] = location.hash.slice("#/".length).split(/\?(.*)/s);
   const name = views.has(wanted) ? wanted : "overview";
   for (const other of views.keys()) byId(other).hidden = other !== name;
   for (const link of document.querySelectorAll("nav a")) {
@@ -28,7 +31,7 @@ function navigate() {
   }
   current?.leave?.();
   current = views.get(name);
-  current.enter?.();
+  current.enter?.(new URLSearchParams(parameters));
 }
 
 async function refreshCluster() {

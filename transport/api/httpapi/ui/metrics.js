@@ -1,9 +1,9 @@
 // Reads the text format of Prometheus, and computes rates and quantiles between two scrapes.
 
-// parse returns the samples of Tidelock as a map from names to lists of {labels, value}.
+// parse returns a map from names, without tidelock_, to lists of {labels, value}.
 export function parse(text) {
   const samples = new Map();
-  for (const [, name, list = "", value] of text.matchAll(/^tidelock_(\w+)(\{.*\})? (\S+)$/gm)) {
+  for (const [, name, list = "", value] of text.matchAll(/^(?:tidelock_)?(\w+)(\{.*\})? (\S+)$/gm)) {
     const pairs = [...list.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map((match) => match.slice(1));
     if (!samples.has(name)) samples.set(name, []);
     samples.get(name).push({ labels: Object.fromEntries(pairs), value: Number(value) });

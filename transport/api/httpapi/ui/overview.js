@@ -1,7 +1,8 @@
-// Shows the health of the cluster, the findings of cluster why, and a card for each node.
+// Shows the health of the cluster, the findings of cluster why, a card for each node, and the
+// storage of this one.
 
 import { byId, h, update } from "./dom.js";
-import { badge, count, duration, facts, integer } from "./format.js";
+import { badge, bytes, count, duration, facts, integer } from "./format.js";
 
 let shownAt; // the time of the last answer
 
@@ -17,6 +18,7 @@ export function show(cluster, status) {
   }));
   update(byId("findings"), cluster.findings.map(finding));
   update(byId("nodes"), cluster.nodes.map((node) => nodeCard(node, status.node)));
+  update(byId("storage"), storage(status));
   update(byId("source"), [
     status.node ? `Served by node ${status.node}` : "Served by a gateway",
     status.cluster_name && `cluster ${status.cluster_name}`,
@@ -82,4 +84,28 @@ function progress(node) {
     Lag: node.lag_entries > 0 ? count(node.lag_entries, "entry", "entries") + age : "none",
     Contact: node.contact_ms < 0 ? "–" : duration(node.contact_ms / 1000),
   }));
+}
+
+// storage describes the disk and the backups of the node whose status it is.
+function storage({ node, disk, backup, time_ns: now }) {
+  const card = (title, mark, ...content) => h("article", { class: "card node" },
+    h("div", { class: "row" }, h("h3", { class: "grow" }, title), mark), content);
+  const size = (n) => (n ? bytes(n) : "–");
+  return [
+    disk && card(node ? `Disk of node ${node}` : "Disk of the leader",
+      badge(disk.state === "ok" ? "good" : "bad", disk.state),
+      h("dl", {}, facts({
+        Free: size(disk.free_bytes), Size: size(disk.size_bytes),
+        "Mean write": disk.mean_ms > 0 ? duration(disk.mean_ms / 1000) : "–",
+      }))),
+    backup
+      ? card("Backups", backup.error && badge("bad", "failing"),
+        h("p", { class: "muted" }, backup.error ?? [backup.destination, backup.name].join(" · ")),
+        h("dl", {}, facts({
+          Newest: backup.last_ns ? `${duration(Math.max(1, (now - backup.last_ns) / 1e9))} ago` : "none known",
+          Size: size(backup.bytes), Every: duration(backup.every_ms / 1000),
+        })))
+      : card("Backups", badge("", "not scheduled"),
+        h("p", { class: "muted" }, "This node makes none by itself; see --backup.")),
+  ];
 }

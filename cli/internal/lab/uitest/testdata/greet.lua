@@ -1,6 +1,6 @@
 -- The next version of the machine kv, with other functions and a second collection.
 
-local kv = state.map("kv")
+local kv = state.map("kv", { expires = true, changes = true })
 local greeted = state.map("greeted")
 
 return {
@@ -13,6 +13,7 @@ return {
     ---@param count integer
     greet = function(who, count)
       greeted:set(who, count)
+      timer.at(ctx.time() + 6 * 3600 * 1000, "greet", who, 0)
       emit("greeted", who)
       return string.rep("hello ", count) .. who
     end,

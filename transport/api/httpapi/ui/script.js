@@ -1,0 +1,60 @@
+// Shows the timers and the source of the running script.
+
+import { ask } from "./api.js";
+import { byId, h, update } from "./dom.js";
+import { count, duration, failure, integer, json } from "./format.js";
+
+let shown; // the info of /openapi.json and the time when the source was last read
+
+// The source is large, so it is read again only if the version has changed, and after this time.
+const SOURCE_MS = 15_000;
+
+export function enter() {
+  shown = undefined;
+  refresh();
+}
+
+export const refresh = () => Promise.all([showTimers(), showSource()]);
+
+async function showTimers() {
+  try {
+    const { value } = await ask("/v1/timers");
+    const more = value.count > value.timers.length && `; the next ${value.timers.length} are shown`;
+    update(byId("timer-state"), count(value.count, "timer", "timers"), more);
+    update(byId("timer-rows"), value.timers.map(timerRow));
+  } catch (error) {
+    update(byId("timer-state"), failure(error));
+    update(byId("timer-rows"));
+  }
+}
+
+function timerRow({ call: [command, ...values], due_ms: due }) {
+  const left = (due - Date.now()) / 1000;
+  return h("tr", {},
+    h("td", {}, new Date(due).toLocaleString(), " ",
+      h("small", {}, left > 0 ? `in ${duration(Math.ceil(left))}` : "due")),
+    h("td", {}, h("code", {}, command)), h("td", {}, h("code", {}, json(values).textContent)));
+}
+
+async function showSource() {
+  try {
+    const version = JSON.stringify((await ask("/openapi.json")).info);
+    if (shown?.version === version && performance.now() - shown.at < SOURCE_MS) return;
+    const { value } = await ask("/v1/script");
+    shown = { version, at: performance.now() };
+    update(byId("files"),
+      h("p", { class: "muted" }, `${value.name} version ${value.version}, in version ${value.language} `,
+        `of the language, since index ${integer(value.index)} · sha256:${value.hash.slice(0, 12)}`),
+      value.files.map(file));
+  } catch (error) {
+    shown = undefined;
+    update(byId("files"), failure(error));
+  }
+}
+
+function file({ name, text }) {
+  const lines = typeof text === "string" ? text.trimEnd().split("\n") : [JSON.stringify(text)];
+  return h("article", { class: "card stack" },
+    h("h3", {}, h("code", {}, name)),
+    h("pre", { class: "listing", tabindex: 0 }, lines.map((line) => h("span", {}, `${line}\n`))));
+}
