@@ -27,7 +27,7 @@ func table() []route {
 		{"GET /v1/state", inspect(reserved.Collections)},
 		{"GET /v1/state/{collection}", (*exchange).rows},
 		{"GET /v1/script", inspect(reserved.Files)},
-		{"GET /v1/timers", inspect(reserved.Timers)},
+		{"GET /v1/timers", inspect(reserved.Timers, 100)},
 		{"GET /v1/users", (*exchange).users},
 
 		{"GET /v1/cluster/status", cluster("status")},

@@ -13,13 +13,17 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// inspect returns the handler of a reserved query without arguments.
-func inspect(query string) func(*exchange) error {
+// inspect returns the handler of a reserved query, whose arguments are numbers.
+func inspect(query string, arguments ...float64) func(*exchange) error {
 	return func(x *exchange) error {
 		if err := x.only(); err != nil {
 			return err
 		}
-		return x.answer(core.RequestQuery, value.AppendString(value.AppendArray(nil, 1), query))
+		data := value.AppendString(value.AppendArray(nil, 1+len(arguments)), query)
+		for _, n := range arguments {
+			data = value.AppendNumber(data, n)
+		}
+		return x.answer(core.RequestQuery, data)
 	}
 }
 

@@ -28,7 +28,7 @@ async function showTimers() {
   }
 }
 
-function timerRow({ call: [command, ...values], due_ms: due }) {
+function timerRow({ call: [command, ...values], due }) {
   const left = (due - Date.now()) / 1000;
   return h("tr", {},
     h("td", {}, new Date(due).toLocaleString(), " ",
