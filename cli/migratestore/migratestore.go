@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/migrate"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -65,7 +66,7 @@ func place(c *cli.Context, flag string) (datadir.Place, error) {
 }
 
 func run(c *cli.Context, o Options) error {
-	r, err := datadir.Migrate(c.Context, o.From, o.To, o.Check)
+	r, err := datadir.Migrate(c.Context, o.From, o.To, o.Check, progress.New(o.Err))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -36,15 +37,17 @@ type Options struct {
 // New returns the command.
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
-		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "FILE|URL",
+		Name: "restore", Usage: "start a new cluster from a backup", ArgsUsage: "FILE|URL|-",
 		Description: "Creates the data directory of one node of a new cluster from a file that\n" +
 			"raft-client cluster snapshot save has written. Run it once for each node, with the flags\n" +
 			"that you will start the node with. The members are the nodes that the flags name, not\n" +
 			"those of the old cluster. The cluster needs a new name, and the directory must be empty.\n" +
-			"A URL is that of raft-node --backup, for the newest backup there, or that of one file.\n\n" +
+			"A URL is that of raft-node --backup, for the newest backup there, or that of one file.\n" +
+			"With -, the backup comes from standard input, and needs room in TMPDIR.\n\n" +
 			"  tidelock restore cluster.snap --cluster second --id 1 --peers 2,3\n" +
 			"  raft-node --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
+			"  zcat cluster.snap.gz | tidelock restore - --cluster second --id 1\n" +
 			"  tidelock restore cluster.snap --cluster copy --id 1 --data /tmp/copy",
 		Flags: append(node.Flags(), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
@@ -57,6 +60,9 @@ func New(s program.Streams) *cli.Command {
 			}
 			o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: asJSON}
 			o.ResetTime = c.Bool("reset-time")
+			if o.File == "-" {
+				return runInput(o)
+			}
 			if strings.Contains(o.File, "://") {
 				return runURL(c.Context, o)
 			}
@@ -87,7 +93,7 @@ func run(o Options) error {
 	}
 	r, err := datadir.Restore(datadir.RestoreRequest{
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
-		Store: c.Store.Name, StoreOptions: c.Store.Options,
+		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
 		Machine: c.Machine.Name, MachineOptions: c.Machine.Options,
 		Env: plugins.Env{
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,

@@ -143,3 +143,27 @@ func TestRestoreDoesNotPassOverAnUnreadableBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreReadsStandardInput(t *testing.T) {
+	content, err := os.ReadFile(file(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	temporary := t.TempDir()
+	for size, want := range map[int]exit.Code{
+		len(content): exit.OK, len(content) - 1: exit.Corrupt, 0: exit.Corrupt,
+	} {
+		var out strings.Builder
+		dir := filepath.Join(t.TempDir(), "data")
+		t.Setenv("TMPDIR", temporary)
+		s := program.Streams{In: bytes.NewReader(content[:size]), Out: &out, Err: &out}
+		code := program.Run(t.Context(), s, New(s),
+			[]string{"restore", "-", "--id", "1", "--cluster", "new", "--data", dir})
+		_, err := os.Stat(dir)
+		left, _ := os.ReadDir(temporary)
+		if code != want || (err == nil) != (want == exit.OK) || len(left) > 0 ||
+			strings.Contains(out.String(), "standard input") == (want == exit.OK) {
+			t.Errorf("%d bytes: got code %d, %s, directory: %v, files %v", size, code, &out, err, left)
+		}
+	}
+}

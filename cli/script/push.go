@@ -23,6 +23,7 @@ type PushOptions struct {
 	connect.Options
 	File string
 	Plan bool // only try
+	Wait bool // until all rows are converted
 
 	Language uint32 // the newest version to ask for; default the newest that all nodes know
 }
@@ -53,9 +54,12 @@ func pushCommand(env connect.Env) *cli.Command {
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script push shop.lua --plan   # the same as check",
-		Flags: append(connect.Flags(), planFlag(), forceFlag()),
+		Flags: append(connect.Flags(), planFlag(), forceFlag(), &cli.BoolFlag{
+			Name: "wait", Usage: "wait until all rows are converted, and show how many are",
+		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
+			o.Wait = c.Bool("wait")
 			return push(c.Context, o, c.Bool("force"))
 		}),
 	}
@@ -109,7 +113,11 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		if err != nil {
 			return &refusal{err}
 		}
-		if c.converts > 0 {
+		if c.converts > 0 && o.Wait {
+			if err := c.awaitConversions(ctx); err != nil {
+				return err
+			}
+		} else if c.converts > 0 {
 			fmt.Fprintf(o.Err, "%d rows are converted in steps; raft-client script show prints the "+
 				"progress\n", c.converts)
 		}

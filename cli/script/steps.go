@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -19,10 +20,8 @@ import (
 // stepsLanguage is the first version of the language that has plans, trials and builds.
 const stepsLanguage = 7
 
-const (
-	pollEvery   = 100 * time.Millisecond // between two questions about builds
-	reportEvery = 2 * time.Second        // between two lines about progress
-)
+// pollEvery is the time between two questions about builds or conversions.
+const pollEvery = 100 * time.Millisecond
 
 // change is a push or a rollback, with the work that comes before its entry.
 type change struct {
@@ -34,7 +33,7 @@ type change struct {
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // rows
 	isPrepared bool              // builds may exist
-	reported   time.Time
+	meter      *progress.Meter
 }
 
 // run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,
@@ -42,8 +41,9 @@ type change struct {
 func (c *change) run(
 	ctx context.Context, isPlan bool, last func() (answer, error),
 ) (a answer, err error) {
-	c.reported = time.Now()
+	c.meter = progress.New(c.options.Err)
 	defer func() {
+		c.meter.Clear()
 		if c.isPrepared && (isPlan || err != nil) {
 			if _, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
 				quote.Fprintf(c.options.Err, "warning: raft-client script cancel has to drop the builds: %v\n",
@@ -52,6 +52,7 @@ func (c *change) run(
 		}
 	}()
 	tried, err := c.tryRows(ctx)
+	c.meter.Clear()
 	switch {
 	case err != nil:
 	case tried.number("builds") == 0:
@@ -89,9 +90,9 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 				return nil, err
 			}
 		}
-		if c.converts += page.number("rows"); c.isTimeToReport() {
-			fmt.Fprintf(c.options.Err, "trying convert: %d of %d rows\n", c.converts, page.number("total"))
-		}
+		c.converts += page.number("rows")
+		c.meter.Step("trying convert", page.number("total"), progress.Rows)
+		c.meter.Set(c.converts)
 	}
 	return page, nil
 }
@@ -100,12 +101,12 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 func (c *change) build(ctx context.Context) error {
 	c.isPrepared = true
 	data, err := scripting.EncodePrepare(c.src, c.from)
-	progress, err := c.command(ctx, data, err)
-	begun := progress.list("builds")
+	status, err := c.command(ctx, data, err)
+	begun := status.list("builds")
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	for err == nil && len(begun) > 0 {
-		builds := progress.list("builds")
+		builds := status.list("builds")
 		if len(builds) == 0 || builds[0]["target"] != begun[0]["target"] {
 			c.isPrepared = false // those that exist now belong to another push
 			return &core.Failure{Code: scripting.Outdated,
@@ -117,26 +118,48 @@ func (c *change) build(ctx context.Context) error {
 		if len(builds) == 0 {
 			return nil
 		}
-		if c.isTimeToReport() {
-			fmt.Fprintln(c.options.Err, quote.Terminal(describeBuild(builds[0])))
-		}
+		c.show(fmt.Sprintf("building %q of %v", builds[0]["order"], builds[0]["collection"]), builds[0])
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-poll.C:
 		}
 		data, err = scripting.EncodeProgress()
-		progress, err = c.query(ctx, data, err)
+		status, err = c.query(ctx, data, err)
 	}
 	return err
 }
 
-func (c *change) isTimeToReport() bool {
-	if time.Since(c.reported) < reportEvery {
-		return false
+// show shows how far a build or a conversion has come.
+func (c *change) show(what string, work answer) {
+	c.meter.Step(what, work.number("rows"), progress.Rows)
+	c.meter.Set(work.number("done"))
+}
+
+// awaitConversions waits until all rows are converted. It fails if a conversion has stopped.
+func (c *change) awaitConversions(ctx context.Context) error {
+	defer c.meter.Clear()
+	for {
+		data, err := scripting.EncodeProgress()
+		status, err := c.query(ctx, data, err)
+		left := status.list("conversions")
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		for _, one := range left {
+			if failure, ok := one["failure"]; ok {
+				return &core.Failure{Code: scripting.Error, Message: fmt.Sprintf("the script is installed, "+
+					"but the conversion of %v has stopped at the row %v: %v", one["collection"], one["key"],
+					failure)}
+			}
+		}
+		c.show(fmt.Sprint("converting ", left[0]["collection"]), left[0])
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pollEvery):
+		}
 	}
-	c.reported = time.Now()
-	return true
 }
 
 // cancel drops the builds, and returns their number.
@@ -171,11 +194,11 @@ func cancelCommand(env connect.Env) *cli.Command {
 }
 
 // printProgress prints a line for each build and conversion.
-func printProgress(w io.Writer, progress answer) {
-	for _, b := range progress.list("builds") {
+func printProgress(w io.Writer, status answer) {
+	for _, b := range status.list("builds") {
 		quote.Fprintf(w, "%s, for the script %.12v\n", describeBuild(b), b["target"])
 	}
-	for _, c := range progress.list("conversions") {
+	for _, c := range status.list("conversions") {
 		quote.Fprintf(w, "converting %v: %v of %v rows\n", c["collection"], c["done"], c["rows"])
 		if failure, ok := c["failure"]; ok {
 			quote.Fprintf(w, "  stopped at the row %v: %q\n", c["key"], failure)

@@ -86,3 +86,32 @@ func TestPushAndRollbackNeedTheServicesOnAllMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestPushWaitsForConversions(t *testing.T) {
+	left := func(conversions ...any) any { return map[string]any{"conversions": conversions} }
+	going := map[string]any{"collection": "a", "done": 3, "rows": 7}
+	stopped := map[string]any{"collection": "a", "key": 4, "failure": "bad"}
+	for code, last := range map[exit.Code]any{exit.OK: left(), exit.Failed: left(going, stopped)} {
+		cluster := cluster(nil, false)
+		polls, others := 0, cluster.Answer
+		cluster.Answer = func(call string) (any, error) {
+			switch nameOf(call) {
+			case "@trial":
+				return map[string]any{"replaces": hash1, "rows": 7}, nil
+			case "@progress":
+				if polls++; polls < 70 {
+					return left(going), nil
+				}
+				return last, nil
+			}
+			return others(call)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			file := script(t, string(scripting.Default().Text))
+			got := cluster.Run(t, New, "", "script", "push", file, "--wait")
+			if got.Code != code || polls != 70 || got.Err != "converting a: 3 of 7 rows (42%)\n" {
+				t.Errorf("got %+v after %d polls, want %d", got, polls, code)
+			}
+		})
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -86,37 +87,10 @@ func (o Save) run(ctx context.Context) error {
 		o.Out = o.Err
 		return o.Print(o.pipe(ctx, out))
 	}
-	if err := o.checkFile(); err != nil {
+	if err := files.CheckOutput(o.File, o.Out, o.Force); err != nil {
 		return err
 	}
 	return o.Print(o.save(ctx))
-}
-
-// checkFile returns an error if the backup must not take the name File. Renaming would replace a
-// device, a pipe or /dev/stdout instead of writing to it.
-func (o Save) checkFile() error {
-	info, err := os.Stat(o.File)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	case !info.Mode().IsRegular() || isOutput(o.Out, info):
-		return exit.Usagef("%s is not a regular file of its own; - writes to standard output", o.File)
-	case !o.Force:
-		return exit.Usagef("%s exists; use --force to replace it", o.File)
-	}
-	return nil
-}
-
-// isOutput reports whether out writes to a file.
-func isOutput(out io.Writer, file fs.FileInfo) bool {
-	f, ok := out.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && os.SameFile(info, file)
 }
 
 // Text implements connect.Result.
@@ -168,14 +142,16 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 	if err != nil {
 		return backup.Meta{}, err
 	}
-	atLeast, err := o.fetch(ctx, s, file)
+	meter := progress.New(o.Err)
+	defer meter.Clear()
+	atLeast, err := o.fetch(ctx, s, file, meter)
 	if err == nil {
 		err = file.Sync()
 	}
 	err = errors.Join(err, file.Close())
 	var meta backup.Meta
 	if err == nil {
-		meta, err = backup.Verify(temporary)
+		meta, err = files.VerifyBackup(temporary, meter)
 	}
 	if err == nil && meta.Snapshot.Index < atLeast { // the node was restarted or resynced meanwhile
 		err = fmt.Errorf("%w: the state of node %d went back to entry %d, want at least %d",
@@ -193,18 +169,20 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 // fetch copies the state of the node into the file. It starts again, with an empty file, if the
 // node ends the backup. atLeast is an entry that the state must include.
 func (o Save) fetch(
-	ctx context.Context, s *connect.Session, file *os.File,
+	ctx context.Context, s *connect.Session, file *os.File, meter *progress.Meter,
 ) (atLeast core.Index, err error) {
+	meter.Step("saving", 0, progress.Bytes)
 	for range maxAttempts {
 		if err = file.Truncate(0); err == nil {
 			_, err = file.Seek(0, io.SeekStart)
 		}
 		if err == nil {
-			atLeast, err = s.Backup(ctx, file, o.AnyAge)
+			atLeast, err = s.Backup(ctx, io.MultiWriter(file, meter), o.AnyAge)
 		}
 		if !errors.Is(err, client.ErrBackup) {
 			break
 		}
+		meter.Set(0)
 	}
 	return atLeast, err
 }

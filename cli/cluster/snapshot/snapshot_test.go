@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -193,7 +194,7 @@ func TestSaveReplacesOnlyRegularFiles(t *testing.T) {
 	for _, path := range []string{dir, out.Name()} {
 		o := Save{File: path, Force: true}
 		o.Out = out
-		if err := o.checkFile(); !errors.Is(err, exit.ErrUsage) {
+		if err := files.CheckOutput(o.File, o.Out, o.Force); !errors.Is(err, exit.ErrUsage) {
 			t.Errorf("%s: got %v", path, err)
 		}
 	}

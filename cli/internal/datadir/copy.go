@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
@@ -29,7 +30,8 @@ func (m *migration) openCopy(store, path string) (core.Store, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, fmt.Errorf("remove what an earlier try left: %w", err)
 	}
-	if err := os.CopyFS(dir, dataFS{os.DirFS(path)}); err != nil {
+	m.meter.Step("copying "+path, 0, progress.Bytes)
+	if err := os.CopyFS(dir, dataFS{os.DirFS(path), m.meter}); err != nil {
 		return nil, fmt.Errorf("copy %s: %w", path, err)
 	}
 	opened, err := openStore(m.owner, store, dir)
@@ -41,7 +43,19 @@ func (m *migration) openCopy(store, path string) (core.Store, error) {
 
 // dataFS is a file system without the files that the operating system creates by itself, which the
 // user may not be allowed to read.
-type dataFS struct{ fs.FS }
+type dataFS struct {
+	fs.FS
+	meter *progress.Meter // counts what is read
+}
+
+// Open implements fs.FS.
+func (d dataFS) Open(name string) (fs.File, error) {
+	file, err := d.FS.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return meteredFile{file, d.meter}, nil
+}
 
 // ReadDir implements fs.ReadDirFS.
 func (d dataFS) ReadDir(name string) ([]fs.DirEntry, error) {
@@ -96,11 +110,12 @@ func (m *migration) copySnapshots(src core.Store) error {
 	if err := m.fs.MkdirAll(to); err != nil {
 		return err
 	}
+	m.meter.Step("copying snapshots", 0, progress.Bytes)
 	for _, name := range names {
 		if strings.HasSuffix(name, ".tmp") {
 			continue
 		}
-		if err := copyFile(m.fs, filepath.Join(to, name), filepath.Join(from, name)); err != nil {
+		if err := m.copyFile(filepath.Join(to, name), filepath.Join(from, name)); err != nil {
 			return err
 		}
 	}
@@ -114,8 +129,8 @@ func (m *migration) copySnapshots(src core.Store) error {
 	return checkSnapshots(snapshots, src)
 }
 
-func copyFile(fsys vfs.FS, to, from string) error {
-	in, err := fsys.Open(from)
+func (m *migration) copyFile(to, from string) error {
+	in, err := m.fs.Open(from)
 	if err != nil {
 		return err
 	}
@@ -124,11 +139,12 @@ func copyFile(fsys vfs.FS, to, from string) error {
 	if err != nil {
 		return err
 	}
-	out, err := fsys.Create(to)
+	out, err := m.fs.Create(to)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(io.NewOffsetWriter(out, 0), io.NewSectionReader(in, 0, size))
+	metered := io.TeeReader(io.NewSectionReader(in, 0, size), m.meter)
+	_, err = io.Copy(io.NewOffsetWriter(out, 0), metered)
 	if err == nil {
 		err = out.Sync()
 	}

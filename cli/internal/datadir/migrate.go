@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/migrate"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -43,14 +44,18 @@ type migration struct {
 	locks    []io.Closer
 	scratch  string // directory of the copies
 	dry      bool
+	meter    *progress.Meter
 }
 
 // Migrate copies the data of a stopped node to another store, in the same data directory or in
 // another one. The source does not change. The target gets its name, and the directory its
 // identity, after the data were read back and compared. With dry, nothing is written: the source is
 // read, and compared with the target if that has data. Errors: exit.ErrUsage, core.ErrCorrupt.
-func Migrate(ctx context.Context, from, to Place, dry bool) (migrate.Report, error) {
-	m := &migration{fs: vfs.OS(), from: from, to: to, scratch: to.Dir, dry: dry}
+func Migrate(
+	ctx context.Context, from, to Place, dry bool, meter *progress.Meter,
+) (migrate.Report, error) {
+	defer meter.Clear()
+	m := &migration{fs: vfs.OS(), from: from, to: to, scratch: to.Dir, dry: dry, meter: meter}
 	for _, p := range []Place{from, to} {
 		if err := plugins.Validate(plugins.Store, p.Store, nil); err != nil {
 			return migrate.Report{}, err
@@ -158,14 +163,14 @@ func (m *migration) write(ctx context.Context, dir string, src core.Store) (migr
 	if err != nil {
 		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
 	}
-	_, err = migrate.Copy(ctx, dst, src)
+	_, err = migrate.Copy(ctx, dst, metered(m.meter, "writing the log", src))
 	if err = closeAll(err, dst); err != nil {
 		return migrate.Report{}, fmt.Errorf("write to %v: %w", m.to, err)
 	}
 	if dst, err = openStore(m.owner, m.to.Store, dir); err != nil {
 		return migrate.Report{}, fmt.Errorf("open %v again: %w", m.to, err)
 	}
-	r, err := migrate.Compare(ctx, dst, src)
+	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))
 	if err = closeAll(err, dst); err != nil {
 		return r, fmt.Errorf("read %v back: %w", m.to, err)
 	}
@@ -175,13 +180,13 @@ func (m *migration) write(ctx context.Context, dir string, src core.Store) (migr
 // compare compares src with the target, if that has data.
 func (m *migration) compare(ctx context.Context, src core.Store) (migrate.Report, error) {
 	if checkEmpty(m.to.path()) == nil {
-		return migrate.Compare(ctx, src, src)
+		return migrate.Compare(ctx, src, metered(m.meter, "reading the log", src))
 	}
 	dst, err := m.openCopy(m.to.Store, m.to.path())
 	if err != nil {
 		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
 	}
-	r, err := migrate.Compare(ctx, dst, src)
+	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))
 	return r, closeAll(err, dst)
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -25,6 +27,7 @@ type RestoreRequest struct {
 	Members core.Membership
 	// ResetTime sets the time of the log back to that at which the backup was made, if it is ahead.
 	ResetTime bool
+	Meter     *progress.Meter
 
 	Store, Machine               string // names of plugins
 	StoreOptions, MachineOptions map[string]string
@@ -47,7 +50,8 @@ type Restored struct {
 // The identity is written last, and a node does not start without it. Errors: exit.ErrUsage,
 // core.ErrCorrupt, and those of the plugins.
 func Restore(r RestoreRequest) (Restored, error) {
-	meta, err := backup.Verify(r.File)
+	defer r.Meter.Clear()
+	meta, err := files.VerifyBackup(r.File, r.Meter)
 	switch {
 	case err != nil:
 		return Restored{}, nodedir.Damaged(err, r.File)
@@ -125,7 +129,8 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta *core.SnapshotM
 		return err
 	}
 	defer file.Close()
-	in, err := backup.NewReader(file, r.File)
+	r.Meter.Step("restoring", files.Size(file), progress.Bytes)
+	in, err := backup.NewReader(io.TeeReader(file, r.Meter), r.File)
 	if err != nil {
 		return err
 	}
@@ -186,7 +191,8 @@ func (r *RestoreRequest) load(
 	if err != nil {
 		return 0, closeAll(err, machine)
 	}
-	err = machine.Restore(io.NewSectionReader(body, 0, body.Size()))
+	r.Meter.Step("loading the state", body.Size(), progress.Bytes)
+	err = machine.Restore(io.TeeReader(io.NewSectionReader(body, 0, body.Size()), r.Meter))
 	if err == nil {
 		digest = machine.Digest()
 	}
