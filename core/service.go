@@ -232,6 +232,8 @@ type GroupStatus struct {
 	// Unready says why reads or writes at this replica would fail now, apart from what Leader and
 	// Quarantined tell. Empty: no reason is known.
 	Unready string `json:"unready,omitempty"`
+	// KnownIndex is the newest entry that an Unready replica has or knows to be committed; else 0.
+	KnownIndex Index `json:"known_index,omitempty"`
 	// LogTime is the Entry.Time that the leader would give an entry now; 0 on other replicas.
 	LogTime int64 `json:"log_time_ns,omitempty"`
 

@@ -20,7 +20,8 @@ func supervised(ctx context.Context, c server.Config) error {
 	if n == nil {
 		return err
 	}
-	go report(n.Status, n.Done()) // ends with the node
+	go report(n.Status, n.Done())               // ends with the node
+	go logCatchingUp(n.Status, c.Log, n.Done()) // ends with the node
 	if notifier != nil {
 		notifier.Run(ctx, n)
 	}

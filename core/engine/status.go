@@ -35,6 +35,9 @@ func (g *group) status(at moment) core.GroupStatus {
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
 		FeatureLevel: s.Membership.FeatureLevel(),
 	}
+	if status.Unready != "" {
+		status.KnownIndex = g.newestKnown()
+	}
 	for _, p := range s.Peers {
 		m := core.MemberStatus{
 			ID: p.ID, Addr: p.Member.Addr, API: p.Member.API, Role: roleName(p.Member.Role),

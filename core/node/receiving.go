@@ -36,6 +36,9 @@ type receiving struct {
 // maxEarly bounds the number of chunks in early.
 const maxEarly = 4 * transferWindow
 
+// progressBytes is the least that is received between two lines of the log.
+const progressBytes = 16 << 20
+
 // piece is a chunk in early.
 type piece struct {
 	offset int64
@@ -196,10 +199,19 @@ func (r *receiving) wrote(written int64, last bool, err error) {
 		return
 	}
 	r.have += written
+	r.logProgress(written)
 	r.ack(false)
 	if last {
 		r.complete = true
 		r.deliver()
+	}
+}
+
+// logProgress logs each tenth of the body that a write completes, but no less than progressBytes.
+func (r *receiving) logProgress(written int64) {
+	if step := max(r.meta.Size/10, progressBytes); r.have/step > (r.have-written)/step {
+		r.handler.config.Log.Info("catching up", "group", r.group, "from", r.from,
+			"received", r.have, "bytes", r.meta.Size)
 	}
 }
 

@@ -37,7 +37,8 @@ var verbs = []verb{
 			"how to start the node. The node may be running already.\n\n" +
 			"  raft-client cluster add 4 10.0.0.4:9004\n" +
 			"  raft-client cluster add 4 10.0.0.4:9004 --learner",
-		[]cli.Flag{&cli.BoolFlag{Name: "learner", Usage: "keep the node a learner, which never votes"}}},
+		[]cli.Flag{&cli.BoolFlag{Name: "learner", Usage: "keep the node a learner, which never votes"},
+			&cli.BoolFlag{Name: "wait", Usage: "wait until the node has caught up, with progress"}}},
 	{core.ChangePromote, "make learners voters", false,
 		"Makes learners voters once they have caught up; with --force, at once, as long as the\n" +
 			"disks of a majority are known.\n\n" +
@@ -80,9 +81,16 @@ func (v *verb) command(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return common.Print(run(c.Context, Options{common, core.Change{
+			out, err := run(c.Context, Options{common, core.Change{
 				Steps: steps, Force: c.Bool("force"), Plan: c.Bool("plan"),
-			}}))
+			}})
+			if err := common.Print(out, err); err != nil || out.Plan || !c.Bool("wait") {
+				return err
+			}
+			if err := awaitMember(c.Context, common, out.added, out.Index); err != nil {
+				return common.Report(err, 0)
+			}
+			return nil
 		}),
 	}
 }
