@@ -1,0 +1,212 @@
+package scripting
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/spool"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// SnapshotRow is a row of a collection. Its fields are encoded by package value, or empty if the
+// row has none. They are valid until the next row is read.
+type SnapshotRow struct {
+	Map     []byte // the name of the map, of a row that follows its owner
+	Owner   []byte // the key of the row that owns it
+	Key     []byte // empty in a state.value
+	Value   []byte
+	Expires []byte // in milliseconds
+}
+
+// SnapshotRows reads a snapshot of a Machine up to the end of its collections, and returns the rows
+// of one as its script sees them at the time now, in milliseconds. The caller checks the snapshot
+// for damage.
+//
+// Rows are ordered by owner and key, and each is followed by those that it owns. They are kept in
+// scratch, an empty file, and can be read several times; count is an upper bound of their number.
+// An unknown collection is a *core.Failure.
+func SnapshotRows(
+	snapshot io.Reader, collection string, now int64, scratch *os.File,
+) (rows iter.Seq2[SnapshotRow, error], count int64, err error) {
+	in := bufio.NewReaderSize(snapshot, 64<<10)
+	_, s, err := readHead(in, 1)
+	if err != nil {
+		return nil, 0, err
+	}
+	e := newExport(s, collection, now)
+	if e.sections, err = spool.Copy(scratch, in, e.wants); err != nil {
+		return nil, 0, refused(err)
+	}
+	if e.sections[collection] == nil || script.IsCompanion(collection) {
+		names := slices.DeleteFunc(slices.Sorted(maps.Keys(e.sections)), script.IsCompanion)
+		return nil, 0, script.Failed(BadArguments, fmt.Sprintf("there is no collection %q; the "+
+			"collections are: %s", collection, cmp.Or(strings.Join(names, ", "), "none"))).Failure
+	}
+	for _, name := range append([]string{e.top}, e.owned...) {
+		if section := e.sections[name]; section != nil && (name != e.top || e.hasTop) {
+			count += section.Len
+		}
+	}
+	return func(yield func(SnapshotRow, error) bool) {
+		if err := e.walk(func(r SnapshotRow) bool { return yield(r, nil) }); err != nil {
+			yield(SnapshotRow{}, err)
+		}
+	}, count, nil
+}
+
+// export joins a map with its companions and with the maps that its rows own.
+type export struct {
+	script   *script.Script
+	now      int64
+	top      string   // the collection, or its owner
+	hasTop   bool     // the rows of top are wanted
+	owned    []string // the wanted maps within the rows of top
+	sections map[string]*spool.Section
+}
+
+func newExport(s *script.Script, collection string, now int64) *export {
+	e := &export{script: s, now: now, top: collection, hasTop: true}
+	number := s.Number(collection)
+	for i, c := range s.Collections {
+		switch {
+		case c.Of == 0:
+		case i == number:
+			e.top, e.hasTop, e.owned = s.Collections[c.Of-1].Name, false, []string{c.Name}
+		case c.Of == number+1:
+			e.owned = append(e.owned, c.Name)
+		}
+	}
+	slices.Sort(e.owned)
+	return e
+}
+
+// wants reports whether the export reads a collection.
+func (e *export) wants(name string) bool {
+	name, what, _ := strings.Cut(name, script.CompanionMark)
+	return (name == e.top || slices.Contains(e.owned, name)) &&
+		script.CompanionMark+what != script.LastChanges
+}
+
+// walk yields all rows, until yield returns false.
+func (e *export) walk(yield func(SnapshotRow) bool) error {
+	top, times := e.open(e.top), e.sections[e.top+script.ExpiryTimes].Open()
+	ids := e.sections[e.top+script.RowIDs].Open()
+	var owned []*exportedMap
+	for _, name := range e.owned {
+		owned = append(owned, e.open(name))
+	}
+	for ; top.Valid; top.Next() {
+		expires, id := times.Find(top.Key), ids.Find(top.Key)
+		if err := cmp.Or(times.Err, ids.Err); err != nil {
+			return err
+		}
+		if state.IsWithin(script.Text(top.Key)) {
+			return fmt.Errorf("the rows of '%s' have no owners, because the script does not declare it",
+				e.top)
+		}
+		if e.hasExpired(expires) {
+			continue
+		}
+		row := SnapshotRow{Key: top.key(), Expires: expires}
+		if e.hasTop {
+			if ok, err := top.emit(row, yield); !ok {
+				return err
+			}
+		}
+		if id == nil {
+			continue
+		}
+		for _, m := range owned {
+			if ok, err := m.emitOwned(row.Key, id, yield); !ok {
+				return err
+			}
+		}
+	}
+	return top.Err
+}
+
+func (e *export) hasExpired(expires []byte) bool {
+	if expires == nil {
+		return false
+	}
+	r := value.NewReader(expires)
+	t, err := r.Next()
+	return err == nil && t.Number <= float64(e.now)
+}
+
+// exportedMap reads the rows of one collection.
+type exportedMap struct {
+	*spool.Cursor
+	script     *script.Script
+	number     int    // in the script; -1: it is not declared
+	name       []byte // for SnapshotRow.Map
+	isPending  bool   // the rows from convertsAt on are not converted yet
+	convertsAt string
+	buf        []byte
+}
+
+func (e *export) open(name string) *exportedMap {
+	m := &exportedMap{Cursor: e.sections[name].Open(), script: e.script}
+	if m.number = e.script.Number(name); e.hasTop {
+		m.name = value.AppendString(nil, name)
+	}
+	conversion := e.sections[name+script.Converting].Open()
+	if conversion.Valid && m.number >= 0 && e.script.Collections[m.number].Converts {
+		r := value.NewReader(conversion.Value)
+		r.Array()
+		next, err := r.Next() // see script.Conversion
+		m.isPending, m.convertsAt, conversion.Err = true, string(next.Bytes), err
+	}
+	if conversion.Err != nil {
+		m.Valid, m.Err = false, conversion.Err
+	}
+	return m
+}
+
+// key returns the key of the current row, encoded as a value.
+func (m *exportedMap) key() []byte {
+	switch text, n, isString := state.SplitKey(script.Text(m.Key)); {
+	case m.number >= 0 && m.script.Collections[m.number].Single:
+		return nil
+	case isString:
+		m.buf = value.AppendString(m.buf[:0], text)
+	default:
+		m.buf = value.AppendNumber(m.buf[:0], float64(n))
+	}
+	return m.buf
+}
+
+// emit yields a row with the current value, and reports whether the walk goes on.
+func (m *exportedMap) emit(row SnapshotRow, yield func(SnapshotRow) bool) (bool, error) {
+	row.Value = m.Value
+	if m.isPending && string(m.Key) >= m.convertsAt {
+		val, f := m.script.Convert(m.number, state.Pair{Key: string(m.Key), Val: string(m.Value)})
+		if f != nil {
+			return false, script.Failed(f.Code, fmt.Sprintf("the row %s of '%s' cannot be converted: %s",
+				script.ShownKey(string(m.Key)), m.script.Collections[m.number].Name, f.Message)).Failure
+		}
+		row.Value = script.Raw(val)
+	}
+	return yield(row), nil
+}
+
+// emitOwned is emit for all rows of the owner with this key and this encoded id.
+func (m *exportedMap) emitOwned(owner, id []byte, yield func(SnapshotRow) bool) (bool, error) {
+	prefix := script.Raw(script.RowOf(script.Text(id)))
+	for m.Seek(prefix); m.Valid && bytes.HasPrefix(m.Key, prefix); m.Next() {
+		if ok, err := m.emit(SnapshotRow{Map: m.name, Owner: owner, Key: m.key()}, yield); !ok {
+			return false, err
+		}
+	}
+	return m.Err == nil, m.Err
+}
