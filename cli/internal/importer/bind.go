@@ -1,0 +1,292 @@
+package importer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
+)
+
+// The commands of the key-value machine, which are used without --command.
+const (
+	defaultCommand  = "put"
+	expiringCommand = "put_until" // for rows that expire
+)
+
+// maxCall bounds an encoded call, in bytes. It leaves room in a request for the batch and the user.
+const maxCall = 2<<20 - 16<<10
+
+// binder converts rows to calls.
+type binder struct {
+	usual       *command            // nil: the machine has no defaultCommand
+	expiring    *command            // nil: usual also gets the rows that expire
+	byMap       map[string]*command // for rows with the field rowfile.Map
+	ignored     []string
+	checksTypes bool
+	noUsual     error // why usual is nil
+
+	arguments [][]byte // of the current call
+	buf       []byte   // has those that were converted
+}
+
+// command is a command with the types of its parameters.
+type command struct {
+	core.Function
+	types   []*valuetype.Type
+	isOfMap bool // it was chosen by the field rowfile.Map
+
+	fields []string // of the last row
+	places []int    // for each of fields, the number of its parameter; -1: it is left out
+}
+
+// newBinder returns a binder for the values of --command and --ignore.
+func newBinder(machine core.Description, commands, ignored []string) (*binder, error) {
+	b := &binder{byMap: map[string]*command{}, ignored: ignored, checksTypes: machine.ChecksTypes}
+	for _, word := range commands {
+		within, name, isOfMap := strings.Cut(word, "=")
+		if !isOfMap {
+			within, name = "", word
+		}
+		c, err := findCommand(machine, name)
+		switch {
+		case err != nil:
+			return nil, err
+		case isOfMap && b.byMap[within] == nil:
+			c.isOfMap, b.byMap[within] = true, c
+		case !isOfMap && b.usual == nil:
+			b.usual = c
+		default:
+			return nil, exit.Usagef("--command %s: these rows have a command already", word)
+		}
+	}
+	if b.usual == nil {
+		b.usual, b.noUsual = findCommand(machine, defaultCommand)
+		if !slices.ContainsFunc(ignored, isExpires) {
+			b.expiring, _ = findCommand(machine, expiringCommand) // earlier versions have none
+		}
+	}
+	if len(b.byMap) == 0 {
+		return b, b.noUsual
+	}
+	return b, nil
+}
+
+func findCommand(machine core.Description, name string) (*command, error) {
+	f, ok := machine.Find(name, false)
+	if !ok {
+		var names []string
+		for _, f := range machine.Functions {
+			if !f.IsQuery {
+				names = append(names, f.Name)
+			}
+		}
+		return nil, exit.Usagef("%s has no command %.64q; set --command to one of: %.1000s",
+			machine.Name, name, strings.Join(names, ", "))
+	}
+	c := &command{Function: f}
+	for i := range f.Parameters {
+		c.types = append(c.types, valuetype.OrAny(f.Annotation(i).Type))
+	}
+	return c, nil
+}
+
+// appendCall appends the call for a row.
+func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
+	c, err := b.commandOf(row)
+	if err != nil {
+		return dst, err
+	}
+	if !slices.EqualFunc(c.fields, row.Fields, func(s string, f rowfile.Field) bool {
+		return s == f.Name
+	}) {
+		if err := c.place(row.Fields, b.ignored); err != nil {
+			return dst, err
+		}
+	}
+	b.buf = b.buf[:0]
+	b.arguments = append(b.arguments[:0], make([][]byte, slices.Max(c.places)+1)...)
+	for i, f := range row.Fields {
+		if at := c.places[i]; at >= 0 {
+			if b.arguments[at], err = b.convert(f, c.typeOf(at), row.HasSemicolons); err != nil {
+				return dst, fmt.Errorf("%s: %w", f.Name, err)
+			}
+		}
+	}
+	if err := b.check(c); err != nil {
+		return dst, err
+	}
+	dst = value.AppendString(value.AppendArray(dst, 1+len(b.arguments)), c.Name)
+	for _, a := range b.arguments {
+		if dst = append(dst, a...); a == nil {
+			dst = value.AppendNil(dst)
+		}
+	}
+	if len(dst) > maxCall {
+		return dst, fmt.Errorf("the call has %d bytes, the limit is %d", len(dst), maxCall)
+	}
+	return dst, nil
+}
+
+func (b *binder) commandOf(row *rowfile.Row) (*command, error) {
+	for _, f := range row.Fields {
+		if b.expiring != nil && isExpires(f.Name) {
+			return b.expiring, nil
+		}
+		if len(b.byMap) == 0 || !strings.EqualFold(f.Name, rowfile.Map) {
+			continue
+		}
+		if name, _ := rowfile.TextOf(f.Value); b.byMap[string(name)] != nil {
+			return b.byMap[string(name)], nil
+		}
+	}
+	return b.usual, b.noUsual
+}
+
+func isExpires(field string) bool { return strings.EqualFold(field, rowfile.Expires) }
+
+// typeOf returns the type of a parameter, or nil for an argument beyond those with names.
+func (c *command) typeOf(at int) *valuetype.Type {
+	if at < len(c.types) {
+		return c.types[at]
+	}
+	return nil
+}
+
+// place chooses the parameters for the fields of a row.
+func (c *command) place(fields []rowfile.Field, ignored []string) error {
+	c.fields, c.places = c.fields[:0], c.places[:0]
+	unnamed := map[string]int{} // fields that are placed by their order
+	for i, f := range fields {
+		isNamed := func(name string) bool { return strings.EqualFold(name, f.Name) }
+		at, name := slices.Index(c.Parameters, f.Name), strings.ToLower(f.Name)
+		if at < 0 {
+			at = slices.IndexFunc(c.Parameters, isNamed)
+		}
+		_, isTaken := unnamed[name]
+		switch {
+		case slices.ContainsFunc(ignored, isNamed), at < 0 && name == rowfile.Map && c.isOfMap:
+			at = -1
+		case isTaken || at >= 0 && slices.Contains(c.places, at):
+			return fmt.Errorf("the row has the field %.64q twice", name)
+		case at >= 0:
+		case name == rowfile.Owner || name == rowfile.Key || name == rowfile.Value:
+			unnamed[name] = i
+		case name == rowfile.Map:
+			within, _ := rowfile.TextOf(f.Value)
+			return fmt.Errorf("the row is within another; add --command %.64s=NAME", within)
+		default:
+			return c.noParameter(f.Name)
+		}
+		c.fields, c.places = append(c.fields, f.Name), append(c.places, at)
+	}
+	if slices.Max(c.places) < 0 && len(unnamed) == 0 {
+		return errors.New("the row has only fields that are ignored")
+	}
+	return c.placeUnnamed(unnamed)
+}
+
+// placeUnnamed gives the first free parameters to the owner, the key and the value. A missing one
+// must not move the others up.
+func (c *command) placeUnnamed(unnamed map[string]int) error {
+	has := func(name string) bool {
+		return slices.ContainsFunc(c.fields, func(f string) bool { return strings.EqualFold(f, name) })
+	}
+	switch {
+	case len(unnamed) == 0:
+	case c.isOfMap && !has(rowfile.Owner):
+		return errors.New("the row has no owner")
+	case !has(rowfile.Key) && has(rowfile.Value) && len(c.Parameters) > len(c.fields):
+		return errors.New("the row has no key")
+	}
+	at := 0
+	for _, name := range []string{rowfile.Owner, rowfile.Key, rowfile.Value} {
+		i, ok := unnamed[name]
+		if !ok {
+			continue
+		}
+		for slices.Contains(c.places, at) {
+			at++
+		}
+		if at >= len(c.Parameters) && c.Parameters != nil && !c.IsVariadic {
+			return c.noParameter(name)
+		}
+		c.places[i] = at
+	}
+	return nil
+}
+
+func (c *command) noParameter(field string) error {
+	return fmt.Errorf("%s has no parameter for the field %.64q; rename it, or leave it out with "+
+		"--ignore. The first row of a CSV file must be its header", c.Signature(), field)
+}
+
+// convert returns the argument for a field. The text of a cell is read as JSON if the type allows
+// no such text, and an expiry time becomes milliseconds. t may be nil.
+func (b *binder) convert(
+	f rowfile.Field, t *valuetype.Type, hasSemicolons bool,
+) (_ []byte, err error) {
+	const zero = "\x00" // encoded
+	text, isText := rowfile.TextOf(f.Value)
+	from := len(b.buf)
+	switch {
+	case !isText || t == nil:
+		return f.Value, nil
+	case isExpires(f.Name) && t.Accepts([]byte(zero)):
+		b.buf, err = appendMilliseconds(b.buf, strings.TrimSpace(string(text)))
+	case !f.IsCell || t.Accepts(f.Value):
+		return f.Value, nil
+	default:
+		if b.buf, err = rowfile.ParseCell(b.buf, text, hasSemicolons); err != nil {
+			return nil, fmt.Errorf("want %v: %w", t, err)
+		}
+		if !t.Accepts(b.buf[from:]) {
+			return nil, fmt.Errorf("want %v, got %.40q", t, text)
+		}
+	}
+	return b.buf[from:], err
+}
+
+func appendMilliseconds(dst []byte, text string) ([]byte, error) {
+	if ms, err := strconv.ParseInt(text, 10, 54); err == nil {
+		return value.AppendNumber(dst, float64(ms)), nil
+	}
+	spelled := strings.Replace(strings.ToUpper(text), " ", "T", 1)
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+		if t, err := time.Parse("2006-01-02T15:04:05"+zone, spelled); err == nil {
+			return value.AppendNumber(dst, float64(t.UnixMilli())), nil
+		}
+	}
+	return dst, fmt.Errorf("%.40q is neither a time with a zone, such as 2030-01-31T12:00:00Z, nor "+
+		"milliseconds since 1970", text)
+}
+
+// check returns an error if the key or the value is missing, or if the leader would refuse the
+// arguments for their types. It would refuse the whole batch, and name no row.
+func (b *binder) check(c *command) error {
+	for i, name := range c.Parameters {
+		var argument []byte
+		if i < len(b.arguments) {
+			argument = b.arguments[i]
+		}
+		isRequired := (name == rowfile.Key || name == rowfile.Value) &&
+			!strings.HasSuffix(c.Annotation(i).Type, "?")
+		if argument == nil && isRequired {
+			return fmt.Errorf("the row has no %s", name)
+		}
+		if b.checksTypes {
+			r := value.NewReader(argument)
+			if err := c.types[i].Check(name, &r); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package importer
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+)
+
+const (
+	checkpointSuffix = ".import"
+	maxCheckpoint    = 1 << 20 // bytes
+)
+
+// checkpoint says how far an import has come. Its file is JSON.
+//
+// Invariants:
+//  1. The rows before Next are done, except those in Refused, which is ascending.
+//  2. Sum is the sum of call.sum of the rows that are done.
+//  3. No batch with a number beyond Batch was sent, and Batch itself only if Pending is set.
+type checkpoint struct {
+	ID      string   `json:"import"` // random; with Batch, the key of a batch
+	Origin  origin   `json:"origin"`
+	Batch   int64    `json:"batch"`
+	Next    int64    `json:"next_row"`
+	Refused []int64  `json:"refused_rows,omitempty"` // to be sent again
+	LeftOut int64    `json:"left_out,omitempty"`     // refused rows that count as done
+	Sum     uint64   `json:"sum,string"`
+	Pending *pending `json:"pending,omitempty"`
+}
+
+// origin is what the keys of batches belong to. A field that the user may not read is empty.
+type origin struct {
+	History string `json:"history,omitempty"`
+	User    string `json:"user,omitempty"`
+}
+
+// pending is a batch whose outcome is not known. It has the first rows that are not done.
+type pending struct {
+	Rows int       `json:"rows"`
+	Sum  uint64    `json:"sum,string"`
+	Sent time.Time `json:"sent"` // first
+}
+
+func (at *checkpoint) isDone(row int64) bool {
+	_, isRefused := slices.BinarySearch(at.Refused, row)
+	return row < at.Next && !isRefused
+}
+
+// done returns the number of rows that are done.
+func (at *checkpoint) done() int64 { return at.Next - int64(len(at.Refused)) }
+
+// record records that a call was answered. Unless it is done, it is to be sent again.
+func (at *checkpoint) record(c call, isDone bool) {
+	i, wasRefused := slices.BinarySearch(at.Refused, c.row)
+	switch at.Next = max(at.Next, c.row+1); {
+	case isDone && wasRefused:
+		at.Refused = slices.Delete(at.Refused, i, i+1)
+	case !isDone && !wasRefused:
+		at.Refused = slices.Insert(at.Refused, i, c.row)
+	}
+	if isDone {
+		at.Sum += c.sum()
+	}
+}
+
+// begin returns the checkpoint to resume from, or that of a new import.
+func (o options) begin(ctx context.Context) (*checkpoint, error) {
+	if o.checkpoint == "" {
+		return &checkpoint{ID: rand.Text()}, nil
+	}
+	at, err := readCheckpoint(o.checkpoint)
+	switch isNew := errors.Is(err, fs.ErrNotExist); {
+	case isNew && o.resume:
+		return nil, exit.Usagef("--resume: there is no %s; the import has finished, or has sent nothing",
+			o.checkpoint)
+	case err != nil && !isNew:
+		return nil, exit.Mark(err, exit.ErrUsage)
+	case !isNew && !o.resume:
+		return nil, exit.Usagef("an import of this file has not finished; continue it with --resume, or "+
+			"remove %s to begin again", o.checkpoint)
+	}
+	now, err := o.origin(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case at == nil:
+		return &checkpoint{ID: rand.Text(), Origin: now}, nil
+	case now.History != at.Origin.History && now.History != "" && at.Origin.History != "":
+		return nil, exit.Usagef("%s is of another cluster, or this one was restored since; remove it to "+
+			"begin again", o.checkpoint)
+	case now.User != at.Origin.User && at.Pending != nil:
+		return nil, exit.Usagef("the import was begun by the user %q, not %q; only that user can learn "+
+			"the outcome of its last batch", at.Origin.User, now.User)
+	}
+	return at, nil
+}
+
+// origin asks for the history of the cluster and the name of the user.
+func (o options) origin(ctx context.Context) (from origin, err error) {
+	s, err := o.Open()
+	if err != nil {
+		return from, err
+	}
+	defer s.Close()
+	status, err := s.Status(ctx)
+	if err != nil && !core.IsDenied(err) {
+		return from, err
+	}
+	if status.History != nil {
+		from.History = fmt.Sprint(status.History.ID)
+	}
+	if err == nil && !status.Access {
+		return from, nil
+	}
+	var who access.Identity
+	_, err = o.Access(ctx, access.Request{Check: new(access.Operation(access.Describe))}, &who)
+	from.User = who.User
+	return from, err
+}
+
+func readCheckpoint(path string) (*checkpoint, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	at := new(checkpoint)
+	decoder := json.NewDecoder(io.LimitReader(file, maxCheckpoint))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(at) != nil || at.ID == "" || !slices.IsSorted(at.Refused) ||
+		at.Pending != nil && (at.Pending.Rows < 1 || at.Pending.Rows > batch.MaxItems) {
+		return nil, fmt.Errorf("%s is no checkpoint of an import; name another with --checkpoint", path)
+	}
+	return at, nil
+}
+
+// save writes the checkpoint, if the import has one.
+func (o options) save(at *checkpoint) error {
+	if o.checkpoint == "" {
+		return nil
+	}
+	err := files.Replace(o.checkpoint, func(w io.Writer) error {
+		return json.NewEncoder(w).Encode(at)
+	})
+	if err != nil {
+		return fmt.Errorf("save checkpoint (see --checkpoint): %w", err)
+	}
+	return nil
+}
+
+// forget removes the checkpoint, if the import has one.
+func (o options) forget() error {
+	if err := os.Remove(o.checkpoint); o.checkpoint != "" && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

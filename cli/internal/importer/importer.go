@@ -1,0 +1,185 @@
+// Package importer is the command import, which calls a command of the machine for each row of a
+// file.
+//
+// It first converts the whole file to calls, in a temporary file, so that a row that cannot be read
+// changes nothing. Then it sends one batch after the other, each with a core.CommandKey. Before a
+// batch is sent, a checkpoint records it. So a resumed import sends the last batch again under the
+// same key, and gets its recorded outcomes if it was carried out.
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/describe"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+)
+
+// defaultBatch is the default of --batch.
+const defaultBatch = 4096
+
+// options are the options of the command.
+type options struct {
+	connect.Options
+	file       string // -: standard input
+	format     rowfile.Format
+	commands   []string // NAME or MAP=NAME
+	ignored    []string // fields
+	batch      int      // rows at most
+	checkpoint string   // empty: the import cannot be resumed
+	resume     bool
+	keepGoing  bool
+	unknown    string // what becomes of a batch whose key is forgotten: again or skip
+	meter      *progress.Meter
+}
+
+// New returns the command.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "import", Usage: "call a command for each row of JSON lines or CSV", ArgsUsage: "FILE",
+		Description: "Checks the whole file, then calls a command once for each row, in batches. A\n" +
+			"field goes to the parameter of its name; owner, key and value otherwise go to the first\n" +
+			"free ones. If the machine refuses a row, the import prints its line and stops after\n" +
+			"that batch. --resume continues an import that has stopped, and calls no row twice. The\n" +
+			"file - is standard input. --timeout applies to each batch.\n\n" +
+			"  raft-client import kv.csv\n" +
+			"  raft-client import stock.csv --command restock --ignore note\n" +
+			"  raft-client import carts.jsonl --command open --command items=add\n" +
+			"  raft-client import kv.csv --resume",
+		Flags: append(connect.Flags(), flags()...),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
+			o, err := parse(c, common)
+			if err != nil {
+				return err
+			}
+			result, err := o.run(c.Context)
+			return o.report(result, err)
+		}),
+	}
+}
+
+func flags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "command", DefaultText: defaultCommand,
+			Usage: "`NAME` of the command; MAP=NAME for the rows of a map within rows; repeatable"},
+		&cli.StringSliceFlag{Name: "ignore", Usage: "leave out this `FIELD`; repeatable"},
+		rowfile.FormatFlag("by its content"),
+		&cli.IntFlag{Name: "batch", Value: defaultBatch, Usage: "most `ROWS` in one entry of the log"},
+		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
+			Usage: "print rows that the machine refuses, and leave them out"},
+		&cli.BoolFlag{Name: "resume", DisableDefaultText: true, Usage: "continue from the checkpoint"},
+		&cli.StringFlag{Name: "checkpoint", DefaultText: "FILE" + checkpointSuffix + "; none for a pipe",
+			Usage: "`PATH` of the file that records how far the import has come"},
+		&cli.StringFlag{Name: "unknown", DefaultText: "stop",
+			Usage: "`CHOICE` for a batch whose outcome the cluster has forgotten: again or skip"},
+	}
+}
+
+func parse(c *cli.Context, common connect.Options) (o options, err error) {
+	o = options{
+		Options: common, file: c.Args().First(), commands: c.StringSlice("command"),
+		ignored: c.StringSlice("ignore"), batch: c.Int("batch"), checkpoint: c.String("checkpoint"),
+		resume: c.Bool("resume"), keepGoing: c.Bool("keep-going"), unknown: c.String("unknown"),
+		meter: progress.New(common.Err),
+	}
+	if o.file != "-" {
+		info, err := os.Stat(o.file)
+		switch {
+		case err != nil:
+			return o, exit.Mark(err, exit.ErrUsage)
+		case info.IsDir():
+			return o, exit.Usagef("%s is a directory", o.file)
+		case info.Mode().IsRegular():
+			o.checkpoint = cmp.Or(o.checkpoint, o.file+checkpointSuffix)
+		}
+	}
+	switch {
+	case o.batch < 1 || o.batch > batch.MaxItems:
+		return o, exit.Usagef("--batch must be from 1 to %d, got %d", batch.MaxItems, o.batch)
+	case o.unknown != "" && o.unknown != "again" && o.unknown != "skip":
+		return o, exit.Usagef("--unknown must be again or skip, got %q", o.unknown)
+	case o.resume && o.checkpoint == "":
+		return o, exit.Usagef("--resume of a pipe needs the --checkpoint of the first attempt")
+	}
+	o.format, err = rowfile.FormatOf(c, o.file)
+	return o, err
+}
+
+// imported is the result in JSON.
+type imported struct {
+	Rows    int64      `json:"rows"`              // those of earlier attempts included
+	Refused int64      `json:"refused,omitempty"` // and left out
+	Index   core.Index `json:"index,omitempty"`   // of the last batch
+
+	stopped string // how far an import that has failed has come
+}
+
+// Text implements connect.Result.
+func (r imported) Text(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "OK rows=%d index=%d\n", r.Rows, r.Index)
+	return err
+}
+
+// report prints the end of an import.
+func (o options) report(r imported, err error) error {
+	o.meter.Clear()
+	if err == nil && r.Refused > 0 {
+		err = &core.Failure{Code: "rows_refused",
+			Message: fmt.Sprintf("rows imported: %d; refused and left out: %d", r.Rows, r.Refused)}
+	}
+	if bad, ok := errors.AsType[*rowfile.LineError](err); ok {
+		err = o.Report(&core.Failure{Code: "bad_row", Message: bad.Error()}, bad.Line)
+		fmt.Fprintln(o.Err, "the input has a bad row, so nothing was sent")
+		return err
+	}
+	if !exit.IsReported(err) && !errors.Is(err, exit.ErrUsage) {
+		err = o.Print(r, err)
+	}
+	if r.stopped != "" {
+		fmt.Fprintln(o.Err, quote.Terminal(r.stopped))
+	}
+	return err
+}
+
+func (o options) run(ctx context.Context) (imported, error) {
+	at, err := o.begin(ctx)
+	if err != nil {
+		return imported{}, err
+	}
+	machine, err := describe.Fetch(ctx, o.Options)
+	if err != nil {
+		return imported{}, err
+	}
+	b, err := newBinder(machine, o.commands, o.ignored)
+	if err != nil {
+		return imported{}, err
+	}
+	scratch, err := files.NewScratch()
+	if err != nil {
+		return imported{}, err
+	}
+	defer scratch.Close()
+	q, err := o.prepare(ctx, b, at, scratch.File)
+	if err != nil {
+		return imported{}, err
+	}
+	c, err := o.OpenClient()
+	if err != nil {
+		return imported{}, err
+	}
+	defer c.Close()
+	return (&sender{options: o, client: c, queue: q, at: at}).run(ctx)
+}

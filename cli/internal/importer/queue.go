@@ -1,0 +1,161 @@
+package importer
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
+)
+
+// call is the call for a row.
+type call struct {
+	row  int64 // its number in the file, from zero
+	line int
+	data []byte
+}
+
+// sum returns a checksum of the call and its place. That of several is the sum of theirs.
+func (c call) sum() uint64 {
+	const odd = 0x9e3779b97f4a7c15 // the product keeps changes of two rows from cancelling out
+	return crc64.Checksum(c.data, crc64.MakeTable(crc64.ECMA)) * (uint64(c.row)*2 + 1) * odd
+}
+
+// queue has the calls that are left to send, in the order of their rows. Its file has for each the
+// row, the line and the length as uvarints, and then the data.
+type queue struct {
+	total int64 // rows of the input
+	left  int64 // calls in the file
+	in    *bufio.Reader
+	head  []call // read, and not done yet
+}
+
+// prepare reads the whole input, and writes the calls that the checkpoint lacks to scratch.
+func (o options) prepare(
+	ctx context.Context, b *binder, at *checkpoint, scratch *os.File,
+) (*queue, error) {
+	in := o.In
+	if o.file != "-" {
+		file, err := os.Open(o.file)
+		if err != nil {
+			return nil, exit.Mark(err, exit.ErrUsage)
+		}
+		defer file.Close()
+		in = file
+	}
+	o.meter.Step("checking", files.Size(in), progress.Bytes)
+	q, out := new(queue), bufio.NewWriterSize(scratch, 64<<10)
+	var sum uint64
+	err := eachCall(rowfile.NewReader(io.TeeReader(in, o.meter), o.format), b, func(c call) error {
+		if q.total++; at.isDone(c.row) {
+			sum += c.sum()
+			return nil
+		}
+		q.left++
+		record := binary.AppendUvarint(out.AvailableBuffer(), uint64(c.row))
+		record = binary.AppendUvarint(binary.AppendUvarint(record, uint64(c.line)), uint64(len(c.data)))
+		_, err := out.Write(append(record, c.data...))
+		return cmp.Or(err, ctx.Err())
+	})
+	if err = cmp.Or(err, out.Flush()); err != nil {
+		return nil, err
+	}
+	if sum != at.Sum || q.total < at.Next {
+		return nil, o.errChanged()
+	}
+	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
+	return q, nil
+}
+
+func (o options) errChanged() error {
+	return exit.Usagef("the rows that were sent are not those that %s and the flags give now; "+
+		"correct refused rows in their place, and keep all earlier ones. To begin again, remove %s",
+		o.file, o.checkpoint)
+}
+
+// eachCall passes the call of each row to do. Its data is valid until do returns.
+func eachCall(rows *rowfile.Reader, b *binder, do func(call) error) error {
+	for c := (call{}); ; c.row++ {
+		row, err := rows.Next()
+		if err == io.EOF && c.row == 0 {
+			return checkHeader(rows, b)
+		} else if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		c.line = row.Line
+		if c.data, err = b.appendCall(c.data[:0], row); err != nil {
+			return &rowfile.LineError{Line: row.Line, Err: err}
+		}
+		if err := do(c); err != nil {
+			return err
+		}
+	}
+}
+
+// checkHeader checks the columns of a file without rows, whose only row may have been taken for its
+// header.
+func checkHeader(rows *rowfile.Reader, b *binder) error {
+	var fields []rowfile.Field
+	for _, name := range rows.Columns() {
+		fields = append(fields, rowfile.Field{Name: name})
+	}
+	if len(fields) == 0 || len(b.byMap) > 0 {
+		return nil
+	}
+	c, err := b.commandOf(&rowfile.Row{Fields: fields})
+	if err == nil {
+		err = c.place(fields, b.ignored)
+	}
+	if err != nil {
+		return &rowfile.LineError{Line: 1, Err: err}
+	}
+	return nil
+}
+
+// peek returns the first calls: at most n, and beyond the first no more than maxBytes.
+func (q *queue) peek(n, maxBytes int) ([]call, error) {
+	for i, size := 0, 0; ; i++ {
+		if i == n || i == len(q.head) && q.left == 0 {
+			return q.head[:i], nil
+		}
+		if i == len(q.head) {
+			if err := q.read(); err != nil {
+				return nil, fmt.Errorf("read temporary file: %w", err)
+			}
+		}
+		if size += len(q.head[i].data) + itemBytes; size > maxBytes && i > 0 {
+			return q.head[:i], nil
+		}
+	}
+}
+
+// itemBytes bounds what a batch adds to a call.
+const itemBytes = 6
+
+func (q *queue) read() error {
+	var numbers [3]uint64
+	for i := range numbers {
+		var err error
+		if numbers[i], err = binary.ReadUvarint(q.in); err != nil {
+			return err
+		}
+	}
+	c := call{int64(numbers[0]), int(numbers[1]), make([]byte, min(numbers[2], maxCall))}
+	q.head, q.left = append(q.head, c), q.left-1
+	_, err := io.ReadFull(q.in, c.data)
+	return err
+}
+
+// drop removes the first n calls.
+func (q *queue) drop(n int) { q.head = slices.Delete(q.head, 0, n) }

@@ -1,0 +1,222 @@
+package rowfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tidelock-raft/tidelock/scripting/plain"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+)
+
+// delimiters may separate cells. The first one in the header does.
+const delimiters = ",;\t|"
+
+// maxColumns bounds the cells of a row, as in spreadsheets.
+const maxColumns = 16384
+
+// sheet is the state of a Reader of CSV. Package encoding/csv bounds no row, and does not say
+// whether a cell had quotes.
+type sheet struct {
+	delimiter byte
+	isPadded  bool // the header has spaces around its names, so those around cells do not count
+	columns   []column
+	cells     []byte // of the current row, one after the other
+	ends      []int  // of each in cells
+}
+
+type column struct {
+	name   string // empty: its cells must be empty
+	isJSON bool
+}
+
+// record reads the header, or else a row.
+func (r *Reader) record(line []byte) error {
+	if r.columns == nil {
+		return r.header(line)
+	}
+	if err := r.split(line); err != nil || len(r.cells) == 0 {
+		return err
+	}
+	if len(r.ends) < len(r.columns) {
+		return fmt.Errorf("the row has %d cells, the header %d", len(r.ends), len(r.columns))
+	}
+	for i := range r.ends {
+		cell := r.cell(i)
+		if i < len(r.columns) && r.columns[i].name != "" {
+			if err := r.field(r.columns[i], cell); err != nil {
+				return err
+			}
+		} else if len(bytes.TrimSpace(cell)) > 0 {
+			return fmt.Errorf("cell %d, %.40q, has no name in the header; the header must be the first "+
+				"row, and text with %q needs quotes", i+1, cell, r.delimiter)
+		}
+	}
+	return nil
+}
+
+// field adds a cell to the row. An empty cell is no field, but for text in the column Value.
+func (r *Reader) field(c column, cell []byte) (err error) {
+	from := len(r.buf)
+	switch {
+	case len(cell) == 0 && (c.isJSON || !strings.EqualFold(c.name, Value)):
+		return nil
+	case !c.isJSON:
+		if len(cell) > 0 && cell[0] == '\'' && looksLikeFormula(string(cell)) {
+			cell = cell[1:]
+		}
+		r.buf = value.AppendString(r.buf, cell)
+	default:
+		if r.buf, err = ParseCell(r.buf, cell, r.row.HasSemicolons); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
+	}
+	r.row.Fields = append(r.row.Fields, Field{c.name, r.buf[from:], !c.isJSON})
+	return nil
+}
+
+// ParseCell appends the value of a cell that is JSON, or TRUE or FALSE of a spreadsheet. In a file
+// with semicolons, a number may have a decimal comma.
+func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
+	cell = bytes.TrimSpace(cell)
+	if bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false")) {
+		return value.AppendBool(dst, len(cell) == len("true")), nil
+	}
+	const digits = "0123456789"
+	number := bytes.TrimPrefix(cell, []byte("-"))
+	if mark := bytes.Trim(number, digits); hasSemicolons && len(mark) == 1 &&
+		(mark[0] == '.' || mark[0] == ',') {
+		whole, fraction, _ := bytes.Cut(number, mark)
+		if len(fraction) == 3 && len(whole) > 0 && len(whole) <= 3 && whole[0] != '0' {
+			return dst, fmt.Errorf("%s is ambiguous in a file with semicolons; write %s0 or %s", cell,
+				cell, bytes.Replace(cell, mark, nil, 1))
+		}
+		cell = bytes.Replace(cell, mark, []byte("."), 1)
+	}
+	dst, err := jsonvalue.Parse(dst, cell)
+	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
+		return dst, fmt.Errorf("%.40q is not JSON, such as 1234.5, true or \"text\": %s", cell, e.Reason)
+	}
+	return dst, err
+}
+
+// header reads the names of the columns, or the line "sep=;" by which Excel names the delimiter.
+func (r *Reader) header(line []byte) error {
+	rest, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(line, `"`)), []byte("sep="))
+	if ok && len(rest) == 1 {
+		r.delimiter = rest[0]
+		return nil
+	}
+	if r.delimiter == 0 {
+		r.delimiter = delimiterOf(line)
+	}
+	r.row.HasSemicolons = r.delimiter == ';'
+	r.isPadded = bytes.Contains(line, []byte{r.delimiter, ' '}) ||
+		bytes.Contains(line, []byte{' ', r.delimiter})
+	if err := r.split(line); err != nil {
+		return err
+	}
+	for i := range r.ends {
+		c := column{name: strings.TrimFunc(string(r.cell(i)), isBlank)}
+		if n := len(c.name) - len(jsonSuffix); n >= 0 && strings.EqualFold(c.name[n:], jsonSuffix) {
+			c = column{c.name[:n], true}
+		}
+		isSame := func(o column) bool { return o.name == c.name }
+		if c.name != "" && slices.ContainsFunc(r.columns, isSame) {
+			return fmt.Errorf("the header has the column %.64q twice", c.name)
+		}
+		r.columns = append(r.columns, c)
+	}
+	for len(r.columns) > 0 && r.columns[len(r.columns)-1].name == "" {
+		r.columns = r.columns[:len(r.columns)-1]
+	}
+	if len(r.columns) == 0 { // an empty row before the header
+		r.columns = nil
+	}
+	return nil
+}
+
+// Columns returns the names in the header of a CSV file, once it is read.
+func (r *Reader) Columns() (names []string) {
+	for _, c := range r.columns {
+		if r.format == CSV && c.name != "" {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+func isBlank(c rune) bool { return unicode.IsSpace(c) || plain.IsInvisible(c) }
+
+// delimiterOf returns the first delimiter outside of quotes, or a comma.
+func delimiterOf(header []byte) byte {
+	isQuoted := false
+	for _, c := range header {
+		if isQuoted = isQuoted != (c == '"'); !isQuoted && strings.IndexByte(delimiters, c) >= 0 {
+			return c
+		}
+	}
+	return ','
+}
+
+func (r *Reader) cell(i int) []byte {
+	if i == 0 {
+		return r.cells[:r.ends[0]]
+	}
+	return r.cells[r.ends[i-1]:r.ends[i]]
+}
+
+// split reads the cells of the row that begins with a line.
+func (r *Reader) split(line []byte) (err error) {
+	r.cells, r.ends = r.cells[:0], r.ends[:0]
+	for more := true; more; r.ends = append(r.ends, len(r.cells)) {
+		if len(r.ends) == maxColumns {
+			return fmt.Errorf("the row has more than %d cells", maxColumns)
+		}
+		if r.isPadded {
+			line = bytes.TrimLeft(line, " ")
+		}
+		isQuoted := len(line) > 0 && line[0] == '"'
+		if isQuoted {
+			if line, err = r.quoted(line[1:]); err != nil {
+				return err
+			}
+		}
+		var cell []byte
+		cell, line, more = bytes.Cut(line, []byte{r.delimiter})
+		if isQuoted || r.isPadded {
+			cell = bytes.TrimRight(cell, " ")
+		}
+		if isQuoted && len(cell) > 0 {
+			return fmt.Errorf(`%.20q follows a closing quote; within quotes, write " as ""`, cell)
+		}
+		r.cells = append(r.cells, cell...)
+	}
+	return nil
+}
+
+// quoted reads a cell after its first quote, and returns what follows the last in its line.
+func (r *Reader) quoted(line []byte) (rest []byte, err error) {
+	for len(r.cells) <= maxRow {
+		text, after, found := bytes.Cut(line, []byte(`"`))
+		switch r.cells = append(r.cells, text...); {
+		case !found:
+			r.cells = append(r.cells, '\n')
+			if line, err = r.scan(); err == io.EOF {
+				return nil, errors.New("a quote is not closed; is the file complete?")
+			} else if err != nil {
+				return nil, err
+			}
+		case len(after) > 0 && after[0] == '"':
+			r.cells, line = append(r.cells, '"'), after[1:]
+		default:
+			return after, nil
+		}
+	}
+	return nil, fmt.Errorf("%w; is a quote not closed?", errTooLong())
+}

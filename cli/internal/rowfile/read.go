@@ -1,0 +1,146 @@
+package rowfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+
+	"github.com/tidelock-raft/tidelock/scripting/plain"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+)
+
+// maxRow bounds the text of a row, in bytes. JSON may need six times the size of a value.
+const maxRow = 8 << 20
+
+// Field is a field of a row.
+type Field struct {
+	Name   string
+	Value  []byte // encoded by package value
+	IsCell bool   // it is the text of a cell, which may stand for a value of another type
+}
+
+// Row is a row of a file. It is valid until the next one is read.
+type Row struct {
+	Line   int // at which it begins
+	Fields []Field
+	// HasSemicolons says that they separate the cells, as in countries with a decimal comma.
+	HasSemicolons bool
+}
+
+// Reader reads rows, in any encoding and with any line ends of package plain. It skips empty ones.
+type Reader struct {
+	lines  *bufio.Scanner
+	line   int
+	format Format
+	row    Row
+	buf    []byte // has the values of row
+	sheet
+}
+
+// NewReader returns a reader. Without a format, the text is JSON lines if it begins with { or [.
+func NewReader(r io.Reader, f Format) *Reader {
+	return &Reader{lines: plain.Lines(r, maxRow), format: f}
+}
+
+// Next returns the next row, or io.EOF. Other errors are a *LineError.
+func (r *Reader) Next() (*Row, error) {
+	for {
+		text, err := r.scan()
+		if err == io.EOF {
+			return nil, err
+		}
+		r.row.Line, r.row.Fields, r.buf = r.line, r.row.Fields[:0], r.buf[:0]
+		if err == nil {
+			err = r.parse(text)
+		}
+		if err != nil {
+			return nil, &LineError{r.row.Line, err}
+		}
+		if len(r.row.Fields) > 0 {
+			return &r.row, nil
+		}
+	}
+}
+
+// scan returns the next line.
+func (r *Reader) scan() ([]byte, error) {
+	if r.line++; r.lines.Scan() && r.lines.Err() == nil { // after an error, the line is not whole
+		if text := r.lines.Bytes(); !utf8.Valid(text) {
+			return nil, plain.CheckUTF8(string(text))
+		}
+		return r.lines.Bytes(), nil
+	}
+	switch err := r.lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return nil, errTooLong()
+	case err != nil:
+		return nil, err
+	}
+	return nil, io.EOF
+}
+
+func errTooLong() error { return fmt.Errorf("the row has more than %d MiB", maxRow>>20) }
+
+// parse reads the row that begins with a line. It leaves the fields empty if there is none.
+func (r *Reader) parse(line []byte) error {
+	const endOfFile = "\x1a" // of DOS
+	text := bytes.TrimSpace(line)
+	switch {
+	case len(text) == 0 || string(text) == endOfFile:
+		return nil
+	case r.format == "" && (text[0] == '{' || text[0] == '['):
+		r.format = JSONLines
+	case r.format == "":
+		r.format = CSV
+	}
+	if r.format == CSV {
+		return r.record(line)
+	}
+	return r.object(bytes.TrimPrefix(text, []byte("\ufeff"))) // files may have been joined
+}
+
+var errNoObject = errors.New(`want one object on each line, such as {"key":"a","value":1}; ` +
+	`jq -c '.[]' makes that of an array`)
+
+// object reads a line of JSON.
+func (r *Reader) object(text []byte) (err error) {
+	if len(text) < 2 || text[0] != '{' {
+		return errNoObject
+	}
+	r.buf, err = jsonvalue.Arguments(r.buf, text)
+	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
+		return fmt.Errorf("column %d: %s", e.Column, e.Reason)
+	} else if err != nil {
+		return err
+	}
+	in := value.NewReader(r.buf)
+	head, _ := in.Next() // it was just encoded
+	if head.Kind != value.Map {
+		return errors.New("the object has no fields")
+	}
+	for i := range head.Len {
+		name, _ := in.Next()
+		from := in.Pos()
+		if err := in.Skip(); err != nil || name.Kind != value.String {
+			return errNoObject
+		}
+		r.row.Fields = append(r.row.Fields, Field{Name: r.nameAt(i, name.Bytes)})
+		r.row.Fields[i].Value = r.buf[from:in.Pos()]
+	}
+	return nil
+}
+
+// nameAt returns the name of field i as a string, which most rows share with the one before.
+func (r *Reader) nameAt(i int, name []byte) string {
+	if i == len(r.columns) {
+		r.columns = append(r.columns, column{})
+	}
+	if r.columns[i].name != string(name) {
+		r.columns[i].name = string(name)
+	}
+	return r.columns[i].name
+}
