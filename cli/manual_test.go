@@ -151,7 +151,7 @@ func leaves(prefix string, c *cli.Command) (list []leaf) {
 
 // common are the flags that are not listed beside each command.
 var common = []string{
-	"endpoints", "target", "cluster", "timeout", "output",
+	"endpoints", "context", "target", "cluster", "timeout", "output",
 	"tls", "tls.ca", "tls.cert", "tls.key", "tls.name",
 }
 

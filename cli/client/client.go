@@ -11,6 +11,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/describe"
 	"github.com/tidelock-raft/tidelock/cli/get"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/contexts"
+	"github.com/tidelock-raft/tidelock/cli/internal/export"
+	"github.com/tidelock-raft/tidelock/cli/internal/importer"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/keys"
@@ -41,6 +44,7 @@ func New(name string, s program.Streams) *cli.Command {
 			put.New(env), get.New(env), del.New(env), call.New(env), call.NewQuery(env), describe.New(env),
 			batch.New(env), watch.New(env), log.New(env), status.New(env), script.New(env), cluster.New(env),
 			outside.New(env), keys.New(env), txn.New(env), lock.New(env),
+			export.New(env), importer.New(env), contexts.New(env),
 		}, users.New(env)...),
 	}
 }

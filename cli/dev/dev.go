@@ -61,8 +61,9 @@ func New(env connect.Env) *cli.Command {
 				Usage: "with --endpoints, allow commands from the beginning"},
 			source.LanguageFlag(),
 		),
+		Before: ignoreContext,
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
-			o := Options{Options: common, IsLive: program.Said(c, "endpoints"), Write: c.Bool("write")}
+			o := Options{Options: common, IsLive: isLive(c), Write: c.Bool("write")}
 			o.Script, o.Bind, o.Port = c.Args().First(), c.String("bind"), c.Int("port")
 			if highest := 1<<16 - devcluster.Size; o.Port < 0 || o.Port > highest {
 				return exit.Usagef("--port must be from 1 to %d, got %d", highest, o.Port)
@@ -84,6 +85,20 @@ func New(env connect.Env) *cli.Command {
 			return run(c.Context, o)
 		}),
 	}
+}
+
+// isLive reports whether the command line names a cluster.
+func isLive(c *cli.Context) bool {
+	return program.Said(c, "endpoints") ||
+		program.Said(c, "context") && c.String("context") != connect.NoContext
+}
+
+// ignoreContext keeps the current context from the nodes in this process.
+func ignoreContext(c *cli.Context) error {
+	if isLive(c) {
+		return nil
+	}
+	return c.Set("context", connect.NoContext)
 }
 
 // isTarget reports whether a flag is --target, which the command "on" replaces.

@@ -85,16 +85,19 @@ func Key(flag, value string) (key, text string) {
 
 // Read reads a file. known has the names of all flags that it may set, those of other programs that
 // share it included. The error is exit.ErrUsage. It names up to ten lines that are wrong.
-func Read(path string, known []string) (*File, error) {
-	file, err := os.Open(path)
+func Read(path string, known []string) (*File, error) { return newParser(path, known).read() }
+
+func (p *parser) read() (*File, error) {
+	file, err := os.Open(p.file.Path)
 	if err != nil {
 		return nil, exit.Mark(fmt.Errorf("read configuration: %w", err), exit.ErrUsage)
 	}
 	defer file.Close()
-	return parse(path, file, known)
+	return p.parse(file)
 }
 
-func parse(path string, source io.Reader, known []string) (*File, error) {
+func (p *parser) parse(source io.Reader) (*File, error) {
+	path := p.file.Path
 	text, err := io.ReadAll(io.LimitReader(source, MaxBytes+1))
 	if err != nil {
 		return nil, exit.Mark(fmt.Errorf("read %s: %w", path, err), exit.ErrUsage)
@@ -103,7 +106,6 @@ func parse(path string, source io.Reader, known []string) (*File, error) {
 		return nil, exit.Usagef("%s is larger than %d KiB, the limit of a configuration file", path,
 			MaxBytes>>10)
 	}
-	p := newParser(path, known)
 	lines := plain.Lines(bytes.NewReader(text), 2*MaxBytes) // UTF-8 may be longer than UTF-16
 	for lines.Scan() && len(p.errs) < maxErrors {
 		p.line++

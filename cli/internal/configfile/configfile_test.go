@@ -20,7 +20,9 @@ var flags = []string{
 	"store.wal.segment", "store.wal.max-record", "transport.tcp.tls.cert",
 }
 
-func read(text string) (*File, error) { return parse("c.ini", strings.NewReader(text), flags) }
+func read(text string) (*File, error) {
+	return newParser("c.ini", flags).parse(strings.NewReader(text))
+}
 
 const sample = `# five nodes
 base_port = 9001

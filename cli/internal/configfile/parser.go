@@ -24,6 +24,8 @@ type parser struct {
 	skip     bool               // the section is unknown, which was reported
 	set      map[string]Setting // what sets each flag and each node
 	errs     []error
+
+	isLenient bool // unknown keys and sections are no errors
 }
 
 func newParser(path string, flags []string) *parser {
@@ -67,6 +69,9 @@ func (p *parser) begin(text string) error {
 		err := p.checkNamed()
 		p.skip = err != nil
 		return err
+	}
+	if p.isLenient {
+		return nil
 	}
 	sections := p.sections()
 	if p.skip = !slices.Contains(sections, p.section); p.skip {
@@ -145,7 +150,9 @@ func (p *parser) assignFlag(key, value string) error {
 		return wrongBasePort(value)
 	}
 	at := slices.IndexFunc(p.known, func(name string) bool { return hyphened(name) == hyphened(key) })
-	if at < 0 {
+	if at < 0 && p.isLenient {
+		return nil
+	} else if at < 0 {
 		return p.unknown(key)
 	}
 	s := Setting{Name: p.known[at], Value: value, Line: p.line}

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,9 +37,10 @@ func credentialFlags() []cli.Flag {
 	}
 }
 
-// useCredentials reads the credentials, and has every client of o send them.
-func (o *Options) useCredentials(c *cli.Context) error {
-	credentials, err := parseCredentials(c)
+// useCredentials reads the credentials, and has every client of o send them. saved has the secrets
+// of a context.
+func (o *Options) useCredentials(c *cli.Context, saved core.Credentials) error {
+	credentials, err := parseCredentials(c, saved)
 	if err != nil || credentials == (core.Credentials{}) {
 		return exit.Mark(err, exit.ErrUsage)
 	}
@@ -52,19 +54,19 @@ func (o *Options) useCredentials(c *cli.Context) error {
 }
 
 // parseCredentials prefers flags to the environment, and there a token to a password.
-func parseCredentials(c *cli.Context) (from core.Credentials, err error) {
+func parseCredentials(c *cli.Context, saved core.Credentials) (from core.Credentials, err error) {
 	hasUser := program.Said(c, "user") || program.Said(c, "password-file")
 	if hasUser && program.Said(c, "token-file") {
 		return from, errors.New("--token-file excludes --user and --password-file")
 	}
 	if !hasUser {
-		from.Token, err = secretOf(c, "token-file", "RAFT_TOKEN")
+		from.Token, err = secretOf(c, "token-file", "RAFT_TOKEN", saved.Token)
 		if from.Token = strings.TrimSpace(from.Token); err != nil || from.Token != "" {
 			return from, err
 		}
 	}
 	from.User = c.String("user")
-	switch from.Password, err = secretOf(c, "password-file", "RAFT_PASSWORD"); {
+	switch from.Password, err = secretOf(c, "password-file", "RAFT_PASSWORD", saved.Password); {
 	case err != nil:
 	case from.User != "" && from.Password == "":
 		err = errors.New("--user needs --password-file or RAFT_PASSWORD")
@@ -74,11 +76,11 @@ func parseCredentials(c *cli.Context) (from core.Credentials, err error) {
 	return from, err
 }
 
-// secretOf returns the secret in the file that a flag names, or else that in a variable.
-func secretOf(c *cli.Context, flag, variable string) (string, error) {
+// secretOf returns the secret in the file that a flag names, or else that in a variable, or saved.
+func secretOf(c *cli.Context, flag, variable, saved string) (string, error) {
 	path := c.String(flag)
 	if path == "" {
-		return os.Getenv(variable), nil
+		return cmp.Or(os.Getenv(variable), saved), nil
 	}
 	f, err := os.Open(path)
 	if err != nil {

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -63,6 +64,10 @@ func Flags() []cli.Flag {
 		&cli.StringFlag{
 			Name: "endpoints", Value: defaultEndpoints, EnvVars: []string{"RAFT_ENDPOINTS"},
 			Usage: "API addresses of nodes: a `LIST` of host:port or id=host:port",
+		},
+		&cli.StringFlag{
+			Name: "context", EnvVars: []string{"RAFT_CONTEXT"}, DefaultText: "the current one",
+			Usage: "take endpoints, TLS and user from the context with this `NAME`, or from none",
 		},
 		&cli.Uint64Flag{
 			Name: "target", EnvVars: []string{"RAFT_TARGET"}, DefaultText: "any node",
@@ -131,16 +136,10 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	if err != nil {
 		return o, err
 	}
-	if o.Endpoints, err = ParseEndpoints(c.String("endpoints")); err != nil {
+	if err = o.parseConnection(c); err != nil {
 		return o, err
 	}
 	o.isGuessed = !c.IsSet("endpoints")
-	if err = o.parseTLS(c); err != nil {
-		return o, err
-	}
-	if err = o.useCredentials(c); err != nil {
-		return o, err
-	}
 	if name := c.String("cluster"); name != "" {
 		o.Cluster = core.ClusterIDOf(name)
 	}
@@ -163,6 +162,24 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 		return o, exit.Usagef("--max-stale must not be negative, got %v", o.MaxStale)
 	}
 	return o, nil
+}
+
+// parseConnection reads the endpoints, TLS and the credentials.
+func (o *Options) parseConnection(c *cli.Context) error {
+	secrets, source, err := o.useDefaults(c)
+	if err == nil {
+		o.Endpoints, err = ParseEndpoints(c.String("endpoints"))
+	}
+	if err == nil {
+		err = o.parseTLS(c)
+	}
+	if err == nil {
+		err = o.useCredentials(c, secrets)
+	}
+	if err != nil && source != "" {
+		return fmt.Errorf("with %s: %w", source, err)
+	}
+	return err
 }
 
 // ParseLocal is Parse for a command that asks no node. It ignores the flags about nodes.

@@ -3,6 +3,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -26,6 +27,25 @@ import (
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
+	Files    Files
+}
+
+// Files are the paths of files that commands read without being told. Only Main sets them, so a
+// command within a test reads none. An empty path means that there is no such file.
+type Files struct {
+	Contexts string // of the user
+	Node     string // the configuration of a node on this host
+}
+
+// packagedConfig is where packages install the configuration of a node.
+const packagedConfig = "/etc/tidelock/tidelock.ini"
+
+func hostFiles() Files {
+	f := Files{Node: cmp.Or(os.Getenv("RAFT_CONFIG"), packagedConfig)}
+	if dir, err := os.UserConfigDir(); err == nil {
+		f.Contexts = filepath.Join(dir, "tidelock", "contexts.json")
+	}
+	return f
 }
 
 // IsTerminal reports whether a stream is a terminal, or says by a method that it leads to one.
@@ -53,7 +73,7 @@ func Data(w io.Writer, text string) string {
 func Main(commands func(Streams) *cli.Command) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
-	s := Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}
+	s := Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Files: hostFiles()}
 	root := commands(s)
 	warn(s.Err, root, os.Environ())
 	os.Exit(int(Run(ctx, s, root, os.Args)))

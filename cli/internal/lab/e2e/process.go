@@ -21,9 +21,10 @@ import (
 const Patience = testcluster.Patience
 
 // patient sets the default timeout of a client to half of Patience, so that a busy machine does not
-// fail a test.
+// fail a test. It also hides the contexts of the user.
 func patient(command *exec.Cmd) *exec.Cmd {
-	command.Env = append(os.Environ(), fmt.Sprint("RAFT_TIMEOUT=", Patience/2))
+	command.Env = append(os.Environ(), fmt.Sprint("RAFT_TIMEOUT=", Patience/2),
+		"XDG_CONFIG_HOME=/nonexistent")
 	return command
 }
 

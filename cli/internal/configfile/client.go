@@ -1,0 +1,111 @@
+package configfile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
+)
+
+// Client is what a file says about the way of clients to its nodes.
+type Client struct {
+	Endpoints []string // as id=host:port or host:port, the local node first; empty: it does not say
+	TLS       bool
+	CA        string // file; empty: the authorities of the system
+}
+
+// ReadClient reads a file for a client, which does not know the flags of nodes: it ignores all keys
+// but those that it needs. The error is exit.ErrUsage.
+func ReadClient(path string) (Client, error) {
+	p := newParser(path, []string{
+		"id", "bind", "api-listen", "peers", "join", "peer-apis", "api.tls.cert", "api.tls.ca",
+		"api.tls.mode", "transport.tls.ca",
+	})
+	p.isLenient = true
+	file, err := p.read()
+	if err != nil {
+		return Client{}, err
+	}
+	flags := map[string]string{}
+	for _, s := range file.Settings {
+		name, value := s.Flag(0)
+		flags[name] = value
+	}
+	c := Client{Endpoints: endpoints(file.Nodes, flags)}
+	if flags["api.tls.cert"] != "" && !strings.EqualFold(flags["api.tls.mode"], "optional") {
+		c.TLS, c.CA = true, cmp.Or(flags["transport.tls.ca"], flags["api.tls.ca"])
+	}
+	return c, nil
+}
+
+// endpoints returns the addresses for clients, as the nodes derive them from their flags.
+func endpoints(nodes []Node, flags map[string]string) (list []string) {
+	self, _ := args.Node(flags["id"]) // zero: the nodes have it as a flag
+	local := reachable(flags["bind"], "127.0.0.1")
+	hosts := map[core.NodeID]string{}
+	for id, address := range members(flags["peers"] + "," + flags["join"]) {
+		hosts[id] = cmp.Or(hostOf(core.Addr(address)), local)
+	}
+	for _, n := range nodes {
+		hosts[n.ID] = hostOf(n.Addr)
+	}
+	if self != 0 {
+		local = reachable(flags["bind"], cmp.Or(hosts[self], local))
+		hosts[self] = local
+	} else if len(hosts) == 0 && flags["bind"] != "" && flags["api-listen"] == "" {
+		hosts = map[core.NodeID]string{1: local, 2: local, 3: local}
+	}
+	apis := members(flags["peer-apis"])
+	for id, host := range hosts {
+		apis[id] = cmp.Or(apis[id], net.JoinHostPort(host, strconv.Itoa(defaults.APIPort+int(id))))
+	}
+	if host, port, err := net.SplitHostPort(args.Address(flags["api-listen"])); err == nil {
+		apis[self] = net.JoinHostPort(reachable(host, local), port)
+	}
+	for _, id := range slices.Sorted(maps.Keys(apis)) {
+		switch endpoint := fmt.Sprintf("%d=%s", id, apis[id]); id {
+		case 0:
+			list = append(list, apis[id])
+		case self:
+			list = slices.Insert(list, 0, endpoint)
+		default:
+			list = append(list, endpoint)
+		}
+	}
+	return list
+}
+
+// members parses a list of id or id=address. The node reports parts that are neither.
+func members(list string) map[core.NodeID]string {
+	all := map[core.NodeID]string{}
+	for part := range strings.SplitSeq(args.List(list), ",") {
+		word, address, _ := strings.Cut(part, "=")
+		if id, err := args.Node(word); err == nil {
+			all[id] = address
+		}
+	}
+	return all
+}
+
+func hostOf(addr core.Addr) string {
+	_, place := addr.Split()
+	if host, _, err := net.SplitHostPort(string(place)); err == nil {
+		return host
+	}
+	return strings.Trim(string(place), "[]")
+}
+
+// reachable returns the host that a node listens on, or other if that is every address.
+func reachable(host, other string) string {
+	if host = strings.Trim(host, "[]"); host == "" || net.ParseIP(host).IsUnspecified() {
+		return other
+	}
+	return host
+}

@@ -1,0 +1,124 @@
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// useDefaults sets the flags that neither the command line nor the environment sets, from the first
+// of these that applies:
+//
+//  1. the context that --context names;
+//  2. nothing, if there are --endpoints: the secrets of a context are not for another cluster;
+//  3. the current context;
+//  4. the configuration file of a node on this host.
+//
+// It returns the secrets of the context, and a name for the source, which is empty without one.
+func (o Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
+	name, hasEndpoints := c.String("context"), isGiven(c, "endpoints")
+	if name == NoContext || name == "" && hasEndpoints {
+		return secrets, "", nil
+	}
+	all, err := ReadContexts(o.Files.Contexts)
+	if err != nil {
+		return secrets, "", err
+	}
+	var from Context
+	if name = cmp.Or(name, all.Current); name == "" {
+		from, source = o.localNode(), o.Files.Node
+	} else if from, err = all.Find(name); err != nil {
+		return secrets, "", err
+	} else {
+		source = "context " + name
+	}
+	if from == (Context{}) {
+		return secrets, "", nil
+	}
+	if hasEndpoints && !program.Said(c, "endpoints") && program.Said(c, "context") {
+		quote.Fprintf(o.Err, "warning: RAFT_ENDPOINTS replaces the endpoints of %s\n", source)
+	}
+	from = from.without(c)
+	for flag, value := range from.Flags() {
+		if value != "" && !isGiven(c, flag) {
+			err = errors.Join(err, c.Set(flag, value))
+		}
+	}
+	return core.Credentials{Password: from.Password, Token: from.Token}, source, err
+}
+
+// isGiven reports whether the command line or the environment gives a flag a value.
+func isGiven(c *cli.Context, flag string) bool {
+	return c.IsSet(flag) && (c.String(flag) != "" || program.Said(c, flag))
+}
+
+// Flags returns the values of a context by the names of their flags. Secrets have none.
+func (x Context) Flags() map[string]string {
+	flags := map[string]string{
+		"endpoints": x.Endpoints, "cluster": x.Cluster, "tls.ca": x.CA, "tls.cert": x.Cert,
+		"tls.key": x.Key, "tls.name": x.ServerName, "user": x.User, "password-file": x.PasswordFile,
+		"token-file": x.TokenFile,
+	}
+	if x.TLS {
+		flags["tls"] = "true"
+	}
+	return flags
+}
+
+// without removes the values that do not go with those that are given: the key of another
+// certificate, or the secret of another user.
+func (x Context) without(c *cli.Context) Context {
+	if isGiven(c, "tls") && !c.Bool("tls") {
+		x.CA, x.Cert, x.Key, x.ServerName = "", "", "", ""
+	}
+	if isGiven(c, "tls.cert") {
+		x.Key = ""
+	}
+	hasToken := isGiven(c, "token-file") || os.Getenv("RAFT_TOKEN") != ""
+	hasPassword := isGiven(c, "password-file") || os.Getenv("RAFT_PASSWORD") != ""
+	if hasToken || hasPassword || isGiven(c, "user") {
+		x.Token, x.TokenFile = "", ""
+	}
+	if hasPassword || isGiven(c, "user") && c.String("user") != x.User {
+		x.Password, x.PasswordFile = "", ""
+	}
+	return x
+}
+
+// localNode returns the way to the nodes of the configuration file on this host. It is empty if
+// there is none, or if the default endpoints include its nodes.
+func (o Options) localNode() Context {
+	if o.Files.Node == "" {
+		return Context{}
+	}
+	node, err := configfile.ReadClient(o.Files.Node)
+	var endpoints []Endpoint
+	if err == nil && len(node.Endpoints) > 0 {
+		if endpoints, err = ParseEndpoints(strings.Join(node.Endpoints, ",")); err != nil {
+			err = fmt.Errorf("%s: %w", o.Files.Node, err)
+		}
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			quote.Fprintf(o.Err, "warning: using the default endpoints: %v\n", err)
+		}
+		return Context{}
+	}
+	x := Context{TLS: node.TLS, CA: node.CA}
+	usual, _ := ParseEndpoints(defaultEndpoints) // a constant
+	if slices.ContainsFunc(endpoints, func(e Endpoint) bool { return !slices.Contains(usual, e) }) {
+		x.Endpoints = strings.Join(node.Endpoints, ",")
+	}
+	return x
+}

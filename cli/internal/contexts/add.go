@@ -1,0 +1,147 @@
+package contexts
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
+)
+
+// namePattern matches the name of a context.
+const namePattern = `^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`
+
+func newAdd(env connect.Env) *cli.Command {
+	c := command(env, "add", "NAME", "add a context", 1, 1,
+		func(c *cli.Context, path string) (connect.Result, error) { return add(c, path, env.Streams) },
+		"Saves the flags of this command line, and no environment variables, under a name. Of\n"+
+			"files it saves the absolute path. A secret from standard input is saved itself, in a file\n"+
+			"that only you can read.\n\n"+
+			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
+			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
+			"  raft-client context add me --endpoints a:8101 --user ada --password-file pw")
+	saved := connect.Context{TLS: true}.Flags()
+	for _, f := range connect.Flags() {
+		if _, ok := saved[f.Names()[0]]; !ok {
+			continue
+		}
+		switch f := f.(type) {
+		case *cli.StringFlag:
+			f.EnvVars = nil
+		case *cli.BoolFlag:
+			f.EnvVars = nil
+		}
+		c.Flags = append(c.Flags, f)
+	}
+	for _, f := range [][2]string{
+		{"password-stdin", "save the password of --user from standard input"},
+		{"token-stdin", "save a token from standard input"},
+		{"use", "make it the current context"}, {"force", "replace a context of this name"},
+	} {
+		c.Flags = append(c.Flags, &cli.BoolFlag{Name: f[0], Usage: f[1], DisableDefaultText: true})
+	}
+	return c
+}
+
+func add(c *cli.Context, path string, s program.Streams) (connect.Result, error) {
+	name := c.Args().First()
+	if !regexp.MustCompile(namePattern).MatchString(name) || name == connect.NoContext {
+		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
+			"not %s; got %.80q", connect.NoContext, name)
+	}
+	x, err := parse(c)
+	if err == nil && c.Bool("password-stdin") {
+		x.Password, err = readSecret(s, "password")
+	}
+	if err == nil && c.Bool("token-stdin") {
+		x.Token, err = readSecret(s, "token")
+		x.Token = strings.TrimSpace(x.Token)
+	}
+	if err != nil {
+		return nil, exit.Mark(err, exit.ErrUsage)
+	}
+	return change(path, name, func(all *connect.Contexts) error {
+		if _, exists := all.ByName[name]; exists && !c.Bool("force") {
+			return exit.Usagef("the context %s exists; use --force to replace it", name)
+		}
+		if all.ByName[name] = x; c.Bool("use") {
+			all.Current = name
+		}
+		return nil
+	})
+}
+
+// parse reads and checks the flags.
+func parse(c *cli.Context) (x connect.Context, err error) {
+	x = connect.Context{
+		Endpoints: c.String("endpoints"), Cluster: c.String("cluster"), TLS: c.Bool("tls"),
+		ServerName: c.String("tls.name"), User: c.String("user"),
+	}
+	if _, err := connect.ParseEndpoints(x.Endpoints); err != nil {
+		return x, err
+	}
+	for flag, path := range map[string]*string{
+		"tls.ca": &x.CA, "tls.cert": &x.Cert, "tls.key": &x.Key, "password-file": &x.PasswordFile,
+		"token-file": &x.TokenFile,
+	} {
+		if c.String(flag) == "" {
+			continue
+		}
+		if *path, err = filepath.Abs(c.String(flag)); err == nil {
+			_, err = os.Stat(*path)
+		}
+		if err != nil {
+			return x, fmt.Errorf("--%s: %w", flag, err)
+		}
+	}
+	if _, err := tlsflags.Dialer(c, nil); err != nil {
+		return x, err
+	}
+	return x, checkSecrets(c, x)
+}
+
+// checkSecrets returns an error unless there is a user, a token or neither. The password of a user
+// may come from the environment of each command.
+func checkSecrets(c *cli.Context, x connect.Context) error {
+	var given []string
+	for _, flag := range []string{"password-file", "password-stdin", "token-file", "token-stdin"} {
+		if c.IsSet(flag) {
+			given = append(given, "--"+flag)
+		}
+	}
+	switch {
+	case len(given) == 0:
+	case len(given) > 1:
+		return fmt.Errorf("%s excludes %s", given[0], given[1])
+	case strings.HasPrefix(given[0], "--token") && x.User != "":
+		return fmt.Errorf("%s excludes --user", given[0])
+	case strings.HasPrefix(given[0], "--password") && x.User == "":
+		return fmt.Errorf("%s needs --user", given[0])
+	}
+	return nil
+}
+
+// readSecret reads standard input. A terminal does not show what is typed.
+func readSecret(s program.Streams, what string) (secret string, err error) {
+	in := s.In
+	if f, ok := in.(*os.File); ok && program.IsTerminal(f) {
+		fmt.Fprintf(s.Err, "%s: ", what)
+		typed, err := term.ReadPassword(int(f.Fd()))
+		if fmt.Fprintln(s.Err); err != nil {
+			return "", err
+		}
+		in = strings.NewReader(string(typed))
+	}
+	if secret, err = connect.ReadSecret(in); err != nil {
+		return "", fmt.Errorf("--%s-stdin: %w", what, err)
+	}
+	return secret, nil
+}
