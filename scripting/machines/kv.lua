@@ -177,6 +177,17 @@ return {
       return ctx.index()
     end,
 
+    --- Puts a key that expires at a time, as an export has it. A time in the past deletes the key.
+    ---@param key string
+    ---@param value any
+    ---@param expires integer in milliseconds since 1970
+    ---@return "OK"
+    put_until = function(key, value, expires)
+      write(key, value)
+      kv:expire(key, integer(expires, "expires", 0, 2^53))
+      return "OK"
+    end,
+
     --- Gives a key a new time to live, or none.
     ---@param key string
     ---@param ttl_ms? integer

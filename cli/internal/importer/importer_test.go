@@ -122,7 +122,7 @@ func write(t testing.TB, path, text string) string {
 const awkward = `{"key":-7,"value":{"@map":[[7,"x"],[{"@bytes":"/w=="},{"@number":"nan"}]]}}
 {"key":1,"value":1}
 {"key":"","value":""}
-{"key":"1","value":"1"}
+{"key":"1","value":"1","expires":"2100-01-01T00:00:00.123Z"}
 {"key":"=cmd()","value":"'=1+1"}
 {"key":"lines","value":"a\r\nb\u0000\"c\", d;"}
 {"key":"table","value":{"@@type":[1,null,-0.5,1e+300],"b":false,"c":[]}}
@@ -132,7 +132,7 @@ const awkward = `{"key":-7,"value":{"@map":[[7,"x"],[{"@bytes":"/w=="},{"@number
 func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	t.Parallel()
 	first, second, dir := start(t, ""), start(t, ""), t.TempDir()
-	first.input = awkward
+	first.input = awkward + `{"key":"past","value":1,"expires":"2001-01-01 01:00:00+0100"}`
 	first.run(exit.OK, "import", "-")
 	first.exports("kv", awkward)
 	path := filepath.Join(dir, "kv.csv")
