@@ -176,3 +176,10 @@ func TestFormatsOfRedisStopAtTheLimitOfStrings(t *testing.T) {
 		t.Errorf("got %v", f)
 	}
 }
+
+func TestCallOfVersion6HasAtMost4MiB(t *testing.T) {
+	f := applyNext(t, newLarge(t, 6), encode(t, "wake", strings.Repeat("x", MaxCall))).Failure
+	if f == nil || !strings.Contains(f.Message, "at most 4194304") {
+		t.Errorf("got %v", f)
+	}
+}

@@ -164,7 +164,7 @@ func TestCallsAreBounded(t *testing.T) {
 		"more behind": {append(encode(t, "put", 1, 2), 3), "bad_arguments: bytes behind the call"},
 		"deep":        {deep, "bad_arguments: tables nest deeper than 32"},
 		"wide":        {wide, "bad_arguments: value: invalid encoding: cut short"},
-		"large":       {make([]byte, MaxCall+1), "bad_arguments: a call of"},
+		"large":       {make([]byte, MaxLargeCall+1), "bad_arguments: a call of"},
 		"many arguments": {append([]byte{0xdc, 0, 200, 0xa3, 'p', 'u', 't'}, make([]byte, 199)...),
 			"bad_arguments: 199 arguments, at most 64 are allowed"},
 		"large integer": {append(value.AppendString([]byte{0x93}, "put"), 1, 0xcf, 0xff, 0xff, 0xff,
