@@ -180,7 +180,8 @@ func TestRowsWithinRowsAndExpiryGoRound(t *testing.T) {
 {"key":"empty","value":"y"}
 `
 	first.exports("carts", want)
-	first.exports("items", "owner:json,key,value:json\n5,milk,1\n\"\"\"b\"\"\",tea,2\n", "--format=csv")
+	first.exports("items", "owner:json,key,value:json\n5,milk,1\n\"\"\"b\"\"\",tea,2\n",
+		"--format=csv")
 	first.exports("counts", "key,value\n", "--format=csv")
 
 	second.input = first.run(exit.OK, "export", "carts", "--format=csv")
