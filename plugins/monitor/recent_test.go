@@ -21,7 +21,8 @@ func TestAnHourOfSamplesIsKept(t *testing.T) {
 		if err != nil || json.Unmarshal(text, &got) != nil || len(got.Samples) != recentSamples {
 			t.Fatalf("got %.200s, %v", text, err)
 		}
-		if first, last := got.Samples[0].Age, got.Samples[recentSamples-1].Age; first != 3601 || last != 1 {
+		first, last := got.Samples[0].Age, got.Samples[recentSamples-1].Age
+		if first != 3601 || last != 1 {
 			t.Errorf("got ages from %v to %v, want 3601 to 1", first, last)
 		}
 		heap := slices.Index(got.Series, "go_memstats_heap_alloc_bytes")
