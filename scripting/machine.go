@@ -263,6 +263,10 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 	return dst, nil
 }
 
+// LargeReplies implements session.LargeReplier. No result has 4 MiB before version 7 of the
+// language.
+func (m *Machine) LargeReplies() {}
+
 // apply executes an entry; m.ahead has decoded its call as number n.
 func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.last.Position, m.last.Kind, m.last.Time = e.Position, e.Kind, e.Time

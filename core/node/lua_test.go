@@ -12,10 +12,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/scripting"
 	network "github.com/tidelock-raft/tidelock/transport/memory"
 )
+
+var _ session.LargeReplier = (*scripting.Machine)(nil)
 
 // tainted is a Lua machine that can apply a command that no client sent.
 type tainted struct {

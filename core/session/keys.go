@@ -52,6 +52,7 @@ type keyTable struct {
 	bytes   int
 	older   int
 	digest  uint64
+	large   largeResults
 }
 
 // Keys returns the number of keys that are remembered.
@@ -63,7 +64,8 @@ type key struct {
 	index   core.Index // of the entry
 	time    int64      // of the entry
 	command hash
-	pending bool // the command is staged and has no result yet
+	pending bool  // the command is staged and has no result yet
+	staged  int32 // while pending, its position in largeResults
 	result  core.Result
 	digest  uint64 // zero while pending
 }
@@ -114,8 +116,9 @@ func (m *Machine) applyKeyed(
 			"%d bytes; at most %d, with %d bytes", len(t.queue), settled, MaxKeys, MaxKeysBytes))), nil
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
+	k.staged = t.large.stage()
 	t.add(k)
-	m.stage(e, command, user, target{index: len(dst), key: k})
+	m.stage(e, command, user, target{index: len(dst), key: k, staged: k.staged})
 	return append(dst, core.Result{}), nil
 }
 
@@ -135,6 +138,7 @@ func (t *keyTable) add(k *key) {
 	}
 	t.queue = append(t.queue, k)
 	t.byName[k.name] = k
+	t.large.count(&k.result, 1)
 	t.bytes += k.size()
 	t.digest ^= k.digest
 }
@@ -148,6 +152,7 @@ func (t *keyTable) setResult(k *key, result core.Result) {
 	k.result, k.pending = result, false
 	k.digest = k.sum()
 	if isKnown {
+		t.large.count(&k.result, 1)
 		t.bytes += k.size()
 		t.digest ^= k.digest
 	}
@@ -163,6 +168,9 @@ func (t *keyTable) expire(now int64) {
 		}
 		t.bytes -= k.size()
 		t.digest ^= k.digest
+		if t.large.count(&k.result, -1); k.pending {
+			t.large.drop(k.staged)
+		}
 		if t.byName[k.name] == k {
 			delete(t.byName, k.name)
 		}

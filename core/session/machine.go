@@ -24,8 +24,8 @@ const (
 	CodeHeader = "session_header"
 )
 
-// CodeReply replaces a result larger than MaxValueBytes, which would not fit into a snapshot. The
-// command was applied.
+// CodeReply replaces a result larger than MaxValueBytes, which would not fit into a snapshot, or
+// one of a LargeReplier that had no room. The command was applied.
 const CodeReply = "session_reply"
 
 // Machine adds sessions and keys to a state machine. It implements core.StateMachine and follows
@@ -42,6 +42,7 @@ type Machine struct {
 	access  atomic.Pointer[access.State]
 
 	lastFailure *core.Failure // of the last command of the last flush, before Escape
+	limitsLarge bool          // inner is a LargeReplier
 }
 
 // target is the destination of the result of a staged command.
@@ -49,12 +50,14 @@ type target struct {
 	index    int
 	session  *session // nil: no session
 	sequence uint64
-	key      *key // nil: no key
+	key      *key  // nil: no key
+	staged   int32 // the position in the largeResults of its table
 }
 
 // Wrap returns a Machine that adds sessions and keys to inner.
 func Wrap(inner core.StateMachine) *Machine {
 	m := &Machine{inner: inner, table: newTable(), keys: newKeyTable()}
+	_, m.limitsLarge = inner.(LargeReplier)
 	m.access.Store(access.NewState())
 	return m
 }
@@ -184,8 +187,9 @@ func (m *Machine) applyCommand(
 	if found {
 		return append(dst, escapeRecorded(s.replies[i].result)), nil
 	}
-	m.table.addPending(s, i, h.Sequence)
-	m.stage(e, command, user, target{index: len(dst), session: s, sequence: h.Sequence})
+	staged := m.table.addPending(s, i, h.Sequence)
+	m.stage(e, command, user,
+		target{index: len(dst), session: s, sequence: h.Sequence, staged: staged})
 	return append(dst, core.Result{}), nil
 }
 
@@ -218,10 +222,10 @@ func (m *Machine) flush(dst []core.Result) error {
 		switch {
 		case t.session != nil:
 			results[i] = limitResult(results[i])
-			m.table.setResult(t.session, t.sequence, results[i])
+			m.table.setResult(t.session, t.sequence, m.admit(&m.table.large, t.staged, results[i]))
 		case t.key != nil:
 			results[i] = limitResult(results[i])
-			m.keys.setResult(t.key, results[i])
+			m.keys.setResult(t.key, m.admit(&m.keys.large, t.staged, results[i]))
 		}
 		dst[t.index] = escapeRecorded(results[i])
 	}
@@ -230,7 +234,17 @@ func (m *Machine) flush(dst []core.Result) error {
 	clear(m.staged)
 	clear(m.targets)
 	m.results, m.staged, m.targets = results[:0], m.staged[:0], m.targets[:0]
+	m.table.large.reset()
+	m.keys.large.reset()
 	return nil
+}
+
+// admit returns what a table records for the result of a staged command.
+func (m *Machine) admit(l *largeResults, staged int32, r core.Result) core.Result {
+	if !m.limitsLarge {
+		return r
+	}
+	return l.admit(staged, r)
 }
 
 // limitResult returns the result that is recorded, and returned to the client, for r.

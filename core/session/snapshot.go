@@ -243,6 +243,7 @@ func (d *decoder) replies(t *table, s *session) {
 		}
 		last = r.sequence
 		r.digest = replyDigest(s.id, r.sequence, &r.result)
+		t.large.count(&r.result, 1)
 		t.bytes += r.size()
 		t.digest ^= r.digest
 		s.replies = append(s.replies, r)

@@ -39,6 +39,7 @@ type table struct {
 	oldest, newest *session
 	bytes          int
 	digest         uint64
+	large          largeResults
 }
 
 // session is the session of one client.
@@ -59,7 +60,8 @@ type session struct {
 // reply is the recorded result of a command.
 type reply struct {
 	sequence uint64
-	pending  bool // the command is staged and has no result yet
+	pending  bool  // the command is staged and has no result yet
+	staged   int32 // while pending, its position in largeResults
 	result   core.Result
 	digest   uint64 // of session, sequence and result
 }
@@ -145,6 +147,9 @@ func (t *table) forget(s *session) {
 func (t *table) subtract(r *reply) {
 	t.bytes -= r.size()
 	t.digest ^= r.digest
+	if t.large.count(&r.result, -1); r.pending {
+		t.large.drop(r.staged)
+	}
 }
 
 // evict deletes the least recently used sessions until the replies are within MaxReplyBytes.
@@ -161,17 +166,21 @@ func (t *table) setResult(s *session, sequence uint64, result core.Result) {
 		return // deleted meanwhile
 	}
 	r := &s.replies[i]
-	t.subtract(r)
+	t.bytes -= r.size()
+	t.large.count(&result, 1)
 	r.pending, r.result, r.digest = false, result, replyDigest(s.id, sequence, &result)
 	t.bytes += r.size()
 	t.digest ^= r.digest
 }
 
-// addPending adds a pending reply for a command, at the position that find has returned.
-func (t *table) addPending(s *session, i int, sequence uint64) {
+// addPending adds a pending reply for a command, at the position that find has returned. It
+// returns reply.staged.
+func (t *table) addPending(s *session, i int, sequence uint64) int32 {
+	staged := t.large.stage()
 	s.makeRoom()
-	s.replies = slices.Insert(s.replies, i, reply{sequence: sequence, pending: true})
+	s.replies = slices.Insert(s.replies, i, reply{sequence: sequence, pending: true, staged: staged})
 	t.bytes += s.replies[i].size()
+	return staged
 }
 
 func (t *table) link(s *session) {

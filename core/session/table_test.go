@@ -17,6 +17,8 @@ func TestSlidingWindowReusesItsMemory(t *testing.T) {
 				sequence++
 				table.touch(s, e, max(sequence, window)-window)
 				table.addPending(s, len(s.replies), sequence)
+				table.setResult(s, sequence, core.Result{})
+				table.large.reset()
 			}
 		}); n > 0 {
 			t.Errorf("window of %d: got %v allocations, want none", window, n)

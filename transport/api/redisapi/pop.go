@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
@@ -69,7 +70,8 @@ func (c *conn) deliver(one *call, result core.Result) {
 
 // giveUp is called when a call gets an error in place of its outcome.
 func (c *conn) giveUp(one *call, err error) {
-	if one.isBlockingPop && errors.Is(err, core.ErrUnknownOutcome) {
+	if one.isBlockingPop &&
+		(errors.Is(err, core.ErrUnknownOutcome) || codeOf(err) == session.CodeReply) {
 		c.startPutBack(one, nil)
 	}
 }
