@@ -25,6 +25,7 @@ type format struct {
 	rest      string
 	alignment int
 	isBig     bool // the most significant byte comes first
+	isLenient bool // unknown letters and digits are skipped
 
 	option byte // the last one that next has read
 	size   int  // of its value; zero: that depends on the value
@@ -56,10 +57,13 @@ func (m *format) next() bool {
 			}
 			return true
 		default:
-			if m.size == 0 && m.option != 's' {
+			if m.size > 0 || m.option == 's' {
+				return true
+			}
+			isLetter := 'a' <= m.option|0x20 && m.option|0x20 <= 'z'
+			if !m.isLenient || !isLetter && !isDigit(m.option) {
 				m.f.BadArgument(1, "invalid format option '"+string([]byte{m.option})+"'")
 			}
-			return true
 		}
 	}
 	return false
@@ -214,6 +218,7 @@ func (m *format) value(data string) lua.Value {
 // structSize is struct.size(format).
 func structSize(f *lua.Frame, args []lua.Value) []lua.Value {
 	m, size := formatArg(f, args), int64(0)
+	m.isLenient = true // as in Redis
 	for m.next() {
 		if m.option == 's' {
 			f.BadArgument(1, "option 's' has no fixed size")

@@ -48,6 +48,9 @@ struct.unpack("i", "abc")                           --: error: data string too s
 struct.unpack("bc0", "\255a")                       --: error: data string too short
 struct.unpack("", "", 0)                            --: error: offset must be 1 or greater
 struct.size("!bdc3")                                --: 19
+struct.size("!bqZ7h")                               --: 4
+struct.size("b?")                                   --: error: invalid format option
+struct.pack("q", 1)                                 --: error: invalid format option
 struct.size("s")                                    --: error: has no fixed size
 
 (wait({ "topic" }, 10, { "a", 1 }))                 --: nil
