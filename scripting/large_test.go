@@ -183,3 +183,29 @@ func TestCallOfVersion6HasAtMost4MiB(t *testing.T) {
 		t.Errorf("got %v", f)
 	}
 }
+
+func TestCommandHas250000Effects(t *testing.T) {
+	const text = `local kv = state.map("kv")
+return { name = "many", version = 1, limits = { steps = 50000000, bytes = 2^28 }, commands = {
+  fill = function()
+    for i = 1, 249999 do emit("t") end
+    kv:set("kept", 1)
+    pcall(function() kv:set("undone", 1) emit("undone") error("no") end)
+    emit("last")
+    return { kv:keys(), select(2, pcall(emit, "t")) }
+  end,
+} }`
+	m, err := New(Source{Name: "m.lua", Text: []byte(text)}, Config{Language: 7})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	r := applyNext(t, m, encode(t, "fill"))
+	if r.Failure != nil {
+		t.Fatal(r.Failure)
+	}
+	if got := show(t, r.Value); !strings.HasPrefix(got, `[["kept"],`) ||
+		!strings.Contains(got, "more than 250000 events") {
+		t.Errorf("got %s", got)
+	}
+}

@@ -27,9 +27,11 @@ for i = 1, 999 do emit("t", i) end
 local id = timer.at(5, "run")
 return {pcall(emit, "t", 0)}
 -- want: [false,"chunk.lua:5: emit: more than 1000 events and timers set or cancelled in one command"]
+-- 7 want: [true]
 ----
 for i = 1, 1001 do emit("t", i) end
 -- fails: error: emit: more than 1000 events and timers set or cancelled in one command
+-- 7 want: null
 ----
 for i = 1, 140 do emit("t", ("x"):rep(60000)) end
 -- fails: error: emit: more than 1048576 bytes of events in one command

@@ -19,28 +19,40 @@ type Event struct {
 	Value  []byte // canonical, of package value; read-only
 }
 
-var errEffects = fmt.Errorf("more than %d events and timers set or cancelled in one command",
-	MaxEffects)
+// isFull reports whether the current command may have no further effect.
+func (s *Store) isFull() bool { return s.Mark() == s.most.effects }
+
+func (s *Store) fullError() error {
+	return fmt.Errorf("more than %d events and timers set or cancelled in one command",
+		s.most.effects)
+}
 
 // Emit adds an event; val is the encoded [topic, value].
 func (s *Store) Emit(val []byte) error {
 	last := s.lastMade()
 	size := last.size + len(val)
 	switch {
-	case s.Mark() == MaxEffects:
-		return errEffects
+	case s.isFull():
+		return s.fullError()
 	case len(val) > s.most.event:
 		return fmt.Errorf("an event of more than %d bytes", s.most.event)
 	case size-s.held.size > s.most.emitted:
 		return fmt.Errorf("more than %d bytes of events in one command", s.most.emitted)
 	}
-	s.made = append(s.made, made{s.space.Mark(), size, last.withValue + valuesIn(val)})
-	s.space.Set(eventsAt, s.eventKey(s.events+len(s.made)-1), val)
+	number := s.events + len(s.made)
+	s.made = append(s.made, made{s.space.Mark(), size, last.weight + weightOf(uint32(number), val)})
+	s.space.Set(eventsAt, s.eventKey(number), val)
 	return nil
 }
 
-// valuesIn returns 1 if an encoded event has a value, and otherwise 0.
-func valuesIn(val []byte) int {
+// weightOf returns 1 if an encoded event with this number counts towards MaxKept, and otherwise 0.
+// One without a value only wakes waiting commands, and should not push the others out. Nor should
+// the events of an entry push each other out before anybody could read them. Before version 7 of
+// the language, the limit for all events is MaxKept too, so weights have no effect.
+func weightOf(number uint32, val []byte) int {
+	if number >= MaxEffects {
+		return 0
+	}
 	r := value.NewReader(val)
 	_, _ = r.Next() // the array
 	_, _ = r.Next() // the topic

@@ -36,19 +36,22 @@ const (
 
 // limits are the limits of events that depend on the version of the language.
 type limits struct {
-	event, emitted, keptSize int // as MaxEvent, MaxEmitted and MaxKeptSize
-	// kept is the number of events in the history. MaxKept of them may have a value, so those without
-	// one, which only wake waiting commands, do not push the others out.
+	effects, event, emitted, keptSize int // as MaxEffects, MaxEvent, MaxEmitted and MaxKeptSize
+	// kept is the number of events in the history. MaxKept of them may weigh; see weightOf.
 	kept int
 }
 
 // The limits from version 7 of the language on.
 const (
+	maxLargeEffects  = 250_000
 	maxLargeEvent    = 1<<20 + 1<<10
 	maxLargeEmitted  = 8 << 20
 	maxLargeKeptSize = 32 << 20
 	maxLargeKept     = 64 << 10
 )
+
+// MarkBits is the number of bits that a result of Mark needs.
+const MarkBits = 18
 
 // Never is the time of a timer that does not exist.
 const Never = math.MaxInt64
@@ -70,7 +73,7 @@ type Store struct {
 	changed bool       // a timer was set or cancelled
 
 	kept, keptSize int // events in the history, and their bytes
-	withValue      int // of kept
+	weight         int // of kept
 	page           []state.Pair
 	key            []byte
 
@@ -81,9 +84,9 @@ type Store struct {
 
 // made is an event that is not committed.
 type made struct {
-	mark      int // of the journal before it
-	size      int // bytes of the events up to it
-	withValue int // number of those that have a value
+	mark   int // of the journal before it
+	size   int // bytes of the events up to it
+	weight int // of the events up to it
 }
 
 // The collections of the space.
@@ -112,32 +115,32 @@ func New() *Store {
 // between commands, and before Replace.
 func (s *Store) UseLargeLimits(large bool) {
 	s.Trim() // by the old limits, as on a replica whose batch of entries has ended here
-	s.most = limits{MaxEvent, MaxEmitted, MaxKeptSize, MaxKept}
+	s.most = limits{MaxEffects, MaxEvent, MaxEmitted, MaxKeptSize, MaxKept}
 	if large {
-		s.most = limits{maxLargeEvent, maxLargeEmitted, maxLargeKeptSize, maxLargeKept}
+		s.most = limits{maxLargeEffects, maxLargeEvent, maxLargeEmitted, maxLargeKeptSize, maxLargeKept}
 	}
 }
 
 // Replace replaces all events and timers by those that Read has returned.
 func (s *Store) Replace(space *state.Space) {
 	s.space, s.live = space, space.Live()
-	s.kept, s.keptSize, s.withValue = 0, 0, 0
+	s.kept, s.keptSize, s.weight = 0, 0, 0
 	for lo := firstString; ; lo = s.page[len(s.page)-1].Key + "\x00" {
 		if s.page = s.live.Page(s.page[:0], eventsAt, lo, "", pageSize); len(s.page) == 0 {
 			break
 		}
 		for _, p := range s.page {
-			s.count(raw(p.Val), 1)
+			s.count(p, 1)
 		}
 	}
 	s.findFirstTimer()
 }
 
 // count adds an event to the counts of the history if sign is 1, and subtracts it if sign is -1.
-func (s *Store) count(val []byte, sign int) {
+func (s *Store) count(p state.Pair, sign int) {
 	s.kept += sign
-	s.keptSize += sign * len(val)
-	s.withValue += sign * valuesIn(val)
+	s.keptSize += sign * len(p.Val)
+	s.weight += sign * weightOf(eventOf(p).Number, raw(p.Val))
 }
 
 // Space returns the space, for reading.
@@ -176,7 +179,7 @@ func (s *Store) NewID() []byte {
 	return binary.BigEndian.AppendUint32(id, s.ids)
 }
 
-// Mark returns the position in the journal of the current command, at most MaxEffects.
+// Mark returns the position in the journal of the current command; see MarkBits.
 func (s *Store) Mark() int {
 	if s == nil {
 		return 0
@@ -213,7 +216,7 @@ func (s *Store) Commit() {
 	}
 	last := s.lastMade()
 	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+last.size
-	s.withValue, s.held = s.withValue+last.withValue, made{}
+	s.weight, s.held = s.weight+last.weight, made{}
 	if s.onEvent != nil && len(s.made) > 0 {
 		lo := string(s.eventKey(s.events))
 		s.page = s.live.Page(s.page[:0], eventsAt, lo, "", len(s.made))
@@ -241,7 +244,7 @@ func (s *Store) lastMade() made {
 }
 
 // excess returns how many events at least have to be dropped because of their number.
-func (s *Store) excess() int { return max(s.kept-s.most.kept, s.withValue-MaxKept) }
+func (s *Store) excess() int { return max(s.kept-s.most.kept, s.weight-MaxKept) }
 
 // Trim drops the oldest events until the history is within its limits. It must be called between
 // commands, before the history is read. The result does not depend on how often it was called.
@@ -253,7 +256,7 @@ func (s *Store) Trim() {
 		}
 		lost := eventOf(s.page[len(s.page)-1]).Index
 		for _, p := range s.page {
-			s.count(raw(p.Val), -1)
+			s.count(p, -1)
 			s.space.Set(eventsAt, raw(p.Key), nil)
 		}
 		s.space.Set(eventsAt, lostKey(), value.AppendNumber(nil, float64(lost)))

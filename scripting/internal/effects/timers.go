@@ -45,8 +45,8 @@ func timerOf(key string) TimerID {
 func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
 	id := TimerID{due, s.index, s.timers}
 	switch {
-	case s.Mark() == MaxEffects:
-		return id, errEffects
+	case s.isFull():
+		return id, s.fullError()
 	case len(call) > MaxTimerCall:
 		return id, fmt.Errorf("a command of more than %d bytes", MaxTimerCall)
 	case s.live.Len(timersAt) >= MaxTimers:
@@ -65,8 +65,8 @@ func (s *Store) Cancel(id TimerID) (bool, error) {
 	if _, ok := s.live.Get(timersAt, s.key); !ok {
 		return false, nil
 	}
-	if s.Mark() == MaxEffects {
-		return false, errEffects
+	if s.isFull() {
+		return false, s.fullError()
 	}
 	s.changed = true
 	s.space.Set(timersAt, s.key, nil)

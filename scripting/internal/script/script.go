@@ -283,7 +283,7 @@ func (s *Script) Callable(name string) (f Signature, ok bool) {
 }
 
 // markBits is the number of bits of a mark for the journal of effects, whose length is limited.
-const markBits = 10
+const markBits = effects.MarkBits
 
 // Mark returns the positions in the journals of collections and effects.
 func (s *Script) Mark() int {

@@ -152,9 +152,11 @@ for i = 1, 1e9 do kv:set(i, i) end
 ----
 while true do timer.at(ctx.time() + 1e6, "run") end
 -- fails: error: chunk.lua:1: timer.at: more than 1000 events and timers
+-- 7 fails: limit: chunk.lua:1: more than 200000 steps
 ----
 while true do emit("topic", ("x"):rep(1000)) end
 -- fails: error: chunk.lua:1: emit: more than 1000 events and timers
+-- 7 fails: limit: chunk.lua:1: more than 200000 steps
 ----
 local t = {}
 t[700000] = 1

@@ -76,7 +76,7 @@ func TestSubscriptions(t *testing.T) {
 		three.hear(time.Second, ">4 $8 pmessage $1 * $1 a $2 hi")
 		two.say("unsubscribe; ping", "*3 $7 message $1 a $2 hi *3 $11 unsubscribe $1 a :0 +PONG")
 
-		c.say("multi; "+strings.Repeat("publish a x; ", scripting.MaxKept+1)+"exec", "+OK …")
+		c.say(`eval "for i = 0, 65536 do redis.call('publish', 'a', 'x') end" 0`, "$-1")
 		three.hear(time.Second, "EOF") // it would have missed a message
 		two.say("ping", "+PONG")
 	})
@@ -129,6 +129,18 @@ func TestWakeUpsDoNotPushMessagesOut(t *testing.T) {
 		c.say("multi; publish news first; "+create+"a; "+create+"b; "+create+"c; "+create+"d; "+
 			create+"e; publish news last; exec", "+OK … :1")
 		subscriber.hear(time.Second, "*3 $7 message $4 news $5 first *3 $7 message $4 news $4 last")
+	})
+}
+
+func TestSubscriberHearsOfThousandsOfKeysOfOneCommand(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c, subscriber := n.dial(), n.dial()
+		subscriber.say("subscribe __keyspace@0__:1", "*3 …")
+		c.say("config set notify-keyspace-events KEA", "+OK")
+		c.say(`eval "local keys = {} for i = 1, 3000 do keys[i] = i redis.call('rpush', i, 'x') end `+
+			`return redis.call('del', unpack(keys))" 0`, ":3000")
+		const message = "*3 $7 message $16 __keyspace@0__:1 "
+		subscriber.hear(time.Second, message+"$5 rpush "+message+"$3 del")
 	})
 }
 
