@@ -68,7 +68,7 @@ func (c *conn) readMachineSettings(settings map[string]string) error {
 	if !hasDatabases && !hasEvents {
 		return nil
 	}
-	m, err := c.machineThat((*machine).hasDatabases)
+	m, err := c.machineWithDatabases()
 	if err != nil || !m.hasDatabases() {
 		return err
 	}
@@ -92,7 +92,7 @@ func (c *conn) readMachineSettings(settings map[string]string) error {
 
 // setEvents sets eventsSetting on all nodes.
 func (c *conn) setEvents(flags string) error {
-	m, err := c.machineThat((*machine).hasDatabases)
+	m, err := c.machineWithDatabases()
 	switch {
 	case err != nil:
 	case m.hasDatabases():

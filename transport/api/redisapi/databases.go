@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,6 +22,24 @@ const (
 const errDatabase = replyError("ERR DB index is out of range")
 
 func (m *machine) hasDatabases() bool { return m.isRedis && m.functions[keyspaceQuery] != nil }
+
+// machineWithDatabases returns the machine. It asks again if the known one has no databases, or if
+// a rollback may have taken them away.
+func (c *conn) machineWithDatabases() (*machine, error) {
+	return c.machineThat(func(m *machine) bool { return m.hasDatabases() && !c.isReplaced(m) })
+}
+
+// checkDatabases returns errDatabase if a batch was refused because its database has gone with a
+// rollback, and otherwise the refusal.
+func (c *conn) checkDatabases(b batch.Batch, refusal error) error {
+	hasScope := func(i batch.Item) bool { return i.Scope != 0 }
+	if codeOf(refusal) == "bad_arguments" && slices.ContainsFunc(b.Items, hasScope) {
+		if m, err := c.describe(); err == nil && !m.hasDatabases() {
+			return errDatabase
+		}
+	}
+	return refusal
+}
 
 func (c *conn) selectDB(args []string) error {
 	db, err := c.parseDB(args[0])
@@ -62,7 +81,7 @@ func (c *conn) parseDB(text string) (uint8, error) {
 	case n < 0 || n >= batch.MaxScopes:
 		return 0, errDatabase
 	}
-	m, err := c.machineThat((*machine).hasDatabases)
+	m, err := c.machineWithDatabases()
 	if err != nil {
 		return 0, err
 	}
@@ -82,14 +101,16 @@ func (c *conn) selected() uint8 {
 
 // invalidateRow reports the change of a row of keysCollection. As in Redis, tracking does not tell
 // databases apart. The caller holds hub.mu.
-func (f *feed) invalidateRow(name string) {
-	f.invalidate(name) // version 1 has no marks
+func (t *tracker) invalidateRow(name string) {
 	rest, isMarked := strings.CutPrefix(name, databaseMark)
+	if !isMarked || t.keys[name] || !t.to.server.machine.Load().hasDatabases() {
+		t.invalidate(name) // version 1 has no marks
+	}
 	switch {
-	case !isMarked || rest == "":
+	case !isMarked || rest == "" || rest[0] >= batch.MaxScopes: // SWAPDB parks rows there
 	case len(name) == value.MaxKey: // it has a hash of the key
-		f.invalidateAll()
+		t.invalidateAll()
 	default:
-		f.invalidate(rest[1:])
+		t.invalidate(rest[1:])
 	}
 }

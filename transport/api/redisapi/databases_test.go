@@ -34,6 +34,37 @@ func TestFirstVersionHasOneDatabase(t *testing.T) {
 	}
 }
 
+func TestRollbackTakesTheDatabasesAway(t *testing.T) {
+	const outOfRange = "-ERR DB index is out of range"
+	for first, want := range map[string]string{
+		"get k; set k 1":           outOfRange + " " + outOfRange,
+		"multi; set k 1; exec":     "+OK +QUEUED " + outOfRange,
+		"select 2":                 outOfRange,
+		"config get notify*":       "*2 $22 notify-keyspace-events $0",
+		"select 0; set k 1; del k": "+OK +OK :1",
+	} {
+		with(t, scripting.Redis(), scripting.NewestLanguage, func(n *node) {
+			n.push(scripting.NewestRedis())
+			c := n.dial()
+			c.say("select 1; get k", "+OK $-1")
+			n.replace(scripting.EncodeRollback)
+			c.say(first, want)
+		})
+	}
+}
+
+func TestBroadcastHasOnlyKeysOfClients(t *testing.T) {
+	withRedis(t, func(n *node) {
+		const invalidate = ">2 $10 invalidate *1 $1 k"
+		c, other := n.dial(), n.dial()
+		c.say("hello 3; client tracking on bcast", "%7 … +OK")
+		other.say("select 1; set k 1", "+OK +OK")
+		c.hear(time.Second, invalidate)
+		other.say("swapdb 1 2", "+OK")
+		c.hear(time.Second, invalidate+" "+invalidate)
+	})
+}
+
 func TestBlockedClientsWaitInTheirDatabase(t *testing.T) {
 	withRedis(t, func(n *node) {
 		a, b, c := n.dial(), n.dial(), n.dial()

@@ -227,7 +227,10 @@ func (h *hub) deliver(f *feed, e api.Event) {
 		h.wake(topic, e.Next.Index)
 		h.publish(f, topic, e)
 	case string(fieldText(e.Value, "collection")) == keysCollection:
-		f.invalidateRow(string(fieldText(e.Value, "key")))
+		name := string(fieldText(e.Value, "key"))
+		for t := range f.trackers {
+			t.invalidateRow(name)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apitest"
 )
 
@@ -60,6 +61,23 @@ func with(t *testing.T, src scripting.Source, language uint32, test func(n *node
 			t.Errorf("%d items and %d bytes are left", left, n.server.budget.Used())
 		}
 	})
+}
+
+// push replaces the script.
+func (n *node) push(src scripting.Source) {
+	n.replace(func(from [32]byte) ([]byte, error) { return scripting.EncodePush(src, from) })
+}
+
+// replace carries out the command that encode returns for the hash of the running script.
+func (n *node) replace(encode func(from [32]byte) ([]byte, error)) {
+	running, _ := n.machine.Inner().(*scripting.Machine).Running()
+	data, err := encode(running.Hash)
+	if err == nil {
+		_, err = api.Do(n.t.Context(), n.Node, core.Request{Kind: core.RequestCommand, Data: data})
+	}
+	if err != nil {
+		n.t.Error(err)
+	}
 }
 
 func (n *node) Addr() net.Addr { return nil }

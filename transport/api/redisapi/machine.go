@@ -67,13 +67,18 @@ func (c *conn) describe() (*machine, error) {
 	return m, nil
 }
 
-// isOutdated reports whether the service knows of a newer script, whose parameters may have other
+// isOutdated reports whether the script was replaced by one whose parameters may have other
 // types. It looks once for all commands that have arrived together. The machine redis has no types.
 func (c *conn) isOutdated(m *machine) bool {
 	if m.isRedis || c.hasLooked {
 		return false
 	}
 	c.hasLooked = true
+	return c.isReplaced(m)
+}
+
+// isReplaced reports whether the service knows of a newer script.
+func (c *conn) isReplaced(m *machine) bool {
 	ctx := core.WithCredentials(c.server.ctx, c.login.Load())
 	d, _ := api.Describe(ctx, c.server.service) // the command itself gets the error
 	return d.Installed > m.installed

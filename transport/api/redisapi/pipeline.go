@@ -92,7 +92,8 @@ func (c *conn) runPipeline() {
 // mayConcernOne reports whether a batch was refused although some of its calls may be valid.
 func mayConcernOne(err error) bool {
 	code := codeOf(err)
-	return code == core.CodeForbidden || code == "bad_arguments" || isUnknownCall(err)
+	return code == core.CodeForbidden || code == "bad_arguments" || isUnknownCall(err) ||
+		err == errDatabase
 }
 
 // runSome answers the first n calls, at least one, or returns their error.
@@ -157,7 +158,7 @@ func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error)
 		err = fmt.Errorf("%w: %w", core.ErrUnknownOutcome, err)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, c.checkDatabases(b, err)
 	}
 	if c.lastIndex = reply.Index; writes && len(reply.Result.Value) > maxRecordedBytes {
 		c.session.close() // or all nodes would keep the reply while the client is idle

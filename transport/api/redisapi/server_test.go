@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 func TestWhatClientsSendFirstGetsOneReplyEach(t *testing.T) {
@@ -73,21 +72,11 @@ return { name = "x", version = %d, commands = {
 } }`, scripting.TypesDirective, version, kind)}
 	}
 	with(t, script(1, "any"), scripting.NewestLanguage, func(n *node) {
-		push := func(src scripting.Source) {
-			running, _ := n.machine.Inner().(*scripting.Machine).Running()
-			data, err := scripting.EncodePush(src, running.Hash)
-			if err == nil {
-				_, err = api.Do(n.t.Context(), n.Node, core.Request{Kind: core.RequestCommand, Data: data})
-			}
-			if err != nil {
-				t.Error(err)
-			}
-		}
 		c := n.dial()
 		c.say("kind 5", "$6 number")
-		push(script(2, "string"))
+		n.push(script(2, "string"))
 		c.say("kind 5; multi; kind 5", "$6 string +OK +QUEUED")
-		push(script(3, "integer"))
+		n.push(script(3, "integer"))
 		c.say("exec; kind 5; kind x", "-TRYAGAIN …changed $6 number -ERR v must be integer…")
 	})
 }

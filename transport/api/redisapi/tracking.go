@@ -50,7 +50,7 @@ func (c *conn) clientTracking(args []string) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.machineThat(func(m *machine) bool { return m.isRedis })
+	m, err := c.machineThat(func(m *machine) bool { return m.isRedis && !c.isReplaced(m) })
 	if err != nil {
 		return err
 	}
@@ -195,17 +195,15 @@ func (c *conn) track(keys []string) {
 }
 
 // invalidate reports the change of a key. As for the next three, the caller holds hub.mu.
-func (f *feed) invalidate(key string) {
+func (t *tracker) invalidate(key string) {
 	isPrefix := func(p string) bool { return strings.HasPrefix(key, p) }
-	for t := range f.trackers {
-		if t.keys[key] {
-			delete(t.keys, key)
-			t.bytes -= trackedOverhead + len(key)
-			t.held.free(2*trackedOverhead + len(key))
-			t.send(key)
-		} else if slices.ContainsFunc(t.prefixes, isPrefix) {
-			t.send(key)
-		}
+	if t.keys[key] {
+		delete(t.keys, key)
+		t.bytes -= trackedOverhead + len(key)
+		t.held.free(2*trackedOverhead + len(key))
+		t.send(key)
+	} else if slices.ContainsFunc(t.prefixes, isPrefix) {
+		t.send(key)
 	}
 }
 
