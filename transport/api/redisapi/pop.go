@@ -61,7 +61,11 @@ func (c *conn) deliver(one *call, result core.Result) {
 	} else {
 		c.w.begin(true)
 		c.reply(one.function, result)
-		if isWhole := c.w.refusal == nil; c.flush() && isWhole {
+		isWhole := c.w.refusal == nil
+		if !isWhole {
+			c.w.refusal = errorf("UNKNOWN what the command has taken is being put back: %v", c.w.refusal)
+		}
+		if c.flush() && isWhole {
 			return
 		}
 	}

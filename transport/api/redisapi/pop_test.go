@@ -162,3 +162,20 @@ func TestPopThatCannotBePutBackIsCounted(t *testing.T) {
 		c.say("info stats", "… pops_put_back:0 pops_lost:1")
 	})
 }
+
+func TestPopWhoseReplyHasNoRoomIsPutBack(t *testing.T) {
+	withRedis(t, func(n *node) {
+		const size = 1 << 20
+		c, b := n.worker(), n.server.budget
+		c.sayLong(":1", "RPUSH", "l", strings.Repeat("x", size))
+		n.late.Store(1000)
+		n.onCommand.Store(new(func(*core.Request) {
+			n.onCommand.Store(nil)
+			undo := fill(b, size*3/2-int(b.Limit()/4)) // the result fits, but not its copy
+			time.AfterFunc(2*time.Second, undo)
+		}))
+		c.send("blpop l 0")
+		c.hear(3*time.Second, "-UNKNOWN what the command has taken is being put back…")
+		c.say("llen l; info stats", ":1 … pops_put_back:1 pops_lost:0")
+	})
+}
