@@ -3,6 +3,7 @@
 
 usage: copy_keys.py redis://127.0.0.1:6379 redis://127.0.0.1:8101
 
+All databases are copied, unless the first URL names one: redis://127.0.0.1:6379/3.
 Stop the writers first. Keys that cannot be copied are listed, and the exit code is 1 then.
 """
 import sys
@@ -31,7 +32,11 @@ def stream(source, key):
         yield "XGROUP", "CREATE", key, g["name"], g["last-delivered-id"], "ENTRIESREAD", read
         for consumer in map(fields, g["consumers"]):
             yield "XGROUP", "CREATECONSUMER", key, g["name"], consumer["name"]
+        present = {entry for entry, _ in s["entries"]}
         for entry, consumer, time, count in g["pending"]:
+            if entry not in present:
+                print(f"{key!r}: the deleted entry {entry.decode()} is no longer pending", file=sys.stderr)
+                continue
             yield ("XCLAIM", key, g["name"], consumer, 0, entry, "TIME", time, "RETRYCOUNT", count,
                    "FORCE", "JUSTID")
 
@@ -66,17 +71,31 @@ def copy(source, target, key):
     pipe.execute()
 
 
+def databases(source_url, target_url):
+    """Yields each database to copy, and the one to copy it to."""
+    named, to = (redis.connection.parse_url(url).get("db") for url in (source_url, target_url))
+    if named is not None:
+        yield named, to or 0
+        return
+    used = {int(name[2:]) for name in redis.Redis.from_url(source_url).info("keyspace")} - {0}
+    if used and to is not None:
+        sys.exit(f"the source has keys in the databases {sorted(used)}: name one in both URLs, or none")
+    yield 0, to or 0
+    yield from ((db, db) for db in sorted(used))
+
+
 if len(sys.argv) != 3:
     sys.exit(__doc__)
-source, target = (redis.Redis.from_url(url) for url in sys.argv[1:])
-target.response_callbacks.clear()  # replies are not read, and that for XCLAIM fails with JUSTID
 copied = failed = 0
-for key in source.scan_iter(count=PAGE):
-    try:
-        copy(source, target, key)
-        copied += 1
-    except redis.ResponseError as e:
-        print(f"{key!r}: {str(e)[-200:]}", file=sys.stderr)
-        failed += 1
+for db, to in databases(*sys.argv[1:]):
+    source, target = redis.Redis.from_url(sys.argv[1], db=db), redis.Redis.from_url(sys.argv[2], db=to)
+    target.response_callbacks.clear()  # replies are not read, and that for XCLAIM fails with JUSTID
+    for key in source.scan_iter(count=PAGE):
+        try:
+            copy(source, target, key)
+            copied += 1
+        except redis.ResponseError as e:
+            print(f"{key!r} of database {db}: {str(e)[-200:]}", file=sys.stderr)
+            failed += 1
 print(f"{copied} keys copied, {failed} failed")
 sys.exit(failed > 0)

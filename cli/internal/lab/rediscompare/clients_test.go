@@ -54,17 +54,24 @@ func (s *servers) testCopy(t *testing.T) {
 		redis.call('xgroup', 'create', 'X', 'g', 0) redis.call('xadd', 'E', 'maxlen', 0, 5, 'f', 1)
 		redis.call('xreadgroup', 'group', 'g', 'ann', 'count', 2, 'streams', 'X', '>')
 		redis.call('set', 'too long', ('v'):rep(5 * 2 ^ 20))
+		redis.call('select', 3) redis.call('rpush', 'other', 'job') redis.call('select', 0)
 		return redis.call('setex', 'T', 9000, '\0\255')`, nil).Err()
 	out, failed := exec.Command(python, "../../../../examples/redis/copy_keys.py",
 		"redis://"+s.redisAddress, "redis://"+s.Members()[0].API).CombinedOutput()
 	if err != nil || failed == nil ||
-		!strings.HasSuffix(string(out), "\n7 keys copied, 1 failed\n") {
+		!strings.HasSuffix(string(out), "\n8 keys copied, 1 failed\n") {
 		t.Fatalf("got %v, %v, %s", err, failed, out)
 	}
 	compare(t, ours, theirs, []string{
 		"get T", "persist T", "persist L", "lrange L 0 -1", "hgetall H", "smembers S",
 		"zrange Z 0 -1 withscores", "xinfo stream X full", "xinfo stream E",
 	})
+	const inThird = "redis.call('select', 3) return redis.call('lpop', 'other')"
+	for _, c := range []*redis.Client{ours, theirs} {
+		if got, err := c.Eval(t.Context(), inThird, nil).Text(); got != "job" {
+			t.Errorf("database 3: got %q, %v", got, err)
+		}
+	}
 }
 
 // A round does some work, and returns a counter that it has incremented.
