@@ -3,13 +3,18 @@
 package lock
 
 import (
+	"bytes"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
+	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -24,13 +29,41 @@ func passedOn() []os.Signal {
 	}
 }
 
-// watchdogScript kills its process group when its input ends, which is when this process does, by
-// SIGKILL too. It prints a line once it is safe from the signals that are passed on.
-const watchdogScript = `trap '' INT TERM HUP QUIT USR1 USR2 TTIN TTOU; echo; read _; kill -KILL 0`
+// watchdogScript kills the job if this process cannot: when its input ends, because this process
+// was killed, or when no line comes in time, because it is suspended. A line has the seconds until
+// then and the pid of the command, which may begin a process group of its own. The argument is the
+// mark of the job. The script prints a line once it is safe from the signals that are passed on.
+const watchdogScript = `trap '' INT TERM HUP QUIT USR1 USR2 TTIN TTOU
+end() {
+	for _ in 1 2 3; do
+		for file in $(grep -lsF "$mark" /proc/[0-9]*/environ); do
+			file=${file#/proc/}
+			kill -s KILL -- "-${file%/*}" "${file%/*}"
+		done
+	done
+	kill -s KILL -- ${own:+"-$own"} 0
+}
+timer() { sleep "$1" & trap 'kill -s KILL $!; wait; exit' ALRM; wait $! && end; }
+mark=$1 own= old=
+echo
+while read -r seconds pid; do
+	own=$pid
+	timer "$seconds" &
+	[ -z "$old" ] || { kill -s ALRM "$old"; wait "$old"; }
+	old=$!
+done
+end`
 
-// group is a job: a process group with the command and a watchdog.
+// maxKillRounds bounds the searches for processes that were started while others were killed.
+const maxKillRounds = 100
+
+// group is a job: a process group with the command and a watchdog. On Linux, processes that have
+// left it are found by a mark in the environment that they inherit. Unlike the tree of processes,
+// that outlasts their parents and this process.
 type group struct {
+	mark              string    // NAME=VALUE; the name is unique, so that jobs can be nested
 	command, watchdog *exec.Cmd // the watchdog may be nil
+	deadlines         io.Writer // the input of the watchdog
 	terminal          *os.File  // that the group has been given; may be nil
 
 	mu sync.Mutex
@@ -41,7 +74,8 @@ type group struct {
 // read, the group gets that. Neither can be suspended by Ctrl-Z, as the lock would expire.
 func start(command *exec.Cmd, log io.Writer) (*group, error) {
 	signal.Ignore(syscall.SIGTSTP)
-	g := &group{command: command}
+	g := &group{command: command, mark: "RAFT_LOCK_JOB_" + rand.Text() + "=1"}
+	command.Env = append(command.Environ(), g.mark)
 	if err := g.startWatchdog(); err != nil {
 		fmt.Fprintf(log, "warning: the command goes on if this process is killed: %v\n", err)
 	}
@@ -63,9 +97,10 @@ func start(command *exec.Cmd, log io.Writer) (*group, error) {
 }
 
 func (g *group) startWatchdog() error {
-	w := exec.Command("/bin/sh", "-c", watchdogScript)
+	w := exec.Command("/bin/sh", "-c", watchdogScript, "watchdog", g.mark)
 	w.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if _, err := w.StdinPipe(); err != nil { // w keeps it open until Wait
+	deadlines, err := w.StdinPipe() // w keeps it open until Wait
+	if err != nil {
 		return err
 	}
 	ready, err := w.StdoutPipe()
@@ -78,8 +113,14 @@ func (g *group) startWatchdog() error {
 	if _, err := ready.Read(make([]byte, 1)); err != nil {
 		return fmt.Errorf("/bin/sh has ended: %v", w.Wait())
 	}
-	g.watchdog, g.id = w, w.Process.Pid
+	g.watchdog, g.deadlines, g.id = w, deadlines, w.Process.Pid
 	return nil
+}
+
+func (g *group) killAfter(d time.Duration) {
+	if g.watchdog != nil { // the write fails if the group has ended
+		_, _ = fmt.Fprintf(g.deadlines, "%.3f %d\n", max(d, 0).Seconds(), g.command.Process.Pid)
+	}
 }
 
 func (g *group) wait() exit.Code {
@@ -93,11 +134,9 @@ func (g *group) wait() exit.Code {
 
 // end kills what is left of the group, and takes the terminal back.
 func (g *group) end() {
+	g.kill()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.id != 0 {
-		_ = syscall.Kill(-g.id, syscall.SIGKILL) // it may be empty
-	}
 	if g.id = 0; g.watchdog != nil {
 		_ = g.watchdog.Wait() // it was killed
 	}
@@ -108,20 +147,58 @@ func (g *group) end() {
 	}
 }
 
-// signal signals the group, and the command's own if it has begun one, as interactive shells do.
-func (g *group) signal(s os.Signal) {
+// send signals the group, and those that processes of the job have begun, as timeout and
+// interactive shells do. It reports whether it has found a process with the mark.
+func (g *group) send(s syscall.Signal) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.id == 0 {
-		return
+		return false
 	}
-	number, pid := s.(syscall.Signal), g.command.Process.Pid
-	if id, err := unix.Getpgid(pid); err == nil && id == pid && id != g.id {
-		_ = syscall.Kill(-pid, number) // the processes may have ended
+	known := []int{g.id}
+	if p := g.command.Process; p != nil && p.Pid != g.id {
+		known = append(known, p.Pid) // the number of a group is not used again while it has a process
 	}
-	_ = syscall.Kill(-g.id, number)
+	for _, id := range known { // first, as the search may be slow
+		_ = syscall.Kill(-id, s) // there may be no such group
+	}
+	marked := groupsWith(g.mark)
+	for id := range marked {
+		if !slices.Contains(known, id) {
+			_ = syscall.Kill(-id, s) // the processes may have ended
+		}
+	}
+	return len(marked) > 0
 }
 
-func (g *group) stop() { g.signal(syscall.SIGTERM) }
+// groupsWith returns the process groups, other than that of this process, in which /proc shows a
+// process with a mark.
+func groupsWith(mark string) map[int]bool {
+	groups := map[int]bool{}
+	own, _ := unix.Getpgid(0)
+	entries, _ := os.ReadDir("/proc") // not every system has it
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		environment, _ := os.ReadFile("/proc/" + e.Name() + "/environ") // it may be another user's
+		if !bytes.Contains(environment, []byte(mark)) {
+			continue
+		}
+		if id, err := unix.Getpgid(pid); err == nil && id > 1 && id != own {
+			groups[id] = true
+		}
+	}
+	return groups
+}
 
-func (g *group) kill() { g.signal(syscall.SIGKILL) }
+func (g *group) signal(s os.Signal) { g.send(s.(syscall.Signal)) }
+
+func (g *group) stop() { g.send(syscall.SIGTERM) }
+
+func (g *group) kill() {
+	for i := 0; i < maxKillRounds && g.send(syscall.SIGKILL); i++ {
+		time.Sleep(time.Millisecond)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
@@ -96,3 +97,6 @@ func (g *group) signal(os.Signal) {}
 func (g *group) stop() { g.close() }
 
 func (g *group) kill() { g.close() }
+
+// killAfter does nothing: a job object has no limit on the time that passes.
+func (g *group) killAfter(time.Duration) {}

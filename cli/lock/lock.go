@@ -146,12 +146,16 @@ type job interface {
 	stop()
 	// kill ends them.
 	kill()
+	// killAfter has them ended after a time, also if this process is suspended. It replaces the
+	// time of the call before.
+	killAfter(time.Duration)
 }
 
 // supervise renews the lock until the job has ended. The error says why it had to be stopped.
 func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	j.killAfter(l.until(killAt))
 	ended, renewals := make(chan exit.Code), make(chan renewal)
 	go func() { ended <- j.wait() }() // ends with the job
 	go l.keep(ctx, l.sent, renewals)  // ended by cancel
@@ -160,8 +164,8 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 	for why := errNoAnswer; ; {
 		select {
 		case code = <-ended:
-			if lost == nil && l.until(expiresAt) <= 0 { // this process was suspended
-				lost = l.lost(errors.New("it was not renewed in time"))
+			if lost == nil && l.until(killAt) <= 0 { // this process was suspended
+				lost = l.lost(errLate)
 			}
 			return code, lost
 		case s := <-signals:
@@ -173,11 +177,15 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 				lost = l.lost(r.err)
 			case r.err != nil:
 				why = r.err
-			case lost == nil:
+			case lost == nil && l.until(stopAt) > 0:
 				l.sent, why = r.sent, errNoAnswer
+				j.killAfter(l.until(killAt))
 				timer.Reset(l.until(stopAt))
 			}
 		case <-timer.C:
+			if lost == nil && l.until(killAt) <= 0 { // this process was suspended
+				lost = l.lost(errLate)
+			}
 			if lost != nil {
 				j.kill()
 				continue
@@ -189,7 +197,11 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 	}
 }
 
-var errNoAnswer = errors.New("no answer in time")
+var (
+	errNoAnswer = errors.New("no answer in time")
+	errLate     = errors.New("this process was suspended for too long; the command was killed, " +
+		"unless it had ended before")
+)
 
 // lost returns the error for a lock that was not held for all of the command.
 func (l *lease) lost(why error) error {
