@@ -89,15 +89,27 @@ local function within(prefix, from, n)
   return kv:keys(type(from) == "string" and from > prefix and from or prefix, to, n)
 end
 
--- page returns read(key) for as many keys as fit, and the key at which the next page begins.
+-- A cursor is a key as text, which is all that a URL can carry. An integer gets a ~ in front, and
+-- so does text that begins with one.
+local function cursor(key)
+  if type(key) == "number" then return string.format("~%d", key) end
+  return key:sub(1, 1) == "~" and "~" .. key or key
+end
+
+local function key_at(from)
+  if type(from) ~= "string" then return from end
+  return from:match("^~(~.*)") or from:find("^~%-?%d+$") and tonumber(from:sub(2)) or from
+end
+
+-- page returns read(key) for as many keys as fit, and the cursor of the next page.
 local function page(prefix, from, limit, read)
   limit = integer(limit or 1000, "limit", 1, MAX_PAGE)
   local items, bytes = {}, 0
-  for i, key in ipairs(within(prefix or "", from, limit + 1)) do
-    if i > limit or bytes > PAGE_BYTES then return items, key end
+  for i, key in ipairs(within(prefix or "", key_at(from), limit + 1)) do
+    if i > limit or bytes > PAGE_BYTES then return items, cursor(key) end
     local item = read(key)
     bytes = bytes + #msgpack.pack(item)
-    if i > 1 and bytes > PAGE_BYTES then return items, key end
+    if i > 1 and bytes > PAGE_BYTES then return items, cursor(key) end
     items[i] = item
   end
   return items
@@ -105,8 +117,11 @@ end
 
 -- each returns ipairs of a list of tables. A field that is misspelled must not be passed over.
 local function each(list, name, fields)
-  need(type(list) == "table" and (#list > 0 or next(list) == nil), name .. " must be a list")
-  for _, item in pairs(list) do
+  need(type(list) == "table", name .. " must be a list")
+  local n = 0
+  for _ in pairs(list) do
+    n = n + 1
+    local item = list[n] -- nil at a gap, where ipairs would stop
     need(type(item) == "table", name .. " must be a list of tables")
     for field in pairs(item) do need(fields[field], name .. " have no field " .. field) end
   end
@@ -326,7 +341,7 @@ return {
     ---@param prefix? string
     ---@param from? string next of the page before
     ---@param limit? integer at most 10000 (default 1000)
-    ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string|integer }
+    ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string }
     list = function(prefix, from, limit)
       local entries, next = page(prefix, from, limit, entry)
       return { entries = entries, next = next }
@@ -336,7 +351,7 @@ return {
     ---@param prefix? string
     ---@param from? string next of the page before
     ---@param limit? integer at most 10000 (default 1000)
-    ---@return { keys: (string|integer)[], next?: string|integer }
+    ---@return { keys: (string|integer)[], next?: string }
     list_keys = function(prefix, from, limit)
       local keys, next = page(prefix, from, limit, function(key) return key end)
       return { keys = keys, next = next }

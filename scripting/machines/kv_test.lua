@@ -150,7 +150,7 @@ return {
       t.equal(t.query("list_keys", "a/", "b"), { keys = {} })
       t.equal(t.query("list_keys", "a/\255").keys, { "a/\255" })
       t.equal(t.query("list_keys", "\255").keys, { "\255", "\255\255x" })
-      t.equal(t.query("list_keys", nil, nil, 1), { keys = { 1 }, next = 2 })
+      t.equal(t.query("list_keys", nil, nil, 1), { keys = { 1 }, next = "~2" })
       t.equal(t.query("list", "a0").entries, { t.query("entry", "a0") })
       t.equal(t.call("del_prefix", "a/"), { deleted = 3, more = false })
       t.equal(t.query("len"), 6)
@@ -179,6 +179,9 @@ return {
         t.fails("bad_arguments", "txn", { c }, writes)
       end
       t.fails("bad_arguments", "txn", { key = "a", revision = 0 }, writes)
+      local holds, fails = { key = "c", revision = 0 }, { key = "a", revision = 0 }
+      t.fails("bad_arguments", "txn", { holds, nil, fails }, writes)
+      t.fails("bad_arguments", "txn", {}, { writes[1], nil, writes[1] })
       t.fails("bad_arguments", "txn", {}, { writes[1], { op = "put", key = "d" } })
       t.fails("bad_arguments", "txn", {}, { writes[1], { op = "delete", key = "d" } })
       t.equal(t.query("keys"), { "a", "b" })
@@ -187,6 +190,24 @@ return {
       t.equal(t.query("entry", "c").revision, now)
       t.advance(1000)
       t.equal(t.query("keys"), { "a" })
+    end,
+
+    ["next is text, also for integer keys"] = function(t)
+      local want = { -3, 2, 2^53 - 1, "2", "~2", "~~", "~~2" }
+      for _, key in ipairs(want) do t.call("put", key, 1) end
+      local got, from = {}, nil
+      for i = 1, #want do
+        local page = t.query("list_keys", "", from and tostring(from), 1)
+        got[i], from = page.keys[1], page.next
+      end
+      t.equal(got, want)
+      t.equal(from, nil)
+    end,
+
+    ["incr keeps all digits of text"] = function(t)
+      t.call("put", "n", "9007199254740000")
+      t.call("incr", "n")
+      t.equal(t.query("get", "n"), "9007199254740001")
     end,
 
     ["a lock has one owner, and each a higher token"] = function(t)
