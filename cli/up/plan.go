@@ -41,7 +41,8 @@ func (o options) settingsPath() string { return filepath.Join(o.dir, "up.json") 
 type plan struct {
 	supervisor.Plan
 	settings settings
-	gateway  string // where it listens
+	gateway  string   // where it listens
+	changes  []string // since the last start, to warn of
 }
 
 // plan checks the flags, or else those of the last start, and returns the processes for them. For
@@ -65,7 +66,36 @@ func (o options) plan(c *cli.Context) (p plan, err error) {
 		return err
 	})
 	p.settings.Flags, p.settings.From = flags, o.relative(".")
+	if err == nil {
+		p.changes = o.changes(last, p.settings)
+	}
 	return p, err
+}
+
+// changes returns a line for each difference to the last start that the flags do not show.
+func (o options) changes(last, next settings) (lines []string) {
+	dropped := slices.DeleteFunc(slices.Clone(last.Flags), func(old string) bool {
+		name, _, _ := strings.Cut(old, "=")
+		return name == "--nodes" || slices.ContainsFunc(next.Flags, func(word string) bool {
+			return strings.HasPrefix(word, name+"=")
+		})
+	})
+	if len(dropped) > 0 {
+		lines = append(lines, "flags replace all those of the last start; now without: "+
+			strings.Join(dropped, " "))
+	}
+	old := o.resolve(last.Data)
+	_, err := os.Stat(filepath.Join(old, nodedir.IdentityName))
+	if err == nil && last.Data != next.Data {
+		back := "with " + strings.Join(last.Flags, " ")
+		if len(last.Flags) == 0 {
+			back = fmt.Sprint("with --nodes=", last.Nodes)
+		}
+		lines = append(lines, fmt.Sprintf("this is another cluster than at the last start, with its "+
+			"data in %s. The data of that one stay in %s; to return to it, run tidelock down, and "+
+			"start %s", filepath.Dir(o.resolve(next.Data)), filepath.Dir(old), back))
+	}
+	return lines
 }
 
 func (o options) planFor(c *cli.Context, last settings) (p plan, err error) {

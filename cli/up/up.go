@@ -154,6 +154,9 @@ func (o options) launch(ctx context.Context, c *cli.Context) (status supervisor.
 	if err != nil {
 		return status, err
 	}
+	for _, change := range p.changes {
+		fmt.Fprintln(o.Err, "warning:", program.Data(o.Err, change))
+	}
 	ended, err := supervisor.Launch(p.Plan)
 	if err != nil {
 		return status, err

@@ -42,7 +42,7 @@ func run(t *testing.T, line string) (string, exit.Code) {
 		for _, n := range p.Nodes {
 			fmt.Fprintf(&out, "%d=%s,%s ", n.ID, n.Peers, n.Client)
 		}
-		out.WriteString(p.gateway)
+		out.WriteString(p.gateway + strings.Join(p.changes, "\n") + "$")
 		return err
 	})
 	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{command}}
@@ -58,6 +58,8 @@ func TestPlans(t *testing.T) {
 		"shared.ini": "data = d", "old/node1/identity.json": "", "old/node2/identity.json": "",
 		"lost/node1/identity.json": "", "lost/up.json": `{"Data":"node1","Nodes":2}`,
 		"again/up.json": `{"Flags":["--config=listed.ini"],"From":".."}`, "bad/up.json": "{",
+		"moved/up.json":            `{"Flags":["--config=kept.ini"],"From":"..","Data":"../kept/node1"}`,
+		"kept/node1/identity.json": "", "kept.ini": "persistent_state_path = kept/",
 	})
 	for _, c := range []struct {
 		line, want string
@@ -67,6 +69,8 @@ func TestPlans(t *testing.T) {
 		{"--config three.ini", five, exit.OK},
 		{"--config listed.ini", "7=:70,:8107 9=:9009,:8109 :80", exit.OK},
 		{"--dir again", "7=:70,:8107 9=:9009,:8109 :80", exit.OK},
+		{"--dir moved --election 1s", "now without: --config=kept.ini\nthis is another cluster", exit.OK},
+		{"--dir moved --election 1s --config kept.ini", ":8001$", exit.OK},
 		{"--dir old", "2=:9002,:8102 :8001", exit.OK},
 		{"--dir lost", "2=:9002,:8102 :8001", exit.OK},
 		{"--nodes 2 --base-port 10 --api-port 20 --gateway :30", "1=:11,:21 2=:12,:22 :30", exit.OK},
