@@ -46,8 +46,8 @@ func (o Options) useDefaults(c *cli.Context) (secrets core.Credentials, source s
 	if from == (Context{}) {
 		return secrets, "", nil
 	}
-	if hasEndpoints && !program.Said(c, "endpoints") && program.Said(c, "context") {
-		quote.Fprintf(o.Err, "warning: RAFT_ENDPOINTS replaces the endpoints of %s\n", source)
+	if program.Said(c, "context") && !program.Said(c, "endpoints") && from.Endpoints != "" {
+		err = c.Set("endpoints", from.Endpoints) // RAFT_ENDPOINTS may be those of another cluster
 	}
 	from = from.without(c)
 	for flag, value := range from.Flags() {

@@ -78,7 +78,7 @@ func TestFlagsWinOverTheEnvironmentWhichWinsOverTheContext(t *testing.T) {
 		{"", "--endpoints x:1", "[{0 x:1}] tls=false."},
 		{"", "--context prod --endpoints x:1 --tls=false", "[{0 x:1}] tls=false ada:s3cret:."},
 		{"RAFT_ENDPOINTS=e:1", "", "[{0 e:1}] tls=false."},
-		{"RAFT_ENDPOINTS=e:1", "--context ci", "of context ci\n[{0 e:1}] tls=false ::s3cret."},
+		{"RAFT_ENDPOINTS=e:1", "--context ci", "[{0 c:1}] tls=false ::s3cret."},
 		{"RAFT_CONTEXT=prod", "", "[{0 p:1}]"},
 		{"RAFT_CONTEXT=prod", "--context ci", "[{0 c:1}]"},
 		{"RAFT_TOKEN=t", "--context prod", "tls=true ::t."},

@@ -1,0 +1,47 @@
+package connect
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+)
+
+// TestOnlyDefaultEndpointsAreGuesses: status leaves out guesses that do not answer.
+func TestOnlyDefaultEndpointsAreGuesses(t *testing.T) {
+	dir := t.TempDir()
+	contexts, node := filepath.Join(dir, "contexts.json"), filepath.Join(dir, "node.ini")
+	all := Contexts{Current: "a", ByName: map[string]Context{"a": {Endpoints: "a:1"}}}
+	if err := all.Write(contexts); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(node, []byte("id = 7\napi-listen = 127.0.0.1:77\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		files program.Files
+		flags string
+		want  bool
+	}{
+		{program.Files{}, "", true},
+		{program.Files{}, "--endpoints a:1", false},
+		{program.Files{Contexts: contexts}, "", false},
+		{program.Files{Contexts: contexts}, "--context none", true},
+		{program.Files{Node: node}, "", false},
+	} {
+		env := Env{Streams: program.Streams{Out: io.Discard, Err: t.Output(), Files: c.files}}
+		var got Options
+		probe := &cli.Command{Name: "probe", Flags: Flags()}
+		probe.Action = Action(env, 0, 0, func(_ *cli.Context, o Options) error { got = o; return nil })
+		code := program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+c.flags))
+		if code != exit.OK || got.isGuessed != c.want {
+			t.Errorf("%+v: got %d, guessed %t", c, code, got.isGuessed)
+		}
+	}
+}
