@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -81,4 +82,26 @@ func (s session) checkSuccession(
 		"name": running["name"], "version": running["version"], "hash": running["hash"],
 		"index": running["index"],
 	})
+}
+
+// withRemedy adds what to do to the refusal of a version, if the default machine runs. Its version
+// was lower in earlier releases, so a script that replaced it there may not here.
+func (s session) withRemedy(ctx context.Context, src scripting.Source, why error) error {
+	f, ok := errors.AsType[*core.Failure](why)
+	if !ok || f.Code != scripting.Version {
+		return why
+	}
+	data, err := scripting.EncodeScript()
+	running, err := s.query(ctx, data, err)
+	if err != nil {
+		return why // the refusal matters more
+	}
+	builtIn := scripting.NewestKV()
+	version, _ := versionOf(builtIn)
+	if hash, _ := running.hash("hash"); hash != sha256.Sum256(builtIn.Text) {
+		return why
+	}
+	return &core.Failure{Code: f.Code, Message: fmt.Sprintf("%s. That is the built-in kv: to replace "+
+		"it, set version = %d in %s, whose migrate is then called with %d; or start a new cluster with "+
+		"--script %[3]s", f.Message, version+1, src.Name, version)}
 }

@@ -105,13 +105,13 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		if o.Plan {
 			report, err := c.plan(ctx)
 			if err != nil {
-				return &refusal{err}
+				return &refusal{s.withRemedy(ctx, src, err)}
 			}
 			return printReport(o.Options, report)
 		}
 		installed, err := c.push(ctx)
 		if err != nil {
-			return &refusal{err}
+			return &refusal{s.withRemedy(ctx, src, err)}
 		}
 		if c.converts > 0 && o.Wait {
 			if err := c.awaitConversions(ctx); err != nil {

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -212,5 +213,26 @@ func TestMissingFileIsUsage(t *testing.T) {
 	got := cluster.Run(t, New, "", "script", "push", filepath.Join(t.TempDir(), "none.lua"))
 	if got.Code != exit.Usage || !strings.Contains(got.Err, "no such file") || len(cluster.Calls) > 0 {
 		t.Errorf("got %+v, %q", got, cluster.Calls)
+	}
+}
+
+func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
+	const remedy = "set version = 3 in next.lua"
+	own := script(t, `return { name = "kv", version = 2, commands = { f = function() end } }`)
+	builtIn := fmt.Sprintf("%x", sha256.Sum256(scripting.NewestKV().Text))
+	for _, hash := range []string{builtIn, hash1} {
+		for _, command := range []string{"push", "check"} {
+			c := cluster(nil, false)
+			c.Answer = func(call string) (any, error) {
+				if nameOf(call) == "@script" {
+					return map[string]any{"hash": hash}, nil
+				}
+				return nil, &core.Failure{Code: scripting.Version, Message: "why"}
+			}
+			got := c.Run(t, New, "", "script", command, own)
+			if got.Code != exit.Refused || strings.Contains(got.Out, remedy) != (hash == builtIn) {
+				t.Errorf("%s over %s: got %+v", command, hash, got)
+			}
+		}
 	}
 }
