@@ -12,10 +12,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -55,23 +59,47 @@ func New(env connect.Env) *cli.Command {
 		Flags: append(connect.Flags(), rowfile.FormatFlag("jsonl"), &cli.StringFlag{
 			Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster",
 		}, &cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true}),
-		Action: connect.Action(env, 1, 2, func(c *cli.Context, common connect.Options) (err error) {
-			o := options{
-				Options: common, collection: c.Args().First(), file: cmp.Or(c.Args().Get(1), "-"),
-				snapshot: c.String("snapshot"), meter: progress.New(env.Err),
+		Action: func(c *cli.Context) error {
+			file := cmp.Or(c.Args().Get(1), "-")
+			err := export(env, c, file)
+			if err != nil && file == "-" && !program.IsTerminal(env.Out) {
+				// An empty file would pass for an empty collection.
+				_, _ = io.WriteString(env.Out, rowfile.Incomplete) // the first error is reported
 			}
-			if o.format, err = rowfile.FormatOf(c, o.file); err != nil {
-				return err
-			}
-			if o.file == "-" {
-				return o.print(c.Context)
-			}
-			if err := files.CheckOutput(o.file, o.Out, c.Bool("force")); err != nil {
-				return err
-			}
-			return o.Print(o.run(c.Context))
-		}),
+			return err
+		},
 	}
+}
+
+func export(env connect.Env, c *cli.Context, file string) error {
+	common, err := connect.Parse(env, c, 1, 2)
+	if err != nil {
+		return err
+	}
+	o := options{
+		Options: common, collection: c.Args().First(), file: file, snapshot: c.String("snapshot"),
+		meter: progress.New(env.Err),
+	}
+	if o.format, err = rowfile.FormatOf(c, o.file); err != nil {
+		return err
+	}
+	if o.format == "" && isOfSpreadsheet(o.file) {
+		return exit.Usagef("export cannot write the format that the name %s suggests; name the "+
+			"file .csv or .jsonl, or set --format", o.file)
+	}
+	if o.file == "-" {
+		return o.print(c.Context)
+	}
+	if err := files.CheckOutput(o.file, o.Out, c.Bool("force")); err != nil {
+		return err
+	}
+	return o.Print(o.run(c.Context))
+}
+
+// isOfSpreadsheet reports whether the name of a file says a format of tables other than CSV.
+func isOfSpreadsheet(file string) bool {
+	extension := strings.ToLower(filepath.Ext(file))
+	return slices.Contains([]string{".tsv", ".tab", ".xls", ".xlsx", ".ods"}, extension)
 }
 
 // exported is the result in JSON.
@@ -87,13 +115,9 @@ func (e exported) Text(w io.Writer) error {
 	return err
 }
 
-// print writes the rows, and nothing else, to standard output. After an error they end in a line
-// that cannot be imported: an empty file would pass for an empty collection.
+// print writes the rows, and nothing else, to standard output.
 func (o options) print(ctx context.Context) error {
 	if _, err := o.run(ctx); err != nil {
-		if !program.IsTerminal(o.Out) {
-			_, _ = io.WriteString(o.Out, rowfile.Incomplete) // the first error is reported
-		}
 		o.Out = o.Err
 		return o.Report(err, 0)
 	}
@@ -155,13 +179,17 @@ func (t *terminal) Write(p []byte) (int, error) {
 
 // load reads the collection from the file of --snapshot.
 func (o options) load(c *collection) error {
-	file, err := os.Open(o.snapshot)
-	if err != nil {
-		return fmt.Errorf("--snapshot: %w", err)
+	in, name := o.In, "standard input"
+	if o.snapshot != "-" {
+		file, err := os.Open(o.snapshot)
+		if err != nil {
+			return fmt.Errorf("--snapshot: %w", err)
+		}
+		defer file.Close()
+		in, name = file, o.snapshot
 	}
-	defer file.Close()
-	o.meter.Step("reading the backup", files.Size(file), progress.Bytes)
-	return c.read(io.TeeReader(file, o.meter), o.snapshot)
+	o.meter.Step("reading the backup", files.Size(in), progress.Bytes)
+	return c.read(io.TeeReader(in, o.meter), name)
 }
 
 // fetch reads the collection from the cluster. It starts again if the node ends the backup.

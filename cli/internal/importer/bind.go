@@ -24,6 +24,10 @@ const (
 // maxCall bounds an encoded call, in bytes. It leaves room in a request for the batch and the user.
 const maxCall = 2<<20 - 16<<10
 
+// minExpiry is the least time at which a key of the key-value machine may expire, in milliseconds.
+// It is in 1973; as seconds it would be in the year 5138.
+const minExpiry = 100_000_000_000
+
 // binder converts rows to calls.
 type binder struct {
 	usual       *command            // nil: the machine has no defaultCommand
@@ -32,6 +36,8 @@ type binder struct {
 	ignored     []string
 	checksTypes bool
 	noUsual     error // why usual is nil
+	now         time.Time
+	expired     int64 // rows for expiring whose time is not after now
 
 	arguments [][]byte // of the current call
 	buf       []byte   // has those that were converted
@@ -50,6 +56,7 @@ type command struct {
 // newBinder returns a binder for the values of --command and --ignore.
 func newBinder(machine core.Description, commands, ignored []string) (*binder, error) {
 	b := &binder{byMap: map[string]*command{}, ignored: ignored, checksTypes: machine.ChecksTypes}
+	b.now = time.Now()
 	for _, word := range commands {
 		within, name, isOfMap := strings.Cut(word, "=")
 		if !isOfMap {
@@ -121,6 +128,9 @@ func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
 		}
 	}
 	if err := b.check(c); err != nil {
+		return dst, err
+	}
+	if err := b.checkExpiry(c); err != nil {
 		return dst, err
 	}
 	dst = value.AppendString(value.AppendArray(dst, 1+len(b.arguments)), c.Name)
@@ -287,6 +297,25 @@ func (b *binder) check(c *command) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// checkExpiry counts a call of expiringCommand that deletes its key. It returns an error for a
+// time that is probably in seconds.
+func (b *binder) checkExpiry(c *command) error {
+	at := slices.IndexFunc(c.Parameters, isExpires)
+	if c != b.expiring || at < 0 || at >= len(b.arguments) {
+		return nil
+	}
+	r := value.NewReader(b.arguments[at])
+	switch t, err := r.Next(); {
+	case err != nil || t.Kind != value.Number: // the machine refuses it
+	case t.Number < minExpiry:
+		return fmt.Errorf("expires: %.0f milliseconds since 1970 is no later than 1973, and would "+
+			"delete the key; give milliseconds, or a time such as 2030-01-31T12:00:00Z", t.Number)
+	case t.Number <= float64(b.now.UnixMilli()):
+		b.expired++
 	}
 	return nil
 }

@@ -16,11 +16,13 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
 const (
 	checkpointSuffix = ".import"
+	lockSuffix       = ".lock" // after the name of the checkpoint
 	maxCheckpoint    = 1 << 20 // bytes
 )
 
@@ -74,6 +76,42 @@ func (at *checkpoint) record(c call, isDone bool) {
 	if isDone {
 		at.Sum += c.sum()
 	}
+}
+
+// lock keeps other imports from the checkpoint, if the import has one, until unlock is called. The
+// lock is a file of its own, since the checkpoint is replaced for each batch.
+func (o options) lock() (unlock func(), err error) {
+	if o.checkpoint == "" {
+		return func() {}, nil
+	}
+	path := o.checkpoint + lockSuffix
+	held, err := vfs.OS().Lock(path)
+	if err == nil && !isAt(held, path) { // an import has just ended, and removed it
+		err = errors.Join(vfs.ErrLocked, held.Close())
+	}
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil, exit.Usagef("another import uses %s, and may be suspended; let it finish, or end it "+
+			"and add --resume", o.checkpoint)
+	} else if err != nil {
+		return nil, fmt.Errorf("lock checkpoint (see --checkpoint): %w", err)
+	}
+	return func() {
+		stays := os.Remove(path) // Windows removes no open file
+		if _ = held.Close(); stays != nil {
+			_ = os.Remove(path) // one that is left does no harm
+		}
+	}, nil
+}
+
+// isAt reports whether a path still names an open file.
+func isAt(open io.Closer, path string) bool {
+	file, ok := open.(*os.File)
+	if !ok {
+		return true
+	}
+	a, errA := file.Stat()
+	b, errB := os.Stat(path)
+	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
 // begin returns the checkpoint to resume from, or that of a new import.

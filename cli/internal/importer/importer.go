@@ -122,6 +122,7 @@ func parse(c *cli.Context, common connect.Options) (o options, err error) {
 type imported struct {
 	Rows    int64      `json:"rows"`              // those of earlier attempts included
 	Refused int64      `json:"refused,omitempty"` // and left out
+	Expired int64      `json:"expired,omitempty"` // of the rows, by the clock of this process
 	Index   core.Index `json:"index,omitempty"`   // of the last batch
 
 	stopped string // how far an import that has failed has come
@@ -129,7 +130,11 @@ type imported struct {
 
 // Text implements connect.Result.
 func (r imported) Text(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "OK rows=%d index=%d\n", r.Rows, r.Index)
+	expired := ""
+	if r.Expired > 0 {
+		expired = fmt.Sprint(" expired=", r.Expired)
+	}
+	_, err := fmt.Fprintf(w, "OK rows=%d%s index=%d\n", r.Rows, expired, r.Index)
 	return err
 }
 
@@ -155,6 +160,11 @@ func (o options) report(r imported, err error) error {
 }
 
 func (o options) run(ctx context.Context) (imported, error) {
+	unlock, err := o.lock()
+	if err != nil {
+		return imported{}, err
+	}
+	defer unlock()
 	at, err := o.begin(ctx)
 	if err != nil {
 		return imported{}, err
@@ -181,5 +191,7 @@ func (o options) run(ctx context.Context) (imported, error) {
 		return imported{}, err
 	}
 	defer c.Close()
-	return (&sender{options: o, client: c, queue: q, at: at}).run(ctx)
+	r, err := (&sender{options: o, client: c, queue: q, at: at}).run(ctx)
+	r.Expired = b.expired
+	return r, err
 }

@@ -133,7 +133,12 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	t.Parallel()
 	first, second, dir := start(t, ""), start(t, ""), t.TempDir()
 	first.input = awkward + `{"key":"past","value":1,"expires":"2001-01-01 01:00:00+0100"}`
-	first.run(exit.OK, "import", "-")
+	first.fails(exit.OK, "OK rows=9 expired=1 ", "import", "-")
+	for _, first.input = range []string{
+		"key,value,expires\nlines,1,1900000000\n", `{"key":"lines","value":1,"expires":3600}`,
+	} {
+		first.fails(exit.Failed, "would delete the key", "import", "-")
+	}
 	first.exports("kv", awkward)
 	path := filepath.Join(dir, "kv.csv")
 	first.fails(exit.OK, "rows=8", "export", "kv", path)
@@ -143,6 +148,7 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	second.exports("kv", string(text), "--format", "csv")
 
 	first.fails(exit.Usage, "--force", "export", "kv", path)
+	first.fails(exit.Usage, "name the file .csv", "export", "kv", filepath.Join(dir, "kv.XLSX"))
 	first.fails(exit.Failed, "the collections are: kv", "export", "vk", filepath.Join(dir, "vk"))
 	if left, _ := os.ReadDir(dir); len(left) != 1 {
 		t.Errorf("got the files %v, want only kv.csv", left)
@@ -152,6 +158,9 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	first.run(exit.OK, "snapshot", "save", path)
 	first.exports("kv", awkward, "--snapshot", path)
 	text, _ = os.ReadFile(path)
+	first.input = string(text)
+	first.exports("kv", awkward, "--snapshot", "-")
+	first.fails(exit.Usage, rowfile.Incomplete, "export", "kv", "--context", "typo")
 	write(t, path, string(text[:len(text)-1]))
 	got := first.run(exit.Corrupt, "export", "kv", "--snapshot", path)
 	if !strings.HasPrefix(got, rowfile.Incomplete) {
@@ -237,6 +246,22 @@ func TestEveryRowCountsOnceWhileTheLeaderChanges(t *testing.T) {
 	c.fails(exit.OK, "OK rows=600", "import", ones(t, "a", 600), "--command=count", "--batch=100")
 	if c.counts("a", 600); c.Leader() == stopped {
 		t.Error("the leader has not changed")
+	}
+}
+
+func TestCheckpointHasOneImportAtATime(t *testing.T) {
+	t.Parallel()
+	c, path := start(t, "testdata/shop.lua"), ones(t, "a", 4)
+	words := []string{"import", path, "--command=count", "--batch=2"}
+	c.around = func(send func() error) error {
+		c.around = nil
+		c.fails(exit.Usage, "another import uses", append(words, "--resume")...)
+		return send()
+	}
+	c.fails(exit.OK, "OK rows=4", words...)
+	c.counts("a", 4)
+	if left, _ := os.ReadDir(filepath.Dir(path)); len(left) != 1 {
+		t.Errorf("got the files %v, want only the input", left)
 	}
 }
 

@@ -217,3 +217,25 @@ func TestUsersCommandsNameMistakes(t *testing.T) {
 		c.says(t, line, exit.Usage, text)
 	}
 }
+
+func TestImportAndExportNeedOnlyTheirRights(t *testing.T) {
+	c := programs.Cluster(t, 1)
+	c.Leader(t)
+	c.becomeAdmin(t)
+	c.says(t, "access enable", exit.OK, "OK")
+	as := func(user, rights string) string {
+		c.says(t, "user add "+user+" --no-password "+rights, exit.OK, "OK")
+		return " --token-file " + fileWith(t, user, c.says(t, "token create "+user, exit.OK, ""))
+	}
+	writer, reader := as("ann", "--role write --on command:put"), as("bob", "--role read")
+	operator := as("cy", "--role operate")
+	const rows = "key,value\na,1\nb,2\n"
+	file := fileWith(t, "kv.csv", rows)
+	c.says(t, "import "+file+reader, exit.Failed, "user bob may not call the command put")
+	c.says(t, "query len", exit.OK, "0")
+	c.says(t, "import "+file+writer, exit.OK, "OK rows=2")
+	c.says(t, "export kv "+file+".out"+reader, exit.Failed, "forbidden")
+	if got := c.says(t, "export kv --format csv"+operator, exit.OK, ""); got != rows {
+		t.Errorf("got %q, want %q", got, rows)
+	}
+}
