@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -35,6 +36,21 @@ func TestReceivedSnapshotMustMatchItsDescription(t *testing.T) {
 		w.run(minute, "third attempt", func() bool { return ends >= 3 })
 		if got := behind.status().LastIndex; got != before {
 			t.Errorf("wrong %s: the log ends at %d, want %d", name, got, before)
+		}
+	}
+}
+
+func TestProgressOfASnapshotIsLoggedByTenths(t *testing.T) {
+	const mib = 1 << 20
+	for size, want := range map[int64]int{15 * mib: 0, 40 * mib: 2, 1000 * mib: 10} {
+		w := newWorld(t, 1, 1)
+		log := w.watch()
+		r := &receiving{handler: w.hosts[0].handler, meta: &core.SnapshotMeta{Size: size}}
+		for r.have = mib; r.have <= size; r.have += mib {
+			r.logProgress(mib)
+		}
+		if got := log.count("catching up", fmt.Sprint(size)); got != want {
+			t.Errorf("%d bytes: got %d lines, want %d", size, got, want)
 		}
 	}
 }
