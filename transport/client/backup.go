@@ -57,7 +57,7 @@ func (c *Client) piece(
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	reply, err := c.Do(ctx, Request{Kind: core.RequestBackup, Data: data, Target: endpoint})
-	if failure := new(core.Failure); errors.As(err, &failure) {
+	if failure := new(core.Failure); errors.As(err, &failure) && !core.IsDenied(err) {
 		return nil, fmt.Errorf("%w: %s: %s", ErrBackup, reply.Endpoint, failure.Message)
 	}
 	if err != nil {
