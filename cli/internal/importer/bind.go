@@ -22,7 +22,8 @@ const (
 )
 
 // maxCall bounds an encoded call, in bytes. It leaves room in a request for the batch and the user.
-const maxCall = 2<<20 - 16<<10
+// Below feature level 3, the cluster takes only a third of that.
+const maxCall = 6<<20 - 16<<10
 
 // minExpiry is the least time at which a key of the key-value machine may expire, in milliseconds.
 // It is in 1973; as seconds it would be in the year 5138.

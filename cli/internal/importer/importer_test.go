@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/servertest"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -166,6 +167,17 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	if !strings.HasPrefix(got, rowfile.Incomplete) {
 		t.Errorf("a damaged backup gave %s", got)
 	}
+}
+
+func TestLargestValueGoesRound(t *testing.T) {
+	t.Parallel()
+	c := start(t, "")
+	const text = value.MaxLargeSize - 5 // less its header
+	c.input = `{"key":"big","value":"` + strings.Repeat(`\u0001`, text/4) +
+		strings.Repeat("x", text-text/4) + "\"}\n"
+	c.run(exit.OK, "import", "-")
+	c.exports("kv", c.input)
+	c.exports("locks", "")
 }
 
 func TestRowsWithinRowsAndExpiryGoRound(t *testing.T) {

@@ -137,6 +137,9 @@ func (s *sender) send(ctx context.Context, calls []call, isFirst bool) error {
 		if isFirst && !errors.Is(err, core.ErrUnknownOutcome) { // it was not carried out
 			s.at.Pending, s.at.Batch = nil, s.at.Batch+1
 		}
+		if errors.Is(err, core.ErrTooLarge) { // a large call is a batch of its own
+			return fmt.Errorf("line %d: %w", calls[0].line, err)
+		}
 		return explain(err)
 	}
 	outcomes, _, err := batch.DecodeOutcomes(nil, reply.Value)

@@ -14,7 +14,7 @@ import (
 )
 
 // maxRow bounds the text of a row, in bytes. JSON may need six times the size of a value.
-const maxRow = 8 << 20
+const maxRow = 32 << 20
 
 // Field is a field of a row.
 type Field struct {

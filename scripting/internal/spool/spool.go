@@ -176,7 +176,7 @@ func sizeOf(data []byte) int64 {
 
 func (c *Cursor) read() bool {
 	c.Key = c.text(c.Key, maxKey)
-	c.Value = c.text(c.Value, value.MaxSize)
+	c.Value = c.text(c.Value, value.MaxLargeSize)
 	return c.Err == nil
 }
 
