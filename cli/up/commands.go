@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -56,7 +56,7 @@ func newStatus(s program.Streams) *cli.Command {
 func (o options) status(ctx context.Context, _ *cli.Context) error {
 	status, err := supervisor.Do(ctx, o.dir, supervisor.Look, 0)
 	if err == nil {
-		err = printStatus(o.Out, status)
+		err = o.printStatus(status)
 	}
 	if err != nil {
 		return err
@@ -67,8 +67,13 @@ func (o options) status(ctx context.Context, _ *cli.Context) error {
 	return nil
 }
 
-func printStatus(w io.Writer, s supervisor.Status) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+func (o options) printStatus(s supervisor.Status) error {
+	i := slices.IndexFunc(s.Nodes, func(n supervisor.State) bool { return n.Script != "" })
+	if i >= 0 {
+		quote.Fprintf(o.Err, "warning: the cluster runs the script of its data, %s, not the one that it "+
+			"was started with; see raft-client script push, or use another --dir\n", s.Nodes[i].Script)
+	}
+	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	row := func(name, peers, clients string, state supervisor.State) {
 		pid := "-"
 		if state.PID != 0 {

@@ -131,7 +131,7 @@ func (o options) up(ctx context.Context, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := printStatus(o.Out, status); err != nil {
+	if err := o.printStatus(status); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(o.Out, "\nup: the gateway is at %s, and the page at /ui there\n",

@@ -23,6 +23,7 @@ type State struct {
 	Problem string        // why it is not ready, or has ended; empty: it is ready
 	Code    exit.Code     // of a process that has ended by itself
 	Members []core.NodeID // of a leader
+	Script  string        // the one that runs, if the node was started with another
 }
 
 func starting(pid int) State { return State{PID: pid, Problem: "starting"} }
@@ -31,6 +32,9 @@ func starting(pid int) State { return State{PID: pid, Problem: "starting"} }
 func stateOf(status core.NodeStatus) State {
 	g, _ := status.Group(core.DefaultGroup)
 	state := State{PID: os.Getpid(), Role: g.Role}
+	if status.Script != nil {
+		state.Script = status.Script.Runs
+	}
 	checks, _ := api.Checks(status, false)
 	for _, check := range checks {
 		if !check.OK && state.Problem == "" {

@@ -168,3 +168,12 @@ func TestGatewayOfUpStartsAndStopsNodes(t *testing.T) {
 	wantCode(t, codes.OK)(servers.StopServer(operator, one))
 	l.up(t, "start 1", exit.OK, "node 1 is ready")
 }
+
+func TestUpWarnsOfAScriptThatDoesNotRun(t *testing.T) {
+	l := newLocal(t, 1)
+	l.up(t, "--config "+l.config, exit.OK, "up: ")
+	l.says(t, "put k v", exit.OK, "OK")
+	l.up(t, "down", exit.OK, "down")
+	l.up(t, "--config "+l.config+" --script "+fileWith(t, "kv.lua", ownRows), exit.OK,
+		"runs the script of its data, kv v2")
+}
