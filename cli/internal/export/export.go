@@ -220,6 +220,9 @@ func (o options) stream(ctx context.Context, s *connect.Session, c *collection) 
 		read <- err
 	}()
 	atLeast, err := s.Backup(ctx, io.MultiWriter(w, o.meter), false)
+	if atLeast != 0 && errors.Is(err, client.ErrUnavailable) && ctx.Err() == nil {
+		err = exit.Mark(err, client.ErrBackup) // the node has stopped meanwhile; another may answer
+	}
 	w.CloseWithError(err)
 	if err = cmp.Or(err, <-read); err == nil && c.index < atLeast { // the node was resynced
 		return fmt.Errorf("%w: the state went back to entry %d, want at least %d", client.ErrBackup,

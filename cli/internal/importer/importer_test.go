@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,7 +33,8 @@ type cluster struct {
 	t     testing.TB
 	input string
 	// around, if set, is called for each batch, with a function that sends it.
-	around func(send func() error) error
+	around      func(send func() error) error
+	lostBackups int // so many fail next, as if their node had stopped
 }
 
 func start(t testing.TB, script string) *cluster {
@@ -54,6 +56,14 @@ func (c intercepted) Do(ctx context.Context, r client.Request) (reply client.Rep
 		return err
 	})
 	return reply, err
+}
+
+func (c intercepted) Backup(ctx context.Context, endpoint string, w io.Writer) error {
+	if c.cluster.lostBackups > 0 {
+		c.cluster.lostBackups--
+		return client.ErrUnavailable
+	}
+	return c.Client.Backup(ctx, endpoint, w)
 }
 
 // run runs a command line, checks its exit code, and returns its standard output and error.
@@ -144,6 +154,7 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	path := filepath.Join(dir, "kv.csv")
 	first.fails(exit.OK, "rows=8", "export", "kv", path)
 	second.fails(exit.OK, "OK rows=8", "import", path, "--batch", "3")
+	second.lostBackups = 1
 	second.exports("kv", awkward)
 	text, _ := os.ReadFile(path)
 	second.exports("kv", string(text), "--format", "csv")
