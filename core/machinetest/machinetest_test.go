@@ -89,7 +89,7 @@ func (l *ledger) text() string {
 
 func (l *ledger) Snapshot() (core.Snapshot, error) {
 	if l.flaw == "SnapshotIsFrozen" || l.flaw == "SnapshotBesideApply" {
-		return late{l, l.called()}, nil
+		return late{l}, nil
 	}
 	return frozen(l.text()), nil
 }
@@ -102,28 +102,15 @@ func (f frozen) WriteTo(w io.Writer) (int64, error) {
 }
 func (frozen) Release() {}
 
-// late looks at the machine when it is written, and waits a moment for it to go on.
-type late struct {
-	of   *ledger
-	when int
-}
+// late looks at the machine when it is written, after a pause. In virtual time, Apply has ended by
+// then: half-way, the state may be the first one again.
+type late struct{ of *ledger }
 
 func (s late) WriteTo(w io.Writer) (int64, error) {
-	for range 100 {
-		if s.of.called() > s.when {
-			break
-		}
-		<-time.After(time.Millisecond)
-	}
+	<-time.After(time.Millisecond)
 	return frozen(s.of.text()).WriteTo(w)
 }
 func (late) Release() {}
-
-func (l *ledger) called() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.calls
-}
 
 func (l *ledger) Restore(r io.Reader) error {
 	body, err := io.ReadAll(r)
