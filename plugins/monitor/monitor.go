@@ -29,6 +29,8 @@ type Config struct {
 	Node    core.NodeID // zero: a gateway
 	Version string
 	Traces  Traces
+	// KeepsRecent makes the monitor sample metrics until Close, for the charts of the page.
+	KeepsRecent bool
 
 	Settings map[string]string // the configuration by names of flags, which may have secrets
 	Tail     *Tail             // the newest lines of the log; default none
@@ -88,7 +90,9 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 // CountConnections implements plugins.Monitor. Clients are served from then on, so it also begins
 // to take the samples of Recent.
 func (m *Monitor) CountConnections(count func() (open, limit int)) {
-	defer m.recent.start(m.Metrics)
+	if m.config.KeepsRecent {
+		defer m.recent.start(m.Metrics)
+	}
 	m.onScrape(func(s scrape) {
 		open, limit := count()
 		s.put("client_connections", float64(open))

@@ -89,7 +89,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 	wantMetrics(t, m, "is_leader 1\n", "leader_changes_total 1\n",
 		`peer_lag_entries{peer="2"} 2`, `peer_up{peer="2"} 0`,
 		`script_commands_total{command="put"} 3`, `script_command_steps_bucket{command="put",le="64"} 3`,
-		"script_steps_limit 2e+06", `queue_length_limit{queue="requests"} 65536`,
+		"script_steps_limit 5e+06", `queue_length_limit{queue="requests"} 65536`,
 		`write_stage_duration_seconds_count{stage="queue"} 3`,
 		`sampled_requests_total{kind="command",outcome="ok"} 3`,
 		`certificate_expiry_timestamp_seconds{file="?.pem",use="peers"} 60`,

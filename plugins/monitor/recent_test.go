@@ -10,7 +10,7 @@ import (
 
 func TestAnHourOfSamplesIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMonitor(t, Config{})
+		m := newMonitor(t, Config{KeepsRecent: true})
 		m.CountConnections(func() (int, int) { return 0, 0 })
 		<-time.After(time.Hour + 5*time.Minute + time.Second)
 		var got struct {

@@ -57,5 +57,6 @@ func New(
 	}
 	return monitor.New(monitor.Config{
 		Node: id, Version: build.Version(), Traces: traces, Settings: settings, Tail: tail, Log: log,
+		KeepsRecent: true,
 	})
 }
