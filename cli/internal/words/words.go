@@ -24,6 +24,9 @@ func Split(line string) ([]string, error) {
 	for _, r := range line {
 		switch {
 		case escaped:
+			if quote != 0 && !strings.ContainsRune("\"\\$`", r) { // as in "C:\tmp"
+				word.WriteByte('\\')
+			}
 			word.WriteRune(r)
 			escaped = false
 		case r == '\\' && quote != '\'':

@@ -24,6 +24,7 @@ func TestSplit(t *testing.T) {
 		{`"a\"b" 'a\b' a\ b \\`, []string{`a"b`, `a\b`, "a b", `\`}},
 		{"\ufeffput it’s 👩\u200d🚀", []string{"put", "it’s", "👩\u200d🚀"}},
 		{"put '“a”' \\“ \"a\u00a0b\"", []string{"put", "“a”", "“", "a\u00a0b"}},
+		{`"C:\tmp\\new" \n`, []string{`C:\tmp\new`, "n"}},
 		{"# caf\xe9", nil},
 	} {
 		if got, err := Split(c.line); err != nil || !slices.Equal(got, c.want) {
