@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -41,7 +42,26 @@ func (s *shell) callAt(ctx context.Context, node string, l core.ReadLevel, words
 	}
 	o := s.Options.Options
 	o.Endpoints, o.Target, o.Level = []connect.Endpoint{e}, e.Address, l
+	if l == core.Linearizable {
+		if err := awaitLeader(ctx, o); err != nil {
+			return err
+		}
+	}
 	return s.call(ctx, o, words)
+}
+
+// awaitLeader waits until the target reaches a leader. A request that it forwards to one that has
+// just been cut off would get no answer.
+func awaitLeader(ctx context.Context, o connect.Options) (err error) {
+	r := client.Request{Kind: core.RequestQuery, Data: api.DescribeQuery()}
+	end := time.Now().Add(o.Timeout)
+	for limit := time.Second / 4; time.Until(end) > 0; limit *= 2 {
+		o.Timeout = max(min(limit, time.Until(end)), time.Millisecond)
+		if _, err = exchange(ctx, o, r); err == nil || core.IsDenied(err) {
+			return nil
+		}
+	}
+	return err
 }
 
 // call makes a call of the machine and prints its result.
