@@ -85,6 +85,7 @@ type Machine struct {
 	observer    func(*core.Entry, []Write) // nil: none
 	meter       *Meter                     // nil: none
 	recent      recent
+	owners      ownerIndex
 	subscribers subscribers
 	executing   executing
 	restored    bool // last is unknown if it is zero
@@ -281,6 +282,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	o := &m.ahead.others[n]
 	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
 		m.executing.set(e.Index, name, m.user)
+		m.spent = script.Usage{}
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}

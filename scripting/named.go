@@ -13,7 +13,6 @@ func (m *Machine) named(e *core.Entry, a *arguments) (core.Result, error) {
 	if i := m.installed.Load(); i.Language >= byname.CommandsFrom {
 		data, f := i.bind(m.writer, script.Command, e.Data)
 		if f != nil {
-			m.spent = script.Usage{}
 			return core.Result{Failure: f}, nil
 		}
 		o = open(m.writer, data)

@@ -23,6 +23,7 @@ type watcher struct {
 	w      *sim.World
 	calls  tallies
 	madeUp map[*sim.Operation]bool
+	held   core.Index // of the last answer that was counted as held
 }
 
 // watch starts a watcher in a world whose hosts run.
@@ -55,7 +56,13 @@ func (c *watcher) Started(h *sim.Host) {
 // Applied implements sim.Observer.
 func (c *watcher) Applied(h *sim.Host, entries []core.Entry, _ []core.Result) {
 	for i := range entries {
-		if err := luatest.AnswerCrash(h.Machine, entries[i].Data); err != nil {
+		outcome, err := luatest.CheckAnswer(h.Machine, entries[i].Data)
+		if outcome != "" && entries[i].Index > c.held {
+			t := c.calls.of(function{name: "@answer"})
+			t.results[outcome]++
+			t.calls, c.held = t.calls+1, entries[i].Index
+		}
+		if err != nil {
 			c.w.Fail(ruleCrash, "at index %d %v", entries[i].Index, err)
 		}
 	}

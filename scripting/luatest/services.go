@@ -148,27 +148,27 @@ func listCalls(
 	return scripting.DecodeCalls(m.Query(scripting.EncodeCallsQuery(q)).Value)
 }
 
-// AnswerCrash returns an error if a command that the machine has applied is the answer to a call,
-// and the function that got the answer has crashed, as IsCrash defines it. Otherwise it returns
-// nil.
-func AnswerCrash(m *scripting.Machine, command []byte) error {
+// CheckAnswer looks at a command that the machine has applied. If that is the answer to a call
+// which is held now, outcome is "held:" and the code of the failure. If the function that got the
+// answer has crashed, as IsCrash defines it, there is an error too.
+func CheckAnswer(m *scripting.Machine, command []byte) (outcome string, _ error) {
 	if !scripting.IsAnswer(command) {
-		return nil
+		return "", nil
 	}
 	decoded, err := scripting.DecodeValue(command)
 	fields, _ := decoded.([]any)
 	if err != nil || len(fields) < 2 {
-		return nil // the machine has refused it
+		return "", nil // the machine has refused it
 	}
 	q := scripting.CallsQuery{IsHeld: true, IDs: []string{fmt.Sprint(fields[1])}}
 	held, _, err := listCalls(m, q)
 	if err != nil || len(held) == 0 {
-		return err
+		return "", err
 	}
 	code, message, _ := strings.Cut(held[0].Held, ": ")
 	if f := (&core.Failure{Code: code, Message: message}); IsCrash(f) {
-		return fmt.Errorf("%s crashed with the answer %d of %s: %w", held[0].Command, held[0].Status,
+		err = fmt.Errorf("%s crashed with the answer %d of %s: %w", held[0].Command, held[0].Status,
 			held[0].Service, f)
 	}
-	return nil
+	return "held:" + code, err
 }

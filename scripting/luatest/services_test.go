@@ -125,3 +125,16 @@ func TestInternalFunctionsAreUnknown(t *testing.T) {
   t.fails("unknown_query", "settled")
 end } }`)
 }
+
+func TestHeldAnswersAreCountedAndNeedNoCommand(t *testing.T) {
+	f, err := New(source("m.lua", `local hook = service("hook")
+		return { name = "n", version = 1, commands = { ping = function() hook:call({}) end } }`),
+		source("m_test.lua", `return { tests = {}, workload = function() return { "ping" } end,
+			services = { hook = function(_, random) return random { 200, 404 } end } }`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tally, err := f.Random(200, 1); err != nil || tally["held:refused"] == 0 {
+		t.Errorf("got %v, %v; want held calls", tally, err)
+	}
+}

@@ -194,7 +194,11 @@ func (t *trial) answer(seed uint64) (ok bool, err error) {
 	if err == nil {
 		err = t.applied(entry, result)
 	}
-	if crash := AnswerCrash(t.long.machine, a.command); crash != nil {
+	outcome, crash := CheckAnswer(t.long.machine, a.command)
+	if outcome != "" {
+		t.tally[outcome]++
+	}
+	if crash != nil {
 		t.crashedAnswers++
 		t.crashed(crash)
 	}
