@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -77,6 +78,12 @@ return { name = "c", version = %d, commands = {
   end,
   note = function(cart) carts:set(cart, true) notes:of(cart):set(1, 1) end,
   move = function(from, to) items:of(from):set("moved", { n = 2 }) carts:rename(from, to) end,
+  redo = function(cart)
+    items:of(cart):set("old", { n = 3 })
+    carts:delete(cart)
+    carts:set(cart, true)
+    items:of(cart):set("new", { n = 4 })
+  end,
   drop = function(cart) carts:delete(cart) end,
 } }`
 
@@ -110,8 +117,21 @@ func TestRowsWithinRowsHaveTheirOwners(t *testing.T) {
 		l.Query(encode(t, changesQuery))
 	}
 	l.do(encode(t, "move", "bob", "ben"))
-	want := `"key":"moved","number":0,"op":"put","owner":"ben","value"`
-	if got := shown1(t, l.Query(encode(t, changesQuery, "moved"))); !strings.Contains(got, want) {
-		t.Errorf("got %s, want %s", got, want)
+	l.do(encode(t, "redo", "zoe"))
+	next := source("", 2)
+	next.Text = append(next.Text[:len(next.Text)-1],
+		`, convert = { items = function(r) r.w = 1 return r end } }`...)
+	l.do(pushOver(t, l.Machine, next))
+	l.do(Fire())
+	got := shown1(t, l.Query(encode(t, changesQuery)))
+	for pattern, want := range map[string]bool{
+		`"key":"moved",[^}]*"owner":"ben"`: true, `"from":"bob",[^}]*"key":"ben"`: true,
+		`"cleared":true,[^}]*"key":"zoe"`: true, `"key":"new",[^}]*"owner":"zoe"`: true,
+		`"key":"c",[^}]*"owner":7,"value":{"n":1,"w":1}`: true,
+		`"key":"old"`: false, `"cleared":true,[^}]*"key":"ben"`: false,
+	} {
+		if regexp.MustCompile(pattern).MatchString(got) != want {
+			t.Errorf("got %s, want %v for %s", got, want, pattern)
+		}
 	}
 }

@@ -15,6 +15,10 @@ type Write struct {
 	Key        any    // a string, or an int64; "" for what state.value keeps
 	Value      []byte // canonical, of package value; nil: the key was deleted
 	Owner      any    // the key of the row that this one is within, or nil
+
+	// Of a row that owns others, if these are no longer the ones that it had before the command:
+	IsCleared bool // it has only those that the command has written
+	From      any  // it has those that the row with this key had; else nil
 }
 
 // Observe has f called for each command that wrote to a collection, with one Write for each key,
@@ -32,15 +36,18 @@ func (m *Machine) observe(e *core.Entry) {
 	}
 	var writes []Write
 	owners := m.writtenOwners()
+	m.owners.expire(e.Time)
 	m.written(func(collection, key, val string) {
 		w := Write{Collection: strings.Clone(collection), Key: itemKey(key)}
-		if owner, ok := owners[rowPrefix(key)]; ok {
-			w.Owner = itemKey(owner)
-		}
 		if val != "" {
 			w.Value = []byte(val)
 		}
-		writes = append(writes, w)
+		if _, isKnown := owners.now[rowPrefix(key)]; state.IsWithin(key) && !isKnown {
+			owners.now[rowPrefix(key)] = m.owners.find(m.space, rowPrefix(key), e.Time)
+		}
+		if owners.describe(&w, key) {
+			writes = append(writes, w)
+		}
 	})
 	if len(writes) == 0 {
 		return

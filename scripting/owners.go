@@ -1,7 +1,9 @@
 package scripting
 
 import (
+	"cmp"
 	"encoding/base64"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -73,22 +75,95 @@ func parseRowCursor(text string, isOwned bool) (c rowCursor, ok bool) {
 	return c, len(parts) == len(fields)
 }
 
-// writtenOwners returns the keys of the owners within which the current command may have written,
-// by the prefix of their rows.
-func (m *Machine) writtenOwners() map[string]string {
-	if len(m.writer.Owners) == 0 {
-		return nil
+// ownerChanges says what a command has done to owners. Rows are named by their prefixes.
+type ownerChanges struct {
+	before map[string]script.Owner // of the rows that it has used
+	now    map[string]string       // the keys of the owners of these rows; empty: they are gone
+	rowsOf map[[2]string]string    // of each collection and key whose rows it has replaced
+}
+
+// writtenOwners returns the changes of the current command.
+func (m *Machine) writtenOwners() (c ownerChanges) {
+	if len(m.writer.Owned) == 0 && !slices.ContainsFunc(m.space.Names(), isRowIDs) {
+		return c
 	}
-	owners := map[string]string{}
+	c = ownerChanges{map[string]script.Owner{}, map[string]string{}, map[[2]string]string{}}
 	for _, o := range m.writer.Owners {
-		owners[o.Row] = string(o.Key)
+		if _, ok := c.before[o.Row]; !ok {
+			c.before[o.Row], c.now[o.Row] = o, string(o.Key)
+		}
 	}
-	m.space.Written(func(collection, key, val string) { // of owners that were renamed
-		if val != "" && strings.HasSuffix(collection, script.RowIDs) {
-			owners[script.RowOf(val)] = key
+	m.space.Written(func(collection, key, val string) {
+		if name, ok := strings.CutSuffix(collection, script.RowIDs); ok {
+			c.rowsOf[[2]string{name, key}], c.now[script.RowOf(val)] = script.RowOf(val), key
+		} else if strings.HasSuffix(collection, script.DeletedRows) && val != "" {
+			row, _, _ := state.SplitKey(key)
+			c.now[row] = ""
 		}
 	})
-	return owners
+	return c
+}
+
+// describe completes the write of a key. It returns false if the row has gone with its owner.
+func (c *ownerChanges) describe(w *Write, key string) bool {
+	if state.IsWithin(key) {
+		owner := c.now[rowPrefix(key)]
+		if owner != "" {
+			w.Owner = itemKey(owner)
+		}
+		return owner != ""
+	}
+	row, isReplaced := c.rowsOf[[2]string{w.Collection, key}]
+	switch o, ok := c.before[row]; {
+	case !isReplaced || w.Value == nil:
+	case !ok || o.IsNew:
+		w.IsCleared = true
+	case string(o.Key) != key:
+		w.From = itemKey(string(o.Key))
+	}
+	return true
+}
+
+func isRowIDs(collection string) bool { return strings.HasSuffix(collection, script.RowIDs) }
+
+// ownerIndexTime is how long an ownerIndex is kept after its last use, in nanoseconds of log time.
+const ownerIndexTime = 60e9
+
+// ownerIndex maps prefixes of rows to the keys of their owners, for the writes of a conversion or
+// a migration. It is built on demand, and again when it is out of date.
+type ownerIndex struct {
+	keys map[string]string
+	used int64
+}
+
+// find returns the key of the owner of a prefix, or "" if that is deleted.
+func (x *ownerIndex) find(space *state.Space, row string, now int64) string {
+	live, owner := space.Live(), x.keys[row]
+	x.used = now
+	for number, name := range space.Names() {
+		if !isRowIDs(name) {
+			continue
+		}
+		if _, isGone := live.Get(number+1, state.StringKey(nil, row)); isGone { // script.DeletedRows
+			return ""
+		}
+		if id, _ := live.Get(number, script.Raw(cmp.Or(owner, row))); script.RowOf(id) == row {
+			return owner
+		}
+	}
+	x.keys = map[string]string{}
+	for number, name := range space.Names() {
+		if isRowIDs(name) {
+			walk(live, number, func(p state.Pair) { x.keys[script.RowOf(p.Val)] = strings.Clone(p.Key) })
+		}
+	}
+	return x.keys[row]
+}
+
+func (x *ownerIndex) expire(now int64) {
+	if now-x.used > ownerIndexTime {
+		x.keys = nil
+	}
 }
 
 // rowPrefix returns the part of a key that stands for its owner; it is empty without one.

@@ -29,7 +29,8 @@ type change struct {
 func (c *change) size() int {
 	text, _ := c.Key.(string)
 	owner, _ := c.Owner.(string)
-	return len(c.Collection) + len(text) + len(owner) + len(c.Value)
+	from, _ := c.From.(string)
+	return len(c.Collection) + len(text) + len(owner) + len(from) + len(c.Value)
 }
 
 // recent keeps the newest changes while clients query them.
@@ -139,16 +140,25 @@ func (v *view) changes(a *arguments) core.Result {
 func (q *listing) addChange(c *change) {
 	q.found++
 	q.size += c.size()
-	fields, op := 6, "put"
-	if c.Value == nil {
-		fields, op = 5, "del"
+	fields, op := 5, "del"
+	for _, has := range [...]bool{c.IsCleared, c.From != nil, c.Owner != nil, c.Value != nil} {
+		if has {
+			fields++
+		}
 	}
-	if c.Owner != nil {
-		fields++
+	if c.Value != nil {
+		op = "put"
 	}
-	dst := value.AppendString(value.AppendMap(q.events, fields), "collection")
-	dst = value.AppendString(value.AppendString(dst, c.Collection), "index")
-	dst = value.AppendString(value.AppendNumber(dst, float64(c.index)), "key")
+	dst := value.AppendMap(q.events, fields)
+	if c.IsCleared {
+		dst = value.AppendBool(value.AppendString(dst, "cleared"), true)
+	}
+	dst = value.AppendString(value.AppendString(dst, "collection"), c.Collection)
+	if c.From != nil {
+		dst = appendKey(value.AppendString(dst, "from"), c.From)
+	}
+	dst = value.AppendString(value.AppendNumber(value.AppendString(dst, "index"), float64(c.index)),
+		"key")
 	dst = value.AppendNumber(value.AppendString(appendKey(dst, c.Key), "number"), float64(c.number))
 	dst = value.AppendString(value.AppendString(dst, "op"), op)
 	if c.Owner != nil {

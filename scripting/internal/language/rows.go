@@ -44,7 +44,7 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		id, _ = s.View.Get(ids, w.key)
 	}
 	if w.id, w.row = id, script.RowOf(id); s.Space != nil {
-		s.Owners = append(s.Owners, script.Owner{Key: w.key, Row: w.row})
+		s.Owners = append(s.Owners, script.Owner{Key: w.key, Row: w.row, IsNew: !ok})
 	}
 	return f.Give(lua.FromObject(&lua.Object{
 		Class: s.maps, Value: w, Name: "state.map '" + c.Name + "' of a row",
@@ -87,6 +87,9 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 		if about, ok := s.View.Get(c.At, a); ok {
 			s.surcharge(f, script.SetSteps(len(a)+len(b), 0), s.WriteBytes(len(a))+s.WriteBytes(len(b)))
+			if c.What == script.RowIDs {
+				s.Owners = append(s.Owners, script.Owner{Key: a, Row: script.RowOf(about)})
+			}
 			s.Space.Set(c.At, b, []byte(about))
 			s.Space.Set(c.At, a, nil)
 		}

@@ -141,8 +141,9 @@ func (s *Script) Stamping(of int) (to state.Stamping) {
 
 // Owner is a row that owns others: its key, and the prefix of their keys.
 type Owner struct {
-	Key []byte
-	Row string
+	Key   []byte
+	Row   string
+	IsNew bool // the prefix is of this command
 }
 
 // RowOf returns the prefix of the keys of owned rows, from the encoded id of the owner; it is empty

@@ -55,7 +55,7 @@ type Script struct {
 	MayWait bool           // the caller of the command can wait
 	Wait    *batch.Wait    // set by a command that has ended in order to wait
 	Poll    Poll           // of a command that runs without an entry
-	Owners  []Owner        // whose maps the command has used
+	Owners  []Owner        // that the command has renamed, or whose maps it has used
 	Scope   uint8          // of the call
 	loops   []*Loop
 	Wrote   bool   // since the last of loops began
