@@ -33,7 +33,6 @@ func (m *Machine) wait(e *core.Entry, a *arguments) (core.Result, error) {
 		call, f = m.installed.Load().bind(s, script.Command, call)
 	}
 	if f != nil {
-		m.spent = script.Usage{}
 		return core.Result{Failure: f}, nil
 	}
 	s.MayWait = true
@@ -76,7 +75,8 @@ func (v *view) poll(a *arguments) core.Result {
 	if !v.s.Rules.Additions {
 		return v.run(v.v, value.AppendString(value.AppendArray(nil, 1), pollQuery)) // unknown
 	}
-	if since >= 1 && !mayHaveEmitted(v.effects, core.Index(min(since, 1<<53)), marks) {
+	seen := core.Index(min(max(since, 0), 1<<53))
+	if seen > 0 && v.installed.Index <= seen && !mayHaveEmitted(v.effects, seen, marks) {
 		return core.Result{Value: v.s.Nothing}
 	}
 	needsEntry := core.Result{Value: value.AppendBool(nil, true)}

@@ -30,6 +30,7 @@ return { name = "w", version = 1, commands = {
   loud = function() pcall(emit, "x") return take() end,
   late = function() take() jobs:set("late", true) end,
   other = function() wait({ "added" }, nil, { 1 }) end,
+  crash = function() return take() + 1 end,
   never = function() return 1 end,
 } }`
 
@@ -53,6 +54,7 @@ func TestPollAnswersOnlyWhatAnEntryWouldWithoutWriting(t *testing.T) {
 		{encode(t, "timed"), `"0 ` + added + `"`, `["none"]`},
 		{encode(t, "busy"), `"0 ` + added + `"`, "busy: still"},
 		{encode(t, "other"), "true", "[null]"},
+		{encode(t, "crash"), `"0 ` + added + `"`, "true"},
 		{encode(t, "late"), `"0 ` + added + `"`, "true"},
 		{encode(t, "beat"), "true", "true"}, {encode(t, "caught"), "true", "true"},
 		{encode(t, "numbered"), "true", "true"}, {encode(t, "loud"), "true", "true"},
@@ -92,6 +94,9 @@ func TestPollRunsOnlyAfterAnEventOrAGap(t *testing.T) {
 	expect(added, "true")
 	since = l.index
 	expect(added, "null")
+	next := strings.Replace(waitingScript, "version = 1", "version = 2", 1)
+	l.do(pushOver(t, l.Machine, Source{Name: "w.lua", Text: []byte(next)}))
+	expect(added, "true")
 }
 
 func TestCommandThatWaitsIsUndoneAndCheckedAsItself(t *testing.T) {

@@ -20,14 +20,16 @@ return {
 
     take = function(worker)
       if type(worker) ~= "string" then fail("bad_arguments", "a worker is a string") end
+      local soonest -- milliseconds until a job goes to the next worker
       for number, job in jobs:pairs() do
         if not job.worker or job.since + timeout_ms <= ctx.time() then
           job.worker, job.since = worker, ctx.time()
           jobs:set(number, job)
           return { number = number, payload = job.payload }
         end
+        soonest = math.min(soonest or timeout_ms, job.since + timeout_ms - ctx.time())
       end
-      wait({ "pushed" }) -- if the client has asked to; else there is no job
+      wait({ "pushed" }, soonest or timeout_ms) -- if the client has asked to
     end,
 
     done = function(number, worker)

@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // KeyName is the name of the header, and in lower case of the metadata, with the key of a command.
@@ -44,6 +46,13 @@ func (o *Options) Do(
 	}
 	r.Kind, r.Data = core.RequestKeyed, append(keyed, data...)
 	reply, err := Do(ctx, s, r)
+	if errors.Is(err, &core.Failure{Code: "key_reused"}) { // perhaps by this command, with a wait
+		r.Data = slices.Concat(keyed, otherForm(data))
+		again, failed := Do(ctx, s, r)
+		if name := OutcomeOf(failed).Name; name != reserved.Wait && name != "unknown_command" {
+			reply, err = again, failed // else the key has expired meanwhile, and nothing was done
+		}
+	}
 	var f *core.Failure
 	if errors.As(err, &f) && f.Code == "invalid" && reply.Index == 0 { // not from the machine
 		err = &core.Failure{Code: "no_keys", Message: "the leader has an earlier version, which " +

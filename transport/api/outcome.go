@@ -81,7 +81,6 @@ var Refusals = map[string]Outcome{
 	"unauthenticated": {"unauthenticated", 401, unauthenticated, No},
 	"forbidden":       {"forbidden", 403, permissionDenied, No},
 	"keys_full":       {"keys_full", 503, unavailable, No},
-	"no_wait":         {"no_wait", 501, unimplemented, No},
 	"no_keys":         {"no_keys", 501, unimplemented, No},
 }
 

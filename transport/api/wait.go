@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -16,11 +17,14 @@ import (
 // call has time for an outcome.
 const lastCallTime = time.Second
 
+// quotaTime is how long a call of a waiting command is repeated while its user's quota is used up.
+const quotaTime = 2 * time.Second
+
 // Waiting is a command whose client waits if the script calls wait.
 type Waiting struct {
 	Call   []byte
 	Most   time.Duration // of the wait, if the script allows as much
-	HasKey bool          // Do gives commands a key
+	HasKey bool          // Do gives commands a key, as Options.Do does
 	// Do carries out one command, or one linearizable query.
 	Do func(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error)
 }
@@ -42,10 +46,11 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 	if !waits {
 		return reply, err
 	}
-	if w.ms > 0 && w.ms < w.Most.Milliseconds() {
-		w.Most = time.Duration(w.ms) * time.Millisecond
+	left := w.Most - time.Since(began)
+	if w.ms > 0 && w.ms < left.Milliseconds() {
+		left = time.Duration(w.ms) * time.Millisecond
 	}
-	if reply, waits, err = w.await(ctx, began.Add(w.Most)); waits {
+	if reply, waits, err = w.await(ctx, time.Now().Add(left)); waits {
 		reply, _, err = w.call(ctx, false)
 	}
 	return reply, err
@@ -63,10 +68,9 @@ type waiter struct {
 
 // call makes the first or the last call.
 func (w *waiter) call(ctx context.Context, mayWait bool) (_ core.Reply, waits bool, _ error) {
-	reply, err := w.Do(ctx, core.RequestQuery, w.poll(mayWait, 0))
-	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
-		return core.Reply{}, false, &core.Failure{Code: "no_wait", Message: "clients can wait only " +
-			"for a script in version 7 of the language; see raft-client script upgrade"}
+	reply, err := w.do(ctx, core.RequestQuery, w.poll(mayWait, 0))
+	if errors.Is(err, &core.Failure{Code: "unknown_query"}) {
+		return core.Reply{}, false, cannotWait()
 	}
 	if w.HasKey && (err == nil || isRefusal(err)) || err == nil && needsEntry(reply) {
 		return w.submit(ctx, mayWait)
@@ -144,20 +148,47 @@ func (w *waiter) isDue(ctx context.Context, atLeast core.Index) (bool, error) {
 
 // submit sends the command to the log.
 func (w *waiter) submit(ctx context.Context, mayWait bool) (core.Reply, bool, error) {
-	data := value.AppendString(value.AppendString(value.AppendArray(nil, 2), reserved.Wait), w.Call)
-	other := w.Call
-	if !mayWait {
-		data, other = other, data
+	data := w.Call
+	if mayWait {
+		data = otherForm(data)
 	}
-	reply, err := w.Do(ctx, core.RequestCommand, data)
-	if errors.Is(err, &core.Failure{Code: "key_reused"}) { // perhaps by the other form of the call
-		reply, err = w.Do(ctx, core.RequestCommand, other)
-	}
-	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == reserved.Wait {
+	reply, err := w.do(ctx, core.RequestCommand, data)
+	switch f, ok := errors.AsType[*core.Failure](err); {
+	case ok && f.Code == reserved.Wait:
 		w.note(f.Message, reply.Index)
 		return core.Reply{Index: reply.Index}, true, nil
+	case ok && f.Code == "unknown_command" && strings.Contains(f.Message, "'"+reserved.Wait+"'"):
+		return core.Reply{}, false, cannotWait() // after a rollback
 	}
 	return reply, false, err
+}
+
+// do is Waiting.Do. One request of the client makes several, so it waits for room in the quota.
+func (w *waiter) do(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error) {
+	for tries := quotaTime / stallPause; ; tries-- {
+		reply, err := w.Do(ctx, kind, data)
+		if !errors.Is(err, access.ErrQuota) || tries == 0 {
+			return reply, err
+		}
+		select {
+		case <-time.After(stallPause):
+		case <-ctx.Done():
+			return reply, err
+		}
+	}
+}
+
+func cannotWait() error {
+	return &core.Failure{Code: "no_wait", Message: "clients can wait only for a script in version 7 " +
+		"of the language; see raft-client script upgrade"}
+}
+
+// otherForm returns a call that may wait for one that may not, and the reverse.
+func otherForm(call []byte) []byte {
+	if plain := reserved.CallIn(call); len(plain) < len(call) {
+		return plain
+	}
+	return value.AppendString(value.AppendString(value.AppendArray(nil, 2), reserved.Wait), call)
 }
 
 // poll encodes the query reserved.Poll.

@@ -129,6 +129,7 @@ func TestWaitOverHTTPKeepsTheResultOfItsKey(t *testing.T) {
 	expect(take(3, "b", "10ms"), `"value":null`)
 	call(t, c, "offer", 8)
 	expect(take(1, "a", "1h"), `"value":7`)
+	expect(take(1, "a", "0"), `"value":7`)
 	expect(take(1, "b", "1h"), `"value":null`)
 	expect(take(1, "c", "2h"), "at most 1h")
 	expect(take(1, "c", "1h"), `"value":8`)

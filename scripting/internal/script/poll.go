@@ -29,6 +29,7 @@ func (s *Script) RunPoll(
 	s.Seed(s.Clock.Seed, true)
 	c, err := OpenCall(request)
 	result = s.Answer(Command, &c, err)
-	isCut := result.Failure != nil && result.Failure.Code == Limit // perhaps by this node alone
-	return result, s.Wait, s.Poll.HasWaited && !s.Poll.NeedsEntry && !isCut
+	f := result.Failure // the leader is to log a crash, and a limit may be this node's alone
+	hasCrashed := s.Wait == nil && f != nil && (f.Code == Error || f.Code == Limit)
+	return result, s.Wait, s.Poll.HasWaited && !s.Poll.NeedsEntry && !hasCrashed
 }

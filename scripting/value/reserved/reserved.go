@@ -17,6 +17,7 @@ const (
 	// Changes reads the newest changes of keys: @changes(prefix, index, limit, number). The answer is
 	// like that of Events; a nil prefix matches all keys. Each change is {index, number, collection,
 	// key, op, owner, value}: op is put, or del without a value; only rows within rows have an owner.
+	// The put of an owner may have cleared or from; see scripting.Write.
 	// Changes are not replicated. If the answer has no first, this node has kept nothing yet, and
 	// begins to.
 	Changes = "@changes"
@@ -35,9 +36,9 @@ const (
 	Wait = "@wait"
 
 	// Poll is the query @poll(call, may wait, index, marks). It answers nil if the index is not 0, and
-	// no later entry has an event with one of the marks. Otherwise it runs an encoded command without
-	// an entry, and answers a condition if that waits; [result], or its failure, if the time is up and
-	// it writes nothing; and true in every other case.
+	// no later entry has replaced the script or has an event with one of the marks. Otherwise it runs
+	// an encoded command without an entry, and answers a condition if that waits; [result], or its
+	// failure, if the time is up and it neither writes nor crashes; and true in every other case.
 	Poll = "@poll"
 )
 
