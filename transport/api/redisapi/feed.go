@@ -27,9 +27,10 @@ const stallPause = 100 * time.Millisecond
 
 // hub passes the events of the machine and the changes of its keys to connections.
 type hub struct {
-	service core.Service
-	streams *api.Streams
-	running sync.WaitGroup // the goroutines of feeds
+	service  core.Service
+	streams  *api.Streams
+	running  sync.WaitGroup // the goroutines of feeds
+	patience time.Duration  // how long a feed may be stalled and keep its subscribers
 
 	sharesCounts atomic.Bool // the machine is known to keep counts of subscribers
 
@@ -67,10 +68,11 @@ func (k feedKey) withUser(ctx context.Context) context.Context {
 	return core.WithCredentials(ctx, &k.credentials)
 }
 
-func newHub(s core.Service) *hub {
+func newHub(s core.Service, timeout time.Duration) *hub {
 	return &hub{
 		service: s, streams: api.NewStreams(s), feeds: map[feedKey]*feed{},
 		subscribers: [2]map[string]map[*conn]subscription{{}, {}}, waiters: map[string][]*waiter{},
+		patience: timeout - defaultTimeout,
 	}
 }
 
@@ -175,19 +177,25 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 
 // follow delivers the events from a position on. While the node cannot tell whether there are any,
 // it disconnects subscribers, so that they move to another node. Blocked commands keep waiting.
+// Where commands wait longer than by default, so do subscribers: Celery closes all its connections
+// when one breaks, even one with a popped job in it.
 func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 	topic := api.Topic{Name: f.topic, Keys: f.isKeys, From: from}
+	var stalled time.Time // since when; zero: it is not
 	for {
 		err := h.streams.Watch(ctx, topic, func(e api.Event) error {
-			topic.From = e.Next
+			topic.From, stalled = e.Next, time.Time{}
 			h.deliver(f, e)
 			return nil
 		})
 		if !errors.Is(err, api.ErrStalled) {
 			return
 		}
+		if stalled.IsZero() {
+			stalled = time.Now()
+		}
 		h.mu.Lock()
-		if f.invalidateAll(); !f.isKeys {
+		if f.invalidateAll(); !f.isKeys && time.Since(stalled) >= h.patience {
 			h.dropSubscribers(f)
 		}
 		h.mu.Unlock()

@@ -82,6 +82,23 @@ func TestSubscriptions(t *testing.T) {
 	})
 }
 
+func TestSubscribersWaitAsLongAsCommands(t *testing.T) {
+	config := Config{Timeout: time.Minute}
+	withConfig(t, config, scripting.NewestRedis(), scripting.NewestLanguage, func(n *node) {
+		c, subscriber := n.dial(), n.dial()
+		subscriber.say("subscribe news", "*3 …")
+		for range 2 { // outages do not add up
+			n.Fail(&core.NotLeaderError{})
+			subscriber.hear(50*time.Second, "")
+			n.Fail(nil)
+			c.say("publish news hi", ":…")
+			subscriber.hear(time.Second, "*3 $7 message $4 news $2 hi")
+		}
+		n.Fail(&core.NotLeaderError{})
+		subscriber.hear(70*time.Second, "EOF")
+	})
+}
+
 func TestTrackingReportsEveryChange(t *testing.T) {
 	const invalidate = ">2 $10 invalidate "
 	withRedis(t, func(n *node) {

@@ -40,13 +40,17 @@ func withRedis(t *testing.T, test func(n *node)) {
 }
 
 func with(t *testing.T, src scripting.Source, language uint32, test func(n *node)) {
+	withConfig(t, Config{}, src, language, test)
+}
+
+func withConfig(t *testing.T, c Config, src scripting.Source, language uint32, test func(n *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		m, err := scripting.New(src, scripting.Config{Language: language})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer m.Close()
-		n := &node{t: t, server: New(Config{}, Node{}), machine: session.Wrap(m)}
+		n := &node{t: t, server: New(c, Node{}), machine: session.Wrap(m)}
 		n.links = make(chan net.Conn)
 		n.Node = apitest.NewNode(n.machine)
 		served := make(chan error)

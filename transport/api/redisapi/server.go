@@ -110,7 +110,7 @@ func (s *Server) Protocol() core.Protocol {
 func (s *Server) Serve(l net.Listener, service core.Service) error {
 	defer context.AfterFunc(s.draining, func() { _ = l.Close() })()
 	s.mu.Lock()
-	s.service, s.hub = service, newHub(service)
+	s.service, s.hub = service, newHub(service, s.config.Timeout)
 	s.mu.Unlock()
 	for {
 		link, err := l.Accept()
