@@ -54,8 +54,8 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
 	cd cli/internal/lab/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
 
-test-redis: ## compare replies with redis-server, and run Redis clients; needs python3-redis too
-	go test -count=1 -v -tags redis ./cli/internal/lab/rediscompare
+test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
+	go test -count=1 -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
 
 matrix: ## a cluster on every transport and store, with writes/s and p99: TIME=of each run
 	MATRIX=$(or $(TIME),5s) go test -count=1 -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e

@@ -19,8 +19,9 @@ type servers struct {
 	redisAddress string
 }
 
-// start starts the servers, with their files in dir. After an error, some may run until stop.
-func (s *servers) start(dir string) error {
+// start starts the servers, with their files in dir and additional flags for the nodes. After an
+// error, some may run until stop.
+func (s *servers) start(dir string, flags ...string) error {
 	if err := testcluster.Build(dir, "raft-node"); err != nil {
 		return err
 	}
@@ -29,18 +30,14 @@ func (s *servers) start(dir string) error {
 		return err
 	}
 	s.redisAddress = places[3].API
-	host, port, _ := net.SplitHostPort(s.redisAddress)
-	redis := exec.Command("redis-server", "--bind", host, "--port", port,
-		"--dir", dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always")
-	redis.Env = []string{"LC_ALL=C"} // SORT depends on the locale
-	if s.redis, err = testcluster.Start(redis); err != nil {
+	if err := s.startRedis(dir); err != nil {
 		return err
 	}
 	if s.Cluster, err = testcluster.New(places[:3], client.Config{}); err != nil {
 		return err
 	}
-	if err = s.Launch(context.Background(), filepath.Join(dir, "raft-node"), 3, "--script", "redis",
-		"--api.redis.timeout", "1m"); err != nil {
+	flags = append([]string{"--script", "redis", "--api.redis.timeout", "1m"}, flags...)
+	if err = s.Launch(context.Background(), filepath.Join(dir, "raft-node"), 3, flags...); err != nil {
 		return err
 	}
 	return testcluster.Await(context.Background(), "answers of all servers", func() bool {
@@ -49,6 +46,15 @@ func (s *servers) start(dir string) error {
 			return string(out) != "0\n"
 		})
 	})
+}
+
+func (s *servers) startRedis(dir string) (err error) {
+	host, port, _ := net.SplitHostPort(s.redisAddress)
+	redis := exec.Command("redis-server", "--bind", host, "--port", port,
+		"--dir", dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always")
+	redis.Env = []string{"LC_ALL=C"} // SORT depends on the locale
+	s.redis, err = testcluster.Start(redis)
+	return err
 }
 
 func (s *servers) stop() {
