@@ -7,6 +7,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/internal/ring"
 )
 
+// maxLargeForwards limits the bytes of unanswered requests beyond MaxMessageBytes. It is below the
+// default queue of a transport, which would drop one silently: its caller would wait ForwardTicks.
+const maxLargeForwards = 24 << 20
+
 // forwards holds the requests that were forwarded to a leader and are not answered yet.
 //
 // Invariants:
@@ -18,6 +22,7 @@ type forwards struct {
 	waiting map[uint64]forwarded
 	order   ring.Ring[deadline]
 	awaited []awaited
+	large   int // sum of forwarded.large in waiting
 }
 
 // awaited is a forwarded command whose result this replica computes itself. Its token may have left
@@ -34,6 +39,7 @@ type forwarded struct {
 	to     core.NodeID // the leader that it was sent to
 	token  uint64      // the token of the caller
 	caller core.Caller
+	large  int // see largeBytes
 }
 
 type deadline struct {
@@ -45,13 +51,26 @@ func newForwards(limit int) forwards {
 	return forwards{limit: limit, waiting: make(map[uint64]forwarded)}
 }
 
-func (f *forwards) full() bool { return len(f.waiting) >= f.limit }
+// full reports whether there is no room for a request.
+func (f *forwards) full(q *core.Request) bool {
+	return len(f.waiting) >= f.limit ||
+		f.large > 0 && largeBytes(q) > max(0, maxLargeForwards-f.large)
+}
+
+// largeBytes returns what a request counts towards maxLargeForwards.
+func largeBytes(q *core.Request) int {
+	if len(q.Data) <= MaxMessageBytes {
+		return 0
+	}
+	return len(q.Data)
+}
 
 func (f *forwards) add(token uint64, g core.GroupID, to core.NodeID, q *core.Request) {
 	if f.order.Len() >= 2*f.limit {
 		f.sweep()
 	}
-	f.waiting[token] = forwarded{g, to, q.Token, q.Caller}
+	f.waiting[token] = forwarded{g, to, q.Token, q.Caller, largeBytes(q)}
+	f.large += largeBytes(q)
 	f.order.Push(deadline{token, f.clock})
 }
 
@@ -71,6 +90,7 @@ func (f *forwards) take(token uint64, g core.GroupID) (forwarded, bool) {
 		return forwarded{}, false
 	}
 	delete(f.waiting, token)
+	f.large -= w.large
 	for f.order.Len() > 0 {
 		if _, waits := f.waiting[f.order.First().token]; waits {
 			break
@@ -113,6 +133,7 @@ func (f *forwards) lost(g core.GroupID, to core.NodeID, out *Effects) {
 
 func (f *forwards) giveUp(token uint64, w forwarded, out *Effects) {
 	delete(f.waiting, token)
+	f.large -= w.large
 	reply := core.Reply{Err: core.ErrUnknownOutcome}
 	out.Answers = append(out.Answers, Answer{w.token, w.caller, reply})
 }

@@ -229,7 +229,7 @@ func (e *Engine) forward(g *group, q *core.Request, out *Effects) {
 		g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		return
 	}
-	if e.forwards.full() {
+	if e.forwards.full(q) {
 		g.answer(q.Caller, q.Token, core.ErrBusy, out)
 		return
 	}
