@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -39,7 +41,10 @@ func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Ind
 	var end time.Time
 	for {
 		var status core.NodeStatus
-		if status, endpoint, err = s.findSource(ctx); err != nil {
+		if status, endpoint, err = s.findSource(ctx); err == nil && status.Node == 0 {
+			status, endpoint, err = s.behindGateway(ctx, status, endpoint)
+		}
+		if err != nil {
 			return "", 0, err
 		}
 		if end.IsZero() {
@@ -78,6 +83,19 @@ func (s *Session) findCurrent(ctx context.Context) (endpoint string, at core.Ind
 		case <-time.After(catchUpPause):
 		}
 	}
+}
+
+// behindGateway returns the best of the nodes that a gateway names. A gateway has no state to copy.
+func (s *Session) behindGateway(
+	ctx context.Context, status core.NodeStatus, endpoint string,
+) (core.NodeStatus, string, error) {
+	nodes := diagnose.Search(ctx, s.client, []diagnose.Node{{Endpoint: endpoint, Status: &status}})
+	nodes = slices.DeleteFunc(nodes, func(n diagnose.Node) bool { return n.IsGateway() })
+	if best := highest(nodes, originOf(status)); best.Status != nil {
+		return *best.Status, best.Endpoint, nil
+	}
+	return status, "", exit.Mark(fmt.Errorf("%s is a gateway, and no node is reached from here; a "+
+		"backup or an export needs one in --endpoints", endpoint), client.ErrUnavailable)
 }
 
 // notCurrent does not wrap the cause, because an unknown outcome of the empty entry does not

@@ -99,6 +99,7 @@ func TestUpRunsACluster(t *testing.T) {
 	l := newLocal(t, 3)
 	l.up(t, "--config "+l.config, exit.OK, "up: the gateway is at "+l.gateway)
 	l.says(t, "put k v", exit.OK, "OK")
+	l.says(t, "export kv --endpoints "+l.gateway, exit.OK, `{"key":"k","value":"v"}`)
 	l.up(t, "--config "+l.config+" --priority 1", exit.Usage, "runs with other flags")
 	l.up(t, "stop 4", exit.Usage, "there is no node 4")
 	l.up(t, "stop 2 --kill", exit.OK, "node 2 has stopped")
