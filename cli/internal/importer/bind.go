@@ -193,6 +193,9 @@ func (c *command) place(fields []rowfile.Field, ignored []string) error {
 		case name == rowfile.Map:
 			within, _ := rowfile.TextOf(f.Value)
 			return fmt.Errorf("the row is within another; add --command %.64s=NAME", within)
+		case name == rowfile.Expires && c.Name == defaultCommand:
+			return fmt.Errorf("%s takes no time at which the row expires. Version 2 of the key-value "+
+				"machine does: run raft-client script push kv, or add --ignore expires", c.Signature())
 		default:
 			return c.noParameter(f.Name)
 		}

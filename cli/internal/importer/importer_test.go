@@ -371,3 +371,11 @@ func TestBadRowsAreNamedByTheirLines(t *testing.T) {
 	c.run(exit.OK, "import", "-", "--command=count")
 	c.counts("slow", 8)
 }
+
+func TestRowThatExpiresNeedsVersion2(t *testing.T) {
+	put := &command{Function: core.Function{Name: "put", Parameters: []string{"key", "value"}}}
+	err := put.place([]rowfile.Field{{Name: "key"}, {Name: "value"}, {Name: "expires"}}, nil)
+	if err == nil || !strings.Contains(err.Error(), "script push kv") {
+		t.Errorf("got %v", err)
+	}
+}
