@@ -25,6 +25,7 @@ type twins struct {
 	index         core.Index
 	view          core.View // of old; it makes writes copy
 	succeeded     int
+	user, claims  string // of an end user who sends the next command; else users take turns
 }
 
 func must[T any](v T, err error) T {
@@ -73,9 +74,13 @@ func (w *twins) applyEntry(data []byte) {
 	w.index++
 	e.Position, e.Client = core.Position{Term: 1, Index: w.index}, uint64(w.index%3)
 	users := []string{[]string{"", "ann", "bob"}[w.index/2%3]}
+	claims := []string{w.claims}
+	if w.claims != "" {
+		users[0], w.claims = w.user, ""
+	}
 	w.restart()
 	outcome := func(m *scripting.Machine) string {
-		r := must(m.ApplyAs(nil, []core.Entry{e}, users))[0]
+		r := must(m.ApplyWithClaims(nil, []core.Entry{e}, users, claims))[0]
 		if r.Failure == nil && m == w.old {
 			w.succeeded++
 		}
@@ -148,6 +153,7 @@ func TestRestartChangesNothingInExamples(t *testing.T) {
 					args := call.Args[:min(len(call.Args), w.old.Parameters(name))]
 					w.query(must(scripting.EncodeCall(name, args...)))
 				}
+				w.user, w.claims = workload.User(), workload.Claims()
 				w.apply(must(call.Encode()))
 			}
 			if w.succeeded < 20 {

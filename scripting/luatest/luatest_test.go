@@ -106,7 +106,7 @@ func TestMethods(t *testing.T) {
 		{`t.query(1)`, "1: the name of a command or query must be a string, got 1"},
 		{`t.call("echo", print)`, "1: argument 1 of echo: a function cannot be stored or returned"},
 		{`t.call("no blanks")`, "1: scripting: not a call: 'no blanks' with 0 arguments"},
-		{`t.call("echo", ("x"):rep(1e6), ("x"):rep(1e6), ("x"):rep(1e6), ("x"):rep(1e6), ("x"):rep(1e6))`,
+		{`local s = ("x"):rep(1e6) t.call("echo", s, s, s, s, s, s, s)`,
 			"1: scripting: not a call: "},
 		{`t.equal(t.fails("refused", "refuse"), "it is 0") t.fails("bad", "bad")`, ""},
 		{`t.fails("unknown_query", "add_") t.fails("unknown_command", "@nope")`, ""},
