@@ -11,6 +11,10 @@ import (
 // maxRecent is the number of results of each command or query that a workload gets.
 const maxRecent = 20
 
+// results has the recent results by command, the oldest first. A Workload points to it, and so
+// stays comparable.
+type results map[string][]lua.Value
+
 // Recorder returns a function that records the result of the call that Next has returned last, if
 // that call succeeds. The workload gets it in its third argument. The function may be called after
 // further calls of Next, but not concurrently with them.
@@ -33,16 +37,17 @@ func (w *Workload) Recorder() func(result []byte) {
 		if user.name != "" {
 			fields["user"] = lua.String(user.name)
 		}
-		list := append(w.recent[call.Command], w.suite.record(fields))
-		w.recent[call.Command] = list[max(0, len(list)-maxRecent):]
+		list := append((*w.recent)[call.Command], w.suite.record(fields))
+		(*w.recent)[call.Command] = list[max(0, len(list)-maxRecent):]
 	}
 }
 
 // recentResults returns the third argument of the workload.
 func (w *Workload) recentResults() lua.Value {
-	t := lua.Map(len(w.recent))
-	for _, name := range slices.Sorted(maps.Keys(w.recent)) {
-		w.suite.vm.Fill(t, lua.String(name), lua.FromTable(lua.List(slices.Clone(w.recent[name]))))
+	recent := *w.recent
+	t := lua.Map(len(recent))
+	for _, name := range slices.Sorted(maps.Keys(recent)) {
+		w.suite.vm.Fill(t, lua.String(name), lua.FromTable(lua.List(slices.Clone(recent[name]))))
 	}
 	return lua.FromTable(t)
 }

@@ -33,8 +33,8 @@ type Workload struct {
 	suite  *suite
 	random lua.Value
 	last   Call
-	user   caller                 // of the last call
-	recent map[string][]lua.Value // by command, the oldest first
+	user   caller // of the last call
+	recent *results
 }
 
 // HasWorkload reports whether the file has a workload.
@@ -51,7 +51,7 @@ func (f *File) Workload(source rand.Source) (*Workload, error) {
 		return nil, err
 	}
 	return &Workload{
-		file: f, suite: s, random: randomOf(rand.New(source)), recent: map[string][]lua.Value{},
+		file: f, suite: s, random: randomOf(rand.New(source)), recent: &results{},
 	}, nil
 }
 
