@@ -32,7 +32,7 @@ type Workload struct {
 	file   *File
 	suite  *suite
 	random lua.Value
-	last   Call
+	last   *Call
 	user   caller // of the last call
 	recent *results
 }
@@ -51,7 +51,7 @@ func (f *File) Workload(source rand.Source) (*Workload, error) {
 		return nil, err
 	}
 	return &Workload{
-		file: f, suite: s, random: randomOf(rand.New(source)), recent: &results{},
+		file: f, suite: s, random: randomOf(rand.New(source)), last: &Call{}, recent: &results{},
 	}, nil
 }
 
@@ -72,7 +72,7 @@ func (w *Workload) Next(now int64) (Call, error) {
 		return Call{}, &Failure{fmt.Sprintf("%s:%d", w.file.Path, line),
 			fmt.Sprintf("the workload returned %s: %v", w.suite.shown(result), err)}
 	}
-	w.last = call
+	w.last = &call
 	return call, nil
 }
 
