@@ -106,7 +106,8 @@ func TestForeignPageChangesNothing(t *testing.T) {
 	wantNoEntry("a page whose name points to the node", func() {
 		b.do(chromedp.Navigate(fmt.Sprintf("http://rebound.example:%d/ui", c.ports[2])))
 		b.await(`await Promise.all(["GET", "POST", "SET"].map((method) =>
-			fetch("/del?key=k", { method }).then((r) => r.status, () => "refused")))`, "403,403,refused")
+			fetch("/del?key=k", { method }).then((r) => r.status, () => "refused")))`,
+			"^403,403,(refused|403)$") // 403 on a connection that has carried HTTP before
 	})
 }
 
