@@ -7,7 +7,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
-	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // pathOf describes a command or query of the machine in OpenAPI.
@@ -20,10 +19,6 @@ func pathOf(f core.Function, checksTypes bool) object {
 	post["x-parameters"] = append([]string{}, f.Parameters...) // properties have no order
 	post["x-variadic"] = f.IsVariadic || f.Parameters == nil
 	if !f.IsQuery {
-		post["parameters"] = []object{
-			header(api.KeyName, "makes a repeat of the command return its first result"),
-			header("Raft-Wait", "how long the command may wait, such as 30s"),
-		}
 		return object{"post": post}
 	}
 	get, parameters := operationOf("get_", f), []object{}
@@ -42,12 +37,6 @@ func pathOf(f core.Function, checksTypes bool) object {
 	}
 	get["parameters"], get["security"] = parameters, streamSecurity() // the cookie, for ?follow
 	return object{"post": post, "get": get}
-}
-
-func header(name, description string) object {
-	return object{
-		"name": name, "in": "header", "description": description, "schema": object{"type": "string"},
-	}
 }
 
 // resultSchema returns the schema of the answer to a call.
