@@ -85,8 +85,10 @@ func List(list []Value) *Table { return &Table{list: list} }
 // Map returns a table with capacity for a number of keys. It charges nothing.
 func Map(keys int) *Table {
 	t := &Table{}
-	if keys > 0 {
-		t.reserve(&Frame{vm: &VM{memory: math.MaxInt64}}, keys)
+	if keys > maxLinear {
+		t.reserve(&Frame{vm: &VM{memory: math.MaxInt64}}, keys) // which allocates that VM
+	} else if keys > 0 {
+		t.entries = make([]entry, 0, keys)
 	}
 	return t
 }

@@ -1,0 +1,10 @@
+package lua
+
+import "testing"
+
+func TestSmallMapAllocatesOnlyTheTableAndItsEntries(t *testing.T) {
+	var kept *Table
+	if n := testing.AllocsPerRun(100, func() { kept = Map(3) }); n != 2 || kept.Len() != 0 {
+		t.Errorf("got %v allocations, want 2", n)
+	}
+}
