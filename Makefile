@@ -35,8 +35,12 @@ release: ## build archives, .deb, .rpm and checksums: TARGETS='linux/amd64 …' 
 test: ## run all tests
 	.ci/test ./...
 
-race: ## run the tests under the race detector, but for the simulator and whole programs
-	.ci/test -race $$(go list ./... | grep -vE '/(tidelock/plugins/sim|cli/internal/lab/e2e|examples)$$')
+# Packages that run on one goroutine, or whose tests start other programs.
+NO_RACE := tidelock/plugins/sim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
+NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples
+
+race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs
+	.ci/test -race $$(go list ./... | grep -vE '/($(NO_RACE))$$')
 
 e2e: ## run the tests that start real processes
 	.ci/test ./cli/internal/lab/e2e
