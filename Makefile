@@ -49,7 +49,7 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 	examples/docker/test.sh $(firstword $(RELEASED))
 
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
-	cli/up/test.sh
+	cli/internal/up/test.sh
 
 test-package: ## install and run the .deb in a new Debian root with systemd; needs root
 	cli/packaging/test.sh

@@ -25,6 +25,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/gateway"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/up"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/man"
 	"github.com/tidelock-raft/tidelock/cli/migratestore"
@@ -37,7 +38,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/run"
 	"github.com/tidelock-raft/tidelock/cli/sim"
 	"github.com/tidelock-raft/tidelock/cli/test"
-	"github.com/tidelock-raft/tidelock/cli/up"
 	"github.com/tidelock-raft/tidelock/cli/version"
 	"github.com/tidelock-raft/tidelock/cli/wal"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/keys"
+	"github.com/tidelock-raft/tidelock/cli/internal/keys"
+	"github.com/tidelock-raft/tidelock/cli/internal/txn"
 	"github.com/tidelock-raft/tidelock/cli/put"
-	"github.com/tidelock-raft/tidelock/cli/txn"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 

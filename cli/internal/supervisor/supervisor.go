@@ -8,7 +8,7 @@
 // signal, and no process id is ever read from a file: only a child that has not been waited for is
 // killed.
 //
-// Read next: control.go for the requests of commands, and cli/up.
+// Read next: control.go for the requests of commands, and cli/internal/up.
 package supervisor
 
 import (
