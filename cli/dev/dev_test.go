@@ -20,11 +20,6 @@ import (
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 )
 
-func TestMain(m *testing.M) {
-	cli.HelpFlag = nil // all command lines would share it, and these tests parse several at a time
-	m.Run()
-}
-
 // ownHost returns a loopback address that no other test uses.
 func ownHost() string { return fmt.Sprintf("127.%d.%d.31", 1+rand.IntN(250), 1+rand.IntN(250)) }
 

@@ -1,10 +1,22 @@
 package program
 
 import (
+	"flag"
 	"fmt"
 
 	"github.com/urfave/cli/v2"
 )
+
+// helpFlag is the library's flag --help, which all commands of a process share. Its Apply writes
+// to the flag, so commands that run at the same time each apply a copy.
+type helpFlag struct{ *cli.BoolFlag }
+
+// Apply implements cli.Flag.
+func (f helpFlag) Apply(set *flag.FlagSet) error { return new(*f.BoolFlag).Apply(set) }
+
+func init() { registerHelpFlag() }
+
+func registerHelpFlag() { cli.HelpFlag = helpFlag{cli.HelpFlag.(*cli.BoolFlag)} }
 
 // WithArgumentHelp makes the action of a command run if it has both arguments and --help. The
 // action must call WantsHelp first.

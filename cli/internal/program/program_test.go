@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/urfave/cli/v2"
@@ -26,6 +27,22 @@ func echo(s Streams) *cli.Command {
 			_, err := fmt.Fprint(s.Out, c.Int("times"), c.Args().Slice())
 			return err
 		}}
+}
+
+// The race detector fails this test if commands share a flag.
+func TestCommandsRunAtTheSameTime(t *testing.T) {
+	var running sync.WaitGroup
+	for range 4 {
+		running.Go(func() {
+			var out strings.Builder
+			s := Streams{Out: &out, Err: &out}
+			code := Run(context.Background(), s, echo(s), []string{"echo", "--help"})
+			if code != exit.OK || !strings.Contains(out.String(), "show help") {
+				t.Errorf("got code %d and %q, want the help", code, &out)
+			}
+		})
+	}
+	running.Wait()
 }
 
 func TestRun(t *testing.T) {
