@@ -40,6 +40,9 @@ type Change struct {
 	// Level, without steps, raises the feature level, and implies Places. Nodes that do not support
 	// the level cannot be members afterwards.
 	Level FeatureLevel `json:"level,omitempty"`
+	// Epoch is required in a group whose membership has one, and must not be lower than that. With
+	// or without steps, it becomes the epoch of the membership. Only nodes set it.
+	Epoch uint64 `json:"epoch,omitempty"`
 	// User is who asks. The node sets it while access control is on; clients must not.
 	User string `json:"user,omitempty"`
 }
@@ -89,7 +92,7 @@ func DecodeChange(src []byte) (c Change, err error) {
 	if upgrades && len(c.Steps) > 0 {
 		return Change{}, fmt.Errorf("%w: an upgrade cannot be combined with steps", ErrChange)
 	}
-	if len(c.Steps) == 0 && !upgrades || len(c.Steps) > MaxMembers {
+	if len(c.Steps) == 0 && !upgrades && c.Epoch == 0 || len(c.Steps) > MaxMembers {
 		return Change{}, fmt.Errorf("%w: %d steps, want 1 to %d", ErrChange, len(c.Steps), MaxMembers)
 	}
 	return c, nil

@@ -69,6 +69,8 @@ func IsDenied(err error) bool {
 type Action struct {
 	Kind string `json:"kind"` // such as command or cluster
 	Name string `json:"name"` // such as put or status
+
+	Machine string `json:"machine,omitempty"` // on which it is done; empty: DefaultMachine
 }
 
 // Guard decides about what an API serves without a Request; a Service checks requests by itself.

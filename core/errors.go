@@ -15,6 +15,9 @@ var (
 	ErrCorrupt = errors.New("core: data is corrupt")
 	// ErrNoGroup is returned for a group that the store or node does not carry.
 	ErrNoGroup = errors.New("core: no such group")
+	// ErrNoMachine is returned by Host.OnMachine for a name that the cluster does not have, and
+	// answers requests to a machine that was dropped; they were not carried out.
+	ErrNoMachine = errors.New("core: no such machine")
 	// ErrNoSnapshot is returned by Snapshots.Open for a body that was never committed.
 	ErrNoSnapshot = errors.New("core: no such snapshot")
 	// ErrInvalidUpdate is returned by Store.Write, which then has written nothing.

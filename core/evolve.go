@@ -42,6 +42,17 @@ func (r Retired) with(id NodeID) Retired {
 	return r
 }
 
+// epochFollows is added to the count of an encoded membership that has an Epoch.
+const epochFollows = 1024
+
+// checkEpoch checks invariant 9.
+func (m Membership) checkEpoch() error {
+	if m.Epoch != 0 && (m.FeatureLevel() < FeatureLevel3 || !m.Retired.empty()) {
+		return fmt.Errorf("%w: an epoch needs feature level 3 and no retired ids", ErrMembership)
+	}
+	return nil
+}
+
 func (m Membership) checkRetired() error {
 	if len(m.Retired.IDs) > MaxRetired {
 		return fmt.Errorf("%w: %d retired ids, limit %d", ErrMembership, len(m.Retired.IDs), MaxRetired)
@@ -110,9 +121,11 @@ func (m Membership) Gone(id NodeID) bool {
 }
 
 // Succeeded returns the membership with these members, in ascending order, as a successor of m: the
-// IDs of other members are retired, and members that are no longer voters lose their places.
+// IDs of other members are retired unless m has an epoch, and members that are no longer voters
+// lose their places.
 func (m Membership) Succeeded(members []Member) Membership {
-	next := Membership{Members: members, Retired: m.Retired, Placed: m.Placed, Level: m.Level}
+	next := m
+	next.Members = members
 	for i, member := range members {
 		if member.Disk != 0 && member.Role&seated == 0 {
 			next.Members = slices.Clone(next.Members)
@@ -120,7 +133,7 @@ func (m Membership) Succeeded(members []Member) Membership {
 		}
 	}
 	for _, member := range m.Members {
-		if _, stays := next.Find(member.ID); !stays {
+		if _, stays := next.Find(member.ID); !stays && m.Epoch == 0 {
 			next.Retired = next.Retired.with(member.ID)
 		}
 	}
@@ -129,7 +142,7 @@ func (m Membership) Succeeded(members []Member) Membership {
 
 // Follows returns an error that wraps ErrMembership if m must not follow before. Removed nodes must
 // stay removed, members that are left out must be retired, and only one place may change at a time,
-// from a disk to empty or from empty to a disk. The feature level must not decrease.
+// from a disk to empty or from empty to a disk. The feature level and the epoch must not decrease.
 func (m Membership) Follows(before Membership) error {
 	for _, member := range m.Members {
 		if _, stays := before.Find(member.ID); !stays && before.Retired.Has(member.ID) {
@@ -139,6 +152,9 @@ func (m Membership) Follows(before Membership) error {
 	}
 	want := before.Succeeded(m.Members)
 	want.Placed, want.Level = m.Placed, max(m.Level, before.Level)
+	if before.Epoch != 0 {
+		want.Epoch = max(m.Epoch, before.Epoch)
+	}
 	if !m.Equal(want) {
 		return fmt.Errorf("%w: got %v, after %v want %v", ErrMembership, m, before, want)
 	}

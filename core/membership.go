@@ -55,6 +55,7 @@ type Member struct {
 //     places of each set are filled, because nothing could be committed otherwise.
 //  7. Level is zero, or above FeatureLevel2 in a placed membership.
 //  8. A member has an API only from FeatureLevel3 on. With Addr, it is at most MaxAddrBytes-2 long.
+//  9. Epoch is zero below FeatureLevel3. With an Epoch, no ID is retired.
 type Membership struct {
 	Members []Member
 	Retired Retired
@@ -67,6 +68,11 @@ type Membership struct {
 	// Level is the feature level if it is above FeatureLevel2, else zero: see FeatureLevel. Earlier
 	// versions cannot decode a membership that has one.
 	Level FeatureLevel
+
+	// Epoch is that of the placement which the members follow, in a group of the directory
+	// (core/directory); else zero. It never decreases. Such a group retires no IDs: a node that
+	// returns has another disk for it. Its addresses are those in DefaultGroup.
+	Epoch uint64
 }
 
 // ErrMembership is returned by Check and DecodeMembership for an invalid membership.
@@ -103,7 +109,7 @@ func (m Membership) Check() error {
 	if voters == 0 {
 		return fmt.Errorf("%w: no voter", ErrMembership)
 	}
-	return cmp.Or(m.checkPlaces(), m.checkLevel(), m.checkRetired())
+	return cmp.Or(m.checkPlaces(), m.checkLevel(), m.checkEpoch(), m.checkRetired())
 }
 
 // Find returns the member with this ID.
@@ -128,14 +134,15 @@ func (m Membership) With(roles Role) []NodeID {
 }
 
 // Equal reports whether both have the same members with the same roles, addresses and disks, the
-// same retired IDs and the same feature level.
+// same retired IDs, the same feature level and the same epoch.
 func (m Membership) Equal(o Membership) bool {
 	return slices.Equal(m.Members, o.Members) && m.Retired.Floor == o.Retired.Floor &&
-		slices.Equal(m.Retired.IDs, o.Retired.IDs) && m.Placed == o.Placed && m.Level == o.Level
+		slices.Equal(m.Retired.IDs, o.Retired.IDs) && m.Placed == o.Placed && m.Level == o.Level &&
+		m.Epoch == o.Epoch
 }
 
 // String returns a description such as voters=1,2,3 learners=4. The other parts are outgoing,
-// joining, places (the disks of the voters), level and retired.
+// joining, places (the disks of the voters), level, epoch and retired.
 func (m Membership) String() string {
 	var parts []string
 	for _, r := range []struct {
@@ -151,6 +158,9 @@ func (m Membership) String() string {
 	}
 	if m.Level != 0 {
 		parts = append(parts, fmt.Sprintf("level=%d", m.Level))
+	}
+	if m.Epoch != 0 {
+		parts = append(parts, fmt.Sprintf("epoch=%d", m.Epoch))
 	}
 	if m.Retired.Floor > 0 {
 		parts = append(parts, fmt.Sprintf("retired<=%d", m.Retired.Floor))
@@ -169,8 +179,10 @@ func list(ids []NodeID) string {
 // AppendBinary appends the canonical encoding of m to dst: equal memberships give equal bytes.
 //
 //	count   uvarint                   number of members, ≤ MaxMembers; plus 128 if any id is retired,
-//	                                  plus 256 if it is placed, plus 512 if it has a Level
+//	                                  plus 256 if it is placed, plus 512 if it has a Level,
+//	                                  plus 1024 if it has an Epoch
 //	level   1 byte                    if it has a Level
+//	epoch   uvarint                   if it has an Epoch
 //	then for each member
 //	id      uvarint
 //	role    1 byte                    plus 128 if the member has an API
@@ -194,10 +206,16 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 	if m.Placed {
 		count += placesFollow
 	}
+	if m.Epoch != 0 {
+		count += epochFollows
+	}
 	if m.Level != 0 {
 		dst = append(binary.AppendUvarint(dst, count+levelFollows), byte(m.Level))
 	} else {
 		dst = binary.AppendUvarint(dst, count)
+	}
+	if m.Epoch != 0 {
+		dst = binary.AppendUvarint(dst, m.Epoch)
 	}
 	for _, member := range m.Members {
 		dst = binary.AppendUvarint(dst, uint64(member.ID))
@@ -219,7 +237,7 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 // DecodeMembership decodes the encoding of AppendBinary and returns the bytes after it. It returns
 // ErrMembership for an encoding that is truncated, exceeds a limit, or violates an invariant.
 func DecodeMembership(src []byte) (Membership, []byte, error) {
-	count, src, err := uvarint(src, levelFollows+placesFollow+retiredFollow+MaxMembers)
+	count, src, err := uvarint(src, epochFollows+levelFollows+placesFollow+retiredFollow+MaxMembers)
 	placed, retired := count&placesFollow != 0, count&retiredFollow != 0
 	var level FeatureLevel
 	if err == nil && count&levelFollows != 0 {
@@ -228,14 +246,20 @@ func DecodeMembership(src []byte) (Membership, []byte, error) {
 		}
 		level, src = FeatureLevel(src[0]), src[1:]
 	}
-	count &^= levelFollows | placesFollow | retiredFollow
+	var epoch uint64
+	if err == nil && count&epochFollows != 0 {
+		if epoch, src, err = uvarint(src, 1<<64-1); epoch == 0 {
+			return Membership{}, nil, fmt.Errorf("%w: no epoch where one is announced", ErrMembership)
+		}
+	}
+	count &^= epochFollows | levelFollows | placesFollow | retiredFollow
 	if err == nil && count > MaxMembers {
 		err = fmt.Errorf("%d exceeds limit %d", count, MaxMembers)
 	}
 	if err != nil {
 		return Membership{}, nil, fmt.Errorf("%w: count: %w", ErrMembership, err)
 	}
-	m := Membership{Members: make([]Member, 0, count), Placed: placed, Level: level}
+	m := Membership{Members: make([]Member, 0, count), Placed: placed, Level: level, Epoch: epoch}
 	for range count {
 		var member Member
 		if member, src, err = decodeMember(src, placed); err != nil {

@@ -65,7 +65,13 @@ const (
 	// at or before this index).
 	MsgRemoved MessageKind = 18
 
-	maxMessageKind = MsgRemoved
+	// MsgRelay carries a piece of a request from a node without a replica of Group to one that has
+	// one: Token, Offset, Round, Data. It needs FeatureLevel3, and is not for the engine.
+	MsgRelay MessageKind = 19
+	// MsgRelayReply carries a piece of the answer to MsgRelay, in the same fields.
+	MsgRelayReply MessageKind = 20
+
+	maxMessageKind = MsgRelayReply
 )
 
 var messageKinds = [...]string{
@@ -76,6 +82,7 @@ var messageKinds = [...]string{
 	MsgReadIndex: "ReadIndex", MsgReadIndexReply: "ReadIndexReply", MsgTimeoutNow: "TimeoutNow",
 	MsgForward: "Forward", MsgForwardReply: "ForwardReply",
 	MsgDigest: "Digest", MsgVerdict: "Verdict", MsgResync: "Resync", MsgRemoved: "Removed",
+	MsgRelay: "Relay", MsgRelayReply: "RelayReply",
 }
 
 // Valid reports whether this version knows the kind.

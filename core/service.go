@@ -47,6 +47,9 @@ const (
 	// RequestStamped appends an entry that names its user. Data begins with an access.Stamp. Only
 	// nodes make such requests, from those of clients whose credentials they have checked.
 	RequestStamped RequestKind = 13
+	// RequestDirectory lists, creates, drops or moves the machines of a cluster. Data is a
+	// directory.Request in JSON (core/directory).
+	RequestDirectory RequestKind = 14
 )
 
 // IsCommand reports whether a client's request of this kind is for the machine and goes through the
@@ -99,6 +102,8 @@ type Request struct {
 	User string
 	// Claims are those of an end user, a JSON object; else empty. The node sets them with User.
 	Claims string
+	// Checked is the index of the policy that has allowed a query. The node sets it with User.
+	Checked Index
 	// Trace is the span that the request belongs to; nil: none. It must not be modified.
 	Trace *Trace
 }
@@ -189,7 +194,8 @@ type NodeStatus struct {
 	History *History `json:"history,omitempty"` // of the cluster; absent until it is known
 	DiskID  DiskID   `json:"disk_id,omitzero"`  // of the data directory; zero: it has none
 
-	API          string              `json:"api,omitempty"` // where clients find the node
+	API          string              `json:"api,omitempty"`  // where clients find the node
+	Zone         string              `json:"zone,omitempty"` // replicas of a machine are kept apart by it
 	Certificates []CertificateStatus `json:"certificates,omitempty"`
 	Backup       *BackupStatus       `json:"backup,omitempty"` // nil: none is scheduled
 	// Flags are the flags of this node, without dashes, that one which joins needs as well. The
@@ -228,6 +234,15 @@ type GroupStatus struct {
 	// FeatureLevel is that of the newest membership. Earlier versions report none; Placed tells
 	// their two levels apart.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
+
+	// Name is that of the machine in the directory. It is empty for DefaultMachine.
+	Name string `json:"name,omitempty"`
+	// Replica is the node that the status is from, if the node that answers has no replica itself.
+	Replica NodeID `json:"replica,omitempty"`
+	// Epoch is that of the newest membership. Changing says that this membership has an epoch, and is
+	// joint or not known to be committed.
+	Epoch    uint64 `json:"epoch,omitempty"`
+	Changing bool   `json:"changing,omitempty"`
 
 	// Unready says why reads or writes at this replica would fail now, apart from what Leader and
 	// Quarantined tell. Empty: no reason is known.
