@@ -32,6 +32,7 @@ type Policy struct {
 	Enabled bool
 	Index   core.Index // of the entry that changed it last
 	began   core.Index // the entry that last turned it on; zero before core.FeatureLevel3
+	Floor   Floor      // instead of users, in a group of the directory; else zero
 	users   *trie[*User]
 	owners  *trie[string] // the names of users, by the IDs of their tokens
 	count   int           // of users
@@ -85,6 +86,9 @@ func (p *Policy) Users() []*User {
 func (p *Policy) Upholds(user string, checked core.Index) bool {
 	if !p.Enabled || IsBuiltIn(user) {
 		return true
+	}
+	if p.Floor.History != 0 {
+		return checked >= p.Floor.Index
 	}
 	u := p.Account(user)
 	return u != nil && u.Since <= checked && checked <= p.Index

@@ -15,6 +15,10 @@ const (
 	OfSession Content = 2 // a session.Header, and its command
 	OfChange  Content = 3 // a Change in JSON
 	OfNothing Content = 4 // nothing: the entry only adds its note to the audit trail
+
+	// These need core.FeatureLevel3.
+	OfDirectory Content = 5 // a directory.Change in JSON, in core.DefaultGroup
+	OfFloor     Content = 6 // a Floor in JSON, in another group
 )
 
 // Stamp names the user of an entry of kind core.EntrySession, whose data it begins.
@@ -93,7 +97,7 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 	kind := src[len(stampMark)]
 	s.Content, src = Content(kind&^hasClaims), src[len(stampMark)+1:]
 	checked, n := binary.Uvarint(src)
-	if n <= 0 || s.Content < OfCommand || s.Content > OfNothing {
+	if n <= 0 || s.Content < OfCommand || s.Content > OfFloor {
 		return Stamp{}, nil, false
 	}
 	user, src, hasUser := cutBytes(src[n:])

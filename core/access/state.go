@@ -63,6 +63,9 @@ func (s *State) Digest() uint64 {
 		head++
 	}
 	began := uint64(s.Policy.began) * 0xd6e8feb86659fd93
+	if s.Policy.Floor.History != 0 {
+		began ^= digestOf(s.Policy.Floor)
+	}
 	return head*0x9e3779b97f4a7c15 ^ began ^ s.Policy.digest ^ s.digest
 }
 
@@ -73,14 +76,17 @@ type head struct {
 	Users   uint       `json:"users"`
 	Records uint       `json:"records"`
 	Began   core.Index `json:"began,omitempty"`
+	Floor   Floor      `json:"floor,omitzero"`
 }
 
-// Parts encodes the state as documents of JSON: {"enabled","index","users","records","began"}, so
-// many of User, ascending by name, and so many of Record. "began" is left out if it is zero.
+// Parts encodes the state as documents of JSON: {"enabled","index","users","records","began",
+// "floor"}, so many of User, ascending by name, and so many of Record. "began" and "floor" are left
+// out if they are zero.
 func (s *State) Parts() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		p := s.Policy
-		more := yield(Encode(head{p.Enabled, p.Index, uint(p.count), uint(len(s.Trail)), p.began}))
+		first := head{p.Enabled, p.Index, uint(p.count), uint(len(s.Trail)), p.began, p.Floor}
+		more := yield(Encode(first))
 		for _, u := range p.Users() {
 			more = more && yield(Encode(u))
 		}
@@ -100,7 +106,7 @@ func ReadState(next func() []byte) (*State, error) {
 		return nil, fmt.Errorf("%d users and %d audit records, at most %d and %d", h.Users, h.Records,
 			MaxUsers, MaxRecords)
 	}
-	p, last := &Policy{Enabled: h.Enabled, Index: h.Index, began: h.Began}, ""
+	p, last := &Policy{Enabled: h.Enabled, Index: h.Index, began: h.Began, Floor: h.Floor}, ""
 	for i := range h.Users {
 		u := new(User)
 		err := decode(next(), u)

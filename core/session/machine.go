@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // Codes of failures that reject a session command. The entry that gets such a result did not apply
@@ -41,6 +42,8 @@ type Machine struct {
 	results []core.Result
 	access  atomic.Pointer[access.State]
 
+	directory atomic.Pointer[directory.Directory]
+
 	lastFailure *core.Failure // of the last command of the last flush, before Escape
 	limitsLarge bool          // inner is a LargeReplier
 }
@@ -59,6 +62,7 @@ func Wrap(inner core.StateMachine) *Machine {
 	m := &Machine{inner: inner, table: newTable(), keys: newKeyTable()}
 	_, m.limitsLarge = inner.(LargeReplier)
 	m.access.Store(access.NewState())
+	m.directory.Store(new(directory.Directory))
 	return m
 }
 
@@ -272,14 +276,14 @@ func (m *Machine) Query(request []byte) core.Result { return Escape(m.inner.Quer
 // Close implements core.StateMachine.
 func (m *Machine) Close() error { return m.inner.Close() }
 
-// Digest combines the digests of the inner machine, the sessions, the keys and the users. It is
-// zero if the inner machine has none.
+// Digest combines the digests of the inner machine, the sessions, the keys, the users and the
+// directory. It is zero if the inner machine has none.
 func (m *Machine) Digest() uint64 {
 	d, ok := m.inner.(core.Digester)
 	if !ok {
 		return 0
 	}
-	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest()
+	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest() ^ m.Directory().Digest()
 }
 
 // The names of the sessions, the keys and the users in Digests.
@@ -287,6 +291,8 @@ const (
 	sessionsPart = "@sessions"
 	keysPart     = "@keys"
 	accessPart   = "@access"
+
+	directoryPart = "@directory"
 )
 
 // Digests appends the digests of the inner machine, if it has any, that of the sessions, and those
@@ -301,6 +307,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	}
 	if s := m.Access(); s.IsUsed() {
 		dst = append(dst, core.NamedDigest{Name: accessPart, Digest: s.Digest()})
+	}
+	if d := m.Directory(); d.IsEnabled() {
+		dst = append(dst, core.NamedDigest{Name: directoryPart, Digest: d.Digest()})
 	}
 	return dst
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // The beginnings of snapshots. Without keys and users, a snapshot is one of the first released
@@ -17,6 +18,8 @@ const (
 	magic      = "TLOCKSE1"
 	magicKeys  = "TLOCKSE2"
 	magicUsers = "TLOCKSE3"
+
+	magicDirectory = "TLOCKSE4"
 )
 
 // Limits of recorded results. All replicas must use the same values.
@@ -31,9 +34,10 @@ const flushBytes = 64 << 10
 // Snapshot implements core.StateMachine. A snapshot contains the sessions and the keys, followed by
 // that of the inner machine.
 //
-//	0  magic     8 bytes, TLOCKSE1, TLOCKSE2 with keys, or TLOCKSE3 with users
+//	0  magic     8 bytes, TLOCKSE1, TLOCKSE2 with keys, TLOCKSE3 with users, TLOCKSE4 with a
+//	             directory
 //	8  sessions  uvarint, ordered by last use, each
-//	     user     uvarint length and the bytes, only in TLOCKSE3
+//	     user     uvarint length and the bytes, from TLOCKSE3 on
 //	     id       uvarint
 //	     index    uvarint, of its last use
 //	     time     varint
@@ -49,13 +53,14 @@ const flushBytes = 64 << 10
 //	     time     varint
 //	     command  16 bytes, the beginning of its SHA-256
 //	     failed and what follows, as above
-//	   access    only in TLOCKSE3: access.State.Parts, each a uvarint length and the bytes
+//	   access    from TLOCKSE3 on: access.State.Parts, each a uvarint length and the bytes
+//	   directory only in TLOCKSE4: directory.Directory.Parts, likewise
 func (m *Machine) Snapshot() (core.Snapshot, error) {
 	inner, err := m.inner.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	return &snapshot{m.table.freeze(), slices.Clip(m.keys.queue), m.Access(), inner}, nil
+	return &snapshot{m.table.freeze(), slices.Clip(m.keys.queue), m.Access(), m.Directory(), inner}, nil
 }
 
 // snapshot is a frozen session table, the keys and the snapshot of the inner machine.
@@ -63,6 +68,7 @@ type snapshot struct {
 	sessions []session // ordered by last use
 	keys     []*key
 	access   *access.State
+	machines *directory.Directory
 	core.Snapshot
 }
 
@@ -79,17 +85,36 @@ func (t *table) freeze() []session {
 	return sessions
 }
 
+// magic returns the beginning of the earliest format that holds the snapshot.
+func (s *snapshot) magic() string {
+	switch {
+	case s.machines.IsEnabled():
+		return magicDirectory
+	case s.access.IsUsed(),
+		slices.ContainsFunc(s.sessions, func(s session) bool { return s.user != "" }):
+		return magicUsers
+	case len(s.keys) > 0:
+		return magicKeys
+	}
+	return magic
+}
+
+// parts yields the parts of the users, and those of the directory if it is enabled.
+func (s *snapshot) parts(yield func([]byte) bool) {
+	for part := range s.access.Parts() {
+		if !yield(part) {
+			return
+		}
+	}
+	if s.machines.IsEnabled() {
+		s.machines.Parts()(yield)
+	}
+}
+
 // WriteTo implements core.Snapshot.
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
-	buf := []byte(magic)
-	hasUsers := s.access.IsUsed() ||
-		slices.ContainsFunc(s.sessions, func(s session) bool { return s.user != "" })
-	if hasUsers {
-		buf = []byte(magicUsers)
-	} else if len(s.keys) > 0 {
-		buf = []byte(magicKeys)
-	}
-	buf = binary.AppendUvarint(buf, uint64(len(s.sessions)))
+	hasUsers := s.magic() >= magicUsers
+	buf := binary.AppendUvarint([]byte(s.magic()), uint64(len(s.sessions)))
 	written := int64(0)
 	flush := func(atLeast int) error {
 		if len(buf) < atLeast {
@@ -122,7 +147,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		}
 	}
 	if hasUsers {
-		for part := range s.access.Parts() {
+		for part := range s.parts {
 			buf = appendBytes(buf, part)
 			if err := flush(flushBytes); err != nil {
 				return written, err
@@ -171,7 +196,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	in := bufio.NewReaderSize(r, 64<<10)
 	d := decoder{in: in}
 	t, keys := d.tables()
-	users := d.access()
+	users, machines := d.access(), d.directory()
 	if d.err != nil {
 		return fmt.Errorf("restore sessions: %w: %w", core.ErrCorrupt, d.err)
 	}
@@ -181,6 +206,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.table = t
 	m.keys = keys
 	m.access.Store(users)
+	m.directory.Store(machines)
 	return nil
 }
 
@@ -189,13 +215,17 @@ type decoder struct {
 	in       *bufio.Reader
 	err      error
 	hasUsers bool
+
+	hasDirectory bool
 }
 
 // tables reads the sessions and the keys.
 func (d *decoder) tables() (table, keyTable) {
 	got := string(d.bytes(len(magic)))
-	if d.hasUsers = got == magicUsers; got != magic && got != magicKeys && !d.hasUsers {
-		d.fail("got magic %q, want %q to %q", got, magic, magicUsers)
+	d.hasDirectory = got == magicDirectory
+	d.hasUsers = got == magicUsers || d.hasDirectory
+	if got != magic && got != magicKeys && !d.hasUsers {
+		d.fail("got magic %q, want %q to %q", got, magic, magicDirectory)
 	}
 	sessions, keys := d.sessions(), newKeyTable()
 	if got != magic {

@@ -43,10 +43,15 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 	case access.OfChange:
 		next, f := policy.Apply(content, &e)
 		if f == nil {
+			m.raiseFloor(policy, next, content)
 			policy = next
 		}
 		m.record(policy, stamp, &e, f)
 		return append(dst, core.Result{Failure: f}), nil
+	case access.OfDirectory:
+		return append(dst, m.applyDirectory(stamp, &e)), nil
+	case access.OfFloor:
+		return append(dst, m.applyFloor(&e)), nil
 	case access.OfNothing:
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil

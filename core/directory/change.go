@@ -1,0 +1,136 @@
+package directory
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Op is the operation of a Change.
+type Op string
+
+// The operations, and the fields of Change that they use.
+const (
+	OpEnable   Op = "enable"   // none; it comes before all others, and may be repeated
+	OpAnnounce Op = "announce" // Node, Zone, Disk
+	OpDown     Op = "down"     // Node, Down
+	OpForget   Op = "forget"   // Node, which was removed from core.DefaultGroup
+
+	OpCreate Op = "create" // New; with Group, that creation is given up for this one
+	OpFail   Op = "fail"   // Group, Reason: its creation is given up
+	OpDrop   Op = "drop"   // Group
+
+	OpPlan   Op = "plan"   // Moves; Node, if that is drained
+	OpCancel Op = "cancel" // Node, if that gets replicas again
+	OpPlace  Op = "place"  // Group, Epoch (the present one), Replicas, Leader; Skip
+
+	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
+	OpAdopt   Op = "adopt"   // Group, Epoch, Replicas: the group is ahead of a recovered directory
+	OpDeleted Op = "deleted" // Group, Node, Epoch (of the Removal)
+)
+
+// Change is a change of a Directory. Only nodes make them. Its JSON form is part of the format of
+// the log.
+type Change struct {
+	Op Op `json:"op"`
+
+	Node core.NodeID `json:"node,omitempty"`
+	Zone string      `json:"zone,omitempty"`
+	Disk core.DiskID `json:"disk,omitzero"`
+	Down bool        `json:"down,omitempty"`
+
+	Group    core.GroupID  `json:"group,omitempty"`
+	Epoch    uint64        `json:"epoch,omitempty"`
+	Replicas []core.NodeID `json:"replicas,omitempty"`
+	Leader   core.NodeID   `json:"leader,omitempty"`
+	Floor    core.Index    `json:"floor,omitempty"`
+	Reason   string        `json:"reason,omitempty"`
+
+	// New has ID, Name, History, Replicas, Leader, Seed and Replaces of the group.
+	New   *Group `json:"new,omitempty"`
+	Moves []Move `json:"moves,omitempty"`
+	// Skip only removes the first move of the group from the plan, which is no longer possible.
+	Skip bool `json:"skip,omitempty"`
+}
+
+// The codes of failures of a Change and a Request.
+const (
+	CodeInvalid  = "invalid"
+	CodeExists   = "exists"
+	CodeNotFound = "not_found"
+	CodePending  = "pending"  // another operation has to end first
+	CodeOutdated = "outdated" // it was made for an earlier directory
+)
+
+// edits has the operations. Each modifies a copy, which is discarded after a failure.
+var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
+	OpEnable:   func(*Directory, *Change, *core.Entry) *core.Failure { return nil },
+	OpAnnounce: (*Directory).announce, OpDown: (*Directory).down, OpForget: (*Directory).forget,
+	OpCreate: (*Directory).create, OpFail: (*Directory).fail, OpDrop: (*Directory).drop,
+	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
+	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
+}
+
+// Apply returns the directory after an entry whose data is a Change. With a failure, that is d.
+func (d *Directory) Apply(e *core.Entry) (*Directory, *core.Failure) {
+	var c Change
+	if decode(e.Data, &c) != nil || edits[c.Op] == nil {
+		return d, refusal(CodeInvalid, "the entry has no valid change of the directory")
+	}
+	if !d.IsEnabled() && c.Op != OpEnable {
+		return d, refusal(CodeNotFound, "the cluster has no other machine than %s", core.DefaultMachine)
+	}
+	next := *d
+	next.Index, next.Nodes, next.Groups = e.Index, slices.Clone(d.Nodes), slices.Clone(d.Groups)
+	if f := edits[c.Op](&next, &c, e); f != nil {
+		return d, f
+	}
+	return next.sealed(), nil
+}
+
+// WithFloor returns the directory after a change of access at an index that raises the floor.
+func (d *Directory) WithFloor(at core.Index, access bool) *Directory {
+	next := *d
+	next.Index, next.Floor, next.Access = max(d.Index, at), at, access
+	return next.sealed()
+}
+
+// set adds or replaces a group. A dropped group without replicas leaves the directory.
+func (d *Directory) set(g Group) {
+	at, found := d.groupAt(g.ID)
+	if found {
+		d.groupDigest ^= digestOf(d.Groups[at])
+		d.Groups = slices.Delete(d.Groups, at, at+1)
+	}
+	if g.State != Dropped || len(g.Removed) > 0 {
+		d.groupDigest ^= digestOf(&g)
+		d.Groups = slices.Insert(d.Groups, at, &g)
+	}
+}
+
+// edited returns a copy of a group that is in one of the states.
+func (d *Directory) edited(id core.GroupID, states ...State) (Group, *core.Failure) {
+	switch g := d.Group(id); {
+	case g == nil:
+		return Group{}, refusal(CodeNotFound, "there is no group %d", id)
+	case !slices.Contains(states, g.State):
+		return Group{}, refusal(CodeOutdated, "machine %s is %s", g.Name, g.State)
+	default:
+		return *g, nil
+	}
+}
+
+func refusal(code, format string, args ...any) *core.Failure {
+	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// without returns a new list of the elements that do not match.
+func without[T any](list []T, matches func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), matches)
+}
+
+// union returns a new list of the nodes in both, ascending.
+func union(a []core.NodeID, b ...core.NodeID) []core.NodeID {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}

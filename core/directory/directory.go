@@ -1,0 +1,211 @@
+package directory
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Limits of a Directory. All replicas must use the same values.
+const (
+	MaxGroups       = 32_768 // including those that are dropped and not yet deleted
+	MaxCreating     = 64     // groups that are being created
+	MaxReplicas     = 7      // of a group
+	MaxNodeReplicas = 1024   // on a node, beside that of core.DefaultGroup
+	MaxName         = 63     // bytes of the name of a machine or a zone
+	MaxMoves        = 16_384 // of a plan
+	MaxFailures     = 64     // that are remembered
+
+	// MaxGroupID is the highest ID of a group, and of the integers that any decoder of JSON keeps.
+	MaxGroupID core.GroupID = 1<<53 - 1
+)
+
+// Directory has the machines other than core.DefaultMachine. Neither it nor its groups are modified:
+// a change makes a copy. The zero value is that of a cluster that has never had such a machine. Its
+// JSON form is stable.
+type Directory struct {
+	Index core.Index `json:"index"` // of the entry that changed it last; zero: it is not enabled
+
+	// Floor is the index of the last change of access that every group has to commit, and Access
+	// whether access control is on. See access.Floor.
+	Floor  core.Index `json:"floor,omitempty"`
+	Access bool       `json:"access,omitempty"`
+
+	Nodes    []Node    `json:"nodes,omitempty"`    // ascending by ID
+	Groups   []*Group  `json:"groups,omitempty"`   // ascending by ID
+	Plan     []Move    `json:"plan,omitempty"`     // the moves that have not begun, in order
+	Planned  int       `json:"planned,omitempty"`  // the moves that the last plan began with
+	Failures []Failure `json:"failures,omitempty"` // of creations, the oldest first
+
+	groupDigest uint64 // the XOR of the digests of the groups
+	digest      uint64
+}
+
+// Node is a member of core.DefaultGroup that has announced itself.
+type Node struct {
+	ID       core.NodeID `json:"id"`
+	Zone     string      `json:"zone,omitempty"`
+	Disk     core.DiskID `json:"disk"`               // of its data directory
+	Down     bool        `json:"down,omitempty"`     // it does not answer the leader of the directory
+	Draining bool        `json:"draining,omitempty"` // it gets no replicas
+}
+
+// State is the state of a Group.
+type State string
+
+// The states.
+const (
+	Creating State = "creating" // it admits no clients yet
+	Ready    State = "ready"
+	Dropped  State = "dropped" // its replicas are being deleted
+)
+
+// Group is a machine and its replicas. Lists of nodes ascend.
+type Group struct {
+	ID      core.GroupID `json:"id"` // random, and never used again
+	Name    string       `json:"name"`
+	State   State        `json:"state"`
+	History core.History `json:"history"` // that clients see
+
+	Epoch   uint64 `json:"epoch"`      // rises with each placement
+	Settled uint64 `json:"settled"`    // the last epoch that the leader has reported
+	Changed int64  `json:"changed_ns"` // Entry.Time of the last placement, or of the drop
+
+	Replicas []core.NodeID `json:"replicas"` // that are wanted
+	Leader   core.NodeID   `json:"leader"`   // that is wanted
+
+	// From has the replicas before a move that is not settled. If it is Cancelled, the leader returns
+	// to them unless all of Replicas vote already.
+	From      []core.NodeID `json:"from,omitempty"`
+	Cancelled bool          `json:"cancelled,omitempty"`
+
+	Holders []core.NodeID `json:"holders,omitempty"` // that may have a replica, and no Removal
+	Removed []Removal     `json:"removed,omitempty"`
+
+	Seed     *Seed        `json:"seed,omitempty"`     // while it is Creating
+	Replaces core.GroupID `json:"replaces,omitempty"` // that is dropped when this one becomes Ready
+}
+
+// Removal tells a node to delete its replica. Unless the group is Dropped, that applies only to a
+// replica that was created at Epoch or earlier: a recovery may have set the directory back.
+type Removal struct {
+	Node  core.NodeID `json:"node"`
+	Epoch uint64      `json:"epoch"`
+}
+
+// Seed describes the first replica of a group. No other disk may begin the group, nor this one in
+// another history of the cluster, where the group may have run already.
+type Seed struct {
+	Node    core.NodeID    `json:"node"`
+	Disk    core.DiskID    `json:"disk"`
+	History core.HistoryID `json:"history"`
+
+	// Install is the command that installs the script. Without one, the node has the state to begin
+	// with, from a backup.
+	Install []byte `json:"install,omitempty"`
+}
+
+// Move replaces one replica of a group, and names the leader. Without From and To it only names
+// the leader.
+type Move struct {
+	Group  core.GroupID `json:"group"`
+	From   core.NodeID  `json:"from,omitempty"`
+	To     core.NodeID  `json:"to,omitempty"`
+	Leader core.NodeID  `json:"leader"`
+}
+
+// Failure says why a creation was given up.
+type Failure struct {
+	Name   string     `json:"name"`
+	Index  core.Index `json:"index"`
+	Reason string     `json:"reason"`
+}
+
+// IsEnabled reports whether the cluster has ever had another machine than core.DefaultMachine.
+func (d *Directory) IsEnabled() bool { return d.Index != 0 }
+
+// Node returns a node that has announced itself.
+func (d *Directory) Node(id core.NodeID) (Node, bool) {
+	if at, ok := d.nodeAt(id); ok {
+		return d.Nodes[at], true
+	}
+	return Node{}, false
+}
+
+// Group returns a group, or nil.
+func (d *Directory) Group(id core.GroupID) *Group {
+	if at, ok := d.groupAt(id); ok {
+		return d.Groups[at]
+	}
+	return nil
+}
+
+// Find returns the group of a machine in a state, or nil. It reads all groups.
+func (d *Directory) Find(name string, s State) *Group {
+	for _, g := range d.Groups {
+		if g.Name == name && g.State == s {
+			return g
+		}
+	}
+	return nil
+}
+
+// IsMoving reports whether a move is planned or under way.
+func (d *Directory) IsMoving() bool {
+	return len(d.Plan) > 0 || slices.ContainsFunc(d.Groups, (*Group).IsMoving)
+}
+
+// IsMoving reports whether the members of a group that is Ready have yet to follow its placement.
+func (g *Group) IsMoving() bool { return g.State == Ready && g.Settled != g.Epoch }
+
+// Removal returns the Removal of a node.
+func (g *Group) Removal(id core.NodeID) (Removal, bool) {
+	for _, r := range g.Removed {
+		if r.Node == id {
+			return r, true
+		}
+	}
+	return Removal{}, false
+}
+
+// MayServe reports whether the replicas of a Dropped group that are not deleted may be a majority.
+// A node that has not learned of the drop could then still carry out requests.
+func (g *Group) MayServe() bool { return 2*len(g.Removed) > len(g.Replicas) }
+
+func (d *Directory) nodeAt(id core.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(d.Nodes, id, func(n Node, id core.NodeID) int {
+		return cmp.Compare(n.ID, id)
+	})
+}
+
+func (d *Directory) groupAt(id core.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(d.Groups, id, func(g *Group, id core.GroupID) int {
+		return cmp.Compare(g.ID, id)
+	})
+}
+
+// CheckName returns an error unless a machine other than core.DefaultMachine can have this name.
+// Names are safe in URLs, file names and labels, also where case is ignored.
+func CheckName(name string) error {
+	if name == core.DefaultMachine {
+		return fmt.Errorf("the name %s is that of the cluster's first machine", name)
+	}
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	if name == "" || len(name) > MaxName || strings.Trim(name, allowed) != "" || name[0] < 'a' {
+		return fmt.Errorf("the name %.80q must have 1 to %d lower-case letters, digits, - or _, and "+
+			"begin with a letter", name, MaxName)
+	}
+	return nil
+}
+
+// CheckZone returns an error unless a zone can have this name. The empty one is allowed.
+func CheckZone(zone string) error {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
+	if len(zone) > MaxName || strings.Trim(zone, allowed) != "" {
+		return fmt.Errorf("the zone %.80q must have at most %d letters, digits or -_.", zone, MaxName)
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package directory
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Verb is what a Request asks for.
+type Verb string
+
+// The verbs, the fields of Request that they use, and their replies. None waits for replicas: a
+// client that needs the outcome asks for List until it is there.
+const (
+	// List returns the Directory, without the scripts. It reflects all changes that were acknowledged
+	// before, unless Stale is set.
+	List Verb = "list"
+	// Survey returns a Census. It needs no leader.
+	Survey Verb = "survey"
+
+	// Create (Name, Replicas, Script, File) begins a machine, and returns its Group.
+	Create Verb = "create"
+	// Drop (Name) returns the Group that was dropped.
+	Drop Verb = "drop"
+	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
+	Upload Verb = "upload"
+	// Restore (Name, Replicas, Stream) is Create with the backup that was uploaded to this node.
+	Restore Verb = "restore"
+	// Recover (Name, Replicas, Plan) replaces a machine that has lost its majority by one with the
+	// state and the log of its most recent surviving replica, and returns a Recovery.
+	Recover Verb = "recover"
+
+	// Rebalance (Plan) and Drain (Node, Plan) begin moves, and return the list of Move.
+	Rebalance Verb = "rebalance"
+	Drain     Verb = "drain"
+	// Cancel (Node, which then gets replicas again; or zero) ends the moves. The reply is empty.
+	Cancel Verb = "cancel"
+)
+
+// Request is the data of a core.RequestDirectory, in JSON. Replies are in JSON too.
+type Request struct {
+	Verb     Verb        `json:"verb"`
+	Name     string      `json:"name,omitempty"`
+	Replicas int         `json:"replicas,omitempty"` // odd; default 3, or 1 with fewer than 3 nodes
+	Node     core.NodeID `json:"node,omitempty"`
+	Plan     bool        `json:"plan,omitempty"`  // only report what would happen
+	Stale    bool        `json:"stale,omitempty"` // answer from the copy of this node
+
+	Script []byte `json:"script,omitempty"`
+	File   string `json:"file,omitempty"` // the name of the script in messages
+
+	Stream uint64 `json:"stream,omitempty"` // a random number of the client
+	Offset int64  `json:"offset,omitempty"`
+	Data   []byte `json:"data,omitempty"`
+}
+
+// DecodeRequest decodes the JSON of a Request, and checks the verb and the name.
+func DecodeRequest(src []byte) (r Request, err error) {
+	if err := decode(src, &r); err != nil {
+		return Request{}, err
+	}
+	switch r.Verb {
+	case Create, Drop, Restore, Recover:
+		return r, CheckName(r.Name)
+	case List, Survey, Upload, Rebalance, Drain, Cancel:
+		return r, nil
+	}
+	return Request{}, fmt.Errorf("unknown verb %.64q", r.Verb)
+}
+
+// Census is the reply to Survey: the copy of the directory at the node that was asked, without the
+// scripts, and what each member of core.DefaultGroup has. Its JSON form is stable.
+type Census struct {
+	Directory *Directory `json:"directory"`
+	Nodes     []Holding  `json:"nodes"` // ascending
+}
+
+// Holding has the replicas of a node, apart from that of core.DefaultGroup.
+type Holding struct {
+	Node     core.NodeID `json:"node"`
+	Error    string      `json:"error,omitempty"` // why the node has not answered
+	Replicas []Replica   `json:"replicas,omitempty"`
+}
+
+// Replica is the status of a replica, with the fields of core.NodeStatus that are about a machine.
+// Name is that under which the node has created it, even if the directory does not know the group.
+type Replica struct {
+	core.GroupStatus
+	Error string `json:"error,omitempty"` // why it is not open
+
+	LongCommands       []core.LongCommand   `json:"long_commands,omitempty"`
+	Services           []core.ServiceStatus `json:"services,omitempty"`
+	StoppedConversions []string             `json:"stopped_conversions,omitempty"`
+	Backup             *core.BackupStatus   `json:"backup,omitempty"`
+}
+
+// Recovery is the reply to Recover. Its JSON form is stable.
+type Recovery struct {
+	Survivors []core.NodeID `json:"survivors"`
+	Lost      []core.NodeID `json:"lost"`
+	Source    core.NodeID   `json:"source"`          // the survivor whose log is used
+	Last      core.Index    `json:"last"`            // the last entry of that log
+	Group     *Group        `json:"group,omitempty"` // the new one; nil for a plan
+}
