@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -30,6 +31,24 @@ func Describe(ctx context.Context, s core.Service) (core.Description, error) {
 // has no description answers for itself.
 func IsKeyValue(d core.Description) bool {
 	return d.Name == "" || d.Name == "kv" || d.Name == "redis"
+}
+
+// knownScript is an answer to DescribeQuery.
+type knownScript struct {
+	answer []byte
+	core.Description
+}
+
+// DecodeDescription is the function of that name, but remembers its last result.
+func (m *Machine) DecodeDescription(answer []byte) (core.Description, error) {
+	if last := m.script.Load(); last != nil && bytes.Equal(last.answer, answer) {
+		return last.Description, nil
+	}
+	d, err := DecodeDescription(answer)
+	if err == nil {
+		m.script.Store(&knownScript{answer, d})
+	}
+	return d, err
 }
 
 // DecodeDescription decodes the answer to DescribeQuery.

@@ -1,7 +1,7 @@
 // Package api has what the APIs of a node share, whichever protocol they speak. Do waits for the
 // outcome of a request, Streams follow events and queries, Options are what a client says beside
 // the arguments, and OutcomeOf maps every error to a row of one table, with its status in each
-// protocol.
+// protocol. Machines finds the machine that a request names, and keeps its Streams.
 //
 // An API is a core.Server over a core.Service. The first bytes of a connection decide which API
 // serves it: see transport/api/port.

@@ -60,7 +60,7 @@ func (s *Streams) Follow(
 	}
 	first, err := answerOf(patiently(ctx, s.service, r, AliveTime))
 	if err != nil {
-		return err
+		return s.explain(err)
 	}
 	c := follower{last: tagged{Answer: Answer{Version: seen}}, yield: yield}
 	f, leave := s.subscribe(ctx, r, tagged{Answer: first})
@@ -87,7 +87,7 @@ func (s *Streams) Follow(
 			err = ctx.Err()
 		}
 	}
-	return err
+	return s.explain(err)
 }
 
 // follower is one client of Follow.

@@ -69,6 +69,7 @@ var Outcomes = []struct {
 	{ErrMalformed, Outcome{"malformed", 400, invalidArgument, No}},
 	{ErrWrongNode, Outcome{"wrong_node", 421, failedPrecondition, No}},
 	{core.ErrNoGroup, Outcome{"no_group", 404, notFound, No}},
+	{core.ErrNoMachine, Outcome{"no_machine", 404, notFound, No}},
 }
 
 // Refusals are the failures of the machine, by code, that are no FAILED_PRECONDITION.

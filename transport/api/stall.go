@@ -41,7 +41,8 @@ func patiently(
 func isFinal(err error) bool {
 	return isRefusal(err) || errors.Is(err, core.ErrClosed) || errors.Is(err, ErrReplyTooLarge) ||
 		errors.Is(err, client.ErrReplyTooLarge) || errors.Is(err, core.ErrTooLarge) ||
-		errors.Is(err, ErrWrongNode) || errors.Is(err, client.ErrRestored)
+		errors.Is(err, ErrWrongNode) || errors.Is(err, client.ErrRestored) ||
+		errors.Is(err, core.ErrNoMachine)
 }
 
 // isOverBudget reports whether the Hold of ctx had no room for a reply.

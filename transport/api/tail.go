@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -16,8 +17,8 @@ const rest = 20 * time.Millisecond
 // has been taken.
 type Streams struct {
 	service core.Service
-	ctx     context.Context // ended by Close
-	cancel  context.CancelFunc
+	ctx     context.Context // ended by Close, or with a cause when the machine has ended
+	cancel  context.CancelCauseFunc
 	running sync.WaitGroup
 
 	mu      sync.Mutex
@@ -31,7 +32,7 @@ type Streams struct {
 
 // NewStreams returns the streams of a service. They end with Close.
 func NewStreams(s core.Service) *Streams {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancelCause(context.Background())
 	return &Streams{
 		service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}, turns: map[string]*turn{},
 	}
@@ -40,7 +41,7 @@ func NewStreams(s core.Service) *Streams {
 // Close ends all streams. After it no goroutine of s runs.
 func (s *Streams) Close() {
 	s.mu.Lock()
-	s.cancel()
+	s.cancel(nil)
 	s.mu.Unlock()
 	s.running.Wait()
 }
@@ -50,6 +51,15 @@ func (s *Streams) join(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(s.ctx, cancel)
 	return ctx, func() { stop(); cancel() }
+}
+
+// explain replaces the error of a stream that has ended with its machine by the reason for that.
+func (s *Streams) explain(err error) error {
+	isEnd := errors.Is(err, context.Canceled) || errors.Is(err, core.ErrClosed)
+	if cause := context.Cause(s.ctx); isEnd && cause != nil && cause != context.Canceled {
+		return cause
+	}
+	return err
 }
 
 // shared returns the credentials for a request that serves several clients. They name no

@@ -97,7 +97,7 @@ func (w *waiter) await(ctx context.Context, end time.Time) (core.Reply, bool, er
 		}
 	}
 	if ctx.Err() == nil && w.streams.ctx.Err() != nil {
-		return core.Reply{}, false, core.ErrClosed
+		return core.Reply{}, false, w.streams.explain(core.ErrClosed)
 	}
 	return core.Reply{}, ctx.Err() == nil, ctx.Err()
 }

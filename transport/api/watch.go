@@ -60,7 +60,7 @@ func (s *Streams) Watch(ctx context.Context, t Topic, yield func(Event) error) e
 	for err == nil {
 		err = w.step(ctx)
 	}
-	return err
+	return s.explain(err)
 }
 
 // watcher is one client of Watch.
