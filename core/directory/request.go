@@ -26,8 +26,9 @@ const (
 	Upload Verb = "upload"
 	// Restore (Name, Replicas, Stream) is Create with the backup that was uploaded to this node.
 	Restore Verb = "restore"
-	// Recover (Name, Replicas, Plan) replaces a machine that has lost its majority by one with the
-	// state and the log of its most recent surviving replica, and returns a Recovery.
+	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
+	// majority by one with the state and the log of its most recent surviving replica, and returns a
+	// Recovery.
 	Recover Verb = "recover"
 
 	// Rebalance (Plan) and Drain (Node, Plan) begin moves, and return the list of Move.
@@ -52,6 +53,9 @@ type Request struct {
 	Stream uint64 `json:"stream,omitempty"` // a random number of the client
 	Offset int64  `json:"offset,omitempty"`
 	Data   []byte `json:"data,omitempty"`
+
+	Confirm   string        `json:"confirm,omitempty"`   // Recovery.Confirm of the plan
+	Destroyed []core.NodeID `json:"destroyed,omitempty"` // Recovery.Lost, which never come back
 }
 
 // DecodeRequest decodes the JSON of a Request, and checks the verb and the name.
@@ -101,4 +105,8 @@ type Recovery struct {
 	Source    core.NodeID   `json:"source"`          // the survivor whose log is used
 	Last      core.Index    `json:"last"`            // the last entry of that log
 	Group     *Group        `json:"group,omitempty"` // the new one; nil for a plan
+
+	Commit  core.Index `json:"commit_index"`    // known to be committed; more entries may be
+	Confirm string     `json:"confirm"`         // changes with the logs of the survivors
+	Signs   []string   `json:"signs,omitempty"` // what is seen of each of Lost
 }
