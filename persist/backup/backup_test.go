@@ -97,6 +97,23 @@ func TestGolden(t *testing.T) {
 	}
 }
 
+func TestOnlyANamedMachineHasTheNewestFormat(t *testing.T) {
+	m := later()
+	m.Snapshot.Membership.Placed, m.Snapshot.Membership.Level = true, core.FeatureLevel3
+	for name, format := range map[string]byte{"": 3, "orders": 4} {
+		m.Name = name
+		file := written(t, m, []byte("body"))
+		r, err := NewReader(bytes.NewReader(file), "file")
+		if err != nil || r.Meta().Name != name || file[len(magic)] != format {
+			t.Errorf("%q: got format %d, %v; want %d and the name", name, file[len(magic)], err, format)
+		}
+	}
+	m.Name = "../orders"
+	if _, err := NewWriter(new(bytes.Buffer), m); err == nil {
+		t.Error("an invalid name was written")
+	}
+}
+
 // TestEveryDamageIsFound flips every bit of a file, truncates it at every byte, and extends it.
 func TestEveryDamageIsFound(t *testing.T) {
 	file := written(t, later(), bytes.Repeat([]byte("x"), 300))

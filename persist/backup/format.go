@@ -8,6 +8,7 @@ import (
 	"hash/crc64"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // FormatVersion is the newest version of the format of backups.
@@ -17,7 +18,8 @@ const (
 	magic       = "tideback"
 	version     = 1 // of a file without a history, which earlier versions can read, too
 	withHistory = 2
-	latest      = 3 // as 2, with a feature level in the membership
+	withLevel   = 3 // as 2, with a feature level in the membership
+	latest      = 4 // as 3, with the name of a machine of the directory
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -55,6 +57,9 @@ type Meta struct {
 	Taken   int64  // by the clock of the node, Unix ns
 	Machine string // its name
 	Version string // of the program
+	// Name is that of the machine in the directory of the cluster; empty: core.DefaultMachine. A file
+	// with a name has a History.
+	Name string
 	// History is that of the state; ID zero: unknown, as in files of earlier versions.
 	History core.History
 	// Snapshot describes the body. Its Size and Checksum follow the body in the file.
@@ -66,6 +71,9 @@ func (m Meta) head() ([]byte, error) {
 	if len(m.Machine) > MaxNameBytes || len(m.Version) > MaxNameBytes {
 		return nil, fmt.Errorf("backup: machine %d bytes, version %d: %w, limit %d",
 			len(m.Machine), len(m.Version), core.ErrTooLarge, MaxNameBytes)
+	}
+	if m.Name != "" && (m.History.ID == 0 || directory.CheckName(m.Name) != nil) {
+		return nil, fmt.Errorf("backup: machine %.80q needs a valid name and a history", m.Name)
 	}
 	if err := m.Snapshot.Membership.Check(); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
@@ -80,12 +88,16 @@ func (m Meta) head() ([]byte, error) {
 	format := uint32(version)
 	if h := m.History; h.ID != 0 {
 		if format = withHistory; m.Snapshot.Membership.Level != 0 {
-			format = latest
+			format = withLevel
 		}
 		fields = little.AppendUint64(little.AppendUint64(fields, uint64(h.ID)), uint64(h.After))
 		fields = little.AppendUint64(fields, uint64(h.From))
 	}
-	for _, s := range [...]string{m.Machine, m.Version} {
+	texts := []string{m.Machine, m.Version}
+	if m.Name != "" {
+		format, texts = latest, append(texts, m.Name)
+	}
+	for _, s := range texts {
 		fields = append(little.AppendUint16(fields, uint16(len(s))), s...)
 	}
 	fields, _ = m.Snapshot.AppendBinary(fields) // the error is always nil
@@ -117,7 +129,11 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 		}
 	}
 	src = src[8*words:]
-	for _, into := range [...]*string{&m.Machine, &m.Version} {
+	texts := []*string{&m.Machine, &m.Version}
+	if format == latest {
+		texts = append(texts, &m.Name)
+	}
+	for _, into := range texts {
 		if len(src) < 2 {
 			return m, errFields
 		}
@@ -126,6 +142,9 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 			return m, errFields
 		}
 		*into, src = string(src[:n]), src[n:]
+	}
+	if format == latest && directory.CheckName(m.Name) != nil {
+		return m, errFields
 	}
 	m.Snapshot, src, err = core.DecodeSnapshotMeta(src)
 	if err == nil && (len(src) > 0 || m.Snapshot.Size != 0 || m.Snapshot.Checksum != 0) {
