@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"hash/crc64"
+	"strconv"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -68,8 +70,22 @@ type name struct {
 func (n name) String() string { return fmt.Sprintf(nameFormat, n.group, n.at.Term, n.at.Index) }
 
 func parseName(s string) (n name, ok bool) {
-	_, err := fmt.Sscanf(s, nameFormat, &n.group, &n.at.Term, &n.at.Index)
-	return n, err == nil && n.String() == s
+	s, hasPrefix := strings.CutPrefix(s, "snapshot")
+	s, hasSuffix := strings.CutSuffix(s, ".snap")
+	var fields [3]uint64
+	const width = 1 + 16
+	if !hasPrefix || !hasSuffix || len(s) != width*len(fields) || s != strings.ToLower(s) {
+		return n, false
+	}
+	for i := range fields {
+		field, err := strconv.ParseUint(s[width*i+1:width*(i+1)], 16, 64)
+		if err != nil || s[width*i] != '-' {
+			return n, false
+		}
+		fields[i] = field
+	}
+	at := core.Position{Term: core.Term(fields[1]), Index: core.Index(fields[2])}
+	return name{core.GroupID(fields[0]), at}, true
 }
 
 // head returns the head of the file. All other checksums are started with sum.

@@ -22,6 +22,8 @@ import (
 type Directory struct {
 	fs  vfs.FS
 	dir string
+
+	known *catalog // a pointer, because released programs may compare a Directory
 }
 
 var _ core.Snapshots = (*Directory)(nil)
@@ -46,7 +48,7 @@ func Open(fsys vfs.FS, dir string) (*Directory, error) {
 	if err := fsys.SyncDir(dir); err != nil { // a killed process may have renamed files without a sync
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
-	return &Directory{fs: fsys, dir: dir}, nil
+	return &Directory{fs: fsys, dir: dir, known: &catalog{groups: byGroup(names)}}, nil
 }
 
 func (d *Directory) path(n name) string { return filepath.Join(d.dir, n.String()) }
@@ -79,18 +81,22 @@ func (d *Directory) Open(g core.GroupID, at core.Position) (core.SnapshotReader,
 	return r, nil
 }
 
-// List implements core.Snapshots.
+// List implements core.Snapshots. It reads the directory only for core.DefaultGroup, because a node
+// may have a thousand others. For those, what another program has changed shows after that.
 func (d *Directory) List(g core.GroupID) ([]core.Position, error) {
-	names, err := d.fs.List(d.dir)
-	if err != nil {
-		return nil, fmt.Errorf("list snapshots: %w", err)
-	}
-	var list []core.Position
-	for _, s := range names {
-		if n, ok := parseName(s); ok && n.group == g {
-			list = append(list, n.at)
+	d.known.mu.Lock()
+	defer d.known.mu.Unlock()
+	if g == core.DefaultGroup {
+		names, err := d.fs.List(d.dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			clear(d.known.groups)
 		}
+		if err != nil {
+			return nil, fmt.Errorf("list snapshots: %w", err)
+		}
+		d.known.groups = byGroup(names)
 	}
+	list := slices.Clone(d.known.groups[g])
 	slices.SortFunc(list, change.Compare)
 	return list, nil
 }
@@ -106,14 +112,35 @@ func (d *Directory) Retain(g core.GroupID, keep ...core.Position) error {
 		return nil
 	}
 	for _, at := range list {
-		if err := d.fs.Remove(d.path(name{g, at})); err != nil {
+		if err := d.fs.Remove(d.path(name{g, at})); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove snapshot: %w", err)
 		}
+		d.known.remove(name{g, at})
 	}
 	if err := syncError(d.fs.SyncDir(d.dir)); err != nil {
 		return fmt.Errorf("remove snapshots: %w", err)
 	}
 	return nil
+}
+
+// Move moves the bodies of a group to another directory of the same file system, and creates that
+// if needed. After an error, it can be repeated.
+func (d *Directory) Move(g core.GroupID, to string) error {
+	list, err := d.List(g)
+	if err == nil {
+		err = d.fs.MkdirAll(to)
+	}
+	if err != nil {
+		return fmt.Errorf("move snapshots: %w", err)
+	}
+	for _, at := range list {
+		n := name{g, at}
+		if err := d.fs.Rename(d.path(n), filepath.Join(to, n.String())); err != nil {
+			return fmt.Errorf("move snapshot: %w", err)
+		}
+		d.known.remove(n)
+	}
+	return errors.Join(d.fs.SyncDir(to), d.fs.SyncDir(d.dir))
 }
 
 // syncError wraps the error of a sync in core.ErrSync, except that of a full disk. Some file

@@ -106,6 +106,7 @@ func (w *writer) Commit() (size int64, checksum uint64, err error) {
 		err = w.d.fs.Rename(path+temporary, path)
 	}
 	if err == nil {
+		w.d.known.add(w.name)
 		err = syncError(w.d.fs.SyncDir(w.d.dir))
 	}
 	if err != nil {
