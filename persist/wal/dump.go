@@ -20,6 +20,8 @@ type Report struct {
 
 	// Snapshot is the snapshot of the default group; its Size is zero if there is none.
 	Snapshot core.SnapshotMeta
+	// States has the state of each of Groups.
+	States []core.State
 }
 
 // Verify reads a log and checks every record. It changes nothing. Errors are those of Open. The log
@@ -61,6 +63,9 @@ func inspect(fsys vfs.FS, dir string, visit func(*segment, int64, frame, []byte)
 		report.Groups = r.ids()
 		if g := r.groups[core.DefaultGroup]; g != nil {
 			report.Snapshot = g.Snapshot
+		}
+		for _, id := range report.Groups {
+			report.States = append(report.States, r.groups[id].State)
 		}
 		report.Closed = r.proved > 0
 		report.Unfinished = r.cause
