@@ -130,6 +130,9 @@ func (g *group) reply(c *Call, r core.Reply, out *Effects) {
 func nextMembership(
 	s raft.Status, change core.Change,
 ) (next []core.Member, first core.Membership, err error) {
+	if err := checkEpoch(s.Membership, change); err != nil {
+		return nil, first, err
+	}
 	if change.Level != 0 {
 		first, err = raiseLevel(s, change.Level)
 		return first.Members, first, err
@@ -156,6 +159,7 @@ func enterSteps(
 	}
 	placeNewVoters(s, next)
 	first = s.Membership.Enter(next)
+	first.Epoch = change.Epoch
 	return next, first, cmp.Or(first.Follows(s.Membership), first.Check(),
 		s.Membership.Succeeded(next).Check())
 }

@@ -88,6 +88,10 @@ type Config struct {
 	// the newest membership in the leader's log, which precedes the request.
 	AdmitAt func(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure
 
+	// AdmitFor replaces AdmitAt, if it is set. It also gets the group.
+	AdmitFor func(
+		g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
+	) *core.Failure
 	// Readiness makes the engine report core.GroupStatus.Unready. For that, a follower asks its
 	// leader for a read index once in each election timeout, unless its queries do.
 	Readiness bool

@@ -56,17 +56,21 @@ func New(c Config) *Engine {
 // Open adds a group with its state in the store. Its machine must be at st.Snapshot. Step reads
 // log, on the caller's goroutine.
 func (e *Engine) Open(id core.GroupID, st core.State, log raft.Log) error {
-	if _, ok := e.byID[id]; ok {
-		return fmt.Errorf("group %d is open already", id)
-	}
 	c := e.config.Raft
-	c.ID, c.Group = e.config.Node, id
 	c.Incarnation, c.Disk = e.config.Incarnation, e.config.Disk
 	if id == core.DefaultGroup {
 		c.History, c.NewHistory = e.config.History, e.config.NewHistory
 	} else {
 		c.RestoredIndex = 0 // a backup has only the default group
 	}
+	return e.open(id, c, st, log)
+}
+
+func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Log) error {
+	if _, ok := e.byID[id]; ok {
+		return fmt.Errorf("group %d is open already", id)
+	}
+	c.ID, c.Group = e.config.Node, id
 	r, err := raft.New(c, st, log)
 	if err != nil {
 		return fmt.Errorf("group %d: %w", id, err)
@@ -230,7 +234,7 @@ func (e *Engine) unreachable(in *Events, out *Effects) {
 	for _, addr := range in.Unreachable {
 		for _, g := range e.groups {
 			for _, member := range g.members().Members {
-				if member.Addr == addr && member.ID != e.config.Node {
+				if g.located(member).Addr == addr && member.ID != e.config.Node {
 					e.memberUnreachable(g, member.ID, out)
 				}
 			}

@@ -27,6 +27,9 @@ type group struct {
 	out     raft.Output
 	touched bool
 
+	root   *group // core.DefaultGroup, if this is a group of the directory; else nil
+	hasLed bool   // since it was opened, if it has a root
+
 	unreachable core.NodeID // the leader, while messages to it are known to be lost
 	stranger    core.Member // the newest node that sent its address and is no member
 
@@ -181,6 +184,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	o := &g.out
 	if o.RoleChanged {
 		g.roleChanged(out)
+		g.noteLeading()
 		g.startClock(e.now)
 		out.Roles = append(out.Roles, RoleChange{g.id, o.Role.String(), o.Term, o.Leader})
 	}
@@ -236,7 +240,7 @@ func (g *group) route(messages []core.Message, wall int64, box *Outbox, out *Eff
 
 // addr returns the address of a node: a present or former member, or the newest stranger.
 func (g *group) addr(id core.NodeID) (core.Addr, bool) {
-	addr, ok := g.raft.Addr(id)
+	addr, ok := g.addresses().Addr(id)
 	if !ok && id == g.stranger.ID && id != 0 {
 		return g.stranger.Addr, true
 	}
@@ -245,7 +249,7 @@ func (g *group) addr(id core.NodeID) (core.Addr, bool) {
 
 // ownAddr returns this node's address, for peers whose log does not have it yet.
 func (g *group) ownAddr() []byte {
-	if addr, _ := g.raft.Addr(g.node); string(addr) != string(g.self) {
+	if addr, _ := g.addresses().Addr(g.node); string(addr) != string(g.self) {
 		g.self = []byte(addr)
 	}
 	return g.self
@@ -258,7 +262,7 @@ func (g *group) recordAddr(m *core.Message) {
 	if len(m.Data) == 0 {
 		return
 	}
-	if _, known := g.raft.Addr(m.From); !known && len(m.Data) <= core.MaxAddrBytes {
+	if _, known := g.addresses().Addr(m.From); !known && len(m.Data) <= core.MaxAddrBytes {
 		g.stranger = core.Member{ID: m.From, Addr: core.Addr(m.Data)}
 	}
 }

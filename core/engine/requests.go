@@ -97,6 +97,9 @@ func (g *group) handleAsLeader(
 
 // refusal returns why a request must not get into the log, or nil.
 func (g *group) refusal(kind core.RequestKind, data []byte) *core.Failure {
+	if g.config.AdmitFor != nil {
+		return g.config.AdmitFor(g.id, g.level(), kind, data)
+	}
 	if g.config.AdmitAt != nil {
 		return g.config.AdmitAt(g.level(), kind, data)
 	}
@@ -246,7 +249,7 @@ func (e *Engine) forward(g *group, q *core.Request, out *Effects) {
 // forwarded handles a request that another member has forwarded.
 func (e *Engine) forwarded(g *group, m *core.Message, wall int64, out *Effects) {
 	member, ok := g.members().Find(m.From)
-	c := Call{Token: m.Token, From: m.From, Addr: member.Addr}
+	c := Call{Token: m.Token, From: m.From, Addr: g.located(member).Addr}
 	switch {
 	case !ok: // not a member, or not any more
 	case !g.duplicates.isNew(m):

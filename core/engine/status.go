@@ -38,7 +38,11 @@ func (g *group) status(at moment) core.GroupStatus {
 	if status.Unready != "" {
 		status.KnownIndex = g.newestKnown()
 	}
+	if status.Epoch = s.Membership.Epoch; status.Epoch != 0 {
+		status.Changing = !g.raft.Concluded()
+	}
 	for _, p := range s.Peers {
+		p.Member = g.located(p.Member)
 		m := core.MemberStatus{
 			ID: p.ID, Addr: p.Member.Addr, API: p.Member.API, Role: roleName(p.Member.Role),
 			Outgoing: p.Member.Role&core.Outgoing != 0,
@@ -102,13 +106,18 @@ func (g *group) failRequests(out *Effects) {
 func (e *Engine) Abandon(out *Effects) {
 	out.reset(e.batch)
 	for _, g := range e.groups {
-		for i := range g.batchCalls {
-			g.refuse(&g.batchCalls[i], core.ErrClosed, out)
-		}
-		g.failCalls(out)
-		g.failRequests(out)
-		g.refuseReads(core.ErrClosed, out)
-		g.endResync(core.Reply{Err: core.ErrClosed}, out)
+		g.abandon(core.ErrClosed, out)
 	}
 	e.forwards.tick(-1, out)
+}
+
+// abandon answers the callers of a group. Requests that were not started get err.
+func (g *group) abandon(err error, out *Effects) {
+	for i := range g.batchCalls {
+		g.refuse(&g.batchCalls[i], err, out)
+	}
+	g.failCalls(out)
+	g.failRequests(out)
+	g.refuseReads(err, out)
+	g.endResync(core.Reply{Err: err}, out)
 }

@@ -3,8 +3,28 @@ package node
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
-// Access returns a function that returns the users of an open group as of the newest applied entry.
-// Access is called before Start; its result may be called from any goroutine.
-func (n *Node) Access(g core.GroupID) func() *access.State { return n.handler.machine(g).sm.Access }
+// Access returns a function that returns the users, or the floor, of a group as of the newest
+// applied entry. It returns nil if the group is not open. Both may be called from any goroutine.
+func (n *Node) Access(g core.GroupID) func() *access.State { return n.handler.Access(g) }
+
+// Directory returns a function that returns the directory as of the newest applied entry of
+// core.DefaultGroup, which has to be open. Both may be called from any goroutine.
+func (n *Node) Directory() func() *directory.Directory { return n.handler.Directory() }
+
+// Access is Node.Access.
+func (h *Handler) Access(g core.GroupID) func() *access.State {
+	if m, ok := h.states.Load(g); ok {
+		return m.(*session.Machine).Access
+	}
+	return nil
+}
+
+// Directory is Node.Directory.
+func (h *Handler) Directory() func() *directory.Directory {
+	m, _ := h.states.Load(core.DefaultGroup)
+	return m.(*session.Machine).Directory
+}

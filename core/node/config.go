@@ -26,13 +26,17 @@ type Config struct {
 	// Groups are the groups that the node creates if its store does not have them.
 	Groups []Group
 
+	// Replica says how to open a group of the directory that the store has, at the start. Without a
+	// Replica the group stays closed. Default: all groups are opened like core.DefaultGroup.
+	Replica func(core.GroupID) (engine.Replica, bool)
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 
 	// Snapshots keeps the bodies of snapshots. Required, unless Store is a core.SnapshotStore.
 	Snapshots core.Snapshots
 
-	// Machine makes an empty machine for a group; the node closes it. Required.
+	// Machine makes an empty machine for a group; the node closes it. After the start it is called on
+	// the workers, for several groups at a time. Required.
 	Machine func(core.GroupID) (core.StateMachine, error)
 
 	// Clock tells the time. Required by NewHandler; New uses the system's by default.

@@ -31,6 +31,7 @@ type diskBatch struct {
 	updates   []core.Update
 	after     engine.Outbox
 	installed []engine.Installed
+	then      []func() // are called once the batch is durable
 }
 
 // add adds the writes of an engine step to the next batch, with the messages that depend on them or
@@ -43,6 +44,12 @@ func (d *disk) add(out *engine.Effects) {
 	if !d.busy {
 		d.flush()
 	}
+}
+
+// addOwn adds an update that the engine has not made to the next batch. The next Handle starts it.
+func (d *disk) addOwn(u core.Update, then func()) {
+	d.gathering.updates = append(d.gathering.updates, u)
+	d.gathering.then = append(d.gathering.then, then)
 }
 
 // flush starts the next write. If there is nothing to write, all earlier writes are durable, and it
@@ -125,6 +132,9 @@ func (d *disk) wrote(err error) {
 	for _, i := range d.writing.installed {
 		h.removeOldSnapshots(i)
 	}
+	for _, f := range d.writing.then {
+		f()
+	}
 	d.writing.reset()
 }
 
@@ -132,7 +142,7 @@ func (b *diskBatch) reset() {
 	clear(b.updates)
 	b.updates = b.updates[:0]
 	b.after.Reset()
-	b.installed = b.installed[:0]
+	b.installed, b.then = b.installed[:0], nil
 }
 
 // removeOldSnapshots removes the bodies of snapshots before the one that was recorded. It keeps

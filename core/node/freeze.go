@@ -60,7 +60,12 @@ func (h *Handler) Freeze(g core.GroupID, done func(Frozen)) {
 			f.Err = fmt.Errorf("freeze group %d at %v: %w", g, m.at, err)
 		}
 		return func() {
-			f.Meta.Membership = h.engine.MembershipAt(g, f.Meta.Index)
+			if m.deleted == nil {
+				f.Meta.Membership = h.engine.MembershipAt(g, f.Meta.Index)
+			} else if err == nil {
+				snapshot.Release()
+				f = Frozen{Err: core.ErrNoGroup}
+			}
 			thaw(f)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -24,6 +25,8 @@ type Handler struct {
 	completed  engine.Events // results of jobs since the last Handle
 	disk       disk
 	machines   []*machine // ascending by group
+	states     sync.Map   // *session.Machine by core.GroupID, for other goroutines
+	draining   []*machine // of groups that are being deleted, with tasks left
 	sending    []*sending
 	receiving  []*receiving
 	contacts   []contact
@@ -153,6 +156,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 		h.transfer(&out.Transfers[i])
 	}
 	h.pumpTransfers()
+	h.drain()
 	h.answer()
 	for _, r := range out.Roles {
 		h.logRoleChange(r)
@@ -187,10 +191,14 @@ func (h *Handler) send(o *engine.Outbox) {
 }
 
 func (h *Handler) machine(g core.GroupID) *machine {
-	i, _ := slices.BinarySearchFunc(h.machines, g, func(m *machine, g core.GroupID) int {
+	i, _ := h.machineAt(g)
+	return h.machines[i]
+}
+
+func (h *Handler) machineAt(g core.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(h.machines, g, func(m *machine, g core.GroupID) int {
 		return cmp.Compare(m.group, g)
 	})
-	return h.machines[i]
 }
 
 // fail stops the handler. Stop answers the callers that still wait.
@@ -230,17 +238,35 @@ func (h *Handler) Stop(done ...func()) error {
 
 func (h *Handler) closeMachines() {
 	for _, m := range h.machines {
-		if err := m.sm.Close(); err != nil {
-			h.config.Log.Warn("closing machine", "group", m.group, "err", err)
-		}
+		m.close()
 	}
 }
 
 // Status returns a description of the node.
-func (h *Handler) Status() core.NodeStatus {
+func (h *Handler) Status() core.NodeStatus { return h.status(h.engine.Status()) }
+
+// StatusOf is Status with only one group, or none if that is not open.
+func (h *Handler) StatusOf(g core.GroupID) core.NodeStatus {
+	if !h.engine.IsOpen(g) {
+		return h.status(nil)
+	}
+	return h.status([]core.GroupStatus{h.engine.StatusOf(g)})
+}
+
+// GroupStatus returns the status of a group, and whether it is open.
+func (h *Handler) GroupStatus(g core.GroupID) (core.GroupStatus, bool) {
+	if !h.engine.IsOpen(g) {
+		return core.GroupStatus{}, false
+	}
+	s := h.engine.StatusOf(g)
+	h.machine(g).describe(&s)
+	return s, true
+}
+
+func (h *Handler) status(groups []core.GroupStatus) core.NodeStatus {
 	status := core.NodeStatus{
 		Node: h.config.Engine.Node, Cluster: h.config.Cluster, Version: h.config.Version,
-		Groups: h.engine.Status(), Time: h.config.Clock.Wall(), DiskID: h.config.Engine.Disk,
+		Groups: groups, Time: h.config.Clock.Wall(), DiskID: h.config.Engine.Disk,
 	}
 	if history := h.engine.History(); history.ID != 0 {
 		status.History = &history
@@ -250,10 +276,7 @@ func (h *Handler) Status() core.NodeStatus {
 	now := h.config.Clock.Now()
 	status.Disk, status.Peers = h.disk.status(now), h.peers(status.Groups, now)
 	for i := range status.Groups {
-		m := h.machine(status.Groups[i].Group)
-		g := &status.Groups[i]
-		g.Machine, g.Digest, g.AppliedTime = m.name, m.digest, m.stamp
-		g.SnapshotFailure = m.failure
+		h.machine(groups[i].Group).describe(&groups[i])
 	}
 	return status
 }

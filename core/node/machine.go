@@ -30,6 +30,7 @@ type machine struct {
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
 	leadership  leadership
 	large       largeResults
+	deleted     func(error) // the caller of Delete; nil: the group is open
 
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
@@ -53,6 +54,17 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m.reader, _ = sm.(core.Reader)
 	m.refreshName()
 	return m
+}
+
+func (m *machine) close() {
+	if err := m.sm.Close(); err != nil {
+		m.handler.config.Log.Warn("closing machine", "group", m.group, "err", err)
+	}
+}
+
+// describe adds what the engine does not know to the status of the group.
+func (m *machine) describe(s *core.GroupStatus) {
+	s.Machine, s.Digest, s.AppliedTime, s.SnapshotFailure = m.name, m.digest, m.stamp, m.failure
 }
 
 // refreshName asks the machine for its name, which entries can change.

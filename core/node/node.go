@@ -209,6 +209,24 @@ func (n *Node) Status() core.NodeStatus {
 	}
 }
 
+// StatusOf is Status with only one group, or none if that is not open. Its cost does not depend on
+// the number of groups.
+func (n *Node) StatusOf(g core.GroupID) core.NodeStatus {
+	if status, ok := inHandler(n, func() core.NodeStatus { return n.handler.StatusOf(g) }); ok {
+		return status
+	}
+	return n.Status()
+}
+
+// GroupStatus returns the status of a group, and whether it is open.
+func (n *Node) GroupStatus(g core.GroupID) (core.GroupStatus, bool) {
+	s, _ := inHandler(n, func() core.GroupStatus {
+		s, _ := n.handler.GroupStatus(g)
+		return s
+	})
+	return s, s.Group != 0
+}
+
 // Deliver implements core.Inbox.
 func (n *Node) Deliver(messages []core.Message) int {
 	taken := n.mailbox.messages(messages)

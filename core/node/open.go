@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
 )
 
 // open opens every group with the state in its store and its newest snapshot.
@@ -16,7 +17,19 @@ func (h *Handler) open() error {
 		return err
 	}
 	for _, g := range groups {
-		if err := h.openGroup(g); err != nil {
+		var replica *engine.Replica
+		if g != core.DefaultGroup && h.config.Replica != nil {
+			r, ok := h.config.Replica(g)
+			if !ok {
+				continue
+			}
+			replica = &r
+		}
+		m, state, err := h.load(g)
+		if err == nil {
+			err = h.attach(m, state, replica)
+		}
+		if err != nil {
 			return fmt.Errorf("open group %d: %w", g, err)
 		}
 	}
@@ -63,24 +76,47 @@ func (h *Handler) checkUnused(g core.GroupID) error {
 	return err
 }
 
-func (h *Handler) openGroup(g core.GroupID) error {
+// load makes the machine of a stored group, and restores its snapshot. It may run on a worker.
+func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 	state, err := h.config.Store.State(g)
 	if err != nil {
-		return fmt.Errorf("read state: %w", err)
+		return nil, state, fmt.Errorf("read state: %w", err)
 	}
 	sm, err := h.config.Machine(g)
 	if err != nil {
-		return fmt.Errorf("make machine: %w", err)
+		return nil, state, fmt.Errorf("make machine: %w", err)
 	}
 	m := newMachine(h, g, sm)
-	h.machines = append(h.machines, m)
 	if state.Snapshot.Size > 0 {
 		if err := m.restore(&state.Snapshot); err != nil {
-			return err
+			m.close()
+			return nil, state, err
 		}
+	}
+	return m, state, nil
+}
+
+// attach opens the group of a loaded machine in the engine. After an error it closes the machine.
+func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) (err error) {
+	switch log := (storeLog{h.config.Store, m.group}); {
+	case h.err != nil:
+		err = core.ErrClosed
+	case replica != nil:
+		err = h.engine.OpenReplica(m.group, *replica, state, log)
+	default:
+		err = h.engine.Open(m.group, state, log)
+	}
+	if err != nil {
+		m.close()
+		return err
+	}
+	at, _ := h.machineAt(m.group)
+	h.machines = slices.Insert(h.machines, at, m)
+	h.states.Store(m.group, m.sm)
+	if state.Snapshot.Size > 0 {
 		m.publish()
 	}
-	return h.engine.Open(g, state, storeLog{h.config.Store, g})
+	return nil
 }
 
 // storeLog is the log of one group in a store. It implements raft.Log.

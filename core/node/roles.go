@@ -121,7 +121,7 @@ func (h *Handler) warnLeaderless() {
 	h.roleCheck = h.now + 1e9
 	for _, m := range h.machines {
 		s := &m.leadership
-		if s.since == 0 || s.warned || h.now-s.since < leaderlessTime {
+		if m.deleted != nil || s.since == 0 || s.warned || h.now-s.since < leaderlessTime {
 			continue
 		}
 		if status := h.engine.StatusOf(s.group); status.Role != "removed" {

@@ -60,6 +60,9 @@ type Config struct {
 	RestoredLevel core.FeatureLevel
 	// RestoredIndex is the last entry in that backup, if History.After is its history; else zero.
 	RestoredIndex core.Index
+	// Epoch is core.Membership.Epoch of the first entry, if this replica begins the group. It needs
+	// Disk and core.FeatureLevel3.
+	Epoch uint64
 	// API is the address at which clients reach this node. From core.FeatureLevel3 on, the leader
 	// writes it into the membership. Default: none is announced.
 	API string

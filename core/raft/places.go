@@ -137,6 +137,7 @@ func (r *Raft) firstPlaces() (core.Membership, bool) {
 	})
 	if !m.Placed {
 		next = r.withAPIs(next.AtLevel(level))
+		next.Epoch = r.config.Epoch
 	}
 	return next, named && !next.Equal(m)
 }

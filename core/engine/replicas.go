@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+)
+
+// Replica describes this node's replica of a group of the directory (core/directory). Such a group
+// has a core.Membership.Epoch, and finds its members at their addresses in core.DefaultGroup.
+type Replica struct {
+	// Disk replaces Config.Disk. It has to be new each time that the node creates the replica: a node
+	// that returns to the group has forgotten its votes.
+	Disk core.DiskID
+}
+
+// OpenReplica is Open for a group of the directory, between two Steps. core.DefaultGroup has to be
+// open.
+func (e *Engine) OpenReplica(id core.GroupID, r Replica, st core.State, log raft.Log) error {
+	root := e.byID[core.DefaultGroup]
+	if root == nil || r.Disk == 0 {
+		return fmt.Errorf("group %d needs a disk, and group %d", id, core.DefaultGroup)
+	}
+	c := e.config.Raft
+	// An earlier replica may have asked for reads in this run of the node.
+	c.Incarnation, c.Disk, c.Epoch = e.config.Incarnation+uint32(r.Disk), r.Disk, 1
+	c.Priority, c.API, c.Lost, c.RestoredIndex = 0, "", false, 0
+	if err := e.open(id, c, st, log); err != nil {
+		return err
+	}
+	e.byID[id].root = root
+	return nil
+}
+
+// IsOpen reports whether the engine has a group.
+func (e *Engine) IsOpen(id core.GroupID) bool { return e.byID[id] != nil }
+
+// Close removes an open group between two Steps, and fills out with the answers to its callers.
+// Later events of the group are ignored, so it must not be opened again before its work has ended.
+func (e *Engine) Close(id core.GroupID, out *Effects) {
+	out.reset(e.batch)
+	g := e.byID[id]
+	g.abandon(&core.NotLeaderError{}, out)
+	e.forwards.lost(id, 0, out)
+	if g.saving.at != 0 && g.saving.written == nil {
+		e.writing--
+	}
+	delete(e.byID, id)
+	isClosed := func(other *group) bool { return other == g }
+	e.groups, e.dirty = slices.DeleteFunc(e.groups, isClosed), slices.DeleteFunc(e.dirty, isClosed)
+	e.writes = slices.DeleteFunc(e.writes, func(w groupWrite) bool { return w.group == g })
+}
+
+// addresses returns the replica whose memberships have the addresses of the group's nodes.
+func (g *group) addresses() *raft.Raft {
+	if g.root != nil {
+		return g.root.raft
+	}
+	return g.raft
+}
+
+// located returns a member with its addresses.
+func (g *group) located(m core.Member) core.Member {
+	if g.root != nil {
+		node, _ := g.root.members().Find(m.ID)
+		m.Addr, _ = g.addr(m.ID)
+		m.API = node.API
+	}
+	return m
+}
+
+// noteLeading makes a replica that leads for the first time ignore the requests that were forwarded
+// in earlier terms. An earlier replica on this node may have carried them out.
+func (g *group) noteLeading() {
+	if g.root != nil && !g.hasLed && g.leads() {
+		g.hasLed, g.duplicates.startTerm = true, max(g.duplicates.startTerm, g.raft.Term()-1)
+	}
+}
+
+// checkEpoch refuses a change by a node whose copy of the directory is older than that of an earlier
+// change, and one that does not come from the directory although the group belongs to it.
+func checkEpoch(m core.Membership, c core.Change) error {
+	switch {
+	case m.Epoch == 0 && c.Epoch != 0:
+		return fmt.Errorf("%w: the group has no epoch", errStep)
+	case m.Epoch != 0 && c.Epoch == 0:
+		return fmt.Errorf("%w: the directory places the replicas of this machine", errStep)
+	case c.Epoch < m.Epoch:
+		return fmt.Errorf("%w: epoch %d, the group is at %d", errStep, c.Epoch, m.Epoch)
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+// Open opens a replica of a group of the directory on a node that runs. If the store lacks the
+// group, its log begins after first, whose body has to be among the snapshots unless its size is
+// zero. Calls of Open and Delete for one group must not overlap.
+//
+// Errors: core.ErrClosed, and those of the store, the snapshots and the machine.
+func (n *Node) Open(g core.GroupID, r engine.Replica, first *core.SnapshotMeta) error {
+	return n.await(func(done func(error)) { n.handler.Open(g, r, first, done) })
+}
+
+// Delete closes a group other than core.DefaultGroup if it is open, and removes its log and then its
+// snapshots, as far as they exist. Callers that wait get a *core.NotLeaderError or
+// core.ErrUnknownOutcome, later ones core.ErrNoGroup. Errors: as Open.
+func (n *Node) Delete(g core.GroupID) error {
+	return n.await(func(done func(error)) { n.handler.Delete(g, done) })
+}
+
+// await has the handler begin an operation, and returns its outcome.
+func (n *Node) await(begin func(done func(error))) error {
+	answer := make(chan error, 1)
+	if !n.mailbox.post(func() { begin(func(err error) { answer <- err }) }) {
+		return core.ErrClosed
+	}
+	n.notify()
+	select {
+	case err := <-answer:
+		return err
+	case <-n.ended:
+		return core.ErrClosed
+	}
+}
+
+// Open is Node.Open for the goroutine of the handler, outside of the calls to a core.Caller. The
+// handler calls done once, unless it is stopped first.
+func (h *Handler) Open(
+	g core.GroupID, r engine.Replica, first *core.SnapshotMeta, done func(error),
+) {
+	load := func() {
+		h.workers.Go(Worker{Kind: WorkerApply, Group: g}, func() func() {
+			m, state, err := h.load(g)
+			return func() {
+				if err == nil {
+					err = h.attach(m, state, &r)
+				}
+				done(err)
+			}
+		})
+	}
+	_, isOpen := h.machineAt(g)
+	switch _, err := h.config.Store.State(g); {
+	case h.err != nil:
+		done(core.ErrClosed)
+	case isOpen:
+		done(fmt.Errorf("group %d is open already", g))
+	case err == nil:
+		load()
+	case !errors.Is(err, core.ErrNoGroup) || first == nil:
+		done(err)
+	case first.Membership.Check() != nil:
+		done(first.Membership.Check())
+	default:
+		hard := core.HardState{Term: first.Term, Commit: first.Index}
+		h.disk.addOwn(core.Update{Group: g, Install: first, Hard: hard}, load)
+	}
+}
+
+// Delete is Node.Delete for the goroutine of the handler, like Open.
+func (h *Handler) Delete(g core.GroupID, done func(error)) {
+	switch {
+	case h.err != nil:
+		done(core.ErrClosed)
+		return
+	case g == core.DefaultGroup:
+		done(fmt.Errorf("group %d cannot be deleted", g))
+		return
+	case !h.engine.IsOpen(g):
+		h.erase(g, done)
+		return
+	}
+	h.engine.Close(g, &h.out)
+	h.send(&h.out.Send)
+	h.answer()
+	h.endTransfers(g)
+	h.states.Delete(g)
+	m := h.machine(g)
+	m.deleted, h.draining = done, append(h.draining, m)
+}
+
+// endTransfers ends the transfers of a group's snapshots.
+func (h *Handler) endTransfers(g core.GroupID) {
+	for _, s := range h.sending {
+		if s.group == g {
+			s.end()
+		}
+	}
+	h.receiving = slices.DeleteFunc(h.receiving, func(r *receiving) bool {
+		if r.group == g {
+			if r.over = true; !r.busy {
+				r.discard()
+			}
+		}
+		return r.group == g
+	})
+}
+
+// drain goes on with the deletion of groups whose machines have run their last task. It waits for
+// the jobs that may still use the machine or write a snapshot.
+func (h *Handler) drain() {
+	h.draining = slices.DeleteFunc(h.draining, func(m *machine) bool {
+		if m.busy || len(m.gathering) > 0 || m.freezing > 0 {
+			return false
+		}
+		if m.pace != nil {
+			m.pace.hurry()
+		}
+		workers := []Worker{{Kind: WorkerSave, Group: m.group}, {Kind: WorkerReceive, Group: m.group}}
+		for i := range h.config.QueryWorkers {
+			workers = append(workers, Worker{Kind: WorkerQuery, Number: uint64(i)})
+		}
+		left := len(workers)
+		passed := func() {
+			if left--; left == 0 && h.err == nil {
+				h.erase(m.group, m.deleted)
+			}
+		}
+		for _, w := range workers {
+			h.workers.Go(w, func() func() { return passed })
+		}
+		return true
+	})
+}
+
+// erase removes the log of a closed group, then its machine and its snapshots. The other order
+// would leave a log without its snapshot after a crash.
+func (h *Handler) erase(g core.GroupID, done func(error)) {
+	removeSnapshots := func() {
+		if at, ok := h.machineAt(g); ok {
+			h.machines[at].close()
+			h.machines = slices.Delete(h.machines, at, at+1)
+		}
+		h.workers.Go(Worker{Kind: WorkerSave, Group: g}, func() func() {
+			err := h.config.Snapshots.Retain(g)
+			return func() {
+				h.stopOnSyncError(err)
+				done(err)
+			}
+		})
+	}
+	if _, err := h.config.Store.State(g); errors.Is(err, core.ErrNoGroup) {
+		removeSnapshots()
+		return
+	}
+	h.disk.addOwn(core.Update{Group: g, Remove: true}, removeSnapshots)
+}
