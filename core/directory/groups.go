@@ -153,9 +153,10 @@ func (d *Directory) adopt(c *Change, e *core.Entry) *core.Failure {
 	case len(c.Replicas) == 0 || !slices.Equal(c.Replicas, union(c.Replicas)):
 		return refusal(CodeInvalid, "the replicas %v do not ascend", c.Replicas)
 	}
-	for _, id := range c.Replicas {
-		g = g.withoutRemoval(id)
+	for _, r := range g.Removed { // its node may have a later replica
+		g.Holders = union(g.Holders, r.Node)
 	}
+	g.Removed = nil
 	g.Epoch, g.Changed, g.From, g.Cancelled = c.Epoch+1, e.Time, nil, false
 	g.Replicas, g.Holders = c.Replicas, union(g.Holders, c.Replicas...)
 	if !slices.Contains(g.Replicas, g.Leader) {

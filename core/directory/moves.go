@@ -26,7 +26,7 @@ func (d *Directory) plan(c *Change, _ *core.Entry) *core.Failure {
 func (d *Directory) cancel(c *Change, e *core.Entry) *core.Failure {
 	d.Plan, d.Planned = nil, 0
 	for _, g := range slices.Clone(d.Groups) {
-		if g.IsMoving() && g.From != nil && !g.Cancelled {
+		if g.IsMoving() && g.From != nil && !g.Cancelled && !d.HasLost(g.From) {
 			next := *g
 			next.Epoch, next.Changed, next.Cancelled = g.Epoch+1, e.Time, true
 			d.set(next)
@@ -45,7 +45,7 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 		return refusal(CodeOutdated, "a placement after epoch %d, at epoch %d", c.Epoch, g.Epoch)
 	}
 	at := slices.IndexFunc(d.Plan, func(m Move) bool { return m.Group == g.ID })
-	isRepair := slices.ContainsFunc(g.Replicas, d.lacks)
+	isRepair := d.HasLost(g.Replicas)
 	switch {
 	case at >= 0 && (c.Skip || !isRepair):
 		d.Plan = slices.Delete(slices.Clone(d.Plan), at, at+1)
@@ -58,13 +58,44 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkPlacement(&g, c.Replicas, c.Leader); f != nil {
 		return f
 	}
-	if g.From = g.Replicas; isRepair { // it cannot return to a node that was removed
-		g.From = nil
+	if g.IsMoving() && !isRepair || d.IsBusy(g.ID, g.Replicas, c.Replicas) {
+		return refusal(CodePending, "machine %s, or one of the nodes, is in another move", g.Name)
 	}
-	g.Epoch, g.Changed, g.Cancelled = g.Epoch+1, e.Time, false
+	g.Epoch, g.Changed, g.From, g.Cancelled = g.Epoch+1, e.Time, g.Replicas, false
 	g.Replicas, g.Leader, g.Holders = c.Replicas, c.Leader, union(g.Holders, c.Replicas...)
 	d.set(g)
 	return nil
+}
+
+// HasLost reports whether one of the nodes was removed from the cluster.
+func (d *Directory) HasLost(ids []core.NodeID) bool { return slices.ContainsFunc(ids, d.lacks) }
+
+// HasMajority reports whether most of the nodes answer.
+func (d *Directory) HasMajority(ids []core.NodeID) bool {
+	up := 0
+	for _, id := range ids {
+		if n, ok := d.Node(id); ok && !n.Down {
+			up++
+		}
+	}
+	return 2*up > len(ids)
+}
+
+// IsBusy reports whether a node that would gain or lose a replica of a group does so in the move of
+// another group. A move without a majority makes no progress, and does not count.
+func (d *Directory) IsBusy(id core.GroupID, from, to []core.NodeID) bool {
+	for _, n := range union(from, to...) {
+		if slices.Contains(from, n) == slices.Contains(to, n) || d.lacks(n) {
+			continue
+		}
+		for _, g := range d.Groups {
+			if g.From != nil && g.ID != id && d.HasMajority(g.From) &&
+				slices.Contains(g.From, n) != slices.Contains(g.Replicas, n) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // lacks reports whether a node is not in the directory.
