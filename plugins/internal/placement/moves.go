@@ -1,0 +1,174 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// Rebalance returns the moves to an even placement. Replicas on nodes that are down stay, unless
+// those are drained.
+func Rebalance(d *directory.Directory) []directory.Move {
+	l := newLayout(d)
+	for _, g := range l.groups {
+		for _, from := range slices.Clone(g.on) {
+			if to := l.best(g.on, from); from.Draining && to != nil {
+				g.move(from, to)
+			}
+		}
+		for l.separate(g) {
+		}
+	}
+	for l.even() {
+	}
+	for l.evenLeaders() {
+	}
+	return l.moves()
+}
+
+// Drain returns the moves that take all replicas off a node, or an error if one has nowhere to go.
+func Drain(d *directory.Directory, id core.NodeID) ([]directory.Move, error) {
+	l := newLayout(d)
+	from := l.node(id)
+	if from == nil {
+		return nil, fmt.Errorf("the directory has no node %d", id)
+	}
+	from.Draining = true
+	for _, g := range l.groups {
+		if !slices.Contains(g.on, from) {
+			continue
+		}
+		to := l.best(g.on, from)
+		if to == nil {
+			return nil, fmt.Errorf("no node can take the replica of machine %s: each has one already, is "+
+				"down, is drained or has %d replicas", g.Name, directory.MaxNodeReplicas)
+		}
+		g.move(from, to)
+	}
+	if from.replicas > 0 {
+		return nil, fmt.Errorf("node %d has replicas of %d machines that are being created, or wait for "+
+			"the replacement of a removed node", id, from.replicas)
+	}
+	return l.moves(), nil
+}
+
+// move replaces a replica, and the leader if that was it.
+func (g *group) move(from, to *node) {
+	g.on[slices.Index(g.on, from)] = to
+	from.replicas, to.replicas = from.replicas-1, to.replicas+1
+	if g.leader == from {
+		g.lead(fewestLeaders(g.on))
+	}
+}
+
+func (g *group) lead(n *node) {
+	g.leader.leaders, n.leaders = g.leader.leaders-1, n.leaders+1
+	g.leader = n
+}
+
+// separate moves one replica of a group to a zone with fewer of them, and reports whether it could.
+func (l *layout) separate(g *group) bool {
+	for _, from := range fullestFirst(g.on) {
+		to := l.best(g.on, from)
+		if to != nil && !from.Down && neighbours(to, g.on, from) < neighbours(from, g.on, nil) {
+			g.move(from, to)
+			return true
+		}
+	}
+	return false
+}
+
+// even moves one replica to a node with at least two fewer, and reports whether it could.
+func (l *layout) even() bool {
+	nodes := fullestFirst(l.nodes)
+	for _, from := range nodes {
+		for _, to := range slices.Backward(nodes) {
+			if from.Down || !to.hasRoom() || from.replicas-to.replicas < 2 {
+				continue
+			}
+			for _, g := range l.groups {
+				if slices.Contains(g.on, from) && !slices.Contains(g.on, to) &&
+					neighbours(to, g.on, from) <= neighbours(from, g.on, nil) {
+					g.move(from, to)
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// evenLeaders passes leaders along a chain of groups to a node with at least two fewer, and reports
+// whether it could.
+func (l *layout) evenLeaders() bool {
+	led := map[*node][]*group{}
+	for _, g := range l.groups {
+		led[g.leader] = append(led[g.leader], g)
+	}
+	nodes := slices.Clone(l.nodes)
+	slices.SortStableFunc(nodes, func(a, b *node) int { return b.leaderCost() - a.leaderCost() })
+	return slices.ContainsFunc(nodes, func(from *node) bool { return !from.Down && pass(from, led) })
+}
+
+// pass searches breadth first for the shortest such chain from a node, and follows it.
+func pass(from *node, led map[*node][]*group) bool {
+	via := map[*node]*group{from: nil} // the group whose leadership a node would get
+	for queue := []*node{from}; len(queue) > 0; queue = queue[1:] {
+		for _, g := range led[queue[0]] {
+			for _, n := range g.on {
+				if _, isSeen := via[n]; isSeen || n.Down || n.Draining {
+					continue
+				}
+				via[n], queue = g, append(queue, n)
+				if from.leaderCost()-n.leaders < 2 {
+					continue
+				}
+				for n != from {
+					before := via[n].leader
+					via[n].lead(n)
+					n = before
+				}
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func fullestFirst(nodes []*node) []*node {
+	nodes = slices.Clone(nodes)
+	slices.SortStableFunc(nodes, func(a, b *node) int { return b.replicas - a.replicas })
+	return nodes
+}
+
+// moves returns the difference between the directory and the layout.
+func (l *layout) moves() (all []directory.Move) {
+	for _, g := range l.groups {
+		var arrivals []core.NodeID
+		for _, n := range g.on {
+			if !slices.Contains(g.Replicas, n.ID) {
+				arrivals = append(arrivals, n.ID)
+			}
+		}
+		leader := g.Leader
+		for _, id := range g.Replicas {
+			if slices.Contains(g.on, l.node(id)) {
+				continue
+			}
+			m := directory.Move{Group: g.ID, From: id, To: arrivals[0]}
+			if arrivals = arrivals[1:]; !slices.Contains(arrivals, g.leader.ID) {
+				leader = g.leader.ID
+			} else if leader == id {
+				leader = m.To
+			}
+			m.Leader = leader
+			all = append(all, m)
+		}
+		if leader != g.leader.ID {
+			all = append(all, directory.Move{Group: g.ID, Leader: g.leader.ID})
+		}
+	}
+	return all
+}
