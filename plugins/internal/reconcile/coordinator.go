@@ -1,0 +1,163 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+)
+
+// maxStarts bounds the moves that one Step proposes or finds blocked.
+const maxStarts = 64
+
+// coordinate does what only the leader of core.DefaultGroup does.
+func (r *Reconciler) coordinate() {
+	s, _ := r.host.Status(core.DefaultGroup)
+	if s.Role != "leader" {
+		clear(r.silent)
+		return
+	}
+	d := r.directory
+	for _, n := range d.Nodes {
+		r.watch(n, &s)
+	}
+	repairs := 0
+	for _, g := range d.Groups {
+		switch {
+		case g.State == directory.Creating:
+			r.watchCreation(g)
+		case g.State == directory.Ready && repairs < maxStarts && d.HasLost(g.Replicas) && r.repair(g):
+			repairs++
+		}
+	}
+	r.startMoves()
+}
+
+// watch records that a node was removed, is down or is back.
+func (r *Reconciler) watch(n directory.Node, s *core.GroupStatus) {
+	t := task{kind: coordinating, node: n.ID}
+	m, isMember := member(s, n.ID)
+	since, wasSilent := r.silent[n.ID]
+	switch {
+	case !isMember:
+		r.change(t, directory.Change{Op: directory.OpForget, Node: n.ID})
+	case m.Alive || n.ID == r.config.Node:
+		if delete(r.silent, n.ID); n.Down {
+			r.change(t, directory.Change{Op: directory.OpDown, Node: n.ID})
+		}
+	case !wasSilent:
+		r.silent[n.ID] = r.now
+	case !n.Down && r.now-since >= downTime:
+		r.change(t, directory.Change{Op: directory.OpDown, Node: n.ID, Down: true})
+	}
+}
+
+// watchCreation gives up a creation that has lost a node. One from before a recovery of the cluster
+// is left to the operator: it may have succeeded, and have data.
+func (r *Reconciler) watchCreation(g *directory.Group) {
+	if g.Seed.History != r.host.History() {
+		return
+	}
+	for _, id := range g.Holders {
+		if n, ok := r.directory.Node(id); !ok || n.Down {
+			r.giveUp(task{kind: coordinating, group: g.ID}, g, fmt.Sprintf("node %d does not answer", id))
+			return
+		}
+	}
+}
+
+// giveUp begins a creation again under a new id, or fails it if that is not possible.
+func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
+	if !r.isDue(t) {
+		return
+	}
+	if g.Seed.Install == nil {
+		r.fail(t, g, reason)
+		return
+	}
+	next, err := NewGroup(r.directory, g.Name, len(g.Replicas), g.Seed.History, r.host.Random)
+	if err != nil {
+		r.fail(t, g, reason+", and "+err.Error())
+		return
+	}
+	next.Seed.Install = g.Seed.Install
+	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
+}
+
+func (r *Reconciler) fail(t task, g *directory.Group, reason string) {
+	r.change(t, directory.Change{Op: directory.OpFail, Group: g.ID, Reason: reason})
+}
+
+// NewGroup returns directory.Change.New for a machine in a history of the cluster, with its leader
+// as the seed. The caller sets Seed.Install, or names the node and the disk that have a state.
+func NewGroup(
+	d *directory.Directory, name string, replicas int, cluster core.HistoryID, random func() uint64,
+) (*directory.Group, error) {
+	on, leader, err := placement.New(d, replicas)
+	if err != nil {
+		return nil, err
+	}
+	seed, _ := d.Node(leader)
+	return &directory.Group{
+		ID:   max(core.GroupID(random())&directory.MaxGroupID, core.DefaultGroup+1),
+		Name: name, History: core.History{ID: core.HistoryID(max(random(), 1))},
+		Replicas: on, Leader: leader,
+		Seed: &directory.Seed{Node: seed.ID, Disk: seed.Disk, History: cluster},
+	}, nil
+}
+
+// repair replaces the replicas of a group on nodes that were removed. It returns false if the group
+// has no majority for that.
+func (r *Reconciler) repair(g *directory.Group) bool {
+	d := r.directory
+	if !d.HasMajority(g.Replicas) && !d.HasMajority(g.From) {
+		return false
+	}
+	if on, leader, err := placement.Repair(d, g); err == nil {
+		r.place(g, on, leader)
+	}
+	return true
+}
+
+// startMoves begins the planned moves whose group and nodes are free.
+func (r *Reconciler) startMoves() {
+	d, seen := r.directory, map[core.GroupID]bool{}
+	for _, m := range d.Plan {
+		g := d.Group(m.Group)
+		if seen[g.ID] || len(seen) == maxStarts {
+			continue
+		}
+		if seen[g.ID] = true; g.IsMoving() {
+			continue
+		}
+		on := g.Replicas
+		if m.To != 0 {
+			on = slices.Sorted(slices.Values(append(except(on, []core.NodeID{m.From}), m.To)))
+		}
+		to, _ := d.Node(m.To)
+		_, mustDelete := g.Removal(m.To)
+		switch {
+		case len(on) != len(g.Replicas) || slices.Contains(g.Replicas, m.To) || d.HasLost(on) ||
+			d.HasLost(g.Replicas) || !slices.Contains(on, m.Leader):
+			r.change(task{kind: coordinating, group: g.ID},
+				directory.Change{Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Skip: true})
+		case !to.Down && !mustDelete:
+			r.place(g, on, m.Leader)
+		}
+	}
+}
+
+// place proposes a placement, unless one of its nodes is in another move or has one proposed.
+func (r *Reconciler) place(g *directory.Group, on []core.NodeID, leader core.NodeID) {
+	t := task{kind: coordinating, group: g.ID}
+	if arrivals := except(on, g.Replicas); len(arrivals) > 0 {
+		t = task{kind: coordinating} // one at a time: the directory would refuse most others
+	}
+	if r.isDue(t) && !r.directory.IsBusy(g.ID, g.Replicas, on) {
+		r.change(t, directory.Change{
+			Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,
+		})
+	}
+}

@@ -1,0 +1,140 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// codeInstalled is the code of the failure of Seed.Install in a group that has a script.
+const codeInstalled = "installed"
+
+// lead takes the next step for a group, if this node leads it and no change is under way.
+func (r *Reconciler) lead(g *directory.Group) {
+	t := task{kind: leading, group: g.ID}
+	if g.State == directory.Dropped || !r.isDue(t) {
+		return
+	}
+	s, _ := r.host.Status(g.ID)
+	floor := access.Floor{
+		History: r.host.History(), Index: r.directory.Floor, Enabled: r.directory.Access,
+	}
+	switch {
+	case s.Role != "leader" || s.Epoch == 0 || s.Changing:
+	case !r.host.Floor(g.ID).Covers(floor):
+		r.submit(t, stamped(g.ID, access.OfFloor, access.Encode(floor)), nil)
+	case s.Epoch > g.Epoch: // refused if only this copy is behind
+		r.change(t, directory.Change{
+			Op: directory.OpAdopt, Group: g.ID, Epoch: s.Epoch, Replicas: voters(&s),
+		})
+	case g.Seed != nil && g.Seed.Install != nil && !r.installed[g.ID]:
+		r.install(t, g)
+	case g.Settled == g.Epoch:
+		r.prefer(t, g, &s)
+	default:
+		r.move(t, g, &s)
+	}
+}
+
+func (r *Reconciler) install(t task, g *directory.Group) {
+	r.submit(t, stamped(g.ID, access.OfCommand, g.Seed.Install), func(reply core.Reply) {
+		switch f := reply.Result.Failure; {
+		case reply.Err != nil:
+		case f == nil || f.Code == codeInstalled || g.Seed.History != r.host.History():
+			r.installed[g.ID] = true
+		default:
+			r.fail(task{kind: tending, group: g.ID}, g, f.Message)
+		}
+	})
+}
+
+// move takes the next step to a placement: it adds the missing members, waits until they vote,
+// transfers leadership, removes the other members, and reports.
+func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
+	voting, target := voters(s), g.Replicas
+	if g.Cancelled && len(except(g.Replicas, voting)) > 0 {
+		target = g.From
+	}
+	var members []core.NodeID
+	for _, m := range s.Members {
+		members = append(members, m.ID)
+	}
+	missing, extra := except(target, members), except(members, target)
+	switch {
+	case len(missing) > 0 || s.Epoch < g.Epoch:
+		r.changeMembers(t, g, core.ChangeAdd, missing)
+	case len(except(target, voting)) > 0: // raft promotes them once they have caught up
+	case slices.Contains(target, g.Leader) && r.prefer(t, g, s):
+	case slices.Contains(extra, r.config.Node):
+		if at := slices.IndexFunc(target, func(id core.NodeID) bool { return canLead(s, id) }); at >= 0 {
+			r.submit(t, transfer(g, target[at]), nil)
+		}
+	case len(extra) > 0:
+		r.changeMembers(t, g, core.ChangeRemove, extra)
+	default:
+		r.change(t, directory.Change{
+			Op: directory.OpReport, Group: g.ID, Epoch: s.Epoch, Replicas: voting,
+			Floor: r.host.Floor(g.ID).Index,
+		})
+	}
+}
+
+// changeMembers is never forced, so the group refuses a removal after which fewer nodes may fail.
+func (r *Reconciler) changeMembers(
+	t task, g *directory.Group, op core.ChangeOp, ids []core.NodeID,
+) {
+	c := core.Change{Epoch: g.Epoch, User: access.NodeUser}
+	for _, id := range ids {
+		c.Steps = append(c.Steps, core.ChangeStep{Op: op, Node: id})
+	}
+	r.submit(t, core.Request{
+		Group: g.ID, Kind: core.RequestChange, Local: true, Data: directory.Encode(c),
+	}, nil)
+}
+
+// prefer transfers leadership to the wanted leader, and reports whether it tries. A transfer that
+// fails holds up commands, so it is not repeated soon.
+func (r *Reconciler) prefer(t task, g *directory.Group, s *core.GroupStatus) bool {
+	paused := task{kind: preferring, group: g.ID}
+	if n, ok := r.directory.Node(g.Leader); !ok || n.Down || !r.isDue(paused) || !canLead(s, n.ID) {
+		return false
+	}
+	r.submit(t, transfer(g, g.Leader), func(reply core.Reply) {
+		if !succeeded(reply) {
+			r.tasks[paused] = r.now + transferTime
+		}
+	})
+	return true
+}
+
+func transfer(g *directory.Group, to core.NodeID) core.Request {
+	data := directory.Encode(core.Transfer{To: to, User: access.NodeUser})
+	return core.Request{Group: g.ID, Kind: core.RequestTransfer, Local: true, Data: data}
+}
+
+// maxLag is how many committed entries a node may lack when leadership is transferred to it.
+const maxLag = 8192
+
+// canLead reports whether another member than the leader could take over at once.
+func canLead(s *core.GroupStatus, id core.NodeID) bool {
+	m, _ := member(s, id)
+	return m.Role == "voter" && m.Alive && !m.Barred && !m.Differs && m.Place == "" && m.Match > 0 &&
+		m.Match+maxLag >= s.CommitIndex
+}
+
+func voters(s *core.GroupStatus) (ids []core.NodeID) {
+	for _, m := range s.Members {
+		if m.Role == "voter" {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// except returns the nodes of a that are not in b.
+func except(a, b []core.NodeID) []core.NodeID {
+	isInB := func(id core.NodeID) bool { return slices.Contains(b, id) }
+	return slices.DeleteFunc(slices.Clone(a), isInB)
+}

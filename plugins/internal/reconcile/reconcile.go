@@ -1,0 +1,249 @@
+// Package reconcile makes the replicas of a node, and the groups that it leads, follow the directory
+// (core/directory). Every node runs one Reconciler, which has three parts:
+//
+//	replicas.go     creates and deletes the replicas of this node
+//	leader.go       for each group that it leads: script, floor, members, leadership, report
+//	coordinator.go  while it leads core.DefaultGroup: nodes that are down, moves, failed creations
+//
+// A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the same
+// code. Each step may be repeated, and the directory or the group refuses one that is outdated.
+package reconcile
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// Times, in nanoseconds.
+const (
+	// Period is the longest time that should pass between two calls of Step while the directory is
+	// enabled. Calling it after each done function makes moves faster.
+	Period core.Instant = 50e6
+
+	retryTime    core.Instant = 100e6 // before a request is repeated
+	failTime     core.Instant = 2e9   // before an operation on the disk is repeated
+	sweepTime    core.Instant = 5e9   // between two looks at the groups that are settled
+	downTime     core.Instant = 3e9   // of silence, after which a node is down
+	transferTime core.Instant = 30e9  // before the wanted leader is asked again to take over
+)
+
+// Host is the node of a Reconciler. Each done function is called once, on the goroutine of Step,
+// during the call or between two Steps.
+type Host interface {
+	// Directory returns the copy of this node, and History the history of the cluster.
+	Directory() *directory.Directory
+	History() core.HistoryID
+	// Status returns the status of a group, if it is open. Floor returns its applied floor.
+	Status(g core.GroupID) (core.GroupStatus, bool)
+	Floor(g core.GroupID) access.Floor
+
+	// Submit passes a request to core/node, below the guard and the relay.
+	Submit(r core.Request, done func(core.Reply))
+
+	// Save makes the records durable, all or none. It must not keep the slice.
+	Save(records []Record) error
+	// IsStored reports whether the store has a group. After an error it returns true.
+	IsStored(g core.GroupID) bool
+	// Seed returns the state that was prepared for a group without Seed.Install. Its body is durable
+	// among the snapshots of the group; the membership is ignored.
+	Seed(g core.GroupID) (core.SnapshotMeta, error)
+	// Open and Delete are those of node.Node. The disk of the replica is Record.Disk.
+	Open(r Record, first *core.SnapshotMeta, done func(error))
+	Delete(g core.GroupID, done func(error))
+
+	// Random returns 64 random bits.
+	Random() uint64
+}
+
+// Config describes the node.
+type Config struct {
+	Node    core.NodeID
+	Zone    string
+	Disk    core.DiskID // of the data directory
+	Records []Record    // as last saved; the node has opened those that its store has
+	Log     *slog.Logger
+}
+
+// Reconciler is used by one goroutine.
+type Reconciler struct {
+	host    Host
+	config  Config
+	records []Record // ascending by group
+	now     core.Instant
+
+	isCurrent bool                 // the copy has been up to date since the start
+	directory *directory.Directory // the newest copy
+	active    []*directory.Group   // in it, those with something to do for this node
+	sweepAt   core.Instant
+
+	tasks     map[task]core.Instant // when each may run again; never, while it runs
+	installed map[core.GroupID]bool // groups that are Creating, and known to have their script
+	silent    map[core.NodeID]core.Instant
+}
+
+// task identifies an operation of which one runs at a time.
+type task struct {
+	kind  taskKind
+	group core.GroupID
+	node  core.NodeID
+}
+
+type taskKind uint8
+
+const (
+	catchingUp taskKind = iota
+	announcing
+	tending
+	leading
+	preferring
+	coordinating
+)
+
+// never is later than any instant.
+const never core.Instant = 1<<63 - 1
+
+// New returns the Reconciler of a node that has started.
+func New(h Host, c Config) *Reconciler {
+	return &Reconciler{
+		host: h, config: c, records: slices.Clone(c.Records), directory: new(directory.Directory),
+		tasks: map[task]core.Instant{}, installed: map[core.GroupID]bool{},
+		silent: map[core.NodeID]core.Instant{},
+	}
+}
+
+// Step begins what is due.
+func (r *Reconciler) Step(now core.Instant) {
+	r.now = now
+	if !r.host.Directory().IsEnabled() || !r.catchUp() {
+		return
+	}
+	d := r.host.Directory()
+	if d.Index < r.directory.Index || r.host.History() == 0 { // a resync has set the copy back
+		return
+	}
+	isSweep := now >= r.sweepAt || d.Floor != r.directory.Floor
+	if d != r.directory || isSweep {
+		r.directory = d
+		r.findActive()
+	}
+	r.announce()
+	for _, g := range r.active {
+		r.tend(g)
+		r.lead(g)
+	}
+	if isSweep {
+		r.sweep()
+	}
+	r.coordinate()
+}
+
+// catchUp reports whether the copy of the directory has been up to date since the start. A node that
+// replays its log would otherwise act on placements that it has left behind.
+func (r *Reconciler) catchUp() bool {
+	if !r.isCurrent {
+		query := core.Request{
+			Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable,
+			User: access.NodeUser,
+		}
+		r.submit(task{kind: catchingUp}, query, func(reply core.Reply) { r.isCurrent = reply.Err == nil })
+	}
+	return r.isCurrent
+}
+
+// findActive selects the groups that every Step looks at.
+func (r *Reconciler) findActive() {
+	r.active = nil
+	for _, g := range r.directory.Groups {
+		_, isRemoved := g.Removal(r.config.Node)
+		holds := slices.Contains(g.Holders, r.config.Node)
+		if isRemoved || holds && (g.Settled != g.Epoch || !r.hasData(g.ID)) {
+			r.active = append(r.active, g)
+		}
+	}
+}
+
+// sweep looks at the groups of all replicas, and forgets what has expired.
+func (r *Reconciler) sweep() {
+	r.sweepAt = r.now + sweepTime
+	for _, record := range slices.Clone(r.records) {
+		if g := r.directory.Group(record.Group); g != nil {
+			r.tend(g)
+			r.lead(g)
+		}
+	}
+	for t, at := range r.tasks {
+		if at <= r.now {
+			delete(r.tasks, t)
+		}
+	}
+	for id := range r.installed {
+		if g := r.directory.Group(id); g == nil || g.State != directory.Creating {
+			delete(r.installed, id)
+		}
+	}
+}
+
+// announce has the directory record this node.
+func (r *Reconciler) announce() {
+	c := &r.config
+	if n, _ := r.directory.Node(c.Node); n.Disk == c.Disk && n.Zone == c.Zone {
+		return
+	}
+	s, _ := r.host.Status(core.DefaultGroup)
+	if _, isMember := member(&s, c.Node); isMember && s.Role != "removed" {
+		r.change(task{kind: announcing},
+			directory.Change{Op: directory.OpAnnounce, Node: c.Node, Zone: c.Zone, Disk: c.Disk})
+	}
+}
+
+// isDue reports whether a task may begin.
+func (r *Reconciler) isDue(t task) bool { return r.tasks[t] <= r.now }
+
+// submit submits a request if its task is due. done may be nil.
+func (r *Reconciler) submit(t task, request core.Request, done func(core.Reply)) {
+	if !r.isDue(t) {
+		return
+	}
+	r.tasks[t] = never
+	r.host.Submit(request, func(reply core.Reply) {
+		// After a change of the directory, the copy of this node may not have it yet.
+		if r.tasks[t] = r.now; !succeeded(reply) || request.Group == core.DefaultGroup {
+			r.tasks[t] += retryTime
+		}
+		if done != nil {
+			done(reply)
+		}
+	})
+}
+
+// change proposes a change of the directory if its task is due.
+func (r *Reconciler) change(t task, c directory.Change) {
+	if r.isDue(t) {
+		request := stamped(core.DefaultGroup, access.OfDirectory, directory.Encode(c))
+		request.Local = t.kind == coordinating
+		r.submit(t, request, nil)
+	}
+}
+
+// stamped returns the request for an entry of the node itself.
+func stamped(g core.GroupID, of access.Content, content []byte) core.Request {
+	stamp := access.Stamp{Content: of, User: access.NodeUser}
+	return core.Request{
+		Group: g, Kind: core.RequestStamped, Local: true, Data: append(stamp.Append(nil), content...),
+	}
+}
+
+func succeeded(r core.Reply) bool { return r.Err == nil && r.Result.Failure == nil }
+
+func member(s *core.GroupStatus, id core.NodeID) (core.MemberStatus, bool) {
+	for _, m := range s.Members {
+		if m.ID == id {
+			return m, true
+		}
+	}
+	return core.MemberStatus{}, false
+}

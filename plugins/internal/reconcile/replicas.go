@@ -1,0 +1,148 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// Record describes a replica of this node. It is durable before the store has the group, and until
+// the log and the snapshots are removed.
+type Record struct {
+	Group   core.GroupID
+	Name    string
+	History core.History // of the machine
+	Disk    core.DiskID  // to which its votes belong; random, and new each time that it is created
+	Epoch   uint64       // of the group at that time
+}
+
+func (r *Reconciler) recordAt(g core.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(r.records, g, func(record Record, g core.GroupID) int {
+		return cmp.Compare(record.Group, g)
+	})
+}
+
+// hasData reports whether this node has a record and a log of a group.
+func (r *Reconciler) hasData(g core.GroupID) bool {
+	_, ok := r.recordAt(g)
+	return ok && r.host.IsStored(g)
+}
+
+// tend creates, opens or deletes the replica of a group. Only a Removal deletes one.
+func (r *Reconciler) tend(g *directory.Group) {
+	t := task{kind: tending, group: g.ID}
+	if !r.isDue(t) {
+		return
+	}
+	at, hasRecord := r.recordAt(g.ID)
+	switch removal, isRemoved := g.Removal(r.config.Node); {
+	case isRemoved && !hasRecord:
+		r.change(t, directory.Change{
+			Op: directory.OpDeleted, Group: g.ID, Node: r.config.Node, Epoch: removal.Epoch,
+		})
+	case isRemoved && (g.State == directory.Dropped || r.records[at].Epoch <= removal.Epoch):
+		r.delete(t, g)
+	case !slices.Contains(g.Holders, r.config.Node):
+	case !r.hasData(g.ID):
+		r.create(t, g, hasRecord)
+	default:
+		if _, isOpen := r.host.Status(g.ID); !isOpen {
+			r.open(t, r.records[at], nil)
+		}
+	}
+}
+
+// create creates a replica with a new disk: the first of a group, or one that waits for the log.
+func (r *Reconciler) create(t task, g *directory.Group, hadRecord bool) {
+	record := Record{g.ID, g.Name, g.History, core.DiskID(max(r.host.Random()>>1, 1)), g.Epoch}
+	var first *core.SnapshotMeta
+	switch s := g.Seed; {
+	case s == nil || s.Node != r.config.Node || s.History != r.host.History():
+		first = r.joining(g)
+	case hadRecord || s.Disk != r.config.Disk:
+		r.giveUp(t, g, "its first replica was lost")
+	default:
+		var err error
+		if first, err = r.seed(g, record); err != nil {
+			r.fail(t, g, err.Error())
+		}
+	}
+	if first != nil && r.save(t, g.ID, &record) {
+		r.config.Log.Info("creating a replica", "machine", g.Name, "group", g.ID)
+		r.open(t, record, first)
+	}
+}
+
+// seed returns the beginning of a group whose only voter is this node.
+func (r *Reconciler) seed(g *directory.Group, record Record) (*core.SnapshotMeta, error) {
+	alone := core.Membership{Members: []core.Member{{ID: r.config.Node, Role: core.Voter}}}
+	if g.Seed.Install != nil {
+		return &core.SnapshotMeta{Membership: alone}, nil // its first entry places it
+	}
+	meta, err := r.host.Seed(g.ID)
+	if err != nil {
+		return nil, err
+	}
+	alone = alone.Place(func(core.Member) core.DiskID { return record.Disk })
+	meta.Membership = alone.AtLevel(core.FeatureLevel3)
+	meta.Membership.Epoch = 1
+	return &meta, nil
+}
+
+// joining returns the beginning of an empty replica that never campaigns, or nil if no other node
+// can have the log. The first entry or a snapshot replaces its membership.
+func (r *Reconciler) joining(g *directory.Group) *core.SnapshotMeta {
+	var members []core.Member
+	for _, id := range g.Holders {
+		members = append(members, core.Member{ID: id, Role: core.Voter})
+		if id == r.config.Node {
+			members[len(members)-1].Role = core.Learner
+		}
+	}
+	if len(members) < 2 {
+		return nil
+	}
+	return &core.SnapshotMeta{Membership: core.Membership{Members: members}}
+}
+
+func (r *Reconciler) open(t task, record Record, first *core.SnapshotMeta) {
+	r.tasks[t] = never
+	r.host.Open(record, first, func(err error) { r.ended(t, "open a replica", err) })
+}
+
+func (r *Reconciler) delete(t task, g *directory.Group) {
+	r.tasks[t] = never
+	r.host.Delete(g.ID, func(err error) {
+		if r.ended(t, "delete a replica", err) && r.save(t, g.ID, nil) {
+			r.config.Log.Info("replica deleted", "machine", g.Name, "group", g.ID)
+		}
+	})
+}
+
+// save replaces the record of a group, or removes it, and reports whether that is durable.
+func (r *Reconciler) save(t task, g core.GroupID, record *Record) bool {
+	next := slices.Clone(r.records)
+	at, found := r.recordAt(g)
+	if found {
+		next = slices.Delete(next, at, at+1)
+	}
+	if record != nil {
+		next = slices.Insert(next, at, *record)
+	}
+	if !r.ended(t, "record the replicas", r.host.Save(next)) {
+		return false
+	}
+	r.records = next
+	return true
+}
+
+// ended ends an operation on the disk, and reports whether it has succeeded.
+func (r *Reconciler) ended(t task, what string, err error) bool {
+	if r.tasks[t] = r.now; err != nil {
+		r.tasks[t] += failTime
+		r.config.Log.Error("cannot "+what, "group", t.group, "err", err)
+	}
+	return err == nil
+}
