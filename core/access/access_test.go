@@ -27,15 +27,17 @@ func TestPatterns(t *testing.T) {
 		grant           Grant
 		allowed, denied string
 	}{
-		{Grant{Write, "command:put"}, "command:put cluster:session cluster:describe",
+		{Grant{Role: Write, On: "command:put"}, "command:put cluster:session cluster:describe",
 			"command:put_all command: query:put cluster:status"},
-		{Grant{Write, "query:*"}, "query:get query:", "command:get cluster:session"},
-		{Grant{Read, "topic:paid*"}, "topic:paid topic:paid/7", "topic: topic:pai keys:paid"},
-		{Grant{Read, "keys:a:*"}, "keys:a: keys:a:b", "keys:a keys:"},
-		{Grant{Operate, "cluster:*"}, "cluster:backup", "cluster:access cluster:session query:get"},
-		{Grant{Admin, "cluster:script"}, "cluster:script cluster:session", "cluster:access"},
-		{Grant{Admin, ""}, "cluster:access command:x", "cluster:forward cluster:unknown unknown:x"},
-		{Grant{Gateway, ""}, "cluster:forward", "cluster:status query:get cluster:session"},
+		{Grant{Role: Write, On: "query:*"}, "query:get query:", "command:get cluster:session"},
+		{Grant{Role: Read, On: "topic:paid*"}, "topic:paid topic:paid/7", "topic: topic:pai keys:paid"},
+		{Grant{Role: Read, On: "keys:a:*"}, "keys:a: keys:a:b", "keys:a keys:"},
+		{Grant{Role: Operate, On: "cluster:*"}, "cluster:backup",
+			"cluster:access cluster:session query:get"},
+		{Grant{Role: Admin, On: "cluster:script"}, "cluster:script cluster:session", "cluster:access"},
+		{Grant{Role: Admin}, "cluster:access command:x",
+			"cluster:forward cluster:unknown unknown:x"},
+		{Grant{Role: Gateway}, "cluster:forward", "cluster:status query:get cluster:session"},
 	} {
 		u := User{Grants: []Grant{c.grant}}
 		for want, actions := range map[bool]string{true: c.allowed, false: c.denied} {
@@ -51,7 +53,7 @@ func TestPatterns(t *testing.T) {
 
 func TestMalformedRequests(t *testing.T) {
 	grant := func(role Role, on string) string {
-		c := Change{Op: GrantRole, User: "ann", Grants: []Grant{{role, on}}}
+		c := Change{Op: GrantRole, User: "ann", Grants: []Grant{{Role: role, On: on}}}
 		return string(Encode(Request{Change: &c}))
 	}
 	for _, c := range [][2]string{
@@ -84,7 +86,7 @@ func TestChanges(t *testing.T) {
 		code     string
 		outdates bool // what ann was allowed before
 	}{
-		{Change{Op: AddUser, User: "ann", Grants: []Grant{{Admin, "query:*"}}}, "", false},
+		{Change{Op: AddUser, User: "ann", Grants: []Grant{{Role: Admin, On: "query:*"}}}, "", false},
 		{Change{Op: Enable}, CodeNoAdmin, false},
 		{Change{Op: AddUser, User: "root", Grants: admin}, "", false},
 		{Change{Op: Enable}, "", false},
@@ -175,7 +177,7 @@ func TestGoldenBytes(t *testing.T) {
 	if string(got) != goldenState || s.Digest() != 0x5c47540faecd9473 {
 		t.Errorf("got digest %#x of %s", s.Digest(), got)
 	}
-	if got := (Stamp{OfSession, 300, "ann", "note", ""}).Append(nil); string(got) != goldenStamp {
+	if got := (Stamp{OfSession, 300, "ann", "note", "", 0}).Append(nil); string(got) != goldenStamp {
 		t.Errorf("got %q, want %q", got, goldenStamp)
 	}
 }

@@ -5,6 +5,9 @@
 // with the user and the index of that policy. When the entry is applied, every replica refuses it
 // if the user has lost a right or a secret since then, so that a change takes effect at one index.
 //
+// The policy is in core.DefaultGroup. The groups of other machines have a Floor instead: they
+// refuse all that was checked before the last change that took a right away.
+//
 // Start with rules.go for the roles, then read policy.go and change.go. docs/access.md is the
 // manual.
 package access

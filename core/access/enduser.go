@@ -25,7 +25,7 @@ func IsEndUser(name string) bool {
 // IsForEndUsers reports whether a grant can allow an action to an end user.
 func IsForEndUsers(a core.Action) bool {
 	return a.Kind == Command || a.Kind == Query || a.Kind == Topic ||
-		a == Operation(Describe) || a == Operation(Session)
+		IsOperation(a, Describe) || IsOperation(a, Session)
 }
 
 // IsJWT reports whether a secret has the form of a JSON Web Token, and not that of a Token.

@@ -8,7 +8,7 @@ import (
 const goldenEndUser = "\x05TLOCKUS\x82\xac\x02\x07app:ann\x04note\x07{\"a\":1}"
 
 func TestStampOfEndUser(t *testing.T) {
-	want := Stamp{OfSession, 300, "app:ann", "note", `{"a":1}`}
+	want := Stamp{OfSession, 300, "app:ann", "note", `{"a":1}`, 0}
 	if got := want.Append(nil); string(got) != goldenEndUser {
 		t.Errorf("got %q, want %q", got, goldenEndUser)
 	}

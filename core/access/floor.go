@@ -11,6 +11,14 @@ type Floor struct {
 	Enabled bool           `json:"enabled"` // access control is on
 }
 
+// CodePending is the failure of a change of access that is committed, while some group is not known
+// to have the floor. No script can use this code.
+const CodePending = "access-pending"
+
+// FloorFollows is the value of the result of a Change in a cluster that has a directory. The node
+// that has made the request does not pass it on, and waits for the other groups if MayRevoke.
+const FloorFollows = "floor"
+
 // Covers reports whether a group with this floor needs no entry for another. Indexes of different
 // histories cannot be compared.
 func (f Floor) Covers(o Floor) bool { return f.History == o.History && f.Index >= o.Index }
@@ -36,6 +44,28 @@ func (s *State) WithFloor(e *core.Entry) (*State, *core.Failure) {
 func (p *Policy) Revokes(next *Policy, content []byte) bool {
 	var c Change
 	_ = decode(content, &c) // Apply has accepted it
-	return next.Enabled != p.Enabled || p.Enabled &&
-		(c.Op == RemoveUser || c.Op == SetPassword || c.Op == RevokeRole || c.Op == RevokeToken)
+	return next.Enabled != p.Enabled || p.Enabled && c.Op.takesAway()
+}
+
+// MayRevoke reports whether the operation can raise the floor while access control is on or off.
+func (o Op) MayRevoke(isEnabled bool) bool {
+	return o == Enable || o == Disable || isEnabled && o.takesAway()
+}
+
+func (o Op) takesAway() bool {
+	return o == RemoveUser || o == SetPassword || o == RevokeRole || o == RevokeToken
+}
+
+// Refuses returns why a group with this policy refuses a request that a node has checked by the
+// policy at an index, or nil. In core.DefaultGroup only anonymous requests are refused: the node
+// has the users itself.
+func (p *Policy) Refuses(user string, checked core.Index) *core.Failure {
+	switch {
+	case !p.Enabled:
+	case user == "":
+		return Anonymous()
+	case p.Floor.History != 0 && !p.Upholds(user, checked):
+		return Outdated()
+	}
+	return nil
 }

@@ -36,7 +36,7 @@ type Policy struct {
 	users   *trie[*User]
 	owners  *trie[string] // the names of users, by the IDs of their tokens
 	count   int           // of users
-	admins  int           // users whose role Admin has no limit
+	admins  int           // users whose role Admin has no limit, of actions or of machines
 	digest  uint64        // the XOR of the digests of the users
 }
 
@@ -103,6 +103,15 @@ func (p *Policy) MayOwn(user string, created core.Index) bool {
 	}
 	u := p.Account(user)
 	return created > p.began && (u == nil || created > u.Added)
+}
+
+// Born returns the index from which on a user can own sessions and keys. A later user of the same
+// name has another, and so has each user after access control was turned off and on.
+func (p *Policy) Born(user string) core.Index {
+	if u := p.Account(user); u != nil {
+		return max(p.began, u.Added)
+	}
+	return p.began
 }
 
 // set replaces a user in a policy that is not shared yet; nil removes the user.

@@ -1,11 +1,13 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // Role names a set of actions.
@@ -68,12 +70,27 @@ var operations = map[string]rule{
 	"debug":    {operators, "read the profiles, messages or configuration of a node"},
 	"script":   {admins, "change the script"},
 	"access":   {admins, "manage users and access"},
+	"machines": {admins, "create, drop, restore or recover machines"},
 	"forward":  {[]Role{Gateway}, "forward the certificates of other users"},
+}
+
+// ofCluster has the operations that are on no machine. No grant for a machine allows them.
+var ofCluster = []string{
+	"change", "transfer", "admit", "audit", "debug", "access", "machines", "forward",
+}
+
+// machineOf returns the machine that an action is on, or an empty string for the whole cluster.
+func machineOf(a core.Action) string {
+	if a.Kind == Cluster && slices.Contains(ofCluster, a.Name) {
+		return ""
+	}
+	return cmp.Or(a.Machine, core.DefaultMachine)
 }
 
 // Operations that need no grant of their own.
 const (
-	// Describe is allowed to every user: the names of commands and queries, and the applied index.
+	// Describe is the names of commands and queries, and the applied index. It is allowed to every
+	// user on core.DefaultMachine, and on another machine to those who have any grant for it.
 	Describe = "describe"
 	// Session is allowed to users who may call some command: opening and closing a session.
 	Session = "session"
@@ -81,6 +98,9 @@ const (
 
 // Operation returns the action of an operation on the cluster.
 func Operation(name string) core.Action { return core.Action{Kind: Cluster, Name: name} }
+
+// IsOperation reports whether an action is this operation, on whichever machine.
+func IsOperation(a core.Action, name string) bool { return a.Kind == Cluster && a.Name == name }
 
 func ruleOf(a core.Action) rule {
 	if a.Kind == Cluster {
@@ -94,24 +114,64 @@ type Grant struct {
 	Role Role `json:"role"`
 	// On limits the role to the actions KIND:NAME. A NAME that ends with * is a prefix. Empty: all.
 	On string `json:"on,omitempty"`
+	// Machine limits the role to the machines of this name, which is a prefix if it ends with *.
+	// Empty: core.DefaultMachine for Read and Write, and the whole cluster for other roles. It needs
+	// core.FeatureLevel3.
+	Machine string `json:"machine,omitempty"`
 }
 
-// String returns ROLE or ROLE(KIND:NAME).
+// String returns ROLE, followed by (KIND:NAME) and @MACHINE if it has those limits.
 func (g Grant) String() string {
-	if g.On == "" {
-		return string(g.Role)
+	text := string(g.Role)
+	if g.On != "" {
+		text += "(" + g.On + ")"
 	}
-	return fmt.Sprintf("%s(%s)", g.Role, g.On)
+	if g.Machine != "" {
+		text += "@" + g.Machine
+	}
+	return text
+}
+
+// Canonical returns the grant without a Machine that it would have anyway.
+func (g Grant) Canonical() Grant {
+	if g.Machine == core.DefaultMachine && (g.Role == Read || g.Role == Write) {
+		g.Machine = ""
+	}
+	return g
+}
+
+// covers reports whether the grant is for a machine, or for the whole cluster if the name is empty.
+func (g Grant) covers(machine string) bool {
+	if g.Machine != "" {
+		return machine != "" && matches(g.Machine, machine)
+	}
+	return machine == "" || machine == core.DefaultMachine || g.Role == Operate || g.Role == Admin
 }
 
 func (g Grant) allows(a core.Action) bool {
-	if !slices.Contains(ruleOf(a).roles, g.Role) {
+	if !slices.Contains(ruleOf(a).roles, g.Role) || !g.covers(machineOf(a)) {
 		return false
 	}
 	kind, pattern, isLimited := strings.Cut(g.On, ":")
+	return !isLimited || kind == a.Kind && matches(pattern, a.Name)
+}
+
+// matches reports whether a pattern is the name, or a prefix of it and a *.
+func matches(pattern, name string) bool {
 	prefix, isPrefix := strings.CutSuffix(pattern, "*")
-	return !isLimited ||
-		kind == a.Kind && (pattern == a.Name || isPrefix && strings.HasPrefix(a.Name, prefix))
+	return pattern == name || isPrefix && strings.HasPrefix(name, prefix)
+}
+
+// checkMachine returns an error unless some machine can match Machine.
+func (g Grant) checkMachine() error {
+	name := strings.TrimSuffix(g.Machine, "*")
+	if name == "" || name == core.DefaultMachine {
+		return nil
+	}
+	if err := directory.CheckName(name); err != nil {
+		return fmt.Errorf("the machine of a grant: %w; a * may follow", err)
+	}
+	return nil
 }
 
 // check returns an error if the grant is malformed.
@@ -131,31 +191,41 @@ func (g Grant) check() error {
 	case kind == Keys && !strings.HasSuffix(pattern, "*"):
 		return fmt.Errorf("pattern %q must end with *, because keys are watched by prefix", g.On)
 	}
-	return nil
+	return g.checkMachine()
 }
 
 // checkUseful returns an error if the grant allows nothing.
 func (g Grant) checkUseful() error {
 	kind, _, _ := strings.Cut(g.On, ":")
+	if g.Role == Gateway && g.Machine != "" {
+		return fmt.Errorf("the role %s is for the whole cluster, not for a machine", g.Role)
+	}
 	if g.On == "" || slices.Contains(kinds[kind].roles, g.Role) {
 		return nil
 	}
 	for name := range operations {
-		if g.allows(Operation(name)) {
+		if g.allows(core.Action{Kind: Cluster, Name: name, Machine: g.Machine}) {
 			return nil
 		}
+	}
+	if g.Machine != "" {
+		return fmt.Errorf("the role %s allows nothing on a machine that matches %q", g.Role, g.On)
 	}
 	return fmt.Errorf("the role %s allows nothing that matches %q", g.Role, g.On)
 }
 
 // May reports whether a grant of the user allows an action.
 func (u *User) May(a core.Action) bool {
-	switch a {
-	case Operation(Describe):
-		return true
-	case Operation(Session):
-		return u.May(Operation("script")) || slices.ContainsFunc(u.Grants, func(g Grant) bool {
-			return g.allows(core.Action{Kind: Command, Name: strings.TrimPrefix(g.On, Command+":")})
+	switch {
+	case IsOperation(a, Describe):
+		machine := machineOf(a)
+		return machine == core.DefaultMachine ||
+			slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.covers(machine) })
+	case IsOperation(a, Session):
+		return slices.ContainsFunc(u.Grants, func(g Grant) bool {
+			command := strings.TrimPrefix(g.On, Command+":")
+			return g.allows(core.Action{Kind: Command, Name: command, Machine: a.Machine}) ||
+				g.allows(core.Action{Kind: Cluster, Name: "script", Machine: a.Machine})
 		})
 	}
 	return slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.allows(a) })
@@ -163,8 +233,10 @@ func (u *User) May(a core.Action) bool {
 
 // Forbidden returns the refusal of an action.
 func Forbidden(user string, a core.Action) *core.Failure {
-	words := ruleOf(a).words
-	switch {
+	words, machine := ruleOf(a).words, machineOf(a)
+	switch a.Machine = ""; {
+	case a == Operation(Describe):
+		words = "do anything"
 	case a == Operation(Session):
 		words = "call commands"
 	case words == "":
@@ -175,6 +247,9 @@ func Forbidden(user string, a core.Action) *core.Failure {
 		words = "watch all keys"
 	case a.Kind != Cluster && a.Name != "":
 		words = fmt.Sprintf("%s %.255s", words, a.Name)
+	}
+	if machine != "" && machine != core.DefaultMachine {
+		words = fmt.Sprintf("%s on machine %.64s", words, machine)
 	}
 	return &core.Failure{Code: core.CodeForbidden, Message: "user " + user + " may not " + words}
 }

@@ -28,16 +28,19 @@ type Stamp struct {
 	User    string     // empty while access control is off
 	Note    string     // for the audit trail; empty: the entry is not recorded
 	Claims  string     // of an end user, a JSON object; else empty. They need core.FeatureLevel3.
+	// Born is Policy.Born of the user, for OfSession in a group that has no users; else zero. It needs
+	// core.FeatureLevel3.
+	Born core.Index
 }
 
-// hasClaims is added to the content of an encoded stamp that has Claims.
-const hasClaims = 0x80
+// These are added to the content of an encoded stamp that has Claims, and Born.
+const hasClaims, hasBorn = 0x80, 0x40
 
 // stampMark is long because the first released version appended whatever a client sent as a session
 // to the log. Such an entry must not be taken for one with a stamp.
 const stampMark = "\x05TLOCKUS"
 
-// MaxStamp bounds the size of a Stamp without a note and claims.
+// MaxStamp bounds the size of a Stamp without Note, Claims and Born.
 const MaxStamp = len(stampMark) + 3 + binary.MaxVarintLen64 + MaxName
 
 // Codes of failures that reject an entry with a stamp. It was not carried out.
@@ -63,8 +66,9 @@ func NotUpgraded() *core.Failure {
 // Append appends the encoding of s to dst.
 //
 //	0  mark     8 bytes
-//	8  content  1 byte, plus hasClaims
+//	8  content  1 byte, plus hasClaims and hasBorn
 //	9  checked  uvarint
+//	   born     uvarint; only with hasBorn
 //	   user     uvarint length, and the bytes
 //	   note     uvarint length, and the bytes
 //	   claims   uvarint length, and the bytes; only with hasClaims
@@ -73,8 +77,13 @@ func (s Stamp) Append(dst []byte) []byte {
 	if s.Claims != "" {
 		content |= hasClaims
 	}
+	if s.Born != 0 {
+		content |= hasBorn
+	}
 	dst = append(append(dst, stampMark...), content)
-	dst = binary.AppendUvarint(dst, uint64(s.Checked))
+	if dst = binary.AppendUvarint(dst, uint64(s.Checked)); s.Born != 0 {
+		dst = binary.AppendUvarint(dst, uint64(s.Born))
+	}
 	dst = append(binary.AppendUvarint(dst, uint64(len(s.User))), s.User...)
 	dst = append(binary.AppendUvarint(dst, uint64(len(s.Note))), s.Note...)
 	if s.Claims == "" {
@@ -95,10 +104,17 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 		return Stamp{}, nil, false
 	}
 	kind := src[len(stampMark)]
-	s.Content, src = Content(kind&^hasClaims), src[len(stampMark)+1:]
+	s.Content, src = Content(kind&^(hasClaims|hasBorn)), src[len(stampMark)+1:]
 	checked, n := binary.Uvarint(src)
 	if n <= 0 || s.Content < OfCommand || s.Content > OfFloor {
 		return Stamp{}, nil, false
+	}
+	if kind&hasBorn != 0 {
+		born, size := binary.Uvarint(src[n:])
+		if size <= 0 || born == 0 || s.Content != OfSession {
+			return Stamp{}, nil, false
+		}
+		s.Born, n = core.Index(born), n+size
 	}
 	user, src, hasUser := cutBytes(src[n:])
 	note, src, hasNote := cutBytes(src)

@@ -82,7 +82,7 @@ func (m *machine) answer(
 	queries []core.Request, view core.View, leader core.NodeID, index core.Index,
 ) {
 	a := answering{queries: queries, leader: leader, index: index}
-	a.needsUser = m.sm.Access().Policy.Enabled // a query may have waited since it was off
+	a.policy = m.sm.Access().Policy // a query may have waited since it was checked
 	for size := len(queries); a.done < len(queries); size = 1 {
 		// A batch may have panicked for any of its open queries, so each is then run by itself.
 		if p := a.run(view, size, m.handler.config.Log); p != nil && size == 1 && a.done == a.lo {
@@ -96,10 +96,10 @@ func (m *machine) answer(
 
 // answering is a list of queries that are answered in order.
 type answering struct {
-	queries   []core.Request
-	leader    core.NodeID
-	index     core.Index
-	needsUser bool
+	queries []core.Request
+	leader  core.NodeID
+	index   core.Index
+	policy  *access.Policy // at index or later
 
 	lo, done   int  // the first query of run, and the first without an answer
 	isReplying bool // a panic is that of a caller, not of the machine
@@ -136,8 +136,9 @@ func (a *answering) run(view core.View, n int, log *slog.Logger) (p any) {
 func (a *answering) answered(i int, r core.Result) {
 	q := &a.queries[a.lo+i]
 	a.done, a.isReplying = a.lo+i+1, true
-	if r = session.Escape(r); a.needsUser && q.User == "" {
-		r = core.Result{Failure: access.Anonymous()}
+	r = session.Escape(r)
+	if f := a.policy.Refuses(q.User, q.Checked); f != nil {
+		r = core.Result{Failure: f}
 	}
 	reply := core.Reply{Result: r, Index: a.index, Leader: a.leader}
 	if r.Failure != nil && q.IsAbandoned() { // which may be why it has failed

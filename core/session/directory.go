@@ -31,6 +31,14 @@ func (m *Machine) raiseFloor(before, next *access.Policy, change []byte) {
 	}
 }
 
+// resultOfChange returns the result of a change of access.
+func (m *Machine) resultOfChange(f *core.Failure) core.Result {
+	if f == nil && m.Directory().IsEnabled() {
+		return core.Result{Value: []byte(access.FloorFollows)}
+	}
+	return core.Result{Failure: f}
+}
+
 func (m *Machine) applyFloor(e *core.Entry) core.Result {
 	next, f := m.Access().WithFloor(e)
 	m.access.Store(next)

@@ -82,10 +82,11 @@ func newKeyTable() keyTable { return keyTable{byName: map[core.CommandKey]*key{}
 
 // applyKeyed stages the command of a new key, and returns the recorded result for a known one.
 func (m *Machine) applyKeyed(
-	dst []core.Result, e *core.Entry, h Header, command []byte, user string,
+	dst []core.Result, e *core.Entry, h Header, command []byte, from sender,
 ) ([]core.Result, error) {
+	user := from.user
 	if user != "" {
-		h.Key.User = user // whomever the client has named
+		h.Key.User = from.owner() // whomever the client has named
 	}
 	t, name, sum := &m.keys, h.Key, hashOf(command)
 	k, isNewBlock := t.byName[name], !t.inNewestBlock(e.Index)

@@ -102,7 +102,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		case m.needsUser(e):
 			dst = append(dst, core.Result{Failure: access.Anonymous()})
 		default:
-			dst, err = m.applyAs(dst, e, "")
+			dst, err = m.applyAs(dst, e, sender{})
 		}
 		if err != nil {
 			return dst, err
@@ -131,8 +131,9 @@ func onlyCommands(entries []core.Entry) bool {
 	return true
 }
 
-// applyAs applies an entry without a stamp for a user, who may be empty.
-func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core.Result, error) {
+// applyAs applies an entry without a stamp for a sender, who may be nobody.
+func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core.Result, error) {
+	user := from.user
 	if e.Kind == core.EntryCommand {
 		m.stage(e, e.Data, user, target{index: len(dst)})
 		return append(dst, core.Result{}), nil
@@ -153,14 +154,14 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, user string) ([]core
 	switch h.Op {
 	case OpOpen:
 		s := m.table.open(e)
-		m.table.claim(s, user)
+		m.table.claim(s, from.owner())
 		return append(dst, core.Result{Value: binary.BigEndian.AppendUint64(nil, s.id)}), nil
 	case OpKeyed:
-		return m.applyKeyed(dst, e, h, command, user)
+		return m.applyKeyed(dst, e, h, command, from)
 	}
 	s := m.table.byID[h.Session]
 	switch {
-	case s == nil || !m.mayOwn(user, core.Index(s.id)) || !m.table.claim(s, user):
+	case s == nil || !m.mayOwn(user, core.Index(s.id)) || !m.table.claim(s, from.owner()):
 		return append(dst, failure(CodeExpired, "no such session, or not any more")), nil
 	case h.Op == OpClose:
 		m.table.forget(s)

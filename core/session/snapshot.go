@@ -60,7 +60,8 @@ func (m *Machine) Snapshot() (core.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &snapshot{m.table.freeze(), slices.Clip(m.keys.queue), m.Access(), m.Directory(), inner}, nil
+	keys := slices.Clip(m.keys.queue)
+	return &snapshot{m.table.freeze(), keys, m.Access(), m.Directory(), inner}, nil
 }
 
 // snapshot is a frozen session table, the keys and the snapshot of the inner machine.
@@ -249,7 +250,7 @@ func (d *decoder) sessions() table {
 	for n := d.uvarint(MaxSessions); n > 0 && d.err == nil; n-- {
 		s := new(session)
 		if d.hasUsers {
-			s.setUser(string(d.lengthPrefixed(access.MaxEndUser)))
+			s.setUser(string(d.lengthPrefixed(maxOwner)))
 		}
 		s.id, s.index = d.uvarint(MaxNumber), core.Index(d.uvarint(MaxNumber))
 		s.time, s.done = d.varint(), d.uvarint(MaxNumber)
@@ -298,7 +299,7 @@ func (d *decoder) keys(t *keyTable) {
 	last := core.Index(0)
 	for n := d.uvarint(MaxKeys); n > 0 && d.err == nil; n-- {
 		k := new(key)
-		k.name.User = string(d.lengthPrefixed(max(core.MaxKeyLength, access.MaxEndUser)))
+		k.name.User = string(d.lengthPrefixed(max(core.MaxKeyLength, maxOwner)))
 		k.name.Key = string(d.lengthPrefixed(core.MaxKeyLength))
 		k.index, k.time = core.Index(d.uvarint(MaxNumber)), d.varint()
 		copy(k.command[:], d.bytes(len(k.command)))

@@ -3,6 +3,7 @@ package session
 import (
 	"hash/crc64"
 	"slices"
+	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -12,6 +13,24 @@ import (
 // by which a node fires timers.
 type Public interface {
 	IsPublic(command []byte) bool
+}
+
+// sender is who has sent an entry. The zero value is nobody.
+type sender struct {
+	user string
+	born core.Index // see access.Stamp
+}
+
+// maxOwner bounds the result of sender.owner, in bytes.
+const maxOwner = len("18446744073709551615/") + access.MaxEndUser
+
+// owner returns the name under which the sessions and keys of the sender are kept. It is that of
+// the user, or BORN/USER in a group that cannot tell by itself when a name got another user.
+func (s sender) owner() string {
+	if s.born == 0 || s.user == "" {
+		return s.user
+	}
+	return strconv.FormatUint(uint64(s.born), 10) + "/" + s.user
 }
 
 // Access returns the users and the audit trail. It may be called from any goroutine.
@@ -47,7 +66,7 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 			policy = next
 		}
 		m.record(policy, stamp, &e, f)
-		return append(dst, core.Result{Failure: f}), nil
+		return append(dst, m.resultOfChange(f)), nil
 	case access.OfDirectory:
 		return append(dst, m.applyDirectory(stamp, &e)), nil
 	case access.OfFloor:
@@ -56,7 +75,7 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil
 	}
-	dst, err := m.applyAs(dst, &e, stamp.User)
+	dst, err := m.applyAs(dst, &e, sender{stamp.User, stamp.Born})
 	if n := len(m.staged); err != nil || n == 0 || m.staged[n-1].Index != e.Index {
 		return dst, err // a command that is sent again is recorded once
 	}

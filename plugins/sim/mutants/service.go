@@ -53,8 +53,8 @@ var service = []Mutant{
 		New: "",
 	}, {
 		Name: "a command loses its user", File: "core/session/users.go",
-		Old: "m.applyAs(dst, &e, stamp.User)",
-		New: `m.applyAs(dst, &e, "")`,
+		Old: "m.applyAs(dst, &e, sender{stamp.User, stamp.Born})",
+		New: "m.applyAs(dst, &e, sender{})",
 	}, {
 		Name: "a new user gets the sessions and keys of a removed one", File: "core/access/policy.go",
 		Old:  "(u == nil || created > u.Added)",

@@ -42,11 +42,21 @@ func noteOf(r *core.Request) string {
 	return ""
 }
 
-// operate records an operation on the cluster, and then submits it. Only a change of members needs
-// the record: the others have to work while nothing can be committed.
+// operate submits an operation on the cluster.
 func (g *Guard) operate(c *call, r core.Request) {
 	r.Data = withUser(r.Kind, r.Data, c.user)
 	if c.note == "" || c.user == access.NodeUser && r.Kind == core.RequestTransfer { // at shutdown
+		g.config.Service.Submit([]core.Request{r})
+		return
+	}
+	g.submitRecorded(c, r)
+}
+
+// submitRecorded records a call in the default group, and then submits its request. Only changes of
+// members and of the directory need the record: the others have to work while that group can commit
+// nothing.
+func (g *Guard) submitRecorded(c *call, r core.Request) {
+	if c.isRecorded { // it is repeated for the floor of its group
 		g.config.Service.Submit([]core.Request{r})
 		return
 	}
@@ -54,7 +64,8 @@ func (g *Guard) operate(c *call, r core.Request) {
 		switch reply := g.record(c); {
 		case reply.Result.Failure != nil:
 			c.Replied(0, reply)
-		case reply.Err == nil || r.Kind != core.RequestChange:
+		case reply.Err == nil || r.Kind != core.RequestChange && r.Kind != core.RequestDirectory:
+			c.isRecorded = isOther(r.Group)
 			g.config.Service.Submit([]core.Request{r})
 		case errors.Is(reply.Err, core.ErrNotLeader):
 			c.finish(reply)

@@ -20,12 +20,21 @@ type call struct {
 	isTrusted bool
 	isCurrent bool  // the node has applied all that was acknowledged when the call arrived
 	retried   uint8 // how often the node has tried to catch up for it
+
+	revocation access.Op // of a change that the other groups may have to learn of; else empty
+	isListing  bool      // it only reads the directory
+	isRecorded bool      // its note is in the audit trail, or could not be put there
+	own        progress  // of catching up with its group, unless that is the default one
 }
 
 // stamp turns r into the request for an entry that names the user.
 func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 	s := access.Stamp{Content: of, Checked: c.policy.Index, User: c.user, Note: c.note}
-	s.Claims = c.claims
+	if s.Claims = c.claims; isOther(r.Group) {
+		if s.Note = ""; of == access.OfSession { // the audit trail is in the default group
+			s.Born = c.policy.Born(c.user)
+		}
+	}
 	var head [access.MaxStamp]byte
 	stamp := s.Append(head[:0])
 	r.Kind = core.RequestStamped
@@ -35,6 +44,10 @@ func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 // Replied implements core.Caller.
 func (c *call) Replied(_ uint64, r core.Reply) {
 	switch isDoubted := isDoubtful(&c.request, &r); {
+	case c.isForOther():
+		if c.doubts(&r, isDoubted) {
+			return
+		}
 	case isDoubted && !c.isCurrent:
 		c.confirm()
 		return
@@ -46,6 +59,15 @@ func (c *call) Replied(_ uint64, r core.Reply) {
 		f.Code == access.CodeInvalid && r.Index == 0 { // from a leader of an earlier version
 		r.Result.Failure = access.NotUpgraded()
 	}
+	if c.request.Kind == core.RequestAccess && c.awaitsFloor(&r) {
+		c.guard.spawn(func() { c.conclude(c.guard.spreadFloor(c, r)) })
+		return
+	}
+	c.conclude(r)
+}
+
+// conclude answers a call that was submitted.
+func (c *call) conclude(r core.Reply) {
 	if c.note != "" {
 		c.logAudit(&r)
 	}
@@ -64,6 +86,7 @@ func (c *call) isOutdated(r *core.Reply) bool {
 		return false
 	case f != nil && (f.Code == access.CodeOutdated || c.user == "" && *f == *access.Anonymous()):
 		return true
+	case c.isListing:
 	case kind != core.RequestQuery && kind != core.RequestBackup && kind != core.RequestLog:
 		return false
 	case kind == core.RequestLog && c.user == "" && c.guard.mayBeEnabledInLog():

@@ -18,14 +18,17 @@ type batch struct {
 	allowed  *[]core.Request
 	recovery string // the recovery token; empty: there is none, or it was not read
 
+	isApplied bool // policy is, and has not only been read from the log
+
 	// The calls of a connection share their credentials, which are checked once.
 	credentials *core.Credentials
 	who         identity
 }
 
 func (g *Guard) newBatch() batch {
+	policy, isApplied := g.newestPolicy()
 	return batch{
-		guard: g, policy: g.policy(), now: g.config.Clock.Now(),
+		guard: g, policy: policy, isApplied: isApplied, now: g.config.Clock.Now(),
 		allowed: g.buffers.Get().(*[]core.Request),
 	}
 }
@@ -42,7 +45,9 @@ func (b *batch) submit() {
 // add checks a call. It answers it, has it wait, or adds it to those that are allowed.
 func (b *batch) add(c *call) {
 	in, malformed := b.guard.intentOf(&c.request)
+	b.guard.locate(&c.request, &in)
 	c.policy, c.user, c.claims, c.note = b.policy, "", "", in.note
+	c.isListing = in.isListing
 	var err error
 	if b.policy.Enabled {
 		err = b.authorize(c, &in)
@@ -53,10 +58,12 @@ func (b *batch) add(c *call) {
 	switch {
 	case err == nil && malformed != nil:
 		c.fail(&core.Failure{Code: access.CodeInvalid, Message: malformed.Error()})
+	case err == nil && c.isForOther() && !b.isApplied:
+		c.confirm() // its index may exceed the floor of a change that takes its place in the log
 	case err == nil:
 		b.pass(c, &in)
 	case err == login.ErrWaiting:
-	case core.IsDenied(err) && !c.isCurrent:
+	case (core.IsDenied(err) || err == b.guard.errNoGroup()) && !c.isCurrent:
 		c.confirm()
 	default:
 		c.fail(err)
@@ -84,6 +91,9 @@ func (b *batch) authorize(c *call, in *intent) error {
 	if err := b.guard.charge(c, b.who.account.Quota, b.now, max(1, len(in.parts))); err != nil {
 		return err
 	}
+	if in.isLost {
+		return b.guard.errNoGroup()
+	}
 	for _, part := range in.parts { // first, so that a refusal names the call
 		if !b.who.may(part) {
 			return access.Forbidden(c.user, part)
@@ -99,10 +109,15 @@ func (b *batch) authorize(c *call, in *intent) error {
 func (b *batch) pass(c *call, in *intent) {
 	r := c.request
 	r.Caller, r.User, r.Claims, r.Credentials = c, c.user, c.claims, nil
+	r.Checked, r.AtLeast = b.policy.Index, max(r.AtLeast, c.own.index)
+	if isAboutCluster(r.Kind) {
+		r.Group = core.DefaultGroup
+	}
 	switch {
 	case in.access.Change != nil:
-		in.access.Change.Level = levelOfChanges(b.guard.group().FeatureLevel)
-		c.stamp(&r, access.OfChange, access.Encode(in.access.Change))
+		if !c.stampChange(&r, in.access.Change) {
+			return
+		}
 	case r.Kind == core.RequestAccess:
 		b.read(c, in.access)
 		return
@@ -116,7 +131,29 @@ func (b *batch) pass(c *call, in *intent) {
 		b.guard.operate(c, r)
 		return
 	}
+	if c.note != "" && isOther(r.Group) {
+		b.guard.submitRecorded(c, r)
+		return
+	}
 	*b.allowed = append(*b.allowed, r)
+}
+
+// stampChange turns r into the request for a change of access. If it returns false, the call is
+// answered or checked again.
+func (c *call) stampChange(r *core.Request, change *access.Change) bool {
+	change.Level = levelOfChanges(c.guard.group().FeatureLevel)
+	switch f := refusalOfLevel(change); {
+	case f != nil && !c.isCurrent:
+		c.confirm()
+		return false
+	case f != nil:
+		c.fail(f)
+		return false
+	case change.Op.MayRevoke(true):
+		c.revocation = change.Op
+	}
+	c.stamp(r, access.OfChange, access.Encode(change))
+	return true
 }
 
 // intent is what a request asks for.
@@ -125,6 +162,9 @@ type intent struct {
 	parts  []core.Action  // of the calls of a batch
 	note   string         // for the audit trail; empty: none
 	access access.Request // of a core.RequestAccess
+	isLost bool           // the directory lacks its group, so that the actions have no machine
+
+	isListing bool // it only reads the directory
 }
 
 // setsOwnPassword reports whether a user who has sent the old password sets a new one.
@@ -146,7 +186,7 @@ var errKey = errors.New("a request has a key if, and only if, it is a RequestKey
 func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
 	switch r.Kind {
 	case core.RequestCommand, core.RequestQuery:
-		return g.intentOfCall(r.Data, r.Kind == core.RequestQuery), nil
+		return g.intentOfCall(r.Group, r.Data, r.Kind == core.RequestQuery), nil
 	case core.RequestSession, core.RequestKeyed:
 		h, command, err := session.Decode(r.Data)
 		if err == nil && (h.Op == session.OpKeyed) != (r.Kind == core.RequestKeyed) {
@@ -155,26 +195,45 @@ func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
 		if err != nil || h.Op == session.OpOpen || h.Op == session.OpClose {
 			return intent{action: access.Operation(access.Session)}, err
 		}
-		return g.intentOfCall(command, false), nil
+		return g.intentOfCall(r.Group, command, false), nil
 	case core.RequestAccess:
 		return intentOfAccess(r.Data)
+	case core.RequestDirectory:
+		return intentOfDirectory(r.Data)
 	}
 	name, ok := operations[r.Kind]
 	if !ok {
 		return intent{action: access.Operation(access.Describe)},
 			fmt.Errorf("a client cannot send requests of kind %d", r.Kind)
 	}
-	if userIn(r.Kind, r.Data) != "" {
-		err = errors.New("the field user is set by nodes, not by clients")
-	}
-	return intent{action: access.Operation(name), note: noteOf(r)}, err
+	return intent{action: access.Operation(name), note: noteOf(r)}, checkOperation(r)
 }
 
-func (g *Guard) intentOfCall(data []byte, isQuery bool) (in intent) {
+// checkOperation returns an error for an operation that only nodes may ask for.
+func checkOperation(r *core.Request) error {
+	if isOther(r.Group) && (r.Kind == core.RequestChange || r.Kind == core.RequestTransfer ||
+		r.Kind == core.RequestAdmit) {
+		return errPlaced
+	}
+	operation, user, ok := decodeForwarded(r.Kind, r.Data)
+	if ok && *user != "" {
+		return errors.New("the field user is set by nodes, not by clients")
+	}
+	if c, isChange := operation.(*core.Change); ok && isChange && c.Epoch != 0 {
+		return errors.New("the field epoch is set by nodes, not by clients")
+	}
+	return nil
+}
+
+func (g *Guard) intentOfCall(group core.GroupID, data []byte, isQuery bool) (in intent) {
+	namer := g.namer
+	if isOther(group) {
+		namer = g.lua
+	}
 	switch {
-	case g.namer != nil:
-		in.action, in.note = g.namer.ActionOf(data, isQuery)
-		in.parts = g.namer.PartsOf(data)
+	case namer != nil:
+		in.action, in.note = namer.ActionOf(data, isQuery)
+		in.parts = namer.PartsOf(data)
 	case isQuery:
 		in.action.Kind = access.Query
 	default:
@@ -189,6 +248,9 @@ func intentOfAccess(data []byte) (intent, error) {
 	switch {
 	case err != nil:
 	case r.Change != nil:
+		for i, grant := range r.Change.Grants {
+			r.Change.Grants[i] = grant.Canonical()
+		}
 		in.note = r.Change.String()
 	case r.Check != nil:
 		in.action = *r.Check

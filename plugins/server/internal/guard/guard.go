@@ -7,8 +7,12 @@
 // The same holds for refusals by a script that may be outdated. A request is also checked again if
 // it was allowed, and the user has lost a right before it was carried out.
 //
-// Start with Guard.Submit, then read check.go, retry.go and refusal.go. Package core/access has the
-// rules.
+// The users are in the default group. The groups of other machines only have an access.Floor, by
+// which they refuse what a node has allowed that is behind. A change that takes a right away is
+// answered once they all have it.
+//
+// Start with Guard.Submit, then read check.go, retry.go and refusal.go; machines.go and floor.go
+// are about other machines. Package core/access has the rules.
 package guard
 
 import (
@@ -21,14 +25,16 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
-// Config has the parts of the node. All but Issuers and UserOf are required.
+// Config has the parts of the node. Issuers and the fields after it may be nil.
 type Config struct {
-	Service core.Service         // carries out what is allowed
+	Service core.Service         // carries out what is allowed, for any group
 	State   func() *access.State // as of the newest applied entry
 	Machine core.StateMachine    // may implement Namer
 	Store   core.Store
@@ -38,6 +44,9 @@ type Config struct {
 	Log     *slog.Logger
 	Issuers *issuer.Set                              // of end users
 	UserOf  func(token string) (user, claims string) // see server.Development
+
+	Directory func() *directory.Directory          // as of the newest applied entry
+	MachineOf func(core.GroupID) core.StateMachine // of another group; nil: no replica is here
 }
 
 // Namer is a machine whose commands and queries have names; see scripting.Machine.ActionOf. Those
@@ -51,11 +60,13 @@ type Namer interface {
 type Guard struct {
 	config    Config
 	namer     Namer                         // may be nil
+	lua       Namer                         // of all other machines
 	logged    atomic.Pointer[access.Policy] // of the log at the start; nil once that is applied
 	wasReady  atomic.Bool                   // the node has been up to date since its start
 	passwords *login.Queue[*call]
 	quotas    quotas
 	retries   retries
+	confirmed confirmed
 	buffers   sync.Pool // of *[]core.Request
 	unchecked sync.Pool // of *unchecked
 
@@ -71,8 +82,9 @@ type Guard struct {
 // New returns the guard of a node that is open and not started yet. It reads the log, so that
 // changes of access hold before the node has applied them again.
 func New(c Config) (*Guard, error) {
-	g := &Guard{config: c}
-	g.passwords = g.newPasswords()
+	g := &Guard{config: c, lua: new(scripting.Machine)}
+	g.passwords, g.retries.queues = g.newPasswords(), map[core.GroupID]*queue{}
+	g.confirmed.floors = map[core.GroupID]access.Floor{}
 	g.namer, _ = c.Machine.(Namer)
 	g.buffers.New = func() any { return new([]core.Request) }
 	g.unchecked.New = func() any { return &unchecked{guard: g} }
@@ -119,11 +131,17 @@ func (g *Guard) spawn(f func()) {
 
 // policy returns the newest policy that the node knows.
 func (g *Guard) policy() *access.Policy {
+	p, _ := g.newestPolicy()
+	return p
+}
+
+// newestPolicy is policy, and reports whether that is applied. If not, it may never be committed.
+func (g *Guard) newestPolicy() (p *access.Policy, isApplied bool) {
 	logged := g.logged.Load() // first, because it is removed after the state has changed
 	if p := g.config.State().Policy; logged == nil || p.Index >= logged.Index {
-		return p
+		return p, true
 	}
-	return logged
+	return logged, false
 }
 
 // Submit implements core.Service.
@@ -167,9 +185,9 @@ func (g *Guard) Status() core.NodeStatus {
 // does before it accepts a password or a token, except for its status.
 func (g *Guard) Authorize(ctx context.Context, a core.Action) error {
 	from := core.CredentialsOf(ctx)
-	logsIn := from != nil && (from.User != "" || from.Token != "") && a != access.Operation("status")
+	logsIn := from != nil && (from.User != "" || from.Token != "") && !access.IsOperation(a, "status")
 	if wasReady := g.wasReady.Load(); !g.policy().Enabled &&
-		(wasReady || !logsIn && a != access.Operation("debug")) {
+		(wasReady || !logsIn && !access.IsOperation(a, "debug")) {
 		return nil
 	}
 	reply := ask(ctx, g, core.Request{
@@ -202,9 +220,10 @@ type trusted struct{ *Guard }
 // Submit implements core.Service.
 func (t trusted) Submit(requests []core.Request) { t.submit(requests, true) }
 
-// ask submits a request to the default group once, and waits for the reply until ctx ends.
+// ask submits a request once, and waits for the reply until ctx ends. A request without a group is
+// for the default one.
 func ask(ctx context.Context, s core.Service, r core.Request) core.Reply {
-	r.Group = core.DefaultGroup
+	r.Group = cmp.Or(r.Group, core.DefaultGroup)
 	reply, err := new(api.Sender).Do(ctx, s, r, api.Retry{})
 	if reply.Result.Failure == nil {
 		reply.Err = err

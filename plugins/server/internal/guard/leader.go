@@ -14,16 +14,14 @@ func (g *Guard) Admit(kind core.RequestKind, data []byte) *core.Failure {
 	p := g.config.State().Policy
 	switch {
 	case kind != core.RequestCommand && access.IsStamped(data) != (kind == core.RequestStamped):
-		return &core.Failure{Code: access.CodeInvalid, Message: "only nodes name the user of an entry"}
+		return forged()
 	case !p.Enabled:
 	case kind == core.RequestStamped:
 		if s, _, _ := p.DecodeStamp(data); s.Checked < p.Index && !p.Upholds(s.User, s.Checked) {
 			return access.Outdated()
 		}
 	case kind.IsCommand():
-		if m, ok := g.config.Machine.(session.Public); !ok || !m.IsPublic(data) {
-			return access.Anonymous()
-		}
+		return admitAnonymous(g.config.Machine, data)
 	case kind == core.RequestChange, kind == core.RequestTransfer:
 		_, user, ok := decodeForwarded(kind, data)
 		if !ok || access.IsBuiltIn(*user) { // the engine refuses what is malformed
@@ -34,6 +32,46 @@ func (g *Guard) Admit(kind core.RequestKind, data []byte) *core.Failure {
 		}
 	}
 	return nil
+}
+
+func forged() *core.Failure {
+	return &core.Failure{Code: access.CodeInvalid, Message: "only nodes name the user of an entry"}
+}
+
+// admitAnonymous refuses a command without a stamp, unless it needs no user.
+func admitAnonymous(machine core.StateMachine, command []byte) *core.Failure {
+	if m, ok := machine.(session.Public); !ok || !m.IsPublic(command) {
+		return access.Anonymous()
+	}
+	return nil
+}
+
+// AdmitFor is AdmitAt for any group, with its state and its machine. Clients cannot ask another
+// group than the default one for a change or a transfer, so there these have no user.
+func (g *Guard) AdmitFor(
+	group core.GroupID, state *access.State, machine core.StateMachine, level core.FeatureLevel,
+	kind core.RequestKind, data []byte,
+) *core.Failure {
+	switch p := state.Policy; {
+	case !isOther(group):
+		return g.AdmitAt(level, kind, data)
+	case kind != core.RequestCommand && access.IsStamped(data) != (kind == core.RequestStamped):
+		return forged()
+	case kind == core.RequestStamped:
+		s, _, _ := p.DecodeStamp(data)
+		if s.Content != access.OfCommand && s.Content != access.OfSession &&
+			(s.Content != access.OfFloor || s.User != access.NodeUser) {
+			return misdirected()
+		}
+		return p.Refuses(s.User, s.Checked)
+	case kind.IsCommand() && p.Enabled:
+		return admitAnonymous(machine, data)
+	}
+	return nil
+}
+
+func misdirected() *core.Failure {
+	return &core.Failure{Code: access.CodeInvalid, Message: "the entry is not for this group"}
 }
 
 // AdmitBesideEarlier is Admit for a group that can have nodes of earlier versions. A group with
@@ -56,17 +94,34 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 		return f
 	}
 	s, content, _ := g.config.State().Policy.DecodeStamp(data)
-	if s.Claims != "" && level < core.FeatureLevel3 {
+	switch {
+	case s.Claims != "" && level < core.FeatureLevel3:
 		return &core.Failure{Code: access.CodeNotUpgraded, Message: endUsersNeedUpgrade}
-	}
-	if s.Content != access.OfChange {
+	case s.Content == access.OfFloor || s.Born != 0:
+		return misdirected()
+	case s.Content == access.OfDirectory && level < core.FeatureLevel3:
+		return machinesNeedUpgrade("other machines are")
+	case s.Content != access.OfChange:
 		return nil
 	}
 	var c access.Change
 	if json.Unmarshal(content, &c) == nil && c.Level != levelOfChanges(level) {
 		return access.Outdated()
 	}
+	return refusalOfLevel(&c)
+}
+
+// refusalOfLevel refuses a change that needs more than its Level.
+func refusalOfLevel(c *access.Change) *core.Failure {
+	if c.Level < core.FeatureLevel3 && c.NamesMachine() {
+		return machinesNeedUpgrade("a grant for a machine is")
+	}
 	return nil
+}
+
+func machinesNeedUpgrade(subject string) *core.Failure {
+	return &core.Failure{Code: access.CodeNotUpgraded, Message: subject + " not possible beside " +
+		"nodes of earlier versions, which the cluster can have until raft-client cluster upgrade has run"}
 }
 
 // levelOfChanges returns access.Change.Level for a group at a feature level.
@@ -106,14 +161,6 @@ func decodeForwarded(kind core.RequestKind, data []byte) (operation any, user *s
 		return &t, &t.User, err == nil
 	}
 	return nil, nil, false
-}
-
-// userIn returns the user that an operation names, if it does.
-func userIn(kind core.RequestKind, data []byte) string {
-	if _, user, ok := decodeForwarded(kind, data); ok {
-		return *user
-	}
-	return ""
 }
 
 // withUser names the user in an operation that the leader carries out.

@@ -63,7 +63,7 @@ type admitter interface {
 // isLeaderBehind reports whether the leader has refused arguments that the machine of this node,
 // which has caught up, accepts.
 func (c *call) isLeaderBehind(f *core.Failure) bool {
-	m, ok := c.guard.config.Machine.(admitter)
+	m, ok := c.guard.machineOf(c.request.Group).(admitter)
 	if !ok || f.Code != "bad_arguments" || !c.request.Kind.IsCommand() {
 		return false
 	}
@@ -97,7 +97,11 @@ func (g *Guard) submitUnchecked(requests []core.Request) {
 // Replied implements core.Caller.
 func (u *unchecked) Replied(_ uint64, r core.Reply) {
 	if isDoubtful(&u.request, &r) {
-		(&call{guard: u.guard, request: u.request}).confirm()
+		if c := (&call{guard: u.guard, request: u.request}); c.isForOther() {
+			c.confirmOwn()
+		} else {
+			c.confirm()
+		}
 	} else {
 		u.request.Caller.Replied(u.request.Token, r)
 	}

@@ -34,57 +34,83 @@ func (b *backlog) add(c *call) bool {
 	return true
 }
 
-// retries has the calls that wait for the node to catch up.
+// retries has the calls that wait for the node to catch up. Each group has its own queue, so that
+// one without a leader delays no other.
 type retries struct {
-	mu        sync.Mutex
-	calls     []*call
-	backlog   backlog
-	isRunning bool // catchUp runs
+	mu     sync.Mutex
+	queues map[core.GroupID]*queue // of the groups for which catchUp runs
 }
 
-// retry checks a call again once the node has applied what the leader has committed by now.
+type queue struct {
+	calls   []*call
+	backlog backlog
+}
+
+// retry checks a call again once the node has applied what the leader of the default group has
+// committed by now.
 func (g *Guard) retry(c *call) {
 	if c.retried++; c.retried > maxRetries {
 		c.tryAgain() // this node or the leader stays behind
 		return
 	}
-	q := &g.retries
-	q.mu.Lock()
+	g.enqueue(c, core.DefaultGroup)
+}
+
+// enqueue checks a call again after an attempt to catch up with a group.
+func (g *Guard) enqueue(c *call, group core.GroupID) {
+	r := &g.retries
+	r.mu.Lock()
+	q := r.queues[group]
+	if q == nil {
+		q = new(queue)
+		r.queues[group] = q
+		g.spawn(func() { g.catchUp(group) })
+	}
 	hasRoom := q.backlog.add(c)
 	if hasRoom {
 		q.calls = append(q.calls, c)
 	}
-	if !q.isRunning {
-		q.isRunning = true
-		g.spawn(g.catchUp)
-	}
-	q.mu.Unlock()
+	r.mu.Unlock()
 	if !hasRoom {
 		c.fail(core.ErrBusy)
 	}
 }
 
-// take removes all calls. If there are none, catchUp has to end.
-func (q *retries) take() (calls []*call) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	calls, q.calls, q.backlog, q.isRunning = q.calls, nil, backlog{}, len(q.calls) > 0
+// take removes all calls that wait for a group. If there are none, catchUp has to end.
+func (r *retries) take(group core.GroupID) (calls []*call) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q := r.queues[group]
+	if calls, *q = q.calls, (queue{}); len(calls) == 0 {
+		delete(r.queues, group)
+	}
 	return calls
 }
 
 // catchUp makes one linearizable query for all calls that wait, whose result does not matter, and
 // checks them again.
-func (g *Guard) catchUp() {
-	for calls := g.retries.take(); len(calls) > 0; calls = g.retries.take() {
+func (g *Guard) catchUp(group core.GroupID) {
+	for calls := g.retries.take(group); len(calls) > 0; calls = g.retries.take(group) {
 		ctx, cancel := context.WithTimeout(g.ctx, catchUpTime)
-		reply := ask(ctx, g.config.Service, core.Request{
-			Kind: core.RequestQuery, Level: core.Linearizable, User: access.NodeUser,
-		})
+		reply := ask(ctx, g.config.Service, barrier(group))
 		cancel()
 		for _, c := range calls {
-			c.isCurrent = c.isCurrent || reply.Err == nil
+			switch {
+			case reply.Err != nil:
+			case isOther(group):
+				c.own.reach(&c.request, reply.Index)
+			default:
+				c.isCurrent = true
+			}
 		}
 		g.checkAgain(calls)
+	}
+}
+
+// barrier returns a query that is answered once a replica of a group is up to date.
+func barrier(group core.GroupID) core.Request {
+	return core.Request{
+		Group: group, Kind: core.RequestQuery, Level: core.Linearizable, User: access.NodeUser,
 	}
 }
 

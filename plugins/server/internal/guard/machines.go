@@ -1,0 +1,162 @@
+package guard
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+var errPlaced = errors.New("the cluster places the replicas and the leader of this machine; " +
+	"raft-client cluster rebalance and drain move them")
+
+// isOther reports whether a group is not the default one.
+func isOther(group core.GroupID) bool { return group > core.DefaultGroup }
+
+// isAboutCluster reports whether requests of a kind go to the default group, whichever they name.
+func isAboutCluster(kind core.RequestKind) bool {
+	return kind == core.RequestAccess || kind == core.RequestDirectory
+}
+
+// isForOther reports whether another group than the default one carries out the call.
+func (c *call) isForOther() bool {
+	return isOther(c.request.Group) && !isAboutCluster(c.request.Kind)
+}
+
+// directory returns the directory that the node has applied.
+func (g *Guard) directory() *directory.Directory {
+	if g.config.Directory == nil {
+		return new(directory.Directory)
+	}
+	return g.config.Directory()
+}
+
+// machineOf returns the machine of this node's replica of a group, or nil.
+func (g *Guard) machineOf(group core.GroupID) core.StateMachine {
+	switch {
+	case !isOther(group):
+		return g.config.Machine
+	case g.config.MachineOf == nil:
+		return nil
+	}
+	return g.config.MachineOf(group)
+}
+
+// errNoGroup returns the answer to a request for a group that the directory lacks.
+func (g *Guard) errNoGroup() error {
+	if g.directory().IsEnabled() {
+		return core.ErrNoMachine
+	}
+	return core.ErrNoGroup
+}
+
+// locate names the machine of a request in its intent. A check is about the machine that it names,
+// or else about that of its group.
+func (g *Guard) locate(r *core.Request, in *intent) {
+	if !isOther(r.Group) || in.action.Machine != "" ||
+		isAboutCluster(r.Kind) && in.access.Check == nil {
+		return
+	}
+	group := g.directory().Group(r.Group)
+	if in.isLost = group == nil; in.isLost {
+		return
+	}
+	if in.action.Machine = group.Name; in.note != "" {
+		in.note = "on machine " + group.Name + ": " + in.note
+	}
+	for i := range in.parts {
+		in.parts[i].Machine = group.Name
+	}
+}
+
+// verbs has the operation of each verb of a directory.Request.
+var verbs = map[directory.Verb]string{
+	directory.List: "status", directory.Survey: "status",
+	directory.Rebalance: "change", directory.Drain: "change", directory.Cancel: "change",
+	directory.Create: "machines", directory.Drop: "machines", directory.Upload: "machines",
+	directory.Restore: "machines", directory.Recover: "machines",
+}
+
+func intentOfDirectory(data []byte) (intent, error) {
+	r, err := directory.DecodeRequest(data)
+	name, ok := verbs[r.Verb]
+	switch {
+	case err != nil:
+		return intent{action: access.Operation(access.Describe)}, err
+	case !ok:
+		return intent{action: access.Operation(access.Describe)},
+			fmt.Errorf("the verb %s has no rule", r.Verb)
+	}
+	in := intent{action: access.Operation(name), note: noteOfDirectory(&r)}
+	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey
+	return in, nil
+}
+
+// noteOfDirectory describes a request like the command of raft-client. It returns an empty string
+// for one that does not change the directory.
+func noteOfDirectory(r *directory.Request) string {
+	switch r.Verb {
+	case directory.Create, directory.Drop, directory.Restore:
+		return fmt.Sprintf("machine %s %s", r.Verb, r.Name)
+	case directory.Cancel:
+		if r.Node != 0 {
+			return fmt.Sprintf("cluster drain %d --cancel", r.Node)
+		}
+		return "cluster rebalance --cancel"
+	}
+	switch {
+	case r.Plan:
+	case r.Verb == directory.Recover:
+		return "cluster recover --on-machine " + r.Name
+	case r.Verb == directory.Drain:
+		return fmt.Sprintf("cluster drain %d", r.Node)
+	case r.Verb == directory.Rebalance:
+		return "cluster rebalance"
+	}
+	return ""
+}
+
+// progress is how far the node has caught up with the group of a call.
+type progress struct {
+	index     core.Index // that a query has to see, because another replica may answer it
+	isCurrent bool       // a replica has applied all that was acknowledged when the call arrived
+	retried   uint8      // how often the node has tried
+}
+
+// reach records that a replica was up to date at an index.
+func (p *progress) reach(r *core.Request, index core.Index) {
+	if p.isCurrent = true; r.Kind == core.RequestQuery {
+		p.index = index
+	}
+}
+
+// doubts reports whether the reply of another group is not final. Then the call is checked again,
+// or the client is told to try again. Refusals by the script need only that group, so that they
+// work while the default one has no leader.
+func (c *call) doubts(r *core.Reply, isDoubted bool) bool {
+	switch {
+	case isDoubted && !c.own.isCurrent:
+		c.confirmOwn()
+	case c.isOutdated(r) && c.retried > 0 && !c.isCurrent:
+		c.tryAgain() // the floor is ahead of this node, which cannot catch up
+	case c.isOutdated(r):
+		c.guard.retry(c)
+	case isDoubted && c.isLeaderBehind(r.Result.Failure):
+		c.confirmOwn()
+	default:
+		return false
+	}
+	return true
+}
+
+// confirmOwn is confirm with the group of the call in place of the default one.
+func (c *call) confirmOwn() {
+	if c.own.retried > 0 && !c.own.isCurrent || c.own.retried >= maxRetries {
+		c.tryAgain()
+		return
+	}
+	c.own.retried++
+	c.guard.enqueue(c, c.request.Group)
+}
