@@ -30,6 +30,7 @@ var (
 // again. If most name it, the cluster was restored or recovered: the client adopts the history,
 // opens new sessions, and fails one request with ErrRestored to tell its user.
 type clusterChoice struct {
+	machine  string // Config.Machine
 	own      Origin
 	isChosen bool
 	epoch    uint32 // the number of histories before this one; direct and sequenceWindow have it, too
@@ -60,6 +61,10 @@ func (b *endpoints) checkOrigin(e *endpoint, conn *conn) error {
 			b.isChosen = false // it may be the successor of the client's cluster
 		}
 		return stranger(e.address, is, *own)
+	case own.Machine != "":
+		if is.follows(*own) {
+			own.Host = is.Host // a machine outlasts a recovery of the default one
+		}
 	case own.History.ID == 0:
 		own.History = is.History
 	case is.History.ID == 0 && conn.welcome.Version >= wire.VersionOrigin:
@@ -100,12 +105,15 @@ func (b *endpoints) checkEpoch(t *task) error {
 	switch {
 	case isOld && t.unknown != nil, t.isForFirstHistory && b.epoch > 0:
 		return ErrRestored
+	case b.machine != "" && t.unknown != nil && t.epoch != b.epoch:
+		return ErrRestored // the new machine does not know the key of the command
 	case b.restored:
 		b.restored = false
 		return ErrRestored
 	case isOld:
 		return errRenewed
 	}
+	t.epoch = b.epoch
 	return nil
 }
 
@@ -148,7 +156,7 @@ func (c *Client) choose(ctx context.Context, t *task) error {
 	if err := wait(ctx, time.Until(t.deadline), n.done); err != nil {
 		return fmt.Errorf("ask all endpoints: %w", err)
 	}
-	if n.err == nil || errors.Is(n.err, ErrSplit) {
+	if n.err == nil || isVerdict(n.err) {
 		return n.err
 	}
 	c.mu.Lock()
@@ -161,6 +169,12 @@ func (c *Client) choose(ctx context.Context, t *task) error {
 	}
 	t.tries = len(b.rotation) // a round is over
 	return n.err
+}
+
+// isVerdict reports whether a choice has failed in a way that another would not change.
+func isVerdict(err error) bool {
+	_, isMissing := err.(*noMachineError)
+	return isMissing || errors.Is(err, ErrSplit)
 }
 
 // askAll connects to all endpoints, until those that are left cannot change the outcome, or the
@@ -202,7 +216,7 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 	var missing int
 	for _, e := range b.rotation {
 		switch {
-		case !e.hasVote():
+		case !e.hasVote() && (b.machine == "" || !e.connected()): // a machine's origin has its cluster
 		case e.connected():
 			origins = append(origins, e.conn.origin)
 		case e.dialing != nil:
@@ -212,6 +226,9 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 		}
 	}
 	isFirst := b.own == Origin{}
+	if isFirst && b.machine != "" {
+		return b.decideMachine(n, missing, timeIsUp)
+	}
 	if !isFirst {
 		origins = slices.DeleteFunc(origins, func(o Origin) bool {
 			return !o.Fits(b.own) && !o.follows(b.own)
@@ -233,6 +250,11 @@ func (b *endpoints) decide(n *count, timeIsUp bool) bool {
 		b.restored = b.own.History.ID != 0
 		b.own = best
 		b.epoch++
+		for _, e := range b.byAddress {
+			if e.conn != nil {
+				e.conn.accepted = false
+			}
+		}
 	}
 	n.err, b.isChosen = nil, true
 	b.adoptConnections()
@@ -264,6 +286,8 @@ func split(rotation []*endpoint) error {
 	for _, e := range rotation {
 		if e.connected() {
 			list = append(list, fmt.Sprintf("%s is of %v", e.address, e.conn.origin))
+		} else if denial, ok := errors.AsType[*noMachineError](e.failure); ok {
+			list = append(list, fmt.Sprintf("%s is of %v", e.address, denial.origin.host()))
 		}
 	}
 	return fmt.Errorf("%w; name the cluster by --cluster, or leave out the others: %s", ErrSplit,

@@ -69,6 +69,7 @@ func New(c Config) (*Client, error) {
 	client.exchanges.New, client.calls.New = newExchange, newCall
 	client.sessions.groups = make(map[sessionKey]*groupSessions)
 	client.life, client.cancel = context.WithCancel(context.Background())
+	client.endpoints.machine = c.Machine
 	client.endpoints.init(c.Endpoints, client.random)
 	return client, nil
 }
@@ -78,9 +79,9 @@ func New(c Config) (*Client, error) {
 //
 // Errors: *core.Failure (the machine's own refusal), *UnknownOutcome, *NotLeader and
 // core.ErrQuarantined (with a Target), ErrUnavailable, ErrInvalid, ErrReplyTooLarge, and core's
-// ErrTooLarge, ErrNoGroup, ErrClosed and, with too many commands open at once, ErrBusy. After any
-// error but *UnknownOutcome, a command was certainly not carried out. A core.RequestResync needs a
-// Target; it goes on if there is no answer in time.
+// ErrTooLarge, ErrNoGroup, ErrNoMachine, ErrClosed and, with too many commands open at once,
+// ErrBusy. After any error but *UnknownOutcome, a command was certainly not carried out. A
+// core.RequestResync needs a Target; it goes on if there is no answer in time.
 func (c *Client) Do(ctx context.Context, r Request) (Reply, error) {
 	t := task{request: r}
 	if err := c.prepare(ctx, &t); err != nil {
@@ -117,9 +118,9 @@ func (c *Client) start(ctx context.Context, t task, done func(Reply, error)) {
 
 // Status returns the status of the node at an endpoint. It makes one attempt. If endpoint is empty,
 // it tries all endpoints, one after the other. Errors: ErrUnavailable with the cause,
-// core.ErrClosed, and a refusal by access control (core.IsDenied), which comes with the public part
-// of the status. So does the ErrUnavailable of a node that would refuse, but is not up to date. The
-// credentials of ctx replace those of the client.
+// core.ErrClosed, core.ErrNoMachine, and a refusal by access control (core.IsDenied), which comes
+// with the public part of the status. So does the ErrUnavailable of a node that would refuse, but
+// is not up to date. The credentials of ctx replace those of the client.
 func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
@@ -134,6 +135,9 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 			return core.NodeStatus{}, core.ErrClosed
 		}
 		if status, err = c.statusOf(ctx, address); err == nil || core.IsDenied(err) {
+			return status, err
+		}
+		if missing, ok := err.(*noMachineError); ok && missing.origin != (Origin{}) {
 			return status, err
 		}
 	}
@@ -193,7 +197,9 @@ func (c *Client) prepare(ctx context.Context, t *task) error {
 		t.op = wire.OpSession
 	case t.op == wire.OpAccess:
 		asked, _ := access.DecodeRequest(r.Data) // the node reports the error
-		t.changesAccess = asked.Change != nil
+		t.isChange = asked.Change != nil
+	case t.op == wire.OpDirectory:
+		t.classify()
 	}
 	if r.Level = max(r.Level, core.Linearizable); t.op != wire.OpQuery {
 		r.Level, r.AtLeast = 0, 0

@@ -5,10 +5,12 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // Defaults and limits of a Config.
@@ -26,6 +28,10 @@ type Config struct {
 	Endpoints []string
 	// Cluster, if set, refuses endpoints that belong to another cluster.
 	Cluster core.ClusterID
+	// Machine is the machine that all requests are for; default core.DefaultMachine. They fail with
+	// core.ErrNoMachine while the cluster lacks it. If it was dropped and created again, or
+	// recovered, one request fails with ErrRestored.
+	Machine string
 	// Timeout bounds a request whose context has no deadline; default 5 s.
 	Timeout time.Duration
 	// AttemptTimeout is how long a query, or a command in a session, waits for one endpoint before
@@ -87,6 +93,12 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if len(c.Endpoints) > MaxEndpoints {
 		return c, errors.New("client: too many endpoints")
+	}
+	if c.Machine == core.DefaultMachine {
+		c.Machine = ""
+	}
+	if err := directory.CheckName(c.Machine); err != nil && c.Machine != "" {
+		return c, fmt.Errorf("client: %w: %w", core.ErrNoMachine, err)
 	}
 	c.Timeout = cmp.Or(max(c.Timeout, 0), DefaultTimeout)
 	c.AttemptTimeout = cmp.Or(max(c.AttemptTimeout, 0), DefaultAttemptTimeout)

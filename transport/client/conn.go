@@ -95,7 +95,7 @@ func dial(
 	}
 	hello := wire.Hello{Version: version, Cluster: config.Cluster}
 	stop := context.AfterFunc(ctx, func() { _ = link.SetDeadline(time.Now()) }) // for Close
-	welcome, origin, err := handshake(ctx, link, hello)
+	welcome, origin, err := handshake(ctx, link, hello, config.Machine)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -104,7 +104,7 @@ func dial(
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
 	c := newConn(link, address, welcome)
-	c.origin = Origin{Cluster: welcome.Cluster, Name: origin.Name, History: origin.History}
+	c.origin = originOf(welcome, origin)
 	c.longTokens = origin.LongTokens
 	return c, nil
 }
@@ -118,7 +118,7 @@ func newConn(link net.Conn, address string, welcome wire.Welcome) *conn {
 }
 
 func handshake(
-	ctx context.Context, link net.Conn, hello wire.Hello,
+	ctx context.Context, link net.Conn, hello wire.Hello, machine string,
 ) (welcome wire.Welcome, origin wire.Origin, err error) {
 	deadline, _ := ctx.Deadline()
 	if err := cmp.Or(link.SetDeadline(deadline), ctx.Err()); err != nil {
@@ -142,14 +142,20 @@ func handshake(
 	case hello.Cluster != 0 && welcome.Cluster != hello.Cluster:
 		return welcome, origin, fmt.Errorf("%w: cluster %d, want %d", ErrRefused, welcome.Cluster,
 			hello.Cluster)
+	case machine != "" && welcome.Version != wire.VersionMachine:
+		return welcome, origin, errVersion
 	case welcome.Version != wire.Version && welcome.Version != hello.Version || welcome.Window == 0:
 		return welcome, origin, fmt.Errorf("%w: version %d, window %d",
 			ErrRefused, welcome.Version, welcome.Window)
 	}
-	if welcome.Version == wire.VersionOrigin {
-		if origin, err = wire.ReadOrigin(link); err != nil {
-			return welcome, origin, err
-		}
+	switch welcome.Version {
+	case wire.VersionOrigin:
+		origin, err = wire.ReadOrigin(link)
+	case wire.VersionMachine:
+		origin, err = bind(link, welcome, machine, deadline)
+	}
+	if err != nil {
+		return welcome, origin, err
 	}
 	return welcome, origin, link.SetDeadline(time.Time{})
 }
@@ -430,7 +436,7 @@ func (c *conn) handleNotice(r *wire.Reply) error {
 		if err != nil {
 			return err
 		}
-		return c.onOrigin(Origin{c.welcome.Cluster, origin.Name, origin.History})
+		return c.onOrigin(originOf(c.welcome, origin))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -49,6 +49,7 @@ type guard struct{ client *Client }
 // Authorize implements core.Guard.
 func (g guard) Authorize(ctx context.Context, a core.Action) error {
 	c := g.client
+	a.Machine = cmp.Or(a.Machine, c.config.Machine)
 	if c.isAccessOff.Load() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, 2*c.config.AttemptTimeout)

@@ -79,6 +79,7 @@ func (d *direct) serves(t *task) bool {
 	r := &t.request
 	return d.alive() && r.Group == d.group && r.Target == "" && r.Level != core.Stale &&
 		t.first == "" && (t.window == nil || t.window.epoch == d.epoch) &&
+		(t.unknown == nil || t.epoch == d.epoch) &&
 		(!t.isForFirstHistory || d.epoch == 0)
 }
 
@@ -186,7 +187,7 @@ func (b *endpoints) leave(g core.GroupID, e *endpoint) {
 // pick chooses the endpoint for a task, and returns its connection if there is a live one.
 func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 	if d := c.endpoints.direct.Load(); d.serves(t) {
-		t.at = d.endpoint
+		t.at, t.epoch = d.endpoint, d.epoch
 		return d.endpoint, d.conn, nil
 	}
 	c.mu.Lock()
@@ -224,6 +225,9 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 // learnLeader records what a reply says about the leader. A leader that this client cannot reach is
 // not preferred to the nodes that forward to it.
 func (c *Client) learnLeader(t *task, e *endpoint, node core.NodeID, r *wire.Reply) {
+	if c.config.Machine != "" && t.isAboutCluster() {
+		return // the reply names the leader of another group
+	}
 	if d := c.endpoints.direct.Load(); r.Leader == node && d.serves(t) && d.endpoint == e {
 		return // known already
 	}
@@ -351,6 +355,13 @@ func (c *Client) dial(e *endpoint, d *dialing) {
 
 // handshake connects, and again with version 1 of the protocol if the server knows no other.
 func (c *Client) handshake(ctx context.Context, e *endpoint) (*conn, error) {
+	if c.config.Machine != "" {
+		conn, err := dial(ctx, &c.config, e.address, wire.VersionMachine)
+		if errors.Is(err, errVersion) {
+			err = tooOld(e.address, c.config.Machine)
+		}
+		return conn, err
+	}
 	c.mu.Lock()
 	isOld := time.Now().Before(e.oldUntil)
 	c.mu.Unlock()

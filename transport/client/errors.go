@@ -25,8 +25,9 @@ var (
 	// ErrSplit is an ErrUnavailable: equally many endpoints belong to different clusters. Set
 	// Config.Cluster.
 	ErrSplit = fmt.Errorf("%w: the endpoints belong to different clusters", ErrUnavailable)
-	// ErrRestored: the cluster was restored from a backup, or recovered, since the last request, and
-	// earlier writes may be lost. This request was not carried out; the next ones work as usual.
+	// ErrRestored: the cluster was restored from a backup, or recovered, since the last request, or
+	// the machine of Config was replaced by another of its name. Earlier writes may be lost. This
+	// request was not carried out; the next ones work as usual.
 	ErrRestored = errors.New("client: the cluster was restored or recovered since the last request")
 	// ErrInvalid: the server does not know the request, and has not carried it out.
 	ErrInvalid = errors.New("client: request not understood by the server")

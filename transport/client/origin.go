@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // Origin is the cluster and the history of an endpoint.
@@ -11,13 +12,27 @@ type Origin struct {
 	Cluster core.ClusterID
 	Name    string       // of the cluster; empty: unknown, as with nodes of earlier versions
 	History core.History // zero: the node knows none yet
+
+	// With Config.Machine, History is that of the machine, and Host that of the cluster.
+	Machine string
+	Host    core.History
 }
+
+func originOf(w wire.Welcome, o wire.Origin) Origin {
+	return Origin{w.Cluster, o.Name, o.History, o.Machine, o.Host}
+}
+
+// host returns the origin of the cluster of a machine.
+func (o Origin) host() Origin { return Origin{Cluster: o.Cluster, Name: o.Name, History: o.Host} }
 
 // String names the cluster, and its history if one is known.
 func (o Origin) String() string {
 	text := fmt.Sprintf("cluster %q", o.Name)
 	if o.Name == "" {
 		text = fmt.Sprintf("cluster %d", uint64(o.Cluster))
+	}
+	if o.Machine != "" {
+		text = "machine " + o.Machine + " of " + text
 	}
 	if o.History.ID != 0 {
 		text += fmt.Sprintf(" (history %v)", o.History.ID)
@@ -35,8 +50,11 @@ func (o Origin) Fits(p Origin) bool {
 }
 
 // follows reports whether o can be the successor of p. If p has no history, any other origin can
-// be.
+// be. The successor of a machine is any that has its name in the same cluster.
 func (o Origin) follows(p Origin) bool {
+	if o.Machine != "" {
+		return o.host().Fits(p.host()) || o.Host.ID != 0 && o.host().replaces(p.host())
+	}
 	return p.History.ID == 0 || o.History.ID != 0 && o.replaces(p)
 }
 

@@ -89,7 +89,7 @@ func (c *Client) bestStatus(ctx context.Context) (found core.NodeStatus, refusal
 	defer cancel()
 	for _, address := range c.Endpoints() {
 		status, err := c.Status(ctx, address)
-		if isOverQuota(err) {
+		if _, isMissing := err.(*noMachineError); isMissing || isOverQuota(err) {
 			return found, err
 		}
 		if err != nil && !status.Access { // else it is the public part

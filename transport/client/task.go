@@ -31,12 +31,13 @@ type task struct {
 	request  Request
 	op       wire.Op
 	deadline time.Time
+	patience time.Time // after it, no further attempt begins; zero: the deadline
 	begun    time.Time // now, for the first attempt; zero: read the clock
 	asked    time.Time // when the newest attempt began
 
-	credentials   []byte // encoded
-	user          string // whom Request.Credentials name, or @ for nobody; empty: there are none
-	changesAccess bool
+	credentials []byte // encoded
+	user        string // whom Request.Credentials name, or @ for nobody; empty: there are none
+	isChange    bool   // of access or of the directory
 
 	tries   int   // attempts in this round
 	rounds  int   // finished rounds
@@ -47,8 +48,9 @@ type task struct {
 	at             *endpoint       // of the newest attempt
 	endpointErrors []endpointError // one for each endpoint that has failed
 
-	unanswered bool // an attempt was sent and not answered
-	opens      bool // this task opens a session itself
+	unanswered bool   // an attempt was sent and not answered
+	opens      bool   // this task opens a session itself
+	epoch      uint32 // of the history of the newest attempt
 
 	first             string // the endpoint of the first attempt; empty: as for the others
 	isForeignSession  bool   // the data has the session header of another client
@@ -77,8 +79,11 @@ func (t *task) wire() wire.Request {
 // once reports whether the request must not be retried after an attempt of unknown outcome.
 func (t *task) once() bool {
 	return t.op == wire.OpCommand || t.op == wire.OpChange || t.op == wire.OpTransfer ||
-		t.changesAccess
+		t.isChange
 }
+
+// isAboutCluster reports whether the default group answers the request, on any connection.
+func (t *task) isAboutCluster() bool { return t.op == wire.OpAccess || t.op == wire.OpDirectory }
 
 // isRecorded reports whether the nodes record the result of the request, by the session or the key
 // of a command, so that all attempts have the same result.
@@ -146,9 +151,11 @@ func (c *Client) pause(ctx context.Context, t *task) error {
 	switch left := time.Until(t.deadline); {
 	case ctx.Err() != nil:
 		return c.unavailable(t, ctx.Err())
-	case wait > 0 && errors.Is(t.cause, core.ErrNoGroup):
+	case wait > 0 && errors.Is(t.cause, core.ErrNoGroup) &&
+		(c.config.Machine == "" || t.request.Group != core.DefaultGroup): // else it has just moved
 		return t.cause // all nodes agree
-	case left <= wait, t.rounds > 1 && t.isCertain() && left <= wait+attemptTime:
+	case !t.patience.IsZero() && time.Now().After(t.patience),
+		left <= wait, t.rounds > 1 && t.isCertain() && left <= wait+attemptTime:
 		return c.unavailable(t, nil)
 	case wait == 0:
 		return nil
@@ -180,7 +187,7 @@ func (c *Client) until(t *task) time.Time {
 		now = time.Now()
 	}
 	t.asked = now
-	isQuery := t.op == wire.OpQuery || t.op == wire.OpAccess && !t.changesAccess
+	isQuery := t.op == wire.OpQuery || t.isAboutCluster() && !t.isChange
 	if !isQuery && t.op != wire.OpSession && t.op != wire.OpKeyed || t.request.Target != "" ||
 		bytes.HasPrefix(t.request.Data, []byte(rehearsal)) {
 		return t.deadline
@@ -214,7 +221,7 @@ func (c *Client) reach(ctx context.Context, t *task) (*endpoint, *conn, bool, er
 	e, conn, err := c.pick(t)
 	if errors.Is(err, errUndecided) {
 		if err = c.choose(ctx, t); err != nil {
-			return nil, nil, errors.Is(err, ErrSplit) || errors.Is(err, core.ErrClosed), err
+			return nil, nil, isVerdict(err) || errors.Is(err, core.ErrClosed), err
 		}
 		t.begun = time.Time{}
 		e, conn, err = c.pick(t)
@@ -222,6 +229,10 @@ func (c *Client) reach(ctx context.Context, t *task) (*endpoint, *conn, bool, er
 	if e != nil && conn == nil && err == nil {
 		if conn, err = c.connect(ctx, t.deadline, e); err == nil {
 			err = c.admit(t, e, conn)
+		} else if final, reason := c.isFinal(t, e, err); final {
+			return nil, nil, true, reason
+		} else {
+			err = reason
 		}
 		t.begun = time.Time{}
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// Config has the endpoints, the timeouts, the credentials and the TLS settings of a Client.
+// Config has the endpoints, the machine, the timeouts, the credentials and the TLS settings of a
+// Client.
 type Config = client.Config
 
 // Client is a connection to a cluster. It finds the leader and repeats requests, until the deadline
@@ -51,7 +52,7 @@ func Dial(ctx context.Context, endpoints string) (*Client, error) {
 }
 
 // DialConfig is Dial with a configuration. Wrong credentials are a *Failure with the code
-// unauthenticated.
+// unauthenticated; a Config.Machine that the cluster lacks is ErrNoMachine.
 func DialConfig(ctx context.Context, config Config) (*Client, error) {
 	c, err := client.New(config)
 	if err != nil {

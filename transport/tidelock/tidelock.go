@@ -43,6 +43,8 @@ var (
 	ErrUnknownOutcome = core.ErrUnknownOutcome
 	// ErrUnavailable: no node could answer a *Client in time.
 	ErrUnavailable = client.ErrUnavailable
+	// ErrNoMachine: the cluster has no machine with the name in Config.Machine.
+	ErrNoMachine = core.ErrNoMachine
 	// ErrLost: the nodes no longer keep some events that a watch has not yielded.
 	ErrLost = errors.New("tidelock: events were lost")
 	// ErrStalled: a stream has had no answer from the cluster for some seconds.

@@ -152,7 +152,7 @@ func (s *Server) dropSlowClients() {
 	defer look.Stop()
 	for refusals := s.budget.Refusals(); ; {
 		select {
-		case <-s.closing:
+		case <-s.life.Done():
 			return
 		case <-s.budget.full:
 		case <-look.C:
@@ -162,7 +162,7 @@ func (s *Server) dropSlowClients() {
 			s.dropSlowest()
 		}
 		select {
-		case <-s.closing:
+		case <-s.life.Done():
 			return
 		case <-time.After(dropPause):
 		}

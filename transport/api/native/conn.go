@@ -61,6 +61,11 @@ type conn struct {
 	server *Server
 	link   net.Conn
 
+	// Constant after the handshake.
+	service core.Service
+	guard   core.Guard          // nil: everybody may read the status
+	machine core.MachineService // nil: the default machine
+
 	// Used by the reader only.
 	frames  *wire.Reader
 	timed   bool // a deadline is set
@@ -101,7 +106,7 @@ type conn struct {
 }
 
 func newConn(s *Server, link net.Conn) *conn {
-	c := &conn{server: s, link: link}
+	c := &conn{server: s, link: link, service: s.service, guard: s.config.Guard}
 	c.work.L, c.room.L = &c.mu, &c.mu
 	c.finalReply = wire.Reply{Outcome: wire.OutcomeClosed}
 	c.frames = wire.NewReader(c,
@@ -117,6 +122,11 @@ func (c *conn) serve() {
 	err := c.handshake()
 	if err == nil {
 		c.readCertificate()
+		if c.machine != nil {
+			ended := make(chan struct{})
+			defer close(ended)
+			c.server.running.Go(func() { c.endWithMachine(ended) })
+		}
 		var writer sync.WaitGroup
 		writer.Go(c.write) // ends after the final reply, or when the connection ends
 		if err = c.read(); errors.Is(err, wire.ErrMalformed) {
@@ -154,7 +164,7 @@ func (c *conn) handshake() error {
 		}
 	}
 	switch {
-	case hello.Version == wire.VersionOrigin:
+	case hello.Version == wire.VersionOrigin, hello.Version == wire.VersionMachine:
 		welcome.Version = hello.Version
 	case hello.Version != wire.Version:
 		welcome.Refusal = wire.RefusedVersion
@@ -164,18 +174,26 @@ func (c *conn) handshake() error {
 		welcome.Refusal = wire.RefusedCluster
 	}
 	answer := welcome.Append(nil)
-	if welcome.Refusal == 0 {
-		if welcome.Version == wire.VersionOrigin {
-			origin := c.server.origin()
-			answer, c.sentHistory, c.sendsOrigin = origin.Append(answer), origin.ID, true
+	var refusal error
+	switch {
+	case welcome.Refusal != 0:
+		refusal = fmt.Errorf("refused: %v", welcome.Refusal)
+	case welcome.Version == wire.VersionOrigin:
+		origin := c.server.origin()
+		answer, c.sentHistory, c.sendsOrigin = origin.Append(answer), origin.ID, true
+	case welcome.Version == wire.VersionMachine:
+		if answer, refusal = c.bind(welcome); answer == nil {
+			return refusal
 		}
+	}
+	if refusal == nil {
 		c.enter(open) // before the client reads the answer, so that drain sends it a final reply
 	}
 	if _, err = c.link.Write(answer); err != nil {
 		return fmt.Errorf("handshake: %w", err)
 	}
-	if welcome.Refusal != 0 {
-		return fmt.Errorf("refused: %v", welcome.Refusal)
+	if refusal != nil {
+		return refusal
 	}
 	if !c.limit(closed, c.link.SetDeadline, 0) {
 		return core.ErrClosed
@@ -380,7 +398,7 @@ func (c *conn) submit(damage error) {
 		}
 	} else if len(c.batch) > 0 {
 		copyData(c.batch)
-		c.server.service.Submit(c.batch)
+		c.service.Submit(c.batch)
 	}
 	for i := range c.answers {
 		c.reply(&c.answers[i], core.RequestQuery, 0)

@@ -78,7 +78,7 @@ func (c *conn) guardedStatus(r statusRequest) {
 	ctx, cancel := context.WithTimeout(ctx, c.server.config.StallTimeout)
 	defer cancel()
 	reply := r.status.reply
-	if err := c.server.config.Guard.Authorize(ctx, access.Operation("status")); core.IsDenied(err) {
+	if err := c.guard.Authorize(ctx, access.Operation("status")); core.IsDenied(err) {
 		reply.Result.Failure, _ = errors.AsType[*core.Failure](err)
 		reply.Result.Value, reply.Err = json.Marshal(publicPart(&r.status.NodeStatus))
 	} else if errors.Is(err, core.ErrNotLeader) { // the node cannot know whether to refuse
@@ -105,7 +105,7 @@ func publicPart(s *core.NodeStatus) core.NodeStatus {
 		part := core.GroupStatus{
 			Group: g.Group, Role: g.Role, Term: g.Term, Leader: g.Leader,
 			CommitIndex: g.CommitIndex, AppliedIndex: g.AppliedIndex, FeatureLevel: g.FeatureLevel,
-			Unready: g.Unready,
+			Unready: g.Unready, Name: g.Name, Replica: g.Replica,
 		}
 		if g.Quarantined != nil {
 			part.Quarantined = new(core.Quarantine)
@@ -136,10 +136,10 @@ type statusRequest struct {
 // addStatus adds a status request to the batch. A batch's status is computed once.
 func (c *conn) addStatus(id uint64) {
 	if c.status == nil {
-		c.status = &encodedStatus{NodeStatus: c.server.status()}
+		c.status = &encodedStatus{NodeStatus: c.server.status(c.service)}
 		c.status.reply.Result.Value, c.status.reply.Err = json.Marshal(&c.status.NodeStatus)
 	}
-	if c.status.Access && c.server.config.Guard != nil {
+	if c.status.Access && c.guard != nil {
 		c.guarded = append(c.guarded, statusRequest{id, c.from.credentials, c.status})
 		return
 	}

@@ -10,6 +10,9 @@ import (
 
 // Replied implements core.Caller.
 func (c *caller) Replied(token uint64, from core.Reply) {
+	if from.Err != nil && c.machine != nil {
+		from.Err = c.withoutNoMachine(from.Err)
+	}
 	reply := c.encode(token, from)
 	if reply.Leader != 0 {
 		reply.API = c.server.config.APIAddr(reply.Leader)

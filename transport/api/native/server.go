@@ -9,6 +9,7 @@
 package native
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"sync"
@@ -36,7 +37,8 @@ type Server struct {
 	name     string // of the cluster
 	budget   budget
 
-	closing chan struct{}  // closed by Close
+	life    context.Context // ends with Close
+	cancel  context.CancelFunc
 	running sync.WaitGroup // all goroutines of the server
 
 	mu     sync.Mutex
@@ -62,11 +64,11 @@ func Serve(c Config, service core.Service) (*Server, error) {
 			Version: wire.Version, Cluster: status.Cluster, Node: status.Node,
 			MaxRequestBytes: uint32(c.MaxRequestBytes), Window: uint32(c.MaxInFlight),
 		},
-		name:    status.ClusterName,
-		budget:  budget{Budget: c.Budget, full: make(chan struct{}, 1)},
-		closing: make(chan struct{}),
-		conns:   make(map[*conn]struct{}),
+		name:   status.ClusterName,
+		budget: budget{Budget: c.Budget, full: make(chan struct{}, 1)},
+		conns:  make(map[*conn]struct{}),
 	}
+	s.life, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(s.accept)          // ends when Close closes the listener
 	s.running.Go(s.dropSlowClients) // ends with Close
 	return s, nil
@@ -106,7 +108,7 @@ func (s *Server) stop() []*conn {
 		return nil
 	}
 	s.closed = true
-	close(s.closing)
+	s.cancel()
 	conns := make([]*conn, 0, len(s.conns))
 	for c := range s.conns {
 		conns = append(conns, c)
@@ -126,7 +128,7 @@ func (s *Server) accept() {
 		}
 		pause = min(max(2*pause, firstPause), lastPause) // such as out of file descriptors
 		select {
-		case <-s.closing:
+		case <-s.life.Done():
 			return
 		case <-time.After(pause):
 		}
@@ -165,9 +167,9 @@ func (s *Server) origin() wire.Origin {
 	return wire.Origin{History: s.config.History(), Name: s.name, LongTokens: true}
 }
 
-// status returns the status of the node, including its clients.
-func (s *Server) status() core.NodeStatus {
-	status := s.service.Status()
+// status returns the status of a service, with the clients of the node.
+func (s *Server) status(of core.Service) core.NodeStatus {
+	status := of.Status()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status.Clients = &core.ClientsStatus{

@@ -24,6 +24,19 @@
 // A server that does not speak the client's version refuses it; the client connects again with an
 // earlier one.
 //
+// # Another machine
+//
+// Version 3 is version 2 for another machine than the default one. After the welcome the client
+// sends a Binding, and only then the server sends the Origin:
+//
+//	0   wait      2       how long the server may look for the machine, in ms
+//	2   length    1       not zero
+//	3   machine   length  its name
+//
+// The history in the Origin is that of the machine, and group 1 means its group. If the Origin has
+// a refusal, the server closes the connection. It also closes it when the machine is dropped or
+// replaced. A client whose version 3 is refused must not connect with an earlier one.
+//
 // # Frames
 //
 // After the handshake, both sides send frames. Each holds one message:
@@ -40,7 +53,7 @@
 //	                7 session, data: core/session
 //	                8 backup 9 probe 10 log
 //	                11 admit 12 keyed 13 access
-//	                14 cancel
+//	                14 cancel 15 directory
 //	group    uint                                   leader   uint   node id; zero: unknown
 //	level    uint   1 linearizable 2 stale          api      str    the leader's API address
 //	                3 lease 4 bounded;              index    uint   of the entry, or applied

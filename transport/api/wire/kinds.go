@@ -20,6 +20,8 @@ var kinds = [...]core.RequestKind{
 	OpAdmit:    core.RequestAdmit,
 	OpKeyed:    core.RequestKeyed,
 	OpAccess:   core.RequestAccess,
+
+	OpDirectory: core.RequestDirectory,
 }
 
 // Kind returns the kind of request that an operation makes, or zero for OpStatus, OpCancel and an

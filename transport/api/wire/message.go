@@ -54,6 +54,8 @@ const (
 	OpKeyed    Op = 12 // OpCommand after a core.CommandKey: applied once, however often it is sent
 	OpAccess   Op = 13 // read or change users: access.Request in JSON
 	OpCancel   Op = 14 // nobody waits for the query with this id any more; it has no reply itself
+
+	OpDirectory Op = 15 // list, create, drop or move machines: directory.Request in JSON
 )
 
 // Request is a message of a client.

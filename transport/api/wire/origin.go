@@ -23,6 +23,13 @@ type Origin struct {
 	Name         string `json:"cluster,omitempty"` // of the cluster
 	// LongTokens says that the server decodes tokens above core.MaxCredentialLength.
 	LongTokens bool `json:"long_tokens,omitempty"`
+
+	// In VersionMachine, History is that of Machine, and Host that of the cluster.
+	Machine string       `json:"machine,omitempty"`
+	Host    core.History `json:"host,omitzero"`
+	// Refusal is NoMachine or Unsure if the server refuses the Binding, and Message says why.
+	Refusal string `json:"refusal,omitempty"`
+	Message string `json:"message,omitempty"`
 }
 
 // Encode returns o in JSON, the value of an OutcomeOrigin.

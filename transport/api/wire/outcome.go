@@ -88,6 +88,9 @@ func (r *Reply) setError(err error) {
 			break
 		}
 	}
+	if errors.Is(err, core.ErrNoMachine) && !errors.Is(err, core.ErrUnknownOutcome) {
+		r.Outcome = OutcomeNoGroup
+	}
 	if err != r.Outcome.Err() {
 		r.Message = err.Error()
 	}

@@ -1,0 +1,122 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
+)
+
+// errUnsettled ends a choice between the histories of a machine that was replaced a moment ago.
+var errUnsettled = errors.New("the nodes do not agree yet on which machine has this name")
+
+// noMachineError is the answer of a node that the cluster lacks the machine of the client.
+type noMachineError struct {
+	origin Origin // zero: the node is of a version without machines
+	text   string
+}
+
+// Error names the machine.
+func (e *noMachineError) Error() string { return e.text }
+
+// Unwrap returns core.ErrNoMachine.
+func (e *noMachineError) Unwrap() error { return core.ErrNoMachine }
+
+// tooOld is the error for a node that refuses wire.VersionMachine.
+func tooOld(address, machine string) error {
+	return &noMachineError{text: fmt.Sprintf("no machine %s: %s runs an earlier version, which has "+
+		"only the machine %s", machine, address, core.DefaultMachine)}
+}
+
+// bind ends a handshake of wire.VersionMachine.
+func bind(link net.Conn, w wire.Welcome, machine string, deadline time.Time) (wire.Origin, error) {
+	asked := wire.Binding{Machine: machine, Wait: time.Until(deadline) * 3 / 4}
+	if _, err := link.Write(asked.Append(nil)); err != nil {
+		return wire.Origin{}, err
+	}
+	o, err := wire.ReadOrigin(link)
+	switch {
+	case err != nil:
+		return o, err
+	case o.Refusal == wire.NoMachine:
+		return o, &noMachineError{originOf(w, o), "the cluster has no machine " + machine}
+	case o.Refusal != "":
+		return o, fmt.Errorf("the node cannot tell whether there is a machine %s: %s", machine, o.Message)
+	case o.Machine != machine || o.ID == 0:
+		return o, fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
+			machine)
+	}
+	return o, nil
+}
+
+// isFinal reports whether an error of a handshake holds for the whole cluster of the client. A
+// core.ErrNoMachine of another cluster is replaced.
+func (c *Client) isFinal(t *task, e *endpoint, err error) (bool, error) {
+	missing, ok := errors.AsType[*noMachineError](err)
+	if !ok {
+		return false, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch own := c.endpoints.own; {
+	case own == Origin{}:
+		return t.request.Target != "", missing
+	case missing.origin == Origin{}:
+		return false, fmt.Errorf("%w: %s", ErrRefused, missing.text)
+	case !missing.origin.follows(own):
+		return false, stranger(e.address, missing.origin.host(), own.host())
+	}
+	return true, missing
+}
+
+// decideMachine is the first choice of a client of a machine: of the cluster by most endpoints,
+// including those that deny the machine, and then of the history.
+func (b *endpoints) decideMachine(n *count, missing int, timeIsUp bool) bool {
+	var origins, hosts []Origin
+	var denials []*noMachineError
+	n.err = nil
+	for _, e := range b.rotation {
+		denial, isDenied := errors.AsType[*noMachineError](e.failure)
+		switch {
+		case !e.hasVote() || e.dialing != nil:
+		case e.connected():
+			origins, hosts = append(origins, e.conn.origin), append(hosts, e.conn.origin.host())
+		case isDenied && denial.origin != Origin{}:
+			denials, hosts = append(denials, denial), append(hosts, denial.origin.host())
+		case n.err == nil || !isDenied: // nodes that are too old decide only if all are
+			n.err = e.failure
+		}
+	}
+	host, lead := Prevailing(hosts)
+	switch {
+	case missing > 0 && lead <= missing && (!timeIsUp || len(hosts) == 0):
+		return false
+	case len(hosts) == 0:
+		if denial, ok := errors.AsType[*noMachineError](n.err); ok {
+			n.err = denial
+		}
+		return true
+	case lead == 0:
+		n.err = split(b.rotation)
+		return true
+	}
+	for _, denial := range denials { // such a node is up to date
+		if denial.origin.host().Fits(host) {
+			n.err = denial
+			return true
+		}
+	}
+	origins = slices.DeleteFunc(origins, func(o Origin) bool { return !o.host().Fits(host) })
+	best, lead := Prevailing(origins)
+	if lead == 0 {
+		n.err = errUnsettled
+		return missing == 0 || timeIsUp
+	}
+	b.own, b.isChosen, n.err = best, true, nil
+	b.adoptConnections()
+	return true
+}

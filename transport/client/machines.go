@@ -1,0 +1,378 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+const (
+	// The pause between two reads of the directory doubles from the first to the last.
+	firstPoll, lastPoll = 10 * time.Millisecond, 250 * time.Millisecond
+	// changeTime is the least timeout of a change of the directory, for which the node may have to
+	// wait for others.
+	changeTime = 15 * time.Second
+	// restoreTime is that of a restore or recovery, for which a node reads the whole state.
+	restoreTime = time.Hour
+	// uploadBytes is the size of a piece of a backup. It is halved down to leastUploadBytes for a
+	// node with a lower limit than the default.
+	uploadBytes, leastUploadBytes = 512 << 10, 1 << 10
+)
+
+// ErrUnfinished is returned by the methods for machines when they stop waiting, because ctx has
+// ended or the client was closed. The cluster has accepted the request and goes on with it.
+var ErrUnfinished = errors.New("client: accepted, but not finished")
+
+// CodeCreationFailed is the code of the *core.Failure for a machine that never became ready.
+const CodeCreationFailed = "creation_failed"
+
+// NewMachine describes a machine for CreateMachine.
+type NewMachine struct {
+	Name     string // see directory.CheckName
+	Replicas int    // odd; default 3, or 1 in a cluster of fewer than 3 nodes
+	Script   []byte // the Lua source
+	File     string // the name of the script in messages
+}
+
+// Machines returns the directory, with all changes that were acknowledged before.
+//
+// This method and the others for machines are about the cluster, whatever Config.Machine is. Each
+// of their requests may take Config.Timeout; ctx bounds the whole. Errors: *core.Failure with the
+// codes of package directory, and those of Do.
+func (c *Client) Machines(ctx context.Context) (*directory.Directory, error) {
+	c, release := c.cluster()
+	defer release()
+	d := new(directory.Directory)
+	if _, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, d); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// Survey returns the replicas of all nodes, and one node's copy of the directory. It needs no
+// leader.
+func (c *Client) Survey(ctx context.Context) (*directory.Census, error) {
+	c, release := c.cluster()
+	defer release()
+	census := &directory.Census{}
+	if _, err := c.ask(ctx, "", directory.Request{Verb: directory.Survey}, census); err != nil {
+		return nil, err
+	}
+	if census.Directory == nil {
+		census.Directory = new(directory.Directory)
+	}
+	return census, nil
+}
+
+// CreateMachine creates a machine and waits until it admits clients. Errors: those of Machines,
+// ErrUnfinished, and a *core.Failure with CodeCreationFailed.
+func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Group, error) {
+	c, release := c.cluster()
+	defer release()
+	before, err := c.Machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.create(ctx, "", before, directory.Request{
+		Verb: directory.Create, Name: m.Name, Replicas: m.Replicas, Script: m.Script, File: m.File,
+	})
+}
+
+// RestoreMachine is CreateMachine with the script and the state of a backup, as Backup writes it.
+// It uploads the backup to one node, and fails if that node is lost meanwhile.
+func (c *Client) RestoreMachine(
+	ctx context.Context, name string, replicas int, backup io.Reader,
+) (*directory.Group, error) {
+	if err := directory.CheckName(name); err != nil {
+		return nil, &core.Failure{Code: directory.CodeInvalid, Message: err.Error()}
+	}
+	c, release := c.cluster()
+	defer release()
+	before := new(directory.Directory)
+	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, before)
+	if err != nil {
+		return nil, err
+	}
+	if live(before, name) != nil { // spares the upload
+		return nil, failure(directory.CodeExists, "machine %s exists already", name)
+	}
+	c.mu.Lock()
+	stream := c.random.Uint64()>>11 | 1 // not zero, and exact in any decoder of JSON
+	c.mu.Unlock()
+	if err := c.upload(ctx, reply.Endpoint, stream, backup); err != nil {
+		return nil, err
+	}
+	return c.create(ctx, reply.Endpoint, before, directory.Request{
+		Verb: directory.Restore, Name: name, Replicas: replicas, Stream: stream,
+	})
+}
+
+// RecoverMachine replaces a machine that has lost its majority by one with the state of its most
+// recent surviving replica, and waits until that admits clients. Acknowledged writes may be lost.
+// asked has the fields that directory.Recover uses; with Plan, nothing is changed. Errors: those of
+// CreateMachine.
+func (c *Client) RecoverMachine(
+	ctx context.Context, asked directory.Request,
+) (r directory.Recovery, err error) {
+	c, release := c.cluster()
+	defer release()
+	before, err := c.Machines(ctx)
+	if err != nil {
+		return r, err
+	}
+	asked.Verb = directory.Recover
+	if _, err = c.ask(ctx, "", asked, &r); err != nil || r.Group == nil {
+		return r, err
+	}
+	r.Group, err = c.awaitReady(ctx, before, r.Group)
+	return r, err
+}
+
+// DropMachine deletes a machine with its data. It waits until so many replicas are deleted that the
+// others can carry out no request; ErrUnfinished names the nodes that it has waited for. For a
+// machine that is being dropped, it only waits.
+func (c *Client) DropMachine(ctx context.Context, name string) error {
+	c, release := c.cluster()
+	defer release()
+	id, err := c.drop(ctx, name)
+	if err != nil {
+		return err
+	}
+	left := "the deletion of its replicas is not confirmed"
+	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
+		g := d.Group(id)
+		if g == nil || !g.MayServe() {
+			return true, nil
+		}
+		var nodes []core.NodeID
+		for _, r := range g.Removed {
+			nodes = append(nodes, r.Node)
+		}
+		left = fmt.Sprintf("the nodes %v have not deleted their replicas, and may still serve it", nodes)
+		return false, nil
+	})
+	return unfinished(err, "machine %s is dropped, but %s", name, left)
+}
+
+// drop drops a machine in the directory, and returns its group.
+func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
+	d, err := c.Machines(ctx)
+	if err != nil {
+		return 0, err
+	}
+	before := live(d, name)
+	for _, g := range d.Groups {
+		if before == nil && g.Name == name && g.MayServe() {
+			return g.ID, nil
+		}
+	}
+	var dropped directory.Group
+	_, err = c.ask(ctx, "", directory.Request{Verb: directory.Drop, Name: name}, &dropped)
+	if errors.Is(err, core.ErrUnknownOutcome) && before != nil {
+		// It is not repeated: a late first request could then drop the next machine of this name.
+		if d, failed := c.Machines(ctx); failed == nil && live(d, name) == nil {
+			return before.ID, nil
+		}
+	}
+	return dropped.ID, err
+}
+
+// create sends a request that begins a machine, and waits for that. After an unknown outcome it
+// asks again: at most one request succeeds, because both have the same name.
+func (c *Client) create(
+	ctx context.Context, target string, before *directory.Directory, r directory.Request,
+) (*directory.Group, error) {
+	g := new(directory.Group)
+	_, err := c.ask(ctx, target, r, g)
+	if unknown, ok := errors.AsType[*UnknownOutcome](err); ok {
+		switch _, err = c.ask(ctx, target, r, g); {
+		case err == nil, live(before, r.Name) != nil && isFailure(err):
+		default:
+			err = &UnknownOutcome{unknown.Endpoint, fmt.Errorf("%w; a second attempt, which may have "+
+				"met the first: %v", unknown.Err, err)}
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.awaitReady(ctx, before, g)
+}
+
+// awaitReady waits for a group that is being created, or for one that takes its place because its
+// first replica was lost.
+func (c *Client) awaitReady(
+	ctx context.Context, before *directory.Directory, begun *directory.Group,
+) (*directory.Group, error) {
+	g := begun
+	err := c.poll(ctx, func(d *directory.Directory) (bool, error) {
+		if now := d.Group(g.ID); now != nil && now.State != directory.Dropped {
+			g = now
+			return g.State == directory.Ready, nil
+		}
+		for i := len(d.Failures) - 1; i >= 0 && d.Failures[i].Index > before.Index; i-- {
+			if f := d.Failures[i]; f.Name == g.Name {
+				return true, failure(CodeCreationFailed, "machine %s was not created: %s", f.Name, f.Reason)
+			}
+		}
+		for _, next := range d.Groups {
+			if next.Name == g.Name && next.State != directory.Dropped && before.Group(next.ID) == nil {
+				g = next
+				return g.State == directory.Ready, nil
+			}
+		}
+		return true, failure(CodeCreationFailed, "machine %s was dropped meanwhile", g.Name)
+	})
+	if err != nil {
+		return nil, unfinished(err, "machine %s is being created on the nodes %v", g.Name, g.Replicas)
+	}
+	return g, nil
+}
+
+// upload sends a backup to one node.
+func (c *Client) upload(ctx context.Context, endpoint string, stream uint64, src io.Reader) error {
+	buf, size := make([]byte, uploadBytes), uploadBytes
+	for r := (directory.Request{Verb: directory.Upload, Stream: stream}); ; {
+		n, end := io.ReadFull(src, buf)
+		if end != nil && end != io.EOF && end != io.ErrUnexpectedEOF {
+			return fmt.Errorf("read backup: %w", end)
+		}
+		for left := buf[:n]; len(left) > 0; {
+			r.Data = left[:min(len(left), size)]
+			switch _, err := c.ask(ctx, endpoint, r, nil); {
+			case err == nil:
+				left, r.Offset = left[len(r.Data):], r.Offset+int64(len(r.Data))
+			case errors.Is(err, core.ErrTooLarge) && size > leastUploadBytes:
+				size /= 2
+			default:
+				return fmt.Errorf("upload backup to %s: %w", endpoint, err)
+			}
+		}
+		if end != nil {
+			return nil
+		}
+	}
+}
+
+// cluster returns a client that is bound to no machine, and the function that releases it.
+func (c *Client) cluster() (*Client, func()) {
+	if c.config.Machine == "" {
+		return c, func() {}
+	}
+	config := c.config
+	config.Machine, config.Endpoints, config.Seed = "", c.Endpoints(), 0
+	other, err := New(config)
+	if err != nil {
+		panic(err) // New has accepted the rest of the configuration before
+	}
+	stop := context.AfterFunc(c.life, func() { _ = other.Close() })
+	return other, func() {
+		stop()
+		_ = other.Close()
+	}
+}
+
+// ask sends a request about the directory, and decodes its result unless that is nil.
+func (c *Client) ask(
+	ctx context.Context, target string, r directory.Request, result any,
+) (Reply, error) {
+	limit := c.config.Timeout
+	switch r.Verb {
+	case directory.List, directory.Survey:
+	case directory.Restore, directory.Recover:
+		limit = max(limit, restoreTime)
+	default:
+		limit = max(limit, changeTime)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	t := task{request: Request{Kind: core.RequestDirectory, Data: directory.Encode(r), Target: target}}
+	if err := c.prepare(ctx, &t); err != nil {
+		return Reply{}, err
+	}
+	t.patience = time.Now().Add(max(c.config.Timeout, changeTime))
+	reply, err := c.retry(ctx, &t)
+	switch {
+	case errors.Is(err, ErrInvalid):
+		return reply, fmt.Errorf("%w: it runs an earlier version, which has only the machine %s", err,
+			core.DefaultMachine)
+	case err != nil || result == nil:
+		return reply, err
+	}
+	if err := json.Unmarshal(reply.Value, result); err != nil {
+		return reply, fmt.Errorf("%s: decode answer to %s: %w", reply.Endpoint, r.Verb, err)
+	}
+	return reply, nil
+}
+
+// poll reads the directory until check reports true or an error. It outlasts a cluster that is
+// unavailable. If it cannot go on, the error is a stoppedError.
+func (c *Client) poll(ctx context.Context, check func(*directory.Directory) (bool, error)) error {
+	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
+		d, err := c.Machines(ctx)
+		if err == nil {
+			if done, err := check(d); done || err != nil {
+				return err
+			}
+		} else if !errors.Is(err, ErrUnavailable) {
+			return stoppedError{err}
+		}
+		switch end := wait(ctx, pause, c.life.Done()); end {
+		case errExpired:
+		case nil:
+			return stoppedError{core.ErrClosed}
+		default:
+			return stoppedError{end}
+		}
+	}
+}
+
+// stoppedError says why poll has stopped before the outcome.
+type stoppedError struct{ error }
+
+// unfinished turns a stoppedError into ErrUnfinished. It wraps no other cause than that of a
+// context, because the others would say that nothing was carried out.
+func unfinished(err error, format string, args ...any) error {
+	stopped, ok := err.(stoppedError)
+	switch state := fmt.Sprintf(format, args...); {
+	case !ok:
+		return err
+	case stopped.error == context.Canceled || stopped.error == context.DeadlineExceeded:
+		return fmt.Errorf("%w: %s (%w)", ErrUnfinished, state, stopped.error)
+	default:
+		return fmt.Errorf("%w: %s (%v)", ErrUnfinished, state, stopped.error)
+	}
+}
+
+// live returns the group of a machine that is ready or being created, or nil.
+func live(d *directory.Directory, name string) *directory.Group {
+	if g := d.Find(name, directory.Ready); g != nil {
+		return g
+	}
+	return d.Find(name, directory.Creating)
+}
+
+func failure(code, format string, args ...any) error {
+	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// classify sets how a request about the directory is repeated.
+func (t *task) classify() {
+	var r struct {
+		Verb directory.Verb
+		Plan bool
+	}
+	_ = json.Unmarshal(t.request.Data, &r) // the node reports the error
+	switch {
+	case r.Verb == directory.List, r.Verb == directory.Upload:
+	case r.Verb == directory.Survey, r.Plan:
+		t.expired = 2 // the node waits for others: an attempt takes four times AttemptTimeout
+	default:
+		t.isChange = true
+	}
+}

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// CodeNotAsPlanned is the code of the *core.Failure for moves that have ended with another
+// placement than their plan, because they were cancelled or no longer possible.
+const CodeNotAsPlanned = "not_as_planned"
+
+// MoveOptions are the options of Rebalance and Drain.
+type MoveOptions struct {
+	// Plan only returns the moves, and begins none.
+	Plan bool
+	// Progress, if set, is called with each directory that is read during the wait. moves are those
+	// of this call; they are nil while it waits for earlier ones.
+	Progress func(d *directory.Directory, moves []directory.Move)
+}
+
+// Rebalance spreads the replicas and leaders of the machines evenly over the zones and nodes. It
+// waits for moves that are under way, begins its own, and waits until the placement is as planned.
+// It returns the moves once they have begun, also with an error.
+//
+// Errors: those of Machines, ErrUnfinished, and a *core.Failure with CodeNotAsPlanned.
+func (c *Client) Rebalance(ctx context.Context, o MoveOptions) ([]directory.Move, error) {
+	return c.move(ctx, directory.Request{Verb: directory.Rebalance, Plan: o.Plan}, o)
+}
+
+// Drain is Rebalance for moving all replicas away from a node, apart from that of
+// core.DefaultMachine. The node gets no new replicas until CancelMoves names it.
+func (c *Client) Drain(
+	ctx context.Context, node core.NodeID, o MoveOptions,
+) ([]directory.Move, error) {
+	return c.move(ctx, directory.Request{Verb: directory.Drain, Node: node, Plan: o.Plan}, o)
+}
+
+// CancelMoves removes the moves that have not begun, and waits until those under way have returned
+// or ended. A node other than zero gets replicas again. Errors: those of Machines, ErrUnfinished.
+func (c *Client) CancelMoves(ctx context.Context, node core.NodeID) error {
+	c, release := c.cluster()
+	defer release()
+	asked := directory.Request{Verb: directory.Cancel, Node: node}
+	if _, err := c.ask(ctx, "", asked, nil); err != nil {
+		return err
+	}
+	var names []string
+	err := c.poll(ctx, func(d *directory.Directory) (bool, error) {
+		names = nil
+		for _, g := range d.Groups {
+			if g.IsMoving() && g.Cancelled {
+				names = append(names, g.Name)
+			}
+		}
+		return len(names) == 0, nil
+	})
+	return unfinished(err, "the moves are cancelled, but not all have returned: %v", first(names))
+}
+
+func (c *Client) move(
+	ctx context.Context, r directory.Request, o MoveOptions,
+) (moves []directory.Move, err error) {
+	c, release := c.cluster()
+	defer release()
+	var last *directory.Directory
+	isSettled := func(d *directory.Directory) (bool, error) {
+		if last = d; o.Progress != nil {
+			o.Progress(d, moves)
+		}
+		return !d.IsMoving(), nil
+	}
+	if !r.Plan {
+		if last, err = c.Machines(ctx); err != nil {
+			return nil, err
+		}
+		if last.IsMoving() && c.poll(ctx, isSettled) != nil {
+			return nil, failure(directory.CodePending, "earlier moves are still under way, so no new "+
+				"ones were begun")
+		}
+	}
+	if _, err := c.ask(ctx, "", r, &moves); err != nil || r.Plan {
+		return moves, err
+	}
+	if err := c.poll(ctx, isSettled); err != nil {
+		return moves, unfinished(err, "the moves go on")
+	}
+	if names := misplaced(last, moves, r.Node); len(names) > 0 {
+		return moves, failure(CodeNotAsPlanned, "the moves have ended, but some were cancelled or no "+
+			"longer possible; not placed as planned: %s", strings.Join(first(names), ", "))
+	}
+	if n, ok := last.Node(r.Node); ok && !n.Draining {
+		return moves, failure(CodeNotAsPlanned, "the drain of node %d was cancelled", r.Node)
+	}
+	return moves, nil
+}
+
+// misplaced returns the names of the machines that are not where the moves lead, or that have a
+// replica on the drained node. Dropped machines do not count.
+func misplaced(d *directory.Directory, moves []directory.Move, drained core.NodeID) []string {
+	type place struct {
+		group core.GroupID
+		node  core.NodeID
+	}
+	wanted, leaders := map[place]bool{}, map[core.GroupID]core.NodeID{}
+	for _, m := range moves {
+		wanted[place{m.Group, m.From}], wanted[place{m.Group, m.To}] = false, m.To != 0
+		leaders[m.Group] = m.Leader
+	}
+	isWrong := map[core.GroupID]bool{}
+	for p, is := range wanted {
+		if g := d.Group(p.group); g != nil && slices.Contains(g.Replicas, p.node) != is {
+			isWrong[g.ID] = true
+		}
+	}
+	var names []string
+	for _, g := range d.Groups {
+		leader, wasMoved := leaders[g.ID]
+		if g.State != directory.Dropped && (isWrong[g.ID] || wasMoved && g.Leader != leader ||
+			slices.Contains(g.Replicas, drained)) {
+			names = append(names, g.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
