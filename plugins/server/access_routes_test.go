@@ -134,6 +134,9 @@ var routeRoles = []struct {
 	{"native admit", operators, client.Request{Kind: core.RequestAdmit}},
 	{"native backup", operators, client.Request{Kind: core.RequestBackup}},
 	{"native log", operators, client.Request{Kind: core.RequestLog}},
+	{"native directory", readers, client.Request{
+		Kind: core.RequestDirectory, Data: []byte(`{"verb":"list"}`),
+	}},
 	{"native access", operators, nativeAccess(access.Request{Audit: true})},
 	{"native access", admins, nativeAccess(access.Request{Users: true})},
 	{"native access", admins, nativeAccess(access.Request{Change: &access.Change{Op: access.Enable}})},

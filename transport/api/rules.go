@@ -106,6 +106,8 @@ var Rules = map[string]Rule{
 	"native backup":   deferred(access.Cluster, "backup"),
 	"native log":      deferred(access.Cluster, "log"),
 	"native access":   deferred(access.Cluster, ""),
+
+	"native directory": deferred(access.Cluster, ""),
 }
 
 // Guarded calls the handler of a route if its rule lets the client of ctx use it. A nil guard
