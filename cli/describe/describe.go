@@ -26,7 +26,7 @@ func New(env connect.Env) *cli.Command {
 			"and comments. With a name, it prints everything that the script says of that one.\n\n" +
 			"  raft-client describe\n" +
 			"  raft-client describe transfer   # the same as call transfer --help",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
 			return Run(c.Context, o, c.Args().First())
 		}),

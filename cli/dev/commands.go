@@ -103,7 +103,7 @@ func (s *shell) commandNames() (names []string) {
 func (*shell) quit(context.Context, []string) error { return errQuit }
 
 func (s *shell) status(ctx context.Context, _ []string) error {
-	err := status.Run(ctx, s.Options.Options)
+	err := status.Run(ctx, s.OfCluster())
 	if s.load != nil {
 		s.printf("%v", s.load)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -46,7 +47,7 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock dev shop.lua <commands.txt\n" +
 			"  tidelock dev shop.lua --store pebble --transport grpc\n" +
 			"  tidelock dev --endpoints a:8101,b:8102,c:8103",
-		Flags: append(slices.DeleteFunc(connect.Flags(), isTarget),
+		Flags: append(slices.DeleteFunc(connect.MachineFlags(), isTarget),
 			&cli.StringFlag{Name: "bind", Value: defaults.Bind, EnvVars: []string{"RAFT_BIND"},
 				Usage: "`HOST` on which the three nodes listen for clients"},
 			&cli.IntFlag{Name: "port", DefaultText: "8101, if it is free",
@@ -77,6 +78,9 @@ func New(env connect.Env) *cli.Command {
 			}
 			if err := o.choosePlugins(c); err != nil {
 				return err
+			}
+			if !o.IsLive && program.Said(c, args.OnMachine) {
+				return exit.Usagef("--on-machine needs --endpoints: the nodes of dev have one machine")
 			}
 			if !o.IsLive { // endpoints and credentials in the environment are for another cluster
 				o.Options = connect.Options{Env: env, Timeout: o.Timeout, JSON: o.JSON, Level: o.Level}

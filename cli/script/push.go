@@ -36,7 +36,7 @@ func checkCommand(env connect.Env) *cli.Command {
 			"items in each collection before and after. Until raft-client cluster upgrade has run, one\n" +
 			"node tests the script on a copy of the state instead.\n\n" +
 			"  raft-client script check shop.lua",
-		Flags: append(connect.Flags(), forceFlag()),
+		Flags: append(connect.MachineFlags(), forceFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := PushOptions{Options: common, File: c.Args().First(), Plan: true}
 			return push(c.Context, o, c.Bool("force"))
@@ -54,7 +54,7 @@ func pushCommand(env connect.Env) *cli.Command {
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script push shop.lua --plan   # the same as check",
-		Flags: append(connect.Flags(), planFlag(), forceFlag(), &cli.BoolFlag{
+		Flags: append(connect.MachineFlags(), planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show how many are",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {

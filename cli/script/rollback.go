@@ -18,7 +18,7 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			"the data for the previous version. Indexes that only the previous version has are built\n" +
 			"before, and a conversion of rows stops.\n\n" +
 			"  raft-client script rollback",
-		Flags: append(connect.Flags(), &cli.BoolFlag{
+		Flags: append(connect.MachineFlags(), &cli.BoolFlag{
 			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
 			Usage: "do not call the function rollback, for example because it fails",
 		}),

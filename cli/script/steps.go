@@ -176,7 +176,7 @@ func cancelCommand(env connect.Env) *cli.Command {
 			"script goes on. This command drops them, and the push fails. Use it also after a push that\n" +
 			"was killed, unless you repeat the push, which continues the build.\n\n" +
 			"  raft-client script cancel",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			return withSession(o, func(s session) error {
 				n, err := s.cancel(c.Context)

@@ -30,7 +30,7 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"raft-client cluster upgrade first.\n\n" +
 			"  raft-client script upgrade --plan\n" +
 			"  raft-client script upgrade",
-		Flags: append(connect.Flags(), planFlag()),
+		Flags: append(connect.MachineFlags(), planFlag()),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			return upgrade(c.Context, UpgradeOptions{common, c.Bool("plan")})
 		}),

@@ -13,7 +13,7 @@ import (
 
 // New returns the command.
 func New(env connect.Env) *cli.Command {
-	return connect.Bare(env, "status", "print the role, term and progress of each node",
+	c := connect.Bare(env, "status", "print the role, term and progress of each node",
 		"Asks every endpoint and prints a row for each. LAG is the number of committed\n"+
 			"entries that the node has not applied yet, by the highest commit index of all. If a node is\n"+
 			"quarantined, QUARANTINED is the index at which its state differed from that of the others,\n"+
@@ -21,6 +21,8 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client status\n"+
 			"  raft-client status --output json --target 2",
 		run)
+	c.Flags = connect.MachineFlags()
+	return c
 }
 
 func run(ctx context.Context, o connect.Options) error {

@@ -47,7 +47,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client watch --from 130.1         # from event 1 of entry 130 on\n" +
 			"  raft-client watch paid --count 1       # wait for one event\n" +
 			"  raft-client watch --keys user:         # '' is all keys",
-		Flags: append(connect.Flags(), &cli.StringFlag{
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "from", EnvVars: []string{"RAFT_FROM"}, DefaultText: "new events only",
 			Usage: "begin with the entry at this `INDEX`, or with an event of it, INDEX.NUMBER",
 		}, &cli.Uint64Flag{

@@ -32,7 +32,7 @@ func New(env connect.Env) *cli.Command {
 			"reason.\n\n" +
 			"  raft-client cluster health\n" +
 			"  raft-client cluster health --timeout 500ms --output json",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			return common.Print(run(c.Context, Options{common, time.Now}))
 		}),

@@ -34,7 +34,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client cluster resync 3 --plan\n" +
 			"  raft-client cluster resync 3\n" +
 			"  raft-client cluster resync 3 --timeout 1m",
-		Flags: append(connect.Flags(), connect.PlanFlag()),
+		Flags: append(connect.MachineFlags(), connect.PlanFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			id, err := connect.ParseNode("resync", c.Args().First())
 			if err != nil {

@@ -46,7 +46,7 @@ func newSave(env connect.Env) *cli.Command {
 			"  raft-client cluster snapshot save monday.snap\n" +
 			"  raft-client cluster snapshot save monday.snap --from 3 --force\n" +
 			"  raft-client cluster snapshot save - | ssh backup 'cat > monday.snap'",
-		Flags: append(connect.Flags(), &cli.Uint64Flag{
+		Flags: append(connect.MachineFlags(), &cli.Uint64Flag{
 			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
 		}, &cli.BoolFlag{
 			Name: "force", Usage: "replace an existing file", DisableDefaultText: true,

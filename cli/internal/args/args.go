@@ -6,6 +6,7 @@
 package args
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +31,9 @@ type given struct {
 	name, value string
 	hasValue    bool
 }
+
+// OnMachine is the name of the flag that chooses a machine of a cluster.
+const OnMachine = "on-machine"
 
 // helpNames are flags that every command has.
 var helpNames = []string{"help", "h"}
@@ -207,6 +211,10 @@ func (s *sorter) unknown(name string) error {
 	}
 	slices.Sort(names)
 	command := strings.Join(append([]string{""}, s.path...), " ")
+	if name == OnMachine {
+		return exit.Usagef("--%s does not apply to %s, which does not act on one machine of a "+
+			"cluster", name, cmp.Or(strings.TrimSpace(command), "this command"))
+	}
 	if len(names) == 0 {
 		return exit.Usagef("unknown flag --%s%s", name, of(command))
 	}

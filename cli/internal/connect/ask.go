@@ -37,6 +37,9 @@ func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error
 	}
 	defer c.Close()
 	nodes = diagnose.Ask(ctx, c, nodes)
+	if err := noMachine(nodes); err != nil {
+		return nil, err
+	}
 	for _, n := range nodes {
 		if core.IsDenied(n.Err) && diagnose.Reachable(nodes) != nil {
 			return nil, n.Err

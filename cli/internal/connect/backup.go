@@ -25,6 +25,9 @@ var errOtherEntries = errors.New("it holds committed entries that the leader lac
 func (s *Session) Backup(
 	ctx context.Context, w io.Writer, anyAge bool,
 ) (atLeast core.Index, err error) {
+	if err := s.checkReplica(ctx); err != nil {
+		return 0, err
+	}
 	endpoint := s.options.Target
 	if !anyAge {
 		if endpoint, atLeast, err = s.findCurrent(ctx); err != nil {

@@ -28,6 +28,7 @@ const maxContextsBytes = 1 << 20
 type Context struct {
 	Endpoints    string `json:"endpoints"`
 	Cluster      string `json:"cluster,omitempty"`
+	Machine      string `json:"on_machine,omitempty"`
 	TLS          bool   `json:"tls,omitempty"`
 	CA           string `json:"tls_ca,omitempty"`
 	Cert         string `json:"tls_cert,omitempty"`

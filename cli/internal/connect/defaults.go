@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -68,7 +69,7 @@ func (x Context) Flags() map[string]string {
 	flags := map[string]string{
 		"endpoints": x.Endpoints, "cluster": x.Cluster, "tls.ca": x.CA, "tls.cert": x.Cert,
 		"tls.key": x.Key, "tls.name": x.ServerName, "user": x.User, "password-file": x.PasswordFile,
-		"token-file": x.TokenFile,
+		"token-file": x.TokenFile, args.OnMachine: x.Machine,
 	}
 	if x.TLS {
 		flags["tls"] = "true"
@@ -79,6 +80,9 @@ func (x Context) Flags() map[string]string {
 // without removes the values that do not go with those that are given: the key of another
 // certificate, or the secret of another user.
 func (x Context) without(c *cli.Context) Context {
+	if !hasMachineFlag(c) {
+		x.Machine = ""
+	}
 	if isGiven(c, "tls") && !c.Bool("tls") {
 		x.CA, x.Cert, x.Key, x.ServerName = "", "", "", ""
 	}

@@ -29,6 +29,9 @@ func (s *Session) findLeader(ctx context.Context) (core.NodeStatus, string, erro
 		nodes = append(nodes, diagnose.Node{Endpoint: e.Address, ID: e.ID})
 	}
 	nodes = diagnose.Ask(ctx, s.client, nodes)
+	if err := noMachine(nodes); err != nil {
+		return core.NodeStatus{}, "", err
+	}
 	var origins []client.Origin
 	var err error
 	for _, n := range nodes {

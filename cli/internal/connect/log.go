@@ -20,6 +20,9 @@ type Log struct {
 // Log returns the log of Options.Target; without a target, that of the leader. If it has to take
 // that of a node that may be out of date, it prints a warning.
 func (s *Session) Log(ctx context.Context) (*Log, error) {
+	if err := s.checkReplica(ctx); err != nil {
+		return nil, err
+	}
 	endpoint := s.options.Target
 	if endpoint == "" {
 		status, found, err := s.findLeader(ctx)

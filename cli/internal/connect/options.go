@@ -40,6 +40,7 @@ type Options struct {
 	Endpoints []Endpoint
 	Cluster   core.ClusterID // the cluster to ask; zero: the one that most endpoints name
 	Target    string         // the address of the only node to ask; empty: any
+	OnMachine string         // empty: the default one; Connect uses it
 	Timeout   time.Duration
 	JSON      bool
 	Level     core.ReadLevel // of queries
@@ -52,13 +53,14 @@ type Options struct {
 
 	Credentials *core.Credentials // nil: none; Connect uses them
 
-	isGuessed bool // Endpoints are defaultEndpoints, which nobody has named
+	isGuessed bool                                // Endpoints are defaultEndpoints, which nobody has named
+	unbound   func(client.Config) (Client, error) // Connect without OnMachine; nil: the same
 }
 
 // defaultEndpoints are those of nodes 1 to 3 on this machine, with default ports.
 const defaultEndpoints = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103"
 
-// Flags are the flags of every command.
+// Flags are the flags of every command. Those that act on one machine have MachineFlags.
 func Flags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.StringFlag{
@@ -87,7 +89,7 @@ func Flags() []cli.Flag {
 
 // QueryFlags are the flags of commands that read.
 func QueryFlags() []cli.Flag {
-	return append(Flags(), &cli.StringFlag{
+	return append(MachineFlags(), &cli.StringFlag{
 		Name: "read", Value: "linearizable", EnvVars: []string{"RAFT_READ"},
 		Usage: "consistency `LEVEL`: linearizable, which sees every write acknowledged before; lease, " +
 			"the same as long as clocks keep to --clock-drift; bounded, at most --max-stale old; or " +
@@ -105,7 +107,7 @@ func QueryFlags() []cli.Flag {
 }
 
 // CommandFlags are the flags of commands that write.
-func CommandFlags() []cli.Flag { return append(Flags(), SessionFlag()) }
+func CommandFlags() []cli.Flag { return append(MachineFlags(), SessionFlag()) }
 
 // SessionFlag is the flag --no-session.
 func SessionFlag() cli.Flag {
@@ -176,6 +178,9 @@ func (o *Options) parseConnection(c *cli.Context) error {
 	if err == nil {
 		err = o.useCredentials(c, secrets)
 	}
+	if err == nil {
+		err = o.useMachine(c)
+	}
 	if err != nil && source != "" {
 		return fmt.Errorf("with %s: %w", source, err)
 	}
@@ -187,6 +192,9 @@ func ParseLocal(env Env, c *cli.Context, least, most int) (o Options, err error)
 	o.Env = env
 	if err = checkArguments(c, least, most); err == nil {
 		o.JSON, err = program.WantsJSON(c)
+	}
+	if err == nil && hasMachineFlag(c) {
+		o.OnMachine, err = ParseMachine(c)
 	}
 	return o, err
 }

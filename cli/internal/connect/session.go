@@ -80,6 +80,9 @@ func (o Options) Run(ctx context.Context, c Call) error {
 
 // Resync makes Options.Target replace its state by a snapshot of the leader.
 func (s *Session) Resync(ctx context.Context) (client.Reply, error) {
+	if err := s.checkReplica(ctx); err != nil {
+		return client.Reply{}, err
+	}
 	return s.client.Do(ctx, client.Request{Kind: core.RequestResync, Target: s.options.Target})
 }
 

@@ -29,7 +29,7 @@ func newAdd(env connect.Env) *cli.Command {
 			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
 			"  raft-client context add me --endpoints a:8101 --user ada --password-file pw")
 	saved := connect.Context{TLS: true}.Flags()
-	for _, f := range connect.Flags() {
+	for _, f := range connect.MachineFlags() {
 		if _, ok := saved[f.Names()[0]]; !ok {
 			continue
 		}
@@ -86,6 +86,9 @@ func parse(c *cli.Context) (x connect.Context, err error) {
 		ServerName: c.String("tls.name"), User: c.String("user"),
 	}
 	if _, err := connect.ParseEndpoints(x.Endpoints); err != nil {
+		return x, err
+	}
+	if x.Machine, err = connect.ParseMachine(c); err != nil {
 		return x, err
 	}
 	for flag, path := range map[string]*string{

@@ -56,7 +56,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client export kv kv.csv\n" +
 			"  raft-client export orders | jq .value.total\n" +
 			"  raft-client export kv monday.jsonl --snapshot monday.snap",
-		Flags: append(connect.Flags(), rowfile.FormatFlag("jsonl"), &cli.StringFlag{
+		Flags: append(connect.MachineFlags(), rowfile.FormatFlag("jsonl"), &cli.StringFlag{
 			Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster",
 		}, &cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true}),
 		Action: func(c *cli.Context) error {

@@ -59,7 +59,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client import stock.csv --command restock --ignore note\n" +
 			"  raft-client import carts.jsonl --command open --command items=add\n" +
 			"  raft-client import kv.csv --resume",
-		Flags: append(connect.Flags(), flags()...),
+		Flags: append(connect.MachineFlags(), flags()...),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o, err := parse(c, common)
 			if err != nil {

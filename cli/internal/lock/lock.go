@@ -55,7 +55,7 @@ func New(env connect.Env) *cli.Command {
 			"lock was not free in time or was lost. Errors go to standard error.\n\n" +
 			"  raft-client lock migration -- ./migrate.sh\n" +
 			"  raft-client lock nightly --wait 0s -- ./report.sh   # unless it runs elsewhere",
-		Flags: append(connect.Flags(), &cli.DurationFlag{
+		Flags: append(connect.MachineFlags(), &cli.DurationFlag{
 			Name: "ttl", Value: 15 * time.Second,
 			Usage: "`TIME` after which a lock that is not renewed expires",
 		}, &cli.DurationFlag{

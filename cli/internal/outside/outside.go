@@ -38,7 +38,7 @@ func retryCommand(env connect.Env) *cli.Command {
 			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
 			"forgotten the key may carry it out twice.\n\n" +
 			"  raft-client calls retry payments:812-1",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			return operate(c.Context, o, scripting.EncodeRetryCall(c.Args().First()))
 		}),
@@ -52,7 +52,7 @@ func answerCommand(env connect.Env) *cli.Command {
 		Description: "Runs the command of the call with this answer. If that fails, the call\n" +
 			"stays held.\n\n" +
 			`  raft-client calls answer payments:812-1 200 '{"charge":"ch_1"}'`,
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 2, 3, func(c *cli.Context, o connect.Options) error {
 			status, err := strconv.Atoi(c.Args().Get(1))
 			body := c.Args().Get(2)
@@ -73,7 +73,7 @@ func dropCommand(env connect.Env) *cli.Command {
 		Name: "drop", Usage: "delete a call without running its command", ArgsUsage: "ID",
 		Description: "The service may have carried out the call, or may be doing so.\n\n" +
 			"  raft-client calls drop payments:812-1",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			return operate(c.Context, o, scripting.EncodeDropCall(c.Args().First()))
 		}),
@@ -87,7 +87,7 @@ func resumeCommand(env connect.Env) *cli.Command {
 			"commands may repeat what the earlier cluster has done. Calls from the backup keep\n" +
 			"their keys; calls that were made since have new ones. See calls list.\n\n" +
 			"  raft-client calls resume",
-		Flags: connect.Flags(),
+		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			return withSession(o, func(s *connect.Session) error {
 				status, err := s.Status(c.Context)

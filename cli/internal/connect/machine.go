@@ -1,0 +1,122 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+const machineVariable = "RAFT_ON_MACHINE"
+
+// MachineFlags are the flags of commands that act on one machine.
+func MachineFlags() []cli.Flag { return append(Flags(), MachineFlag()) }
+
+// MachineFlag is the flag --on-machine. With it, Parse binds all clients of a command to the
+// machine, and ParseLocal sets Options.OnMachine.
+func MachineFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: args.OnMachine, EnvVars: []string{machineVariable}, DefaultText: core.DefaultMachine,
+		Usage: "`NAME` of the machine, in a cluster that has several",
+	}
+}
+
+// hasMachineFlag reports whether a command has MachineFlag, and not merely a flag of that name.
+func hasMachineFlag(c *cli.Context) bool {
+	return c.Command != nil && slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool {
+		text, ok := f.(*cli.StringFlag)
+		return ok && slices.Contains(text.EnvVars, machineVariable)
+	})
+}
+
+// ParseMachine returns the value of --on-machine, or nothing for the default machine. The error is
+// exit.ErrUsage.
+func ParseMachine(c *cli.Context) (string, error) {
+	name := c.String(args.OnMachine)
+	if name == core.DefaultMachine || name == "" && !program.Said(c, args.OnMachine) {
+		return "", nil
+	}
+	if err := directory.CheckName(name); err != nil {
+		return "", exit.Usagef("--%s: %w", args.OnMachine, err)
+	}
+	return name, nil
+}
+
+// useMachine reads --on-machine, and binds every client of o to that machine.
+func (o *Options) useMachine(c *cli.Context) (err error) {
+	if !hasMachineFlag(c) {
+		return nil
+	}
+	if o.OnMachine, err = ParseMachine(c); o.OnMachine == "" {
+		return err
+	}
+	connect, name := o.Connect, o.OnMachine
+	o.unbound, o.Connect = connect, func(config client.Config) (Client, error) {
+		config.Machine = name
+		return connect(config)
+	}
+	return nil
+}
+
+// OfCluster returns the options without the machine, for a request about the whole cluster.
+func (o Options) OfCluster() Options {
+	if o.unbound != nil {
+		o.Connect = o.unbound
+	}
+	o.OnMachine, o.unbound = "", nil
+	return o
+}
+
+// WithDirectory calls do with a client of the cluster. The directory is not asked at a Target.
+func (o Options) WithDirectory(do func(*client.Client) error) error {
+	opened, err := o.OfCluster().OpenClient()
+	if err != nil {
+		return err
+	}
+	defer opened.Close()
+	c, ok := opened.(*client.Client)
+	if !ok {
+		return fmt.Errorf("a client of type %T has no directory", opened)
+	}
+	return do(c)
+}
+
+// checkReplica returns an error if Options.Target has no replica of the machine. The node would
+// pass a request on, and the answer would be taken for its own.
+func (s *Session) checkReplica(ctx context.Context) error {
+	if s.options.OnMachine == "" || s.options.Target == "" {
+		return nil
+	}
+	status, err := s.client.Status(ctx, s.options.Target)
+	if err != nil && !core.IsDenied(err) { // a refusal comes with enough of the status
+		return err
+	}
+	if g, _ := status.Group(core.DefaultGroup); g.Replica != 0 {
+		return fmt.Errorf("node %d has no replica of machine %s; see raft-client machine describe %[2]s",
+			status.Node, s.options.OnMachine)
+	}
+	return nil
+}
+
+// noMachine returns the answer of a node that the machine does not exist, unless another has it.
+func noMachine(nodes []diagnose.Node) (err error) {
+	for _, n := range nodes {
+		if n.Err == nil {
+			return nil
+		}
+		if errors.Is(n.Err, core.ErrNoMachine) {
+			err = n.Err
+		}
+	}
+	return err
+}
