@@ -99,7 +99,8 @@ func TestGolden(t *testing.T) {
 
 func TestOnlyANamedMachineHasTheNewestFormat(t *testing.T) {
 	m := later()
-	m.Snapshot.Membership.Placed, m.Snapshot.Membership.Level = true, core.FeatureLevel3
+	m.Snapshot.Membership = m.Snapshot.Membership.Place(func(core.Member) core.DiskID { return 9 })
+	m.Snapshot.Membership.Level = core.FeatureLevel3
 	for name, format := range map[string]byte{"": 3, "orders": 4} {
 		m.Name = name
 		file := written(t, m, []byte("body"))

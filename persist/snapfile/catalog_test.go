@@ -26,7 +26,7 @@ func TestOtherGroupsAreListedWithoutReadingTheDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	fsys, at := &listCounter{FS: vfs.NewMemory()}, core.Position{Term: 2, Index: 0xab}
+	fsys, at := &listCounter{FS: vfs.NewMemory(1)}, core.Position{Term: 2, Index: 0xab}
 	d, err := Open(fsys, "/s")
 	check(err)
 	for _, g := range []core.GroupID{2, 3, 4, 5} {
@@ -48,7 +48,7 @@ func TestOtherGroupsAreListedWithoutReadingTheDirectory(t *testing.T) {
 	want(3, 4, 5)
 	d, err = Open(fsys, "/s")
 	check(err)
-	check(d.Move(3, "/aside"))
+	check(d.SetAside(3, ".before"))
 	if want(4, 5); fsys.lists != 2 {
 		t.Errorf("the directory was read %d times, want once for each Open", fsys.lists)
 	}
@@ -56,7 +56,4 @@ func TestOtherGroupsAreListedWithoutReadingTheDirectory(t *testing.T) {
 	_, err = d.List(core.DefaultGroup)
 	check(err)
 	want(5)
-	d, err = Open(fsys, "/aside")
-	check(err)
-	want(3)
 }

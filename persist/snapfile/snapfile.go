@@ -123,24 +123,21 @@ func (d *Directory) Retain(g core.GroupID, keep ...core.Position) error {
 	return nil
 }
 
-// Move moves the bodies of a group to another directory of the same file system, and creates that
-// if needed. After an error, it can be repeated.
-func (d *Directory) Move(g core.GroupID, to string) error {
+// SetAside appends a suffix to the names of the bodies of a group, which then are none. After an
+// error, it can be repeated.
+func (d *Directory) SetAside(g core.GroupID, suffix string) error {
 	list, err := d.List(g)
-	if err == nil {
-		err = d.fs.MkdirAll(to)
-	}
 	if err != nil {
-		return fmt.Errorf("move snapshots: %w", err)
+		return err
 	}
 	for _, at := range list {
 		n := name{g, at}
-		if err := d.fs.Rename(d.path(n), filepath.Join(to, n.String())); err != nil {
-			return fmt.Errorf("move snapshot: %w", err)
+		if err := d.fs.Rename(d.path(n), d.path(n)+suffix); err != nil {
+			return fmt.Errorf("set snapshot aside: %w", err)
 		}
 		d.known.remove(n)
 	}
-	return errors.Join(d.fs.SyncDir(to), d.fs.SyncDir(d.dir))
+	return d.fs.SyncDir(d.dir)
 }
 
 // syncError wraps the error of a sync in core.ErrSync, except that of a full disk. Some file
