@@ -10,6 +10,8 @@
 // The time in a name only determines when the next backup is due. Which backup of a history is the
 // newest is determined by the index in its file: see Newest.
 //
+// The backups of each other machine than core.DefaultMachine are in a folder: see machines.go.
+//
 // Read next: schedule.go, and package s3.
 package archive
 

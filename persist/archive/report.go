@@ -111,10 +111,14 @@ func (r *report) watch(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		r.mu.Lock()
-		r.check()
-		r.mu.Unlock()
+		r.checkNow()
 	}
+}
+
+func (r *report) checkNow() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.check()
 }
 
 // check sets late, and logs when backups become late. The caller holds mu.

@@ -80,7 +80,7 @@ type Scheduler struct {
 
 	ready    time.Time // since when the node knows a leader; zero: it knows none
 	observed time.Time // when it last looked for backups without being ready
-	dirSeen  bool      // the bucket is a Dir that has existed
+	shared   *shared   // with the backups of other machines
 }
 
 // listing has what a Scheduler knows of the backups that it has listed last.
@@ -91,7 +91,10 @@ type listing struct {
 
 // NewScheduler returns the scheduler for a valid schedule.
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
-	return &Scheduler{schedule: s, log: log, report: newReport(s, log), listing: &listing{}}
+	return &Scheduler{
+		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
+		shared: &shared{},
+	}
 }
 
 // Status describes the backups. It may be called from several goroutines.
@@ -188,12 +191,14 @@ func (s *Scheduler) checkDir() error {
 	if !ok {
 		return nil
 	}
+	s.shared.dirMu.Lock()
+	defer s.shared.dirMu.Unlock()
 	_, err := os.Stat(string(dir))
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
-		s.dirSeen = s.dirSeen || err == nil
+		s.shared.dirSeen = s.shared.dirSeen || err == nil
 		return err
-	case s.dirSeen:
+	case s.shared.dirSeen:
 		return fmt.Errorf("the directory %s is gone; mount or create it again", string(dir))
 	}
 	parent := filepath.Dir(filepath.Clean(string(dir)))
@@ -201,7 +206,7 @@ func (s *Scheduler) checkDir() error {
 	if err := vfs.OS().MkdirAll(string(dir)); err != nil {
 		return fmt.Errorf("make the directory of backups: %w", err)
 	}
-	s.dirSeen = true
+	s.shared.dirSeen = true
 	s.log.Warn("the directory of backups was missing, and is created", "dir", string(dir))
 	if noParent != nil {
 		s.report.doubt(fmt.Sprintf("%s was missing and was created, so backups may be on the wrong "+

@@ -15,6 +15,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
 const (
@@ -110,6 +112,11 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 		return nil
 	}
 	return err
+}
+
+// Folder implements archive.Folders.
+func (b *Bucket) Folder(name string) archive.Bucket {
+	return &Bucket{client: b.client, name: b.name, prefix: b.prefix + name + "/"}
 }
 
 // String implements archive.Bucket.

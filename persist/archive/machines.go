@@ -1,0 +1,162 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+const (
+	// maxSaving bounds the machines that a node saves at the same time. Each keeps a state in memory.
+	maxSaving = 2
+	// maxRound bounds the time between two looks at the machines that a node leads.
+	maxRound = 10 * time.Second
+)
+
+// Machine is another machine than core.DefaultMachine. Its status has the history of the machine.
+type Machine struct {
+	Node
+	Group core.GroupID
+	Name  string
+}
+
+// shared is what the backups of all machines of a node have in common.
+type shared struct {
+	dirMu   sync.Mutex
+	dirSeen bool // the bucket is a Dir that has existed
+
+	mu       sync.Mutex
+	machines map[core.GroupID]*tended
+}
+
+// tended is a machine whose backups this node makes. shared.mu guards next and isBusy.
+type tended struct {
+	Machine
+	folder *Scheduler
+	next   time.Time // of the next step
+	isBusy bool      // a step runs
+}
+
+// StatusOf describes the backups of a machine, if this node makes them, and else returns nil. It
+// may be called from several goroutines.
+func (s *Scheduler) StatusOf(g core.GroupID) *core.BackupStatus {
+	s.shared.mu.Lock()
+	defer s.shared.mu.Unlock()
+	if t := s.shared.machines[g]; t != nil {
+		return new(t.folder.Status())
+	}
+	return nil
+}
+
+// RunMachines makes the backups of the machines that led returns, until ctx ends: those that this
+// node leads. Each has the folder machines/NAME, which is listed once in a period. Only a backup
+// that runs has a goroutine.
+func (s *Scheduler) RunMachines(ctx context.Context, led func() []Machine) {
+	var saving sync.WaitGroup
+	defer saving.Wait()
+	rounds := time.Tick(min(s.schedule.Every/4, maxRound))
+	ended := make(chan struct{}, maxSaving)
+	for running := 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-rounds:
+			s.tend(led())
+		case <-ended:
+			running--
+		}
+		for _, t := range s.takeDue(maxSaving - running) {
+			running++
+			saving.Go(func() { // ends with the step, which ends with ctx
+				s.runStep(ctx, t)
+				ended <- struct{}{}
+			})
+		}
+	}
+}
+
+// tend replaces the machines, and notices those whose backups are late.
+func (s *Scheduler) tend(led []Machine) {
+	s.shared.mu.Lock()
+	defer s.shared.mu.Unlock()
+	next := make(map[core.GroupID]*tended, len(led))
+	for g, t := range s.shared.machines {
+		if t.isBusy {
+			next[g] = t
+		}
+	}
+	for _, m := range led {
+		t := s.shared.machines[m.Group]
+		if t == nil {
+			schedule := s.schedule
+			schedule.Bucket = folderOf(schedule.Bucket, m.Name)
+			t = &tended{Machine: m, folder: NewScheduler(schedule, s.log.With("machine", m.Name))}
+		}
+		next[m.Group] = t
+		t.folder.report.checkNow()
+	}
+	s.shared.machines = next
+}
+
+// takeDue returns up to n machines whose steps are due, the longest first, and marks them as busy.
+func (s *Scheduler) takeDue(n int) []*tended {
+	s.shared.mu.Lock()
+	defer s.shared.mu.Unlock()
+	now := time.Now()
+	due := slices.DeleteFunc(slices.Collect(maps.Values(s.shared.machines)), func(t *tended) bool {
+		return t.isBusy || t.next.After(now)
+	})
+	slices.SortFunc(due, func(a, b *tended) int {
+		return cmp.Or(a.next.Compare(b.next), cmp.Compare(a.Group, b.Group))
+	})
+	due = due[:min(n, len(due))]
+	for _, t := range due {
+		t.isBusy = true
+	}
+	return due
+}
+
+func (s *Scheduler) runStep(ctx context.Context, t *tended) {
+	t.folder.report.progress()
+	var next time.Time
+	err := s.checkDir()
+	if err == nil {
+		next, err = t.folder.stepAlone(ctx, t.Node)
+	}
+	if ctx.Err() == nil {
+		t.folder.report.stepEnded(err)
+	}
+	if err != nil {
+		next = time.Now().Add(min(s.schedule.Every/4, maxPause))
+	}
+	s.shared.mu.Lock()
+	defer s.shared.mu.Unlock()
+	t.next, t.isBusy = next, false
+}
+
+// stepAlone makes a backup unless the period has one, without waiting for other nodes. It returns
+// when the next is due.
+func (s *Scheduler) stepAlone(ctx context.Context, n Node) (time.Time, error) {
+	status := n.Status()
+	if status.History == nil {
+		return time.Time{}, core.ErrNoGroup
+	}
+	list, err := s.list(ctx, historyOf(&status))
+	if err == nil {
+		err = s.report.found(historyOf(&status), list)
+	}
+	if due := s.due(s.latest(list), 0, 1); err != nil || time.Until(due) > 0 {
+		return due, err
+	}
+	b := newBackup(&status)
+	if err := s.save(ctx, n, b); err != nil {
+		return time.Time{}, err
+	}
+	b.Verified = true
+	return s.due(b, 0, 1), s.prune(ctx, list)
+}
