@@ -26,6 +26,9 @@ type Runs struct {
 	Disk   core.DiskID             `json:"disk,omitzero"`   // Identity.Disk of the same directory
 	Heard  map[core.NodeID]PeerRun `json:"heard,omitempty"` // the newest known run of each peer
 	Reach  *Reach                  `json:"reach,omitempty"` // nil: the store has no files here
+
+	// Written has the last entries of the other groups that were written last, the newest first.
+	Written []Written `json:"written,omitempty"`
 }
 
 // PeerRun is a run of a peer that this node has accepted messages from.
