@@ -12,7 +12,11 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-const identityFormat = 1
+// The formats of an Identity.
+const (
+	identityFormat             = 1
+	identityFormatWithReplicas = 2
+)
 
 // Identity says whose data a directory holds, so that a node never uses the vote or the log of
 // another one. It is the first file that a node writes. Earlier versions write neither Disk nor
@@ -80,9 +84,9 @@ func ReadIdentity(fsys vfs.FS, dir string) (found Identity, err error) {
 		return found, err
 	}
 	switch {
-	case found.Format != identityFormat:
-		return found, fmt.Errorf("%s: format %d, want %d: another version has written it",
-			path, found.Format, identityFormat)
+	case found.Format != identityFormat && found.Format != identityFormatWithReplicas:
+		return found, fmt.Errorf("%s: format %d, want %d or %d: another version has written it",
+			path, found.Format, identityFormat, identityFormatWithReplicas)
 	case found.Node == 0 || found.Cluster == "" || found.Store == "":
 		return found, &core.CorruptError{Path: path, Offset: -1, Err: errors.New("a field is missing")}
 	}

@@ -4,6 +4,7 @@
 //	lock              held by the process that uses the directory
 //	identity.json     the node, its cluster, its store, its machine and its disk id
 //	incarnation.json  the numbers of its runs and of its peers' runs, and the end of its log
+//	replicas.json     its replicas of other machines than the default, if it has ever had any
 //	recovered.json    the audit of the last recovery without a quorum
 //
 // The running node (plugins/server) and the commands for stopped nodes (cli/internal/datadir) share
@@ -28,6 +29,7 @@ const (
 	lockName     = "lock"
 	IdentityName = "identity.json"
 	RunsName     = "incarnation.json"
+	ReplicasName = "replicas.json"
 	AuditName    = "recovered.json"
 )
 
@@ -53,7 +55,11 @@ func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 
 // readJSON reads one of the small files. Errors: fs.ErrNotExist, core.ErrCorrupt.
 func readJSON(fsys vfs.FS, path string, found any) error {
-	content, err := vfs.ReadFile(fsys, path, maxFile)
+	return readLimited(fsys, path, maxFile, found)
+}
+
+func readLimited(fsys vfs.FS, path string, maxBytes int64, found any) error {
+	content, err := vfs.ReadFile(fsys, path, maxBytes)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", path, err)
 	}
