@@ -59,6 +59,7 @@ var routeRoles = []struct {
 	{"GET /v1/state/{collection}", readers, "/v1/state/kv"},
 	{"GET /v1/script", readers, ""},
 	{"GET /v1/timers", readers, ""},
+	{"GET /v1/machines", readers, ""},
 	{"GET /v1/users", admins, ""},
 	{"GET /v1/metrics/recent", readers, ""},
 	{"GET /v1/cluster/status", readers, ""},

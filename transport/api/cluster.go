@@ -31,14 +31,16 @@ type Cluster struct {
 	Guard    core.Guard // nil: everybody may read the status
 }
 
-// Do carries out an operation: status, members, nodes, why, health, change, transfer or resync. The
-// answer is JSON, as raft-client prints it. Only the last three have arguments.
+// Do carries out an operation: status, members, machines, nodes, why, health, change, transfer or
+// resync. The answer is JSON, as raft-client prints it. Only the last three have arguments.
 func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]byte, error) {
 	switch operation {
 	case "status":
 		return c.status(ctx, func(s core.NodeStatus) ([]byte, error) { return marshal(s) })
 	case "members":
 		return c.status(ctx, members)
+	case "machines":
+		return c.Machines(ctx, false)
 	case "nodes":
 		return c.survey(ctx, func(v *diagnose.View) any { return v.Overview() })
 	case "why":
@@ -53,7 +55,7 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 		return c.resync(ctx, arguments)
 	}
 	return nil, Malformed("unknown operation %q; operations: status, members, nodes, why, health, "+
-		"change, transfer, resync", operation)
+		"change, transfer, resync, machines", operation)
 }
 
 // status answers with a document that is made from the status.

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 const (
@@ -53,6 +54,9 @@ func resolve(ctx context.Context, s core.Service, name string) (core.MachineServ
 	if errors.Is(err, core.ErrNoMachine) {
 		return nil, noMachineError(fmt.Sprintf("there is no machine %s; see raft-client machine list",
 			name))
+	}
+	if err != nil && OutcomeOf(err).Carried != No { // whatever the host has tried, it was no request
+		return nil, fmt.Errorf("%w: find machine %s: %v", client.ErrUnavailable, name, err)
 	}
 	return view, err
 }

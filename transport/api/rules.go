@@ -23,7 +23,7 @@ func deferred(kind, name string) Rule { return Rule{core.Action{Kind: kind, Name
 
 // Rules has every route of every API: the patterns of HTTP, the methods of gRPC, groups of Redis
 // commands, and the operations of the native protocol. A route that is missing is refused, and
-// fails the tests of its API.
+// fails the tests of its API. A route under /v1/machines/NAME has the rule of the one without that.
 var Rules = map[string]Rule{
 	"POST /v1/commands/{name}":       deferred(access.Command, ""),
 	"GET /v1/queries/{name}":         deferred(access.Query, ""),
@@ -37,6 +37,7 @@ var Rules = map[string]Rule{
 	"GET /v1/state/{collection}":     deferred(access.Cluster, "state"),
 	"GET /v1/script":                 deferred(access.Cluster, "source"),
 	"GET /v1/timers":                 deferred(access.Cluster, "state"),
+	"GET /v1/machines":               deferred(access.Cluster, "status"),
 	"GET /v1/users":                  deferred(access.Cluster, "access"),
 	"GET /v1/metrics/recent":         operation("status"),
 	"GET /v1/cluster/status":         deferred(access.Cluster, "status"),

@@ -78,9 +78,13 @@ func (x *ServerRequest) GetId() uint64 {
 
 // Request calls a command or a query of the machine.
 type Request struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Args          []*structpb.Value      `protobuf:"bytes,2,rep,name=args,proto3" json:"args,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Args  []*structpb.Value      `protobuf:"bytes,2,rep,name=args,proto3" json:"args,omitempty"`
+	// The name of the machine, as in the other requests; empty: that of the metadata raft-machine, or
+	// else default. The header of the answer repeats the name as raft-machine. A server of a version
+	// without machines lacks that header: it has ignored the name, and used default.
+	Machine       string `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -127,6 +131,13 @@ func (x *Request) GetArgs() []*structpb.Value {
 		return x.Args
 	}
 	return nil
+}
+
+func (x *Request) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
 }
 
 type Answer struct {
@@ -224,6 +235,7 @@ type WatchRequest struct {
 	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`     // of the events; empty: all
 	Keys          *string                `protobuf:"bytes,2,opt,name=keys,proto3,oneof" json:"keys,omitempty"` // instead of events, the changes of keys with this prefix
 	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`       // the id of the last event that was received; empty: only what is new
+	Machine       string                 `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -275,6 +287,13 @@ func (x *WatchRequest) GetKeys() string {
 func (x *WatchRequest) GetFrom() string {
 	if x != nil {
 		return x.From
+	}
+	return ""
+}
+
+func (x *WatchRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
 	}
 	return ""
 }
@@ -395,8 +414,9 @@ func (x *Lost) GetTo() uint64 {
 
 type ClusterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Operation     string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"` // status, members, nodes, why, health, change, transfer or resync
+	Operation     string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"` // status, members, nodes, why, health, change, transfer, resync or machines
 	Arguments     *structpb.Struct       `protobuf:"bytes,2,opt,name=arguments,proto3" json:"arguments,omitempty"`
+	Machine       string                 `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"` // for status, members and health
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +465,13 @@ func (x *ClusterRequest) GetArguments() *structpb.Struct {
 	return nil
 }
 
+func (x *ClusterRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
 type PutRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -453,6 +480,7 @@ type PutRequest struct {
 	//	*PutRequest_Value
 	//	*PutRequest_Data
 	Content       isPutRequest_Content `protobuf_oneof:"content"`
+	Machine       string               `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -519,6 +547,13 @@ func (x *PutRequest) GetData() []byte {
 	return nil
 }
 
+func (x *PutRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
 type isPutRequest_Content interface {
 	isPutRequest_Content()
 }
@@ -539,6 +574,7 @@ type GetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Data          bool                   `protobuf:"varint,2,opt,name=data,proto3" json:"data,omitempty"` // answer a string as Answer.data
+	Machine       string                 `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -587,9 +623,17 @@ func (x *GetRequest) GetData() bool {
 	return false
 }
 
+func (x *GetRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
 type DeleteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -631,25 +675,34 @@ func (x *DeleteRequest) GetKey() string {
 	return ""
 }
 
+func (x *DeleteRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
 var File_transport_api_apipb_api_proto protoreflect.FileDescriptor
 
 const file_transport_api_apipb_api_proto_rawDesc = "" +
 	"\n" +
 	"\x1dtransport/api/apipb/api.proto\x12\vtidelock.v1\x1a\x1bgoogle/protobuf/empty.proto\x1a\x1cgoogle/protobuf/struct.proto\"\x1f\n" +
 	"\rServerRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"I\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"c\n" +
 	"\aRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
-	"\x04args\x18\x02 \x03(\v2\x16.google.protobuf.ValueR\x04args\"n\n" +
+	"\x04args\x18\x02 \x03(\v2\x16.google.protobuf.ValueR\x04args\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachine\"n\n" +
 	"\x06Answer\x12.\n" +
 	"\x05value\x18\x01 \x01(\v2\x16.google.protobuf.ValueH\x00R\x05value\x12\x14\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05indexB\b\n" +
-	"\x06result\"Z\n" +
+	"\x06result\"t\n" +
 	"\fWatchRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x17\n" +
 	"\x04keys\x18\x02 \x01(\tH\x00R\x04keys\x88\x01\x01\x12\x12\n" +
-	"\x04from\x18\x03 \x01(\tR\x04fromB\a\n" +
+	"\x04from\x18\x03 \x01(\tR\x04from\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachineB\a\n" +
 	"\x05_keys\"l\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
@@ -657,22 +710,26 @@ const file_transport_api_apipb_api_proto_rawDesc = "" +
 	"\x04lost\x18\x03 \x01(\v2\x11.tidelock.v1.LostR\x04lost\"*\n" +
 	"\x04Lost\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to\"e\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"\x7f\n" +
 	"\x0eClusterRequest\x12\x1c\n" +
 	"\toperation\x18\x01 \x01(\tR\toperation\x125\n" +
-	"\targuments\x18\x02 \x01(\v2\x17.google.protobuf.StructR\targuments\"o\n" +
+	"\targuments\x18\x02 \x01(\v2\x17.google.protobuf.StructR\targuments\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachine\"\x89\x01\n" +
 	"\n" +
 	"PutRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12.\n" +
 	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueH\x00R\x05value\x12\x14\n" +
-	"\x04data\x18\x03 \x01(\fH\x00R\x04dataB\t\n" +
-	"\acontent\"2\n" +
+	"\x04data\x18\x03 \x01(\fH\x00R\x04data\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachineB\t\n" +
+	"\acontent\"L\n" +
 	"\n" +
 	"GetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\bR\x04data\"!\n" +
+	"\x04data\x18\x02 \x01(\bR\x04data\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachine\";\n" +
 	"\rDeleteRequest\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key2\x9a\x03\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
+	"\amachine\x18\x0f \x01(\tR\amachine2\x9a\x03\n" +
 	"\aMachine\x121\n" +
 	"\x04Call\x12\x14.tidelock.v1.Request\x1a\x13.tidelock.v1.Answer\x122\n" +
 	"\x05Query\x12\x14.tidelock.v1.Request\x1a\x13.tidelock.v1.Answer\x125\n" +

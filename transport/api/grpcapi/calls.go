@@ -23,11 +23,18 @@ const (
 // with its key or in the frame that a gateway sends.
 const callCopies = 2
 
-// encode reads the request, and returns the call of the machine that build makes of it. Afterwards
-// only the call counts in the budget.
+// encode reads the request, chooses its machine, and returns the call that build makes of it.
+// Afterwards only the call counts in the budget.
 func (x *exchange) encode(build func(e *encoder, message []byte) error) ([]byte, error) {
 	before := x.hold.Bytes()
 	message, err := x.receive()
+	if err != nil {
+		return nil, err
+	}
+	name, err := machineIn(message)
+	if err == nil {
+		err = x.choose(string(name[:min(len(name), maxTextBytes)]))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,14 +109,6 @@ func (x *exchange) sendAnswer(v []byte, index core.Index) error {
 func (x *exchange) keyValue(
 	kind core.RequestKind, name string, n int, see func(field), more func(*encoder) error,
 ) (core.Reply, error) {
-	d, err := api.Describe(x.ctx, x.server.service)
-	if err != nil {
-		return core.Reply{}, err
-	}
-	if !api.IsKeyValue(d) {
-		return core.Reply{}, &statusError{codes.Unimplemented, "no_route",
-			"KeyValue is for the machine kv, and " + d.Name + " runs; use Machine"}
-	}
 	data, err := x.encode(func(e *encoder, message []byte) error {
 		var key []byte
 		err := eachField(message, func(f field) {
@@ -126,6 +125,14 @@ func (x *exchange) keyValue(
 	})
 	if err != nil {
 		return core.Reply{}, err
+	}
+	d, err := api.Describe(x.ctx, x.machine.Service)
+	if err != nil {
+		return core.Reply{}, err
+	}
+	if !api.IsKeyValue(d) {
+		return core.Reply{}, &statusError{codes.Unimplemented, "no_route",
+			"KeyValue is for the machine kv, and " + d.Name + " runs; use Machine"}
 	}
 	return x.do(kind, data)
 }

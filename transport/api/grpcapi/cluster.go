@@ -32,8 +32,15 @@ func (m *machine) Cluster(ctx context.Context, r *apipb.ClusterRequest) (*struct
 			return nil, api.Malformed("arguments: %v", err)
 		}
 	}
-	c := api.Cluster{Service: m.server.service, Surveyor: m.server.node.Surveyor,
-		Guard: m.server.node.Guard, Submit: exchangeOf(ctx).do}
+	x := exchangeOf(ctx)
+	if err := x.choose(r.GetMachine()); err != nil {
+		return nil, err
+	}
+	if err := x.checkOperation(r.GetOperation()); err != nil {
+		return nil, err
+	}
+	c := api.Cluster{Service: x.machine.Service, Surveyor: m.server.node.Surveyor,
+		Guard: x.machine.Guard, Submit: x.do}
 	text, err := c.Do(ctx, r.GetOperation(), arguments)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,11 @@ import (
 
 // Describe lists the commands and queries of the machine.
 func (m *machine) Describe(ctx context.Context, _ *emptypb.Empty) (*structpb.Struct, error) {
-	reply, err := exchangeOf(ctx).do(core.RequestQuery, api.DescribeQuery())
+	x := exchangeOf(ctx)
+	if err := x.choose(""); err != nil {
+		return nil, err
+	}
+	reply, err := x.do(core.RequestQuery, api.DescribeQuery())
 	if err != nil {
 		return nil, err
 	}

@@ -44,6 +44,8 @@ type exchange struct {
 	method    string
 	takesMany bool            // the client may send several messages
 	ctx       context.Context // with the credentials of the client, and with hold
+	machine   *api.Machine    // the default one, until choose
+	named     string          // for confirm; empty: the client has named none, or knows
 	call      *admission
 	hold      core.Hold
 	kind      core.RequestKind // of the last request to the service
@@ -75,7 +77,7 @@ func (s *Server) serve(
 	// gRPC would compress the answer to a compressed request, into a buffer that is not counted.
 	err := grpc.SetSendCompressor(ctx, encoding.Identity)
 	if err == nil {
-		err = api.Guarded(x.ctx, s.node.Guard, method, func() error { return handle(x) })
+		err = x.guarded(handle)
 	}
 	if d.ServerStreams && s.ctx.Err() != nil && ctx.Err() == nil {
 		err = core.ErrClosed
@@ -168,9 +170,9 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 			ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/10, maxMargin)))
 			defer cancel()
 		}
-		return s.streams.Wait(ctx, o.Waiting(s.service, data))
+		return x.machine.Streams.Wait(ctx, o.Waiting(x.machine.Service, data))
 	}
 	ctx, cancel := within(ctx, o)
 	defer cancel()
-	return o.Do(ctx, s.service, kind, data)
+	return o.Do(ctx, x.machine.Service, kind, data)
 }

@@ -212,6 +212,9 @@ func (x *exchange) SendMsg(m any) error {
 // send sends the message of at most n bytes that build appends, if the budget has room. size is
 // that of the reply before it is converted.
 func (x *exchange) send(n, size int, build func(dst []byte) ([]byte, error)) error {
+	if err := x.confirm(); err != nil {
+		return err
+	}
 	before := x.hold.Bytes()
 	if n > freeBytes {
 		if err := api.TakeReply(&x.hold, x.kind, n, size); err != nil {

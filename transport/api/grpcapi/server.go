@@ -77,8 +77,8 @@ type Server struct {
 	nodes   supervisor    // nil: the service is none
 	serving chan struct{} // closed once they are set
 
-	mu      sync.Mutex
-	streams *api.Streams // nil: Serve was not called
+	mu       sync.Mutex
+	machines *api.Machines // nil: Serve was not called
 }
 
 // New returns a server for a node.
@@ -129,10 +129,10 @@ func (s *Server) Protocol() core.Protocol {
 func (s *Server) Serve(l net.Listener, service core.Service) error {
 	id := service.Status().Node // may take a while in a gateway
 	s.mu.Lock()
-	s.service, s.id, s.streams = api.Batched(service), id, api.NewStreams(service)
+	s.service, s.id, s.machines = service, id, api.NewMachines(service, s.node.Guard)
 	s.nodes, _ = service.(supervisor)
 	if s.ctx.Err() != nil {
-		s.streams.Close()
+		s.machines.Close()
 	}
 	s.mu.Unlock()
 	close(s.serving)
@@ -146,10 +146,10 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 func (s *Server) Drain(ctx context.Context) error {
 	s.drain()
 	s.mu.Lock()
-	streams := s.streams
+	machines := s.machines
 	s.mu.Unlock()
-	if streams != nil {
-		streams.Close()
+	if machines != nil {
+		machines.Close()
 	}
 	stop := context.AfterFunc(ctx, s.grpc.Stop) // ends the contexts of calls
 	defer stop()

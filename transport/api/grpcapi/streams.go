@@ -16,7 +16,7 @@ func (x *exchange) follow() error {
 	if err != nil {
 		return err
 	}
-	return x.server.streams.Follow(x.ctx, o.Request(core.RequestQuery, data), api.Version{},
+	return x.machine.Streams.Follow(x.ctx, o.Request(core.RequestQuery, data), api.Version{},
 		func(a api.Answer) error {
 			switch {
 			case a.Failure != nil:
@@ -37,6 +37,9 @@ func (x *exchange) watch() error {
 	if _, err := x.server.optionsOf(x.ctx); err != nil {
 		return err
 	}
+	if err := x.choose(r.GetMachine()); err != nil {
+		return err
+	}
 	t := api.Topic{Name: r.GetTopic()}
 	if r.Keys != nil {
 		if t.Name != "" {
@@ -50,11 +53,11 @@ func (x *exchange) watch() error {
 			return err
 		}
 	}
-	if err := api.Denial(x.ctx, x.server.node.Guard, t.Action()); err != nil {
+	if err := api.Denial(x.ctx, x.machine.Guard, t.Action()); err != nil {
 		return err
 	}
 	hasBegun, isEarly := false, false
-	return x.server.streams.Watch(x.ctx, t, func(e api.Event) error {
+	return x.machine.Streams.Watch(x.ctx, t, func(e api.Event) error {
 		// Clients rely on one message without news at the start, so it is sent before the backlog.
 		switch {
 		case !hasBegun && e.Kind != api.Alive:

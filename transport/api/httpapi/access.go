@@ -31,8 +31,8 @@ func (r route) guarded(x *exchange) error {
 		from.Address = x.request.RemoteAddr
 		x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
 	}
-	err := api.Guarded(x.request.Context(), x.server.node.Guard, r.pattern,
-		func() error { return r.handle(x) })
+	x.path = r.path()
+	err := r.onMachine(x)
 	if err != nil && from == nil && errors.Is(err, access.Anonymous()) {
 		return x.explainAnonymous(err)
 	}

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -31,7 +30,7 @@ func (b *binding) request() []byte {
 // bind binds a call. The description at hand may be outdated, so it is only trusted to let a call
 // pass whose meaning does not depend on it. Otherwise the cluster is asked.
 func (x *exchange) bind(c byname.Call, isQuery bool) (binding, error) {
-	d, err := api.Describe(x.request.Context(), x.server.service)
+	d, err := api.Describe(x.request.Context(), x.machine.Service)
 	if err != nil {
 		return binding{}, err
 	}
@@ -88,7 +87,7 @@ func (x *exchange) machineBinds(d core.Description, isQuery bool) bool {
 	case x.server.id != 0:
 		return true
 	}
-	g, _ := x.server.service.Status().Group(core.DefaultGroup)
+	g, _ := x.machine.Service.Status().Group(core.DefaultGroup)
 	return g.FeatureLevel >= core.FeatureLevel3
 }
 
@@ -115,17 +114,11 @@ func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
 	return reply, err
 }
 
-// knownScript is an answer to api.DescribeQuery.
-type knownScript struct {
-	answer []byte
-	core.Description
-}
-
 // describeNow describes the script by a linearizable query, whose time counts for the request.
 func (x *exchange) describeNow() (core.Description, error) {
 	ctx, cancel := x.options.Context(x.counted(x.request.Context()))
 	defer cancel()
-	reply, err := new(api.Options).Do(ctx, x.server.service, core.RequestQuery, api.DescribeQuery())
+	reply, err := new(api.Options).Do(ctx, x.machine.Service, core.RequestQuery, api.DescribeQuery())
 	if end, ok := ctx.Deadline(); ok {
 		x.options.Timeout = max(time.Until(end), 1)
 	}
@@ -133,14 +126,9 @@ func (x *exchange) describeNow() (core.Description, error) {
 		core.IsDenied(err) {
 		return core.Description{}, err
 	}
-	answer := reply.Result.Value
-	if last := x.server.script.Load(); last != nil && bytes.Equal(last.answer, answer) {
-		return last.Description, nil
-	}
-	d, err := api.DecodeDescription(answer)
+	d, err := x.machine.DecodeDescription(reply.Result.Value)
 	if err != nil { // a machine in Go does not know the query, and may describe itself otherwise
-		return api.Describe(ctx, x.server.service)
+		return api.Describe(ctx, x.machine.Service)
 	}
-	x.server.script.Store(&knownScript{answer, d})
 	return d, nil
 }

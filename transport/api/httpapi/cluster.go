@@ -23,6 +23,14 @@ func (x *exchange) sendJSON(status int, document any) error {
 	return nil
 }
 
+// cluster returns the operations on the cluster for this request.
+func (x *exchange) cluster() api.Cluster {
+	return api.Cluster{
+		Service: x.machine.Service, Surveyor: x.server.node.Surveyor, Submit: x.do,
+		Guard: x.machine.Guard,
+	}
+}
+
 // cluster returns the handler of an operation of api.Cluster.
 func cluster(operation string) func(*exchange) error {
 	return func(x *exchange) error {
@@ -36,9 +44,7 @@ func cluster(operation string) func(*exchange) error {
 				return err
 			}
 		}
-		c := api.Cluster{Service: x.server.service, Surveyor: x.server.node.Surveyor, Submit: x.do,
-			Guard: x.server.node.Guard}
-		answer, err := c.Do(x.request.Context(), operation, arguments)
+		answer, err := x.cluster().Do(x.request.Context(), operation, arguments)
 		if err != nil {
 			return err
 		}

@@ -33,6 +33,8 @@ type exchange struct {
 	request *http.Request
 	params  url.Values // of the URL
 	options api.Options
+	machine *api.Machine // set for the handler of a route, like path
+	path    string       // in the pattern of the route, without the name of a machine
 
 	hold      core.Hold // in Node.Budget
 	hasUnread bool      // the body was refused before its end
@@ -137,11 +139,11 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 	}
 	ctx := x.counted(x.request.Context())
 	if x.options.Wait > 0 && kind == core.RequestCommand {
-		return x.server.streams.Wait(ctx, x.options.Waiting(x.server.service, data))
+		return x.machine.Streams.Wait(ctx, x.options.Waiting(x.machine.Service, data))
 	}
 	ctx, cancel := x.options.Context(ctx)
 	defer cancel()
-	return x.options.Do(ctx, x.server.service, kind, data)
+	return x.options.Do(ctx, x.machine.Service, kind, data)
 }
 
 // counted returns a context with which the replies of the service count in the budget.

@@ -110,7 +110,8 @@ func (g *guard) check(r *http.Request, isAllowed bool) error {
 // that does not show that it comes from a page of this node or of an allowed origin.
 func (g *guard) isForeignWrite(r *http.Request) bool {
 	isProbe := r.URL.Path == "/v1/cluster/health"
-	if r.Method != http.MethodGet && r.Method != http.MethodHead || r.URL.Path != "/del" && !isProbe {
+	_, path, _ := cutMachine(r.URL.Path)
+	if r.Method != http.MethodGet && r.Method != http.MethodHead || path != "/del" && !isProbe {
 		return false
 	}
 	site, page := r.Header.Get("Sec-Fetch-Site"), cmp.Or(r.Header.Get("Origin"), r.Referer())

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // hungNode is a node whose event loop answers once back is closed.
@@ -32,7 +33,7 @@ func TestProbesFailWhileTheEventLoopHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		n := &hungNode{back: make(chan struct{})}
-		s.service = n
+		s.service, s.machines = n, api.NewMachines(n, nil)
 		probe := func(status int, text string) {
 			t.Helper()
 			for _, path := range []string{livePath, readyPath} {

@@ -54,13 +54,14 @@ func formsOf(method, path string) []form {
 
 // keyValue answers a short route. The names of the arguments choose the function.
 func (x *exchange) keyValue() error {
-	d, err := api.Describe(x.request.Context(), x.server.service)
+	d, err := api.Describe(x.request.Context(), x.machine.Service)
 	if err != nil {
 		return err
 	}
 	if !api.IsKeyValue(d) {
 		return problem(http.StatusNotFound, "no_route",
-			"%s is for the machine kv, and %s runs; see GET /openapi.json", x.request.URL.Path, d.Name)
+			"%s is for the machine kv, and %s runs; see GET %s", x.request.URL.Path, d.Name,
+			pathOn(x.named(), "/openapi.json"))
 	}
 	a, err := x.arguments()
 	if err != nil {
@@ -71,7 +72,7 @@ func (x *exchange) keyValue() error {
 			return err
 		}
 	}
-	forms := formsOf(x.request.Method, x.request.URL.Path)
+	forms := formsOf(x.request.Method, x.path)
 	f := slices.MaxFunc(forms, func(f, g form) int { return f.takes(a.named) - g.takes(a.named) })
 	data, err := a.encode(f.name, f.parameters)
 	if err != nil {
@@ -101,7 +102,7 @@ func (f form) takes(named []byname.Argument) (n int) {
 func (x *exchange) readShort(a *byname.Argument, all []byname.Argument) error {
 	r := value.NewReader(a.Value)
 	t, _ := r.Next() // the value has been checked
-	switch path := x.request.URL.Path; {
+	switch path := x.path; {
 	case path == "/set" && a.Name == "ttl":
 		if slices.ContainsFunc(all, func(a byname.Argument) bool { return a.Name == "ttl_ms" }) {
 			return api.Malformed("use either ttl or ttl_ms")

@@ -13,9 +13,10 @@ import (
 // object is a JSON object.
 type object = map[string]any
 
-// openAPI describes the machine that runs now in OpenAPI 3.1.
+// openAPI describes the machine that runs now in OpenAPI 3.1. Under the name of a machine, it
+// leaves out the routes of the cluster.
 func (x *exchange) openAPI() error {
-	d, err := api.Describe(x.request.Context(), x.server.service)
+	d, err := api.Describe(x.request.Context(), x.machine.Service)
 	if err != nil {
 		return err
 	}
@@ -26,12 +27,17 @@ func (x *exchange) openAPI() error {
 		if f.IsQuery {
 			kind = "queries"
 		}
-		paths["/v1/"+kind+"/"+f.Name] = pathOf(f, d.ChecksTypes)
+		paths[pathOn(x.named(), "/v1/"+kind+"/"+f.Name)] = pathOf(f, d.ChecksTypes)
 	}
 	for _, r := range table() {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		short := shortOperation(d, method, path)
 		if strings.Contains(path, "/{name}") || short == nil && formsOf(method, path) != nil {
+			continue
+		}
+		if r.isOfMachine() {
+			path = pathOn(x.named(), path)
+		} else if x.named() != "" && path != "/v1/stream-cookie" {
 			continue
 		}
 		path = strings.Replace(path, "...}", "}", 1)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // statusOnly is a service that has nothing but a status.
@@ -31,6 +32,7 @@ func TestProfilesNeedLoopbackOrAccessControl(t *testing.T) {
 		{"192.0.2.1:1", false, http.StatusForbidden}, {"192.0.2.1:1", true, http.StatusOK},
 	} {
 		s.service = statusOnly{status: core.NodeStatus{Access: c.access}}
+		s.machines = api.NewMachines(s.service, nil)
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest("GET", "http://localhost/v1/debug/pprof/goroutine", nil)
 		r.RemoteAddr = c.from

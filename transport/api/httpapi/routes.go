@@ -28,6 +28,7 @@ func table() []route {
 		{"GET /v1/state/{collection}", (*exchange).rows},
 		{"GET /v1/script", inspect(reserved.Files)},
 		{"GET /v1/timers", inspect(reserved.Timers, 100)},
+		{"GET /v1/machines", (*exchange).listMachines},
 		{"GET /v1/users", (*exchange).users},
 
 		{"GET /v1/cluster/status", cluster("status")},
@@ -67,13 +68,15 @@ func table() []route {
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range table() {
-		pattern := r.pattern
-		if _, path, _ := strings.Cut(pattern, " "); path == livePath || path == readyPath {
-			pattern = path
+		handle := func(w http.ResponseWriter, request *http.Request) { s.serve(w, request, r.guarded) }
+		method, path, _ := strings.Cut(r.pattern, " ")
+		if path == livePath || path == readyPath {
+			mux.HandleFunc(path, handle)
+			continue
 		}
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, request *http.Request) {
-			s.serve(w, request, r.guarded)
-		})
+		if mux.HandleFunc(r.pattern, handle); r.isOfMachine() {
+			mux.HandleFunc(method+" "+pathOn("{machine}", path), handle)
+		}
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" && r.Method == http.MethodGet &&
@@ -101,8 +104,9 @@ func (x *exchange) notFound(mux *http.ServeMux) error {
 			"no route /; GET /openapi.json lists the routes, and /ui is the page")
 	}
 	if len(allowed) == 0 {
-		return problem(http.StatusNotFound, "no_route",
-			"no route %s; GET /openapi.json lists the routes", x.request.URL.Path)
+		name, _, _ := cutMachine(x.request.URL.Path)
+		return problem(http.StatusNotFound, "no_route", "no route %s; GET %s lists the routes",
+			x.request.URL.Path, pathOn(name, "/openapi.json"))
 	}
 	x.w.Header().Set("Allow", strings.Join(allowed, ", "))
 	return problem(http.StatusMethodNotAllowed, "method", "%s is not allowed here, but %s",

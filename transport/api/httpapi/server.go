@@ -3,7 +3,8 @@
 //
 // The table in routes.go has a handler for each route. A handler writes an answer or returns an
 // error, which exchange turns into a status by the table of package api. exchange also limits the
-// times of reading and writing. guard refuses web pages of other origins.
+// times of reading and writing. guard refuses web pages of other origins. machines.go
+// repeats the routes of a machine under the name of each.
 //
 // Read next: routes.go, and docs/http.md for the protocol.
 package httpapi
@@ -61,12 +62,10 @@ type Server struct {
 	service core.Service // set by Serve, like id
 	id      core.NodeID
 
-	script atomic.Pointer[knownScript] // the last that describeNow has decoded
-
 	pulse      pulse.Pulse
 	isDraining atomic.Bool
 	mu         sync.Mutex
-	streams    *api.Streams // nil: Serve was not called
+	machines   *api.Machines // nil: Serve was not called
 }
 
 // New returns a server for a node.
@@ -109,9 +108,10 @@ func (s *Server) Protocol() core.Protocol {
 // Serve implements core.Server.
 func (s *Server) Serve(l net.Listener, service core.Service) error {
 	s.mu.Lock()
-	s.service, s.id, s.streams = api.Batched(service), service.Status().Node, api.NewStreams(service)
+	s.service, s.id = service, service.Status().Node
+	s.machines = api.NewMachines(service, s.node.Guard)
 	if s.isDraining.Load() {
-		s.streams.Close()
+		s.machines.Close()
 	}
 	s.mu.Unlock()
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -124,10 +124,10 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 func (s *Server) Drain(ctx context.Context) error {
 	s.isDraining.Store(true)
 	s.mu.Lock()
-	streams := s.streams
+	machines := s.machines
 	s.mu.Unlock()
-	if streams != nil {
-		streams.Close() // or Shutdown would wait for them
+	if machines != nil {
+		machines.Close() // or Shutdown would wait for the streams
 	}
 	if s.http.Shutdown(ctx) != nil {
 		return s.http.Close() // ends the contexts of requests

@@ -82,7 +82,7 @@ func (s *stream) begin() {
 // end returns the error to report to the client. It returns nil if the stream has begun, because
 // the status is already sent, or if the client or the server has ended it.
 func (s *stream) end(err error) error {
-	if s.hasBegun && core.IsDenied(err) {
+	if s.hasBegun && (core.IsDenied(err) || errors.Is(err, core.ErrNoMachine)) {
 		_, body := explain(err)
 		_ = s.event("refused", "", body[:len(body)-1]) // the stream ends in any case
 	}
@@ -131,11 +131,11 @@ func (x *exchange) watchTopic(t api.Topic) (err error) {
 			return err
 		}
 	}
-	if err := api.Denial(x.request.Context(), x.server.node.Guard, t.Action()); err != nil {
+	if err := api.Denial(x.request.Context(), x.machine.Guard, t.Action()); err != nil {
 		return err
 	}
 	s := &stream{exchange: x}
-	return s.end(x.server.streams.Watch(x.counted(x.request.Context()), t, func(e api.Event) error {
+	return s.end(x.machine.Streams.Watch(x.counted(x.request.Context()), t, func(e api.Event) error {
 		id := e.Next.String()
 		switch e.Kind {
 		case api.Alive:
@@ -159,7 +159,7 @@ func (x *exchange) follow(data []byte) (err error) {
 	}
 	s := &stream{exchange: x}
 	request := x.options.Request(core.RequestQuery, data)
-	return s.end(x.server.streams.Follow(x.counted(x.request.Context()), request, seen,
+	return s.end(x.machine.Streams.Follow(x.counted(x.request.Context()), request, seen,
 		func(a api.Answer) error {
 			switch {
 			case a.Failure != nil && !s.hasBegun:

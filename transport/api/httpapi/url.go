@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -17,9 +19,17 @@ const fromOption = "@from"
 var openEnded = []string{"/v1/watch/", "/v1/watch-keys/"}
 
 // keepPath returns a request whose topic or prefix http.ServeMux leaves as it is. Otherwise that
-// would redirect a path with //, /./ or /../ to another prefix.
+// would redirect a path with //, /./ or /../ to another prefix. For the same reason it refuses
+// a machine whose name is empty or has only dots.
 func keepPath(r *http.Request) (*http.Request, error) {
+	name, _, isNamed := cutMachine(r.URL.Path)
+	if isNamed && name != core.DefaultMachine {
+		if err := directory.CheckName(name); err != nil {
+			return r, api.Malformed("machine: %v", err)
+		}
+	}
 	for _, head := range openEnded {
+		head = pathOn(name, head)
 		if rest, ok := strings.CutPrefix(r.URL.Path, head); ok {
 			u := *r.URL
 			u.RawPath = head + strings.ReplaceAll(url.PathEscape(rest), ".", "%2E")
@@ -28,8 +38,10 @@ func keepPath(r *http.Request) (*http.Request, error) {
 			return r, nil
 		}
 	}
+	clean := path.Clean(r.URL.Path)
+	name, _, _ = cutMachine(clean)
 	for _, head := range openEnded {
-		if strings.HasPrefix(path.Clean(r.URL.Path), head) {
+		if head = pathOn(name, head); strings.HasPrefix(clean, head) {
 			return r, api.Malformed("the path must begin with exactly %s", head)
 		}
 	}

@@ -24,9 +24,13 @@ var infoSections = []struct {
 }{
 	{"Server", func(c *conn) string {
 		up := time.Since(c.server.started)
-		return fmt.Sprintf("redis_version:%s redis_mode:standalone server_name:tidelock os:%s "+
+		lines := fmt.Sprintf("redis_version:%s redis_mode:standalone server_name:tidelock os:%s "+
 			"arch_bits:%d process_id:%d uptime_in_seconds:%d uptime_in_days:%d", redisVersion,
 			runtime.GOOS, strconv.IntSize, os.Getpid(), up/time.Second, up/(24*time.Hour))
+		if name := c.server.config.Machine; !api.IsDefault(name) {
+			lines += " machine:" + name
+		}
+		return lines
 	}},
 	{"Clients", func(c *conn) string {
 		return fmt.Sprintf("connected_clients:%d maxclients:%d blocked_clients:%d",

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 const (
@@ -28,14 +30,18 @@ const (
 type Config struct {
 	Listen  string        `help:"address of its own, host:port, instead of the one of all APIs"`
 	Timeout time.Duration `help:"how long a command is tried while no leader answers; 0: 10s"`
+	Machine string        `help:"name of the machine that Redis clients use, instead of default"`
 }
 
-// Validate checks the timeout.
+// Validate checks the timeout and the name of the machine.
 func (c Config) Validate() error {
 	if c.Timeout < 0 {
 		return fmt.Errorf("timeout must not be negative, got %s", c.Timeout)
 	}
-	return nil
+	if api.IsDefault(c.Machine) {
+		return nil
+	}
+	return directory.CheckName(c.Machine)
 }
 
 // Node describes the node of the API.
@@ -58,6 +64,7 @@ type Server struct {
 	service       core.Service // set by Serve
 	machine       atomic.Pointer[machine]
 	hub           *hub
+	named         *named // instead of service and hub; it has a Server with those
 
 	budget    *core.Budget // of all clients
 	lasting   *core.Budget // the half of it that lasting may use
@@ -110,7 +117,11 @@ func (s *Server) Protocol() core.Protocol {
 func (s *Server) Serve(l net.Listener, service core.Service) error {
 	defer context.AfterFunc(s.draining, func() { _ = l.Close() })()
 	s.mu.Lock()
-	s.service, s.hub = service, newHub(service, s.config.Timeout)
+	if api.IsDefault(s.config.Machine) {
+		s.service, s.hub = service, newHub(service, s.config.Timeout)
+	} else if s.draining.Err() == nil {
+		s.serveNamed(service)
+	}
 	s.mu.Unlock()
 	for {
 		link, err := l.Accept()
@@ -130,6 +141,10 @@ func (s *Server) start(link net.Conn) {
 	defer s.mu.Unlock()
 	if s.draining.Err() != nil {
 		_ = link.Close()
+		return
+	}
+	if s.named != nil {
+		s.running.Go(func() { s.named.serve(link) }) // ends with the connection, and with Drain
 		return
 	}
 	s.lastID++

@@ -1,0 +1,111 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// machineList is the answer of Cluster.Machines. Its JSON form is stable.
+type machineList struct {
+	Machines []listedMachine `json:"machines"` // the default one, then by name
+}
+
+// listedMachine is a machine with its placement.
+type listedMachine struct {
+	Name     string          `json:"name"`
+	State    directory.State `json:"state"` // creating or ready
+	Replicas []core.NodeID   `json:"replicas"`
+	Leader   core.NodeID     `json:"leader,omitempty"` // zero: none has answered
+	Moving   bool            `json:"moving,omitempty"` // Replicas are those after the move
+	Silent   []core.NodeID   `json:"silent,omitempty"` // of Replicas: no answer, or not open
+
+	term core.Term // of Leader
+}
+
+// Machines lists the machines of the cluster in JSON. The list has all changes that were
+// acknowledged before, unless isStale.
+func (c Cluster) Machines(ctx context.Context, isStale bool) ([]byte, error) {
+	return c.status(ctx, func(s core.NodeStatus) ([]byte, error) {
+		g, _ := s.Group(core.DefaultGroup)
+		first := listedMachine{
+			Name: core.DefaultMachine, State: directory.Ready, Replicas: []core.NodeID{}, Leader: g.Leader,
+		}
+		for _, m := range g.Members {
+			first.Replicas = append(first.Replicas, m.ID)
+		}
+		list := machineList{[]listedMachine{first}}
+		// Below that level there is no directory, and nodes may not know the request.
+		if g.FeatureLevel < core.FeatureLevel3 {
+			return marshal(list)
+		}
+		others, err := c.otherMachines(isStale)
+		if err != nil {
+			return nil, err
+		}
+		list.Machines = append(list.Machines, others...)
+		return marshal(list)
+	})
+}
+
+// otherMachines returns the machines of the directory, by name.
+func (c Cluster) otherMachines(isStale bool) (list []listedMachine, err error) {
+	var d directory.Directory
+	var census directory.Census
+	err = c.askDirectory(directory.Request{Verb: directory.List, Stale: isStale}, &d)
+	if err == nil && len(d.Groups) > 0 {
+		err = c.askDirectory(directory.Request{Verb: directory.Survey}, &census)
+	}
+	if err != nil {
+		return nil, err
+	}
+	at := map[core.GroupID]int{}
+	for _, g := range d.Groups {
+		if g.State == directory.Dropped || g.State == directory.Creating && g.Replaces != 0 {
+			continue
+		}
+		at[g.ID] = len(list)
+		list = append(list, listedMachine{
+			Name: g.Name, State: g.State, Replicas: g.Replicas, Moving: g.IsMoving(),
+			Silent: slices.Clone(g.Replicas),
+		})
+	}
+	for _, h := range census.Nodes {
+		for _, r := range h.Replicas {
+			if i, ok := at[r.Group]; ok && r.Error == "" {
+				list[i].add(h.Node, r.GroupStatus)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b listedMachine) int { return strings.Compare(a.Name, b.Name) })
+	return list, nil
+}
+
+// add takes note of the replica on a node. Of two leaders, the one with the higher term counts.
+func (m *listedMachine) add(node core.NodeID, g core.GroupStatus) {
+	m.Silent = slices.DeleteFunc(m.Silent, func(id core.NodeID) bool { return id == node })
+	if g.Leader == node && g.Term > m.term {
+		m.Leader, m.term = node, g.Term
+	}
+}
+
+// askDirectory carries out a request, and decodes its reply.
+func (c Cluster) askDirectory(r directory.Request, into any) error {
+	data, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	reply, err := c.Submit(core.RequestDirectory, data)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(reply.Result.Value, into); err != nil {
+		return fmt.Errorf("decode reply to %s: %w", r.Verb, err)
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// machinesPath begins the paths that name a machine.
+const machinesPath = "/v1/machines/"
+
+// machinePaths are the beginnings of the paths that every machine has.
+var machinePaths = []string{
+	"/v1/commands/", "/v1/queries/", "/v1/watch", "/v1/state", "/v1/script", "/v1/timers",
+	"/openapi.json", "/status",
+}
+
+// path returns the path in the pattern of a route.
+func (r route) path() string {
+	_, path, _ := strings.Cut(r.pattern, " ")
+	return path
+}
+
+// isOfMachine reports whether each machine has the route, under its name.
+func (r route) isOfMachine() bool {
+	for _, head := range machinePaths {
+		if strings.HasPrefix(r.path(), head) {
+			return true
+		}
+	}
+	return formsOf("", r.path()) != nil
+}
+
+// pathOn returns a path of the default machine for the machine of a name. Without a name it is the
+// same.
+func pathOn(name, path string) string {
+	if name == "" {
+		return path
+	}
+	return machinesPath + name + strings.TrimPrefix(path, "/v1")
+}
+
+// cutMachine splits a path into the name of a machine and the rest, which lacks /v1.
+func cutMachine(path string) (name, rest string, ok bool) {
+	tail, ok := strings.CutPrefix(path, machinesPath)
+	if !ok {
+		return "", path, false
+	}
+	name, _, _ = strings.Cut(tail, "/")
+	return name, tail[len(name):], true
+}
+
+// named returns the name of the machine in the URL, or an empty string.
+func (x *exchange) named() string { return x.request.PathValue("machine") }
+
+// onMachine handles a request by the rule of its route, on the machine that its URL names.
+func (r route) onMachine(x *exchange) (err error) {
+	ctx := x.request.Context()
+	if x.machine, err = x.server.machines.Use(ctx, x.named()); err != nil {
+		if r.isStream(x) && api.OutcomeOf(err).HTTP >= 500 {
+			return (&stream{exchange: x}).end(fmt.Errorf("%w: %w", api.ErrStalled, err))
+		}
+		return err
+	}
+	defer x.machine.Release()
+	return x.machine.Guarded(ctx, r.pattern, func() error { return r.handle(x) })
+}
+
+// listMachines answers with the machines of the cluster, their replicas and leaders.
+func (x *exchange) listMachines() error {
+	if err := x.only(); err != nil {
+		return err
+	}
+	isStale := x.options.Level == core.Stale
+	list, err := x.cluster().Machines(x.request.Context(), isStale)
+	if err != nil {
+		return err
+	}
+	return x.sendDocument(jsonType, append(list, '\n'))
+}
