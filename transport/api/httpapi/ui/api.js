@@ -4,11 +4,18 @@ const TIMEOUT_MS = 15_000;
 const RETRY_MS = 1000;
 const SILENCE_MS = 30_000; // a stream has an event every 10 s
 
-// session is maintained by account.js.
+// session is maintained by account.js and machines.js.
 export const session = {
   authorization: null, // the header of all requests
   onRefused() {}, // called when the API answers 401
+  machine: null, // the name of the chosen one; null: default
 };
+
+// own returns a path of the default machine for the chosen one.
+export function own(path) {
+  if (!session.machine) return path;
+  return `/v1/machines/${encodeURIComponent(session.machine)}${path.replace(/^\/v1/, "")}`;
+}
 
 // ApiError is an error of the API, or has the status 0 if there was no answer.
 export class ApiError extends Error {
@@ -43,6 +50,17 @@ export async function request(path, { body, headers, signal, writes } = {}) {
 
 // ask is request for an answer in JSON.
 export const ask = async (path, options) => (await request(path, options)).json();
+
+// askOwn is ask for a path of the chosen machine. If another is chosen meanwhile, it asks that one,
+// so it is only for reading.
+export async function askOwn(path, options) {
+  for (;;) {
+    const asked = own(path);
+    const answer = ask(asked, options);
+    await answer.catch(() => {});
+    if (asked === own(path)) return answer;
+  }
+}
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -1,7 +1,7 @@
 // Shows one row in a dialog. Keys of the machine kv can be written and deleted there, unless they
 // have changed since they were read.
 
-import { ask } from "./api.js";
+import { ask, askOwn, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import { failure, integer, notice } from "./format.js";
 
@@ -30,7 +30,7 @@ export function create(prefix, onChanged) {
 // edit reads a key again, and offers it for writing.
 export async function edit(key, onChanged) {
   try {
-    const { value: found } = await ask("/v1/queries/entry", { body: JSON.stringify([key]) });
+    const { value: found } = await askOwn("/v1/queries/entry", { body: JSON.stringify([key]) });
     if (!found) throw new Error("the key no longer exists");
     const { value, revision, ttl_ms: ms } = found;
     const expiry = ms !== undefined && { ttl: `${Math.ceil(ms / 1e3)}s`, expires: performance.now() + ms };
@@ -94,7 +94,7 @@ function ttlOf(text) {
 // write sends a command with the arguments that build returns, in JSON.
 async function write(command, build) {
   try {
-    await ask(`/v1/commands/${command}`, { body: `[${build().join(",")}]`, writes: true });
+    await ask(own(`/v1/commands/${command}`), { body: `[${build().join(",")}]`, writes: true });
     dialog.close();
     row.onChanged();
   } catch (error) {

@@ -1,6 +1,6 @@
 // Shows events of the machine, or changes of keys, as they come.
 
-import { stream } from "./api.js";
+import { own, stream } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import { badge, failure, integer, json } from "./format.js";
 
@@ -21,7 +21,7 @@ function resume() {
   watching = new AbortController();
   byId("pause").textContent = "Pause";
   showState("Connecting…");
-  stream(path, { from, signal: watching.signal, onEvent, onError });
+  stream(own(path), { from, signal: watching.signal, onEvent, onError });
 }
 
 function pause() {
@@ -33,16 +33,21 @@ function pause() {
   showState("Paused");
 }
 
-function restart() {
+export function forget() {
   pause();
-  path = `/v1/${source.value}/${encodeURIComponent(topic.value)}`;
   from = undefined;
   rows.replaceChildren();
+}
+
+function restart() {
+  forget();
+  path = `/v1/${source.value}/${encodeURIComponent(topic.value)}`;
   resume();
 }
 
 // onEvent only collects, so that thousands of events a second cost one update for each frame.
 function onEvent({ event, id, data }) {
+  if (event === "refused") return onError({ code: data.error, message: data.message });
   from = id ?? from;
   if (event !== "alive") pending.push({ event, data, time: new Date() });
   if (pending.length > MAX_ROWS) pending.shift();

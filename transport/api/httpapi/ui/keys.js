@@ -1,7 +1,7 @@
 // Shows the rows of a collection, folder by folder and page by page. The address of the page names
 // the collection, the prefix and the separator.
 
-import { ask } from "./api.js";
+import { ask, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import * as entry from "./entry.js";
 import { count, failure, integer, json, plain } from "./format.js";
@@ -20,6 +20,13 @@ export function enter(parameters) {
   showPage([""]);
 }
 
+export function forget() {
+  reading?.abort();
+  byId("new-key").hidden = true;
+  update(collection);
+  showRows("");
+}
+
 const linkTo = (changes) => `#/keys?${new URLSearchParams({ ...place, ...changes })}`;
 
 function go(changes) {
@@ -34,19 +41,20 @@ async function showPage(cursors) {
   const { signal } = (reading = new AbortController());
   const read = (path, parameters) => {
     const level = stale.checked ? "stale" : "linearizable";
-    return ask(`${path}?${new URLSearchParams({ ...parameters, "@read": level })}`, { signal });
+    return ask(`${own(path)}?${new URLSearchParams({ ...parameters, "@read": level })}`, { signal });
   };
   update(byId("key-state"), "Reading…");
   showPath();
   try {
-    const [all, { paths }] = await Promise.all([read("/v1/state"), ask("/openapi.json", { signal })]);
+    const [all, { paths }] =
+      await Promise.all([read("/v1/state"), ask(own("/openapi.json"), { signal })]);
     if (all.value.length === 0) return showRows("The script has no collections.");
     const name = place.collection || all.value[0].name;
     showCollections(all.value, name);
     const { value, index } = await read(`/v1/state/${encodeURIComponent(name)}`, {
       prefix: place.prefix, separator: place.separator, cursor: cursors.at(-1), limit: PAGE_ROWS,
     });
-    const isEditable = name === "kv" && "/set" in paths && "/v1/commands/put_with" in paths;
+    const isEditable = name === "kv" && own("/set") in paths && own("/v1/commands/put_with") in paths;
     byId("new-key").hidden = !isEditable;
     const folders = value.folders ?? [];
     const counts = [

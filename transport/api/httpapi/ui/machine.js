@@ -1,6 +1,6 @@
 // Makes a form for each command and query that /openapi.json describes.
 
-import { ask } from "./api.js";
+import { ask, askOwn, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import { duration, failure, integer } from "./format.js";
 
@@ -8,10 +8,15 @@ let described; // the description of the present forms, as JSON
 
 export { refresh as enter };
 
+export function forget() {
+  described = undefined;
+  for (const id of ["machine-name", "commands", "queries"]) update(byId(id));
+}
+
 // refresh replaces the forms if the script has changed. Otherwise they keep what was typed.
 export async function refresh() {
   try {
-    const { info, paths } = await ask("/openapi.json");
+    const { info, paths } = await askOwn("/openapi.json");
     update(byId("machine-name"), h("h2", {}, info.title, " ", h("small", {}, `version ${info.version}`)));
     const description = JSON.stringify([info, paths]);
     if (description === described) return;
@@ -23,7 +28,7 @@ export async function refresh() {
 }
 
 function forms(kind, paths) {
-  const prefix = `/v1/${kind}/`;
+  const prefix = own(`/v1/${kind}/`);
   const list = Object.keys(paths)
     .filter((path) => path.startsWith(prefix))
     .map((path) => callForm(kind, path.slice(prefix.length), paths[path].post));
@@ -48,7 +53,7 @@ function callForm(kind, name, operation) {
     const values = fields.map(encode);
     if (rest?.input.value.trim()) values.push(rest.input.value);
     while (values.at(-1) === "null") values.pop();
-    const path = `/v1/${kind}/${encodeURIComponent(name)}`;
+    const path = own(`/v1/${kind}/${encodeURIComponent(name)}`);
     update(output, await call(path, { body: `[${values.join(",")}]`, writes }));
   });
   return form;

@@ -9,16 +9,18 @@ import { byId } from "./dom.js";
 import * as events from "./events.js";
 import * as keys from "./keys.js";
 import * as machine from "./machine.js";
+import * as machines from "./machines.js";
 import * as members from "./members.js";
 import * as overview from "./overview.js";
 import * as script from "./script.js";
 import * as users from "./users.js";
 
 const POLL_MS = 1000;
+const MACHINES_POLL_MS = 3000; // the list asks all nodes
 const THEME = "tidelock.theme";
 
-// A view may export enter, which gets the parameters in #/VIEW?PARAMETERS; leave; and refresh, which
-// is polled while the view is shown.
+// A view may export enter, which gets the parameters in #/VIEW?PARAMETERS; leave; refresh, which is
+// polled while the view is shown; and forget, for when another machine is chosen.
 const views = new Map(Object.entries({ overview, members, machine, script, keys, events, users }));
 let current;
 
@@ -32,6 +34,13 @@ function navigate() {
   current?.leave?.();
   current = views.get(name);
   current.enter?.(new URLSearchParams(parameters));
+}
+
+// machineChosen removes what the views show of the machine before, above all its forms.
+function machineChosen() {
+  byId("entry").close();
+  for (const view of views.values()) view.forget?.();
+  navigate();
 }
 
 async function refreshCluster() {
@@ -49,10 +58,10 @@ async function refreshCluster() {
 }
 
 // poll calls refresh again and again while the page is visible. Calls do not overlap.
-async function poll(refresh) {
+async function poll(refresh, pause = POLL_MS) {
   for (;;) {
     if (!document.hidden && !account.isSigningIn()) await refresh();
-    await sleep(POLL_MS);
+    await sleep(pause);
   }
 }
 
@@ -63,9 +72,11 @@ function setTheme(scheme) {
 
 setTheme(localStorage.getItem(THEME) ?? "light dark");
 byId("theme").onchange = (event) => setTheme(event.target.value);
+machines.start(machineChosen);
 account.start(navigate);
 addEventListener("hashchange", navigate);
 navigate();
 poll(refreshCluster);
+poll(machines.refresh, MACHINES_POLL_MS);
 poll(charts.refresh);
 poll(() => current.refresh?.());

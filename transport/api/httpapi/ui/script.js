@@ -1,6 +1,6 @@
 // Shows the timers and the source of the running script.
 
-import { ask } from "./api.js";
+import { askOwn } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import { count, duration, failure, integer, json } from "./format.js";
 
@@ -14,11 +14,15 @@ export function enter() {
   refresh();
 }
 
+export function forget() {
+  for (const id of ["timer-state", "timer-rows", "files"]) update(byId(id));
+}
+
 export const refresh = () => Promise.all([showTimers(), showSource()]);
 
 async function showTimers() {
   try {
-    const { value } = await ask("/v1/timers");
+    const { value } = await askOwn("/v1/timers");
     const more = value.count > value.timers.length && `; the next ${value.timers.length} are shown`;
     update(byId("timer-state"), count(value.count, "timer", "timers"), more);
     update(byId("timer-rows"), value.timers.map(timerRow));
@@ -38,9 +42,9 @@ function timerRow({ call: [command, ...values], due }) {
 
 async function showSource() {
   try {
-    const version = JSON.stringify((await ask("/openapi.json")).info);
+    const version = JSON.stringify((await askOwn("/openapi.json")).info);
     if (shown?.version === version && performance.now() - shown.at < SOURCE_MS) return;
-    const { value } = await ask("/v1/script");
+    const { value } = await askOwn("/v1/script");
     shown = { version, at: performance.now() };
     update(byId("files"),
       h("p", { class: "muted" }, `${value.name} version ${value.version}, in version ${value.language} `,
