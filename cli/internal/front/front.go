@@ -21,7 +21,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
-	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/gateway"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -54,7 +53,17 @@ const membersPause = time.Second
 // service is a gateway whose requests are measured.
 type service struct {
 	core.Service
-	api.RemoteDescriber
+	gateway *gateway.Gateway
+}
+
+// DescribeFor implements api.RemoteDescriber.
+func (s service) DescribeFor(ctx context.Context) (core.Description, error) {
+	return s.gateway.DescribeFor(ctx)
+}
+
+// OnMachine implements core.Host.
+func (s service) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
+	return s.gateway.OnMachine(ctx, name)
 }
 
 // supervising is a service that starts and stops its nodes.
@@ -95,6 +104,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	}
 	closeGateway := sync.OnceValue(g.Close)
 	defer func() { err = errors.Join(err, closeGateway()) }()
+	g.WrapMachines(monitor.Measure)
 	measured := service{monitor.Measure(g), g}
 	var served core.Service = measured
 	if o.Supervisor != nil {

@@ -2,7 +2,8 @@
 // from another process. transport/client finds the leader and retries. This package adds what needs
 // a view of all nodes: readiness, requests for one node, and the spreading of stale reads.
 //
-// Read next: nodes.go for that view, and docs/http.md for what clients see.
+// Read next: nodes.go for that view, machines.go for other machines than the default one, and
+// docs/http.md for what clients see.
 package gateway
 
 import (
@@ -18,11 +19,12 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// Gateway is a core.Service, a core.Guard and an api.RemoteDescriber for one history of a cluster.
+// Gateway is a core.Host, a core.Guard and an api.RemoteDescriber for one history of a cluster.
 type Gateway struct {
 	client    *client.Client
 	relay     *api.Relay // over routed
 	passwords *passwords
+	machines  *machines // nil in the gateway of such a machine
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 
@@ -39,16 +41,27 @@ func New(config client.Config) (*Gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	g := &Gateway{client: c, cancel: cancel, restored: make(chan struct{})}
-	g.relay = api.NewRelay(routed{g}, func() []core.NodeID { return g.view.Load().ids })
+	g, p, ctx := newGateway(c)
 	g.passwords = newPasswords(ctx, c.Guard())
-	p := &poller{Gateway: g, polled: map[string]*polled{}}
+	g.machines = &machines{
+		config: config, ctx: ctx, opening: make(chan struct{}, maxOpening),
+		byName: map[string]*machine{},
+	}
 	p.poll(ctx)
 	p.asking.Wait()
 	p.publish()
-	g.running.Go(func() { p.watch(ctx) }) // ends with Close
+	g.running.Go(func() { p.watch(ctx, pollPause) }) // ends with Close
 	return g, nil
+}
+
+// newGateway returns a gateway that has not polled yet, its poller, and a context that Close ends.
+func newGateway(c *client.Client) (*Gateway, *poller, context.Context) {
+	ctx, cancel := context.WithCancel(context.Background())
+	g := &Gateway{client: c, cancel: cancel, restored: make(chan struct{})}
+	g.relay = api.NewRelay(routed{g}, func() []core.NodeID { return g.view.Load().replicas })
+	return g, &poller{
+		Gateway: g, polled: map[string]*polled{}, answered: make(chan struct{}, 1),
+	}, ctx
 }
 
 // Submit implements core.Service.
@@ -156,7 +169,9 @@ func (g *Gateway) Leave() { g.isLeaving.Store(true) }
 
 // Close fails the requests in flight and closes the connections to the nodes.
 func (g *Gateway) Close() error {
-	g.cancel()
+	if g.cancel(); g.machines != nil {
+		g.machines.wait()
+	}
 	g.running.Wait()
 	g.relay.Close()
 	return g.client.Close()

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,7 @@ type view struct {
 	ready     []string               // addresses of the nodes that are ready
 	addresses map[core.NodeID]string // of the nodes that have answered
 	ids       []core.NodeID          // of the same nodes
+	replicas  []core.NodeID          // of those that have the machine; only they are among ready
 
 	isReplaced bool  // no node of the cluster answers, and one of a sibling does: see isSibling
 	split      error // why no node is served, though some answer: see mixed
@@ -45,7 +47,8 @@ type node struct {
 type rank uint8
 
 const (
-	absent rank = iota // no answer, or one from another cluster
+	absent   rank = iota // no answer, or one from another cluster
+	relaying             // it has no replica of the machine
 	notReady
 	ready
 	leading
@@ -54,12 +57,17 @@ const (
 // poller asks each node for its status by itself, so that one that hangs does not delay the others.
 type poller struct {
 	*Gateway
-	asking sync.WaitGroup
+	asking      sync.WaitGroup
+	isOfMachine bool          // other than the default one
+	answered    chan struct{} // signals the end of a request
 
 	mu        sync.Mutex
 	origin    client.Origin
 	addresses []string
 	polled    map[string]*polled // of addresses
+	polls     int
+	missing   error // the machine does not exist, says a node that is up to date
+	failure   error // of the last request that has failed
 }
 
 // polled is the last answer of an endpoint.
@@ -74,14 +82,14 @@ func (n *polled) isOverdue() bool {
 	return !n.asked.IsZero() && time.Since(n.asked) > pollPause+2*n.took
 }
 
-// watch polls the nodes until ctx ends or the history changes.
-func (p *poller) watch(ctx context.Context) {
+// watch polls the nodes until ctx ends or the history changes, or the machine is dropped.
+func (p *poller) watch(ctx context.Context, pause time.Duration) {
 	defer p.asking.Wait()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pollPause):
+		case <-time.After(pause):
 		}
 		if !p.poll(ctx) || p.publish().isReplaced {
 			close(p.restored)
@@ -91,7 +99,7 @@ func (p *poller) watch(ctx context.Context) {
 }
 
 // poll asks the nodes that are not being asked. It returns false instead if the history has
-// changed.
+// changed, or the machine is gone.
 func (p *poller) poll(ctx context.Context) bool {
 	origin, isFirst := p.client.Origin(ctx)
 	if !isFirst {
@@ -99,18 +107,39 @@ func (p *poller) poll(ctx context.Context) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.polls++; p.missing != nil {
+		return false
+	}
 	p.origin, p.addresses = origin, p.client.Endpoints()
 	maps.DeleteFunc(p.polled, func(address string, _ *polled) bool {
 		return !slices.Contains(p.addresses, address)
 	})
 	for _, address := range p.addresses {
 		n := cmp.Or(p.polled[address], new(polled))
-		if p.polled[address] = n; n.asked.IsZero() {
+		if p.polled[address] = n; n.asked.IsZero() && p.isDue(n) {
 			n.asked = time.Now()
 			p.asking.Go(func() { p.ask(ctx, address, n) }) // ends within pollTime
 		}
 	}
 	return true
+}
+
+// isDue reports whether an endpoint is asked in this poll. The caller holds mu.
+func (p *poller) isDue(n *polled) bool {
+	if n.status == nil || !isRelay(*n.status) || p.polls%relayPolls == 0 {
+		return true
+	}
+	v := p.view.Load()
+	g, _ := v.best.status.Group(core.DefaultGroup)
+	return len(v.replicas) == 0 || slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
+		return m.ID == n.status.Node
+	})
+}
+
+// isRelay reports whether a status is from a node that has no replica of the machine.
+func isRelay(s core.NodeStatus) bool {
+	g, _ := s.Group(core.DefaultGroup)
+	return g.Replica != 0
 }
 
 func (p *poller) ask(ctx context.Context, address string, n *polled) {
@@ -121,9 +150,16 @@ func (p *poller) ask(ctx context.Context, address string, n *polled) {
 	*n = polled{took: time.Since(n.asked)}
 	if err == nil || status.Access { // a refusal comes with the public part, which is enough
 		n.status = &status
+	} else if p.failure = err; p.isOfMachine && errors.Is(err, core.ErrNoMachine) &&
+		!errors.Is(err, client.ErrUnavailable) {
+		p.missing = err
 	}
 	p.mu.Unlock()
 	p.publish()
+	select {
+	case p.answered <- struct{}{}:
+	default:
+	}
 }
 
 // publish publishes a view of the last answers. Nodes that are overdue count as not ready, unless
@@ -232,6 +268,11 @@ func (v *view) add(n node) {
 		return
 	}
 	v.addresses[n.status.Node], v.ids = n.address, append(v.ids, n.status.Node)
+	if isRelay(n.status) {
+		n.rank = relaying
+	} else {
+		v.replicas = append(v.replicas, n.status.Node)
+	}
 	if n.rank >= ready {
 		v.ready = append(v.ready, n.address)
 	}

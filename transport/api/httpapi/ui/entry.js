@@ -1,7 +1,7 @@
 // Shows one row in a dialog. Keys of the machine kv can be written and deleted there, unless they
 // have changed since they were read.
 
-import { ask, askOwn, own } from "./api.js";
+import { ask, own } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
 import { failure, integer, notice } from "./format.js";
 
@@ -30,7 +30,9 @@ export function create(prefix, onChanged) {
 // edit reads a key again, and offers it for writing.
 export async function edit(key, onChanged) {
   try {
-    const { value: found } = await askOwn("/v1/queries/entry", { body: JSON.stringify([key]) });
+    const path = own("/v1/queries/entry");
+    const { value: found } = await ask(path, { body: JSON.stringify([key]) });
+    if (path !== own("/v1/queries/entry")) return; // another machine was chosen
     if (!found) throw new Error("the key no longer exists");
     const { value, revision, ttl_ms: ms } = found;
     const expiry = ms !== undefined && { ttl: `${Math.ceil(ms / 1e3)}s`, expires: performance.now() + ms };

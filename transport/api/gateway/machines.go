@@ -1,0 +1,262 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+const (
+	// maxMachines bounds the machines that have a gateway, each with a connection to every node.
+	maxMachines = 1024
+	// maxOpening bounds the names that are looked for at a time. Any client can send one.
+	maxOpening = 16
+	// idleTime is how long the gateway of a machine is kept without a request. Where there is no room
+	// for another, leastIdleTime counts, in which even an idle stream has one.
+	idleTime, leastIdleTime = 5 * time.Minute, 2 * api.AliveTime
+	// machinePollPause is pollPause for such a gateway. Nodes without a replica are asked only in
+	// every relayPolls-th poll.
+	machinePollPause, relayPolls = time.Second, 16
+)
+
+// machines has a gateway for each machine that clients use, apart from the default one.
+type machines struct {
+	config  client.Config
+	ctx     context.Context // ends with Close of the host
+	opening chan struct{}   // has an element for each name that is looked for
+	running sync.WaitGroup  // a goroutine for each machine
+
+	mu     sync.Mutex
+	byName map[string]*machine
+	wrap   func(core.Service) core.Service // nil: none
+}
+
+// machine is the core.MachineService of a gateway.
+type machine struct {
+	opened chan struct{} // closed when either err or the next three are set
+	err    error
+
+	gateway *Gateway
+	service core.Service // over gateway
+	history core.History
+
+	ctx  context.Context // ends with the service
+	end  context.CancelFunc
+	used atomic.Int64 // when it was last, in Unix ns
+}
+
+// WrapMachines puts a layer, such as one for metrics, in front of each machine that OnMachine finds
+// from now on.
+func (g *Gateway) WrapMachines(wrap func(core.Service) core.Service) {
+	g.machines.mu.Lock()
+	defer g.machines.mu.Unlock()
+	g.machines.wrap = wrap
+}
+
+// OnMachine implements core.Host. The service also ends after five minutes without a request or a
+// call of OnMachine.
+func (g *Gateway) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
+	for mayBeOld := true; ; mayBeOld = false {
+		m, isNew, err := g.machineOf(name)
+		if err != nil {
+			return nil, err
+		}
+		select {
+		case <-m.opened:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: find machine %s: %w", client.ErrUnavailable, name, ctx.Err())
+		}
+		if m.err == nil {
+			return m, nil
+		}
+		// A search that began before this call may have missed a machine that existed by then.
+		if isNew || !mayBeOld || !errors.Is(m.err, core.ErrNoMachine) {
+			return nil, m.err
+		}
+	}
+}
+
+// machineOf returns the machine of a name. It begins to open one if there is none.
+func (g *Gateway) machineOf(name string) (m *machine, isNew bool, err error) {
+	ms := g.machines
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if m = ms.byName[name]; m != nil && m.ctx.Err() == nil {
+		m.touch()
+		return m, false, nil
+	}
+	if ms.ctx.Err() != nil {
+		return nil, false, core.ErrClosed
+	}
+	if m == nil && len(ms.byName) >= maxMachines && !ms.evict() {
+		return nil, false, fmt.Errorf("%w: %d machines are in use through this gateway", core.ErrBusy,
+			maxMachines)
+	}
+	m = &machine{opened: make(chan struct{})}
+	m.ctx, m.end = context.WithCancel(ms.ctx)
+	m.touch()
+	ms.byName[name] = m
+	wrap := ms.wrap
+	ms.running.Go(func() { g.runMachine(name, m, wrap) }) // ends with m.ctx
+	return m, true, nil
+}
+
+// evict ends a machine that has been unused for leastIdleTime, if any has. The caller holds mu.
+func (ms *machines) evict() bool {
+	for name, m := range ms.byName {
+		if m.idle() >= leastIdleTime {
+			m.end()
+			delete(ms.byName, name)
+			return true
+		}
+	}
+	return false
+}
+
+// forget ends a machine.
+func (ms *machines) forget(name string, m *machine) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if m.end(); ms.byName[name] == m {
+		delete(ms.byName, name)
+	}
+}
+
+// wait returns when all machines have ended, after ctx has.
+func (ms *machines) wait() {
+	ms.mu.Lock()
+	clear(ms.byName) // whoever gets mu next sees the end of ctx, and starts no goroutine
+	ms.mu.Unlock()
+	ms.running.Wait()
+}
+
+// runMachine opens the gateway of a machine, and closes it when the machine is gone or idle.
+func (g *Gateway) runMachine(name string, m *machine, wrap func(core.Service) core.Service) {
+	if m.gateway, m.err = g.openMachine(m.ctx, name); m.err != nil {
+		g.machines.forget(name, m)
+		close(m.opened)
+		return
+	}
+	if m.service, m.history = m.gateway, m.gateway.History(); wrap != nil {
+		m.service = wrap(m.gateway)
+	}
+	close(m.opened)
+	for m.ctx.Err() == nil && m.idle() < idleTime {
+		select {
+		case <-time.After(idleTime - m.idle()):
+		case <-m.gateway.restored:
+			m.end()
+		case <-m.ctx.Done():
+		}
+	}
+	g.machines.forget(name, m)
+	_ = m.gateway.Close() // only fails requests
+}
+
+// openMachine returns a gateway for a machine, once a node has answered for it.
+func (g *Gateway) openMachine(ctx context.Context, name string) (*Gateway, error) {
+	select {
+	case g.machines.opening <- struct{}{}:
+		defer func() { <-g.machines.opening }()
+	case <-ctx.Done():
+		return nil, core.ErrClosed
+	}
+	v := g.view.Load()
+	if len(v.ids) == 0 { // or the endpoints of another cluster could answer
+		return nil, cmp.Or(v.split, fmt.Errorf("%w: %s", client.ErrUnavailable, v.best.status.Unreached))
+	}
+	config := g.machines.config
+	config.Machine, config.Cluster, config.Endpoints = name, v.origin.Cluster, g.client.Endpoints()
+	c, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	own, p, life := newGateway(c)
+	own.passwords, p.isOfMachine = g.passwords, true // for the nodes, all are one host
+	stop := context.AfterFunc(ctx, own.cancel)
+	defer stop()
+	if err := p.find(life); err != nil {
+		own.cancel()
+		p.asking.Wait()
+		_ = own.Close() // it has had no requests
+		return nil, err
+	}
+	own.running.Go(func() { p.watch(life, machinePollPause) }) // ends with Close
+	return own, nil
+}
+
+func (m *machine) touch()              { m.used.Store(time.Now().UnixNano()) }
+func (m *machine) idle() time.Duration { return time.Since(time.Unix(0, m.used.Load())) }
+
+// Submit implements core.Service.
+func (m *machine) Submit(requests []core.Request) {
+	m.touch()
+	m.service.Submit(requests)
+}
+
+// Status implements core.Service.
+func (m *machine) Status() core.NodeStatus { return m.gateway.Status() }
+
+// StatusFor implements core.Guard.
+func (m *machine) StatusFor(ctx context.Context) (core.NodeStatus, error) {
+	return m.gateway.StatusFor(ctx)
+}
+
+// Authorize implements core.Guard.
+func (m *machine) Authorize(ctx context.Context, a core.Action) error {
+	return m.gateway.Authorize(ctx, a)
+}
+
+// DescribeFor implements api.RemoteDescriber.
+func (m *machine) DescribeFor(ctx context.Context) (core.Description, error) {
+	return m.gateway.DescribeFor(ctx)
+}
+
+// History implements core.MachineService.
+func (m *machine) History() core.History { return m.history }
+
+// Dropped implements core.MachineService.
+func (m *machine) Dropped() <-chan struct{} { return m.ctx.Done() }
+
+// find makes the first poll for a machine. It returns when all nodes have answered, or pollPause
+// after the first has. The error says why the machine cannot be served.
+func (p *poller) find(ctx context.Context) error {
+	p.poll(ctx)
+	for first := (time.Time{}); first.IsZero() || time.Since(first) < pollPause; {
+		p.mu.Lock()
+		isOver := p.missing != nil || !slices.ContainsFunc(p.addresses, func(address string) bool {
+			return !p.polled[address].asked.IsZero()
+		})
+		p.mu.Unlock()
+		if isOver {
+			break
+		}
+		if first.IsZero() && len(p.publish().ids) > 0 {
+			first = time.Now()
+		}
+		select {
+		case <-p.answered:
+		case <-time.After(pollPause):
+		}
+	}
+	v := p.publish()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.missing != nil:
+		return p.missing
+	case len(v.ids) == 0 || v.origin.History.ID == 0:
+		return fmt.Errorf("%w: no node answers for the machine: %v", client.ErrUnavailable,
+			cmp.Or(p.failure, v.split, core.ErrBusy))
+	}
+	return nil
+}
