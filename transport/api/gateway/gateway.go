@@ -8,7 +8,9 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"sync"
 	"sync/atomic"
 
@@ -96,11 +98,30 @@ func (g routed) Submit(requests []core.Request) {
 				})
 				continue
 			}
+		case r.Kind == core.RequestDirectory:
+			route.Only = v.keeperOf(r.Data)
 		case len(v.ready) > 0 && isSpread(&r):
 			route.First = v.ready[g.turn.Add(1)%uint64(len(v.ready))]
 		}
 		g.client.Forward(r, route)
 	}
+}
+
+// keeperOf returns the address of the node that gets all pieces of an uploaded backup, and then its
+// restore; or an empty one for another request about the directory. The choice changes only if that
+// node leaves or one joins, and the new one refuses an upload without its beginning.
+func (v *view) keeperOf(request []byte) (address string) {
+	var r struct{ Stream uint64 }
+	if json.Unmarshal(request, &r) != nil || r.Stream == 0 {
+		return ""
+	}
+	var most uint32
+	for _, id := range v.ids {
+		if score := crc32.ChecksumIEEE(fmt.Append(nil, r.Stream, id)); score >= most {
+			most, address = score, v.addresses[id]
+		}
+	}
+	return address
 }
 
 // isSpread reports whether any replica answers a request as well as the leader. The reserved
