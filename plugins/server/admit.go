@@ -25,29 +25,31 @@ type levelAdmitter interface {
 
 // admit returns why the leader of a group at this feature level must keep a command out of the log,
 // with or without a session, or nil.
-func (p *parts) admit(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
+func (p *parts) admit(
+	r *replica, level core.FeatureLevel, kind core.RequestKind, data []byte,
+) *core.Failure {
 	if level == core.FeatureLevel1 && kind == core.RequestKeyed {
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with a key is not possible " +
 			"beside nodes of earlier versions, which the cluster can have until raft-client cluster " +
 			"upgrade has run"}
 	}
-	if kind == core.RequestChange {
+	if kind == core.RequestChange && r == p.first { // other groups have no addresses
 		return admitChange(data)
 	}
 	command, ok, f := commandIn(kind, data)
 	if !ok {
 		return f
 	}
-	if f = p.admitAnswer(command); f == nil {
-		f = p.admitServices(command)
+	if f = r.admitAnswer(command); f == nil {
+		f = r.admitServices(p.ID, command)
 	}
-	if m, ok := p.made.(admitter); ok && f == nil {
+	if m, ok := r.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
 	}
-	if m, ok := p.made.(earlierAdmitter); ok && f == nil && level == core.FeatureLevel1 {
+	if m, ok := r.made.(earlierAdmitter); ok && f == nil && level == core.FeatureLevel1 {
 		f = m.AdmitBesideEarlier(command)
 	}
-	if m, ok := p.made.(levelAdmitter); ok && f == nil {
+	if m, ok := r.made.(levelAdmitter); ok && f == nil {
 		f = m.AdmitAt(level, command)
 	}
 	return f
@@ -85,13 +87,26 @@ func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *
 	return nil, false, nil
 }
 
-// admitUser is admit, after the check of the user.
-func (p *parts) admitUser(
-	level core.FeatureLevel, kind core.RequestKind, data []byte,
-) (f *core.Failure) {
-	if f = p.guard.AdmitAt(level, kind, data); f != nil {
+// admitFor implements engine.Config.AdmitFor: it checks the user, and then the request.
+func (p *parts) admitFor(
+	g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
+) *core.Failure {
+	r, state := p.first, p.first.access
+	if g != core.DefaultGroup {
+		if r = p.replicas.get(g); r.isOpen.Load() {
+			state = r.access
+		} else { // the node has opened the group, and the replica is not connected yet
+			state = p.node.Access(g)
+		}
+	}
+	if f := p.guard.AdmitFor(g, state(), r.made, level, kind, data); f != nil {
 		return f
 	}
+	if kind == core.RequestChange && g == core.DefaultGroup {
+		if f := admitRemoval(p.directory(), data); f != nil {
+			return f
+		}
+	}
 	kind, data = p.guard.Unstamped(kind, data)
-	return p.admit(level, kind, data)
+	return p.admit(r, level, kind, data)
 }

@@ -32,7 +32,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	for _, choice := range p.APIs {
 		c.APIs = append(c.APIs, clients.API(choice))
 	}
-	return clients.Serve(c, &machineService{Service: service, machine: p.made})
+	return clients.Serve(c, service)
 }
 
 // serveHTTP implements plugins.Clients.ServeHTTP.
@@ -41,9 +41,8 @@ func (p *parts) serveHTTP(c net.Conn) bool {
 	return api != nil && api.RouteHTTP(c)
 }
 
-// machineService is a service that describes its machine, as far as the machine can.
-type machineService struct {
-	core.Service
+// descriptions describes a machine, as far as the machine can.
+type descriptions struct {
 	machine core.StateMachine
 	last    atomic.Pointer[labelled] // the newest description; nil: none was needed yet
 }
@@ -56,7 +55,7 @@ type labelled struct {
 
 // Describe implements core.Describer. A machine with a String method that names its script is only
 // asked again when that has changed.
-func (s *machineService) Describe() core.Description {
+func (s *descriptions) Describe() core.Description {
 	m, ok := s.machine.(core.Describer)
 	if !ok {
 		return core.Description{}

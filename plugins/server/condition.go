@@ -12,35 +12,44 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// status returns the status of the node, with what core/node does not know.
-func (p *parts) status(n core.Service) core.NodeStatus {
-	s := n.Status()
+// groupStatus returns the status of a group at the node; the zero value if it is not open.
+func (p *parts) groupStatus(g core.GroupID) core.GroupStatus {
+	s, _ := p.node.GroupStatus(g)
+	return s
+}
+
+// statusOf returns the status of the node with only this group, if the node has a replica of it.
+func (p *parts) statusOf(g core.GroupID) (core.NodeStatus, bool) {
+	r := p.replicaOf(g)
+	if r == nil {
+		return core.NodeStatus{}, false
+	}
+	s := p.status(r)
+	return s, len(s.Groups) > 0
+}
+
+// status returns the status of the node with the group of one replica, and with what core/node does
+// not know.
+func (p *parts) status(r *replica) core.NodeStatus {
+	s := p.node.StatusOf(r.id)
 	if s.Disk != nil {
 		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(p.Dir)
 	}
-	s.Script, s.LongCommands = p.scriptStatus(), p.long.status(time.Now())
-	s.LostKeys = p.lostKeys.status(p.made)
-	if m, ok := p.made.(*scripting.Machine); ok {
-		s.StoppedConversions = m.StoppedConversions()
+	r.addStatus(&s)
+	if r == p.first {
+		s.Script = p.scriptStatus()
+	} else {
+		s.History = new(r.history())
 	}
-	if p.calls != nil {
-		s.Services = p.calls.Status(p.records.history())
-	}
+	s.Zone = p.Zone
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
 	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
 	s.Certificates = p.certificates(time.Now())
 	if ports := p.ports.Load(); ports != nil {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), p.Insecure
 	}
-	if p.scheduler != nil {
+	if p.scheduler != nil && r == p.first {
 		s.Backup = new(p.scheduler.Status())
-	}
-	if m, ok := p.made.(readier); ok && !m.Ready() {
-		for i := range s.Groups {
-			if g := &s.Groups[i]; g.Leader != 0 && g.Unready == "" {
-				g.Unready = "no script is installed yet"
-			}
-		}
 	}
 	for i := range s.Peers {
 		s.Peers[i].API = p.apiAddr(s.Peers[i].Node)
@@ -48,10 +57,28 @@ func (p *parts) status(n core.Service) core.NodeStatus {
 	return s
 }
 
+// addStatus adds what is known of the machine to a status that has only the group of the replica.
+func (r *replica) addStatus(s *core.NodeStatus) {
+	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
+	if m, ok := r.made.(*scripting.Machine); ok {
+		s.StoppedConversions = m.StoppedConversions()
+	}
+	if r.calls != nil {
+		s.Services = r.calls.Status(r.history())
+	}
+	m, mayWait := r.made.(readier)
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		if g.Name = r.name; mayWait && !m.Ready() && g.Leader != 0 && g.Unready == "" {
+			g.Unready = "no script is installed yet"
+		}
+	}
+}
+
 // scriptStatus returns the running and the local script if they differ other than by a push,
 // else nil.
 func (p *parts) scriptStatus() *core.ScriptStatus {
-	machine, ok := p.made.(*scripting.Machine)
+	machine, ok := p.first.made.(*scripting.Machine)
 	if !ok || p.Machine.Options["script"] == "" {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/raft"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -42,6 +43,7 @@ type Config struct {
 	Join    bool        // join the running cluster of Peers, unless the node is already in one
 	Cluster string      // name; nodes refuse messages of other clusters; default tidelock
 	Dir     string      // directory of the data; default data/node<ID>
+	Zone    string      // nodes that may fail together; replicas are kept apart by it; default none
 
 	Bind      string // host to listen on; default 127.0.0.1
 	BasePort  int    // the port for peers is BasePort plus ID; default 9000
@@ -144,6 +146,9 @@ func (c Config) complete() (Config, error) {
 	}
 	if len(c.Cluster) > maxClusterName {
 		return c, invalid("Cluster", " has %d bytes, at most %d", len(c.Cluster), maxClusterName)
+	}
+	if err := directory.CheckZone(c.Zone); err != nil {
+		return c, invalid("Zone", ": %w", err)
 	}
 	if c.Backup != nil {
 		if err := c.Backup.Validate(); err != nil {

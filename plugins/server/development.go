@@ -1,9 +1,6 @@
 package server
 
-import (
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting"
-)
+import "github.com/tidelock-raft/tidelock/scripting"
 
 // Development has settings for a throwaway cluster, such as that of tidelock dev. The zero value
 // changes nothing.
@@ -18,9 +15,9 @@ type Development struct {
 	UserOf func(token string) (user, claims string)
 }
 
-// watch passes the output of a Lua machine to the Printer, if there is one.
-func (d Development) watch(m core.StateMachine) {
-	if m, ok := m.(*scripting.Machine); ok && d.Printer != nil {
+// watch passes the output of a machine to the Printer, if there is one.
+func (d Development) watch(m *scripting.Machine) {
+	if d.Printer != nil {
 		m.UsePrinter(d.Printer)
 	}
 }

@@ -103,7 +103,7 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := parts{made: fake{}}
+	p := parts{first: &replica{made: fake{}}}
 	for _, c := range []struct {
 		kind    core.RequestKind
 		data    string
@@ -120,10 +120,10 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 		{core.RequestKeyed, string(header) + "good", true},
 		{core.RequestSession, string(keyed) + "good", true},
 	} {
-		if got := p.admit(core.FeatureLevel2, c.kind, []byte(c.data)); (got != nil) != c.refused {
+		if got := p.admit(p.first, core.FeatureLevel2, c.kind, []byte(c.data)); (got != nil) != c.refused {
 			t.Errorf("%+v: got %v", c, got)
 		}
-		got := p.admit(core.FeatureLevel1, c.kind, []byte(c.data))
+		got := p.admit(p.first, core.FeatureLevel1, c.kind, []byte(c.data))
 		if want := c.refused || c.kind == core.RequestKeyed; (got != nil) != want {
 			t.Errorf("%+v, beside earlier versions: got %v", c, got)
 		}
@@ -164,7 +164,7 @@ func TestNativeMachineHasNoGate(t *testing.T) {
 	if got[1].Index != 7 {
 		t.Errorf("got %+v", got)
 	}
-	p := parts{made: struct{ core.StateMachine }{}}
+	p := parts{first: &replica{made: struct{ core.StateMachine }{}}}
 	p.install(t.Context(), inner{})() // ends at once
 }
 

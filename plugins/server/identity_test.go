@@ -105,11 +105,11 @@ func TestDamagedIdentityIsCorruption(t *testing.T) {
 
 func TestIdentityOfAnotherVersionIsRefused(t *testing.T) {
 	fsys := fsForTest(t)
-	if err := vfs.WriteFile(fsys, "d/identity.json", []byte(`{"format":2}`)); err != nil {
+	if err := vfs.WriteFile(fsys, "d/identity.json", []byte(`{"format":3}`)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := claim(fsys, configForTest(t, "d"))
-	if err == nil || !strings.Contains(err.Error(), "format 2, want 1") {
+	if err == nil || !strings.Contains(err.Error(), "format 3, want 1 or 2") {
 		t.Errorf("got %v", err)
 	}
 }

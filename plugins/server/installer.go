@@ -29,7 +29,7 @@ type installer struct {
 
 // install starts the installer, if the machine is a Lua machine. end stops it and waits.
 func (p *parts) install(ctx context.Context, service core.Service) (end func()) {
-	machine, ok := p.made.(*scripting.Machine)
+	machine, ok := p.first.made.(*scripting.Machine)
 	if !ok {
 		return func() {}
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"sync"
@@ -30,32 +31,36 @@ type endedCommand struct {
 	at time.Time
 }
 
-// watchCommands starts sampling a Lua machine. end stops it and waits.
+// watchCommands starts sampling all Lua machines. end stops it and waits.
 func (p *parts) watchCommands() (end func()) {
-	m, ok := p.made.(*scripting.Machine)
-	if !ok {
-		return func() {}
-	}
-	done := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() { // ended by done
+	return background(func(ctx context.Context) {
 		ticker := time.NewTicker(samplePeriod)
 		defer ticker.Stop()
 		for {
 			select {
-			case <-done:
+			case <-ctx.Done():
 				return
 			case <-ticker.C:
 			}
-			script, _ := m.Running()
-			c := core.LongCommand{Language: script.Language}
-			c.Index, c.Function, c.User = m.Executing()
-			p.long.sample(c, time.Now(), p.Log)
+			now := time.Now()
+			p.first.sample(now)
+			for r := range p.replicas.all {
+				r.sample(now)
+			}
 		}
 	})
-	return func() {
-		close(done)
-		running.Wait()
+}
+
+// sample records what a Lua machine executes now.
+func (r *replica) sample(now time.Time) {
+	if !r.isOpen.Load() {
+		return
+	}
+	if m, ok := r.made.(*scripting.Machine); ok {
+		script, _ := m.Running()
+		c := core.LongCommand{Language: script.Language}
+		c.Index, c.Function, c.User = m.Executing()
+		r.long.sample(c, now, r.log)
 	}
 }
 

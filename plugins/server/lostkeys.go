@@ -19,12 +19,8 @@ type lostKeys struct {
 	places []core.LostKeysStatus
 }
 
-// watch starts counting, if the machine is a Lua machine.
-func (l *lostKeys) watch(m core.StateMachine, log *slog.Logger) {
-	machine, ok := m.(*scripting.Machine)
-	if !ok {
-		return
-	}
+// watch starts counting.
+func (l *lostKeys) watch(machine *scripting.Machine, log *slog.Logger) {
 	machine.OnLostKeys(func(lost scripting.LostKeys) {
 		if l.add(lost) {
 			log.Warn("a table has lost keys, as lists with holes do in version 6 of the language; "+

@@ -18,27 +18,28 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// Node is a running node. It implements core.Service for requests of all kinds, and tidelock.Conn.
+// Node is a running node. It implements core.Host for requests of all kinds, and tidelock.Conn.
 // Its methods may be called from several goroutines.
 type Node struct {
 	service core.Service // nil until the node serves clients
+	host    core.Host    // the service of core.DefaultMachine
 	addr    string
 	stop    context.CancelFunc
 	done    chan struct{}
-	err     error // valid once done is closed
+	err     *error // valid once done is closed
 }
 
 // Start starts a node, which runs until ctx ends or Close is called. It returns once the node
 // serves clients; at that time, the cluster may have no leader yet. Errors: as Run.
 func Start(ctx context.Context, c Config) (*Node, error) {
 	ctx, stop := context.WithCancel(ctx)
-	n := &Node{stop: stop, done: make(chan struct{})}
+	n := &Node{stop: stop, done: make(chan struct{}), err: new(error)}
 	started := make(chan struct{})
 	go func() { // ends with the node
 		defer close(n.done)
 		defer stop()
-		n.err = run(ctx, c, func(service core.Service, addr string) {
-			n.service, n.addr = service, addr
+		*n.err = run(ctx, c, func(service core.Service, addr string) {
+			n.service, n.host, n.addr = service, service.(core.Host), addr
 			close(started)
 		})
 	}()
@@ -46,7 +47,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	case <-started:
 	case <-n.done:
 		if n.service == nil {
-			return nil, n.err
+			return nil, *n.err
 		}
 	}
 	return n, nil
@@ -57,7 +58,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 func (n *Node) Close() error {
 	n.stop()
 	<-n.done
-	return n.err
+	return *n.err
 }
 
 // Done is closed when the node has stopped, for whatever reason. Close then returns the reason.
@@ -71,6 +72,36 @@ func (n *Node) Submit(requests []core.Request) { n.service.Submit(requests) }
 
 // Status implements core.Service.
 func (n *Node) Status() core.NodeStatus { return n.service.Status() }
+
+// OnMachine implements core.Host.
+func (n *Node) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
+	return n.host.OnMachine(ctx, name)
+}
+
+// Machine returns the same node for another machine of its cluster: Call, Query, Do, Backup, Log,
+// Submit and Status of the result are about that machine. Once the machine is dropped, requests fail
+// with core.ErrNoMachine. Machine waits for a machine that is being created, and for a leader, until
+// ctx ends. Errors: core.ErrNoMachine, core.ErrClosed, and that of ctx.
+func (n *Node) Machine(ctx context.Context, name string) (*Node, error) {
+	on := *n
+	on.service = n.host
+	for pause := minPause; name != core.DefaultMachine; pause = min(2*pause, maxPause) {
+		service, err := n.host.OnMachine(ctx, name)
+		if err == nil {
+			on.service = service
+			break
+		}
+		if !errors.Is(err, core.ErrBusy) {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), err)
+		case <-time.After(pause):
+		}
+	}
+	return &on, nil
+}
 
 // Call calls a command of the machine, and returns its result. Arguments may be structs and other
 // typed values. For a typed result, and for streams, pass the node to the functions of package

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"sync"
@@ -10,9 +11,19 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// maxOutput is the number of lines a second that a node logs for the commands of its script, and
-// for its queries.
-const maxOutput = 100
+const (
+	// maxOutput is the number of lines a second that a node logs for the commands of a script, and
+	// for its queries.
+	maxOutput = 100
+	// maxOutputLines is the number of lines of all scripts that can wait for the log.
+	maxOutputLines = 8 * (maxOutput + 1)
+)
+
+// outputLine is a line that waits for the log.
+type outputLine struct {
+	scripting.Output
+	from *replica
+}
 
 // scriptOutput logs what the script prints, and tracebacks. It implements scripting.Printer.
 //
@@ -20,7 +31,8 @@ const maxOutput = 100
 // entries of the term in which it leads. The machine must not wait for the node's status, so
 // another goroutine decides that.
 type scriptOutput struct {
-	lines chan scripting.Output
+	replica *replica
+	lines   chan<- outputLine
 
 	mu      sync.Mutex
 	seconds [2]outputSecond // of commands, and of queries
@@ -30,14 +42,6 @@ type scriptOutput struct {
 type outputSecond struct {
 	began time.Time
 	n     int
-}
-
-// watch receives the output of the machine, if that is a Lua machine.
-func (o *scriptOutput) watch(m core.StateMachine) {
-	if m, ok := m.(*scripting.Machine); ok {
-		o.lines = make(chan scripting.Output, 2*(maxOutput+1))
-		m.UsePrinter(o)
-	}
 }
 
 // Accepts implements scripting.Printer. It accepts one line beyond the limit, for the notice.
@@ -68,33 +72,32 @@ func (o *scriptOutput) Print(line scripting.Output) {
 		line = scripting.Output{Entry: line.Entry}
 	}
 	select {
-	case o.lines <- line:
+	case o.lines <- outputLine{line, o.replica}:
 	default: // the log is slower than the limit
 	}
 }
 
-// start logs the output until stop is called.
-func (o *scriptOutput) start(n core.Service, log *slog.Logger) (stop func()) {
-	done := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() { // ended by done
+// logOutputs logs the output of all scripts until stop is called.
+func logOutputs(
+	lines <-chan outputLine, statusOf func(core.GroupID) core.GroupStatus,
+) (stop func()) {
+	return background(func(ctx context.Context) {
 		for {
 			select {
-			case <-done:
+			case <-ctx.Done():
 				return
-			case line := <-o.lines:
-				g, _ := n.Status().Group(core.DefaultGroup)
-				logOutput(log, line, g)
-				for range len(o.lines) {
-					logOutput(log, <-o.lines, g)
+			case line := <-lines:
+				g := statusOf(line.from.id)
+				logOutput(line.from.log, line.Output, g)
+				for range len(lines) {
+					if line = <-lines; line.from.id != g.Group {
+						g = statusOf(line.from.id)
+					}
+					logOutput(line.from.log, line.Output, g)
 				}
 			}
 		}
 	})
-	return func() {
-		close(done)
-		running.Wait()
-	}
 }
 
 // logOutput logs the output of a query, or of a command that this node has proposed.

@@ -11,17 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// inRole is a node that only has a status.
-type inRole struct {
-	core.Service
-	role string
-}
-
-func (n inRole) Status() core.NodeStatus {
-	g := core.GroupStatus{Group: core.DefaultGroup, Role: n.role, Term: 5}
-	return core.NodeStatus{Groups: []core.GroupStatus{g}}
-}
-
 func TestOnlyTheLeaderLogsACommandAndNotInAReplay(t *testing.T) {
 	for _, c := range []struct {
 		role  string
@@ -35,8 +24,11 @@ func TestOnlyTheLeaderLogsACommandAndNotInAReplay(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
-			o := scriptOutput{lines: make(chan scripting.Output, 2*maxOutput)}
-			stop := o.start(inRole{role: c.role}, slog.New(slog.NewTextHandler(&log, nil)))
+			lines := make(chan outputLine, maxOutputLines)
+			o := scriptOutput{replica: &replica{log: slog.New(slog.NewTextHandler(&log, nil))}, lines: lines}
+			stop := logOutputs(lines, func(g core.GroupID) core.GroupStatus {
+				return core.GroupStatus{Group: g, Role: c.role, Term: 5}
+			})
 			for range 2 {
 				for range 3 * maxOutput {
 					if o.Accepts(c.entry.Index == 0) {

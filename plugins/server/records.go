@@ -32,7 +32,8 @@ type records struct {
 	runs  nodedir.Runs
 	held  heldFiles // while the node runs
 
-	known atomic.Pointer[core.History] // owner.History, without mu
+	known    atomic.Pointer[core.History]      // owner.History, without mu
+	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
 }
 
 // openRecords claims the data directory for the node. If the log has had entries, it checks that

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
@@ -16,7 +18,8 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
-	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -58,9 +61,8 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if c.StoreFS == nil {
 		c.StoreFS = tracker{fsys, records.files}
 	}
-	p, err := openParts(c, fsys)
+	p, err := openParts(c, fsys, records)
 	if err == nil {
-		p.records = records
 		err = p.run(ctx, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
@@ -71,35 +73,51 @@ type parts struct {
 	Config
 	store     core.Store
 	snapshots core.Snapshots
-	machine   func(core.GroupID) (core.StateMachine, error)
-	transport func(core.Inbox) (core.Transport, error)
-	keepers   keepers
-	long      longCommands
-	made      core.StateMachine // the machine of the one group, once the node is open
-	lostKeys  lostKeys
-	output    scriptOutput
-	calls     *outbox.Runner // nil: the machine is no script
+	services  map[string]*outbox.Service // by name; all replicas share them
+	output    chan outputLine            // of all scripts
 	records   *records
 	ended     *endingStore       // store, as the node has it
 	ending    chan error         // why the node must stop; see end
 	tls       *secure.Server     // for clients; nil: none
 	scheduler *archive.Scheduler // nil without Backup
 
-	guard   *guard.Guard                        // set before the node starts
+	first    *replica // of core.DefaultGroup
+	replicas replicaTable
+	strays   []core.GroupID // that the store had at the start, without a record
+	placing  chan struct{}  // capacity 1; full while a new machine is placed
+	pools    pools
+
+	// Set before the node starts.
+	node    *node.Node
+	applied func() *directory.Directory // as of the newest applied entry
+	guard   *guard.Guard
+	relay   *relay.Relay
+	logs    *requests.Logs
+	backups *requests.Backups
+	tasks   *tasks
+
+	newest  atomic.Pointer[directory.Directory] // see directory
 	served  atomic.Pointer[clients.Server]      // nil: not yet
 	members atomic.Pointer[[]core.MemberStatus] // nil: not yet known
 	ports   atomic.Pointer[[]core.PeerPort]     // nil: not yet open
 }
 
-func openParts(c Config, fsys vfs.FS) (*parts, error) {
+func openParts(c Config, fsys vfs.FS, r *records) (*parts, error) {
+	services, err := c.openServices()
+	if err != nil {
+		return nil, err
+	}
 	env := c.env()
 	store, err := plugins.OpenStore(c.Store.Name, env, c.Store.Options)
 	if err != nil {
 		return nil, err
 	}
 	p := &parts{
-		Config: c, store: store, ending: make(chan error, 1),
-		ended: &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}},
+		Config: c, store: store, records: r, ending: make(chan error, 1),
+		services: services, output: make(chan outputLine, maxOutputLines),
+		placing: make(chan struct{}, 1),
+		first:   &replica{id: core.DefaultGroup, history: r.history, log: c.Log},
+		ended:   &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}},
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
@@ -109,27 +127,15 @@ func openParts(c Config, fsys vfs.FS) (*parts, error) {
 	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
-	p.machine = func(g core.GroupID) (core.StateMachine, error) {
-		machine, err := plugins.OpenMachine(c.Machine.Name, env, c.Machine.Options)
-		if m, ok := machine.(*scripting.Machine); ok && c.AllowSameVersion {
-			m.AllowSameVersion()
-		}
-		p.made = machine
-		p.lostKeys.watch(machine, p.Log)
-		p.output.watch(machine)
-		c.Development.watch(machine)
-		p.keepers.watch(g, machine)
-		if err == nil {
-			err = p.watchOutbox(g, machine)
-		}
-		return machine, err
-	}
-	p.transport = func(inbox core.Inbox) (core.Transport, error) {
-		env.Verifier = p.verifier()
-		env.Clients = &plugins.Clients{APIAddr: p.apiAddr, ServeHTTP: p.serveHTTP}
-		return p.openPeerPorts(env, inbox)
-	}
 	return p, nil
+}
+
+// transport opens the transports.
+func (p *parts) transport(inbox core.Inbox) (core.Transport, error) {
+	env := p.env()
+	env.Verifier = p.verifier()
+	env.Clients = &plugins.Clients{APIAddr: p.apiAddr, ServeHTTP: p.serveHTTP}
+	return p.openPeerPorts(env, inbox)
 }
 
 // checkPlugins checks the names and options of the plugins, the certificates and the script, before

@@ -1,29 +1,33 @@
 package server
 
 import (
+	"io"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
-	"github.com/tidelock-raft/tidelock/scripting/timekeeper"
 )
 
 // layers are everything between an API and the node. A request passes them in this order:
 //
+//	host or view         gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
 //	guard.Guard          checks its user and quota
-//	dispatcher           passes it on by its kind, to one of
-//	  requests.Logs        a page of the log
-//	  requests.Backups     a piece of a backup
-//	  described            all others: answers @describe, if the machine does not; then
-//	  timekeeper.Punctual  holds queries back while rows are overdue; then node.Node
+//	router               answers it if it is about the directory; else passes it on by its group, to
+//	  relay.Relay          a replica on another node, or to the local replica's
+//	  dispatcher           which passes it on by its kind, to one of
+//	    requests.Logs        a page of the log
+//	    requests.Backups     a piece of a backup
+//	    described            all others: answers @describe, if the machine does not; then
+//	    timekeeper.Punctual  holds queries back while rows are overdue; then node.Node
 type layers struct {
-	clients core.Service // for the APIs
-	program core.Service // for the program that runs the node, which needs no credentials
+	clients *host // for the APIs
+	program *host // for the program that runs the node, which needs no credentials
 
-	guard   *guard.Guard
-	logs    *requests.Logs
-	backups *requests.Backups
+	closers []io.Closer
 }
 
 // openLayers builds the layers of a node that is not started yet.
@@ -32,20 +36,25 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if err != nil {
 		return l, err
 	}
-	d := &dispatcher{node: n, status: func() core.NodeStatus { return p.status(n) }}
-	d.machine, _ = p.made.(readier)
-	if m, ok := p.made.(timekeeper.Expiring); ok {
-		d.node = timekeeper.NewPunctual(n, core.DefaultGroup, m, p.clock())
+	p.node, p.applied, p.tasks = n, n.Directory(), newTasks()
+	below := router{p}
+	p.logs = requests.NewLogs(below.Status, p.store, p.snapshots)
+	p.backups = requests.NewBackups(below, n.Freeze)
+	p.relay = relay.New(p.relayConfig())
+	p.connect(p.first)
+	for r := range p.replicas.all {
+		if r.made != nil {
+			p.connect(r)
+		}
 	}
-	if _, knowsReserved := p.made.(guard.Namer); !knowsReserved {
-		d.node = described{d.node, p.made}
-	}
-	l.logs = requests.NewLogs(d.Status, p.store, p.snapshots)
-	l.backups = requests.NewBackups(d, n.Freeze)
-	d.log = l.logs.Answer
-	d.backup = func(r core.Request) { l.backups.Submit([]core.Request{r}) }
-	l.guard, err = guard.New(guard.Config{
-		Service: d, State: n.Access(core.DefaultGroup), Machine: p.made, Store: p.store,
+	p.guard, err = guard.New(guard.Config{
+		Service: below, State: p.first.access, Machine: p.first.made, Store: p.store,
+		Directory: p.directory, MachineOf: func(g core.GroupID) core.StateMachine {
+			if r := p.replicaOf(g); r != nil {
+				return r.made
+			}
+			return nil
+		},
 		Dir: p.Dir, Clock: p.clock(), Log: p.Log, Issuers: issuers, UserOf: p.Development.UserOf,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
@@ -55,16 +64,55 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if err != nil {
 		return l, err
 	}
-	l.clients, l.program = l.guard, l.guard.Trusted()
+	clients, program := core.Service(p.guard), p.guard.Trusted()
 	if m := p.Monitor; m != nil {
-		m.Attach(n, p.made, d.Status)
-		l.clients, l.program = m.Measure(l.clients), m.Measure(l.program)
+		m.Attach(n, p.first.made, below.Status)
+		clients, program = m.Measure(clients), m.Measure(program)
 	}
-	return l, nil
+	return layers{p.newHost(clients), p.newHost(program),
+		[]io.Closer{p.guard, p.tasks, p.relay, p.logs, p.backups}}, nil
 }
 
 // Close answers the requests that wait in the layers, and ends their goroutines.
-func (l layers) Close() error { return closeAll(nil, l.guard, l.logs, l.backups) }
+func (l layers) Close() error { return closeAll(nil, l.closers...) }
+
+// relayConfig returns what the relay needs to serve other nodes, and to find their replicas.
+func (p *parts) relayConfig() relay.Config {
+	return relay.Config{
+		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.directory,
+		Holding: func() []directory.Replica { return p.holding().Replicas },
+		Address: p.memberAddr,
+		Local: func(g core.GroupID) core.Service {
+			if r := p.replicaOf(g); r != nil && r != p.first {
+				return r.service
+			}
+			return nil
+		},
+	}
+}
+
+// memberAddr returns the address of a member of core.DefaultGroup. It does not block.
+func (p *parts) memberAddr(id core.NodeID) (core.Addr, bool) {
+	if members := p.members.Load(); members != nil {
+		for _, m := range *members {
+			if m.ID == id {
+				return m.Addr, true
+			}
+		}
+	}
+	return "", false
+}
+
+func (p *parts) answerBackup(r core.Request) { p.backups.Submit([]core.Request{r}) }
+
+// groupService is a node whose status lists one group.
+type groupService struct {
+	*node.Node
+	group core.GroupID
+}
+
+// Status implements core.Service.
+func (s groupService) Status() core.NodeStatus { return s.StatusOf(s.group) }
 
 // readier is a machine that may not be ready for requests yet, such as one without a script. Ready
 // may be called from any goroutine; once it returns true, it always does.

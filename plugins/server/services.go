@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -27,32 +26,10 @@ func (c Config) openServices() (map[string]*outbox.Service, error) {
 	return all, nil
 }
 
-// watchOutbox prepares the sending of calls, if the machine is a Lua machine.
-func (p *parts) watchOutbox(g core.GroupID, m core.StateMachine) error {
-	machine, ok := m.(*scripting.Machine)
-	if !ok {
-		return nil
-	}
-	services, err := p.openServices()
-	p.calls = outbox.NewRunner(g, machine, services)
-	return err
-}
-
-// sendCalls sends the calls of the script until stop is called.
-func (p *parts) sendCalls(n, trusted core.Service) (stop func()) {
-	if p.calls == nil {
-		return func() {}
-	}
-	return p.calls.Start(trusted, p.clock(), func() (core.GroupStatus, core.History) {
-		g, _ := n.Status().Group(core.DefaultGroup)
-		return g, p.records.history()
-	})
-}
-
 // admitAnswer refuses an answer of a service that this node has not received itself. It is a part
 // of the leader's check, which every command passes, whatever its API.
-func (p *parts) admitAnswer(command []byte) *core.Failure {
-	if p.calls == nil || !scripting.IsAnswer(command) || p.calls.Owns(command) {
+func (r *replica) admitAnswer(command []byte) *core.Failure {
+	if r.calls == nil || !scripting.IsAnswer(command) || r.calls.Owns(command) {
 		return nil
 	}
 	return &core.Failure{Code: scripting.UnknownCommand,
@@ -61,13 +38,17 @@ func (p *parts) admitAnswer(command []byte) *core.Failure {
 
 // admitServices refuses a push or a rollback to a script with a service that this node could not
 // call. Of the other members, it knows no configuration; raft-client asks them.
-func (p *parts) admitServices(command []byte) *core.Failure {
-	if p.calls == nil {
+func (r *replica) admitServices(node core.NodeID, command []byte) *core.Failure {
+	if r.calls == nil {
 		return nil
 	}
-	if name := p.calls.Lacks(command); name != "" {
-		return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script calls the "+
-			"service %s, and the configuration of node %d has no [service.%[1]s]", name, p.ID)}
+	if name := r.calls.Lacks(command); name != "" {
+		return lacksService(node, name)
 	}
 	return nil
+}
+
+func lacksService(node core.NodeID, name string) *core.Failure {
+	return refusal(scripting.Refused, "the script calls the service %s, and the configuration of "+
+		"node %d has no [service.%[1]s]", name, node)
 }

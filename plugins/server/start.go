@@ -17,17 +17,7 @@ import (
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
 // everything that is open.
 func (p *parts) run(ctx context.Context, started func(core.Service, string)) error {
-	err := errors.Join(p.checkMembers(), p.logAudit())
-	if err == nil {
-		err = p.checkMachine()
-	}
-	if err == nil {
-		err = p.beginRun(ctx)
-	}
-	if err == nil {
-		err = p.records.hold()
-	}
-	if err != nil {
+	if err := p.prepare(ctx); err != nil {
 		return closeAll(err, p.store)
 	}
 	defer p.records.release()
@@ -39,14 +29,12 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err != nil {
 		return closeAll(err, n)
 	}
-	p.guard = layers.guard
-	transport, err := p.transport(n)
+	transport, err := p.transport(p.relay.Inbox(n))
 	if err != nil {
-		return closeAll(err, n)
+		return closeAll(err, layers, n)
 	}
+	p.relay.Start(transport)
 	n.Start(transport)
-	p.keepers.start(n, p.clock())
-	defer p.keepers.stop()
 	p.guard.Start()
 	service := p.guard.Trusted()
 	api, err := p.serveClients(layers.clients)
@@ -54,33 +42,65 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 		return closeAll(err, layers, n)
 	}
 	p.served.Store(api)
-	defer p.install(ctx, n)()
+	defer p.startReplicas()()
+	defer p.install(ctx, groupService{n, core.DefaultGroup})()
 	defer p.watch(n)()
 	defer p.watchCommands()()
-	defer p.sendCalls(n, service)()
-	defer p.output.start(n, p.Log)()
+	defer logOutputs(p.output, p.groupStatus)()
 	defer p.watchCertificates()()
 	if !p.Insecure && !service.Status().Access {
 		api.WarnIfExposed()
 	}
 	p.Log.Info("node is running", "cluster", p.Cluster, "peers", p.peersAt(), "clients", api.Addr(),
 		"data", p.Dir, "seed", p.Seed, "version", p.Version)
-	stopBackups := p.scheduleBackups(layers.backups)
+	stopBackups := p.scheduleBackups(p.backups)
+	follower := p.followDirectory(layers.clients, layers.program)
 	started(layers.program, api.Addr())
 	select {
 	case <-ctx.Done():
 		p.Log.Info("node is stopping")
-		p.handOver(service)
+		follower.stop()
+		p.handOverAll(service)
 	case <-n.Done():
 		p.Log.Error("node has stopped", "err", n.Err())
 	case err = <-p.ending:
 		p.Log.Error("node must not go on", "err", err)
 	}
 	stopBackups()
-	if err = closeAll(err, api, layers, n); err != nil {
+	if err = closeAll(err, api, layers, n, follower); err != nil {
 		return err
 	}
 	return p.closeRecords()
+}
+
+// prepare checks the data directory, and begins a run. After it, the records have to be released.
+func (p *parts) prepare(ctx context.Context) error {
+	err := errors.Join(p.checkMembers(), p.logAudit())
+	if err == nil {
+		err = p.checkMachine()
+	}
+	if err == nil {
+		err = p.readReplicas()
+	}
+	if err == nil {
+		err = p.beginRun(ctx)
+	}
+	if err == nil {
+		err = p.records.hold()
+	}
+	return err
+}
+
+// startReplicas starts the replicas that are open. stop stops those that are open by then.
+func (p *parts) startReplicas() (stop func()) {
+	for _, r := range append(p.openReplicas(), p.first) {
+		p.start(r)
+	}
+	return func() {
+		for _, r := range append(p.openReplicas(), p.first) {
+			r.stop()
+		}
+	}
 }
 
 // nodeConfig returns the configuration of the node.
@@ -102,7 +122,7 @@ func (p *parts) nodeConfig() node.Config {
 				API:            p.announcedAPI(),
 			},
 			ClockDriftPPM:   p.ClockDrift,
-			AdmitAt:         p.admitUser,
+			AdmitFor:        p.admitFor,
 			SnapshotEntries: p.SnapshotEntries, SnapshotBytes: p.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
@@ -110,7 +130,8 @@ func (p *parts) nodeConfig() node.Config {
 		Cluster:   core.ClusterIDOf(p.Cluster), Version: p.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: p.Members()}},
 		Store:     p.ended.watched(),
-		Snapshots: p.snapshots, Machine: p.machine, Log: p.Log, Clock: p.Clock,
+		Snapshots: p.snapshots, Machine: p.makeMachine, Replica: p.storedReplica,
+		Log: p.Log, Clock: p.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,
 	}
 }

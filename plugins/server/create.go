@@ -1,0 +1,131 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// announceTime bounds the wait for members to announce themselves to the directory.
+const announceTime = 3 * time.Second
+
+// createMachine implements directory.Create.
+func (p *parts) createMachine(ctx context.Context, a *asked) (any, error) {
+	install, err := p.installOf(scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script})
+	if err == nil {
+		err = p.enable(ctx, a)
+	}
+	if err != nil {
+		return nil, err
+	}
+	select { // each placement has to see the one before, or all would choose the same nodes
+	case p.placing <- struct{}{}:
+		defer func() { <-p.placing }()
+	case <-ctx.Done():
+		return nil, core.ErrBusy
+	}
+	g, err := p.newGroup(a, 0)
+	if err != nil {
+		return nil, err
+	}
+	g.Seed.Install = install
+	if err := p.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g}); err != nil {
+		return nil, err
+	}
+	g.State, g.Epoch = directory.Creating, 1
+	return withoutScript(cmp.Or(p.directory().Group(g.ID), g)), nil
+}
+
+// installOf checks a script, and returns the command that installs it in the newest language.
+func (p *parts) installOf(src scripting.Source) ([]byte, error) {
+	if len(src.Text) == 0 {
+		return nil, refusal(directory.CodeInvalid, "a machine needs a script")
+	}
+	language := cmp.Or(p.Development.Language, scripting.NewestLanguage)
+	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
+	if err != nil {
+		return nil, refusal(scripting.Refused, "%v", err)
+	}
+	defer m.Close()
+	outbox, _ := m.Outbox()
+	for _, name := range outbox.Services {
+		if p.services[name] == nil {
+			return nil, lacksService(p.ID, name)
+		}
+	}
+	return scripting.EncodeInstallIn(src, language)
+}
+
+// enable enables the directory if necessary, and waits for the members to announce themselves. A
+// leader refuses that below core.FeatureLevel3.
+func (p *parts) enable(ctx context.Context, a *asked) error {
+	isNew := !p.directory().IsEnabled()
+	if isNew {
+		if err := p.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
+			return err
+		}
+	}
+	p.awaitAnnouncements(ctx, isNew)
+	return nil
+}
+
+// awaitAnnouncements waits, for announceTime at most, until the directory has the members that this
+// node has heard of lately, or all members.
+func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
+	s := p.node.StatusOf(core.DefaultGroup)
+	g, _ := s.Group(core.DefaultGroup)
+	isSilent := func(m core.MemberStatus) bool {
+		return !ofAll && m.ID != p.ID && !slices.ContainsFunc(s.Peers, func(o core.PeerStatus) bool {
+			return o.Node == m.ID && o.HeardMS >= 0 && o.HeardMS < announceTime.Milliseconds()
+		})
+	}
+	awaitTrue(ctx, announceTime, func() bool {
+		return !slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
+			_, isKnown := p.directory().Node(m.ID)
+			return !isKnown && !isSilent(m)
+		})
+	})
+}
+
+// newGroup returns directory.Change.New for the machine of a request, without Seed.Install. The
+// group begins on the node seed or, if that is zero, on its leader.
+func (p *parts) newGroup(a *asked, seed core.NodeID) (*directory.Group, error) {
+	d, history := p.directory(), p.records.history().ID
+	if history == 0 {
+		return nil, core.ErrBusy
+	}
+	g, err := reconcile.NewGroup(d, a.Name, a.Replicas, history, rand.Uint64)
+	if err != nil {
+		return nil, refusal(directory.CodeInvalid, "%v", err)
+	}
+	if seed != 0 {
+		n, ok := d.Node(seed)
+		if !ok {
+			return nil, tryAgain{"the node has not announced itself to the cluster yet; try again"}
+		}
+		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
+	}
+	return g, nil
+}
+
+// dropMachine implements directory.Drop.
+func (p *parts) dropMachine(ctx context.Context, a *asked) (any, error) {
+	d := p.directory()
+	g := cmp.Or(d.Find(a.Name, directory.Ready), d.Find(a.Name, directory.Creating))
+	if g == nil {
+		return nil, refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
+	}
+	if err := p.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID}); err != nil {
+		return nil, err
+	}
+	dropped := *cmp.Or(p.directory().Group(g.ID), g)
+	dropped.State, dropped.Seed = directory.Dropped, nil
+	return &dropped, nil
+}

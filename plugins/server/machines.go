@@ -1,0 +1,229 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+const (
+	// maxTasks is the maximum number of requests about machines or members that a node works on.
+	maxTasks = 256
+	// taskTime bounds such a request if it has no deadline.
+	taskTime = time.Minute
+	// catchUpLimit bounds the wait for the leader of core.DefaultGroup.
+	catchUpLimit = 2 * time.Second
+	// directoryPoll is the time between two looks at the directory while a request waits for it.
+	directoryPoll = 10 * time.Millisecond
+)
+
+// asked is a request about machines that the guard has allowed.
+type asked struct {
+	directory.Request
+	user    string     // empty while access control is off
+	checked core.Index // of the policy that has allowed it
+}
+
+// verbs has the answers to core.RequestDirectory. Each returns a value for JSON, or nil.
+var verbs = map[directory.Verb]func(*parts, context.Context, *asked) (any, error){
+	directory.List:      (*parts).listMachines,
+	directory.Survey:    (*parts).survey,
+	directory.Create:    (*parts).createMachine,
+	directory.Drop:      (*parts).dropMachine,
+	directory.Rebalance: (*parts).rebalance,
+	directory.Drain:     (*parts).drain,
+	directory.Cancel:    (*parts).cancelMoves,
+}
+
+// directory returns the newest copy of the directory that this run has seen. A resync may set the
+// state back for a moment; machines do not vanish meanwhile. It does not block.
+func (p *parts) directory() *directory.Directory {
+	for d := p.applied(); ; {
+		seen := p.newest.Load()
+		if seen != nil && seen.Index >= d.Index {
+			return seen
+		}
+		if p.newest.CompareAndSwap(seen, d) {
+			return d
+		}
+	}
+}
+
+// catchUpDirectory waits until the node has applied all that core.DefaultGroup had acknowledged
+// before the call. Errors: core.ErrClosed, and a core.ErrBusy that says what has failed.
+func (p *parts) catchUpDirectory(ctx context.Context) error {
+	reply, err := new(api.Sender).Do(ctx, p.node, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable,
+		User: access.NodeUser,
+	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
+	switch {
+	case err == nil || reply.Result.Failure != nil: // the result does not matter
+		return nil
+	case errors.Is(err, core.ErrClosed):
+		return err
+	}
+	return tryAgain{fmt.Sprintf("node %d cannot read the cluster's list of machines now (%v); try "+
+		"again", p.ID, err)}
+}
+
+// tryAgain is a core.ErrBusy with another text.
+type tryAgain struct{ text string }
+
+func (e tryAgain) Error() string      { return e.text }
+func (tryAgain) Is(target error) bool { return target == core.ErrBusy }
+
+// answerDirectory answers a core.RequestDirectory.
+func (p *parts) answerDirectory(r core.Request) {
+	p.tasks.run(r, func(ctx context.Context) {
+		value, err := p.carryOut(ctx, &r)
+		if errors.Is(err, context.Canceled) && !errors.Is(err, core.ErrUnknownOutcome) {
+			err = core.ErrClosed
+		}
+		var data []byte
+		if err == nil && value != nil {
+			data = directory.Encode(value)
+		}
+		answer(&r, data, err)
+	})
+}
+
+func (p *parts) carryOut(ctx context.Context, r *core.Request) (any, error) {
+	q, err := directory.DecodeRequest(r.Data)
+	if err != nil {
+		return nil, refusal(directory.CodeInvalid, "%v", err)
+	}
+	verb := verbs[q.Verb]
+	if verb == nil {
+		return nil, refusal(directory.CodeInvalid, "this node cannot %s", q.Verb)
+	}
+	if q.Verb != directory.Survey && q.Verb != directory.Upload &&
+		!(q.Verb == directory.List && q.Stale) {
+		if err := p.catchUpDirectory(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return verb(p, ctx, &asked{q, r.User, r.Checked})
+}
+
+// change commits a change of the directory in the name of a user, and waits until this node has
+// applied it, or ctx ends. Errors: the *core.Failure of the directory, and those of core.Reply.
+func (p *parts) change(ctx context.Context, a *asked, c directory.Change) error {
+	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
+	reply, err := new(api.Sender).Do(ctx, p.node, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestStamped,
+		Data: append(stamp.Append(nil), directory.Encode(c)...),
+	}, api.Retry{NoLeader: true, Busy: true, Reserve: directoryPoll})
+	if err == nil {
+		awaitTrue(ctx, catchUpLimit, func() bool { return p.directory().Index >= reply.Index })
+	}
+	return err
+}
+
+// awaitTrue waits until a condition holds, for a limited time, or until ctx ends.
+func awaitTrue(ctx context.Context, limit time.Duration, holds func() bool) {
+	for end := time.Now().Add(limit); !holds() && time.Now().Before(end); {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(directoryPoll):
+		}
+	}
+}
+
+func (p *parts) listMachines(context.Context, *asked) (any, error) {
+	d := *p.directory()
+	d.Groups = slices.Clone(d.Groups)
+	for i, g := range d.Groups {
+		d.Groups[i] = withoutScript(g)
+	}
+	return &d, nil
+}
+
+// withoutScript returns a group as clients see it.
+func withoutScript(g *directory.Group) *directory.Group {
+	if g.Seed == nil {
+		return g
+	}
+	bare, seed := *g, *g.Seed
+	seed.Install, bare.Seed = nil, &seed
+	return &bare
+}
+
+func (p *parts) survey(ctx context.Context, _ *asked) (any, error) {
+	var members []core.NodeID
+	for _, m := range p.groupStatus(core.DefaultGroup).Members {
+		members = append(members, m.ID)
+	}
+	return p.relay.Survey(ctx, members), nil
+}
+
+// tasks runs the requests that take several steps, each on a goroutine of its own.
+type tasks struct {
+	ctx     context.Context // ended by Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu    sync.Mutex
+	count int
+}
+
+func newTasks() *tasks {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &tasks{ctx: ctx, cancel: cancel}
+}
+
+// run has f answer a request by its deadline, or refuses the request.
+func (t *tasks) run(r core.Request, f func(context.Context)) {
+	if err := t.begin(); err != nil {
+		answer(&r, nil, err)
+		return
+	}
+	end := time.Now().Add(taskTime)
+	if r.Deadline != 0 {
+		end = time.Unix(0, r.Deadline)
+	}
+	go func() { // ended by the deadline, or by Close
+		defer t.end()
+		ctx, cancel := context.WithDeadline(t.ctx, end)
+		defer cancel()
+		f(ctx)
+	}()
+}
+
+func (t *tasks) begin() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.ctx.Err() != nil:
+		return core.ErrClosed
+	case t.count == maxTasks:
+		return core.ErrBusy
+	}
+	t.count++
+	t.running.Add(1)
+	return nil
+}
+
+func (t *tasks) end() {
+	t.mu.Lock()
+	t.count--
+	t.mu.Unlock()
+	t.running.Done()
+}
+
+// Close ends the requests, and waits until they are answered.
+func (t *tasks) Close() error {
+	t.mu.Lock()
+	t.cancel()
+	t.mu.Unlock()
+	t.running.Wait()
+	return nil
+}

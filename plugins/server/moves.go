@@ -1,0 +1,140 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+)
+
+const (
+	// maxVoters is the number of voters of core.DefaultGroup beyond which a cluster with a directory
+	// adds nodes as learners. Further voters would slow it down, and protect no other machine.
+	maxVoters = 5
+	// maxNamed is the number of machines that a refusal lists.
+	maxNamed = 5
+	// codeUnsafe is the code of the refusal of a change that can be forced.
+	codeUnsafe = "unsafe"
+)
+
+// rebalance implements directory.Rebalance.
+func (p *parts) rebalance(ctx context.Context, a *asked) (any, error) {
+	if !p.directory().IsEnabled() {
+		return []directory.Move{}, nil
+	}
+	p.awaitAnnouncements(ctx, false)
+	return p.plan(ctx, a, placement.Rebalance(p.directory()), 0)
+}
+
+// drain implements directory.Drain.
+func (p *parts) drain(ctx context.Context, a *asked) (any, error) {
+	isMember := slices.ContainsFunc(p.groupStatus(core.DefaultGroup).Members,
+		func(m core.MemberStatus) bool { return m.ID == a.Node })
+	if !isMember {
+		return nil, refusal(directory.CodeNotFound, "node %d is no member", a.Node)
+	}
+	if p.directory().IsEnabled() {
+		p.awaitAnnouncements(ctx, false)
+	}
+	d := p.directory()
+	if _, ok := d.Node(a.Node); !ok {
+		return []directory.Move{}, nil // it has never had a replica
+	}
+	moves, err := placement.Drain(d, a.Node)
+	if err != nil {
+		return nil, refusal(directory.CodeInvalid, "%v", err)
+	}
+	return p.plan(ctx, a, moves, a.Node)
+}
+
+// plan begins moves, unless the request only asks for them. drained may be zero.
+func (p *parts) plan(
+	ctx context.Context, a *asked, moves []directory.Move, drained core.NodeID,
+) (any, error) {
+	if !a.Plan {
+		c := directory.Change{Op: directory.OpPlan, Moves: moves, Node: drained}
+		if err := p.change(ctx, a, c); err != nil {
+			return nil, err
+		}
+	}
+	return append([]directory.Move{}, moves...), nil
+}
+
+// cancelMoves implements directory.Cancel.
+func (p *parts) cancelMoves(ctx context.Context, a *asked) (any, error) {
+	if !p.directory().IsEnabled() {
+		return nil, nil
+	}
+	return nil, p.change(ctx, a, directory.Change{Op: directory.OpCancel, Node: a.Node})
+}
+
+// changeMembers submits a core.RequestChange of a cluster that has a directory.
+func (p *parts) changeMembers(r core.Request) {
+	p.tasks.run(r, func(context.Context) {
+		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
+			if limitVoters(&c, p.groupStatus(core.DefaultGroup).Members) {
+				r.Data = directory.Encode(c)
+			}
+		}
+		p.first.service.Submit([]core.Request{r})
+	})
+}
+
+// limitVoters turns the nodes that a change would add beyond maxVoters into learners, and reports
+// whether there are any. An operator can still promote them.
+func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
+	voters := map[core.NodeID]bool{}
+	for _, m := range members {
+		if m.Role == "voter" || m.Role == "joining" {
+			voters[m.ID] = true
+		}
+	}
+	for _, s := range c.Steps {
+		switch s.Op {
+		case core.ChangePromote:
+			voters[s.Node] = true
+		case core.ChangeRemove, core.ChangeDemote:
+			delete(voters, s.Node)
+		}
+	}
+	for i := range c.Steps {
+		switch s := &c.Steps[i]; {
+		case s.Op != core.ChangeAdd || s.Learner:
+		case len(voters) < maxVoters:
+			voters[s.Node] = true
+		default:
+			s.Learner, isChanged = true, true
+		}
+	}
+	return isChanged
+}
+
+// admitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it is
+// forced.
+func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
+	c, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
+	for _, s := range c.Steps {
+		if s.Op != core.ChangeRemove || c.Force {
+			continue
+		}
+		var names []string
+		for _, g := range d.Groups {
+			if slices.Contains(g.Holders, s.Node) {
+				names = append(names, g.Name)
+			}
+		}
+		if slices.Sort(names); len(names) > maxNamed {
+			names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
+		}
+		if len(names) > 0 {
+			return refusal(codeUnsafe, "node %d has replicas of %s: move them first with raft-client "+
+				"cluster drain %[1]d; if the node is lost, the removal can be forced", s.Node,
+				strings.Join(names, ", "))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// router is the service below the guard. It passes each request to the replica of its group, on
+// this node or another, and answers those about the directory.
+type router struct{ *parts }
+
+// Status implements core.Service. It lists only core.DefaultGroup.
+func (t router) Status() core.NodeStatus { return t.status(t.first) }
+
+// Submit implements core.Service. Neighbours with the same destination stay in one batch.
+func (t router) Submit(requests []core.Request) {
+	for len(requests) > 0 {
+		first, n := &requests[0], 1
+		switch {
+		case first.Kind == core.RequestDirectory:
+			t.answerDirectory(*first)
+		case first.Kind == core.RequestChange && t.directory().IsEnabled():
+			t.changeMembers(*first) // the guard has refused those of other groups
+		default:
+			for n < len(requests) && goTogether(first, &requests[n]) {
+				n++
+			}
+			t.submitTo(first.Group, first.Local, requests[:n:n])
+		}
+		requests = requests[n:]
+	}
+}
+
+// goTogether reports whether a request can be in the batch of submitTo that another begins.
+func goTogether(first, r *core.Request) bool {
+	return r.Group == first.Group && (r.Local == first.Local || r.Group == core.DefaultGroup) &&
+		r.Kind != core.RequestDirectory && r.Kind != core.RequestChange
+}
+
+// submitTo submits requests of one group, which are all Local or none unless the group is
+// core.DefaultGroup.
+func (t router) submitTo(id core.GroupID, isLocal bool, requests []core.Request) {
+	if id == core.DefaultGroup {
+		t.first.service.Submit(requests)
+		return
+	}
+	d := t.directory()
+	switch g, r := d.Group(id), t.replicaOf(id); {
+	case id == 0 || !d.IsEnabled() || g != nil && g.State == directory.Creating:
+		refuseAll(requests, core.ErrNoGroup)
+	case g == nil || g.State == directory.Dropped:
+		refuseAll(requests, core.ErrNoMachine)
+	case r != nil && (isLocal || t.serves(r, g)):
+		r.service.Submit(requests)
+	default:
+		t.relay.Submit(requests)
+	}
+}
+
+// serves reports whether the clients of this node use its replica of a group. While it joins or
+// leaves they only do if it leads: a leader drops what a node forwards that is no member.
+func (p *parts) serves(r *replica, g *directory.Group) bool {
+	isWanted := slices.Contains(g.Replicas, p.ID)
+	if g.From != nil && isWanted != slices.Contains(g.From, p.ID) {
+		return r.leads.Load()
+	}
+	return isWanted && !r.isBehind.Load()
+}
+
+// servingReplica returns the replica of a group that the clients of this node use, or nil.
+func (p *parts) servingReplica(id core.GroupID) *replica {
+	if g, r := p.directory().Group(id), p.replicaOf(id); g != nil && r != nil && p.serves(r, g) {
+		return r
+	}
+	return nil
+}
+
+func refuseAll(requests []core.Request, err error) {
+	for i := range requests {
+		requests[i].Caller.Replied(requests[i].Token, core.Reply{Err: err})
+	}
+}
+
+// answer replies with a value or an error. A *core.Failure becomes the result.
+func answer(r *core.Request, value []byte, err error) {
+	reply := core.Reply{Result: core.Result{Value: value}, Err: err}
+	if f, ok := errors.AsType[*core.Failure](err); ok {
+		reply = core.Reply{Result: core.Result{Failure: f}}
+	}
+	r.Caller.Replied(r.Token, reply)
+}
+
+func refusal(code, format string, args ...any) *core.Failure {
+	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// batches has buffers for services that pass on changed copies of their callers' requests.
+type batches struct{ pool sync.Pool }
+
+// copyOf returns a copy of the requests, which submit takes back.
+func (b *batches) copyOf(requests []core.Request) *[]core.Request {
+	copied, ok := b.pool.Get().(*[]core.Request)
+	if !ok {
+		copied = new([]core.Request)
+	}
+	*copied = append((*copied)[:0], requests...)
+	return copied
+}
+
+func (b *batches) submit(to core.Service, copied *[]core.Request) {
+	to.Submit(*copied)
+	clear(*copied)
+	b.pool.Put(copied)
+}
+
+// deletable is the service of a replica that may be deleted while it has requests. Those that were
+// not carried out get a *core.NotLeaderError then, so that clients repeat them.
+type deletable struct {
+	core.Service
+	replica *replica
+	pools   *pools
+}
+
+// pools are shared by all replicas and views of a node.
+type pools struct {
+	batches
+	callers sync.Pool // of *deletableCaller
+}
+
+// Submit implements core.Service.
+func (d deletable) Submit(requests []core.Request) {
+	copied := d.pools.copyOf(requests)
+	for i := range *copied {
+		c, ok := d.pools.callers.Get().(*deletableCaller)
+		if !ok {
+			c = new(deletableCaller)
+		}
+		r := &(*copied)[i]
+		*c = deletableCaller{r.Caller, d.replica, d.pools}
+		r.Caller = c
+	}
+	d.pools.submit(d.Service, copied)
+}
+
+// deletableCaller is the core.Leaver of one request of a deletable.
+type deletableCaller struct {
+	caller  core.Caller
+	replica *replica
+	pools   *pools
+}
+
+// Replied implements core.Caller.
+func (c *deletableCaller) Replied(token uint64, r core.Reply) {
+	if r.Err != nil && !c.replica.isOpen.Load() &&
+		(errors.Is(r.Err, core.ErrClosed) || errors.Is(r.Err, core.ErrNoGroup)) {
+		r = core.Reply{Err: &core.NotLeaderError{}}
+	}
+	was := *c
+	*c = deletableCaller{}
+	was.pools.callers.Put(c)
+	was.caller.Replied(token, r)
+}
+
+// HasLeft implements core.Leaver.
+func (c *deletableCaller) HasLeft(token uint64) bool {
+	l, ok := c.caller.(core.Leaver)
+	return ok && l.HasLeft(token)
+}
