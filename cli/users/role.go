@@ -2,10 +2,12 @@ package users
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -25,14 +27,15 @@ func newRole(env connect.Env) *cli.Command {
 				Name: "grant", Usage: "give a role to a user", ArgsUsage: "USER ROLE",
 				Description: "Gives a role to a user: " + roleNames + ".\n\n" +
 					"  raft-client role grant ann write --on 'command:order_*'\n" +
+					"  raft-client role grant shop write --on-machine orders\n" +
 					"  raft-client role grant cron operate --on cluster:backup --on cluster:status",
-				Flags: []cli.Flag{onFlag()},
+				Flags: []cli.Flag{onFlag(), machineFlag()},
 			}, changeRole(access.GrantRole)),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "take a role from a user", ArgsUsage: "USER ROLE",
 				Description: "Undoes role grant with the same arguments.\n\n" +
 					"  raft-client role revoke ann write --on 'command:order_*'",
-				Flags: []cli.Flag{onFlag()},
+				Flags: []cli.Flag{onFlag(), machineFlag()},
 			}, changeRole(access.RevokeRole)),
 		},
 	}
@@ -43,33 +46,54 @@ func onFlag() cli.Flag {
 		Name: "on",
 		Usage: "limit the role to `KIND:NAME`, of the kind command, query, topic, keys or cluster; " +
 			"NAME may end with *; may be repeated",
-		Action: func(_ *cli.Context, patterns []string) error {
-			for _, pattern := range patterns {
-				if pattern == "" { // an unset variable of the shell must not grant everything
-					return exit.Usagef("--on must be KIND:NAME, got an empty value")
-				}
-			}
-			return nil
-		},
+		Action: refuseEmpty("--on must be KIND:NAME"),
+	}
+}
+
+// machineFlag differs from that of other commands: neither the environment nor a context sets it,
+// which would change a grant unnoticed.
+func machineFlag() cli.Flag {
+	return &cli.StringSliceFlag{
+		Name: args.OnMachine,
+		Usage: "limit the role to the machine `NAME`, which may end with *; may be repeated; without " +
+			"it, read and write are for the machine default, and other roles for the whole cluster",
+		Action: refuseEmpty("--on-machine must be a name"),
+	}
+}
+
+// refuseEmpty returns the action of a flag that limits a grant: an unset variable of the shell must
+// not grant everything.
+func refuseEmpty(rule string) func(*cli.Context, []string) error {
+	return func(_ *cli.Context, values []string) error {
+		if slices.Contains(values, "") {
+			return exit.Usagef("%s, got an empty value", rule)
+		}
+		return nil
 	}
 }
 
 func changeRole(op access.Op) action {
 	return func(c *cli.Context, o connect.Options) error {
 		return change(c.Context, o, access.Change{
-			Op: op, User: c.Args().First(), Grants: grants(c.Args().Tail(), c.StringSlice("on")),
+			Op: op, User: c.Args().First(), Grants: grants(c, c.Args().Tail()),
 		})
 	}
 }
 
-// grants returns each role on each pattern; without patterns, on everything.
-func grants(roles, patterns []string) (all []access.Grant) {
-	if len(patterns) == 0 {
-		patterns = []string{""}
+// grants returns each role with each value of --on and of --on-machine.
+func grants(c *cli.Context, roles []string) (all []access.Grant) {
+	limits := func(flag string) []string {
+		if values := c.StringSlice(flag); len(values) > 0 {
+			return values
+		}
+		return []string{""}
 	}
 	for _, role := range roles {
-		for _, on := range patterns {
-			all = append(all, access.Grant{Role: access.Role(role), On: on})
+		for _, on := range limits("on") {
+			for _, machine := range limits(args.OnMachine) {
+				g := access.Grant{Role: access.Role(role), On: on, Machine: machine}
+				all = append(all, g.Canonical())
+			}
 		}
 	}
 	return all

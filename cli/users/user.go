@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -30,7 +31,7 @@ func newUser(env connect.Env) *cli.Command {
 					"from standard input.\n\n" +
 					"  raft-client user add root --role admin\n" +
 					"  raft-client user add shop --role write --no-password",
-				Flags: append(passwordFlags(), onFlag(), &cli.StringSliceFlag{
+				Flags: append(passwordFlags(), onFlag(), machineFlag(), &cli.StringSliceFlag{
 					Name: "role", Usage: "`ROLE` of the user: " + roleNames + "; may be repeated",
 				}),
 			}, withPassword(access.AddUser)),
@@ -78,11 +79,13 @@ func passwordFlags() []cli.Flag {
 // withPassword returns the action of an operation that sets a password.
 func withPassword(op access.Op) action {
 	return func(c *cli.Context, o connect.Options) error {
-		roles, on := c.StringSlice("role"), c.StringSlice("on")
-		if len(on) > 0 && len(roles) == 0 {
-			return exit.Usagef("--on needs --role")
+		roles := c.StringSlice("role")
+		for _, flag := range []string{"on", args.OnMachine} {
+			if len(c.StringSlice(flag)) > 0 && len(roles) == 0 {
+				return exit.Usagef("--%s needs --role", flag)
+			}
 		}
-		next := access.Change{Op: op, User: c.Args().First(), Grants: grants(roles, on)}
+		next := access.Change{Op: op, User: c.Args().First(), Grants: grants(c, roles)}
 		err := next.Check()
 		if err == nil {
 			next.Password, err = newPassword(c, o)
