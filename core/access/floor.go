@@ -39,8 +39,8 @@ func (s *State) WithFloor(e *core.Entry) (*State, *core.Failure) {
 	return &State{Policy: policy, Trail: s.Trail, digest: s.digest}, nil
 }
 
-// Revokes reports whether a change, the content of a stamp OfChange, raises the floor: it has turned
-// access control on or off, or may have taken a right away. next is the policy after it.
+// Revokes reports whether a change, the content of a stamp OfChange, raises the floor: it has
+// turned access control on or off, or may have taken a right away. next is the policy after it.
 func (p *Policy) Revokes(next *Policy, content []byte) bool {
 	var c Change
 	_ = decode(content, &c) // Apply has accepted it

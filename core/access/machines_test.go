@@ -76,7 +76,7 @@ func TestAdminOfMachinesIsNotTheLastAdmin(t *testing.T) {
 
 func TestStampWithBorn(t *testing.T) {
 	const golden = "\x05TLOCKUS\xc2\xac\x02\x81\x01\x07app:ann\x01n\x02{}"
-	want := Stamp{Content: OfSession, Checked: 300, User: "app:ann", Note: "n", Claims: "{}", Born: 129}
+	want := Stamp{OfSession, 300, "app:ann", "n", "{}", 129}
 	if got := want.Append(nil); string(got) != golden {
 		t.Errorf("got %q, want %q", got, golden)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // Role names a set of actions.
@@ -162,14 +161,16 @@ func matches(pattern, name string) bool {
 	return pattern == name || isPrefix && strings.HasPrefix(name, prefix)
 }
 
+// maxMachine bounds the name in Grant.Machine, like those of core/directory.
+const maxMachine = 63
+
 // checkMachine returns an error unless some machine can match Machine.
 func (g Grant) checkMachine() error {
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_"
 	name := strings.TrimSuffix(g.Machine, "*")
-	if name == "" || name == core.DefaultMachine {
-		return nil
-	}
-	if err := directory.CheckName(name); err != nil {
-		return fmt.Errorf("the machine of a grant: %w; a * may follow", err)
+	if name != "" && (len(name) > maxMachine || strings.Trim(name, allowed) != "" || name[0] < 'a') {
+		return fmt.Errorf("the machine of a grant, %.80q, must have 1 to %d lower-case letters, "+
+			"digits, - or _, and begin with a letter; a * may follow", g.Machine, maxMachine)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const (
 	OfChange  Content = 3 // a Change in JSON
 	OfNothing Content = 4 // nothing: the entry only adds its note to the audit trail
 
-	// These need core.FeatureLevel3.
+	// OfDirectory and OfFloor need core.FeatureLevel3.
 	OfDirectory Content = 5 // a directory.Change in JSON, in core.DefaultGroup
 	OfFloor     Content = 6 // a Floor in JSON, in another group
 )

@@ -47,7 +47,9 @@ func inFleet(t *testing.T, test func(f *fleet)) {
 	})
 }
 
-func (f *fleet) attach() { f.guard.config.Service, f.guard.config.Directory = f, f.machine.Directory }
+func (f *fleet) attach() {
+	f.guard.config.Service, f.guard.config.Directory = f, f.machine.Directory
+}
 
 func (f *fleet) place(c directory.Change) {
 	s := access.Stamp{Content: access.OfDirectory, User: access.NodeUser}
@@ -277,8 +279,8 @@ func TestClientsForgeNoEntries(t *testing.T) {
 		for of, group := range map[access.Content]core.GroupID{
 			access.OfFloor: core.DefaultGroup, access.OfDirectory: shop, access.OfChange: shop,
 		} {
-			state := access.NewState()
-			if f.guard.AdmitFor(group, state, nil, core.FeatureLevel3, core.RequestStamped, stamp(of)) == nil {
+			state, level := access.NewState(), core.FeatureLevel3
+			if f.guard.AdmitFor(group, state, nil, level, core.RequestStamped, stamp(of)) == nil {
 				t.Errorf("group %d admits content %d", group, of)
 			}
 		}
