@@ -131,6 +131,12 @@ func (f *forwards) lost(g core.GroupID, to core.NodeID, out *Effects) {
 	}
 }
 
+// close answers and forgets the requests of a group.
+func (f *forwards) close(g core.GroupID, out *Effects) {
+	f.lost(g, 0, out)
+	f.awaited = slices.DeleteFunc(f.awaited, func(a awaited) bool { return a.group == g })
+}
+
 func (f *forwards) giveUp(token uint64, w forwarded, out *Effects) {
 	delete(f.waiting, token)
 	f.large -= w.large

@@ -20,6 +20,7 @@ import (
 type group struct {
 	id      core.GroupID
 	node    core.NodeID // this one
+	run     uint32      // raft.Config.Incarnation
 	self    []byte      // its address
 	config  *Config
 	raft    *raft.Raft

@@ -43,7 +43,7 @@ func (e *Engine) Close(id core.GroupID, out *Effects) {
 	out.reset(e.batch)
 	g := e.byID[id]
 	g.abandon(&core.NotLeaderError{}, out)
-	e.forwards.lost(id, 0, out)
+	e.forwards.close(id, out)
 	if g.saving.at != 0 && g.saving.written == nil {
 		e.writing--
 	}
@@ -78,6 +78,10 @@ func (g *group) noteLeading() {
 		g.hasLed, g.duplicates.startTerm = true, max(g.duplicates.startTerm, g.raft.Term()-1)
 	}
 }
+
+// isForEarlierReplica reports whether forwarded requests must be meant for an earlier replica on
+// this node. Refusing one would state that it was not carried out.
+func (g *group) isForEarlierReplica() bool { return g.root != nil && !g.hasLed }
 
 // checkEpoch refuses a change by a node whose copy of the directory is older than that of an earlier
 // change, and one that does not come from the directory although the group belongs to it.

@@ -252,6 +252,7 @@ func (e *Engine) forwarded(g *group, m *core.Message, wall int64, out *Effects) 
 	c := Call{Token: m.Token, From: m.From, Addr: g.located(member).Addr}
 	switch {
 	case !ok: // not a member, or not any more
+	case g.isForEarlierReplica():
 	case !g.duplicates.isNew(m):
 	case !g.leads():
 		g.refuse(&c, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
