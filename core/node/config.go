@@ -29,6 +29,7 @@ type Config struct {
 	// Replica says how to open a group of the directory that the store has, at the start. Without a
 	// Replica the group stays closed. Default: all groups are opened like core.DefaultGroup.
 	Replica func(core.GroupID) (engine.Replica, bool)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 
@@ -67,8 +68,8 @@ type Config struct {
 	// This node does not lead until the write ends. Default 2 s.
 	HungDisk int64
 
-	// QueryWorkers is the number of workers that answer queries in parallel with each other and
-	// with Apply, for machines that implement core.Reader. Default 2; in New, the number of
+	// QueryWorkers is the number of workers that answer the queries of a group in parallel with each
+	// other and with Apply, for machines that implement core.Reader. Default 2; in New, the number of
 	// processors if that is more.
 	QueryWorkers int
 

@@ -1,8 +1,8 @@
 // Package node runs an engine: it passes events to the engine and carries out its effects.
 //
 // A Handler is a single-threaded event handler. Its clock, store, transport and Workers, which run
-// slow jobs, are interfaces. In production a Node passes it the events of a mailbox, and each
-// worker is a goroutine. The simulator calls the same Handler from one queue in virtual time.
+// slow jobs, are interfaces. In production a Node passes it the events of a mailbox, and
+// goroutines run the workers. The simulator calls the same Handler from one queue in virtual time.
 //
 //	clients ─┐                   ┌─> disk worker    Store.Write, then the acknowledgements
 //	peers ───┼─> mailbox ─> Handler ─> apply worker  StateMachine.Apply, then the replies

@@ -24,9 +24,10 @@ type Handler struct {
 	out        engine.Effects
 	completed  engine.Events // results of jobs since the last Handle
 	disk       disk
-	machines   []*machine // ascending by group
-	states     sync.Map   // *session.Machine by core.GroupID, for other goroutines
-	draining   []*machine // of groups that are being deleted, with tasks left
+	machines   []*machine     // ascending by group
+	states     sync.Map       // *session.Machine by core.GroupID, for other goroutines
+	draining   []*machine     // of groups that are being deleted, with tasks left
+	changing   []core.GroupID // the groups for which Open or Delete is in progress
 	sending    []*sending
 	receiving  []*receiving
 	contacts   []contact

@@ -13,9 +13,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 )
 
-// Node runs a Handler: its loop calls the handler when the next tick is due, and each worker has a
-// goroutine. Node is the Inbox of its transport and the Service of its clients. Its methods may be
-// called concurrently.
+// Node runs a Handler: its loop calls the handler when the next tick is due, and a pool of
+// goroutines runs the workers. Node is the Inbox of its transport and the Service of its clients.
+// Its methods may be called concurrently.
 //
 // The goroutine that enqueues an event also runs the handler, unless another goroutine is running
 // it. Waking the loop instead would cost more than handling most events.
@@ -51,7 +51,7 @@ func New(c Config) (*Node, error) {
 		config: c, mailbox: newMailbox(c), stop: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.handling.Lock()
-	n.workers = newGoroutines(func(done func()) { n.mailbox.complete(done); n.notify() })
+	n.workers = newGoroutines(n.mailbox.complete, n.notify)
 	if n.handler, err = newHandler(c, n.workers); err != nil {
 		return nil, err
 	}

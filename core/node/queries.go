@@ -59,7 +59,7 @@ func (m *machine) query(t *engine.Work) error {
 		queries := t.Queries[:min(share, len(t.Queries))]
 		t.Queries = t.Queries[len(queries):]
 		m.queryWorker = (m.queryWorker + 1) % uint64(workers)
-		m.handler.workers.Go(Worker{Kind: WorkerQuery, Number: m.queryWorker}, func() func() {
+		m.handler.workers.Go(Worker{WorkerQuery, m.group, m.queryWorker}, func() func() {
 			m.answer(queries, view, leader, index)
 			view.Release()
 			waited := engine.Waited(queries)

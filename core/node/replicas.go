@@ -11,7 +11,7 @@ import (
 
 // Open opens a replica of a group of the directory on a node that runs. If the store lacks the
 // group, its log begins after first, whose body has to be among the snapshots unless its size is
-// zero. Calls of Open and Delete for one group must not overlap.
+// zero. It fails while another Open or Delete of the group is in progress.
 //
 // Errors: core.ErrClosed, and those of the store, the snapshots and the machine.
 func (n *Node) Open(g core.GroupID, r engine.Replica, first *core.SnapshotMeta) error {
@@ -45,6 +45,10 @@ func (n *Node) await(begin func(done func(error))) error {
 func (h *Handler) Open(
 	g core.GroupID, r engine.Replica, first *core.SnapshotMeta, done func(error),
 ) {
+	done, ok := h.beginChange(g, done)
+	if !ok {
+		return
+	}
 	load := func() {
 		h.workers.Go(Worker{Kind: WorkerApply, Group: g}, func() func() {
 			m, state, err := h.load(g)
@@ -58,8 +62,6 @@ func (h *Handler) Open(
 	}
 	_, isOpen := h.machineAt(g)
 	switch _, err := h.config.Store.State(g); {
-	case h.err != nil:
-		done(core.ErrClosed)
 	case isOpen:
 		done(fmt.Errorf("group %d is open already", g))
 	case err == nil:
@@ -76,9 +78,9 @@ func (h *Handler) Open(
 
 // Delete is Node.Delete for the goroutine of the handler, like Open.
 func (h *Handler) Delete(g core.GroupID, done func(error)) {
+	done, ok := h.beginChange(g, done)
 	switch {
-	case h.err != nil:
-		done(core.ErrClosed)
+	case !ok:
 		return
 	case g == core.DefaultGroup:
 		done(fmt.Errorf("group %d cannot be deleted", g))
@@ -94,6 +96,24 @@ func (h *Handler) Delete(g core.GroupID, done func(error)) {
 	h.states.Delete(g)
 	m := h.machine(g)
 	m.deleted, h.draining = done, append(h.draining, m)
+}
+
+// beginChange begins to open or delete a group, and returns the function that ends it and calls
+// done. If that is not possible now, it calls done and returns false.
+func (h *Handler) beginChange(g core.GroupID, done func(error)) (func(error), bool) {
+	switch {
+	case h.err != nil:
+		done(core.ErrClosed)
+		return nil, false
+	case slices.Contains(h.changing, g):
+		done(fmt.Errorf("group %d is being opened or deleted", g))
+		return nil, false
+	}
+	h.changing = append(h.changing, g)
+	return func(err error) {
+		h.changing = slices.DeleteFunc(h.changing, func(other core.GroupID) bool { return other == g })
+		done(err)
+	}, true
 }
 
 // endTransfers ends the transfers of a group's snapshots.
@@ -125,7 +145,7 @@ func (h *Handler) drain() {
 		}
 		workers := []Worker{{Kind: WorkerSave, Group: m.group}, {Kind: WorkerReceive, Group: m.group}}
 		for i := range h.config.QueryWorkers {
-			workers = append(workers, Worker{Kind: WorkerQuery, Number: uint64(i)})
+			workers = append(workers, Worker{WorkerQuery, m.group, uint64(i)})
 		}
 		left := len(workers)
 		passed := func() {

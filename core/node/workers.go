@@ -9,7 +9,7 @@ type WorkerKind uint8
 const (
 	WorkerDisk    WorkerKind = 1 // writes to the store: none
 	WorkerApply   WorkerKind = 2 // runs the machine of a group: Group
-	WorkerQuery   WorkerKind = 3 // answers queries from views: Number
+	WorkerQuery   WorkerKind = 3 // answers queries from views: Group, Number
 	WorkerSave    WorkerKind = 4 // writes snapshots of a machine and removes old ones: Group
 	WorkerSend    WorkerKind = 5 // reads a snapshot for a peer: Group, Number (the peer)
 	WorkerReceive WorkerKind = 6 // writes a snapshot from a peer: Group
