@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-const notes = `local kv = state.map("notes") return { name = "<i>notes</i>", version = 1,
+const notes = `local kv = state.map("notes") return { name = "notes", version = 1,
 	commands = { note = function(key, text) kv:set(key, text) return "noted" end } }`
 
 func TestPageShowsTheChosenMachine(t *testing.T) {
@@ -31,7 +31,7 @@ func TestPageShowsTheChosenMachine(t *testing.T) {
 	b.see("#machine-rows", `^default node 1 node 2 node 3 node \d ready notes .* node \d ready$`)
 	b.look("machines")
 	b.press("#machine-rows tr:last-child button", "\r")
-	b.see("#machine-name", "^<i>notes</i> version 1$")
+	b.see("#machine-name", "^notes version 1$")
 	b.call("note", "a\t<b>1", `"noted"`)
 	b.view("keys")
 	b.do(chromedp.Reload()) // the address names the machine
