@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/cluster/upgrade"
 	"github.com/tidelock-raft/tidelock/cli/cluster/why"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/moves"
 )
 
 // New returns the group.
@@ -32,8 +33,8 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client cluster remove 1 --plan\n" +
 			"  raft-client cluster resync 3\n" +
 			"  raft-client cluster snapshot save monday.snap",
-		Subcommands: append(change.New(env), status.New(env), health.New(env), why.New(env),
+		Subcommands: append(append(change.New(env), status.New(env), health.New(env), why.New(env),
 			members.New(env), transfer.New(env), resync.New(env), recover.New(env), snapshot.New(env),
-			upgrade.New(env), admit.New(env)),
+			upgrade.New(env), admit.New(env)), moves.New(env)...),
 	}
 }

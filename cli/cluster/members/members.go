@@ -2,6 +2,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,6 +33,8 @@ type list struct {
 	Leader  core.NodeID         `json:"leader"`
 	Term    core.Term           `json:"term"`
 	Members []core.MemberStatus `json:"members"`
+
+	Zones map[core.NodeID]string `json:"zones,omitempty"` // of those that have one and answer
 }
 
 func run(ctx context.Context, o connect.Options) error {
@@ -45,8 +48,12 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 		return list{}, err
 	}
 	defer s.Close()
-	g, node, err := s.Group(ctx)
-	return list{node, g.Leader, g.Term, g.Members}, err
+	status, zones, err := s.Zones(ctx)
+	g, ok := status.Group(core.DefaultGroup)
+	if err == nil && !ok {
+		err = core.ErrNoGroup
+	}
+	return list{status.Node, g.Leader, g.Term, g.Members, zones}, err
 }
 
 // Text implements connect.Result.
@@ -57,17 +64,26 @@ func (l list) Text(w io.Writer) error {
 	} else {
 		_, _ = fmt.Fprintf(w, "as known to node %d, which is not the leader\n", l.Node)
 	}
-	return Table(w, l.Members, l.Node, leads)
+	return l.table(w, leads)
 }
 
 // Table prints members. Only a leader knows their progress and whether they answer.
 func Table(w io.Writer, members []core.MemberStatus, leader core.NodeID, known bool) error {
+	return list{Node: leader, Members: members}.table(w, known)
+}
+
+// table is Table, with a column for the zones if there are any.
+func (l list) table(w io.Writer, known bool) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NODE\tROLE\tSTATE\tMATCH\tANSWERS\tADDRESS")
-	for _, m := range members {
+	head := "NODE\tROLE\tSTATE\tMATCH\tANSWERS\tADDRESS"
+	if len(l.Zones) > 0 {
+		head += "\tZONE"
+	}
+	fmt.Fprintln(table, head)
+	for _, m := range l.Members {
 		state, match, answers := "-", "-", "-"
 		switch {
-		case m.ID == leader && known:
+		case m.ID == l.Node && known:
 			state, answers = "leader", "yes"
 		case known && m.Alive:
 			answers = "yes"
@@ -81,7 +97,11 @@ func Table(w io.Writer, members []core.MemberStatus, leader core.NodeID, known b
 		if m.Outgoing && role == "voter" {
 			role += " in both halves"
 		}
-		quote.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\n", m.ID, role, state, match, answers, m.Addr)
+		quote.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s", m.ID, role, state, match, answers, m.Addr)
+		if len(l.Zones) > 0 {
+			quote.Fprintf(table, "\t%s", cmp.Or(l.Zones[m.ID], "-"))
+		}
+		fmt.Fprintln(table)
 	}
 	return table.Flush()
 }

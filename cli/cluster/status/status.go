@@ -2,9 +2,11 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -57,9 +59,16 @@ const maxColumns = 100
 func printOverview(w io.Writer, s diagnose.Overview) error {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NODE\tROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\tPROBLEM")
+	hasZones := slices.ContainsFunc(s.Nodes, func(r diagnose.Row) bool { return r.Zone != "" })
+	if fmt.Fprint(table, "NODE\t"); hasZones {
+		fmt.Fprint(table, "ZONE\t")
+	}
+	fmt.Fprintln(table, "ROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\tPROBLEM")
 	for _, r := range s.Nodes {
 		cells := cellsOf(r)
+		if hasZones {
+			cells = slices.Insert(cells, 1, cmp.Or(r.Zone, "-"))
+		}
 		for i := range cells {
 			cells[i] = quote.Terminal(cells[i])
 		}

@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -24,11 +25,37 @@ func (s *Session) findSource(ctx context.Context) (core.NodeStatus, string, erro
 // that do not belong to the cluster that most answers name. If no endpoint knows a leader, it also
 // asks the other members: the endpoints may be cut off or removed.
 func (s *Session) findLeader(ctx context.Context) (core.NodeStatus, string, error) {
-	var nodes []diagnose.Node
+	return s.leaderAmong(ctx, s.askEndpoints(ctx))
+}
+
+// Zones is Status, with the zones of the nodes that have one and answer.
+func (s *Session) Zones(ctx context.Context) (core.NodeStatus, map[core.NodeID]string, error) {
+	nodes := s.askEndpoints(ctx)
+	best, _, err := s.leaderAmong(ctx, nodes)
+	hasZone := func(n diagnose.Node) bool { return n.Status != nil && n.Status.Zone != "" }
+	if err != nil || best.Zone == "" && !slices.ContainsFunc(nodes, hasZone) {
+		return best, nil, err
+	}
+	zones := map[core.NodeID]string{}
+	for _, n := range diagnose.Search(ctx, s.client, nodes) {
+		if hasZone(n) && !n.IsGateway() && originOf(*n.Status).Fits(originOf(best)) {
+			zones[n.Status.Node] = n.Status.Zone
+		}
+	}
+	return best, zones, nil
+}
+
+func (s *Session) askEndpoints(ctx context.Context) (nodes []diagnose.Node) {
 	for _, e := range s.options.Endpoints {
 		nodes = append(nodes, diagnose.Node{Endpoint: e.Address, ID: e.ID})
 	}
-	nodes = diagnose.Ask(ctx, s.client, nodes)
+	return diagnose.Ask(ctx, s.client, nodes)
+}
+
+// leaderAmong is findLeader with the answers of the endpoints.
+func (s *Session) leaderAmong(
+	ctx context.Context, nodes []diagnose.Node,
+) (core.NodeStatus, string, error) {
 	if err := noMachine(nodes); err != nil {
 		return core.NodeStatus{}, "", err
 	}

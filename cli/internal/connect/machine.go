@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -75,6 +76,45 @@ func (o Options) OfCluster() Options {
 	}
 	o.OnMachine, o.unbound = "", nil
 	return o
+}
+
+// AnyNodeFlags are Flags without --target, for commands that ask the directory.
+func AnyNodeFlags() []cli.Flag {
+	return slices.DeleteFunc(Flags(), func(f cli.Flag) bool { return f.Names()[0] == "target" })
+}
+
+// DirectoryFlags are the flags of a command that calls Administer. A wait of zero has no limit.
+func DirectoryFlags(wait time.Duration) []cli.Flag {
+	limit := &cli.DurationFlag{
+		Name: "wait", Value: wait,
+		Usage: "longest `TIME` to wait for the outcome; the cluster goes on after it",
+	}
+	if wait == 0 {
+		limit.DefaultText = "no limit"
+	}
+	return append(AnyNodeFlags(), limit)
+}
+
+// Administer calls do with a client of the cluster and a context that ends after --wait, and prints
+// the result or the error.
+func (o Options) Administer(
+	c *cli.Context, do func(context.Context, *client.Client) (Result, error),
+) error {
+	ctx, limit := c.Context, c.Duration("wait")
+	if limit < 0 {
+		return exit.Usagef("--wait must not be negative, got %v", limit)
+	}
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	var result Result
+	err := o.WithDirectory(func(to *client.Client) (err error) {
+		result, err = do(ctx, to)
+		return err
+	})
+	return o.Print(result, err)
 }
 
 // WithDirectory calls do with a client of the cluster. The directory is not asked at a Target.

@@ -39,6 +39,7 @@ type Half struct {
 type Row struct {
 	Node       core.NodeID `json:"node"` // zero: unknown
 	Endpoint   string      `json:"endpoint,omitempty"`
+	Zone       string      `json:"zone,omitempty"`
 	Role       string      `json:"role"`             // as in status, or unreachable, stranger
 	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
@@ -100,6 +101,7 @@ func (v *View) row(r *Replica) Row {
 	if g == nil {
 		return line
 	}
+	line.Zone = r.Node.Status.Zone
 	line.Role, line.Term, line.Commit, line.Applied = g.Role, g.Term, g.CommitIndex, g.AppliedIndex
 	entries, age, known := v.Lag(r)
 	line.LagEntries = entries

@@ -1,0 +1,296 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+func newList(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "list", Usage: "list the machines",
+		Description: "Prints a row for each machine. STATE is creating, ready, moving, leaderless or\n" +
+			"dropping. REPLICAS are the nodes on which it is placed.\n\n" +
+			"  raft-client machine list\n" +
+			"  raft-client machine list --output json",
+		Flags: connect.AnyNodeFlags(),
+		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
+			all, _, err := read(c.Context, o)
+			return o.Print(all, err)
+		}),
+	}
+}
+
+func newDescribe(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "describe", Usage: "print the replicas of a machine", ArgsUsage: "NAME",
+		Description: "Prints the state of a machine, and a row for each replica. For its commands and\n" +
+			"queries, see raft-client describe --on-machine NAME.\n\n" +
+			"  raft-client machine describe shop",
+		Flags: connect.AnyNodeFlags(),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			all, d, err := read(c.Context, o)
+			if err != nil {
+				return o.Report(err, 0)
+			}
+			return o.Print(find(all, d, c.Args().First()))
+		}),
+	}
+}
+
+// The states of a machine, in the order in which find prefers them.
+var states = []string{"ready", "moving", "leaderless", "creating", "dropping"}
+
+// machine is the result of describe in JSON, and an element of that of list.
+type machine struct {
+	Name       string         `json:"name"`
+	State      string         `json:"state"`
+	Group      core.GroupID   `json:"group"`
+	History    core.HistoryID `json:"history,omitzero"`
+	Script     string         `json:"script,omitempty"` // its name and version
+	Leader     core.NodeID    `json:"leader"`           // zero: none answers
+	Replicas   []core.NodeID  `json:"replicas"`         // as placed
+	MovingFrom []core.NodeID  `json:"moving_from,omitempty"`
+	Nodes      []replica      `json:"nodes"`
+
+	term core.Term // of Leader
+}
+
+// replica is what a node has of a machine.
+type replica struct {
+	Node    core.NodeID `json:"node"`
+	Zone    string      `json:"zone,omitempty"`
+	Role    string      `json:"role"` // as in status; or unreachable, missing, failed
+	Term    core.Term   `json:"term"`
+	Commit  core.Index  `json:"commit_index"`
+	Applied core.Index  `json:"applied_index"`
+	Note    string      `json:"note,omitempty"`
+}
+
+// list is the result of list in JSON.
+type list []machine
+
+// read returns the default machine, and then the others by name.
+func read(ctx context.Context, o connect.Options) (all list, d *directory.Directory, err error) {
+	nodes, err := o.AskAll(ctx)
+	if err = cmp.Or(err, diagnose.Reachable(nodes)); err != nil {
+		return nil, nil, err
+	}
+	var census *directory.Census
+	err = o.WithDirectory(func(c *client.Client) (err error) {
+		if d, err = c.Machines(ctx); err != nil && !errors.Is(err, client.ErrUnavailable) {
+			return err
+		}
+		if census, err = c.Survey(ctx); err == nil && d == nil {
+			fmt.Fprintf(o.Err, "warning: the machine %s has no leader, so this is one node's copy of the "+
+				"directory, which may be out of date\n", core.DefaultMachine)
+			d = census.Directory
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	all = machinesOf(d, census.Nodes)
+	return slices.Insert(all, 0, defaultOf(diagnose.NewView(nodes))), d, nil
+}
+
+// find returns the machine with a name. A name has two while it is recovered, or created after a
+// drop.
+func find(all list, d *directory.Directory, name string) (machine, error) {
+	if at := slices.IndexFunc(all, func(m machine) bool { return m.Name == name }); at >= 0 {
+		return all[at], nil
+	}
+	text := fmt.Sprintf("the cluster has no machine %.80s", name)
+	for _, f := range slices.Backward(d.Failures) {
+		if f.Name == name {
+			text += "; a creation of that name has failed: " + f.Reason
+			break
+		}
+	}
+	return machine{}, &core.Failure{Code: "no_machine", Message: text}
+}
+
+func defaultOf(v *diagnose.View) machine {
+	m := machine{Name: core.DefaultMachine, State: "leaderless", Group: core.DefaultGroup}
+	for _, r := range v.Replicas {
+		if r.Member == nil {
+			continue
+		}
+		row := replica{Node: r.ID, Role: "unreachable"}
+		if r.Member.Role != "voter" {
+			row.Note = r.Member.Role
+		}
+		if r.Group != nil {
+			row.Zone = r.Node.Status.Zone
+			if h := r.Node.Status.History; h != nil {
+				m.History = h.ID
+			}
+		}
+		m.Replicas = append(m.Replicas, r.ID)
+		m.add(row, r.Group)
+	}
+	if m.Leader != 0 {
+		m.State = "ready"
+	}
+	return m
+}
+
+// machinesOf returns the machines of a directory, by name and state.
+func machinesOf(d *directory.Directory, holdings []directory.Holding) (all list) {
+	type place struct {
+		group core.GroupID
+		node  core.NodeID
+	}
+	held, answers := map[place]*directory.Replica{}, map[core.NodeID]bool{}
+	for _, h := range holdings {
+		answers[h.Node] = h.Error == ""
+		for i := range h.Replicas {
+			held[place{h.Replicas[i].Group, h.Node}] = &h.Replicas[i]
+		}
+	}
+	for _, g := range d.Groups {
+		m := machine{
+			Name: g.Name, Group: g.ID, History: g.History.ID, Replicas: g.Replicas, MovingFrom: g.From,
+			Nodes: []replica{},
+		}
+		for _, row := range placesOf(d, g) {
+			var status *core.GroupStatus
+			switch r := held[place{g.ID, row.Node}]; {
+			case !answers[row.Node]:
+				row.Role = "unreachable"
+			case r == nil:
+				row.Role = "missing"
+			case r.Error != "":
+				row.Role, row.Note = "failed", r.Error
+			default:
+				status = &r.GroupStatus
+			}
+			m.add(row, status)
+		}
+		m.State = stateOf(g, m.Leader)
+		all = append(all, m)
+	}
+	slices.SortStableFunc(all, func(a, b machine) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name),
+			slices.Index(states, a.State)-slices.Index(states, b.State))
+	})
+	return all
+}
+
+// placesOf returns a row for each node that has, or is to have, a replica of a group.
+func placesOf(d *directory.Directory, g *directory.Group) (rows []replica) {
+	ids := slices.Clone(g.Holders)
+	if g.State != directory.Dropped {
+		ids = append(ids, g.Replicas...)
+	}
+	for _, r := range g.Removed {
+		ids = append(ids, r.Node)
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		node, isMember := d.Node(id)
+		row := replica{Node: id, Zone: node.Zone}
+		switch _, isRemoved := g.Removal(id); {
+		case !isMember:
+			row.Note = "removed from the cluster"
+		case isRemoved:
+			row.Note = "to be deleted"
+		case !slices.Contains(g.Replicas, id):
+			row.Note = "leaving"
+		case g.From != nil && !slices.Contains(g.From, id):
+			row.Note = "joining"
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func stateOf(g *directory.Group, leader core.NodeID) string {
+	switch {
+	case g.State == directory.Dropped:
+		return "dropping"
+	case g.State == directory.Creating:
+		return "creating"
+	case leader == 0:
+		return "leaderless"
+	case g.IsMoving():
+		return "moving"
+	}
+	return "ready"
+}
+
+// add adds a replica. s is nil unless it has answered.
+func (m *machine) add(row replica, s *core.GroupStatus) {
+	if s != nil {
+		row.Role, row.Term, row.Commit, row.Applied = s.Role, s.Term, s.CommitIndex, s.AppliedIndex
+		if s.Quarantined != nil {
+			row.Note = "quarantined"
+		}
+		if s.Role == "leader" && s.Term >= m.term {
+			m.Leader, m.term, m.Script = row.Node, s.Term, s.Machine
+		}
+		m.Script = cmp.Or(m.Script, s.Machine)
+	}
+	m.Nodes = append(m.Nodes, row)
+}
+
+// Text implements connect.Result.
+func (l list) Text(w io.Writer) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT")
+	for _, m := range l {
+		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
+			cmp.Or(m.Script, "-"))
+	}
+	return table.Flush()
+}
+
+// Text implements connect.Result.
+func (m machine) Text(w io.Writer) error {
+	var b strings.Builder
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	quote.Fprintf(table, "name\t%s\nstate\t%s\nscript\t%s\nleader\t%s\nreplicas\t%s\ngroup\t%d\n\n",
+		m.Name, m.State, cmp.Or(m.Script, "-"), m.leader(), m.placement(), m.Group)
+	fmt.Fprintln(table, "NODE\tZONE\tROLE\tTERM\tCOMMIT\tAPPLIED\tNOTE")
+	for _, r := range m.Nodes {
+		quote.Fprintf(table, "%d\t%s\t%s\t", r.Node, cmp.Or(r.Zone, "-"), r.Role)
+		if r.Term == 0 {
+			fmt.Fprint(table, "-\t-\t-\t")
+		} else {
+			fmt.Fprintf(table, "%d\t%d\t%d\t", r.Term, r.Commit, r.Applied)
+		}
+		quote.Fprintf(table, "%s\n", cmp.Or(r.Note, "-"))
+	}
+	_ = table.Flush() // a strings.Builder takes everything
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func (m machine) leader() string {
+	if m.Leader == 0 {
+		return "-"
+	}
+	return fmt.Sprint(m.Leader)
+}
+
+func (m machine) placement() string {
+	if m.MovingFrom == nil || slices.Equal(m.MovingFrom, m.Replicas) {
+		return joined(m.Replicas)
+	}
+	return joined(m.MovingFrom) + " to " + joined(m.Replicas)
+}

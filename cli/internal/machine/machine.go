@@ -1,0 +1,163 @@
+// Package machine is the group of commands that create, list and drop the machines of a cluster.
+// Other commands choose a machine with --on-machine; package moves changes their placement.
+package machine
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// defaultWait bounds the wait for a creation or a drop.
+const defaultWait = time.Minute
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "machine", Usage: "create, list and drop the machines of a cluster",
+		Description: "A cluster begins with one machine, named default. Each further one has its own\n" +
+			"script, state and log, on some of the nodes. Other commands choose it with --on-machine.\n\n" +
+			"  raft-client machine create shop --script shop.lua\n" +
+			"  raft-client call restock apple 5 --on-machine shop\n" +
+			"  raft-client machine list",
+		Subcommands: []*cli.Command{
+			newCreate(env), newList(env), newDescribe(env), newDrop(env), newRestore(env),
+		},
+	}
+}
+
+func newCreate(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "create", Usage: "create a machine", ArgsUsage: "NAME",
+		Description: "Places the replicas of a new machine, installs its script, and waits until it\n" +
+			"admits clients. A name has lower-case letters, digits, - and _, and begins with a letter.\n\n" +
+			"  raft-client machine create shop --script shop.lua\n" +
+			"  raft-client machine create locks --script kv --replicas 5",
+		Flags: append(connect.DirectoryFlags(defaultWait), replicasFlag(), &cli.StringFlag{
+			Name: "script", DefaultText: "required", Usage: "Lua `FILE` of the machine, or kv or redis",
+		}),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			m, err := parseNew(c)
+			if err == nil {
+				err = readScript(&m, c.String("script"), o.Err)
+			}
+			if err != nil {
+				return err
+			}
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+				return createdOf(to.CreateMachine(ctx, m))
+			})
+		}),
+	}
+}
+
+func replicasFlag() cli.Flag {
+	return &cli.IntFlag{
+		Name: "replicas", DefaultText: "3, or 1 with fewer nodes", Usage: "odd `NUMBER` of replicas",
+	}
+}
+
+// parseNew reads the name and the number of replicas of a new machine.
+func parseNew(c *cli.Context) (client.NewMachine, error) {
+	m := client.NewMachine{Name: c.Args().First(), Replicas: c.Int("replicas")}
+	if err := directory.CheckName(m.Name); err != nil {
+		return m, exit.Usagef("%s: %w", c.Command.Name, err)
+	}
+	if n := m.Replicas; c.IsSet("replicas") && (n%2 != 1 || n > directory.MaxReplicas) {
+		return m, exit.Usagef("--replicas must be odd and from 1 to %d, got %d", directory.MaxReplicas, n)
+	}
+	return m, nil
+}
+
+// readScript reads the script of a new machine, and checks that it loads.
+func readScript(m *client.NewMachine, path string, warnings io.Writer) error {
+	if path == "" {
+		return exit.Usagef("create needs --script: a Lua file, kv or redis")
+	}
+	src, err := source.Read(warnings, path)
+	if err != nil {
+		return err
+	}
+	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	if err != nil {
+		return exit.Mark(err, exit.ErrRefused)
+	}
+	m.Script, m.File = src.Text, src.Name
+	return loaded.Close()
+}
+
+// created is the result of create and restore in JSON.
+type created struct {
+	Machine  string        `json:"machine"`
+	Replicas []core.NodeID `json:"replicas"`
+}
+
+func createdOf(g *directory.Group, err error) (connect.Result, error) {
+	if err != nil {
+		return nil, err
+	}
+	return created{g.Name, g.Replicas}, nil
+}
+
+// Text implements connect.Result.
+func (r created) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s\n", r.Machine, joined(r.Replicas))
+	return err
+}
+
+func newDrop(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "drop", Usage: "delete a machine with its data", ArgsUsage: "NAME",
+		Description: "Deletes a machine on all nodes. This cannot be undone; its backups are kept. The\n" +
+			"command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
+			"theirs when they return.\n\n" +
+			"  raft-client machine drop shop --confirm shop",
+		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{
+			Name: "confirm", DefaultText: "required", Usage: "the `NAME` of the machine once more",
+		}),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			name := c.Args().First()
+			if name == core.DefaultMachine {
+				return exit.Usagef("the machine %s cannot be dropped", name)
+			}
+			if err := directory.CheckName(name); err != nil {
+				return exit.Usagef("drop: %w", err)
+			}
+			if c.String("confirm") != name {
+				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
+			}
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+				return dropped{name}, to.DropMachine(ctx, name)
+			})
+		}),
+	}
+}
+
+// dropped is the result of drop in JSON.
+type dropped struct {
+	Dropped string `json:"dropped"`
+}
+
+// Text implements connect.Result.
+func (r dropped) Text(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "OK dropped=%s\n", r.Dropped)
+	return err
+}
+
+// joined formats nodes as 1,2,3.
+func joined(nodes []core.NodeID) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
+}

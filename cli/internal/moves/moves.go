@@ -1,0 +1,237 @@
+// Package moves has the commands that move the replicas of machines between nodes: cluster
+// rebalance and cluster drain.
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// stallTime is the time without the end of a move after which the command names those under way.
+const stallTime = 30 * time.Second
+
+// options are the options of both commands.
+type options struct {
+	connect.Options
+	node core.NodeID // to drain; zero: rebalance
+	plan bool
+}
+
+// New returns the commands.
+func New(env connect.Env) []*cli.Command {
+	flags := func(cancel string) []cli.Flag {
+		return append(connect.DirectoryFlags(0), connect.PlanFlag(),
+			&cli.BoolFlag{Name: "cancel", Usage: cancel, DisableDefaultText: true})
+	}
+	return []*cli.Command{{
+		Name: "rebalance", Usage: "spread the machines evenly over the nodes",
+		Description: "Moves replicas and leaders of machines until they are spread over the zones and\n" +
+			"even among the nodes, and waits for that. The machines work meanwhile. If the command is\n" +
+			"interrupted, the moves go on; run it again to wait for them.\n\n" +
+			"  raft-client cluster rebalance --plan\n" +
+			"  raft-client cluster rebalance\n" +
+			"  raft-client cluster rebalance --cancel",
+		Flags:  flags("end all moves; replicas that have moved stay"),
+		Action: connect.Action(env, 0, 0, action),
+	}, {
+		Name: "drain", Usage: "move the machines away from a node", ArgsUsage: "NODE",
+		Description: "Moves all replicas away from a node, as before cluster remove, and waits for\n" +
+			"that. The node gets no new ones until --cancel. It keeps the machine default, which every\n" +
+			"member has. If the command is interrupted, the moves go on.\n\n" +
+			"  raft-client cluster drain 4 --plan\n" +
+			"  raft-client cluster drain 4\n" +
+			"  raft-client cluster drain 4 --cancel",
+		Flags:  flags("end all moves, and let the node have replicas again"),
+		Action: connect.Action(env, 1, 1, action),
+	}}
+}
+
+func action(c *cli.Context, common connect.Options) (err error) {
+	o := options{Options: common, plan: c.Bool("plan")}
+	if c.NArg() == 1 {
+		if o.node, err = connect.ParseNode(c.Command.Name, c.Args().First()); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !c.Bool("cancel"):
+		return o.Administer(c, o.move)
+	case o.plan:
+		return exit.Usagef("--cancel excludes --plan")
+	}
+	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+		return cancelled{true, o.node}, to.CancelMoves(ctx, o.node)
+	})
+}
+
+// outcome is the result in JSON.
+type outcome struct {
+	Plan    bool        `json:"plan,omitempty"` // nothing was changed
+	Node    core.NodeID `json:"node,omitempty"` // that is drained
+	Moves   []move      `json:"moves"`
+	Remains []string    `json:"remains,omitempty"` // what the node still has
+}
+
+// move is a directory.Move with the name of its machine.
+type move struct {
+	Machine string      `json:"machine"`
+	From    core.NodeID `json:"from,omitempty"` // zero: only the leader changes
+	To      core.NodeID `json:"to,omitempty"`
+	Leader  core.NodeID `json:"leader"`
+}
+
+// move plans the moves and, unless only that is asked for, waits for them.
+func (o options) move(ctx context.Context, c *client.Client) (connect.Result, error) {
+	w := watcher{meter: progress.New(o.Err), err: o.Err}
+	asked := client.MoveOptions{Plan: o.plan, Progress: w.show}
+	var moves []directory.Move
+	var err error
+	if o.node == 0 {
+		moves, err = c.Rebalance(ctx, asked)
+	} else {
+		moves, err = c.Drain(ctx, o.node, asked)
+	}
+	if w.meter.Clear(); err == nil && w.last == nil {
+		w.last, err = c.Machines(ctx)
+	}
+	if errors.Is(err, client.ErrUnfinished) {
+		err = fmt.Errorf("%w; run the command again to wait for them, or with --cancel to end them", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := outcome{Plan: o.plan, Node: o.node, Moves: []move{}}
+	for _, m := range moves {
+		if g := w.last.Group(m.Group); g != nil && g.State != directory.Dropped {
+			r.Moves = append(r.Moves, move{g.Name, m.From, m.To, m.Leader})
+		}
+	}
+	if o.node != 0 {
+		r.Remains = o.remains(ctx, c, w.last)
+	}
+	return r, nil
+}
+
+// remains describes what the drained node still has.
+func (o options) remains(ctx context.Context, c *client.Client, d *directory.Directory) []string {
+	role := "member"
+	status, _ := c.Status(ctx, "") // without it, the role is not named
+	first, _ := status.Group(core.DefaultGroup)
+	for _, m := range first.Members {
+		if m.ID == o.node {
+			role = m.Role
+		}
+	}
+	if first.Leader == o.node {
+		role = "leader"
+	}
+	lines := []string{fmt.Sprintf("node %d remains a %s of the machine %s; raft-client cluster "+
+		"remove %[1]d ends that", o.node, role, core.DefaultMachine)}
+	if node, _ := d.Node(o.node); node.Down {
+		lines = append(lines, fmt.Sprintf("node %d is down; it deletes its replicas when it returns",
+			o.node))
+	}
+	return lines
+}
+
+// Text implements connect.Result.
+func (r outcome) Text(w io.Writer) error {
+	var b strings.Builder
+	switch {
+	case r.Plan && len(r.Moves) == 0:
+		b.WriteString("nothing was changed; no move is needed\n")
+	case r.Plan:
+		b.WriteString("nothing was changed; the plan is:\n")
+	}
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for i, m := range r.Moves {
+		if i == 0 {
+			fmt.Fprintln(table, "MACHINE\tFROM\tTO\tLEADER")
+		}
+		quote.Fprintf(table, "%s\t%s\t%s\t%d\n", m.Machine, number(m.From), number(m.To), m.Leader)
+	}
+	_ = table.Flush() // a strings.Builder takes everything
+	if !r.Plan {
+		fmt.Fprintf(&b, "OK moves=%d\n", len(r.Moves))
+	}
+	for _, line := range r.Remains {
+		quote.Fprintf(&b, "%s\n", line)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func number(id core.NodeID) string {
+	if id == 0 {
+		return "-"
+	}
+	return fmt.Sprint(id)
+}
+
+// cancelled is the result of --cancel in JSON.
+type cancelled struct {
+	Cancelled bool        `json:"cancelled"`
+	Node      core.NodeID `json:"node,omitempty"` // that gets replicas again
+}
+
+// Text implements connect.Result.
+func (r cancelled) Text(w io.Writer) error {
+	text := "OK no move is planned\n"
+	if r.Node != 0 {
+		text += fmt.Sprintf("node %d may get replicas again, as by raft-client cluster rebalance\n",
+			r.Node)
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}
+
+// watcher shows the progress of moves.
+type watcher struct {
+	meter *progress.Meter
+	err   io.Writer
+	last  *directory.Directory // nil: none was shown
+
+	left  int       // moves that are planned or under way
+	since time.Time // when left has changed; zero: the stall was reported
+}
+
+// show implements client.MoveOptions.Progress.
+func (w *watcher) show(d *directory.Directory, own []directory.Move) {
+	var moving []string
+	for _, g := range d.Groups {
+		if g.IsMoving() {
+			moving = append(moving, g.Name)
+		}
+	}
+	switch left := len(d.Plan) + len(moving); {
+	case w.last == nil || left != w.left:
+		w.left, w.since = left, time.Now()
+	case !w.since.IsZero() && time.Since(w.since) > stallTime:
+		w.meter.Clear()
+		quote.Fprintf(w.err, "no move has ended for %v; under way: %.200s; see raft-client cluster why\n",
+			stallTime, fmt.Sprint(moving))
+		w.since = time.Time{}
+	}
+	step, total := "moving", max(len(own), w.left)
+	if own == nil {
+		step, total = "waiting for earlier moves", max(d.Planned, w.left)
+	}
+	w.last = d
+	w.meter.Step(step, int64(total), "moves")
+	w.meter.Set(int64(total - w.left))
+}
