@@ -151,7 +151,8 @@ func leaves(prefix string, c *cli.Command) (list []leaf) {
 
 // common are the flags that are not listed beside each command.
 var common = []string{
-	"endpoints", "context", "target", "cluster", "timeout", "output",
+	"endpoints", "context", "target", "cluster", "timeout", "output", "on-machine",
+	"user", "password-file", "token-file",
 	"tls", "tls.ca", "tls.cert", "tls.key", "tls.name",
 }
 
