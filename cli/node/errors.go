@@ -37,7 +37,7 @@ func ExitError(err error) error {
 var flagNames = map[server.Field]string{
 	"ID": "id", "Peers": "peers", "Peers.API": "peer-apis", "Join": "join", "Cluster": "cluster",
 	"Bind": "bind", "Dir": "data", "BasePort": "base-port", "Listen": "listen",
-	"Advertise": "advertise",
+	"Advertise": "advertise", "Zone": "zone",
 	"APIListen": "api-listen", "APIConnections": "api-connections", "Transports": "transport",
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",

@@ -32,6 +32,7 @@ func flags() []cli.Flag {
 		text("data", "", "data/node<id>", "`DIRECTORY` of the data"),
 		text("cluster", defaults.Cluster, "",
 			"`NAME` of the cluster; nodes refuse messages of other clusters"),
+		text("zone", "", "none", "`NAME` of nodes that may fail together; replicas are kept apart by it"),
 		text("bind", defaults.Bind, "", "`HOST` to listen on"),
 		number("base-port", defaults.BasePort, "", "node N listens for peers on `PORT` plus N"),
 		text("listen", "", "bind and base-port",

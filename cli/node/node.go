@@ -80,7 +80,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		APIListen: args.Address(c.String("api-listen")), APIConnections: c.Int("api-connections"),
 		Seed: c.Uint64("seed"), Tick: c.Duration("tick"), Heartbeat: c.Duration("heartbeat"),
 		Election: c.Duration("election"), SnapshotEntries: c.Int("snapshot-entries"),
-		Priority: c.Int("priority"), ClockDrift: c.Int("clock-drift"),
+		Zone: c.String("zone"), Priority: c.Int("priority"), ClockDrift: c.Int("clock-drift"),
 		TraceRPC: c.Bool("trace-rpc"), Log: log, Version: build.Version(),
 		Transports: choices(c.Context, plugins.Transport, c.String("transport")),
 		Store:      choice(c.Context, plugins.Store, c.String("store")),

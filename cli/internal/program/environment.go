@@ -28,7 +28,7 @@ var variables = []string{
 	"RAFT_SNAPSHOT_BYTES", "RAFT_SNAPSHOT_ENTRIES", "RAFT_SOURCE", "RAFT_STOP_ON_ERROR",
 	"RAFT_STORE", "RAFT_TARGET", "RAFT_TICK", "RAFT_TIMEOUT", "RAFT_TLS", "RAFT_TLS_CA",
 	"RAFT_TLS_CERT", "RAFT_TLS_KEY", "RAFT_TLS_NAME", "RAFT_TOKEN_FILE", "RAFT_TRACE_ENDPOINT",
-	"RAFT_TRACE_RATIO", "RAFT_TRACE_RPC", "RAFT_TRANSPORT", "RAFT_USER",
+	"RAFT_TRACE_RATIO", "RAFT_TRACE_RPC", "RAFT_TRANSPORT", "RAFT_USER", "RAFT_ZONE",
 }
 
 // flagless are the variables that have no flag: secrets, and those that lock sets for its command.

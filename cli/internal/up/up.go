@@ -69,7 +69,7 @@ func commonFlags() []cli.Flag {
 
 // ofOneNode are the flags of a node that cannot be the same for all.
 var ofOneNode = []string{
-	"id", "peers", "join", "data", "listen", "advertise", "api-listen", "peer-apis",
+	"id", "peers", "join", "data", "listen", "advertise", "api-listen", "peer-apis", "zone",
 }
 
 // nodeFlags returns the flags that are passed on to all nodes.
