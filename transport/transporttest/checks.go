@@ -64,7 +64,7 @@ func checkFaithful(w *world) error {
 		}},
 	}
 	sent = append(sent, big, empty, PlacedSample(a.id, b.id), extremeSample(a.id, b.id),
-		core.Message{Kind: core.MsgVote, From: a.id, To: b.id})
+		epochSample(a.id, b.id), core.Message{Kind: core.MsgVote, From: a.id, To: b.id})
 	a.Send(b.addr, sent)
 	err = w.await("every message arrives", b.inbox, func() bool { return len(b.msgs) >= len(sent) })
 	w.quiet()

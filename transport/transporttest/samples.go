@@ -27,6 +27,13 @@ func PlacedSample(from, to core.NodeID) core.Message {
 	return m
 }
 
+// epochSample returns a message whose snapshot has the membership of a group of the directory.
+func epochSample(from, to core.NodeID) core.Message {
+	m := PlacedSample(from, to)
+	m.Snapshot.Membership.Retired, m.Snapshot.Membership.Epoch = core.Retired{}, 1<<60+1
+	return m
+}
+
 func sample(kind core.MessageKind, from, to core.NodeID) core.Message {
 	base := uint64(kind) << 32 // too wide for 32 bits, and different for each kind
 	log := core.Position{Term: core.Term(base + 1), Index: core.Index(base + 2)}

@@ -123,6 +123,8 @@ const (
 	Kind_KIND_VERDICT              Kind = 16
 	Kind_KIND_RESYNC               Kind = 17
 	Kind_KIND_REMOVED              Kind = 18
+	Kind_KIND_RELAY                Kind = 19
+	Kind_KIND_RELAY_REPLY          Kind = 20
 )
 
 // Enum value maps for Kind.
@@ -147,6 +149,8 @@ var (
 		16: "KIND_VERDICT",
 		17: "KIND_RESYNC",
 		18: "KIND_REMOVED",
+		19: "KIND_RELAY",
+		20: "KIND_RELAY_REPLY",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":          0,
@@ -168,6 +172,8 @@ var (
 		"KIND_VERDICT":              16,
 		"KIND_RESYNC":               17,
 		"KIND_REMOVED":              18,
+		"KIND_RELAY":                19,
+		"KIND_RELAY_REPLY":          20,
 	}
 )
 
@@ -1089,7 +1095,7 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"\x14STATUS_OTHER_HISTORY\x10\x06\x12\x13\n" +
 	"\x0fSTATUS_SET_BACK\x10\a\x12\x15\n" +
 	"\x11STATUS_RUNS_TWICE\x10\b\x12\x18\n" +
-	"\x14STATUS_OTHER_MACHINE\x10\t*\xb5\x03\n" +
+	"\x14STATUS_OTHER_MACHINE\x10\t*\xdb\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_PRE_VOTE\x10\x01\x12\x17\n" +
@@ -1110,7 +1116,10 @@ const file_transport_grpc_peerpb_peer_proto_rawDesc = "" +
 	"\vKIND_DIGEST\x10\x0f\x12\x10\n" +
 	"\fKIND_VERDICT\x10\x10\x12\x0f\n" +
 	"\vKIND_RESYNC\x10\x11\x12\x10\n" +
-	"\fKIND_REMOVED\x10\x12*\x87\x01\n" +
+	"\fKIND_REMOVED\x10\x12\x12\x0e\n" +
+	"\n" +
+	"KIND_RELAY\x10\x13\x12\x14\n" +
+	"\x10KIND_RELAY_REPLY\x10\x14*\x87\x01\n" +
 	"\tEntryKind\x12\x1a\n" +
 	"\x16ENTRY_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fENTRY_KIND_NOOP\x10\x01\x12\x16\n" +
