@@ -63,7 +63,7 @@ func (o Options) fetchAll(ctx context.Context) (files []file, answered int, err 
 		group.Go(func() { fetched[i] = o.fetchNode(ctx, n) }) // ends within the timeouts
 	}
 	group.Wait()
-	view := diagnose.NewView(nodes)
+	view := o.ViewOf(ctx, nodes)
 	files = []file{inJSON("cluster.json", view.Overview()), inJSON("why.json", view.Report())}
 	for i, own := range fetched {
 		dir := directory(nodes, i)

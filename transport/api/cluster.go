@@ -42,9 +42,9 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 	case "machines":
 		return c.Machines(ctx, false)
 	case "nodes":
-		return c.survey(ctx, func(v *diagnose.View) any { return v.Overview() })
+		return c.survey(ctx, func(v *diagnose.View) any { return c.withMachines(ctx, v).Overview() })
 	case "why":
-		return c.survey(ctx, func(v *diagnose.View) any { return v.Report() })
+		return c.survey(ctx, func(v *diagnose.View) any { return c.withMachines(ctx, v).Report() })
 	case "health":
 		return health(c.Submit)
 	case "change":
@@ -82,6 +82,15 @@ func (c Cluster) survey(ctx context.Context, document func(*diagnose.View) any) 
 		return nil, err
 	}
 	return marshal(document(v))
+}
+
+// withMachines adds the other machines of the cluster to a view.
+func (c Cluster) withMachines(ctx context.Context, v *diagnose.View) *diagnose.View {
+	v.Survey(ctx, func(_ string, data []byte) ([]byte, error) {
+		reply, err := c.Submit(core.RequestDirectory, data)
+		return reply.Result.Value, err
+	})
+	return v
 }
 
 // transfer transfers leadership, or plans it.

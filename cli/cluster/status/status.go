@@ -38,7 +38,7 @@ func Run(ctx context.Context, o connect.Options) error {
 	if err != nil {
 		return o.Report(err, 0)
 	}
-	s := diagnose.NewView(nodes).Overview()
+	s := o.ViewOf(ctx, nodes).Overview()
 	if o.JSON {
 		err = connect.PrintJSON(o.Out, s)
 	} else {

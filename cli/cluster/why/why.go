@@ -48,7 +48,7 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return o.Report(err, 0)
 	}
-	r := diagnose.NewView(nodes).Report()
+	r := o.ViewOf(ctx, nodes).Report()
 	for _, dir := range o.Data {
 		found, err := datadir.Examine(dir)
 		if err != nil {

@@ -17,6 +17,8 @@ type Finding struct {
 	Text     string        `json:"text"`
 	Evidence []string      `json:"evidence"`
 	Next     []string      `json:"next"` // commands or instructions
+
+	Machines []string `json:"machines,omitempty"` // the affected ones but the default, ascending
 }
 
 // The severities. A cluster without an Error is healthy.
@@ -67,15 +69,19 @@ func each(
 
 // Findings returns the findings of all rules, errors first.
 func (v *View) Findings() []Finding {
-	findings := []Finding{}
-	for _, rule := range rules {
-		findings = append(findings, rule(v)...)
-	}
-	findings = append(findings, notReady(v, findings)...)
+	findings := append([]Finding{}, v.withMachines(v.ownFindings())...)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
 	})
 	return findings
+}
+
+// ownFindings returns the findings about the nodes and the default group.
+func (v *View) ownFindings() (findings []Finding) {
+	for _, rule := range rules {
+		findings = append(findings, rule(v)...)
+	}
+	return append(findings, notReady(v, findings)...)
 }
 
 // Healthy reports whether no finding is an Error.

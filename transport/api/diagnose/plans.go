@@ -80,6 +80,8 @@ func (v *View) PlanResync(id core.NodeID) ResyncPlan {
 		switch {
 		case r.ID == id && r.Group == nil:
 			out.Refused = fmt.Sprintf("node %d does not answer", id)
+		case r.ID == id && r.Group.Replica != 0:
+			out.Refused = fmt.Sprintf("node %d has no replica of the machine", id)
 		case r.ID == id && r == v.Leader:
 			out.Refused = fmt.Sprintf("node %d is the leader, which cannot fetch its state from another "+
 				"node", id)

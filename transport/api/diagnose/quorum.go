@@ -52,7 +52,10 @@ func (v *View) partition(h VoterSet) (there, away VoterSet) {
 }
 
 // Summary returns a line with the numbers of voters and of tolerated failures.
-func (v *View) Summary() string {
+func (v *View) Summary() string { return v.ownSummary() + v.machineSummary() }
+
+// ownSummary is Summary for the default group.
+func (v *View) ownSummary() string {
 	if len(v.Voters) == 0 && v.gateway() != nil {
 		return "only a gateway answers, and it reaches no leader"
 	}

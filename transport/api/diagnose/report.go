@@ -22,7 +22,7 @@ type Overview struct {
 	Leader   core.NodeID `json:"leader"` // zero: none
 	Voters   int         `json:"voters"`
 	Majority int         `json:"majority"`
-	Spare    int         `json:"spare"`              // negative: nothing can be written
+	Spare    int         `json:"spare"`              // of the weakest machine; negative: no writes
 	Outgoing *Half       `json:"outgoing,omitempty"` // of a joint membership
 	Commit   core.Index  `json:"commit_index"`
 	Nodes    []Row       `json:"nodes"`
@@ -58,7 +58,7 @@ func (v *View) Overview() Overview {
 	findings := v.Findings()
 	s := Overview{
 		Healthy: Healthy(findings), Headline: v.Summary(), Voters: len(v.Voters),
-		Majority: v.Voters.Majority(), Spare: v.Tolerance(), Commit: v.Commit, Findings: findings,
+		Majority: v.Voters.Majority(), Spare: v.spareOfAll(), Commit: v.Commit, Findings: findings,
 	}
 	if n := len(v.Outgoing); n > 0 {
 		s.Outgoing = &Half{n, v.Outgoing.Majority()}

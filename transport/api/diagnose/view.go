@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// View combines the status of all nodes. It covers the default group.
+// View combines the status of all nodes. It covers the default group, and after Survey the
+// other machines.
 type View struct {
 	Nodes    []Node     // the answers
 	Foreign  []*Node    // nodes of another cluster or history; they are not in Replicas
@@ -27,6 +29,10 @@ type View struct {
 	history      core.HistoryID // zero: unknown
 	isGiven      bool           // home and history are those of a gateway, not those of most nodes
 	votesByDisk  bool           // a voter counts only with its disk
+
+	census    *directory.Census // nil: there was no survey, or it has failed
+	surveyErr error
+	machines  []*machine
 }
 
 // Replica is a node with its own status and its membership according to others.

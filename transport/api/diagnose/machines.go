@@ -1,0 +1,317 @@
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// maxNamed bounds the machines that the text or the evidence of a finding names.
+const maxNamed = 5
+
+// machineRules are the rules that hold for a machine as they do for a cluster.
+var machineRules = []func(*View) []Finding{
+	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
+	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
+}
+
+// laggingVoter leaves out the replicas that a move is filling.
+func laggingVoter(v *View, r *Replica) *Finding {
+	if !r.isVoter() {
+		return nil
+	}
+	return lagging(v, r)
+}
+
+// withMachines adds the findings about machines to those about the nodes, some of which it extends.
+func (v *View) withMachines(own []Finding) []Finding {
+	if v.surveyErr != nil {
+		f := finding(Error, "survey_failed", nil, "no machine but %s was checked", core.DefaultMachine)
+		f.saw("%v", v.surveyErr)
+		f.next("raft-client cluster why, once more; if it stays so, see the other findings")
+		return append(own, f)
+	}
+	if v.census == nil {
+		return own
+	}
+	weakened := v.weakened(own)
+	return slices.Concat(own, v.withoutQuorum(), v.withoutLeader(), weakened, v.notSurveyed(),
+		v.byMachine(), v.stuckMoves(), v.stuckCreations(), v.stuckDrops(), v.unknownReplicas(),
+		v.sharedZones())
+}
+
+// spareOfAll is Tolerance of the weakest machine, including the default one.
+func (v *View) spareOfAll() int {
+	spare := v.Tolerance()
+	for _, m := range v.machines {
+		spare = min(spare, m.Tolerance())
+	}
+	return spare
+}
+
+// machineSummary returns what Summary says about the other machines.
+func (v *View) machineSummary() string {
+	if len(v.machines) == 0 {
+		return ""
+	}
+	text := "; " + count(len(v.machines), "more machine")
+	m := slices.MinFunc(v.machines, func(a, b *machine) int { return a.Tolerance() - b.Tolerance() })
+	switch spare := m.Tolerance(); {
+	case m.isUnknown:
+		return text + fmt.Sprintf(", of which %s is not reached", m.group.Name)
+	case spare < 0:
+		return text + fmt.Sprintf(", of which %s can commit nothing", m.group.Name)
+	default:
+		return text + ", the weakest tolerates " + count(spare, "failure")
+	}
+}
+
+// merged is a finding about several machines.
+type merged struct{ Finding }
+
+func newMerged(severity, cause string) *merged { return &merged{finding(severity, cause, nil, "")} }
+
+// add adds a machine, and the evidence for it if it is among the first.
+func (f *merged) add(name string, nodes []core.NodeID, format string, args ...any) {
+	if len(f.Evidence) < maxNamed {
+		f.saw("%s: %s", name, fmt.Sprintf(format, args...))
+	}
+	f.include(name, nodes)
+}
+
+// include adds a machine and some nodes to those that a finding is about.
+func (f *Finding) include(name string, nodes []core.NodeID) {
+	if i, found := slices.BinarySearch(f.Machines, name); !found {
+		f.Machines = slices.Insert(f.Machines, i, name)
+	}
+	f.Nodes = append(f.Nodes, nodes...)
+	slices.Sort(f.Nodes)
+	f.Nodes = slices.Compact(f.Nodes)
+}
+
+// end returns the finding, if it is about any machine. The last verb of text stands for the
+// machines, and NAME in next for the first of them.
+func (f *merged) end(text string, next ...string) []Finding {
+	if len(f.Machines) == 0 {
+		return nil
+	}
+	f.Text = quote.Sprintf(text, machineNames(f.Machines))
+	for _, line := range next {
+		f.next("%s", strings.ReplaceAll(line, "NAME", quote.Shell(f.Machines[0])))
+	}
+	return []Finding{f.Finding}
+}
+
+// machineNames formats names as "machine a" or "7 machines (a, b, c, d, e, …)".
+func machineNames(list []string) string {
+	if len(list) == 1 {
+		return "machine " + list[0]
+	}
+	shown := strings.Join(list[:min(len(list), maxNamed)], ", ")
+	if len(list) > maxNamed {
+		shown += ", …"
+	}
+	return fmt.Sprintf("%d machines (%s)", len(list), shown)
+}
+
+func ids(list []*Replica) (all []core.NodeID) {
+	for _, r := range list {
+		all = append(all, r.ID)
+	}
+	return all
+}
+
+// lacksQuorum returns the voters that do not answer, if the others are no majority.
+func (m *machine) lacksQuorum() (away VoterSet, text string) {
+	for what, h := range m.voterSets() {
+		if there, away := m.partition(h); len(there) < h.Majority() && !m.isUnknown {
+			return away, fmt.Sprintf("%d of %s, a majority of %d is needed; without %s", len(there),
+				count(len(h), what), h.Majority(), names(away))
+		}
+	}
+	return nil, ""
+}
+
+// withoutQuorum detects machines that have lost their majority.
+func (v *View) withoutQuorum() []Finding {
+	f := newMerged(Error, "machine_no_quorum")
+	for _, m := range v.machines {
+		if away, text := m.lacksQuorum(); away != nil {
+			f.add(m.group.Name, ids(away), "%s", text)
+		}
+	}
+	return f.end("nothing can be written to %s: no quorum",
+		"start these nodes again, or mend what the other findings say of them",
+		"only if their disks are destroyed: raft-client cluster recover --on-machine NAME --plan",
+		"if no replica is left: raft-client machine drop, then machine restore with a backup")
+}
+
+// withoutLeader detects machines that have a majority, and no leader.
+func (v *View) withoutLeader() []Finding {
+	f := newMerged(Error, "machine_no_leader")
+	for _, m := range v.machines {
+		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
+			continue
+		}
+		var states []string
+		for _, r := range m.answered() {
+			states = append(states, fmt.Sprintf("node %d is %s in term %d", r.ID, r.Group.Role,
+				r.Group.Term))
+		}
+		f.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
+	}
+	return f.end("nobody leads %s, although a majority answers",
+		"raft-client cluster why, once more in a second; if it stays so, see the other findings",
+		"raft-client status --on-machine NAME")
+}
+
+// aboutState are the errors about a node that do not keep its other replicas from taking part.
+var aboutState = []string{
+	"long_command", "quarantined", "diverged", "lagging", "log_ahead", "other_entries", "no_leader",
+	"not_counted", "disk_slow",
+}
+
+// explanation returns the finding that says why a node takes no part, or nil. One about this node
+// alone is preferred.
+func explanation(own []Finding, id core.NodeID) (best *Finding) {
+	for i := range own {
+		f := &own[i]
+		if f.Severity == Error && slices.Contains(f.Nodes, id) && !slices.Contains(aboutState, f.Cause) &&
+			(best == nil || len(f.Nodes) < len(best.Nodes)) {
+			best = f
+		}
+	}
+	return best
+}
+
+// weakened detects voters of machines that take no part. If a finding about their node explains
+// that, it gets the machines. Else there is a new one for each node.
+func (v *View) weakened(own []Finding) (list []Finding) {
+	fails := map[core.NodeID]*merged{}
+	for _, m := range v.machines {
+		for _, r := range m.Replicas {
+			why, isOwnFault := v.absence(m, r)
+			switch cause := explanation(own, r.ID); {
+			case why == "":
+			case cause != nil && !isOwnFault:
+				cause.include(m.group.Name, nil)
+			default:
+				if fails[r.ID] == nil {
+					fails[r.ID] = newMerged(Error, "replica_fails")
+				}
+				fails[r.ID].add(m.group.Name, []core.NodeID{r.ID}, "%s", why)
+			}
+		}
+	}
+	for i := range own {
+		if f := &own[i]; len(f.Machines) > 0 {
+			f.Text += quote.Sprintf("; that weakens %s", machineNames(f.Machines))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(fails)) {
+		list = append(list, fails[id].end(fmt.Sprintf("node %d takes no part in %%s", id),
+			"raft-client machine describe NAME; the log of the node has the errors of its replicas",
+			fmt.Sprintf("if it stays so, move its replicas away: raft-client cluster drain %d --plan", id),
+		)...)
+	}
+	return list
+}
+
+// absence returns why a voter of a machine takes no part, or nothing. isOwnFault says that the
+// reason is in the replica, not in its node.
+func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
+	switch {
+	case !r.isVoter() || m.isUnknown:
+	case m.closed[r.ID] != "":
+		return "its replica is not open: " + m.closed[r.ID], true
+	case r.Group == nil && v.isSurveyed(r.ID):
+		return "it has no replica", true
+	case m.Leader != nil && r.differs():
+		return "its replica holds other committed entries than the leader", true
+	case m.Leader != nil && r.Member.Alive && r.Member.Place != "":
+		return "its replica is new, and does not vote before it has caught up", true
+	case v.find(r.ID) == nil:
+		return "it is no member of the cluster any more", true
+	case !m.Answers(r):
+		return "it does not answer", false
+	case !m.stores(r):
+		return "it cannot store entries, or must not lead", false
+	}
+	return "", false
+}
+
+// notSurveyed detects nodes that run, and whose replicas could not be checked.
+func (v *View) notSurveyed() []Finding {
+	f := finding(Warning, "survey_failed", nil, "")
+	for _, h := range v.census.Nodes {
+		if h.Error != "" && v.runs(h.Node) {
+			f.Nodes = append(f.Nodes, h.Node)
+			f.saw("node %d: %s", h.Node, h.Error)
+		}
+	}
+	for _, m := range v.machines {
+		if m.isUnknown {
+			f.Severity = Error
+			f.include(m.group.Name, nil)
+		}
+	}
+	if len(f.Nodes)+len(f.Machines) == 0 {
+		return nil
+	}
+	f.Text = fmt.Sprintf("the replicas on %s were not checked", count(len(f.Nodes), "node"))
+	if len(f.Machines) > 0 {
+		f.Text += quote.Sprintf(", and no leader of %s has answered", machineNames(f.Machines))
+	}
+	f.next("raft-client cluster why, once more; if it stays so, see the other findings")
+	return []Finding{f}
+}
+
+// machineCommand matches the commands in instructions that need to be told the machine.
+var machineCommand = regexp.MustCompile(`^raft-client (status|cluster resync \d+|(script|calls) \w+)`)
+
+// byMachine applies machineRules, and merges the findings that have a common cause.
+func (v *View) byMachine() (list []Finding) {
+	at := map[string]int{}
+	for _, m := range v.machines {
+		for _, rule := range machineRules {
+			for _, f := range rule(m.View) {
+				key := mergeKey(&f, m.group.Name)
+				if _, ok := at[key]; !ok {
+					at[key], list = len(list), append(list, f)
+				}
+				list[at[key]].include(m.group.Name, f.Nodes)
+			}
+		}
+	}
+	for i := range list {
+		f := &list[i]
+		about := machineNames(f.Machines[:1])
+		if len(f.Machines) > 1 {
+			about += ", and likewise " + machineNames(f.Machines[1:])
+		}
+		f.Text = quote.Sprintf("%s: %s", about, f.Text)
+		for k, line := range f.Next {
+			line = strings.Replace(line, "raft-client cluster status", "raft-client status", 1)
+			f.Next[k] = machineCommand.ReplaceAllStringFunc(line, func(command string) string {
+				return command + " --on-machine " + quote.Shell(f.Machines[0])
+			})
+		}
+	}
+	return list
+}
+
+// mergeKey is equal for the findings of different machines that have a common cause.
+func mergeKey(f *Finding, name string) string {
+	switch f.Cause {
+	case "lagging", "no_snapshots", "backup_fails", "quarantined": // in a node
+		return fmt.Sprint(f.Cause, f.Nodes)
+	case "calls_fail", "calls_paused", "service_missing": // in a service
+		return f.Cause + f.Text
+	}
+	return name + " " + f.Cause + f.Text
+}

@@ -1,0 +1,209 @@
+package diagnose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// hosting is a cluster of three nodes that has the machines m0 to m6 on all, led by node 1.
+type hosting struct {
+	nodes []Node
+	directory.Census
+}
+
+func newHosting() *hosting {
+	h := &hosting{nodes: healthyNodes()}
+	h.Directory = &directory.Directory{Index: 1}
+	for _, n := range h.nodes {
+		n.Status.Groups[0].FeatureLevel = core.FeatureLevel3
+		for i := range n.Status.Groups[0].Members {
+			n.Status.Groups[0].Members[i].FeatureLevel = core.FeatureLevel3
+		}
+		h.Directory.Nodes = append(h.Directory.Nodes, directory.Node{ID: n.ID})
+		h.Nodes = append(h.Nodes, directory.Holding{Node: n.ID})
+	}
+	for i := range 7 {
+		g := &directory.Group{
+			ID: core.GroupID(10 + i), Name: fmt.Sprint("m", i), State: directory.Ready,
+			Replicas: []core.NodeID{1, 2, 3},
+		}
+		h.Directory.Groups = append(h.Directory.Groups, g)
+		for k, n := range healthyNodes() {
+			r := directory.Replica{GroupStatus: n.Status.Groups[0]}
+			r.Group, r.Name = g.ID, g.Name
+			h.Nodes[k].Replicas = append(h.Nodes[k].Replicas, r)
+		}
+	}
+	return h
+}
+
+func (h *hosting) replica(machine int, node core.NodeID) *directory.Replica {
+	return &h.Nodes[node-1].Replicas[machine]
+}
+
+// unsurveyed makes a node miss the survey.
+func (h *hosting) unsurveyed(id core.NodeID) {
+	h.Nodes[id-1] = directory.Holding{Node: id, Error: "no answer"}
+}
+
+func (h *hosting) kill(id core.NodeID) { silent(h.nodes, id); h.unsurveyed(id) }
+
+// changed gives a group a state that it has had for some time.
+func (h *hosting) changed(machine int, s directory.State, ago time.Duration) *directory.Group {
+	g := h.Directory.Groups[machine]
+	g.State, g.Epoch, g.Changed = s, 2, -int64(ago)
+	return g
+}
+
+func (h *hosting) view() *View {
+	v := NewView(h.nodes)
+	v.Survey(context.Background(), func(string, []byte) ([]byte, error) {
+		return directory.Encode(h.Census), nil
+	})
+	return v
+}
+
+// machineCases have the causes that a change gives, and parts of the report.
+var machineCases = map[string]struct {
+	change func(h *hosting)
+	causes string
+	spare  int
+	texts  []string
+}{
+	"healthy": {func(*hosting) {}, "", 1, []string{
+		"3 voters, tolerates 1 failure; 7 more machines, the weakest tolerates 1 failure"}},
+	"a dead node is one finding": {func(h *hosting) { h.kill(3) }, "down", 0, []string{
+		"; that weakens 7 machines (m0, m1, m2, m3, m4, …)"}},
+	"a machine with one replica": {func(h *hosting) {
+		h.Directory.Groups[2].Replicas = []core.NodeID{3}
+		h.Directory.Groups[2].Removed = []directory.Removal{{Node: 1}, {Node: 2}}
+		h.kill(3)
+	}, "down machine_no_quorum", -1, []string{
+		"m2 can commit nothing", "m2: 0 of 1 voter", "recover --on-machine m2 --plan"}},
+	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
+		"machine_no_leader", -1, []string{"nobody leads machine m1", "node 1 is candidate in term 4"}},
+	"replicas that do not open": {func(h *hosting) {
+		for m := range 2 {
+			h.replica(m, 2).Error, h.replica(m, 1).Members[1].Alive = "damaged", false
+		}
+	}, "replica_fails", 0, []string{"node 2 takes no part in 2 machines", "m1: its replica is not"}},
+	"a follower that runs is not surveyed": {func(h *hosting) { h.unsurveyed(2) },
+		"survey_failed", 1, []string{"warning", "node 2: no answer"}},
+	"a leader that runs is not surveyed": {func(h *hosting) { h.unsurveyed(1); h.unsurveyed(2) },
+		"survey_failed", -1, []string{"error", "m0 is not reached"}},
+	"quarantine": {func(h *hosting) { h.replica(4, 2).Quarantined = &core.Quarantine{} },
+		"quarantined", 1, []string{"machine m4: the state of node 2", "resync 2 --on-machine m4"}},
+	"long commands stay apart": {func(h *hosting) {
+		for m := range 2 {
+			h.replica(m, 1).LongCommands = []core.LongCommand{{Function: "f", Running: true}}
+		}
+	}, "long_command long_command", 1, []string{`machine m1: the command "f" runs long`}},
+	"a service and a destination fail for all": {func(h *hosting) {
+		for m := range 7 {
+			h.replica(m, 1).Services = []core.ServiceStatus{{Name: "mail", FailingMS: 60_000}}
+			h.replica(m, 1).Backup = &core.BackupStatus{Destination: fmt.Sprint(m), Error: "denied"}
+		}
+	}, "backup_fails calls_fail", 1, []string{"machine m0, and likewise 6 machines"}},
+	"changes in time": {func(h *hosting) {
+		h.changed(0, directory.Ready, time.Minute)
+		h.changed(1, directory.Creating, time.Minute)
+		h.changed(2, directory.Dropped, time.Minute).Removed = []directory.Removal{{Node: 3}}
+	}, "", 1, []string{"5 more machines"}},
+	"changes that take too long": {func(h *hosting) {
+		h.changed(0, directory.Ready, time.Hour)
+		h.changed(1, directory.Creating, time.Hour)
+		h.changed(2, directory.Dropped, time.Hour).Removed = []directory.Removal{{Node: 3}}
+	}, "move_stuck create_stuck drop_stuck", 1, []string{"m0: moving to the nodes [1 2 3] for 1h"}},
+	"a move to a dead node": {func(h *hosting) {
+		h.changed(0, directory.Ready, time.Minute)
+		h.Directory.Plan, h.Directory.Nodes[2].Down = []directory.Move{{Group: 11, To: 3}}, true
+		h.kill(3)
+	}, "down move_stuck", 0, []string{"1m0s; node 3 does not answer", "m1: waits for node 3"}},
+	"the directory was set back": {func(h *hosting) { h.Directory.Groups = h.Directory.Groups[1:] },
+		"unknown_replica", 1, []string{"m0: node 3 has group 10"}},
+	"too few zones": {func(h *hosting) {
+		h.Directory.Nodes = []directory.Node{
+			{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "b"}, {ID: 4, Zone: "b"},
+			{ID: 5, Zone: "c", Draining: true},
+		}
+	}, "", 1, nil},
+	"a zone is free": {func(h *hosting) {
+		h.Directory.Nodes = []directory.Node{
+			{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "b"}, {ID: 4, Zone: "c"},
+		}
+	}, "shared_zone", 1, []string{"the nodes [1 2] are in zone a, and node 4 is not"}},
+}
+
+func TestFindingsAboutMachines(t *testing.T) {
+	for name, c := range machineCases {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newHosting()
+				c.change(h)
+				o := h.view().Overview()
+				var causes []string
+				for _, f := range o.Findings {
+					causes = append(causes, f.Cause)
+				}
+				text := fmt.Sprint(o.Headline, o.Findings)
+				lacks := func(part string) bool { return !strings.Contains(text, part) }
+				if strings.Join(causes, " ") != c.causes || o.Spare != c.spare ||
+					slices.ContainsFunc(c.texts, lacks) {
+					t.Errorf("got spare %d, %s\nwant %d, %s, %q", o.Spare, text, c.spare, c.causes, c.texts)
+				}
+			})
+		})
+	}
+}
+
+func TestFailedSurveyIsAnError(t *testing.T) {
+	for _, reply := range []string{"", "{}", `{"directory":{"groups":[null]}}`} {
+		var asked []string
+		v := NewView(newHosting().nodes)
+		v.Survey(t.Context(), func(endpoint string, _ []byte) ([]byte, error) {
+			if asked = append(asked, endpoint); reply == "" {
+				return nil, errors.New("busy")
+			}
+			return []byte(reply), nil
+		})
+		r := v.Report()
+		if r.Healthy || r.Findings[0].Cause != "survey_failed" || fmt.Sprint(asked) != "[e:1 e:2]" {
+			t.Errorf("asked %v, got %+v", asked, r)
+		}
+	}
+}
+
+func TestElectionDuringSurveyIsNoFinding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHosting()
+		v, roles := NewView(h.nodes), []string{"candidate", "leader"}
+		v.Survey(t.Context(), func(string, []byte) ([]byte, error) {
+			h.replica(0, 1).Role, roles = roles[0], roles[1:]
+			return directory.Encode(h.Census), nil
+		})
+		if f := v.Findings(); len(f) > 0 {
+			t.Errorf("got %+v", f)
+		}
+	})
+}
+
+func TestClusterWithoutMachinesShowsNothingNew(t *testing.T) {
+	NewView(healthyNodes()).Survey(t.Context(), func(string, []byte) ([]byte, error) {
+		t.Error("a node of an earlier feature level was asked")
+		return nil, nil
+	})
+	h := newHosting()
+	h.Census = directory.Census{Directory: &directory.Directory{}}
+	if r := h.view().Report(); r.Headline != "3 voters, tolerates 1 failure" || len(r.Findings) > 0 {
+		t.Errorf("got %+v", r)
+	}
+}

@@ -1,0 +1,166 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// How long a move, a creation or a drop may take before that is a finding.
+const (
+	blockedFor = 30 * time.Second // if a node that it needs takes no part
+	slowFor    = 10 * time.Minute // otherwise: a large state has to be copied
+)
+
+func byName(a, b *directory.Group) int { return strings.Compare(a.Name, b.Name) }
+
+// groups returns the groups of the directory in a state, in the order of their names.
+func (v *View) groups(s directory.State) []*directory.Group {
+	list := slices.DeleteFunc(slices.Clone(v.census.Directory.Groups),
+		func(g *directory.Group) bool { return g.State != s })
+	slices.SortStableFunc(list, byName)
+	return list
+}
+
+// obstacle returns why a node cannot take or keep a replica of a group, or nothing.
+func (v *View) obstacle(g *directory.Group, id core.NodeID) string {
+	for _, h := range v.census.Nodes {
+		if h.Node != id || h.Error != "" {
+			continue
+		}
+		if r := v.find(id); r != nil && r.Group != nil {
+			if d := r.Node.Status.Disk; d != nil && d.State != core.DiskOK {
+				return fmt.Sprintf("the disk of node %d is %s", id, d.State)
+			}
+		}
+		i := slices.IndexFunc(h.Replicas, func(r directory.Replica) bool { return r.Group == g.ID })
+		if i >= 0 && h.Replicas[i].Error != "" {
+			return fmt.Sprintf("node %d: %s", id, h.Replicas[i].Error)
+		}
+		return ""
+	}
+	return fmt.Sprintf("node %d does not answer", id)
+}
+
+// addIfStuck adds a group to a finding if its last change, which needs some nodes, is overdue.
+func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []core.NodeID) {
+	age := time.Duration(v.now() - g.Changed).Round(time.Second)
+	if age < blockedFor {
+		return
+	}
+	for _, id := range needs {
+		if why := v.obstacle(g, id); why != "" {
+			f.add(g.Name, []core.NodeID{id}, "%s for %v; %s", what, age, why)
+			return
+		}
+	}
+	if age >= slowFor {
+		f.add(g.Name, needs, "%s for %v", what, age)
+	}
+}
+
+// stuckMoves detects moves that do not end, or cannot begin.
+func (v *View) stuckMoves() []Finding {
+	f, d := newMerged(Warning, "move_stuck"), v.census.Directory
+	for _, g := range v.groups(directory.Ready) {
+		if g.IsMoving() {
+			v.addIfStuck(f, g, fmt.Sprintf("moving to the nodes %v", g.Replicas), g.Replicas)
+		}
+	}
+	for _, m := range d.Plan {
+		if to, _ := d.Node(m.To); to.Down && d.Group(m.Group) != nil {
+			f.add(d.Group(m.Group).Name, []core.NodeID{m.To}, "waits for node %d, which is down", m.To)
+		}
+	}
+	return f.end("the move of %s does not end", "raft-client machine describe NAME",
+		"mend what the other findings say of these nodes, or: raft-client cluster rebalance --cancel")
+}
+
+// stuckCreations detects machines that do not become ready.
+func (v *View) stuckCreations() []Finding {
+	f := newMerged(Warning, "create_stuck")
+	for _, g := range v.groups(directory.Creating) {
+		if g.Seed != nil && v.history != 0 && g.Seed.History != v.history {
+			f.add(g.Name, g.Replicas, "it began before the cluster was recovered, and does not go on")
+		} else {
+			v.addIfStuck(f, g, fmt.Sprintf("being created on the nodes %v", g.Replicas), g.Replicas)
+		}
+	}
+	return f.end("the creation of %s does not end", "raft-client machine describe NAME",
+		"mend what the other findings say of these nodes, or give the machine up with its data: "+
+			"raft-client machine drop NAME --confirm NAME")
+}
+
+// stuckDrops detects replicas of dropped machines that are not deleted.
+func (v *View) stuckDrops() []Finding {
+	f := newMerged(Warning, "drop_stuck")
+	for _, g := range v.groups(directory.Dropped) {
+		var left []core.NodeID
+		for _, r := range g.Removed {
+			left = append(left, r.Node)
+		}
+		v.addIfStuck(f, g, fmt.Sprintf("dropped, and not deleted on the nodes %v", left), left)
+	}
+	return f.end("old replicas of %s are not deleted", "start these nodes, which then delete them",
+		"for a node that is gone for good: raft-client cluster remove NODE --force")
+}
+
+// unknownReplicas detects replicas that the directory neither wants nor tells a node to delete.
+func (v *View) unknownReplicas() []Finding {
+	f := newMerged(Warning, "unknown_replica")
+	for _, h := range v.census.Nodes {
+		for _, r := range h.Replicas {
+			if g := v.census.Directory.Group(r.Group); g != nil {
+				if _, isRemoved := g.Removal(h.Node); isRemoved || isHolder(g, h.Node) {
+					continue
+				}
+			}
+			name := r.Name
+			if name == "" {
+				name = fmt.Sprint("group-", r.Group)
+			}
+			f.add(name, []core.NodeID{h.Node}, "node %d has group %d, with entries up to %d", h.Node,
+				r.Group, r.LastIndex)
+		}
+	}
+	return f.end("the directory does not know replicas of %s; they are kept, and serve no client",
+		"a restore or a recovery of the cluster may have set the directory back; to keep the data, "+
+			"copy the data directory of such a node",
+		"to free the space: raft-client cluster drain NODE, and replace the node by a new one")
+}
+
+// sharedZones detects machines with a replica that could be in a zone with fewer of the others.
+func (v *View) sharedZones() []Finding {
+	f, d := newMerged(Warning, "shared_zone"), v.census.Directory
+	if d.IsMoving() {
+		return nil
+	}
+	counts := map[core.NodeID]int{}
+	for _, m := range v.machines {
+		for _, id := range m.group.Replicas {
+			counts[id]++
+		}
+	}
+	for _, m := range v.machines {
+		zones, fullest := map[string][]core.NodeID{}, ""
+		for _, id := range m.group.Replicas {
+			if n, _ := d.Node(id); n.Zone != "" {
+				if zones[n.Zone] = append(zones[n.Zone], id); len(zones[n.Zone]) > len(zones[fullest]) {
+					fullest = n.Zone
+				}
+			}
+		}
+		if i := slices.IndexFunc(d.Nodes, func(n directory.Node) bool {
+			return !n.Down && !n.Draining && counts[n.ID] < directory.MaxNodeReplicas &&
+				!slices.Contains(m.group.Replicas, n.ID) && len(zones[n.Zone])+1 < len(zones[fullest])
+		}); i >= 0 {
+			f.add(m.group.Name, zones[fullest], "the nodes %v are in zone %s, and node %d is not",
+				zones[fullest], fullest, d.Nodes[i].ID)
+		}
+	}
+	return f.end("replicas of %s share a zone needlessly", "raft-client cluster rebalance --plan")
+}

@@ -1,0 +1,166 @@
+package diagnose
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// surveyPause is the time before a second survey. It is long enough for most elections.
+const surveyPause = 500 * time.Millisecond
+
+// passing are the causes that an election, a move or a creation may give for a moment, because the
+// nodes do not answer a survey at the same time.
+var passing = []string{"machine_no_leader", "replica_fails", "unknown_replica"}
+
+// Survey adds the machines other than the default one to the findings, the summary and the
+// overview. ask sends a core.RequestDirectory with this data to the node at an endpoint, and returns
+// the reply. It is not called unless the cluster is at a feature level that can have such machines.
+// If it fails, that is a finding.
+func (v *View) Survey(
+	ctx context.Context, ask func(endpoint string, data []byte) ([]byte, error),
+) {
+	at := v.answered()
+	if !slices.ContainsFunc(at, func(r *Replica) bool {
+		return r.Group.FeatureLevel >= core.FeatureLevel3
+	}) {
+		return
+	}
+	if i := slices.Index(at, v.Leader); i > 0 { // its directory is the newest
+		at[0], at[i] = at[i], at[0]
+	}
+	v.surveyAt(at[0], ask)
+	switch {
+	case v.surveyErr != nil:
+		v.surveyAt(at[1%len(at)], ask)
+	case slices.ContainsFunc(v.withMachines(v.ownFindings()), func(f Finding) bool {
+		return slices.Contains(passing, f.Cause)
+	}):
+		select {
+		case <-time.After(surveyPause):
+			v.surveyAt(at[0], ask)
+		case <-ctx.Done():
+		}
+	}
+}
+
+// surveyAt asks one node. A failure leaves the result of an earlier survey.
+func (v *View) surveyAt(r *Replica, ask func(endpoint string, data []byte) ([]byte, error)) {
+	var census directory.Census
+	reply, err := ask(r.Node.Endpoint, directory.Encode(directory.Request{Verb: directory.Survey}))
+	if err == nil {
+		err = json.Unmarshal(reply, &census)
+	}
+	if err == nil && (census.Directory == nil || slices.Contains(census.Directory.Groups, nil)) {
+		err = errors.New("the reply has no directory")
+	}
+	if err == nil {
+		v.setCensus(&census)
+	} else if v.census == nil {
+		v.surveyErr = err
+	}
+}
+
+// machine is a machine that is Ready, as a cluster of its own.
+type machine struct {
+	*View
+	group *directory.Group
+	// closed has the reasons why replicas on nodes that have answered are not open.
+	closed map[core.NodeID]string
+	// isUnknown says that no leader has answered, and that one may be on a node which runs.
+	isUnknown bool
+}
+
+// setCensus makes a machine of each group that is Ready, in the order of their names.
+func (v *View) setCensus(c *directory.Census) {
+	v.census, v.surveyErr, v.machines = c, nil, nil
+	byGroup := map[core.GroupID]*machine{}
+	for _, g := range c.Directory.Groups {
+		if g.State == directory.Ready {
+			byGroup[g.ID] = &machine{View: &View{}, group: g, closed: map[core.NodeID]string{}}
+			v.machines = append(v.machines, byGroup[g.ID])
+		}
+	}
+	slices.SortFunc(v.machines, func(a, b *machine) int { return byName(a.group, b.group) })
+	for _, h := range c.Nodes {
+		for i := range h.Replicas {
+			r := &h.Replicas[i]
+			switch m := byGroup[r.Group]; {
+			case m == nil || !isHolder(m.group, h.Node):
+			case r.Error != "":
+				m.closed[h.Node] = r.Error
+			case r.Role != "removed":
+				m.Nodes = append(m.Nodes, v.nodeOf(h.Node, r))
+			}
+		}
+	}
+	for _, m := range v.machines {
+		m.combine()
+		if len(m.Voters) == 0 { // no replica has answered, or none knows the members yet
+			for _, id := range m.group.Replicas {
+				r := m.replica(id)
+				r.Member, m.Voters = &core.MemberStatus{ID: id, Role: "voter"}, append(m.Voters, r)
+			}
+		}
+		m.isUnknown = m.Leader == nil && slices.ContainsFunc(m.Replicas, func(r *Replica) bool {
+			return r.isVoter() && !v.isSurveyed(r.ID) && v.runs(r.ID)
+		})
+	}
+}
+
+func isHolder(g *directory.Group, id core.NodeID) bool {
+	return slices.Contains(g.Holders, id) || slices.Contains(g.Replicas, id)
+}
+
+// nodeOf returns the answer that a node would give if a replica were its only one.
+func (v *View) nodeOf(id core.NodeID, r *directory.Replica) Node {
+	g := r.GroupStatus
+	g.Group, g.Members = core.DefaultGroup, slices.Clone(g.Members)
+	for i := range g.Members { // a leader counts on a node for a while after it has stopped
+		m := &g.Members[i]
+		m.Alive = m.Alive && (v.isSurveyed(m.ID) || v.runs(m.ID))
+	}
+	s := &core.NodeStatus{
+		Node: id, Time: v.now(), Groups: []core.GroupStatus{g}, LongCommands: r.LongCommands,
+		Services: r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
+	}
+	if own := v.find(id); own != nil && own.Group != nil {
+		s.Disk = own.Node.Status.Disk
+	}
+	return Node{ID: id, Status: s}
+}
+
+// find returns a replica, or nil.
+func (v *View) find(id core.NodeID) *Replica {
+	if i := slices.IndexFunc(v.Replicas, func(r *Replica) bool { return r.ID == id }); i >= 0 {
+		return v.Replicas[i]
+	}
+	return nil
+}
+
+// runs reports whether a node answers this client or its leader.
+func (v *View) runs(id core.NodeID) bool {
+	r := v.find(id)
+	return r != nil && (r.Group != nil || r == v.RemoteLeader ||
+		v.Leader != nil && r.Member != nil && r.Member.Alive)
+}
+
+// isSurveyed reports whether the census has the replicas of a node.
+func (v *View) isSurveyed(id core.NodeID) bool {
+	return slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
+		return h.Node == id && h.Error == ""
+	})
+}
+
+// now returns the time of the log if that is known, else that of a node.
+func (v *View) now() int64 {
+	if v.Leader != nil && v.Leader.Group.LogTime != 0 {
+		return v.Leader.Group.LogTime
+	}
+	return v.newest.Node.Status.Time
+}
