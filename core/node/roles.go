@@ -59,7 +59,9 @@ func (h *Handler) logRoleChange(r engine.RoleChange) {
 	}
 	if r.Term != s.term {
 		s.term = r.Term
-		h.stats.LeaderChanges++
+		if h.stats.LeaderChanges++; r.Group == core.DefaultGroup {
+			h.stats.DefaultLeaderChanges++
+		}
 	}
 	news := r.Leader != s.leader || s.warned || r.Role == "leader" && was.Role != "leader"
 	s.leader, s.since, s.warned = r.Leader, 0, false

@@ -22,6 +22,10 @@ type Stats struct {
 	SnapshotsRestored uint64 // that replaced the state, after the start
 	SnapshotNS        int64  // total time of Snapshots
 	SnapshotBytes     int64  // of the newest of Snapshots
+
+	// These are no sums. Sessions and keys have a limit for each group.
+	MostSessions, MostCommandKeys int    // of any group
+	DefaultLeaderChanges          uint64 // of core.DefaultGroup
 }
 
 // Stats returns the present figures. It returns false if the node has stopped.
@@ -72,6 +76,8 @@ func (h *Handler) currentStats() Stats {
 	for _, m := range h.machines {
 		s.Sessions += m.sessions
 		s.CommandKeys += m.commandKeys
+		s.MostSessions = max(s.MostSessions, m.sessions)
+		s.MostCommandKeys = max(s.MostCommandKeys, m.commandKeys)
 	}
 	return s
 }

@@ -167,3 +167,69 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no recent backup"
           description: The logs of the nodes have the error.
+
+      - alert: TidelockMachineNoLeader
+        expr: max by (job, machine) (tidelock_machine_has_leader) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The machine {{ $labels.machine }} of {{ $labels.job }} has no leader"
+          description: Nothing can be written to it. Run raft-client cluster why.
+
+      - alert: TidelockMachinesWeakened
+        expr: |
+          count by (job) (
+            tidelock_machine_voters_down > 0
+            or tidelock_machine_lag_entries > 10000
+            or tidelock_machine_commit_index - tidelock_machine_applied_index > 10000
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} replicas or machines of {{ $labels.job }} lag or lack a voter"
+          description: Fewer nodes may fail now. Run raft-client cluster why.
+
+      - alert: TidelockReplicasFail
+        expr: count by (job, instance) (tidelock_machine_failing == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} fail"
+          description: Run raft-client cluster why.
+
+      - alert: TidelockMachineNearLimit
+        expr: |
+          max by (job, machine) (
+            tidelock_machine_script_limit_ratio > 0.8 and delta(tidelock_machine_script_limit_ratio[15m]) > 0
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: "A command of the machine {{ $labels.machine }} of {{ $labels.job }} is near its limit of steps or memory"
+          description: Make it do less in one call, or raise the limits in the script.
+
+      - alert: TidelockMachineBackupOverdue
+        expr: |
+          time() - max by (job, machine) (tidelock_machine_backup_last_success_timestamp_seconds > 0)
+          > on (job) group_left 2 * max by (job) (tidelock_backup_interval_seconds)
+          or max by (job, machine) (tidelock_machine_backup_last_success_timestamp_seconds) == 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The machine {{ $labels.machine }} of {{ $labels.job }} has no recent backup"
+          description: Run raft-client cluster why.
+
+      - alert: TidelockMovesStuck
+        expr: max by (job) (tidelock_moves_pending > 0 and changes(tidelock_moves_pending[15m]) == 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "No move of a replica in {{ $labels.job }} has ended for 20 minutes"
+          description: Run raft-client cluster why.
+
+      - alert: TidelockUnknownReplicas
+        expr: tidelock_unknown_replicas > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has replicas that the directory does not know"
+          description: They are kept. Run raft-client cluster why.

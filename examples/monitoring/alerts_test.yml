@@ -239,3 +239,86 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="TidelockBackupOverdue"}', value: 1 }]
       - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_machine_has_leader{machine="a"}
+        values: 1x30 0x30 1x30
+      - series: tidelock_machine_has_leader{machine="b"}
+        values: 1x92
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMachineNoLeader"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_machine_voters_down{machine="a"}
+        values: 0x30 1x30 0x30
+      - series: tidelock_machine_lag_entries{machine="b"}
+        values: 0x30 20000x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMachinesWeakened"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_machine_failing{machine="a"}
+        values: 0x30 1x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockReplicasFail"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_machine_script_limit_ratio{machine="a"}
+        values: 0.1x54 0.9x37
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMachineNearLimit"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_machine_backup_last_success_timestamp_seconds{machine="a"}
+        values: 1+60x30 1800x30 3720+60x30
+      - series: tidelock_backup_interval_seconds
+        values: 300x92
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMachineBackupOverdue"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_moves_pending
+        values: 0x30 3x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMovesStuck"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_unknown_replicas
+        values: 0x30 1x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockUnknownReplicas"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }

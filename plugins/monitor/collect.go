@@ -63,10 +63,10 @@ func (s scrape) stats(n *node.Stats) {
 		}
 	}
 	s.put("refused_messages_total", float64(n.RefusedMessages))
-	s.put("leader_changes_total", float64(n.LeaderChanges))
-	s.put("sessions", float64(n.Sessions))
+	s.put("leader_changes_total", float64(n.DefaultLeaderChanges))
+	s.put("sessions", float64(n.MostSessions))
 	s.put("sessions_limit", session.MaxSessions)
-	s.put("idempotency_keys", float64(n.CommandKeys))
+	s.put("idempotency_keys", float64(n.MostCommandKeys))
 	s.put("idempotency_keys_limit", session.MaxKeys)
 	s.put("snapshots_total", float64(n.Snapshots), "taken")
 	s.put("snapshots_total", float64(n.SnapshotFailures), "failed")
@@ -154,6 +154,6 @@ func (s scrape) usage(name string, c *scripting.CommandUsage, h *scripting.Histo
 		total += n
 		buckets[float64(h.Bound(i))] = total
 	}
-	desc := defined(name).desc()
+	desc := defined(name).desc
 	s <- prometheus.MustNewConstHistogram(desc, c.Calls, float64(h.Sum), buckets, c.Name)
 }

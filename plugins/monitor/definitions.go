@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,7 +16,8 @@ const (
 	histogram = "histogram"
 )
 
-// definition describes a metric. No client can choose the value of a label.
+// definition describes a metric. No client can choose the value of a label, unless it may create
+// machines.
 type definition struct {
 	name   string // without prefix
 	kind   string
@@ -75,9 +75,9 @@ var definitions = []definition{
 	{"snapshot_seconds_total", counter, "", "Time spent on the snapshots taken, with pauses."},
 	{"snapshot_failing", gauge, "", "1 if the newest attempt to take a snapshot has failed."},
 
-	{"sessions", gauge, "", "Sessions of clients."},
+	{"sessions", gauge, "", "Sessions of clients, of the machine that has most."},
 	{"sessions_limit", gauge, "", "Sessions beyond which the least recently used one ends."},
-	{"idempotency_keys", gauge, "", "Keys of commands that are remembered."},
+	{"idempotency_keys", gauge, "", "Keys of commands that are remembered, likewise."},
 	{"idempotency_keys_limit", gauge, "", "Keys beyond which new ones are refused."},
 
 	{"script_commands_total", counter, "command", "Calls of a Lua command."},
@@ -100,6 +100,29 @@ var definitions = []definition{
 	{"backup_interval_seconds", gauge, "", "Time between scheduled backups."},
 	{"backup_size_bytes", gauge, "", "Size of the newest verified backup."},
 	{"backup_failures_total", counter, "", "Failed attempts of this node to make a backup."},
+
+	{"machines", gauge, "state", "Machines beside the default one: creating, ready or dropped."},
+	{"moves_pending", gauge, "", "Moves of replicas that are planned or under way."},
+	{"replicas", gauge, "", "Replicas of those machines on this node."},
+	{"unknown_replicas", gauge, "", "Those of them whose group the directory lacks."},
+	{"machine_requests_total", counter, "machine kind", "Requests that this node has received."},
+	{"machine_is_leader", gauge, "machine", "1 if this replica leads."},
+	{"machine_has_leader", gauge, "machine", "1 if this replica knows a leader."},
+	{"machine_failing", gauge, "machine",
+		"1 if this replica is not open, is quarantined, or cannot take snapshots."},
+	{"machine_term", gauge, "machine", "Current term."},
+	{"machine_commit_index", gauge, "machine", "Index of the newest committed entry."},
+	{"machine_applied_index", gauge, "machine", "Index of the newest applied entry."},
+	{"machine_log_entries", gauge, "machine", "Entries in the log."},
+	{"machine_voters_down", gauge, "machine", "Voters that take no part; on the leader only."},
+	{"machine_lag_entries", gauge, "machine",
+		"Entries that the slowest voter lacks; on the leader only."},
+	{"machine_script_commands_total", counter, "machine", "Calls of all commands."},
+	{"machine_script_command_failures_total", counter, "machine", "Those that failed."},
+	{"machine_script_limit_ratio", gauge, "machine",
+		"Highest share of its steps or memory that a call has used."},
+	{"machine_backup_last_success_timestamp_seconds", gauge, "machine",
+		"Time of the newest verified backup; 0 if there is none."},
 }
 
 // durationBuckets are the upper bounds of histograms of durations, in seconds.
@@ -108,21 +131,29 @@ var durationBuckets = []float64{
 }
 
 // defined returns the definition of a metric, which must exist.
-func defined(name string) definition {
-	i := slices.IndexFunc(definitions, func(d definition) bool { return d.name == name })
-	return definitions[i]
+func defined(name string) described { return byName[name] }
+
+// described is a definition with its descriptor, which is too expensive to make for each value.
+type described struct {
+	definition
+	desc *prometheus.Desc
 }
 
-func (d definition) desc() *prometheus.Desc {
-	return prometheus.NewDesc(prefix+d.name, d.help, strings.Fields(d.labels), nil)
-}
+var byName = func() map[string]described {
+	all := map[string]described{}
+	for _, d := range definitions {
+		desc := prometheus.NewDesc(prefix+d.name, d.help, strings.Fields(d.labels), nil)
+		all[d.name] = described{d, desc}
+	}
+	return all
+}()
 
 // counter registers a counter.
 func (m *Monitor) counter(name string) *prometheus.CounterVec {
 	d := defined(name)
 	opts := prometheus.CounterOpts{Name: prefix + name, Help: d.help}
 	v := prometheus.NewCounterVec(opts, strings.Fields(d.labels))
-	m.registry.MustRegister(v)
+	m.register(v)
 	return v
 }
 
@@ -136,7 +167,13 @@ func (m *Monitor) histogram(name string) *prometheus.HistogramVec {
 }
 
 // onScrape registers metrics whose values are read at each scrape.
-func (m *Monitor) onScrape(f collectFunc) { m.registry.MustRegister(f) }
+func (m *Monitor) onScrape(f collectFunc) { m.register(f) }
+
+// register registers metrics that are cheap enough for each sample of Recent.
+func (m *Monitor) register(c ...prometheus.Collector) {
+	m.registry.MustRegister(c...)
+	m.sampled.MustRegister(c...)
+}
 
 // collectFunc is a prometheus.Collector whose metrics may differ from one scrape to the next.
 type collectFunc func(scrape)
@@ -156,7 +193,7 @@ func (s scrape) put(name string, value float64, labels ...string) {
 	for i := range labels { // names of files and clusters may be any bytes
 		labels[i] = strings.ToValidUTF8(labels[i], "?")
 	}
-	s <- prometheus.MustNewConstMetric(d.desc(), kind, value, labels...)
+	s <- prometheus.MustNewConstMetric(d.desc, kind, value, labels...)
 }
 
 // putBool adds a gauge that is 1 or 0.

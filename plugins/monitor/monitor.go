@@ -43,12 +43,14 @@ type Config struct {
 type Monitor struct {
 	config   Config
 	registry *prometheus.Registry
+	sampled  *prometheus.Registry // for Recent: without the metrics of other machines
 	clock    core.Clock
 	kinds    [len(kindNames)]kindMetrics
 	timeline *timeline
 	tracer   *tracer    // nil: no traces
 	node     *collector // nil: a gateway
 	recent   recent
+	machines machines
 }
 
 // New returns a monitor. Errors: those of Traces.Validate.
@@ -58,9 +60,9 @@ func New(c Config) (*Monitor, error) {
 	}
 	m := &Monitor{
 		config: c, registry: prometheus.NewRegistry(), clock: node.NewClock(), timeline: &timeline{},
-		recent: recent{places: map[string]int{}},
+		recent: recent{places: map[string]int{}}, sampled: prometheus.NewRegistry(),
 	}
-	m.registry.MustRegister(collectors.NewGoCollector(),
+	m.register(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.onScrape(func(s scrape) { s.put("build_info", 1, c.Version, runtime.Version()) })
 	m.registerKinds()
@@ -91,7 +93,7 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 // to take the samples of Recent.
 func (m *Monitor) CountConnections(count func() (open, limit int)) {
 	if m.config.KeepsRecent {
-		defer m.recent.start(m.Metrics)
+		defer m.recent.start(func() ([]byte, error) { return textOf(m.sampled) })
 	}
 	m.onScrape(func(s scrape) {
 		open, limit := count()
@@ -101,8 +103,10 @@ func (m *Monitor) CountConnections(count func() (open, limit int)) {
 }
 
 // Metrics implements plugins.Monitor.
-func (m *Monitor) Metrics() ([]byte, error) {
-	families, err := m.registry.Gather()
+func (m *Monitor) Metrics() ([]byte, error) { return textOf(m.registry) }
+
+func textOf(r *prometheus.Registry) ([]byte, error) {
+	families, err := r.Gather()
 	if err != nil {
 		return nil, fmt.Errorf("gather metrics: %w", err)
 	}

@@ -103,7 +103,9 @@ func (s *measured) Submit(requests []core.Request) {
 	var copied *[]core.Request // because the caller's requests must not change
 	for i := range requests {
 		k := kindOf(&requests[i])
-		counts[k]++
+		if counts[k]++; requests[i].Group > core.DefaultGroup {
+			s.monitor.machines.count(requests[i].Group, k)
+		}
 		isTimed := s.kinds[k].sampler.choose()
 		isTraced := s.monitor.tracer != nil && k != kindOther && s.monitor.tracer.choose(&requests[i])
 		if !isTimed && !isTraced {
@@ -132,7 +134,7 @@ func (s *measured) Submit(requests []core.Request) {
 func (s *measured) intercept(r *core.Request, k kind, isTimed, isTraced bool) {
 	c := s.samples.Get().(*sample)
 	*c = sample{service: s, caller: r.Caller, kind: k, isTimed: isTimed, began: s.monitor.clock.Now()}
-	r.Caller = c
+	r.Caller, c.hasStages = c, r.Group <= core.DefaultGroup
 	if isTimed {
 		s.kinds[k].sampler.count(c.began)
 	}
@@ -151,6 +153,8 @@ type sample struct {
 	isTimed bool
 	span    trace.Span // nil: not traced
 	origin  int64      // see at
+
+	hasStages bool // the timeline has the entries of its group
 }
 
 // Replied implements core.Caller.
@@ -170,7 +174,7 @@ func (c *sample) HasLeft(token uint64) bool {
 
 func (c *sample) finish(m *Monitor, r *core.Reply) {
 	now := m.clock.Now()
-	isAppended := c.kind == kindCommand && r.Index > 0 && r.Leader == m.config.Node // by this node
+	isAppended := c.hasStages && c.kind == kindCommand && r.Index > 0 && r.Leader == m.config.Node
 	if c.span != nil {
 		if isAppended {
 			m.traceStages(c.span, r.Index, c.origin, c.began, now)

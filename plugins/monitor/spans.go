@@ -29,7 +29,10 @@ func (m *Monitor) Forwarded(t core.Trace, arrived core.Instant, r core.Reply) {
 	now := m.clock.Now()
 	origin := m.clock.Wall() - int64(now)
 	span := m.tracer.startBelow(&t, "forwarded command", at(origin, arrived))
-	m.traceStages(span, r.Index, origin, arrived, now)
+	// The entry may be of another group than those of the timeline, which then has an older one.
+	if appended, ok := m.timeline.end(node.StageQueue, r.Index); ok && appended >= arrived {
+		m.traceStages(span, r.Index, origin, arrived, now)
+	}
 	endSpan(span, &r, at(origin, now))
 }
 

@@ -212,6 +212,7 @@ func (f *follower) Delete(g core.GroupID, done func(error)) {
 		err := p.node.Delete(g)
 		f.post(func() {
 			p.replicas.remove(g)
+			p.meter(g, nil)
 			done(err)
 		})
 	})

@@ -2,8 +2,10 @@ package server
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // Monitor makes the metrics and traces of one run of a node. Package plugins/monitor implements it.
@@ -15,4 +17,17 @@ type Monitor interface {
 	Attach(n *node.Node, machine core.StateMachine, status func() core.NodeStatus)
 	// Measure returns a service that measures requests, and passes them on to s.
 	Measure(s core.Service) core.Service
+}
+
+// machineMonitor is a Monitor that also covers the machines of the directory.
+type machineMonitor interface {
+	AttachMachines(func() *directory.Directory, func() directory.Holding)
+	MeterMachine(core.GroupID, *scripting.Machine)
+}
+
+// meter tells the monitor the machine of a new replica, or nil for one that was deleted.
+func (p *parts) meter(g core.GroupID, machine *scripting.Machine) {
+	if m, ok := p.Monitor.(machineMonitor); ok && g != core.DefaultGroup {
+		m.MeterMachine(g, machine)
+	}
 }

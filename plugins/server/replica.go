@@ -113,6 +113,7 @@ func (p *parts) makeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		r.output.replica, r.output.lines = r, p.output
 		lua.UsePrinter(&r.output)
 		p.Development.watch(lua)
+		p.meter(g, lua)
 		r.calls = outbox.NewRunner(g, lua, p.services)
 	}
 	return m, nil

@@ -69,6 +69,9 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		m.Attach(n, p.first.made, below.Status)
 		clients, program = m.Measure(clients), m.Measure(program)
 	}
+	if m, ok := p.Monitor.(machineMonitor); ok {
+		m.AttachMachines(p.directory, p.holding)
+	}
 	return layers{p.newHost(clients), p.newHost(program),
 		[]io.Closer{p.guard, p.tasks, p.relay, p.logs, p.backups}}, nil
 }
