@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"hash/crc64"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // FormatVersion is the newest version of the format of backups.
@@ -72,7 +72,7 @@ func (m Meta) head() ([]byte, error) {
 		return nil, fmt.Errorf("backup: machine %d bytes, version %d: %w, limit %d",
 			len(m.Machine), len(m.Version), core.ErrTooLarge, MaxNameBytes)
 	}
-	if m.Name != "" && (m.History.ID == 0 || directory.CheckName(m.Name) != nil) {
+	if m.Name != "" && (m.History.ID == 0 || !isName(m.Name)) {
 		return nil, fmt.Errorf("backup: machine %.80q needs a valid name and a history", m.Name)
 	}
 	if err := m.Snapshot.Membership.Check(); err != nil {
@@ -103,6 +103,12 @@ func (m Meta) head() ([]byte, error) {
 	fields, _ = m.Snapshot.AppendBinary(fields) // the error is always nil
 	head := little.AppendUint32([]byte(magic), format)
 	return append(little.AppendUint32(head, uint32(len(fields))), fields...), nil
+}
+
+// isName reports whether Meta.Name has only the characters of the name of a machine.
+func isName(s string) bool {
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	return s != "" && len(s) <= MaxNameBytes && strings.Trim(s, allowed) == ""
 }
 
 // decodeMeta decodes the fields of a file in this format. It returns an error if src has more
@@ -143,7 +149,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 		}
 		*into, src = string(src[:n]), src[n:]
 	}
-	if format == latest && directory.CheckName(m.Name) != nil {
+	if format == latest && !isName(m.Name) {
 		return m, errFields
 	}
 	m.Snapshot, src, err = core.DecodeSnapshotMeta(src)

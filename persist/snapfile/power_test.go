@@ -293,7 +293,8 @@ func TestTmpSnapshotIgnored(t *testing.T) {
 		}
 	}
 	do := func(fsys vfs.FS) error {
-		d := &Directory{fs: fsys, dir: "snap", known: new(catalog)} // not Open, which would remove unfinished files
+		// Not Open, which would remove unfinished files.
+		d := &Directory{fs: fsys, dir: "snap", known: new(catalog)}
 		if list, err := d.List(1); err == nil && len(list) != 1 {
 			t.Errorf("got %v, want the one that was committed", list)
 		}
