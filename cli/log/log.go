@@ -71,8 +71,10 @@ func New(env connect.Env) *cli.Command {
 					"result of a query. " + where +
 					"  tidelock log replay data/node1\n" +
 					"  tidelock log replay data/node1 --to 120 --query get x",
-				Flags: append(machine, to, program.OutputFlag(), &cli.StringFlag{Name: "query",
-					Usage: "run this `QUERY` of the machine; its arguments follow DIR"}),
+				Flags: append(machine, connect.MachineFlag(), to, program.OutputFlag(), &cli.StringFlag{
+					Name:  "query",
+					Usage: "run this `QUERY` of the machine; its arguments follow DIR",
+				}),
 				Action: action(env, 1, connect.Any, replay),
 			},
 			{
@@ -91,7 +93,7 @@ func New(env connect.Env) *cli.Command {
 	}
 }
 
-func flags(own ...cli.Flag) []cli.Flag { return append(connect.Flags(), own...) }
+func flags(own ...cli.Flag) []cli.Flag { return append(connect.MachineFlags(), own...) }
 
 // history is the log of a running or stopped node.
 type history interface {
@@ -149,7 +151,11 @@ func readStopped(o Options, run func(Options, history) error) (err error) {
 			err = fmt.Errorf("close the copy: %w", closing)
 		}
 	}()
-	return run(o, stopped{data})
+	g, err := datadir.GroupOf(o.Dir, o.OnMachine)
+	if err != nil {
+		return err
+	}
+	return run(o, stopped{data, g})
 }
 
 // readRunning runs a command on a running node.
@@ -170,22 +176,25 @@ func readRunning(ctx context.Context, o Options, run func(Options, history) erro
 }
 
 // stopped is the log of a stopped node.
-type stopped struct{ *datadir.Data }
+type stopped struct {
+	*datadir.Data
+	group core.GroupID
+}
 
 // pageBytes bounds the bytes of entries that are read at a time.
 const pageBytes = 1 << 20
 
 // State implements history.
-func (s stopped) State() (core.State, error) { return s.Store.State(core.DefaultGroup) }
+func (s stopped) State() (core.State, error) { return s.Store.State(s.group) }
 
 // Entries implements history.
 func (s stopped) Entries(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
-	return s.Store.Entries(dst, core.DefaultGroup, lo, hi, pageBytes)
+	return s.Store.Entries(dst, s.group, lo, hi, pageBytes)
 }
 
 // Body implements history.
 func (s stopped) Body(m core.SnapshotMeta) (io.ReadCloser, error) {
-	r, err := s.Snapshots.Open(core.DefaultGroup, m.Position)
+	r, err := s.Snapshots.Open(s.group, m.Position)
 	if err != nil {
 		return nil, err
 	}

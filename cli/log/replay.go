@@ -72,6 +72,9 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 // machineOf returns the plugin that is to replay a log. Another machine than that of a directory
 // would show a state that no node had.
 func machineOf(o Options, h history) (string, error) {
+	if o.OnMachine != "" { // always a script, whatever --machine the nodes have
+		return defaults.Machine, nil
+	}
 	dir, ok := h.(stopped)
 	if !ok || dir.Machine == "" {
 		return cmp.Or(o.Machine.Name, defaults.Machine), nil

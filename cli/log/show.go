@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -78,6 +80,12 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case access.OfChange, access.OfNothing:
 			r.Command = "(" + quote.Terminal(s.Note) + ")"
 			return r
+		case access.OfDirectory:
+			r.Command = describeChange(content)
+			return r
+		case access.OfFloor:
+			r.Command = "(follow a change of access)"
+			return r
 		}
 	}
 	switch e.Kind {
@@ -102,6 +110,28 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		}
 	}
 	return r
+}
+
+// describeChange formats a change of the directory, without its script.
+func describeChange(data []byte) string {
+	var c directory.Change
+	if err := json.Unmarshal(data, &c); err != nil {
+		return shorten(string(data))
+	}
+	text := "(machines: " + shorten(string(c.Op))
+	if c.New != nil {
+		text, c.Group, c.Replicas = text+" "+shorten(c.New.Name), c.New.ID, c.New.Replicas
+	}
+	if c.Group != 0 {
+		text += fmt.Sprint(" group=", c.Group)
+	}
+	if c.Node != 0 {
+		text += fmt.Sprint(" node=", c.Node)
+	}
+	if len(c.Replicas) > 0 {
+		text += fmt.Sprint(" replicas=", c.Replicas)
+	}
+	return text + ")"
 }
 
 // maxShown is the number of bytes that are printed of an argument.

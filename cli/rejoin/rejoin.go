@@ -3,7 +3,9 @@
 package rejoin
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -58,6 +60,9 @@ type outcome struct {
 	Index core.Index  `json:"index"` // of the newest entry that was kept
 	Term  core.Term   `json:"term"`
 	Aside []string    `json:"aside,omitempty"`
+
+	Kept    []string `json:"machines_kept,omitempty"`    // other machines that keep their logs
+	Emptied []string `json:"machines_emptied,omitempty"` // and those that do not
 }
 
 func run(o Options) error {
@@ -67,11 +72,13 @@ func run(o Options) error {
 	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, outcome{
-			exit.Node(r.Node), o.Dir, r.Disk, r.Last.Index, r.Last.Term, r.Aside,
+			exit.Node(r.Node), o.Dir, r.Disk, r.Last.Index, r.Last.Term, r.Aside, r.Kept, r.Emptied,
 		})
 	}
 	kept := fmt.Sprintf("its log is kept up to %v", r.Last)
 	switch {
+	case len(r.Aside) > 0 && r.Last.Index > 0:
+		kept += ", and a copy of the store is " + r.Aside[0]
 	case len(r.Aside) > 0:
 		kept = "what it held is now " + strings.Join(r.Aside, " and ")
 	case r.Last.Index == 0:
@@ -79,5 +86,22 @@ func run(o Options) error {
 	}
 	_, err = quote.Fprintf(o.Out, "OK node=%d disk=%v: %s. Start the node as before\n", r.Node, r.Disk,
 		kept)
+	return errors.Join(err, printMachines(o.Out, r))
+}
+
+// printMachines says what becomes of the replicas of other machines.
+func printMachines(w io.Writer, r datadir.Rejoined) error {
+	var b strings.Builder
+	if len(r.Kept) > 0 {
+		quote.Fprintf(&b, "its replicas of %s keep their logs\n", datadir.Some(r.Kept))
+	}
+	if len(r.Emptied) > 0 {
+		quote.Fprintf(&b, "its replicas of %s cannot be read, and begin empty\n", datadir.Some(r.Emptied))
+	}
+	if b.Len() > 0 {
+		b.WriteString("each votes again once it has caught up. For a machine that has no majority " +
+			"without it: raft-client cluster recover --on-machine NAME --plan\n")
+	}
+	_, err := io.WriteString(w, b.String())
 	return err
 }

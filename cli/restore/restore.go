@@ -102,6 +102,7 @@ func run(o Options) error {
 	if err != nil {
 		return node.ExitError(err)
 	}
+	o.warnOfMachines(r)
 	if !o.JSON {
 		o.warn(r)
 		_, err = quote.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",
@@ -119,6 +120,18 @@ func run(o Options) error {
 		out.Members = append(out.Members, exit.Node(id))
 	}
 	return connect.PrintJSON(o.Out, out)
+}
+
+// warnOfMachines says what the new cluster lacks of the old one, also beside JSON.
+func (o Options) warnOfMachines(r datadir.Restored) {
+	if r.Of != "" {
+		quote.Fprintf(o.Err, "the backup is that of machine %s, which is %s here. It has no users, so "+
+			"access control is off\n", r.Of, core.DefaultMachine)
+	}
+	if len(r.Machines) > 0 {
+		quote.Fprintf(o.Err, "the backup does not have the other machines (%s); when all nodes run, for "+
+			"each: raft-client machine restore NAME FILE\n", datadir.Some(r.Machines))
+	}
 }
 
 // warn says what the operator has yet to do about the new cluster.

@@ -81,6 +81,7 @@ type content struct {
 	Time         string                 `json:"time"` // of the entry at Index
 	Version      string                 `json:"version"`
 	Machine      string                 `json:"machine"`
+	Name         string                 `json:"on_machine,omitempty"` // absent: default
 	Members      []member               `json:"members"`
 	Roles        string                 `json:"roles"`
 	Bytes        int64                  `json:"bytes"`
@@ -105,7 +106,7 @@ func (o Inspect) run() error {
 		File: o.File, FileBytes: info.Size(), Cluster: meta.Cluster, Node: exit.Node(meta.Node),
 		History: meta.History,
 		Group:   meta.Group, Taken: clock(meta.Taken), Index: at.Index, Term: at.Term,
-		Time: clock(at.Time), Version: meta.Version, Machine: meta.Machine,
+		Time: clock(at.Time), Version: meta.Version, Machine: meta.Machine, Name: meta.Name,
 		Roles: at.Membership.String(), Bytes: at.Size, Checksum: fmt.Sprintf("%016x", at.Checksum),
 	}
 	for _, m := range at.Membership.Members {
@@ -198,6 +199,9 @@ func (c *content) print(w io.Writer) error {
 	}
 	row("index", "%d, term %d, of %s", c.Index, c.Term, c.Time)
 	row("members", "%s (%s)", strings.Join(members, ", "), c.Roles)
+	if c.Name != "" {
+		row("name", "%s", c.Name)
+	}
 	row("machine", "%s", c.Machine)
 	if s := c.Script; s != nil {
 		row("script", "%s version %d, installed at index %d, language %d, sha256 %s", s.Name, s.Version,

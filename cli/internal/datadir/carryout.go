@@ -29,6 +29,7 @@ func (v *recovery) carryOut() error {
 		}
 	}
 	for _, step := range []func(*Survivor) error{
+		(*Survivor).renew,
 		v.setAside,
 		func(s *Survivor) error { return v.extendLog(s, audit, now) },
 		func(s *Survivor) error { return v.beginHistory(s, audit) },
@@ -48,11 +49,27 @@ func (v *recovery) carryOut() error {
 	return nil
 }
 
+// renew ends the votes of the other replicas of a survivor whose store has lost its end. Otherwise
+// they stay: they belong to the disk ids in nodedir.Replicas, not to that of the directory.
+func (s *Survivor) renew() error {
+	if !s.Renewed {
+		return nil
+	}
+	return renewReplicas(s.Dir)
+}
+
 // setAside renames the store and the snapshots of a survivor whose log does not continue. A
-// repeated recovery finds them renamed.
+// repeated recovery finds them renamed. Of a store with other groups, it leaves these.
 func (v *recovery) setAside(s *Survivor) error {
 	if s == v.best {
 		return nil
+	}
+	switch others, err := hasOthers(s.data.Store); {
+	case err != nil:
+		return err
+	case others:
+		suffix := asideSuffix + v.Recovery.Confirm
+		return setGroupsAside(s.owner, s.Dir, s.data.Store, suffix, core.DefaultGroup)
 	}
 	for _, path := range []string{filepath.Join(s.Dir, s.owner.Store), nodedir.Snapshots(s.Dir)} {
 		err := v.fs.Rename(path, path+asideSuffix+v.Recovery.Confirm)

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,9 @@ func Examine(dir string) (core.NodeID, error) {
 	if err != nil {
 		return 0, err
 	}
+	if _, err := readReplicas(dir); err != nil {
+		return owner.Node, err
+	}
 	if owner.Store == defaults.Store {
 		return owner.Node, unlessLocked(verifyLog(fsys, dir, owner))
 	}
@@ -34,7 +38,7 @@ func Examine(dir string) (core.NodeID, error) {
 	if err != nil {
 		return owner.Node, unlessLocked(err)
 	}
-	return owner.Node, closeAll(nodedir.Damaged(data.checkSnapshot(), dir), data)
+	return owner.Node, closeAll(nodedir.Damaged(data.checkSnapshots(), dir), data)
 }
 
 // unlessLocked returns nil for the error that a node uses the directory.
@@ -68,14 +72,25 @@ func verifyLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 	if d.Snapshots, err = snapfile.Open(readOnly{fsys}, bodies); err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
-	list, err := d.Snapshots.List(core.DefaultGroup)
-	if s := report.Snapshot; s.Size > 0 && !slices.Contains(list, s.Position) {
-		list = append(list, s.Position)
-	}
-	for _, at := range list {
-		err = errors.Join(err, d.readSnapshot(core.DefaultGroup, at))
+	err = d.readSnapshots(core.DefaultGroup, report.Snapshot)
+	for i, g := range report.Groups {
+		if g != core.DefaultGroup && err == nil {
+			err = d.readSnapshots(g, report.States[i].Snapshot)
+		}
 	}
 	return nodedir.Damaged(err, dir)
+}
+
+// readSnapshots reads all snapshots of a group, of which the log refers to newest.
+func (d *Data) readSnapshots(g core.GroupID, newest core.SnapshotMeta) error {
+	list, err := d.Snapshots.List(g)
+	if newest.Size > 0 && !slices.Contains(list, newest.Position) {
+		list = append(list, newest.Position)
+	}
+	for _, at := range list {
+		err = errors.Join(err, d.readSnapshot(g, at))
+	}
+	return err
 }
 
 // findDirectories returns an error if a directory has the name of a segment or of a snapshot.
@@ -126,13 +141,25 @@ func (d *Data) checkPresent(dir string, owner nodedir.Identity) error {
 	return err
 }
 
-// checkSnapshot reads the snapshot from which the node would start.
-func (d *Data) checkSnapshot() error {
-	state, err := d.Store.State(core.DefaultGroup)
+// checkSnapshots reads the snapshots from which the node would start.
+func (d *Data) checkSnapshots() error {
+	groups, err := d.Store.Groups()
+	if len(groups) == 0 && err == nil {
+		return d.checkSnapshot(core.DefaultGroup)
+	}
+	for _, g := range groups {
+		err = cmp.Or(err, d.checkSnapshot(g))
+	}
+	return err
+}
+
+// checkSnapshot reads the snapshot from which a group would start.
+func (d *Data) checkSnapshot(g core.GroupID) error {
+	state, err := d.Store.State(g)
 	if err != nil || state.Snapshot.Size == 0 {
 		return err
 	}
-	return d.readSnapshot(core.DefaultGroup, state.Snapshot.Position)
+	return d.readSnapshot(g, state.Snapshot.Position)
 }
 
 // readSnapshot reads the whole body of a snapshot, which finds damage.

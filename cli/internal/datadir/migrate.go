@@ -190,7 +190,7 @@ func (m *migration) compare(ctx context.Context, src core.Store) (migrate.Report
 	return r, closeAll(err, dst)
 }
 
-// commit renames the new store, and then writes the runs and the identity.
+// commit renames the new store, and then writes the runs, the replicas and the identity.
 func (m *migration) commit(building string) error {
 	if err := m.fs.Rename(building, m.to.path()); err != nil {
 		return fmt.Errorf("rename the new store: %w", err)
@@ -198,11 +198,26 @@ func (m *migration) commit(building string) error {
 	if err := m.fs.SyncDir(m.to.Dir); err != nil {
 		return fmt.Errorf("sync %s: %w", m.to.Dir, err)
 	}
-	if err := m.copyRuns(); err != nil {
+	if err := errors.Join(m.copyRuns(), m.copyReplicas()); err != nil {
 		return err
 	}
 	m.owner.Store = m.to.Store
 	return m.owner.Write(m.fs, m.to.Dir)
+}
+
+// copyReplicas copies the list of replicas to another data directory, if there is one.
+func (m *migration) copyReplicas() error {
+	if m.directories() == 1 {
+		return nil
+	}
+	replicas, err := nodedir.ReadReplicas(m.fs, m.from.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return replicas.Write(m.fs, m.to.Dir)
 }
 
 // copyRuns copies the runs to another data directory, so that the numbers of runs still increase.

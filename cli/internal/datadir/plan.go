@@ -8,7 +8,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
@@ -118,12 +117,7 @@ func (v *recovery) canVote(id core.NodeID, before core.Membership) bool {
 	if m, _ := before.Find(id); before.Placed && m.Disk != s.owner.Disk {
 		return false
 	}
-	runs, err := nodedir.ReadRuns(v.fs, s.Dir)
-	if err != nil {
-		return true
-	}
-	found, err := runs.Compare(s.data.Store, s.state)
-	return err == nil && found == ""
+	return !s.hasLostEnd()
 }
 
 // cluster returns the name of the cluster.
@@ -168,6 +162,10 @@ func (v *recovery) commands() []string {
 	}
 	for range v.Lost {
 		list = append(list, "raft-client cluster add ID HOST:PORT, with an id that was never used")
+	}
+	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
+		list = append(list, "raft-client cluster recover --on-machine NAME --plan, for each machine "+
+			"that has no leader in raft-client machine list")
 	}
 	return append(list, "raft-client cluster status")
 }

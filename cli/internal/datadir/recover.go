@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -43,6 +44,11 @@ type Survivor struct {
 	Last   core.Position `json:"last"`          // its last entry
 	Commit core.Index    `json:"commit_index"`  // known to be committed; more entries may be
 
+	// Machines are the other machines of which it has replicas, which stay. Renewed says that these
+	// may lack entries too, and count again only once they have caught up.
+	Machines []string `json:"machines,omitempty"`
+	Renewed  bool     `json:"renewed,omitempty"`
+
 	owner   nodedir.Identity
 	data    *Data
 	state   core.State
@@ -79,8 +85,8 @@ type recovery struct {
 
 // Recover plans the recovery of a group and, with RecoverRequest.Confirm, carries it out on the
 // directories of this machine. The survivor with the newest log becomes the only voter. The logs of
-// the others are set aside, and they join again. Nothing is deleted. Errors: exit.ErrUsage,
-// core.ErrCorrupt.
+// the others are set aside, and they join again. Nothing is deleted, and the replicas of other
+// machines stay. Errors: exit.ErrUsage, core.ErrCorrupt.
 func Recover(r RecoverRequest) (done Recovery, err error) {
 	v := &recovery{RecoverRequest: r, fs: vfs.OS()}
 	defer func() {
@@ -94,7 +100,7 @@ func Recover(r RecoverRequest) (done Recovery, err error) {
 		err = v.plan()
 	}
 	if err == nil && v.best.Dir != "" {
-		err = nodedir.Damaged(v.best.data.checkSnapshot(), v.best.Dir)
+		err = nodedir.Damaged(v.best.data.checkSnapshot(core.DefaultGroup), v.best.Dir)
 	}
 	if err == nil && r.Check != nil {
 		err = r.Check(v.lost, v.elsewhere())
@@ -158,19 +164,37 @@ func (v *recovery) read(dir string) (s Survivor, err error) {
 	}
 	s.Node = s.owner.Node
 	store := s.data.Store
-	groups, err := store.Groups()
-	if err == nil && !slices.Equal(groups, []core.GroupID{core.DefaultGroup}) {
-		err = exit.Usagef("%s holds groups %v; only one with group %d alone can be recovered", dir,
-			groups, core.DefaultGroup)
-	}
-	if err == nil {
-		s.state, err = store.State(core.DefaultGroup)
+	if s.state, err = store.State(core.DefaultGroup); errors.Is(err, core.ErrNoGroup) {
+		err = exit.Usagef("%s holds no log of group %d, so it is no survivor", dir, core.DefaultGroup)
 	}
 	if err == nil {
 		s.members, err = nodedir.NewestMembers(store, s.state)
 	}
+	if err == nil {
+		err = s.readMachines()
+	}
 	s.Last, s.Commit = s.state.Last, s.state.Hard.Commit
 	return s, err
+}
+
+// readMachines sets Machines and Renewed.
+func (s *Survivor) readMachines() error {
+	replicas, err := readReplicas(s.Dir)
+	if len(replicas) == 0 {
+		return err
+	}
+	s.Machines, s.Renewed = namesOf(replicas), s.hasLostEnd()
+	return nil
+}
+
+// hasLostEnd reports whether the store lacks entries, of any group, that the node has recorded.
+func (s *Survivor) hasLostEnd() bool {
+	runs, err := nodedir.ReadRuns(vfs.OS(), s.Dir)
+	if err != nil {
+		return false
+	}
+	found, err := runs.Compare(s.data.Store, s.state)
+	return err != nil || found != "" || runs.CheckWritten(s.data.Store, s.Dir, s.owner) != nil
 }
 
 // rewind resets the survivor to its state before this recovery, if an earlier attempt has extended

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,6 +21,9 @@ type Rejoined struct {
 	Disk  core.DiskID
 	Last  core.Position // the last entry of the log; zero: the log was set aside
 	Aside []string      // the new names of the log and the snapshots, if they were set aside
+
+	// The other machines whose replicas keep their logs, and those whose data were set aside.
+	Kept, Emptied []string
 }
 
 // rejoinSuffix and the number of the last run are appended to the names of what is set aside.
@@ -29,8 +33,9 @@ const rejoinSuffix = ".before-rejoin-"
 // entries, or was replaced by an older copy. The directory gets a new disk id, so that the old
 // votes and acknowledgements no longer count, and the other nodes send what is missing. The log
 // stays if the votes of the group belong to disks. Otherwise it is set aside, because only a node
-// without a log does not vote before it has caught up. Nothing is deleted. After an error, Rejoin
-// can be repeated. Errors: exit.ErrUsage.
+// without a log does not vote before it has caught up. The replicas of other machines get new disk
+// ids too, and keep their logs unless these cannot be read. Nothing is deleted. After an error,
+// Rejoin can be repeated. Errors: exit.ErrUsage.
 func Rejoin(dir string) (done Rejoined, err error) {
 	fsys := vfs.OS()
 	owner, err := readOwner(fsys, dir)
@@ -50,6 +55,10 @@ func Rejoin(dir string) (done Rejoined, err error) {
 	if err != nil {
 		return done, err
 	}
+	suffix := fmt.Sprint(rejoinSuffix, runs.Last)
+	if err := cmp.Or(data.mendReplicas(dir, suffix), renewReplicas(dir)); err != nil {
+		return done, err
+	}
 	owner.Disk = nodedir.NewDisk()
 	if !members.Placed {
 		owner.History, owner.Lost = core.History{}, true
@@ -60,11 +69,96 @@ func Rejoin(dir string) (done Rejoined, err error) {
 	done = Rejoined{Node: owner.Node, Disk: owner.Disk, Last: last}
 	if !members.Placed {
 		done.Last = core.Position{}
-		if done.Aside, err = setAside(fsys, owner, dir, runs.Last); err != nil {
-			return done, err
-		}
+	}
+	if err := data.setUnusableAside(&done, owner, dir, suffix, members.Placed); err != nil {
+		return done, err
 	}
 	return done, setOwner(fsys, dir, owner)
+}
+
+// setUnusableAside sets aside the groups that cannot continue, and says so in done. keepsDefault
+// says whether core.DefaultGroup can.
+func (d *Data) setUnusableAside(
+	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
+) error {
+	replicas, err := d.allReplicas(dir)
+	if err != nil {
+		return err
+	}
+	var unusable []core.GroupID
+	var kept, emptied []nodedir.Replica
+	for _, r := range replicas {
+		err := error(core.ErrNoGroup)
+		if d.Store != nil && d.Snapshots != nil {
+			err = d.checkSnapshot(r.Group)
+		}
+		switch {
+		case err == nil:
+			kept = append(kept, r)
+		case isLost(err):
+			emptied, unusable = append(emptied, r), append(unusable, r.Group)
+		default:
+			return err
+		}
+	}
+	done.Kept, done.Emptied = namesOf(kept), namesOf(emptied)
+	if !keepsDefault {
+		unusable = append(unusable, core.DefaultGroup)
+	}
+	switch {
+	case !keepsDefault && len(kept) == 0:
+		done.Aside, err = setAside(vfs.OS(), owner, dir, suffix)
+	case len(unusable) > 0:
+		done.Aside = []string{Place{owner.Store, dir}.path() + suffix}
+		err = setGroupsAside(owner, dir, d.Store, suffix, unusable...)
+	}
+	return err
+}
+
+// mendReplicas replaces a list of replicas that is damaged or missing by an empty one. The node
+// then records its groups anew, with new disk ids, as the directory of the cluster names them.
+func (d *Data) mendReplicas(dir, suffix string) error {
+	path := filepath.Join(dir, nodedir.ReplicasName)
+	_, err := nodedir.ReadReplicas(vfs.OS(), dir)
+	switch {
+	case errors.Is(err, core.ErrCorrupt):
+		err = vfs.OS().Rename(path, path+suffix)
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	case d.Store == nil:
+		return nil
+	default:
+		var isNeeded bool
+		if isNeeded, err = hasOthers(d.Store); !isNeeded {
+			return err
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return nodedir.Replicas{}.Write(vfs.OS(), dir)
+}
+
+// allReplicas is readReplicas, with the groups of the store that have no record.
+func (d *Data) allReplicas(dir string) ([]nodedir.Replica, error) {
+	replicas, err := readReplicas(dir)
+	if err != nil || d.Store == nil {
+		return replicas, err
+	}
+	groups, err := d.Store.Groups()
+	for _, g := range groups {
+		isIt := func(r nodedir.Replica) bool { return r.Group == g }
+		if g != core.DefaultGroup && !slices.ContainsFunc(replicas, isIt) {
+			replicas = append(replicas, nodedir.Replica{Group: g, Name: fmt.Sprint("group ", g)})
+		}
+	}
+	return replicas, err
+}
+
+// isLost reports whether an error says that a log or its snapshot is missing or damaged.
+func isLost(err error) bool {
+	return errors.Is(err, core.ErrCorrupt) || errors.Is(err, core.ErrNoGroup) ||
+		errors.Is(err, core.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
 }
 
 // remains returns the last entry and the members of what is left of a log. A log that is missing or
@@ -84,10 +178,9 @@ func (d *Data) remains(
 	if err == nil {
 		others = len(slices.DeleteFunc(members.With(core.Voter|core.Outgoing),
 			func(id core.NodeID) bool { return id == owner.Node }))
-		err = d.checkSnapshot()
+		err = d.checkSnapshot(core.DefaultGroup)
 	}
-	lost := errors.Is(err, core.ErrCorrupt) || errors.Is(err, core.ErrNoGroup) ||
-		errors.Is(err, core.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
+	lost := isLost(err)
 	switch {
 	case err != nil && !lost:
 		return last, members, err
@@ -103,10 +196,10 @@ func (d *Data) remains(
 
 // setAside renames the log and the snapshots, and returns the new names.
 func setAside(
-	fsys vfs.FS, owner nodedir.Identity, dir string, run uint32,
+	fsys vfs.FS, owner nodedir.Identity, dir, suffix string,
 ) (aside []string, err error) {
 	for _, path := range []string{filepath.Join(dir, owner.Store), nodedir.Snapshots(dir)} {
-		to := fmt.Sprintf("%s%s%d", path, rejoinSuffix, run)
+		to := path + suffix
 		err := fsys.Rename(path, to)
 		if err == nil {
 			aside = append(aside, to)
@@ -130,6 +223,6 @@ func setOwner(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 	if err != nil || runs.Last == 0 {
 		return err
 	}
-	runs.Disk, runs.Reach = owner.Disk, nil
+	runs.Disk, runs.Reach, runs.Written = owner.Disk, nil, nil
 	return runs.Write(fsys, dir)
 }

@@ -1,16 +1,19 @@
 package datadir
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -41,6 +44,11 @@ type Restored struct {
 	History core.HistoryID    // of the old cluster; zero: the backup has none
 	Level   core.FeatureLevel // of the old cluster
 	Ahead   time.Duration     // of the time of the log over that at which the backup was made
+
+	// Of is the machine of the backup, whose floor was dropped; empty: core.DefaultMachine.
+	Of string
+	// Machines are those in the directory of the backup, which the new cluster does not have.
+	Machines []string
 }
 
 // Restore creates the data directory of a node of a new cluster from a backup. It first reads the
@@ -55,7 +63,7 @@ func Restore(r RestoreRequest) (Restored, error) {
 	switch {
 	case err != nil:
 		return Restored{}, nodedir.Damaged(err, r.File)
-	case meta.Group != core.DefaultGroup:
+	case meta.Group != core.DefaultGroup && meta.Name == "":
 		return Restored{}, exit.Usagef("%s: it holds group %d, a node begins with group %d", r.File,
 			meta.Group, core.DefaultGroup)
 	case meta.Cluster == core.ClusterIDOf(r.Cluster):
@@ -63,7 +71,7 @@ func Restore(r RestoreRequest) (Restored, error) {
 			"name, so that nodes of the old cluster and of the new one do not hear each other",
 			r.Cluster)
 	}
-	done := Restored{Meta: meta.Snapshot, History: meta.History.ID}
+	done := Restored{Meta: meta.Snapshot, History: meta.History.ID, Of: meta.Name}
 	done.Level, done.Meta.Membership = meta.Snapshot.Membership.FeatureLevel(), r.Members
 	if r.ResetTime {
 		done.Meta.Time = min(done.Meta.Time, meta.Taken)
@@ -110,7 +118,7 @@ func (r *RestoreRequest) write(fsys vfs.FS, done *Restored) error {
 			return closeAll(fmt.Errorf("open snapshots: %w", err), store)
 		}
 	}
-	if err = r.copyBody(snapshots, &done.Meta); err == nil {
+	if err = r.copyBody(snapshots, done); err == nil {
 		done.Digest, err = r.load(snapshots, done.Meta)
 	}
 	if err == nil {
@@ -121,9 +129,10 @@ func (r *RestoreRequest) write(fsys vfs.FS, done *Restored) error {
 	return closeAll(err, store)
 }
 
-// copyBody copies the state from the backup to a snapshot. With ResetTime, which changes the state,
-// it updates the size and the checksum in meta.
-func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta *core.SnapshotMeta) error {
+// copyBody copies the state from the backup to a snapshot. If it has to change the state, it
+// updates the size and the checksum in done.
+func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) error {
+	meta := &done.Meta
 	file, err := os.Open(r.File)
 	if err != nil {
 		return err
@@ -138,10 +147,12 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta *core.SnapshotM
 	if err != nil {
 		return err
 	}
-	if r.ResetTime {
-		err = r.copyAtTime(out, in, meta.Time)
+	state := bufio.NewReader(in)
+	head, _ := state.Peek(headBytes) // the next read returns its error
+	if r.ResetTime || done.Of != "" || session.HasDirectory(head) {
+		err = r.copyChanged(out, state, done)
 	} else {
-		_, err = io.Copy(out, in)
+		_, err = io.Copy(out, state)
 	}
 	if read := in.Meta().Snapshot; err == nil &&
 		(read.Size != meta.Size || read.Checksum != meta.Checksum) {
@@ -155,9 +166,12 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, meta *core.SnapshotM
 	return err
 }
 
-// copyAtTime copies a state whose sessions and keys are then no later than now. Later ones would
-// keep all that follow them from expiring.
-func (r *RestoreRequest) copyAtTime(out io.Writer, in io.Reader, now int64) error {
+// headBytes is what session.HasDirectory needs.
+const headBytes = 8
+
+// copyChanged copies a state without its directory and its floor. With ResetTime, its sessions and
+// keys are then no later than the log: later ones would keep all that follow them from expiring.
+func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored) error {
 	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
 	if err != nil {
 		return err
@@ -169,7 +183,16 @@ func (r *RestoreRequest) copyAtTime(out io.Writer, in io.Reader, now int64) erro
 	if err != nil {
 		return closeAll(err, machine)
 	}
-	machine.SetBack(now)
+	for _, g := range machine.Directory().Groups {
+		if g.State == directory.Ready {
+			done.Machines = append(done.Machines, g.Name)
+		}
+	}
+	slices.Sort(done.Machines)
+	machine.Detach(done.Of == "")
+	if r.ResetTime {
+		machine.SetBack(done.Meta.Time)
+	}
 	snapshot, err := machine.Snapshot()
 	if err == nil {
 		_, err = snapshot.WriteTo(out)
