@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 )
@@ -22,38 +24,72 @@ const (
 )
 
 // scheduleBackups makes the backups of Config.Backup until stop is called.
-func (p *parts) scheduleBackups(b *requests.Backups) (stop func()) {
+func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
 		return func() {}
 	}
-	return background(func(ctx context.Context) { p.scheduler.Run(ctx, backupSource{b}) })
+	first := background(func(ctx context.Context) { p.scheduler.Run(ctx, backupSource{p, p.first}) })
+	others := background(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.ledMachines) })
+	return func() {
+		first()
+		others()
+	}
 }
 
-// backupSource implements archive.Node.
-type backupSource struct{ *requests.Backups }
+// ledMachines returns the machines of the directory that are ready, and that this node leads.
+func (p *parts) ledMachines() (led []archive.Machine) {
+	d := p.directory()
+	for _, r := range p.openReplicas() {
+		g := d.Group(r.id)
+		if g != nil && g.State == directory.Ready && p.groupStatus(r.id).Leader == p.ID {
+			led = append(led, archive.Machine{Node: backupSource{p, r}, Group: r.id, Name: r.name})
+		}
+	}
+	return led
+}
+
+// backupStatus describes the scheduled backups of a group, if this node takes part in them.
+func (p *parts) backupStatus(g core.GroupID) *core.BackupStatus {
+	switch {
+	case p.scheduler == nil:
+		return nil
+	case g == core.DefaultGroup:
+		return new(p.scheduler.Status())
+	}
+	return p.scheduler.StatusOf(g)
+}
+
+// backupSource implements archive.Node for a replica.
+type backupSource struct {
+	parts   *parts
+	replica *replica
+}
+
+// Status implements archive.Node.
+func (s backupSource) Status() core.NodeStatus { return s.parts.status(s.replica) }
 
 // Backup implements archive.Node.
 func (s backupSource) Backup(ctx context.Context, w io.Writer) error {
-	w, err := (&Node{service: s}).catchUp(ctx, w)
+	w, err := (&Node{service: s.replica.service}).catchUp(ctx, s.replica.id, w)
 	if err != nil {
 		return err
 	}
-	return s.Save(w, core.DefaultGroup, requests.BackupFormat)
+	return s.parts.backups.Save(w, s.replica.id, requests.BackupFormat)
 }
 
 // catchUp commits an empty entry, and waits until this node has applied it. Otherwise a node that
 // lags, is cut off or was removed would save an old state. It returns a writer for the backup that
 // refuses a state without that entry, because a resync may set the state back meanwhile.
-func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
+func (n *Node) catchUp(ctx context.Context, id core.GroupID, w io.Writer) (io.Writer, error) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
 	var at core.Index
 	limit := probeTime
-	before, _ := n.Status().Group(core.DefaultGroup)
+	before, _ := n.Status().Group(id)
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		if at == 0 {
 			attempt, cancel := context.WithTimeout(ctx, limit)
-			reply, err := n.Do(attempt, core.Request{Kind: core.RequestProbe})
+			reply, err := n.Do(attempt, core.Request{Group: id, Kind: core.RequestProbe})
 			cancel()
 			switch {
 			case err == nil:
@@ -64,7 +100,7 @@ func (n *Node) catchUp(ctx context.Context, w io.Writer) (io.Writer, error) {
 				return nil, fmt.Errorf("catch up with the leader: %w", err)
 			}
 		}
-		g, runs := n.Status().Group(core.DefaultGroup)
+		g, runs := n.Status().Group(id)
 		switch {
 		case !runs:
 			return nil, core.ErrClosed

@@ -48,9 +48,7 @@ func (p *parts) status(r *replica) core.NodeStatus {
 	if ports := p.ports.Load(); ports != nil {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), p.Insecure
 	}
-	if p.scheduler != nil && r == p.first {
-		s.Backup = new(p.scheduler.Status())
-	}
+	s.Backup = p.backupStatus(r.id)
 	for i := range s.Peers {
 		s.Peers[i].API = p.apiAddr(s.Peers[i].Node)
 	}

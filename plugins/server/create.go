@@ -95,9 +95,15 @@ func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
 }
 
 // newGroup returns directory.Change.New for the machine of a request, without Seed.Install. The
-// group begins on the node seed or, if that is zero, on its leader.
-func (p *parts) newGroup(a *asked, seed core.NodeID) (*directory.Group, error) {
-	d, history := p.directory(), p.records.history().ID
+// group begins on the node seed or, if that is zero, on its leader. Nodes in avoid count as down.
+func (p *parts) newGroup(
+	a *asked, seed core.NodeID, avoid ...core.NodeID,
+) (*directory.Group, error) {
+	d, history := new(*p.directory()), p.records.history().ID
+	d.Nodes = slices.Clone(d.Nodes)
+	for i, n := range d.Nodes {
+		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
+	}
 	if history == 0 {
 		return nil, core.ErrBusy
 	}

@@ -10,10 +10,21 @@ type endingStore struct {
 	core.Store
 	disk diskGuard
 	last *core.Position // nil until Close succeeds
+
+	records *records // of the last entries of other groups
 }
 
 // Write implements core.Store.
-func (s *endingStore) Write(batch []core.Update) error { return s.disk.write(s.Store, batch) }
+func (s *endingStore) Write(batch []core.Update) error {
+	err := s.records.beforeWrite(batch)
+	if err == nil {
+		err = s.disk.write(s.Store, batch)
+	}
+	if err == nil {
+		s.records.afterWrite(batch)
+	}
+	return err
+}
 
 // Close implements core.Store.
 func (s *endingStore) Close() error {

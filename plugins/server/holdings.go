@@ -105,7 +105,7 @@ func (p *parts) describeReplica(record nodedir.Replica, g core.GroupStatus) dire
 	r.addStatus(&s)
 	return directory.Replica{
 		GroupStatus: s.Groups[0], LongCommands: s.LongCommands, Services: s.Services,
-		StoppedConversions: s.StoppedConversions,
+		StoppedConversions: s.StoppedConversions, Backup: p.backupStatus(r.id),
 	}
 }
 

@@ -160,7 +160,7 @@ func (n *Node) Do(ctx context.Context, r core.Request) (core.Reply, error) {
 // write that was acknowledged before the call, so Backup fails without a majority, after a minute
 // at most. A core.RequestBackup copies the state as it is.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	w, err := n.catchUp(ctx, w)
+	w, err := n.catchUp(ctx, core.DefaultGroup, w)
 	if err != nil {
 		return fmt.Errorf("make backup: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,7 @@ type records struct {
 
 	known    atomic.Pointer[core.History]      // owner.History, without mu
 	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
+	written  written
 }
 
 // openRecords claims the data directory for the node. If the log has had entries, it checks that
@@ -64,6 +66,9 @@ func (r *records) begin(store core.Store, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	if err := r.runs.CheckWritten(store, r.dir, r.owner); err != nil {
+		return err
+	}
 	// A leader may replace entries that are not committed, so only the committed ones are kept.
 	if next.Reach, err = r.check(store); err != nil {
 		return err
@@ -77,6 +82,7 @@ func (r *records) begin(store core.Store, now time.Time) error {
 		}
 	}
 	next.Disk = r.owner.Disk // check may have renewed it
+	r.written.last = slices.Clone(next.Written)
 	return r.save(next)
 }
 
@@ -222,20 +228,22 @@ func (r *records) learn(known core.History) error {
 // history returns the known history of the cluster. It does not block.
 func (r *records) history() core.History { return *r.known.Load() }
 
-// extend records how far the log reaches now.
+// extend records how far the logs reach now: that of core.DefaultGroup to an entry.
 func (r *records) extend(to nodedir.Reach) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	next := r.runs
+	next.Reach, next.Written = &to, r.written.list()
 	switch old := r.runs.Reach; {
 	case old == nil:
 		if found, err := nodedir.HasFiles(r.fs, r.store); err != nil || !found {
 			return err // the store has no files that could be missing
 		}
 	case !to.Closed && to.Index <= old.Index:
-		return nil
+		if next.Reach = old; slices.Equal(next.Written, r.runs.Written) {
+			return nil
+		}
 	}
-	next := r.runs
-	next.Reach = &to
 	return r.save(next)
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -94,6 +95,7 @@ type parts struct {
 	relay   *relay.Relay
 	logs    *requests.Logs
 	backups *requests.Backups
+	seeds   *seeds.Keeper
 	tasks   *tasks
 
 	newest  atomic.Pointer[directory.Directory] // see directory
@@ -117,7 +119,7 @@ func openParts(c Config, fsys vfs.FS, r *records) (*parts, error) {
 		services: services, output: make(chan outputLine, maxOutputLines),
 		placing: make(chan struct{}, 1),
 		first:   &replica{id: core.DefaultGroup, history: r.history, log: c.Log},
-		ended:   &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}},
+		ended:   &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}, records: r},
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)

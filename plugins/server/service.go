@@ -38,8 +38,9 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	}
 	p.node, p.applied, p.tasks = n, n.Directory(), newTasks()
 	below := router{p}
-	p.logs = requests.NewLogs(below.Status, p.store, p.snapshots)
+	p.logs = requests.NewLogs(p.groupStatus, p.store, p.snapshots)
 	p.backups = requests.NewBackups(below, n.Freeze)
+	p.backups.StatusOf = p.statusOf
 	p.relay = relay.New(p.relayConfig())
 	p.connect(p.first)
 	for r := range p.replicas.all {
@@ -73,7 +74,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		m.AttachMachines(p.directory, p.holding)
 	}
 	return layers{p.newHost(clients), p.newHost(program),
-		[]io.Closer{p.guard, p.tasks, p.relay, p.logs, p.backups}}, nil
+		[]io.Closer{p.guard, p.tasks, p.seeds, p.relay, p.logs, p.backups}}, nil
 }
 
 // Close answers the requests that wait in the layers, and ends their goroutines.
@@ -84,7 +85,7 @@ func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
 		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.directory,
 		Holding: func() []directory.Replica { return p.holding().Replicas },
-		Address: p.memberAddr,
+		Address: p.memberAddr, Answer: p.answerCall,
 		Local: func(g core.GroupID) core.Service {
 			if r := p.replicaOf(g); r != nil && r != p.first {
 				return r.service

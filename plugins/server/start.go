@@ -53,7 +53,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	}
 	p.Log.Info("node is running", "cluster", p.Cluster, "peers", p.peersAt(), "clients", api.Addr(),
 		"data", p.Dir, "seed", p.Seed, "version", p.Version)
-	stopBackups := p.scheduleBackups(p.backups)
+	stopBackups := p.scheduleBackups()
 	follower := p.followDirectory(layers.clients, layers.program)
 	started(layers.program, api.Addr())
 	select {
@@ -84,6 +84,9 @@ func (p *parts) prepare(ctx context.Context) error {
 	}
 	if err == nil {
 		err = p.beginRun(ctx)
+	}
+	if err == nil {
+		err = p.openSeeds()
 	}
 	if err == nil {
 		err = p.records.hold()

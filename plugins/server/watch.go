@@ -97,15 +97,15 @@ func (p *parts) look(n *node.Node, done <-chan struct{}) {
 	ticker := time.NewTicker(watchPeriod)
 	defer ticker.Stop()
 	var last string // that was logged
-	for {
+	for round := 0; ; round++ {
 		err := p.records.present()
 		if err == nil {
-			err = p.noteReach(n)
+			err = p.noteReach(groupService{n, core.DefaultGroup})
 		}
 		if err == nil {
-			err = p.checkSnapshot(n)
+			err = errors.Join(p.checkSnapshots(n, round), p.seeds.Sweep(p.directory()))
 		}
-		if errors.Is(err, core.ErrCorrupt) || errors.Is(err, vfs.ErrSync) {
+		if isFatal(err) {
 			p.end(err)
 			return
 		}
@@ -139,26 +139,44 @@ func (p *parts) noteReach(service core.Service) error {
 	return p.records.extend(nodedir.Reach{Term: term, Index: group.AppliedIndex})
 }
 
+// snapshotChecks bounds the other groups whose snapshots are looked for in one round.
+const snapshotChecks = 64
+
+// checkSnapshots checks the snapshot of core.DefaultGroup, which also reads the directory of all
+// snapshots, and those of the other groups whose turn it is.
+func (p *parts) checkSnapshots(n *node.Node, round int) error {
+	err := p.checkSnapshot(n, core.DefaultGroup)
+	replicas := p.records.replicaList()
+	for i := range min(len(replicas), snapshotChecks) {
+		if r := replicas[(round*snapshotChecks+i)%len(replicas)]; p.replicaOf(r.Group) != nil {
+			if gone := p.checkSnapshot(n, r.Group); gone != nil && err == nil {
+				err = fmt.Errorf("machine %s: %w", r.Name, gone)
+			}
+		}
+	}
+	return err
+}
+
 // checkSnapshot creates the directory of snapshots again if it is gone. If the newest snapshot is
 // gone, it requests another and returns an error that says so. The node continues, because its
 // state in memory may be the only copy.
-func (p *parts) checkSnapshot(n *node.Node) error {
-	before, err := p.store.State(core.DefaultGroup)
+func (p *parts) checkSnapshot(n *node.Node, g core.GroupID) error {
+	before, err := p.store.State(g)
 	if err != nil {
 		return nil // the node reports errors of the store
 	}
 	at := before.Snapshot.Position
-	list, err := p.snapshots.List(core.DefaultGroup)
+	list, err := p.snapshots.List(g)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = vfs.OS().MkdirAll(p.snapshotDir())
 	}
 	if err != nil || before.Snapshot.Size == 0 || slices.Contains(list, at) {
 		return err
 	}
-	if after, err := p.store.State(core.DefaultGroup); err != nil || after.Snapshot.Position != at {
+	if after, err := p.store.State(g); err != nil || after.Snapshot.Position != at {
 		return nil // the node has removed it meanwhile
 	}
-	n.ReplaceSnapshot(core.DefaultGroup, at.Index)
+	n.ReplaceSnapshot(g, at.Index)
 	return fmt.Errorf("snapshot %v is gone from %s; do not stop the node before it has taken another",
 		at, p.snapshotDir())
 }

@@ -20,7 +20,8 @@ const (
 	backupPatience = 30 * time.Second
 	// maxWhole is the number of complete backups whose last piece can be requested again.
 	maxWhole = 16
-	// BackupFormat is the newest version of the file that this node writes.
+	// BackupFormat is the newest version of the file that this node writes of
+	// core.DefaultGroup. Other groups have a later one, which all clients know that can name them.
 	BackupFormat = 3
 )
 
@@ -30,6 +31,10 @@ const codeBackup = "backup"
 // Backups is a service that also answers core.RequestBackup.
 type Backups struct {
 	core.Service
+	// StatusOf returns the status with a group of this node, and with the history of its machine. It
+	// may be replaced before the first request. Default: that of the service.
+	StatusOf func(core.GroupID) (core.NodeStatus, bool)
+
 	freeze   func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error)
 	patience time.Duration
 
@@ -47,6 +52,7 @@ func NewBackups(
 ) *Backups {
 	return &Backups{
 		Service: service, freeze: freeze, patience: backupPatience, closing: make(chan struct{}),
+		StatusOf: func(core.GroupID) (core.NodeStatus, bool) { return service.Status(), true },
 	}
 }
 
@@ -97,7 +103,9 @@ func (b *Backups) answer(r core.Request) {
 	asked.Format = 0 // only the first request counts
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	i := slices.IndexFunc(b.streams, func(s *stream) bool { return s.id == asked.Stream })
+	i := slices.IndexFunc(b.streams, func(s *stream) bool {
+		return s.id == asked.Stream && s.group == r.Group
+	})
 	switch {
 	case b.closed:
 		r.Caller.Replied(r.Token, core.Reply{Err: core.ErrClosed})
@@ -109,9 +117,10 @@ func (b *Backups) answer(r core.Request) {
 		r.Caller.Replied(r.Token, core.Reply{Err: core.ErrBusy})
 		return
 	case i < 0:
-		s := &stream{backups: b, id: asked.Stream, format: format, asks: make(chan ask, 1)}
+		s := &stream{backups: b, id: asked.Stream, group: r.Group, format: format}
+		s.asks = make(chan ask, 1)
 		b.streams, i = append(b.streams, s), len(b.streams)
-		b.running.Go(func() { s.run(r.Group) }) // ends with the backup, with Close, or after patience
+		b.running.Go(s.run) // ends with the backup, with Close, or after patience
 	}
 	select {
 	case b.streams[i].asks <- ask{r, asked.Piece}:
@@ -176,6 +185,7 @@ type ask struct {
 type stream struct {
 	backups *Backups
 	id      uint64
+	group   core.GroupID
 	format  int // the newest that the client reads
 	asks    chan ask
 	next    uint64 // number of the piece in buf
@@ -190,8 +200,8 @@ var (
 
 // run makes the backup. It answers the request after the last piece with an empty piece, or with
 // the error that ended the backup.
-func (s *stream) run(g core.GroupID) {
-	err := s.backups.Save(s, g, s.format)
+func (s *stream) run() {
+	err := s.backups.Save(s, s.group, s.format)
 	if err == nil && len(s.buf) > 0 {
 		err = s.deliver(nil)
 	}
@@ -212,7 +222,12 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 		return err
 	}
 	defer snapshot.Release()
-	status := b.Status()
+	status, isHere := b.StatusOf(g)
+	if g != core.DefaultGroup {
+		if format = BackupFormat; !isHere { // it was deleted meanwhile
+			return core.ErrNoGroup
+		}
+	}
 	m := backup.Meta{
 		Cluster: status.Cluster, Node: status.Node, Group: g, Taken: time.Now().UnixNano(),
 		Version: short(status.Version), Snapshot: meta,
@@ -222,7 +237,7 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 		m.History = *status.History
 	}
 	group, _ := status.Group(g)
-	m.Machine = short(group.Machine)
+	m.Machine, m.Name = short(group.Machine), group.Name
 	w, err := backup.NewWriter(to, m)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ const codeLog = "log"
 
 // Logs answers core.RequestLog from the store.
 type Logs struct {
-	status    func() core.NodeStatus
+	status    func(core.GroupID) core.GroupStatus
 	store     core.Store
 	snapshots core.Snapshots
 
@@ -29,7 +29,9 @@ type Logs struct {
 }
 
 // NewLogs returns a reader of pages of the log, and of pieces of snapshots.
-func NewLogs(status func() core.NodeStatus, store core.Store, snapshots core.Snapshots) *Logs {
+func NewLogs(
+	status func(core.GroupID) core.GroupStatus, store core.Store, snapshots core.Snapshots,
+) *Logs {
 	return &Logs{status: status, store: store, snapshots: snapshots}
 }
 
@@ -75,7 +77,7 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 	if page.State, err = l.store.State(r.Group); err != nil {
 		return nil, fmt.Errorf("read state: %w", err)
 	}
-	g, _ := l.status().Group(r.Group)
+	g := l.status(r.Group)
 	hard := &page.State.Hard // the node may know a later commit index
 	hard.Commit = max(hard.Commit, min(g.CommitIndex, page.State.Last.Index))
 	if asked.From > 0 {

@@ -64,7 +64,11 @@ func logsForTest(t *testing.T) (*Logs, answers, []byte) {
 		t.Fatal(err)
 	}
 	a := answers{got: make(chan core.Reply, 1)}
-	return NewLogs(a.Status, store, snapshots), a, body
+	status := func(id core.GroupID) core.GroupStatus {
+		g, _ := a.Status().Group(id)
+		return g
+	}
+	return NewLogs(status, store, snapshots), a, body
 }
 
 func TestPagesOfALog(t *testing.T) {

@@ -1,0 +1,224 @@
+// Package seeds makes the states that restored and recovered machines begin with: from a backup
+// that a client has uploaded, or from the snapshot and the log of a surviving replica. Such a state
+// is the first snapshot of a new group, which package server then creates.
+//
+// Nothing survives a restart of the node. The folder has
+//
+//	STREAM.upload  the pieces of a backup that have arrived
+//	GROUP.seed     an empty file, while a snapshot of the group may exist without a log
+//
+// Read next: upload.go, state.go, plan.go.
+package seeds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+const (
+	// patience is how long an upload waits for its next request, and a state for its group.
+	patience = 5 * time.Minute
+	// maxJobs bounds the states that are made at the same time. Each is in memory.
+	maxJobs = 2
+
+	seedSuffix = ".seed"
+)
+
+// Config has what a Keeper needs. All fields are required.
+type Config struct {
+	Dir        string // the folder, which is created when it is needed
+	Store      core.Store
+	Snapshots  core.Snapshots
+	NewMachine func() (core.StateMachine, error) // without a script
+	FreeBytes  func() (n int64, isKnown bool)    // of the disk
+}
+
+// Keeper has the uploads and the first states of a node. Its methods may be called from several
+// goroutines.
+type Keeper struct {
+	config  Config
+	ctx     context.Context // of the jobs
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	uploadMu sync.Mutex // held while a piece is written
+	uploads  map[uint64]*upload
+
+	mu    sync.Mutex
+	jobs  map[string]*job
+	seeds map[core.GroupID]seed
+}
+
+// job is a call of Once that runs.
+type job struct {
+	done   chan struct{}
+	result any
+	err    error
+}
+
+// seed is the first snapshot of a group.
+type seed struct {
+	first core.SnapshotMeta // without members
+	key   string            // of the job that has made it
+	made  time.Time
+}
+
+// Open returns a Keeper, and removes what an earlier run has left. No group may be open yet.
+func Open(c Config) (*Keeper, error) {
+	k := &Keeper{
+		config: c, uploads: map[uint64]*upload{}, jobs: map[string]*job{},
+		seeds: map[core.GroupID]seed{},
+	}
+	files, err := os.ReadDir(c.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("look for uploads: %w", err)
+	}
+	for _, f := range files {
+		number, isSeed := strings.CutSuffix(f.Name(), seedSuffix)
+		if g, invalid := strconv.ParseUint(number, 10, 64); isSeed && invalid == nil {
+			err = k.discard(core.GroupID(g))
+		} else if strings.HasSuffix(f.Name(), uploadSuffix) {
+			err = os.Remove(filepath.Join(c.Dir, f.Name()))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("remove what an unfinished restore has left: %w", err)
+		}
+	}
+	k.ctx, k.stop = context.WithCancel(context.Background())
+	return k, nil
+}
+
+// Close ends the jobs, and waits for them.
+func (k *Keeper) Close() error {
+	k.mu.Lock()
+	k.stop()
+	k.mu.Unlock()
+	k.running.Wait()
+	return nil
+}
+
+// Once calls run, or waits for the call with the same key that runs. run continues after ctx has
+// ended, so a request that is repeated gets its result. Errors: those of run and ctx, core.ErrBusy,
+// core.ErrClosed.
+func (k *Keeper) Once(
+	ctx context.Context, key string, run func(context.Context) (any, error),
+) (any, error) {
+	j, err := k.join(key, run)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-j.done:
+		return j.result, j.err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: the state is still being made: %w", core.ErrUnknownOutcome,
+			ctx.Err())
+	}
+}
+
+func (k *Keeper) join(key string, run func(context.Context) (any, error)) (*job, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch {
+	case k.ctx.Err() != nil:
+		return nil, core.ErrClosed
+	case k.jobs[key] != nil:
+		return k.jobs[key], nil
+	case len(k.jobs) == maxJobs:
+		return nil, core.ErrBusy
+	}
+	j := &job{done: make(chan struct{})}
+	k.jobs[key] = j
+	k.running.Go(func() { // ended by Close at the latest
+		j.result, j.err = run(k.ctx)
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		delete(k.jobs, key)
+		close(j.done)
+	})
+	return j, nil
+}
+
+// First returns the first snapshot of a group, without members, if this run has made one.
+func (k *Keeper) First(g core.GroupID) (core.SnapshotMeta, bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s, ok := k.seeds[g]
+	return s.first, ok
+}
+
+// Created returns the group whose state was made under a key, unless it is dropped, or else nil.
+func (k *Keeper) Created(d *directory.Directory, key string) *directory.Group {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for id, s := range k.seeds {
+		if g := d.Group(id); s.key == key && g != nil && g.State != directory.Dropped {
+			return g
+		}
+	}
+	return nil
+}
+
+// Sweep removes the uploads and the states that nobody has asked for in time.
+func (k *Keeper) Sweep(d *directory.Directory) error {
+	errs := k.expireUploads()
+	k.mu.Lock()
+	var expired []core.GroupID
+	for id, s := range k.seeds {
+		g := d.Group(id)
+		if time.Since(s.made) > patience && (g == nil || g.State != directory.Creating) {
+			expired = append(expired, id)
+		}
+	}
+	k.mu.Unlock()
+	for _, g := range expired {
+		errs = errors.Join(errs, k.discard(g))
+	}
+	return errs
+}
+
+// discard forgets the state of a group, and removes it unless the group has begun.
+func (k *Keeper) discard(g core.GroupID) error {
+	k.mu.Lock()
+	delete(k.seeds, g)
+	k.mu.Unlock()
+	_, err := k.config.Store.State(g)
+	if errors.Is(err, core.ErrNoGroup) {
+		err = k.config.Snapshots.Retain(g)
+	}
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(k.markOf(g))
+}
+
+// mark records durably that a group may get a snapshot without a log.
+func (k *Keeper) mark(g core.GroupID) error {
+	if err := vfs.OS().MkdirAll(k.config.Dir); err != nil {
+		return err
+	}
+	if err := os.WriteFile(k.markOf(g), nil, 0o600); err != nil {
+		return err
+	}
+	return vfs.OS().SyncDir(k.config.Dir)
+}
+
+func (k *Keeper) markOf(g core.GroupID) string {
+	return filepath.Join(k.config.Dir, fmt.Sprint(uint64(g), seedSuffix))
+}
+
+func refusal(code, format string, args ...any) error {
+	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
+}

@@ -1,0 +1,201 @@
+package seeds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+)
+
+// pageBytes bounds the entries that are read at a time.
+const pageBytes = 1 << 20
+
+// Target is the group that gets a state, and the key of the job that makes it.
+type Target struct {
+	Group core.GroupID
+	Key   string
+}
+
+// FromUpload verifies an upload, and makes its state, without users, floor and directory, the first
+// of a group. It returns the description of the backup. Errors: *core.Failure, core.ErrClosed.
+func (k *Keeper) FromUpload(
+	ctx context.Context, to Target, user string, stream uint64,
+) (meta backup.Meta, err error) {
+	err = k.make(ctx, to, func(m *session.Machine) (core.SnapshotMeta, error) {
+		file, release, err := k.openUpload(user, stream)
+		if err != nil {
+			return core.SnapshotMeta{}, err
+		}
+		defer release()
+		if meta, err = readBackup(ctx, m, file); err == nil {
+			m.Detach(false)
+		}
+		return meta.Snapshot, err
+	})
+	return meta, err
+}
+
+// readBackup restores a machine from a whole file.
+func readBackup(ctx context.Context, m *session.Machine, file io.Reader) (backup.Meta, error) {
+	body, err := backup.NewReader(interruptible{ctx, file}, "the backup")
+	if err != nil {
+		return backup.Meta{}, err
+	}
+	unreadable := m.Restore(body)
+	if _, err := io.Copy(io.Discard, body); err != nil { // the checksums follow the state
+		return backup.Meta{}, err
+	}
+	meta := body.Meta()
+	switch {
+	case unreadable != nil:
+		return meta, fmt.Errorf("the checksums are correct, but the state of %q is not that of a Lua "+
+			"script that this node can run: %w", meta.Machine, unreadable)
+	case meta.Snapshot.Index == 0 || meta.Snapshot.Term == 0:
+		return meta, errors.New("the backup was made before the first entry")
+	}
+	return meta, nil
+}
+
+// FromLog makes the state after all entries of a group in the store, committed or not, the first of
+// another group. The log must end at last. Errors: *core.Failure, core.ErrClosed.
+func (k *Keeper) FromLog(
+	ctx context.Context, to Target, old core.GroupID, last core.Position,
+) error {
+	return k.make(ctx, to, func(m *session.Machine) (core.SnapshotMeta, error) {
+		state, err := k.config.Store.State(old)
+		if err == nil {
+			err = k.restore(ctx, m, old, state.Snapshot)
+		}
+		at := state.Snapshot
+		if err == nil {
+			err = k.replay(ctx, m, old, &at, state.Last.Index)
+		}
+		if err == nil && at.Position != last {
+			err = refusal(directory.CodeOutdated, "the log ends at %v now, and did at %v", at.Position,
+				last)
+		}
+		return at, err
+	})
+}
+
+func (k *Keeper) restore(
+	ctx context.Context, m *session.Machine, g core.GroupID, from core.SnapshotMeta,
+) error {
+	if from.Size == 0 {
+		return nil
+	}
+	body, err := k.config.Snapshots.Open(g, from.Position)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if body.Size() != from.Size || body.Checksum() != from.Checksum {
+		return fmt.Errorf("snapshot %v is not the one that the log has recorded", from.Position)
+	}
+	if err := m.Restore(interruptible{ctx, io.NewSectionReader(body, 0, body.Size())}); err != nil {
+		return err
+	}
+	if p, ok := m.Inner().(core.Placed); ok {
+		p.Place(from.Position)
+	}
+	if t, ok := m.Inner().(core.Timed); ok {
+		t.Resume(from.Time)
+	}
+	return nil
+}
+
+// replay applies the entries after at, up to last, and moves at along.
+func (k *Keeper) replay(
+	ctx context.Context, m *session.Machine, g core.GroupID, at *core.SnapshotMeta, last core.Index,
+) error {
+	read := func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
+		return k.config.Store.Entries(dst, g, lo, hi, pageBytes)
+	}
+	var results []core.Result
+	for e, err := range core.EachEntry(at.Index+1, last+1, read) {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err == nil && (e.Kind == core.EntryCommand || e.Kind == core.EntrySession) {
+			results, err = m.Apply(results[:0], []core.Entry{*e})
+		}
+		if err != nil {
+			return fmt.Errorf("apply entry %d: %w", at.Index+1, err)
+		}
+		at.Position, at.Time = e.Position, max(at.Time, e.Time)
+	}
+	return nil
+}
+
+// make has fill bring a new machine into a state, and writes that as the first snapshot of a group.
+func (k *Keeper) make(
+	ctx context.Context, to Target, fill func(*session.Machine) (core.SnapshotMeta, error),
+) error {
+	inner, err := k.config.NewMachine()
+	if err != nil {
+		return err
+	}
+	m := session.Wrap(inner)
+	defer m.Close()
+	at, err := fill(m)
+	if r, ok := inner.(interface{ Ready() bool }); err == nil && ok && !r.Ready() {
+		err = errors.New("the state has no script")
+	}
+	if err == nil {
+		err = k.write(to, m, core.SnapshotMeta{Position: at.Position, Time: at.Time})
+	}
+	switch _, isFailure := errors.AsType[*core.Failure](err); {
+	case err == nil || isFailure:
+		return err
+	case ctx.Err() != nil:
+		return core.ErrClosed
+	}
+	return refusal(directory.CodeInvalid, "%v", err)
+}
+
+func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) error {
+	snapshot, err := m.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer snapshot.Release()
+	var out core.SnapshotWriter
+	if err = k.mark(to.Group); err == nil {
+		out, err = k.config.Snapshots.Create(to.Group, first.Position)
+	}
+	if err == nil {
+		if _, err = snapshot.WriteTo(out); err != nil {
+			out.Abort()
+		}
+	}
+	if err == nil {
+		first.Size, first.Checksum, err = out.Commit()
+	}
+	if err != nil {
+		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.seeds[to.Group] = seed{first, to.Key, time.Now()}
+	return nil
+}
+
+// interruptible is a reader that fails once a context has ended.
+type interruptible struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+// Read implements io.Reader.
+func (i interruptible) Read(p []byte) (int, error) {
+	if err := i.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return i.r.Read(p)
+}
