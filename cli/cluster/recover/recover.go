@@ -1,5 +1,6 @@
 // Package recover is the command that recovers a cluster after the permanent loss of its quorum. It
-// works offline, on the data directories of the remaining nodes.
+// works offline, on the data directories of the remaining nodes. Another machine than the default
+// one is recovered by the running cluster: see machine.go.
 package recover
 
 import (
@@ -12,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -42,6 +44,9 @@ func New(env connect.Env) *cli.Command {
 			"The command tries to reach every member at its address in the log. It refuses to recover\n" +
 			"while a leader is known or a lost node runs. Nodes that do not answer may still run in\n" +
 			"another part of the network. Confirm with --destroyed that their disks are destroyed.\n\n" +
+			"With --on-machine and without DIR, it recovers another machine than default, in a running\n" +
+			"cluster: from the replica with the newest entry, with the same plan and confirmation.\n\n" +
+			"  raft-client cluster recover --on-machine orders --plan\n" +
 			"  tidelock recover data/node1 --survivors 1 --plan\n" +
 			"  tidelock recover data/node1 --survivors 1 --destroyed 2,3 --confirm 1f00ba42\n" +
 			"  tidelock recover data/node1 --survivors 1,3 --held 3=7.1204 --plan",
@@ -51,9 +56,22 @@ func New(env connect.Env) *cli.Command {
 				"a `LIST` of id=term.index"},
 			&cli.StringFlag{Name: "destroyed", Usage: "all lost nodes, a `LIST` of ids: confirms that " +
 				"their disks are destroyed and that they never start again"},
+			&cli.StringFlag{Name: args.OnMachine, DefaultText: core.DefaultMachine,
+				Usage: "recover the machine of this `NAME` in a running cluster"},
+			&cli.IntFlag{Name: "replicas", DefaultText: "as before",
+				Usage: "with --on-machine, the `NUMBER` of its replicas from then on"},
 			connect.PlanFlag(),
 			&cli.StringFlag{Name: "confirm", Usage: "carry out the plan with this `CODE`"}),
-		Action: connect.Action(env, 1, core.MaxMembers, action),
+		Action: func(c *cli.Context) error {
+			name, err := connect.ParseMachine(c)
+			if err != nil {
+				return err
+			}
+			if name != "" {
+				return connect.Action(env, 0, connect.Any, machineAction)(c)
+			}
+			return connect.Action(env, 1, core.MaxMembers, action)(c)
+		},
 	}
 }
 
@@ -61,6 +79,9 @@ func New(env connect.Env) *cli.Command {
 func action(c *cli.Context, common connect.Options) error {
 	if program.Said(c, "target") {
 		return exit.Usagef("recover: --target is not allowed, because other nodes may know a leader")
+	}
+	if c.IsSet("replicas") {
+		return exit.Usagef("recover: --replicas needs --on-machine")
 	}
 	common.Target = "" // ignore RAFT_TARGET, too
 	destroyed, err := nodes(c.String("destroyed"))
@@ -74,10 +95,13 @@ func action(c *cli.Context, common connect.Options) error {
 		return err
 	}
 	if c.Bool("plan") == (o.Confirm != "") {
-		return exit.Usagef("recover: use --plan first, then --confirm with the code that it " +
-			"prints")
+		return errPlanFirst()
 	}
 	return o.Print(run(c.Context, o))
+}
+
+func errPlanFirst() error {
+	return exit.Usagef("recover: use --plan first, then --confirm with the code that it prints")
 }
 
 // parse parses --survivors and --held.
@@ -170,6 +194,12 @@ func (r outcome) Text(w io.Writer) error {
 		if !r.Done && s.Dir != "" {
 			fmt.Fprintf(&b, "        on other machines use --held %d=%d.%d\n", s.Node, s.Last.Term,
 				s.Last.Index)
+		}
+		if s.Renewed {
+			quote.Fprintf(&b, "        its replicas of %s are kept, but may lack entries: each votes "+
+				"again once it has caught up\n", datadir.Some(s.Machines))
+		} else if len(s.Machines) > 0 {
+			quote.Fprintf(&b, "        its replicas of %s are kept\n", datadir.Some(s.Machines))
 		}
 	}
 	if len(r.Lost) > 0 {

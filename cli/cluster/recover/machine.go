@@ -1,0 +1,85 @@
+package recover
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// machineAction recovers another machine than the default one. Only the flag names it, never the
+// environment or a context.
+func machineAction(c *cli.Context, o connect.Options) error {
+	if c.NArg() > 0 || c.IsSet("survivors") || c.IsSet("held") || program.Said(c, "target") {
+		return exit.Usagef("recover: --on-machine takes no DIR, --survivors, --held or --target: the " +
+			"running cluster finds the survivors")
+	}
+	destroyed, err := nodes(c.String("destroyed"))
+	if err != nil {
+		return err
+	}
+	asked := directory.Request{
+		Name: c.String(args.OnMachine), Replicas: c.Int("replicas"), Plan: c.Bool("plan"),
+		Confirm: c.String("confirm"), Destroyed: destroyed,
+	}
+	if asked.Plan == (asked.Confirm != "") {
+		return errPlanFirst()
+	}
+	r := machineOutcome{Machine: asked.Name, Done: !asked.Plan}
+	err = o.WithDirectory(func(cluster *client.Client) (err error) {
+		r.Recovery, err = cluster.RecoverMachine(c.Context, asked)
+		return err
+	})
+	r.Loss = fmt.Sprintf("entries up to %d, on node %d, are kept", r.Last, r.Source)
+	if r.Commit < r.Last {
+		r.Loss += fmt.Sprintf("; those after %d are not known to be committed, and will be", r.Commit)
+	}
+	r.Loss += "; what the lost nodes alone acknowledged after that is lost, if there was any"
+	return o.Print(r, err)
+}
+
+// machineOutcome is the result in JSON.
+type machineOutcome struct {
+	Done    bool   `json:"done"`
+	Machine string `json:"machine"`
+	directory.Recovery
+	Loss string `json:"loss"`
+}
+
+// Text implements connect.Result.
+func (r machineOutcome) Text(w io.Writer) error {
+	var b strings.Builder
+	if !r.Done {
+		b.WriteString("nothing was changed; the plan is:\n")
+	}
+	quote.Fprintf(&b, "machine %s begins a new history, from the log of node %d\nleft    nodes %s\n",
+		r.Machine, r.Source, list(r.Survivors))
+	if len(r.Lost) > 0 {
+		quote.Fprintf(&b, "lost    nodes %s: never start them on their old data\n", list(r.Lost))
+	}
+	quote.Fprintf(&b, "loss    %s\n", r.Loss)
+	for i := range min(len(r.Lost), len(r.Signs)) {
+		quote.Fprintf(&b, "seen    node %d %s\n", r.Lost[i], r.Signs[i])
+	}
+	switch {
+	case r.Group != nil:
+		quote.Fprintf(&b, "OK recovered on nodes %s; if its script calls services: raft-client calls "+
+			"resume --on-machine %s\n", list(r.Group.Replicas), r.Machine)
+	case len(r.Lost) == 0:
+		quote.Fprintf(&b, "carry this out with --confirm %s instead of --plan\n", r.Confirm)
+	default:
+		quote.Fprintf(&b, "if the disks of the lost nodes are destroyed, carry this out with "+
+			"--destroyed %s --confirm %s instead of --plan\n", list(r.Lost), r.Confirm)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

@@ -1,0 +1,222 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// recover runs cluster recover for a machine at a node, and returns what it prints.
+func (h hosting) recover(id core.NodeID, machine, flags string) (string, error) {
+	var out strings.Builder
+	env := connect.Env{
+		Streams: program.Streams{Out: &out, Err: &out},
+		Connect: func(c client.Config) (connect.Client, error) {
+			c.Dial, c.Seed = h.Dial, 1
+			return connect.Dial(c)
+		},
+	}
+	line := fmt.Sprintf("recover --endpoints %s --on-machine %s %s", h.Host(id).API, machine, flags)
+	if program.Run(h.t.Context(), env.Streams, recover.New(env), strings.Fields(line)) != exit.OK {
+		return "", errors.New(out.String())
+	}
+	return out.String(), nil
+}
+
+// plan waits until a machine can be recovered, and returns the flags that confirm the plan.
+func (h hosting) plan(id core.NodeID, machine string) (flags string) {
+	h.t.Helper()
+	h.Await("plan", func() error {
+		text, err := h.recover(id, machine, "--plan")
+		flags = regexp.MustCompile(`(--destroyed \S+ )?--confirm \S+`).FindString(text)
+		return err
+	})
+	return flags
+}
+
+// recoverCluster recovers the default machine from nodes that are stopped.
+func (h hosting) recoverCluster(survivors ...core.NodeID) datadir.Recovery {
+	r := datadir.RecoverRequest{Survivors: survivors}
+	for _, id := range survivors {
+		r.Dirs = append(r.Dirs, h.Host(id).dir())
+	}
+	r.Confirm = must(datadir.Recover(r)).Confirm
+	return must(datadir.Recover(r))
+}
+
+func TestMachineIsRecoveredAfterTwoOfFiveNodesAreDestroyed(t *testing.T) {
+	often := func(c *server.Config) { c.SnapshotEntries = 16 }
+	withHosting(t, Options{Nodes: 5, Adjust: often}, func(t *testing.T, h hosting) {
+		a := h.CreateMachine("a", adder, 3)
+		other := h.outside(a)[0]
+		for i := range 40 {
+			h.add(other, "a", i+1)
+		}
+		_, err := h.recover(other, "a", "--plan")
+		h.wantFailure(err, "has a leader")
+		survivor := must(h.Host(a.Leader).Machine(t.Context(), "a"))
+		h.Await("a snapshot", func() error {
+			if survivor.Status().Groups[0].SnapshotIndex == 0 {
+				return errors.New("there is none")
+			}
+			return nil
+		})
+		for _, id := range a.Replicas {
+			if id != a.Leader {
+				h.Host(id).Kill()
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := survivor.Call(ctx, "add", 1); err == nil { // it is only in the survivor's log
+			t.Fatal("a write without a majority was acknowledged")
+		}
+		flags := h.plan(other, "a")
+		_, err = h.recover(other, "a", flags+"0")
+		h.wantFailure(err, "is not what the plan says")
+		_, err = h.recover(other, "a", flags[strings.Index(flags, "--confirm"):])
+		h.wantFailure(err, "--destroyed must name")
+		_, err = h.recover(other, "a", "--replicas 5 --plan")
+		h.wantFailure(err, "cannot be placed")
+		if text, err := h.recover(other, "a", flags); !strings.Contains(text, "OK recovered") {
+			t.Fatalf("got %s, %v", text, err)
+		}
+		next := h.Directory().Find("a", directory.Ready)
+		if next.History.After != a.History.ID || !slices.Equal(next.Replicas, h.Running()) {
+			t.Errorf("got %+v after %+v", next, a)
+		}
+		h.Pass(time.Second) // all nodes learn of it
+		h.add(other, "a", 42)
+		h.wantSum("a", 42)
+	})
+}
+
+func TestRecoveryOfTheClusterKeepsOtherMachines(t *testing.T) {
+	withHosting(t, Options{Nodes: 4}, func(t *testing.T, h hosting) {
+		a := h.CreateMachine("a", adder, 3)
+		h.add(1, "a", 1)
+		for _, id := range h.Running() {
+			h.Host(id).Kill()
+		}
+		survivors := a.Replicas[:2] // a majority of the machine, and not of the cluster
+		start := h.recoverCluster(survivors...).Start
+		for _, id := range survivors {
+			if id != start {
+				h.Host(id).Peers, h.Host(id).Join = survivors, true
+			}
+			h.Host(id).Start()
+		}
+		h.add(start, "a", 2)
+		if h.wantSum("a", 2); h.Directory().Find("a", directory.Ready).History != a.History {
+			t.Errorf("got %s, want the history %+v", directory.Encode(h.Directory()), a.History)
+		}
+	})
+}
+
+// cutLog removes the entries of the default group after an index, at a node that is stopped.
+func (h hosting) cutLog(id core.NodeID, last core.Index) {
+	env := plugins.Env{
+		Node: id, Cluster: core.ClusterIDOf(h.name), Dir: filepath.Join(h.Host(id).dir(), "wal"),
+	}
+	store := must(plugins.OpenStore("wal", env, map[string]string{"segment": segmentBytes}))
+	u := core.Update{Group: core.DefaultGroup, Hard: must(store.State(core.DefaultGroup)).Hard}
+	u.Hard.Commit, u.Entries = last, must(store.Entries(nil, u.Group, last, last+1, 1))
+	h.check(errors.Join(store.Write([]core.Update{u}), store.Close()))
+}
+
+func TestClusterThatIsRecoveredToAnOlderStateDeletesNothing(t *testing.T) {
+	withHosting(t, Options{Nodes: 1}, func(t *testing.T, h hosting) {
+		h.CreateMachine("early", adder, 1)
+		older := h.Host(1).Group().CommitIndex
+		late := h.CreateMachine("late", adder, 1)
+		h.add(1, "early", 1)
+		h.add(1, "late", 1)
+		h.Host(1).Stop()
+		h.cutLog(1, older)
+		h.recoverCluster(1)
+		h.Host(1).Start()
+
+		// The store may have lost entries of any machine, so the old vote of none counts.
+		must(h.recover(1, "early", h.plan(1, "early")))
+		h.add(1, "early", 2)
+		h.Settle()
+		h.Pass(10 * time.Second)
+		var census directory.Census
+		h.check(h.Ask(1, directory.Request{Verb: directory.Survey}, &census))
+		isLate := func(r directory.Replica) bool { return r.Group == late.ID && r.LastIndex > 1 }
+		if census.Directory.Group(late.ID) != nil ||
+			!slices.ContainsFunc(census.Nodes[0].Replicas, isLate) {
+			t.Errorf("got %s, want a replica that the directory does not know", directory.Encode(census))
+		}
+	})
+}
+
+func TestLostEndOfALogIsNoticedWhileTheDefaultMachineIsIdle(t *testing.T) {
+	var config server.Config // of the node that was started last
+	remember := func(c *server.Config) { config = *c }
+	withHosting(t, Options{Nodes: 3, Adjust: remember}, func(t *testing.T, h hosting) {
+		h.CreateMachine("a", adder, 3)
+		h.add(1, "a", 1)
+		h.Pass(2 * time.Second)
+		third, older := h.Host(3), filepath.Join(h.Dir, "older")
+		h.check(os.CopyFS(older, os.DirFS(filepath.Join(third.dir(), "wal"))))
+		h.add(1, "a", 2)
+		h.Pass(2 * time.Second)
+		third.Kill()
+		log := filepath.Join(third.dir(), "wal")
+		h.check(errors.Join(os.RemoveAll(log), os.Rename(older, log)))
+		config.Dir = third.dir()
+		_, err := server.Start(t.Context(), config)
+		if h.wantFailure(err, "the log of group"); !errors.Is(err, core.ErrCorrupt) {
+			t.Errorf("got %v, want damage", err)
+		}
+		if done := must(datadir.Rejoin(third.dir())); !slices.Equal(done.Kept, []string{"a"}) {
+			t.Errorf("got %+v", done)
+		}
+		third.Start()
+		h.Pass(5 * time.Second)
+		h.Host(1).Kill() // now the vote of node 3 is needed
+		h.Pass(5 * time.Second)
+		h.add(3, "a", 3)
+	})
+}
+
+func TestDroppedMachineIsNoLostLogAndAMissingSnapshotIsReplaced(t *testing.T) {
+	often := func(c *server.Config) { c.SnapshotEntries = 16 }
+	withHosting(t, Options{Nodes: 1, Adjust: often}, func(t *testing.T, h hosting) {
+		a := h.CreateMachine("a", adder, 1)
+		for i := range 40 {
+			h.add(1, "a", i+1)
+		}
+		h.Pass(5 * time.Second)
+		snapshots := h.filesOf(1, fmt.Sprintf("snapshots/*%x*", uint64(a.ID)))
+		h.check(os.Remove(snapshots[len(snapshots)-1]))
+		h.Pass(2 * time.Second)
+		h.add(1, "a", 41)
+		h.CreateMachine("b", adder, 1)
+		h.Pass(5 * time.Second)
+		h.check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: "b"}, nil))
+		h.Settle()
+		h.Host(1).Kill()
+		h.Host(1).Start()
+		h.wantSum("a", 41)
+	})
+}
