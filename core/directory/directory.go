@@ -175,6 +175,12 @@ func (g *Group) Removal(id core.NodeID) (Removal, bool) {
 // A node that has not learned of the drop could then still carry out requests.
 func (g *Group) MayServe() bool { return 2*len(g.Removed) > len(g.Replicas) }
 
+// MayAdmit reports whether some node may let clients use the group: it is Ready, or it was and
+// MayServe. A revocation has to wait for such a group.
+func (g *Group) MayAdmit() bool {
+	return g.State == Ready || g.State == Dropped && g.Settled > 0 && g.MayServe()
+}
+
 func (d *Directory) nodeAt(id core.NodeID) (int, bool) {
 	return slices.BinarySearchFunc(d.Nodes, id, func(n Node, id core.NodeID) int {
 		return cmp.Compare(n.ID, id)

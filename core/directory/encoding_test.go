@@ -115,7 +115,7 @@ func FuzzApply(f *testing.F) {
 }
 
 func FuzzDecodeRequest(f *testing.F) {
-	f.Add(Encode(Request{Create, "bank", 3, 1, true, true, []byte("a"), "a.lua", 2, 3, []byte("b")}))
+	f.Add(Encode(Request{Verb: Create, Name: "bank", Replicas: 3, Script: []byte("a")}))
 	f.Add([]byte(`{"verb":"drop","name":"default"}`))
 	f.Fuzz(func(t *testing.T, src []byte) {
 		r, err := DecodeRequest(src)

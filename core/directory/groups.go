@@ -57,7 +57,7 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 		case g.Name != n.Name || g.ID == n.Replaces && g.State == Ready:
 		case g.State != Dropped:
 			return refusal(CodeExists, "machine %s exists already", g.Name)
-		case g.Settled > 0 && g.MayServe() && n.Replaces == 0:
+		case g.MayAdmit() && n.Replaces == 0:
 			return refusal(CodePending, "machine %s is being dropped: most of its replicas are not "+
 				"deleted yet", g.Name)
 		}

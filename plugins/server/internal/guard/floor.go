@@ -118,8 +118,8 @@ func (g *Guard) reach(ctx context.Context, index core.Index) (core.HistoryID, bo
 	return 0, !g.directory().IsEnabled()
 }
 
-// raiseAll makes the groups that are Ready commit a floor. It returns the names of those that have
-// not confirmed it when ctx ends, sorted.
+// raiseAll makes the groups that admit clients commit a floor. It returns the names of those that
+// have not confirmed it when ctx ends, sorted.
 func (g *Guard) raiseAll(ctx context.Context, d *directory.Directory, f access.Floor) []string {
 	stamp := access.Stamp{Content: access.OfFloor, User: access.NodeUser}
 	entry := append(stamp.Append(nil), access.Encode(f)...)
@@ -151,10 +151,11 @@ func (g *Guard) raiseAll(ctx context.Context, d *directory.Directory, f access.F
 	return missing
 }
 
-// lacks reports whether a group is Ready and not known to have a floor.
+// lacks reports whether a group may admit clients, and is not known to have a floor. One that is
+// dropped does so at nodes that have missed the drop, until most of its replicas are deleted.
 func (g *Guard) lacks(id core.GroupID, f access.Floor) bool {
 	group := g.directory().Group(id)
-	return group != nil && group.State == directory.Ready && !g.confirmed.has(id, f)
+	return group != nil && group.MayAdmit() && !g.confirmed.has(id, f)
 }
 
 // insist repeats a request until it is carried out, and reports whether it was. The result of a

@@ -358,6 +358,8 @@ func TestRevocationWaitsForEveryMachine(t *testing.T) {
 		f.want(nil, removalOf("bob"), "ok") // access control is off
 		f.groups[shop].isDown = false
 		f.place(directory.Change{Op: directory.OpDrop, Group: bank})
+		f.want(nil, disable, "access-pending: the change "+missing) // its replica may still serve
+		f.place(directory.Change{Op: directory.OpDeleted, Group: bank, Node: 1, Epoch: 1})
 		f.want(nil, disable, "ok")
 	})
 }
