@@ -117,6 +117,8 @@ func (r *Reconciler) repair(g *directory.Group) bool {
 	}
 	if on, leader, err := placement.Repair(d, g); err == nil {
 		r.place(g, on, leader)
+	} else if g.From != nil && !d.HasLost(g.From) { // the move was to that node, and goes back
+		r.place(g, g.From, g.From[0])
 	}
 	return true
 }

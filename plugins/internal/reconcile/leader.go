@@ -8,8 +8,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// codeInstalled is the code of the failure of Seed.Install in a group that has a script.
-const codeInstalled = "installed"
+// Codes of failures.
+const (
+	codeInstalled = "installed" // of Seed.Install in a group that has a script
+	codeUnsafe    = "unsafe"    // of a removal after which fewer nodes could fail
+)
 
 // lead takes the next step for a group, if this node leads it and no change is under way.
 func (r *Reconciler) lead(g *directory.Group) {

@@ -83,6 +83,7 @@ type Reconciler struct {
 	tasks     map[task]core.Instant // when each may run again; never, while it runs
 	installed map[core.GroupID]bool // groups that are Creating, and known to have their script
 	silent    map[core.NodeID]core.Instant
+	refusals  map[task]string // the last one that was logged
 }
 
 // task identifies an operation of which one runs at a time.
@@ -111,7 +112,7 @@ func New(h Host, c Config) *Reconciler {
 	return &Reconciler{
 		host: h, config: c, records: slices.Clone(c.Records), directory: new(directory.Directory),
 		tasks: map[task]core.Instant{}, installed: map[core.GroupID]bool{},
-		silent: map[core.NodeID]core.Instant{},
+		silent: map[core.NodeID]core.Instant{}, refusals: map[task]string{},
 	}
 }
 
@@ -180,6 +181,11 @@ func (r *Reconciler) sweep() {
 			delete(r.tasks, t)
 		}
 	}
+	for t := range r.refusals {
+		if t.group != 0 && r.directory.Group(t.group) == nil {
+			delete(r.refusals, t)
+		}
+	}
 	for id := range r.installed {
 		if g := r.directory.Group(id); g == nil || g.State != directory.Creating {
 			delete(r.installed, id)
@@ -214,10 +220,23 @@ func (r *Reconciler) submit(t task, request core.Request, done func(core.Reply))
 		if r.tasks[t] = r.now; !succeeded(reply) || request.Group == core.DefaultGroup {
 			r.tasks[t] += retryTime
 		}
+		r.logRefusal(t, reply)
 		if done != nil {
 			done(reply)
 		}
 	})
+}
+
+// logRefusal logs a refusal that may last, unless it repeats the previous one of its task.
+func (r *Reconciler) logRefusal(t task, reply core.Reply) {
+	switch f := reply.Result.Failure; {
+	case succeeded(reply):
+		delete(r.refusals, t)
+	case f != nil && (f.Code == directory.CodeInvalid || f.Code == codeUnsafe) &&
+		r.refusals[t] != f.Message:
+		r.refusals[t] = f.Message
+		r.config.Log.Warn("a step toward the directory is refused", "group", t.group, "err", f)
+	}
 }
 
 // change proposes a change of the directory if its task is due.
