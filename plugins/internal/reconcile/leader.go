@@ -21,13 +21,10 @@ func (r *Reconciler) lead(g *directory.Group) {
 		return
 	}
 	s, _ := r.host.Status(g.ID)
-	floor := access.Floor{
-		History: r.host.History(), Index: r.directory.Floor, Enabled: r.directory.Access,
-	}
 	switch {
 	case s.Role != "leader" || s.Epoch == 0 || s.Changing:
-	case !r.host.Floor(g.ID).Covers(floor):
-		r.submit(t, stamped(g.ID, access.OfFloor, access.Encode(floor)), nil)
+	case !r.hasFloor(g):
+		r.submit(t, stamped(g.ID, access.OfFloor, access.Encode(r.floor())), nil)
 	case s.Epoch > g.Epoch: // refused if only this copy is behind
 		r.change(t, directory.Change{
 			Op: directory.OpAdopt, Group: g.ID, Epoch: s.Epoch, Replicas: voters(&s),
@@ -38,6 +35,24 @@ func (r *Reconciler) lead(g *directory.Group) {
 		r.prefer(t, g, &s)
 	default:
 		r.move(t, g, &s)
+	}
+}
+
+// floor returns the floor that every group has to commit.
+func (r *Reconciler) floor() access.Floor {
+	d := r.directory
+	return access.Floor{History: r.host.History(), Index: d.Floor, Enabled: d.Access}
+}
+
+func (r *Reconciler) hasFloor(g *directory.Group) bool {
+	return r.host.Floor(g.ID).Covers(r.floor())
+}
+
+// raiseFloors gives a group that has missed a revocation the floor as soon as it has a leader.
+func (r *Reconciler) raiseFloors() {
+	r.unfloored = slices.DeleteFunc(r.unfloored, r.hasFloor)
+	for _, g := range r.unfloored {
+		r.lead(g)
 	}
 }
 

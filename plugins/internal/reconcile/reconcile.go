@@ -78,6 +78,7 @@ type Reconciler struct {
 	isCurrent bool                 // the copy has been up to date since the start
 	directory *directory.Directory // the newest copy
 	active    []*directory.Group   // in it, those with something to do for this node
+	unfloored []*directory.Group   // in it, those whose replica on this node lacks the floor
 	sweepAt   core.Instant
 
 	tasks     map[task]core.Instant // when each may run again; never, while it runs
@@ -136,6 +137,7 @@ func (r *Reconciler) Step(now core.Instant) {
 		r.tend(g)
 		r.lead(g)
 	}
+	r.raiseFloors()
 	if isSweep {
 		r.sweep()
 	}
@@ -157,12 +159,14 @@ func (r *Reconciler) catchUp() bool {
 
 // findActive selects the groups that every Step looks at.
 func (r *Reconciler) findActive() {
-	r.active = nil
+	r.active, r.unfloored = nil, nil
 	for _, g := range r.directory.Groups {
 		_, isRemoved := g.Removal(r.config.Node)
 		holds := slices.Contains(g.Holders, r.config.Node)
 		if isRemoved || holds && (g.Settled != g.Epoch || !r.hasData(g.ID)) {
 			r.active = append(r.active, g)
+		} else if holds && !r.hasFloor(g) {
+			r.unfloored = append(r.unfloored, g)
 		}
 	}
 }
