@@ -91,16 +91,22 @@ func (b *batch) authorize(c *call, in *intent) error {
 	if err := b.guard.charge(c, b.who.account.Quota, b.now, max(1, len(in.parts))); err != nil {
 		return err
 	}
-	if in.isLost {
+	err := b.permit(in, from)
+	if in.isLost && (err == nil || b.guard.directory().IsEnabled()) { // the machine may be dropped
 		return b.guard.errNoGroup()
 	}
+	return err
+}
+
+// permit returns an error unless the roles of the client allow what it asks for.
+func (b *batch) permit(in *intent, from *core.Credentials) error {
 	for _, part := range in.parts { // first, so that a refusal names the call
 		if !b.who.may(part) {
-			return access.Forbidden(c.user, part)
+			return access.Forbidden(b.who.name, part)
 		}
 	}
 	if !b.who.may(in.action) && !in.setsOwnPassword(from) {
-		return access.Forbidden(c.user, in.action)
+		return access.Forbidden(b.who.name, in.action)
 	}
 	return nil
 }
