@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer/issuertest"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -255,4 +256,26 @@ func TestStreamsAcceptTheCookieUntilTheTokenExpires(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
+	n := startIssuing(t, "")
+	create := directory.Request{Verb: directory.Create, Name: "who", Script: []byte(endUserScript)}
+	must(n.Do(t.Context(), core.Request{Kind: core.RequestDirectory, Data: directory.Encode(create)}))
+	must(n.Machine(t.Context(), "who")) // waits until it is ready
+	n.change(access.Change{Op: access.GrantRole, User: "app",
+		Grants: []access.Grant{{Role: access.Write}, {Role: access.Read, Machine: "who"}}})
+	const visit, me = "POST /v1/machines/who/commands/visit", "GET /v1/machines/who/queries/me"
+	ann, bob := n.token("sub", "ann"), n.token("sub", "bob")
+	for range 2 {
+		wantBody(t, n.request(n.Addr(), visit, bearer(ann, api.KeyName, "k")...), "app:ann of acme 1")
+		wantBody(t, n.request(n.Addr(), visit, bearer(bob, api.KeyName, "k")...), "app:bob of acme 2")
+	}
+	wantBody(t, n.request(n.Addr(), "GET /v1/machines/who/state", bearer(ann)...), "403")
+	n.change(access.Change{
+		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+	})
+	wantBody(t, n.request(n.Addr(), me, bearer(ann)...), "app:ann of acme")
+	wantBody(t, n.request(n.Addr(), visit, bearer(ann)...),
+		"user app:ann may not call the command visit on machine who")
 }

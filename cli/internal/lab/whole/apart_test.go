@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/put"
 	"github.com/tidelock-raft/tidelock/cli/script"
+	"github.com/tidelock-raft/tidelock/cli/status"
 	"github.com/tidelock-raft/tidelock/cli/users"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -57,7 +58,8 @@ func (o operator) says(ids, line, want string) {
 		},
 	}
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
-		put.New(env), get.New(env), call.New(env), log.New(env), script.New(env))}
+		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
+		status.New(env))}
 	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+
 		strings.ReplaceAll(line, "DIR", o.Dir)+" --endpoints "+strings.Join(endpoints, ",")))
 	if !strings.Contains(out.String(), want) {
