@@ -21,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: prices released monitoring docker release test-docker test-up test-package test-redis compare-redis
+.PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -90,11 +90,15 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
-chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments: FOR=10m SEED=number
+chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, machines: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -rules -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -orders -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+
+moves: ## add, drain and destroy a node under twelve machines and 64 clients, and measure
+	go run ./cli/internal/lab/chaos -moves
 
 churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
 	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)

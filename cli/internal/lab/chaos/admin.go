@@ -28,11 +28,16 @@ var adminFaults = []fault{
 func (n *nemesis) administer(ctx context.Context, number uint64) {
 	half, cancel := context.WithTimeout(ctx, n.options.duration/2)
 	defer cancel()
-	n.lane(half, number, adminFaults)
+	faults := adminFaults
+	if n.options.machines {
+		faults = machineFaults
+	}
+	n.lane(half, number, faults)
 	begin := time.Since(n.start)
 	n.retry("push a script", n.push)
+	n.pushToMachines()
 	n.record(event{"new script", "all", begin, time.Since(n.start)})
-	n.lane(ctx, number+1, adminFaults)
+	n.lane(ctx, number+1, faults)
 }
 
 // retry repeats an attempt until it succeeds.

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -30,6 +33,7 @@ type cluster struct {
 	dir     string
 	name    string // changes with each restore
 	script  string // the value of --script
+	token   string // of the admin; empty: access control is off
 	network *network
 	truth   truth
 	gateway *testcluster.Node // nil without -rules
@@ -97,6 +101,20 @@ func (c *cluster) prepare() error {
 // program returns the file of a program.
 func (c *cluster) program(name string) string { return filepath.Join(c.options.programs, name) }
 
+// operate runs a command of raft-client as the admin, and returns its output.
+func (c *cluster) operate(words ...string) (string, error) {
+	command := exec.Command(c.program("tidelock"), append([]string{"client"}, words...)...)
+	command.Env = []string{
+		"RAFT_ENDPOINTS=" + testcluster.Endpoints(c.Places()), "RAFT_TOKEN=" + c.token,
+		"RAFT_TIMEOUT=30s",
+	}
+	output, err := command.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("%s: %w: %s%s", strings.Join(words, " "), err, output, exit.Stderr)
+	}
+	return string(bytes.TrimSpace(output)), err
+}
+
 // newcomer returns a node that is to join and is not started, or nil if no place is left.
 func (c *cluster) newcomer() *testcluster.Node {
 	present := c.Places()
@@ -109,8 +127,14 @@ func (c *cluster) newcomer() *testcluster.Node {
 func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Place) []string {
 	flags := append(p.Flags(how, others), "--cluster", c.name, "--script", c.script,
 		"--store.wal.segment", "1MiB", "--clock-drift", "1000", "--procs", fmt.Sprint(1+p.ID%3))
-	if c.options.orders {
+	if c.options.orders || c.options.moves {
 		flags = append(flags, "--config", filepath.Join(c.dir, ordersConfig))
+	}
+	if c.options.machines || c.options.moves {
+		flags = append(flags, "--zone", zoneOf(p.ID))
+	}
+	if c.options.moves {
+		return append(flags, "--api.redis.machine", "redis")
 	}
 	if !c.options.rules {
 		return append(flags, "--snapshot-entries", "2000")

@@ -6,6 +6,8 @@
 //	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
 //	go run ./cli/internal/lab/chaos -rules               a gateway, and the checkers of package rules
 //	go run ./cli/internal/lab/chaos -orders              examples/orders, with restores
+//	go run ./cli/internal/lab/chaos -machines            four machines, whose replicas move
+//	go run ./cli/internal/lab/chaos -moves               twelve machines, and no random faults
 //
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
@@ -18,6 +20,10 @@
 // as a restore. One round of these phases takes about ten minutes.
 //
 // With -orders, end users place and pay orders, and the lanes alternate with restores.
+//
+// With -machines, the keys are spread over several machines, and the administrator drains, replaces
+// and rebalances nodes, and creates and drops a machine. With -moves, a node is added, one drained
+// and one destroyed under 64 writing clients, and the pauses are measured.
 //
 // The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
 // the nodes and the history, and prints its name.
@@ -33,6 +39,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -52,6 +59,8 @@ type options struct {
 	redis    bool
 	rules    bool
 	orders   bool
+	machines bool
+	moves    bool
 	verbose  bool
 	out      io.Writer
 }
@@ -66,9 +75,12 @@ func main() {
 	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
 	flag.BoolVar(&o.rules, "rules", false, "check the rules above the core, through all APIs")
 	flag.BoolVar(&o.orders, "orders", false, "pay orders of examples/orders, and restore backups")
+	flag.BoolVar(&o.machines, "machines", false, "spread the keys over machines, and move replicas")
+	flag.BoolVar(&o.moves, "moves", false, "add, drain and destroy a node, and measure the pauses")
 	flag.Parse()
-	if o.rules && o.redis || o.orders && (o.rules || o.redis) {
-		fmt.Fprintln(os.Stderr, "chaos: -rules, -redis and -orders run different scripts; choose one")
+	modes := []bool{o.rules, o.redis, o.orders, o.machines, o.moves}
+	if at := slices.Index(modes, true); at >= 0 && slices.Contains(modes[at+1:], true) {
+		fmt.Fprintln(os.Stderr, "chaos: choose one of -rules, -redis, -orders, -machines and -moves")
 		os.Exit(2)
 	}
 	logging.Disable() // go-redis logs each connection that fails
@@ -105,6 +117,9 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 			return false, err
 		}
 	}
+	if o.moves {
+		return runMoves(ctx, dir, o)
+	}
 	clients := fmt.Sprint(o.clients, " clients")
 	if o.rules {
 		clients = "a gateway, clients of all protocols"
@@ -120,6 +135,11 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 	defer c.close()
 	if o.rules {
 		return runRules(ctx, c, o.out)
+	}
+	if o.machines {
+		if err := c.createMachines(ctx); err != nil {
+			return false, err
+		}
 	}
 	r, err := runFaults(ctx, c, o)
 	if err != nil {

@@ -31,7 +31,6 @@ const restoreStep = 2 * time.Second
 type shop struct {
 	*nemesis
 	providers *providers
-	token     string       // of the admin
 	close     func()       // stops the customers
 	refs      atomic.Int64 // the last reference
 
@@ -100,33 +99,19 @@ func (s *shop) configure(dir string) error {
 	return os.WriteFile(filepath.Join(dir, ordersConfig), text, 0o600)
 }
 
-// operate runs a command of raft-client as the admin, and returns its output.
-func (s *shop) operate(words ...string) (string, error) {
-	command := exec.Command(s.cluster.program("tidelock"), append([]string{"client"}, words...)...)
-	command.Env = []string{
-		"RAFT_ENDPOINTS=" + testcluster.Endpoints(s.cluster.Places()), "RAFT_TOKEN=" + s.token,
-		"RAFT_TIMEOUT=30s",
-	}
-	output, err := command.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = fmt.Errorf("%s: %w: %s%s", strings.Join(words, " "), err, output, exit.Stderr)
-	}
-	return string(bytes.TrimSpace(output)), err
-}
-
 // enableAccess adds the users, and turns access control on.
 func (s *shop) enableAccess() (err error) {
 	for user, role := range map[string]string{"app": "write", "root": "admin"} {
-		if _, err := s.operate("user", "add", user, "--role", role, "--no-password"); err != nil {
+		if _, err := s.cluster.operate("user", "add", user, "--role", role, "--no-password"); err != nil {
 			return err
 		}
 	}
-	if s.token, err = s.operate("token", "create", "root"); err != nil {
+	if s.cluster.token, err = s.cluster.operate("token", "create", "root"); err != nil {
 		return err
 	}
 	config := s.cluster.Config()
-	config.Credentials = &core.Credentials{Token: s.token}
-	_, err = s.operate("access", "enable")
+	config.Credentials = &core.Credentials{Token: s.cluster.token}
+	_, err = s.cluster.operate("access", "enable")
 	return errors.Join(err, s.cluster.Connect(config))
 }
 
@@ -158,7 +143,7 @@ func (s *shop) pushSecond(ctx context.Context) {
 	begin := time.Since(s.start)
 	s.retry("push a script", func() bool {
 		// Refused, unknown or done: the status shows it.
-		_, _ = s.operate("script", "push", filepath.Join(s.cluster.dir, secondOrders))
+		_, _ = s.cluster.operate("script", "push", filepath.Join(s.cluster.dir, secondOrders))
 		_, g := s.cluster.Leader()
 		return strings.Contains(g.Machine, "v2")
 	})
@@ -172,7 +157,7 @@ func (s *shop) restoreAndResume(ctx context.Context) error {
 	backup := filepath.Join(c.backups(), "orders.snap")
 	s.providers.isDown.Store(true)
 	testcluster.Sleep(ctx, restoreStep)
-	_, err := s.operate("cluster", "snapshot", "save", backup)
+	_, err := s.cluster.operate("cluster", "snapshot", "save", backup)
 	if s.providers.isDown.Store(false); err != nil {
 		return err
 	}
@@ -194,7 +179,7 @@ func (s *shop) restoreAndResume(ctx context.Context) error {
 	s.awaitWhole()
 	testcluster.Sleep(ctx, restoreStep)
 	s.providers.resume(history)
-	_, err = s.operate("calls", "resume")
+	_, err = s.cluster.operate("calls", "resume")
 	return err
 }
 

@@ -40,7 +40,7 @@ func (r *report) settle(ctx context.Context) bool {
 	took := (r.workload.now() - r.healed).Round(time.Millisecond)
 	r.verdicts.Pass("agreement", "%d nodes, index %d, digest %016x, %s, %v after all was healed",
 		len(r.workload.cluster.Members()), s.AppliedIndex, s.Digest, s.Machine, took)
-	return true
+	return !r.workload.options.machines || r.workload.cluster.judgeMachines(ctx, &r.verdicts)
 }
 
 // key is the history of one key.

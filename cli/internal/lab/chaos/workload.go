@@ -104,7 +104,7 @@ func (w *workload) client(ctx context.Context, number int) {
 	config := w.cluster.Config()
 	config.NoSession = number%4 == 3
 	config.Seed = w.options.seed + uint64(number) + 1
-	c, err := client.New(config)
+	c, err := w.cluster.dialMachines(config)
 	if err != nil {
 		w.cluster.finding(err)
 		return
@@ -115,7 +115,7 @@ func (w *workload) client(ctx context.Context, number int) {
 	for n := 0; testcluster.Sleep(ctx, between(r, 0, thinkingTime)); n++ {
 		o := w.draw(r, known, fmt.Sprintf("%d.%d", number, n))
 		o.Client, o.Session = number, !config.NoSession
-		w.do(context.WithoutCancel(ctx), c, &o)
+		w.do(context.WithoutCancel(ctx), c.of(o.Key), &o)
 		if o.Fate == Acked && o.Kind == "get" {
 			known[o.Key] = o.Result
 		}
@@ -232,7 +232,7 @@ func text(value any) string {
 
 // readAll reads the final value of every key in a history, and returns these reads.
 func (w *workload) readAll(ctx context.Context, history []operation) ([]operation, error) {
-	c, err := client.New(w.cluster.Config())
+	c, err := w.cluster.dialMachines(w.cluster.Config())
 	if err != nil {
 		return nil, err
 	}
@@ -255,7 +255,7 @@ func (w *workload) readAll(ctx context.Context, history []operation) ([]operatio
 			o = redisRead(key)
 			w.doRedis(ctx, r, &o)
 		} else {
-			w.do(ctx, c, &o)
+			w.do(ctx, c.of(key), &o)
 		}
 		if o.Fate != Acked {
 			return finals, fmt.Errorf("read %s: %s", key, o.Error)
