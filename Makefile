@@ -37,10 +37,11 @@ test: ## run all tests
 
 # Packages that run on one goroutine, or whose tests start other programs.
 NO_RACE := tidelock/plugins/sim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
-NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples
+NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
 
 race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs
 	.ci/test -race $$(go list ./... | grep -vE '/($(NO_RACE))$$')
+	.ci/test -race -run BesideApply ./scripting
 
 e2e: ## run the tests that start real processes
 	.ci/test ./cli/internal/lab/e2e
