@@ -20,11 +20,12 @@ type Stage struct {
 	ApplyMS         float64     `json:"apply_ms"` // mean of a batch
 }
 
-// nodeStatuses returns the status of all nodes that answer and count their work.
+// nodeStatuses returns the status of all nodes that answer, have a replica and count their work.
 func nodeStatuses(ctx context.Context, o Options, c connect.Client) []core.NodeStatus {
 	var all []core.NodeStatus
 	for _, e := range o.Endpoints {
-		if s, err := c.Status(ctx, e.Address); err == nil && s.Work != nil && len(s.Groups) > 0 {
+		s, err := c.Status(ctx, e.Address)
+		if err == nil && s.Work != nil && len(s.Groups) > 0 && s.Groups[0].Replica == 0 {
 			all = append(all, s)
 		}
 	}

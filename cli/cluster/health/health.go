@@ -3,6 +3,7 @@ package health
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -59,6 +60,9 @@ func run(ctx context.Context, o Options) (outcome, error) {
 		Kind: core.RequestProbe, Target: o.Target, Local: o.Target != "",
 	})
 	took := o.Now().Sub(began)
+	if errors.Is(err, core.ErrNoMachine) {
+		return outcome{}, err
+	}
 	if err != nil {
 		err = fmt.Errorf("nothing was committed within %v: %w", took.Round(time.Millisecond), err)
 		return outcome{}, exit.Mark(err, exit.ErrUnhealthy)

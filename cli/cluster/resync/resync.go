@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -87,6 +88,15 @@ func (o Options) plan(ctx context.Context) (plan, error) {
 	if err == nil {
 		err = diagnose.Reachable(nodes)
 	}
+	for _, n := range nodes {
+		if g := n.Group(); g != nil && n.ID == o.Node && g.Replica != 0 {
+			refused := fmt.Sprintf("node %d has no replica of machine %s", o.Node, o.OnMachine)
+			return plan{Plan: true, Node: o.Node, Refused: refused}, nil
+		}
+	}
+	nodes = slices.DeleteFunc(nodes, func(n diagnose.Node) bool {
+		return n.Group() != nil && n.Group().Replica != 0
+	})
 	return plan(diagnose.NewView(nodes).PlanResync(o.Node)), err
 }
 

@@ -47,6 +47,7 @@ type checkpoint struct {
 type origin struct {
 	History string `json:"history,omitempty"`
 	User    string `json:"user,omitempty"`
+	Machine string `json:"machine,omitempty"` // empty: the default one
 }
 
 // pending is a batch whose outcome is not known. It has the first rows that are not done.
@@ -157,7 +158,7 @@ func (o options) origin(ctx context.Context) (from origin, err error) {
 	if err != nil && !core.IsDenied(err) {
 		return from, err
 	}
-	if status.History != nil {
+	if from.Machine = o.OnMachine; status.History != nil {
 		from.History = fmt.Sprint(status.History.ID)
 	}
 	if err == nil && !status.Access {

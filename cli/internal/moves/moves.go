@@ -129,18 +129,18 @@ func (o options) move(ctx context.Context, c *client.Client) (connect.Result, er
 
 // remains describes what the drained node still has.
 func (o options) remains(ctx context.Context, c *client.Client, d *directory.Directory) []string {
-	role := "member"
+	role := "a member"
 	status, _ := c.Status(ctx, "") // without it, the role is not named
 	first, _ := status.Group(core.DefaultGroup)
 	for _, m := range first.Members {
-		if m.ID == o.node {
-			role = m.Role
+		if m.ID == o.node && (m.Role == "voter" || m.Role == "learner") {
+			role = "a " + m.Role
 		}
 	}
 	if first.Leader == o.node {
-		role = "leader"
+		role = "the leader"
 	}
-	lines := []string{fmt.Sprintf("node %d remains a %s of the machine %s; raft-client cluster "+
+	lines := []string{fmt.Sprintf("node %d remains %s of the machine %s; raft-client cluster "+
 		"remove %[1]d ends that", o.node, role, core.DefaultMachine)}
 	if node, _ := d.Node(o.node); node.Down {
 		lines = append(lines, fmt.Sprintf("node %d is down; it deletes its replicas when it returns",
