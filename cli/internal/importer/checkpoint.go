@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -137,6 +138,9 @@ func (o options) begin(ctx context.Context) (*checkpoint, error) {
 		return nil, err
 	case at == nil:
 		return &checkpoint{ID: rand.Text(), Origin: now}, nil
+	case now.Machine != at.Origin.Machine:
+		return nil, exit.Usagef("%s is of an import into the machine %s; remove it to begin again",
+			o.checkpoint, cmp.Or(at.Origin.Machine, core.DefaultMachine))
 	case now.History != at.Origin.History && now.History != "" && at.Origin.History != "":
 		return nil, exit.Usagef("%s is of another cluster, or this one was restored since; remove it to "+
 			"begin again", o.checkpoint)

@@ -324,6 +324,8 @@ func TestResumeCallsNoRowTwice(t *testing.T) {
 	c.fails(exit.Usage, "begun by the user", words...)
 	edit(t, path, func(at *checkpoint) { at.Origin.History = "1" })
 	c.fails(exit.Usage, "of another cluster", words...)
+	edit(t, path, func(at *checkpoint) { at.Origin.Machine = "shop" })
+	c.fails(exit.Usage, "into the machine shop", words...)
 }
 
 // edit changes the checkpoint of a file.
