@@ -53,8 +53,9 @@ type Options struct {
 
 	Credentials *core.Credentials // nil: none; Connect uses them
 
-	isGuessed bool                                // Endpoints are defaultEndpoints, which nobody has named
-	unbound   func(client.Config) (Client, error) // Connect without OnMachine; nil: the same
+	isGuessed bool // Endpoints are defaultEndpoints, which nobody has named
+	// unbound is Connect without OnMachine; nil: the same.
+	unbound func(client.Config) (Client, error)
 }
 
 // defaultEndpoints are those of nodes 1 to 3 on this machine, with default ports.

@@ -121,8 +121,8 @@ func (r created) Text(w io.Writer) error {
 func newDrop(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "drop", Usage: "delete a machine with its data", ArgsUsage: "NAME",
-		Description: "Deletes a machine on all nodes. This cannot be undone; its backups are kept. The\n" +
-			"command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
+		Description: "Deletes a machine on all nodes. This cannot be undone; its backups are kept.\n" +
+			"The command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
 			"theirs when they return.\n\n" +
 			"  raft-client machine drop shop --confirm shop",
 		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{

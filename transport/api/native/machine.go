@@ -11,8 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
-// maxRefusalBytes bounds Origin.Message, so that an Origin fits its limit even if JSON escapes every
-// byte.
+// maxRefusalBytes bounds Origin.Message, so that an Origin fits its limit even if JSON escapes
+// every byte.
 const maxRefusalBytes = 512
 
 var errDropped = errors.New("the machine was dropped or replaced")
