@@ -15,6 +15,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
 const monitoringFiles = "../../../../examples/monitoring"
@@ -97,6 +99,8 @@ func TestPrometheus(t *testing.T) {
 	c := programs.Cluster(t, 3, "--api.tls.cert", files.Cert, "--api.tls.key", files.Key,
 		"--api.tls.mode", "optional", "--backup", "file://"+t.TempDir()+"?every=2s&keep=2")
 	Eventually(t, "users to be possible", func() bool { return c.State(t, c.Leader(t)).Placed })
+	c.says(t, "machine create second --script "+fileWith(t, "second.lua",
+		`return { name = "second", version = 1, commands = { f = function() end } }`), exit.OK, "")
 	token := c.restrict(t, "write")
 	header := http.Header{"Authorization": {"Bearer " + token}}
 	p := startPrometheus(t, c, files.CA, token)

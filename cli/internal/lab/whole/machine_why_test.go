@@ -1,0 +1,42 @@
+package whole
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+func TestWhyAndMetricsCoverMachines(t *testing.T) {
+	withOperator(t, "", func(o operator) {
+		o.CreateMachine("all", adder, 3)
+		only := o.Host(o.CreateMachine("one", adder, 1).Leader)
+		other := o.Host(only.ID%3 + 1)
+		ids := fmt.Sprint(other.ID)
+		_, err := o.CallOn(other.ID, "one", "add", 1)
+		o.check(err)
+		o.StartGateway(1, 2, 3)
+		o.Pass(time.Second)
+		o.says(ids, "cluster why", "2 more machines, the weakest tolerates 0 failures\nnothing is wrong")
+		o.says(ids, "cluster why --on-machine one", "does not act on one machine")
+		o.says(ids, "cluster health --on-machine one", fmt.Sprint("OK committed leader=", only.ID))
+		o.answers(only.API+"/metrics", "", `tidelock_machine_script_commands_total{machine="one"} 1`)
+		o.answers(other.API+"/metrics", "", `machine_requests_total{kind="command",machine="one"} 1`)
+
+		o.each((*Host).Kill, only.ID)
+		o.says(ids, "cluster why", "nobody reaches it; that weakens 2 machines (all, one)")
+		o.says(ids, "cluster status", "of which one can commit nothing")
+		o.says(ids, "cluster health --on-machine one", "nothing was committed")
+		for _, address := range []string{other.API, GatewayAddr} {
+			o.answers(address+"/v1/cluster/why", "", `"cause":"machine_no_quorum"`)
+		}
+
+		o.check(o.Ask(other.ID, directory.Request{Verb: directory.Drop, Name: "one"}, nil))
+		o.Pass(35 * time.Second)
+		o.says(ids, "cluster why", "drop_stuck: old replicas of machine one are not deleted")
+		o.each((*Host).Start, only.ID)
+		o.Settle()
+		o.says(ids, "cluster why", "1 more machine, the weakest tolerates 1 failure\nnothing is wrong")
+	})
+}
