@@ -272,7 +272,8 @@ func (v *View) notSurveyed() []Finding {
 }
 
 // machineCommand matches the commands in instructions that need to be told the machine.
-var machineCommand = regexp.MustCompile(`^raft-client (status|cluster resync \d+|(script|calls) \w+)`)
+var machineCommand = regexp.MustCompile(
+	`^raft-client (status|cluster resync \d+|(script|calls) \w+)`)
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
 func (v *View) byMachine() (list []Finding) {

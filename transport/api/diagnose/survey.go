@@ -19,12 +19,10 @@ const surveyPause = 500 * time.Millisecond
 var passing = []string{"machine_no_leader", "replica_fails", "unknown_replica"}
 
 // Survey adds the machines other than the default one to the findings, the summary and the
-// overview. ask sends a core.RequestDirectory with this data to the node at an endpoint, and returns
-// the reply. It is not called unless the cluster is at a feature level that can have such machines.
-// If it fails, that is a finding.
-func (v *View) Survey(
-	ctx context.Context, ask func(endpoint string, data []byte) ([]byte, error),
-) {
+// overview. ask sends a core.RequestDirectory with this data to the node at an endpoint, and
+// returns the reply. It is not called unless the cluster is at a feature level that can have such
+// machines. If it fails, that is a finding.
+func (v *View) Survey(ctx context.Context, ask func(endpoint string, data []byte) ([]byte, error)) {
 	at := v.answered()
 	if !slices.ContainsFunc(at, func(r *Replica) bool {
 		return r.Group.FeatureLevel >= core.FeatureLevel3

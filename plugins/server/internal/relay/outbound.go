@@ -144,11 +144,14 @@ func (r *Relay) dropAbandoned(s *outbound) {
 		}
 		delete(s.calls, token)
 		s.put(laneOrdered, encodeCall(token, opCancel, &core.Request{}))
-		if c.isReading() {
-			r.finish(c, core.Reply{Err: context.DeadlineExceeded})
-		} else {
-			r.finish(c, core.Reply{Err: fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)})
+		err := context.DeadlineExceeded
+		switch {
+		case c.op == opCall: // as in await, which may notice it later
+			err = fmt.Errorf("%w: %w", core.ErrUnknownOutcome, err)
+		case !c.isReading():
+			err = fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)
 		}
+		r.finish(c, core.Reply{Err: err})
 	}
 }
 

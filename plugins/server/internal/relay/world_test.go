@@ -147,7 +147,9 @@ func (w *world) Send(_ core.Addr, msgs []core.Message) {
 // Close implements core.Transport.
 func (w *world) Close() error { return nil }
 
-func (w *world) deliver(m core.Message) { w.relay(m.To).Inbox(&engine{}).Deliver([]core.Message{m}) }
+func (w *world) deliver(m core.Message) {
+	w.relay(m.To).Inbox(&engine{}).Deliver([]core.Message{m})
+}
 
 // engine is an inbox with room for some messages.
 type engine struct {
