@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -47,12 +49,15 @@ func upgrade(released, today string) []step {
 		{"it leads", lead(released), false},
 		{"commands of both", commands(released, today), false},
 		{"upgrade it again", change(today, stop), false},
+		{"a machine is refused", refuseMachine, false},
 		{"cluster upgrade", upgradeCluster, false},
 		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
 		{"script rollback", func(ctx context.Context, c *cluster) error {
 			return runs("script rollback", before)(ctx, c)
 		}, false},
 		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
+		{"a second machine", addMachine, false},
+		{"a released node refuses the data", change(today, refuseData(released)), false},
 		{"released commands", commands(released), false},
 	}
 }
@@ -175,7 +180,53 @@ func refuseUpgrades(ctx context.Context, c *cluster) error {
 			return fmt.Errorf("no released node is named: %w", err)
 		}
 	}
-	return nil
+	return refuseMachine(ctx, c)
+}
+
+// createMachine creates a second machine, with a script that commands has written.
+const createMachine = "machine create second --script next.lua"
+
+// refuseMachine tries to create a machine before cluster upgrade. Depending on the node that is
+// asked, the error names that command, or says that the node is too old.
+func refuseMachine(ctx context.Context, c *cluster) error {
+	output, err := c.command(ctx, strings.Fields(createMachine)...)
+	switch text := fmt.Sprint(err); {
+	case err == nil:
+		return fmt.Errorf("raft-client %s before cluster upgrade: %s", createMachine, output)
+	case strings.Contains(text, "cluster upgrade"), strings.Contains(text, "earlier version"):
+		return nil
+	}
+	return fmt.Errorf("the refusal names no cause: %w", err)
+}
+
+// addMachine creates a second machine, whose keys are not those of the first.
+func addMachine(ctx context.Context, c *cluster) error {
+	return errors.Join(
+		c.answers(ctx, c.dir, createMachine, "OK "),
+		c.answers(ctx, c.dir, "put greeting other --on-machine second", " leader="),
+		c.answers(ctx, c.dir, "get greeting --on-machine second", "other\n"),
+		c.answers(ctx, c.dir, "get greeting", "hello\n"),
+	)
+}
+
+// refusalTime bounds the run of a program that is to refuse its data.
+const refusalTime = 30 * time.Second
+
+// refuseData stops a node that has a second machine, and starts a released program on its data.
+// That would run its own script on both groups.
+func refuseData(released string) action {
+	return func(ctx context.Context, c *cluster, n *testcluster.Node) error {
+		if err := stop(ctx, c, n); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, refusalTime)
+		defer cancel()
+		output, err := exec.CommandContext(ctx, raftNode(released), n.Args...).CombinedOutput()
+		if err == nil || !strings.Contains(string(output), "format 2, want 1") {
+			return fmt.Errorf("the released raft-node has not refused the directory: %v: %s", err, output)
+		}
+		return nil
+	}
 }
 
 // upgradeCluster waits until all nodes have caught up, and upgrades the cluster.
