@@ -36,11 +36,7 @@ func zoneOf(id core.NodeID) string { return string(rune('a' + (id-1)%3)) }
 type machineClients []*client.Client
 
 func (c *cluster) dialMachines(config client.Config) (all machineClients, err error) {
-	names := machineNames[:1]
-	if c.options.machines {
-		names = machineNames
-	}
-	for _, config.Machine = range names {
+	for _, config.Machine = range c.options.machineNames() {
 		one, err := client.New(config)
 		if err != nil {
 			return nil, errors.Join(err, all.Close())
@@ -51,8 +47,27 @@ func (c *cluster) dialMachines(config client.Config) (all machineClients, err er
 }
 
 // of returns the client of the machine that has a key.
-func (m machineClients) of(key string) *client.Client {
-	return m[crc32.ChecksumIEEE([]byte(key))%uint32(len(m))]
+func (m machineClients) of(key string) *client.Client { return m[machineOf(key, len(m))] }
+
+// machineOf returns which of n machines has a key.
+func machineOf(key string, n int) int { return int(crc32.ChecksumIEEE([]byte(key)) % uint32(n)) }
+
+// upgradedEach checks the upgrade of each machine by the operations on its keys.
+func upgradedEach(history []operation, machines int) (err error) {
+	for i := range machines {
+		err = errors.Join(err, upgraded(slices.DeleteFunc(slices.Clone(history), func(o operation) bool {
+			return machineOf(o.Key, machines) != i
+		})))
+	}
+	return err
+}
+
+// machineNames returns the names of the machines that have keys.
+func (o *options) machineNames() []string {
+	if o.machines {
+		return machineNames
+	}
+	return machineNames[:1]
 }
 
 // Close closes all clients.

@@ -69,7 +69,8 @@ func (r *report) judge(dir string) {
 	if r.workload.options.redis {
 		rules, changes = checks[:1], redisCanaries
 	} else {
-		r.verdicts.Judge("upgrade", upgraded(r.history),
+		machines := len(r.workload.options.machineNames())
+		r.verdicts.Judge("upgrade", upgradedEach(r.history, machines),
 			"no command behind the first of the new script ran the old one")
 	}
 	for _, rule := range rules {
