@@ -20,7 +20,7 @@ DIST := dist
 export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: build test race differential arm64 sim whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
+.PHONY: build test race differential arm64 sim sim-machines whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis
 
 build: ## build raft-node, raft-client and tidelock (the default)
@@ -80,6 +80,11 @@ arm64: ## compare results, prices and states of scripts with amd64, on an emulat
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 	go test -count=1 -timeout 60m -run TestSeeds ./plugins/sim -args \
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
+
+sim-machines: ## simulate many machines, moves and revocations with faults: SEED=first SEEDS=number LOG=1
+	cd plugins/sim/internal/machinesim && go test -count=1 -timeout 60m -v \
+		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
+		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSeeds -args \

@@ -27,7 +27,8 @@ func TestEpochIsEncoded(t *testing.T) {
 		t.Errorf("got %v, %v, want %v", got, err, m)
 	}
 	for name, text := range map[string]string{
-		"zero": "810e03" + "00" + member, "cut short": "810e03" + "ac", "no level": "810a" + "01" + member,
+		"zero": "810e03" + "00" + member, "cut short": "810e03" + "ac",
+		"no level": "810a" + "01" + member,
 	} {
 		data, _ := hex.DecodeString(text)
 		if got, _, err := core.DecodeMembership(data); !errors.Is(err, core.ErrMembership) {

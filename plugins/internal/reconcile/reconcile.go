@@ -1,12 +1,13 @@
-// Package reconcile makes the replicas of a node, and the groups that it leads, follow the directory
-// (core/directory). Every node runs one Reconciler, which has three parts:
+// Package reconcile makes the replicas of a node, and the groups that it leads, follow the
+// directory (core/directory). Every node runs one Reconciler, which has three parts:
 //
 //	replicas.go     creates and deletes the replicas of this node
 //	leader.go       for each group that it leads: script, floor, members, leadership, report
 //	coordinator.go  while it leads core.DefaultGroup: nodes that are down, moves, failed creations
 //
-// A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the same
-// code. Each step may be repeated, and the directory or the group refuses one that is outdated.
+// A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the
+// same code. Each step may be repeated, and the directory or the group refuses one that is
+// outdated.
 package reconcile
 
 import (
@@ -144,8 +145,8 @@ func (r *Reconciler) Step(now core.Instant) {
 	r.coordinate()
 }
 
-// catchUp reports whether the copy of the directory has been up to date since the start. A node that
-// replays its log would otherwise act on placements that it has left behind.
+// catchUp reports whether the copy of the directory has been up to date since the start. A node
+// that replays its log would otherwise act on placements that it has left behind.
 func (r *Reconciler) catchUp() bool {
 	if !r.isCurrent {
 		query := core.Request{

@@ -42,7 +42,8 @@ type Mutant struct {
 	// Rule, if set, names the checker of cli/internal/lab/rules that must report a violation. Whole
 	// nodes run until it does.
 	Rule string
-	// Violates, if set, is the rule that a simulated cluster with application.lua must violate.
+	// Violates, if set, is the rule that a simulated cluster must violate: one of Package, or else one
+	// with application.lua.
 	Violates string
 	// With is a second change, in another file, for a rule that is checked in two places. Only its
 	// File, Old and New are used.
@@ -52,7 +53,7 @@ type Mutant struct {
 // lists has all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
-	requests, health, streams, rules, applications,
+	requests, health, streams, rules, applications, machines,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

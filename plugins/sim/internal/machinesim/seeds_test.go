@@ -1,0 +1,76 @@
+package machinesim
+
+import (
+	"flag"
+	"io"
+	"os"
+	"slices"
+	"testing"
+	"time"
+)
+
+var (
+	first = flag.Uint64("sim.first", 0, "the seed to begin with; 0: run the fixed seeds")
+	seeds = flag.Int("sim.seeds", 1, "with -sim.first, how many seeds to run")
+	logs  = flag.Bool("sim.log", false, "print operations, faults, memberships and the directory")
+
+	scenarioSeed = flag.Uint64("sim.scenario", 1, "the seed of the scenarios")
+	stride       = flag.Int("sim.stride", 7, "cut the power at every so many steps of an operation")
+
+	until = flag.Int("sim.until", 0, "run up to so many seeds, until one violates -sim.rule")
+	want  = flag.String("sim.rule", "", "with -sim.until, the rule")
+)
+
+// fixed is the number of seeds, from 1 on, that run in every test of the package.
+const fixed = 20
+
+// rare are the cases that a few seeds may miss. Each has a scenario.
+var rare = []counter{adopted, rescued, replaced, destroyed, logLost, recovered, askedAfterDrop}
+
+func logWriter() io.Writer {
+	if *logs {
+		return os.Stdout
+	}
+	return nil
+}
+
+func TestSeeds(t *testing.T) {
+	from, n := uint64(1), fixed
+	if *first != 0 {
+		from, n = *first, *seeds
+	}
+	total, failed, virtual, began := coverage{}, 0, 0.0, time.Now()
+	for seed := from; seed < from+uint64(n); seed++ {
+		w := run(seed, logWriter())
+		if virtual += float64(w.now) / 1e9; w.violation != nil {
+			failed++
+			t.Errorf("seed %d: %v\nto see it again: make sim-machines SEED=%d SEEDS=1 LOG=1", seed,
+				w.violation, seed)
+		}
+		for c, times := range w.coverage {
+			total[c] += times
+		}
+	}
+	t.Logf("%d seeds from %d on, %d failed: %.0f s of virtual time in %.1f s\n%v", n, from, failed,
+		virtual, time.Since(began).Seconds(), total)
+	for _, c := range counters {
+		if total[c] == 0 && (n >= 200 || *first == 0 && !slices.Contains(rare, c)) {
+			t.Errorf("no seed has reached the case %q", c)
+		}
+	}
+}
+
+func TestSeedRepeatsItself(t *testing.T) {
+	if a, b := run(1, nil), run(1, nil); a.trace != b.trace || a.scheduled != b.scheduled {
+		t.Errorf("got trace %x of %d events, then %x of %d", a.trace, a.scheduled, b.trace, b.scheduled)
+	}
+}
+
+// TestUntilCaught is run by plugins/sim/mutants, with a fault in production code.
+func TestUntilCaught(t *testing.T) {
+	for n := 1; n <= *until; n++ {
+		if v := run(uint64(n), nil).violation; v != nil && v.rule == rule(*want) {
+			t.Fatalf("caught by %s after %d seeds: %v", v.rule, n, v)
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package machinesim
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// learn takes note of the directory of a node, if it is the newest.
+func (w *world) learn(d *directory.Directory) {
+	before := w.truth
+	if d.Index <= before.Index {
+		return
+	}
+	w.truth = d
+	for _, old := range before.Groups {
+		if d.Group(old.ID) == nil {
+			w.logf("directory %d: group %d is gone", d.Index, old.ID)
+			w.ledger(old.ID).drops(false)
+		}
+	}
+	for _, g := range d.Groups {
+		old := before.Group(g.ID)
+		if w.log != nil && string(directory.Encode(old)) != string(directory.Encode(g)) {
+			w.logf("directory %d: %s", d.Index, directory.Encode(g))
+		}
+		if l := w.ledger(g.ID); l.size == 0 && isReady(g) {
+			l.size = len(g.Replicas)
+		}
+		if old != nil {
+			w.countChange(old, g)
+		}
+		if old != nil && !slices.Equal(old.Replicas, g.Replicas) {
+			w.checkMoves(before, g)
+		}
+		if g.State == directory.Dropped {
+			w.ledger(g.ID).drops(g.MayServe())
+		}
+	}
+}
+
+func (w *world) countChange(old, g *directory.Group) {
+	w.countIf(created, old.State == directory.Creating && g.State == directory.Ready)
+	w.countIf(replaced, old.Replaces != 0 && g.State == directory.Ready)
+	w.countIf(givenUp, old.State == directory.Creating && g.State == directory.Dropped)
+	w.countIf(dropped, old.State == directory.Ready && g.State == directory.Dropped)
+	w.countIf(droppedInMove, old.IsMoving() && g.State == directory.Dropped)
+	isSettled := old.IsMoving() && g.State == directory.Ready && !g.IsMoving()
+	w.countIf(moved, isSettled && old.From != nil && !slices.Equal(old.From, g.Replicas))
+	w.countIf(turnedBack, isSettled && !slices.Equal(old.Replicas, g.Replicas))
+	w.countIf(repaired, g.Epoch > old.Epoch && w.truth.HasLost(old.Replicas) && !g.Cancelled)
+	w.countIf(adopted, g.Epoch > old.Epoch && g.IsMoving() && g.From == nil)
+}
+
+// checkMoves checks ruleMoves for a move that has begun since an earlier directory. A move without
+// a majority does not count, because it makes no progress.
+func (w *world) checkMoves(before *directory.Directory, g *directory.Group) {
+	d := w.truth
+	for _, other := range d.Groups {
+		old := before.Group(other.ID)
+		if other == g || old == nil || old.Epoch != other.Epoch || !before.HasMajority(other.From) ||
+			!d.HasMajority(other.From) {
+			continue
+		}
+		for _, n := range d.Nodes {
+			if takesPart(g, n.ID) && takesPart(other, n.ID) {
+				w.fail(ruleMoves, "node %d is in the moves of groups %d and %d", n.ID, other.ID, g.ID)
+			}
+		}
+	}
+}
+
+func takesPart(g *directory.Group, id core.NodeID) bool {
+	return g.From != nil && slices.Contains(g.From, id) != slices.Contains(g.Replicas, id)
+}
+
+// checkStrength checks ruleStrength for the next committed membership.
+func (l *ledger) checkStrength(next core.Membership) {
+	before, after := len(l.members.With(core.Voter)), len(next.With(core.Voter))
+	if after < before && after < l.size && l.w.recoveries == 0 {
+		l.w.fail(ruleStrength, "group %d of %d replicas commits %v after %v", l.id, l.size, next,
+			l.members)
+	}
+}

@@ -1,0 +1,109 @@
+package machinesim
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// users is what the operator knows of access control. No name is used twice.
+type users struct {
+	names    []string
+	revoked  []string // whose removal has returned
+	enforced bool     // turning access control on has returned, and nothing has relaxed it since
+	relaxed  int      // counts the attempts to turn it off, and the recoveries
+}
+
+// draw returns one of the newest users.
+func (u *users) draw(w *world) string {
+	return pick(w, u.names[max(0, len(u.names)-3):], func(string) bool { return true })
+}
+
+// bars returns a function that reports whether a request that begins now must not have been carried
+// out. The empty user is anonymous.
+func (u *users) bars(user string) func() bool {
+	isBarred, relaxed := u.enforced && (user == "" || slices.Contains(u.revoked, user)), u.relaxed
+	return func() bool { return isBarred && relaxed == u.relaxed }
+}
+
+func (u *users) relax() { u.enforced, u.relaxed = false, u.relaxed+1 }
+
+func (w *world) addUser() {
+	name := fmt.Sprint("user", len(w.users.names))
+	w.users.names = append(w.users.names, name)
+	admin := []access.Grant{{Role: access.Admin}}
+	w.changeAccess(access.Change{Op: access.AddUser, User: name, Grants: admin}, func() {})
+}
+
+// revoke adds a user, and removes one of those that clients use.
+func (w *world) revoke() {
+	w.addUser()
+	name, relaxed := w.users.draw(w), w.users.relaxed
+	w.changeAccess(access.Change{Op: access.RemoveUser, User: name}, func() {
+		if relaxed == w.users.relaxed {
+			w.count(revoked)
+			w.users.revoked = append(w.users.revoked, name)
+		}
+	})
+}
+
+func (w *world) enableAccess() {
+	relaxed := w.users.relaxed
+	w.changeAccess(access.Change{Op: access.Enable}, func() {
+		w.users.enforced = w.users.enforced || relaxed == w.users.relaxed
+	})
+}
+
+func (w *world) disableAccess() {
+	w.users.relax()
+	w.changeAccess(access.Change{Op: access.Disable}, func() { w.count(disabled) })
+}
+
+// changeAccess submits a change to the leader, and calls returned once all groups that may serve
+// clients have committed the floor.
+func (w *world) changeAccess(c access.Change, returned func()) {
+	p := w.leader(core.DefaultGroup)
+	if p == nil {
+		return
+	}
+	w.logf("operator: %v", &c)
+	r := stamped(access.OfChange, access.Encode(c))
+	r.Local = true // a forwarded change could overtake a later one
+	p.submit(r, func(reply core.Reply) {
+		if !succeeded(reply) {
+			return
+		}
+		d := p.directory()
+		floor := access.Floor{History: p.history.ID, Index: d.Floor}
+		w.repeat(50*millisecond, func() bool {
+			if !p.isRunning() {
+				return false
+			}
+			if slices.ContainsFunc(d.Groups, func(g *directory.Group) bool { return p.lacks(g, floor) }) {
+				return true
+			}
+			w.logf("operator: %v has returned", &c)
+			returned()
+			return false
+		})
+	})
+}
+
+// lacks reports whether a group may serve clients below a floor. One that was being created when
+// the floor rose cannot become ready below it.
+func (p *process) lacks(g *directory.Group, floor access.Floor) bool {
+	now := p.directory().Group(g.ID)
+	if g.Settled == 0 || now == nil || !now.MayAdmit() {
+		return false
+	}
+	return !slices.ContainsFunc(p.w.hosts, func(h *host) bool {
+		if h.process == nil {
+			return false
+		}
+		policy := h.process.policy(g.ID)
+		return policy != nil && policy.Floor.Covers(floor)
+	})
+}
