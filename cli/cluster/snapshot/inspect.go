@@ -127,6 +127,9 @@ func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339N
 // which may be that of a script as well as that of a plugin, so the default machine is tried first.
 func (o Inspect) load(c *content) error {
 	name := cmp.Or(o.Machine, defaults.Machine)
+	if c.Name != "" { // always a script, whatever --machine the nodes have
+		return o.restore(defaults.Machine, c)
+	}
 	err := o.restore(name, c)
 	if !errors.Is(err, core.ErrCorrupt) {
 		return err
@@ -187,7 +190,7 @@ func (c *content) print(w io.Writer) error {
 	}
 	var members []string
 	for _, m := range c.Members {
-		members = append(members, fmt.Sprintf("%d=%s", m.ID, m.Addr))
+		members = append(members, strings.TrimSuffix(fmt.Sprintf("%d=%s", m.ID, m.Addr), "="))
 	}
 	row("file", "%s, %d bytes, all checksums are correct", c.File, c.FileBytes)
 	row("taken", "%s from %s of cluster %d, group %d, version %s", c.Taken, c.Node, c.Cluster,

@@ -84,6 +84,18 @@ func TestFilesAreStoredUnderThePrefix(t *testing.T) {
 	}
 }
 
+func TestFolderIsALongerPrefix(t *testing.T) {
+	_, open := serve(t)
+	ctx, b := t.Context(), open("backups", "cluster")
+	check(t, b.Folder("machines/orders").Put(ctx, "file", strings.NewReader("x")))
+	outer, err := list(ctx, b)
+	check(t, err)
+	inner, err := list(ctx, open("backups", "cluster/machines/orders"))
+	if check(t, err); len(outer) != 0 || inner["file"] != 1 {
+		t.Errorf("got %v, and %v in the folder", outer, inner)
+	}
+}
+
 func TestListHasAllPages(t *testing.T) {
 	backend, open := serve(t)
 	for i := range 1001 {

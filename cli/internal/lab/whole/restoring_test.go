@@ -183,7 +183,8 @@ func TestLeadersMakeTheScheduledBackupsOfMachines(t *testing.T) {
 	withHosting(t, Options{Nodes: 3, Adjust: schedule}, func(t *testing.T, h hosting) {
 		a := h.CreateMachine("a", adder, 3)
 		h.add(1, "a", 1)
-		h.Pass(7 * time.Second)
+		betweenTwo := time.Now().Truncate(2 * time.Second).Add(9250 * time.Millisecond)
+		h.Pass(time.Until(betweenTwo))
 		list := must(archive.List(t.Context(), dir.Folder("machines/a")))
 		list = slices.DeleteFunc(list, func(b archive.Backup) bool { return !b.Verified })
 		if len(list) != 2 || !strings.HasSuffix(list[0].Name, fmt.Sprintf("%016x-node%d.snap",
