@@ -145,7 +145,7 @@ func (v *View) withoutQuorum() []Finding {
 			f.add(m.group.Name, ids(away), "%s", text)
 		}
 	}
-	return f.end("nothing can be written to %s: no quorum",
+	return f.end("no quorum: too few replicas of %s answer here",
 		"start these nodes again, or mend what the other findings say of them",
 		"only if their disks are destroyed: raft-client cluster recover --on-machine NAME --plan",
 		"if no replica is left: raft-client machine drop, then machine restore with a backup")
