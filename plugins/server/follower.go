@@ -27,9 +27,10 @@ type follower struct {
 	onDisk sync.WaitGroup // calls of Open and Delete, which end with the node at the latest
 
 	behind []*replica // that have not caught up, in the order of their next checks
+	stored core.Index // of the newest directory for which storeCommit has submitted an entry
 
 	mu     sync.Mutex
-	events []func()      // for the goroutine; each task of the Reconciler has at most one
+	events []func()      // for the goroutine; one for each request or call on the disk
 	posted chan struct{} // capacity 1
 }
 
@@ -62,6 +63,7 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 			return
 		case <-ticker.C:
 			f.checkBehind()
+			f.storeCommit()
 		case <-f.posted:
 			for _, event := range f.take() {
 				event()
@@ -106,6 +108,23 @@ func (f *follower) checkBehind() {
 			f.behind = append(f.behind, r)
 		}
 	}
+}
+
+// storeCommit has the leader append an empty entry after a change of the directory. A node stores the
+// commit index only together with entries. Without it, a node that restarts while core.DefaultGroup
+// has no majority would not know of the last change, such as that a machine is ready.
+func (f *follower) storeCommit() {
+	index := f.parts.directory().Index
+	if index == f.stored {
+		return
+	}
+	f.stored = index
+	probe := core.Request{Group: core.DefaultGroup, Kind: core.RequestProbe, Local: true}
+	f.Submit(probe, func(r core.Reply) {
+		if errors.Is(r.Err, core.ErrBusy) { // after other errors, the next leader appends an entry
+			f.stored = 0
+		}
+	})
 }
 
 // Directory implements reconcile.Host.
