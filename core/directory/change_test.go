@@ -247,6 +247,17 @@ func TestCreationsAndFailuresAreLimited(t *testing.T) {
 	}
 }
 
+func TestNodeTakesLimitedReplicas(t *testing.T) {
+	d := fixture(t)
+	for id := range core.GroupID(MaxNodeReplicas - len(d.Groups)) {
+		d.set(Group{ID: 100 + id, Name: fmt.Sprint("m", id), State: Ready, Replicas: ids(3)})
+	}
+	if _, f := next(d, creation(30, "shop")); f == nil || !strings.Contains(f.Message, "node 3 has") {
+		t.Errorf("got %v", f)
+	}
+	after(t, d, Change{Op: OpDrop, Group: 10}, creation(30, "shop"))
+}
+
 func TestNames(t *testing.T) {
 	for name, valid := range map[string]bool{
 		"a": true, "a-b_9": true, strings.Repeat("a", MaxName): true,

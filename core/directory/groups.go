@@ -62,6 +62,9 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 				"deleted yet", g.Name)
 		}
 	}
+	if id := d.fullNode(n); id != 0 {
+		return refusal(CodeInvalid, "node %d has %d replicas already", id, MaxNodeReplicas)
+	}
 	switch old := d.Group(n.Replaces); {
 	case n.Replaces != 0 && (old == nil || old.Name != n.Name || old.State != Ready):
 		return refusal(CodeOutdated, "machine %s was dropped or replaced meanwhile", n.Name)
@@ -71,6 +74,23 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 		return refusal(CodePending, "at most %d machines are created at a time", MaxCreating)
 	}
 	return nil
+}
+
+// fullNode returns a node that has no room for a replica of a new group, or zero. A placement avoids
+// such nodes, but another may have been made at the same time.
+func (d *Directory) fullNode(n *Group) core.NodeID {
+	for _, id := range n.Replicas {
+		count := 0
+		for _, g := range d.Groups {
+			if g.State != Dropped && slices.Contains(g.Replicas, id) {
+				count++
+			}
+		}
+		if count >= MaxNodeReplicas {
+			return id
+		}
+	}
+	return 0
 }
 
 func (d *Directory) fail(c *Change, e *core.Entry) *core.Failure {
