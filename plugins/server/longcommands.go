@@ -56,12 +56,17 @@ func (r *replica) sample(now time.Time) {
 	if !r.isOpen.Load() {
 		return
 	}
-	if m, ok := r.made.(*scripting.Machine); ok {
-		script, _ := m.Running()
-		c := core.LongCommand{Language: script.Language}
-		c.Index, c.Function, c.User = m.Executing()
-		r.long.sample(c, now, r.log)
+	m, ok := r.made.(*scripting.Machine)
+	if !ok {
+		return
 	}
+	var c core.LongCommand
+	if c.Index, c.Function, c.User = m.Executing(); c.Index == 0 && !r.wasBusy {
+		return
+	}
+	script, _ := m.Running()
+	c.Language, r.wasBusy = script.Language, c.Index != 0
+	r.long.sample(c, now, r.log)
 }
 
 // sample records what the machine executes now, and logs when an entry becomes long and when it

@@ -40,6 +40,7 @@ type replica struct {
 	access  func() *access.State
 	service core.Service // takes real group ids
 
+	wasBusy   bool   // at the last sample; only for the goroutine of watchCommands
 	stopCalls func() // nil: calls are not being sent
 
 	isOpen   atomic.Bool            // connect has returned, and the group is not being deleted
