@@ -23,8 +23,8 @@ type Replicas struct {
 	Replicas []Replica `json:"replicas"` // ascending by group
 }
 
-// Replica describes one replica. It is durable before the store has the group, and until the log and
-// the snapshots of the group are removed.
+// Replica describes one replica. It is durable before the store has the group, and until the log
+// and the snapshots of the group are removed.
 type Replica struct {
 	Group   core.GroupID `json:"group"`
 	Name    string       `json:"name"`    // of the machine
@@ -54,8 +54,8 @@ func ReadReplicas(fsys vfs.FS, dir string) (found Replicas, err error) {
 	return found, nil
 }
 
-// Write replaces the list of a data directory, atomically and durably. The identity has to be one of
-// Identity.WithReplicas by then.
+// Write replaces the list of a data directory, atomically and durably. The identity has to be one
+// of Identity.WithReplicas by then.
 func (r Replicas) Write(fsys vfs.FS, dir string) error {
 	r.Format, r.Replicas = replicasFormat, append([]Replica{}, r.Replicas...)
 	content, err := json.Marshal(r)

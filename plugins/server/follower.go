@@ -110,9 +110,9 @@ func (f *follower) checkBehind() {
 	}
 }
 
-// storeCommit has the leader append an empty entry after a change of the directory. A node stores the
-// commit index only together with entries. Without it, a node that restarts while core.DefaultGroup
-// has no majority would not know of the last change, such as that a machine is ready.
+// storeCommit has the leader append an empty entry after a change of the directory. A node stores
+// the commit index only together with entries. Without it, a node that restarts while the default
+// group has no majority would not know of the last change, such as that a machine is ready.
 func (f *follower) storeCommit() {
 	index := f.parts.directory().Index
 	if index == f.stored {

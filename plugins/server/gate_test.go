@@ -120,10 +120,11 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 		{core.RequestKeyed, string(header) + "good", true},
 		{core.RequestSession, string(keyed) + "good", true},
 	} {
-		if got := p.admit(p.first, core.FeatureLevel2, c.kind, []byte(c.data)); (got != nil) != c.refused {
+		got := p.admit(p.first, core.FeatureLevel2, c.kind, []byte(c.data))
+		if (got != nil) != c.refused {
 			t.Errorf("%+v: got %v", c, got)
 		}
-		got := p.admit(p.first, core.FeatureLevel1, c.kind, []byte(c.data))
+		got = p.admit(p.first, core.FeatureLevel1, c.kind, []byte(c.data))
 		if want := c.refused || c.kind == core.RequestKeyed; (got != nil) != want {
 			t.Errorf("%+v, beside earlier versions: got %v", c, got)
 		}

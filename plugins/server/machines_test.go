@@ -117,7 +117,9 @@ func TestRequestsToADeletedReplicaCanBeRepeated(t *testing.T) {
 }
 
 func TestVotersAreLimited(t *testing.T) {
-	add := func(id core.NodeID) core.ChangeStep { return core.ChangeStep{Op: core.ChangeAdd, Node: id} }
+	add := func(id core.NodeID) core.ChangeStep {
+		return core.ChangeStep{Op: core.ChangeAdd, Node: id}
+	}
 	remove := core.ChangeStep{Op: core.ChangeRemove, Node: 1}
 	members := []core.MemberStatus{
 		{ID: 1, Role: "voter"}, {ID: 2, Role: "voter"}, {ID: 3, Role: "voter"},

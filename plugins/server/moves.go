@@ -113,8 +113,8 @@ func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
 	return isChanged
 }
 
-// admitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it is
-// forced.
+// admitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it
+// is forced.
 func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
 	c, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
 	for _, s := range c.Steps {

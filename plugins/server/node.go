@@ -79,9 +79,9 @@ func (n *Node) OnMachine(ctx context.Context, name string) (core.MachineService,
 }
 
 // Machine returns the same node for another machine of its cluster: Call, Query, Do, Backup, Log,
-// Submit and Status of the result are about that machine. Once the machine is dropped, requests fail
-// with core.ErrNoMachine. Machine waits for a machine that is being created, and for a leader, until
-// ctx ends. Errors: core.ErrNoMachine, core.ErrClosed, and that of ctx.
+// Submit and Status of the result are about that machine. Once the machine is dropped, requests
+// fail with core.ErrNoMachine. Machine waits for a machine that is being created, and for a leader,
+// until ctx ends. Errors: core.ErrNoMachine, core.ErrClosed, and that of ctx.
 func (n *Node) Machine(ctx context.Context, name string) (*Node, error) {
 	on := *n
 	on.service = n.host

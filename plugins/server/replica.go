@@ -44,8 +44,8 @@ type replica struct {
 	stopCalls func() // nil: calls are not being sent
 
 	isOpen   atomic.Bool            // connect has returned, and the group is not being deleted
-	isBehind atomic.Bool            // it was created in this run, and has not caught up with its leader yet
-	leads    atomic.Bool            // at the last step of the follower; up to date only during a move
+	isBehind atomic.Bool            // it was created in this run, and has not caught up yet
+	leads    atomic.Bool            // as the follower saw last; up to date only during a move
 	trouble  atomic.Pointer[string] // why it is not open; nil: it is being opened
 }
 

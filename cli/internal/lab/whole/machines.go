@@ -39,7 +39,8 @@ func (c *Cluster) Await(what string, step func() error) {
 func (c *Cluster) Ask(id core.NodeID, r directory.Request, result any) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	reply, err := c.Host(id).Do(ctx, core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)})
+	request := core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)}
+	reply, err := c.Host(id).Do(ctx, request)
 	if err != nil || result == nil {
 		return err
 	}
