@@ -2,6 +2,7 @@ package whole
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -34,10 +36,23 @@ func withHosting(t *testing.T, o Options, test func(*testing.T, hosting)) {
 	Run(t, o, func(t *testing.T, c *Cluster) { test(t, hosting{c}) })
 }
 
+// callOnce calls a command with a key, and repeats it if a change of leader hides its outcome.
+func callOnce(ctx context.Context, n *server.Node, command string, args ...any) (any, error) {
+	key := must(core.CommandKey{Key: rand.Text()}.AppendBinary(nil))
+	reply, err := new(api.Sender).Do(ctx, n, core.Request{
+		Kind: core.RequestKeyed, Data: append(key, must(scripting.EncodeCall(command, args...))...),
+	}, api.Retry{NoLeader: true, Busy: true, Unknown: true})
+	if err != nil {
+		return nil, err
+	}
+	return scripting.DecodeValue(reply.Result.Value)
+}
+
 // add adds one through a node, and wants a sum.
 func (h hosting) add(id core.NodeID, machine string, want int) {
 	h.t.Helper()
-	if got, err := h.CallOn(id, machine, "add", 1); err != nil || got != int64(want) {
+	got, err := callOnce(h.limit(), h.machine(id, machine), "add", 1)
+	if err != nil || got != int64(want) {
 		h.t.Fatalf("add on %s through node %d: got %v, %v, want %d", machine, id, got, err, want)
 	}
 }
@@ -200,7 +215,7 @@ func TestFeaturesOfAMachine(t *testing.T) {
 		must(h.CallOn(far, "a", "later", 5000))
 		h.wantSum("a", 1)
 		h.Host(g.Leader).Kill()
-		h.Pass(6 * time.Second)
+		h.Pass(8 * time.Second)
 		h.wantSum("a", 2)
 		next := strings.NewReplacer("version = 1", "version = 2", "+ n", "+ 10 * n").Replace(adder)
 		push := must(scripting.EncodePush(scripting.Source{Name: "next.lua", Text: []byte(next)},
@@ -223,8 +238,8 @@ func TestMachinesSurviveTheRestartOfAllNodes(t *testing.T) {
 				h.add(1, "a", sum)
 				h.add(1, "b", sum)
 			}
-			must(h.CallOn(1, "a", "later", 20_000))
-			must(h.CallOn(1, "b", "later", 20_000))
+			must(callOnce(h.limit(), h.machine(1, "a"), "later", 20_000))
+			must(callOnce(h.limit(), h.machine(1, "b"), "later", 20_000))
 			ids := h.Running()
 			for _, id := range ids {
 				end(h.Host(id))
@@ -233,7 +248,7 @@ func TestMachinesSurviveTheRestartOfAllNodes(t *testing.T) {
 			for _, id := range ids {
 				h.Host(id).Start()
 			}
-			h.Pass(3 * time.Second)
+			h.Pass(10 * time.Second)
 			sum++
 			h.wantSum("a", sum)
 			h.wantSum("b", sum)

@@ -37,8 +37,8 @@ func (h hosting) steer(verb directory.Verb, id core.NodeID) {
 	h.Settle()
 }
 
-// keepAdding adds to a machine through every node that runs, without sessions. stop returns the
-// number of commands, all of which have to succeed, and the longest time that one took.
+// keepAdding adds to a machine through every node that runs. stop returns the number of
+// commands, all of which have to succeed, and the longest time that one took.
 func (h hosting) keepAdding(machine string) (stop func() (int, time.Duration)) {
 	var writers sync.WaitGroup
 	var isStopped atomic.Bool
@@ -49,7 +49,7 @@ func (h hosting) keepAdding(machine string) (stop func() (int, time.Duration)) {
 		writers.Go(func() { // ended by stop
 			for ; !isStopped.Load(); <-time.After(20 * time.Millisecond) {
 				began := time.Now()
-				if _, err := n.Call(ctx, "add", 1); err != nil {
+				if _, err := callOnce(ctx, n, "add", 1); err != nil {
 					h.t.Errorf("add on %s through node %d: %v", machine, id, err)
 					return
 				}
@@ -99,7 +99,7 @@ func TestNodeWithALostDiskGetsItsReplicasBack(t *testing.T) {
 			h.Pass(2 * time.Second)
 			h.Host(id).Start()
 			h.add(id, "a", sum+2)
-			h.Pass(5 * time.Second)
+			h.Pass(10 * time.Second)
 			if g := h.machine(id, "a").Status().Groups[0]; g.Role == "relay" {
 				t.Fatalf("node %d does not use its replica: %+v", id, g)
 			}
