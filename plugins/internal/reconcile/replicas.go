@@ -38,12 +38,13 @@ func (r *Reconciler) tend(g *directory.Group) {
 	}
 	at, hasRecord := r.recordAt(g.ID)
 	switch removal, isRemoved := g.Removal(r.config.Node); {
-	case isRemoved && !hasRecord:
+	case isRemoved && hasRecord &&
+		(g.State == directory.Dropped || r.records[at].Epoch <= removal.Epoch):
+		r.delete(t, g)
+	case isRemoved: // that replica is gone; a later one, from before a recovery, is kept
 		r.change(t, directory.Change{
 			Op: directory.OpDeleted, Group: g.ID, Node: r.config.Node, Epoch: removal.Epoch,
 		})
-	case isRemoved && (g.State == directory.Dropped || r.records[at].Epoch <= removal.Epoch):
-		r.delete(t, g)
 	case !slices.Contains(g.Holders, r.config.Node):
 	case !r.hasData(g.ID):
 		r.create(t, g, hasRecord)

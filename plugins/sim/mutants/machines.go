@@ -68,6 +68,11 @@ var machines = []Mutant{
 		Test: "TestRecoveredRemovalSparesALaterReplica",
 		Old:  "r.records[at].Epoch <= removal.Epoch", New: "true",
 	}, {
+		Name: "machines: a removal waits for a later replica",
+		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		Test: "TestRecoveredRemovalEndsIfTheLaterReplicaHasNotJoined",
+		Old:  "case isRemoved: //", New: "case isRemoved && !hasRecord: //",
+	}, {
 		Name: "machines: a node acts on the directory before it has caught up",
 		File: "plugins/internal/reconcile/reconcile.go", Package: machinesim,
 		Test: "TestNodeDoesNotActOnAReplayedDirectory",

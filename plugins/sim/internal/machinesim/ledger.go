@@ -132,7 +132,9 @@ func (l *ledger) creates(id core.NodeID, disk core.DiskID, first core.Membership
 	case isSeed:
 		l.isBegun, l.members = true, first
 	}
-	l.disks[disk] = kept
+	if l.disks[disk] = kept; l.w.host(id).isGone {
+		l.disks[disk] = lost
+	}
 }
 
 // deletes records that a node begins to delete its replica.

@@ -71,10 +71,12 @@ func TestNodeIsDownDuringDropAndCreate(t *testing.T) {
 // The node restarts with a snapshot in which it has to begin a group that it has left since.
 func TestNodeDoesNotActOnAReplayedDirectory(t *testing.T) {
 	s := newScenario(t, 4)
+	resume := s.network.separate(machineGroups, 2)
 	id := s.beginMachine("a", 4, 2, 3)
 	for s.at(4).directory().Group(id) == nil || !s.hasSnapshotOfDirectory(4) {
 		s.do(directory.Change{Op: directory.OpEnable})
 	}
+	resume()
 	s.settle(id)
 	s.move(id, 2, 4, 1)
 	s.settle(id)

@@ -52,7 +52,7 @@ func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 	s := newScenario(t, 6)
 	id := s.machine("a", 1, 2, 4)
 	resume := s.network.separate(defaultGroup, 4)
-	s.move(id, 1, 4, 5, 4)
+	s.move(id, 1, 4, 5, 4, 5, 4)
 	join := s.freeze(6, id, func(g *directory.Group) bool { return len(g.Removed) > 0 })
 	resume()
 	s.settle(id)
@@ -66,6 +66,23 @@ func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 	if s.wantReplicas(id, 1, 2, 4); s.coverage[adopted] == 0 {
 		t.Error("the group was not ahead of the directory")
 	}
+}
+
+func TestRecoveredRemovalEndsIfTheLaterReplicaHasNotJoined(t *testing.T) {
+	s := newScenario(t, 6)
+	id := s.machine("a", 1, 2, 4)
+	resume := s.network.separate(defaultGroup, 4)
+	s.move(id, 1, 4, 5, 4)
+	join := s.freeze(6, id, func(g *directory.Group) bool { return len(g.Removed) > 0 })
+	for _, node := range []core.NodeID{1, 2} {
+		s.network.separate(machineGroups, node)
+	}
+	s.wait(3 * second / 2) // the leader steps down
+	resume()
+	s.await("later replica", func() bool { return s.coverage[returned] > 0 && s.has(4, id) })
+	join()
+	s.recoverFrom(s.host(6))
+	s.end()
 }
 
 // The machine has been used and has moved off its seed, and another of its nodes is down.
