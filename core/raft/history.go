@@ -36,6 +36,23 @@ func (r *Raft) newHistoryData(places bool) []byte {
 	}.Encode()
 }
 
+// startHistoryIn lets the first empty EntryNoop of a proposal start the history. A group of the
+// first release has none after its upgrade, and would have to wait for its next leader.
+func (r *Raft) startHistoryIn(entries []core.Entry) {
+	if r.config.NewHistory == 0 || r.membership().FeatureLevel() < core.FeatureLevel3 {
+		return
+	}
+	for i := range entries {
+		if e := &entries[i]; e.Kind == core.EntryNoop && len(e.Data) == 0 {
+			if h := core.DecodeHistory(r.newHistoryData(false)); h.ID != 0 {
+				h.From += core.Index(i)
+				e.Data = h.Encode()
+			}
+			return
+		}
+	}
+}
+
 // recordHistory records the history that a newly appended entry starts, if any.
 func (r *Raft) recordHistory(e *core.Entry) {
 	if h := core.DecodeHistory(e.Data); h.ID != 0 {

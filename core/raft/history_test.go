@@ -43,3 +43,40 @@ func TestHistoryWaitsForEarlierVersions(t *testing.T) {
 		}
 	}
 }
+
+// TestEmptyEntryStartsTheHistoryAfterAnUpgrade, once, under the leader that has made the upgrade.
+func TestEmptyEntryStartsTheHistoryAfterAnUpgrade(t *testing.T) {
+	disk := raftscript.NewDisk(voters(1))
+	first := core.Entry{Position: core.Position{Term: 1, Index: 1}, Kind: core.EntryNoop}
+	err := disk.Write(core.Update{
+		Group: 1, Hard: core.HardState{Term: 1, Vote: 1, Commit: 1}, Entries: []core.Entry{first},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := raft.New(raft.Config{
+		ID: 1, Group: 1, Disk: 7, NewHistory: 5, FeatureLevel: core.FeatureLevel3,
+	}, disk.State(), disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out raft.Output
+	r.Campaign()
+	settle(t, r, disk, &out)
+	placed := voters(1).Place(func(core.Member) core.DiskID { return 7 })
+	upgraded, _ := placed.AtLevel(core.FeatureLevel3).AppendBinary(nil)
+	for _, c := range []struct {
+		entries []core.Entry
+		want    core.History
+	}{
+		{[]core.Entry{{Kind: core.EntryNoop}}, core.History{}},
+		{[]core.Entry{{Kind: core.EntryMembership, Data: upgraded}}, core.History{}},
+		{[]core.Entry{{Kind: core.EntryCommand}, {Kind: core.EntryNoop}}, core.History{ID: 5, From: 5}},
+		{[]core.Entry{{Kind: core.EntryNoop}}, core.History{ID: 5, From: 5}},
+	} {
+		err := r.Propose(c.entries)
+		if settle(t, r, disk, &out); err != nil || r.History() != c.want {
+			t.Errorf("at %d: got %+v, %v, want %+v", r.Commit(), r.History(), err, c.want)
+		}
+	}
+}

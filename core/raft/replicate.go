@@ -50,6 +50,9 @@ func (r *Raft) Propose(entries []core.Entry) error {
 	if err := r.checkMembershipChanges(entries); err != nil {
 		return err
 	}
+	if r.history.ID == 0 {
+		r.startHistoryIn(entries)
+	}
 	r.append(entries)
 	if bytes > 0 {
 		r.uncommitted.add(r.log.last.Index, bytes)

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // announceTime bounds the wait for members to announce themselves to the directory.
@@ -72,7 +73,27 @@ func (p *parts) enable(ctx context.Context, a *asked) error {
 			return err
 		}
 	}
+	if err := p.startHistory(ctx); err != nil {
+		return err
+	}
 	p.awaitAnnouncements(ctx, isNew)
+	return nil
+}
+
+// startHistory commits an empty entry if the cluster has no history, as one of the first release
+// after its upgrade. The leader starts one with that entry. Nodes act on the directory only then.
+func (p *parts) startHistory(ctx context.Context) error {
+	hasOne := func() bool { return p.records.history().ID != 0 }
+	if hasOne() {
+		return nil
+	}
+	_, err := new(api.Sender).Do(ctx, p.node, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestProbe,
+	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
+	if err != nil {
+		return tryAgain{"the cluster has no history yet (" + err.Error() + "); try again"}
+	}
+	awaitTrue(ctx, catchUpLimit, hasOne)
 	return nil
 }
 

@@ -90,6 +90,11 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 	if level == core.FeatureLevel1 {
 		admit = g.AdmitBesideEarlier
 	}
+	if kind == core.RequestStamped && level < core.FeatureLevel3 {
+		if s, _, _ := g.config.State().Policy.DecodeStamp(data); s.Content == access.OfDirectory {
+			return machinesNeedUpgrade("other machines are")
+		}
+	}
 	if f := admit(kind, data); f != nil || kind != core.RequestStamped {
 		return f
 	}
@@ -99,8 +104,6 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 		return &core.Failure{Code: access.CodeNotUpgraded, Message: endUsersNeedUpgrade}
 	case s.Content == access.OfFloor || s.Born != 0:
 		return misdirected()
-	case s.Content == access.OfDirectory && level < core.FeatureLevel3:
-		return machinesNeedUpgrade("other machines are")
 	case s.Content != access.OfChange:
 		return nil
 	}
