@@ -36,19 +36,21 @@ type Config struct {
 
 	// Raft is the template for every group; what is named above is filled in, with ID and Group.
 	// Its defaults here are 50 ticks (0.5 to 1 s) for elections, 10 (0.1 s) for heartbeats, and
-	// messages of 2 MiB.
+	// messages of 2 MiB. Several groups share MaxUncommittedBytes, MaxApplyBytes and 16 times
+	// CacheBytes.
 	Raft raft.Config
 
 	// SnapshotEntries and SnapshotBytes are the applied entries, or their bytes, after which a
 	// group takes a snapshot, whichever comes first. At least as many bytes are applied between
 	// snapshots as the last one has, so snapshots at most double what is written. Defaults:
-	// 1,000,000 and 64 MiB.
+	// 1,000,000 and 64 MiB. Several groups take theirs earlier if together they have applied four
+	// times SnapshotBytes beyond the sizes of their snapshots.
 	SnapshotEntries int
 	SnapshotBytes   int64
 
 	// TailEntries and TailBytes say how much before a snapshot stays in the log for followers that
 	// lag a little: so many entries, or bytes of them if that is less, up to a checkpoint more.
-	// Defaults: 10,000, negative: none; and 64 MiB.
+	// Defaults: 10,000, negative: none; and 64 MiB. Several groups divide twice TailBytes.
 	TailEntries int
 	TailBytes   int64
 
@@ -92,8 +94,10 @@ type Config struct {
 	AdmitFor func(
 		g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
 	) *core.Failure
+
 	// Readiness makes the engine report core.GroupStatus.Unready. For that, a follower asks its
-	// leader for a read index once in each election timeout, unless its queries do.
+	// leader for a read index once in each election timeout, unless its queries do; in a group of
+	// the directory once in four.
 	Readiness bool
 
 	// MaxForwards bounds the commands passed on to the leader and not yet answered. Default 16,384.

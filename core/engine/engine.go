@@ -9,16 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// maxCatchUpTicks limits the missed ticks that one Step makes up for, for example after the
-// computer was suspended.
-const maxCatchUpTicks = 100
-
 // Engine holds the groups of one node.
 //
 // Invariants:
 //  1. groups ascends by id, and byID finds each of them.
 //  2. A group is in dirty exactly when its touched flag is set.
 //  3. writes ascends by batch; an element leaves when its batch is durable.
+//  4. A group in dirty has had all ticks. A group is in awake exactly when isAwake is set.
 type Engine struct {
 	config   Config
 	groups   []*group
@@ -32,7 +29,17 @@ type Engine struct {
 	tokens   uint64       // the newest token of a read or a forwarded request
 	writing  int          // groups whose snapshot is being written
 	short    bool         // Events.Short
+	sick     bool         // Events.Sick
+	out      *Effects     // of the current Step
+	err      error        // of the first group that has failed
 	forwards forwards
+
+	ticks    int      // since the start
+	nextBeat int      // the tick of the next heartbeats
+	awake    []*group // need a tick before that
+
+	budget    budget
+	gathering gathering
 }
 
 // groupWrite is a write of a group that is part of a batch.
@@ -50,6 +57,8 @@ func New(c Config) *Engine {
 		byID:     make(map[core.GroupID]*group),
 		tokens:   uint64(c.Incarnation) << 32,
 		forwards: newForwards(c.MaxForwards),
+		nextBeat: c.Raft.HeartbeatTicks,
+		budget:   budget{tailBytes: c.TailBytes, logBytes: times(nodeDistances, c.SnapshotBytes)},
 	}
 }
 
@@ -78,8 +87,12 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 	g := &group{
 		id: id, node: c.ID, run: c.Incarnation, config: &e.config, raft: r,
 		lastHandedOut: st.Snapshot.Index, snapshotSize: st.Snapshot.Size, newestBody: st.Snapshot.Index,
-		writing: &e.writing, short: &e.short,
+		writing: &e.writing, short: &e.short, budget: &e.budget, ticks: e.ticks,
 		duplicates: duplicates{startTerm: st.Hard.Term, senders: map[core.NodeID]*sender{}},
+	}
+	r.AlignHeartbeats(e.ticks)
+	if g.sick = e.sick; g.sick {
+		g.bar()
 	}
 	g.readiness.applied = st.Snapshot.Index
 	g.audit.sinceFinding = e.config.DigestTicks
@@ -92,6 +105,10 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 		return cmp.Compare(g.id, id)
 	})
 	e.groups = slices.Insert(e.groups, at, g)
+	e.budget.limits = r.Limits()
+	if e.divide(); e.budget.isShared() {
+		g.takeShare()
+	}
 	e.touch(g)
 	return nil
 }
@@ -100,10 +117,10 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 // to in, but may keep what its elements point to.
 func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	out.reset(e.batch)
-	e.now, e.wall = now, in.Wall
+	e.now, e.wall, e.out = now, in.Wall, out
 	e.setSick(in.Sick)
 	e.short = in.Short
-	e.wrote(in.Wrote)
+	wrote := e.wrote(in.Wrote)
 	for i := range in.Messages {
 		e.message(&in.Messages[i], in.Wall, out)
 	}
@@ -128,43 +145,40 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	e.unreachable(in, out)
 	e.requests(in, out)
 	e.tick(now, out)
+	e.gather(wrote)
 	e.collect(out)
 }
 
 // setSick stops all groups from leading while the disk hangs or is full. The heartbeats of such a
 // leader would keep the others from electing one that can commit.
 func (e *Engine) setSick(sick bool) {
+	if sick == e.sick {
+		return
+	}
+	e.sick = sick
 	for _, g := range e.groups {
-		if g.sick != sick {
-			g.sick = sick
-			g.bar()
-			e.touch(g)
-		}
+		e.touch(g)
+		g.sick = sick
+		g.bar()
 	}
 }
 
 // Err returns why a group cannot go on, such as a log that cannot be read.
-func (e *Engine) Err() error {
-	for _, g := range e.groups {
-		if err := cmp.Or(g.raft.Err(), g.err); err != nil {
-			return fmt.Errorf("group %d: %w", g.id, err)
-		}
-	}
-	return nil
-}
+func (e *Engine) Err() error { return e.err }
 
-// wrote tells the groups which of their writes are durable.
-func (e *Engine) wrote(batch uint64) {
+// wrote tells the groups which of their writes are durable, and reports whether any has ended.
+func (e *Engine) wrote(batch uint64) bool {
 	n := 0
 	for n < len(e.writes) && e.writes[n].batch <= batch {
 		g := e.writes[n].group
+		e.touch(g)
 		if g.raft.Wrote(e.writes[n].seq); !g.raft.Writing() {
 			g.delay.wrote(e.now)
 		}
-		e.touch(g)
 		n++
 	}
 	e.writes = slices.Delete(e.writes, 0, n)
+	return n > 0
 }
 
 // message handles a peer's message. Messages of groups that this node does not have are dropped.
@@ -244,64 +258,13 @@ func (e *Engine) unreachable(in *Events, out *Effects) {
 
 // memberUnreachable handles that messages to a member of a group were lost.
 func (e *Engine) memberUnreachable(g *group, id core.NodeID, out *Effects) {
-	g.raft.Unreachable(id)
 	e.touch(g)
+	g.raft.Unreachable(id)
 	if id == g.raft.Leader() {
 		g.unreachable = id
 		e.forwards.lost(g.id, id, out)
 	}
 }
-
-// tick runs the ticks that have become due since the last Step.
-func (e *Engine) tick(now core.Instant, out *Effects) {
-	interval := core.Instant(e.config.Tick)
-	if e.lastTick == 0 {
-		e.lastTick = now
-	}
-	for n := 0; now-e.lastTick >= interval; n++ {
-		if n == maxCatchUpTicks {
-			e.lastTick = now
-			break
-		}
-		e.lastTick += interval
-		for _, g := range e.groups {
-			g.raft.Tick()
-			e.tickReadiness(g)
-			g.tickClock(e.moment())
-			g.tickAudit(out)
-			g.tickSaving()
-			g.tickResync(out)
-			g.tickTransfer()
-			g.tickReads(e.config.ForwardTicks, out)
-			e.touch(g)
-		}
-		e.forwards.tick(e.config.ForwardTicks, out)
-	}
-}
-
-// Holds reports whether new commands of every group would only wait for its write under way.
-func (e *Engine) Holds() bool {
-	for _, g := range e.groups {
-		if !g.hold(e.now) {
-			return false
-		}
-	}
-	return true
-}
-
-// Asks reports whether a new linearizable query of every group would only wait: for the read under
-// way, or for the machine to answer others.
-func (e *Engine) Asks() bool {
-	for _, g := range e.groups {
-		if !g.holdsReads(1) {
-			return false
-		}
-	}
-	return true
-}
-
-// NextTick returns when Step has to be called next, even without events.
-func (e *Engine) NextTick() core.Instant { return e.lastTick + core.Instant(e.config.Tick) }
 
 // collect gathers the effects of every group that was touched.
 func (e *Engine) collect(out *Effects) {
@@ -309,32 +272,51 @@ func (e *Engine) collect(out *Effects) {
 	held := e.dirty[:0]
 	for _, g := range e.dirty {
 		g.touched = false
-		if !g.hold(e.now) {
-			g.propose(e.now, out)
+		if e.budget.isShared() {
+			g.account()
+			g.takeShare()
+			g.markLog(e.moment())
+			g.raft.DelayCommit(len(e.writes) > 0 && g.id != core.DefaultGroup)
 		}
-		e.startRead(g, out)
-		for g.raft.Take(&g.out) {
-			if g.out.HasWrite {
-				e.batch = batch
-				e.writes = append(e.writes, groupWrite{g, g.out.Seq, batch})
-			}
-			e.effects(g, out)
+		e.advance(g, batch, out)
+		if err := cmp.Or(g.raft.Err(), g.err); err != nil && e.err == nil {
+			e.err = fmt.Errorf("group %d: %w", g.id, err)
 		}
-		if g.calls.Len() == 0 {
-			g.delay.answered(e.now)
+		if e.budget.isShared() {
+			g.account()
 		}
-		g.stampRounds(e.moment())
-		g.release(out)
-		g.finishChange(out)
-		g.finishTransfer(out)
-		e.noticeRemoval(g, out)
-		g.scheduleSnapshot(out)
-		if g.touched = len(g.batch) > 0; g.touched {
-			held = append(held, g) // the next Step checks whether to propose them
+		e.schedule(g)
+		if g.touched = e.gathering.keep(g); g.touched {
+			held = append(held, g)
 		}
 	}
 	e.dirty = held
 	out.Batch = e.batch
+}
+
+// advance proposes a group's commands, starts its reads, and adds its effects to out. Its writes
+// are part of the given batch.
+func (e *Engine) advance(g *group, batch uint64, out *Effects) {
+	if !e.holds(g) {
+		g.propose(e.now, out)
+	}
+	e.startRead(g, out)
+	for g.raft.Take(&g.out) {
+		if g.out.HasWrite {
+			e.batch = batch
+			e.writes = append(e.writes, groupWrite{g, g.out.Seq, batch})
+		}
+		e.effects(g, out)
+	}
+	if g.calls.Len() == 0 {
+		g.delay.answered(e.now)
+	}
+	g.stampRounds(e.moment())
+	g.release(out)
+	g.finishChange(out)
+	g.finishTransfer(out)
+	e.noticeRemoval(g, out)
+	g.scheduleSnapshot(out)
 }
 
 // touched returns a group and marks it for collect; nil if there is no such group.
@@ -346,8 +328,10 @@ func (e *Engine) touched(id core.GroupID) *group {
 	return g
 }
 
+// touch marks a group for collect. It has to precede every change of the group.
 func (e *Engine) touch(g *group) {
 	if !g.touched {
+		e.catchUp(g)
 		g.touched = true
 		e.dirty = append(e.dirty, g)
 	}

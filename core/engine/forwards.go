@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/internal/fair"
 	"github.com/tidelock-raft/tidelock/core/internal/ring"
 )
 
@@ -14,7 +15,8 @@ const maxLargeForwards = 24 << 20
 // forwards holds the requests that were forwarded to a leader and are not answered yet.
 //
 // Invariants:
-//  1. order ascends by token and has at most 2*limit elements; waiting has at most limit.
+//  1. order ascends by token and has at most 2*limit elements; waiting has at most limit, or
+//     1.5 times as many if groups share it.
 //  2. Every element of waiting is in order. Answered ones may remain in order until they expire.
 type forwards struct {
 	limit   int
@@ -23,7 +25,13 @@ type forwards struct {
 	order   ring.Ring[deadline]
 	awaited []awaited
 	large   int // sum of forwarded.large in waiting
+
+	groups int // that share the limits
+	parts  map[core.GroupID]*forwardsPart
 }
+
+// forwardsPart is what one group has in forwards.waiting.
+type forwardsPart struct{ requests, large int }
 
 // awaited is a forwarded command whose result this replica computes itself. Its token may have left
 // forwards.waiting.
@@ -40,6 +48,7 @@ type forwarded struct {
 	token  uint64      // the token of the caller
 	caller core.Caller
 	large  int // see largeBytes
+	part   *forwardsPart
 }
 
 type deadline struct {
@@ -48,13 +57,26 @@ type deadline struct {
 }
 
 func newForwards(limit int) forwards {
-	return forwards{limit: limit, waiting: make(map[uint64]forwarded)}
+	return forwards{
+		limit: limit, waiting: make(map[uint64]forwarded), parts: make(map[core.GroupID]*forwardsPart),
+	}
+}
+
+// part returns the part of a group.
+func (f *forwards) part(g core.GroupID) *forwardsPart {
+	if f.parts[g] == nil {
+		f.parts[g] = new(forwardsPart)
+	}
+	return f.parts[g]
 }
 
 // full reports whether there is no room for a request.
 func (f *forwards) full(q *core.Request) bool {
-	return len(f.waiting) >= f.limit ||
-		f.large > 0 && largeBytes(q) > max(0, maxLargeForwards-f.large)
+	own, size := f.part(q.Group), largeBytes(q)
+	large := fair.Share(maxLargeForwards, f.large-own.large, f.groups)
+	return own.requests >= fair.Share(f.limit, len(f.waiting)-own.requests, f.groups) ||
+		f.large > 0 && size > max(0, maxLargeForwards-f.large) ||
+		own.large > 0 && size > max(0, large-own.large)
 }
 
 // largeBytes returns what a request counts towards maxLargeForwards.
@@ -69,7 +91,9 @@ func (f *forwards) add(token uint64, g core.GroupID, to core.NodeID, q *core.Req
 	if f.order.Len() >= 2*f.limit {
 		f.sweep()
 	}
-	f.waiting[token] = forwarded{g, to, q.Token, q.Caller, largeBytes(q)}
+	own := f.part(g)
+	f.waiting[token] = forwarded{g, to, q.Token, q.Caller, largeBytes(q), own}
+	own.requests, own.large = own.requests+1, own.large+largeBytes(q)
 	f.large += largeBytes(q)
 	f.order.Push(deadline{token, f.clock})
 }
@@ -89,8 +113,7 @@ func (f *forwards) take(token uint64, g core.GroupID) (forwarded, bool) {
 	if !ok || w.group != g {
 		return forwarded{}, false
 	}
-	delete(f.waiting, token)
-	f.large -= w.large
+	f.remove(token, &w)
 	for f.order.Len() > 0 {
 		if _, waits := f.waiting[f.order.First().token]; waits {
 			break
@@ -98,6 +121,12 @@ func (f *forwards) take(token uint64, g core.GroupID) (forwarded, bool) {
 		f.order.Pop()
 	}
 	return w, true
+}
+
+func (f *forwards) remove(token uint64, w *forwarded) {
+	delete(f.waiting, token)
+	f.large -= w.large
+	w.part.requests, w.part.large = w.part.requests-1, w.part.large-w.large
 }
 
 // await has a command answered once this replica has applied its entry.
@@ -124,6 +153,9 @@ func (f *forwards) applied(g core.GroupID, index core.Index, out *Effects) {
 // lost answers the requests that were forwarded to an unreachable node, or to any node if to is
 // zero.
 func (f *forwards) lost(g core.GroupID, to core.NodeID, out *Effects) {
+	if own := f.parts[g]; own == nil || own.requests == 0 {
+		return
+	}
 	for i := range f.order.Len() {
 		if w, ok := f.waiting[f.order.At(i).token]; ok && w.group == g && (w.to == to || to == 0) {
 			f.giveUp(f.order.At(i).token, w, out)
@@ -134,12 +166,12 @@ func (f *forwards) lost(g core.GroupID, to core.NodeID, out *Effects) {
 // close answers and forgets the requests of a group.
 func (f *forwards) close(g core.GroupID, out *Effects) {
 	f.lost(g, 0, out)
+	delete(f.parts, g)
 	f.awaited = slices.DeleteFunc(f.awaited, func(a awaited) bool { return a.group == g })
 }
 
 func (f *forwards) giveUp(token uint64, w forwarded, out *Effects) {
-	delete(f.waiting, token)
-	f.large -= w.large
+	f.remove(token, &w)
 	reply := core.Reply{Err: core.ErrUnknownOutcome}
 	out.Answers = append(out.Answers, Answer{w.token, w.caller, reply})
 }

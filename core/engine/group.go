@@ -28,6 +28,17 @@ type group struct {
 	out     raft.Output
 	touched bool
 
+	ticks   int // that it has had, as Engine.ticks counts
+	wakeAt  int // the next tick that it needs in time
+	isAwake bool
+
+	budget *budget
+	used   usage
+	marked core.Index // the newest entry of markLog
+
+	isWaiting bool // see gathering
+	pending   int  // the length of calls at the end of the last Step
+
 	root   *group // core.DefaultGroup, if this is a group of the directory; else nil
 	hasLed bool   // since it was opened, if it has a root
 
@@ -102,10 +113,13 @@ const (
 // them after the present write in any case. Together they need one message and one write on each
 // node.
 func (g *group) hold(now core.Instant) bool {
-	if !g.leads() || len(g.batch) >= MaxHeld || g.batchBytes >= maxHeldBytes {
-		return false
-	}
-	return g.raft.Writing() || g.delay.waits(now, len(g.batch)) && g.raft.Replicating()
+	return g.mayHold() &&
+		(g.raft.Writing() || g.delay.waits(now, len(g.batch)) && g.raft.Replicating())
+}
+
+// mayHold reports whether the commands in batch may wait.
+func (g *group) mayHold() bool {
+	return g.leads() && len(g.batch) < MaxHeld && g.batchBytes < maxHeldBytes
 }
 
 // propose passes the gathered commands to raft.

@@ -2,10 +2,10 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/memory"
 )
 
 // writing returns a desk that leads alone and is writing command 1.
@@ -116,38 +116,69 @@ func TestCommandsThatWaitAreRefused(t *testing.T) {
 	})
 }
 
-// TestGroupsDoNotWaitForEachOther: commands wait only for the write of their own group.
-func TestGroupsDoNotWaitForEachOther(t *testing.T) {
-	d := newDesk(t, Config{Node: 1}, 1)
-	other := memory.New()
-	install := core.Update{
-		Group: core.DefaultGroup, Install: &core.SnapshotMeta{Membership: members(1)},
-	}
-	if err := other.Write([]core.Update{install}); err != nil {
-		t.Fatal(err)
-	}
-	state, err := other.State(core.DefaultGroup)
-	if err == nil {
-		err = d.engine.Open(2, state, groupLog{other, core.DefaultGroup})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	install.Group = 2
-	if err := d.store.Write([]core.Update{install}); err != nil {
-		t.Fatal(err)
-	}
-	d.until("two leaders", func() bool {
-		s := d.engine.Status()
-		return s[0].Role == "leader" && s[1].Role == "leader" && len(d.engine.writes) == 0
-	})
-	n := notes{}
+// TestGroupsGatherDuringAWrite: the commands of all groups wait for the write in progress, and for
+// no later one.
+func TestGroupsGatherDuringAWrite(t *testing.T) {
+	d, n := newCrowd(t, Config{}, 3), notes{}
 	d.ask(n, command(1, 0))
 	d.slow()
-	q := command(2, 0)
-	q.Group = 2
-	d.ask(n, q)
-	if d.slow(); d.proposed() != 1 || d.out.Write[0].Group != 2 {
-		t.Errorf("got %d commands in %+v, want one of group 2", d.proposed(), d.out.Write)
+	first := d.in.Wrote
+	d.ask(n, to(2, command(2, 0)))
+	d.ask(n, to(3, command(3, 0)))
+	if d.slow(); d.proposed() != 0 || !d.engine.Holds() {
+		t.Fatalf("%d commands did not wait for the write of another group", d.proposed())
+	}
+	for token := range uint64(MaxHeld) { // these do not wait, and form a second write
+		d.ask(n, command(10+token, 0))
+	}
+	d.slow()
+	d.in.Wrote = first
+	if d.step(); d.proposed() != 2 {
+		t.Errorf("%d commands were written after the first write, want 2", d.proposed())
+	}
+}
+
+// TestCommitIndexWaitsForATick: while the node writes for another group. It does not wait on a quiet
+// node.
+func TestCommitIndexWaitsForATick(t *testing.T) {
+	for _, isBusy := range []bool{false, true} {
+		p := newReplicas(t, placedConfig, 2)
+		d, n := p.leaderOf(2), notes{}
+		d.ask(n, to(2, command(1, 0)))
+		p.step()
+		p.step()
+		if isBusy {
+			e := d.engine
+			e.writes = append(e.writes, groupWrite{e.groups[0], 0, e.batch + 9})
+		}
+		hasSent := func() bool {
+			return slices.ContainsFunc(d.take(core.MsgAppend), func(m core.Message) bool {
+				return m.Group == 2 && m.Commit == n[1].Index
+			})
+		}
+		d.now -= 10e6 // no tick
+		if d.step(); n[1].Index == 0 || hasSent() == isBusy {
+			t.Fatalf("busy %v: the command has index %d, and the commit index is sent wrongly", isBusy,
+				n[1].Index)
+		}
+		if d.step(); isBusy && !hasSent() {
+			t.Error("the tick has not sent the commit index")
+		}
+	}
+}
+
+// TestCommandsWaitWhileAGroupCloses: those of the group that is left are still proposed.
+func TestCommandsWaitWhileAGroupCloses(t *testing.T) {
+	d, n := newCrowd(t, Config{}, 2), notes{}
+	d.ask(n, to(2, command(1, 0)))
+	d.slow()
+	d.ask(n, to(2, command(2, 0)))
+	d.ask(n, command(3, 0))
+	d.slow()
+	d.closeReplica(2)
+	d.until("answers", func() bool { return len(n) == 3 })
+	if !errors.Is(n[1].Err, core.ErrUnknownOutcome) || !errors.Is(n[2].Err, core.ErrNotLeader) ||
+		n[3].Err != nil {
+		t.Errorf("got %+v", n)
 	}
 }

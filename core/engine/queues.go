@@ -15,8 +15,12 @@ func (e *Engine) Queues() []Queue {
 	for _, g := range e.groups {
 		b := g.raft.Backlog()
 		reads.Length, reads.Bytes = max(reads.Length, len(g.gathered)), max(reads.Bytes, g.gatheredBytes)
-		uncommitted.Bytes, uncommitted.MaxBytes = max(uncommitted.Bytes, b.Uncommitted), b.MaxUncommitted
-		unapplied.Bytes, unapplied.MaxBytes = max(unapplied.Bytes, b.Unapplied), b.MaxUnapplied
+		if b.Uncommitted >= uncommitted.Bytes {
+			uncommitted.Bytes, uncommitted.MaxBytes = b.Uncommitted, b.MaxUncommitted
+		}
+		if b.Unapplied >= unapplied.Bytes {
+			unapplied.Bytes, unapplied.MaxBytes = b.Unapplied, b.MaxUnapplied
+		}
 	}
 	forwards := Queue{Name: "forwards", Length: len(e.forwards.waiting), MaxLength: e.forwards.limit}
 	return []Queue{forwards, uncommitted, unapplied, reads}

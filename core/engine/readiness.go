@@ -46,15 +46,24 @@ func (e *Engine) tickReadiness(g *group) {
 	if newest := g.newestKnown(); r.applied >= min(r.goal, newest) {
 		r.goal, r.goalSet, r.took = newest, r.ticks, r.ticks-r.goalSet
 	}
-	switch election := g.config.Raft.ElectionTicks; {
+	switch {
 	case g.leads():
 		r.answered, r.first = r.ticks, cmp.Or(r.first, g.raft.LastIndex())
 	case r.probe != 0 || g.raft.Leader() == 0:
-	case r.first == 0 || r.ticks-r.answered >= election:
+	case r.first == 0 || r.ticks-r.answered >= g.probeTicks():
 		if token := e.token(); g.raft.Read(token) == nil {
 			r.probe = token
 		}
 	}
+}
+
+// probeTicks returns the time between two probes. The groups of the directory probe less often: a
+// node may have a thousand, and their probes would be a third of its messages.
+func (g *group) probeTicks() int {
+	if g.root != nil {
+		return 4 * g.config.Raft.ElectionTicks
+	}
+	return g.config.Raft.ElectionTicks
 }
 
 // readEnded records the end of a read, which may be the probe. index is zero if the read failed.
@@ -72,7 +81,7 @@ func (g *group) unready() string {
 	r, leader, newest := &g.readiness, g.raft.Leader(), g.newestKnown()
 	_, isMember := g.members().Find(g.node)
 	behind := int64(max(r.took, r.ticks-r.goalSet)) * g.config.Tick
-	isSilent := r.ticks-r.answered > 3*g.config.Raft.ElectionTicks
+	isSilent := r.ticks-r.answered > g.probeTicks()+2*g.config.Raft.ElectionTicks
 	switch {
 	case !g.config.Readiness:
 	case g.raft.Removed():

@@ -51,6 +51,11 @@ func (e *Engine) Close(id core.GroupID, out *Effects) {
 	isClosed := func(other *group) bool { return other == g }
 	e.groups, e.dirty = slices.DeleteFunc(e.groups, isClosed), slices.DeleteFunc(e.dirty, isClosed)
 	e.writes = slices.DeleteFunc(e.writes, func(w groupWrite) bool { return w.group == g })
+	e.awake = slices.DeleteFunc(e.awake, isClosed)
+	e.budget.used.replace(&g.used, &usage{})
+	e.divide()
+	a := &e.gathering
+	a.waiting, a.calls = slices.DeleteFunc(a.waiting, isClosed), a.calls-g.pending
 }
 
 // addresses returns the replica whose memberships have the addresses of the group's nodes.
@@ -83,8 +88,8 @@ func (g *group) noteLeading() {
 // this node. Refusing one would state that it was not carried out.
 func (g *group) isForEarlierReplica() bool { return g.root != nil && !g.hasLed }
 
-// checkEpoch refuses a change by a node whose copy of the directory is older than that of an earlier
-// change, and one that does not come from the directory although the group belongs to it.
+// checkEpoch refuses a change by a node whose copy of the directory is older than that of an
+// earlier change, and one that does not come from the directory although the group belongs to it.
 func checkEpoch(m core.Membership, c core.Change) error {
 	switch {
 	case m.Epoch == 0 && c.Epoch != 0:

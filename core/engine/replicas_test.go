@@ -137,8 +137,8 @@ func TestNewReplicaIgnoresForwardsToTheOldOne(t *testing.T) {
 	}
 }
 
-// TestEpochFencesChanges: a change needs the epoch of the one before, or a later one, also after the
-// leader has changed. Group 1 has no epoch.
+// TestEpochFencesChanges: a change needs the epoch of the one before, or a later one, also after
+// the leader has changed. Group 1 has no epoch.
 func TestEpochFencesChanges(t *testing.T) {
 	p := newReplicas(t, placedConfig, 2)
 	isAccepted := func(id core.GroupID, epoch uint64, op core.ChangeOp, node core.NodeID) bool {

@@ -120,7 +120,7 @@ func (g *group) command(kind core.EntryKind, data []byte, wall int64, c Call) {
 	g.batchBytes += len(data)
 }
 
-// The bounds of the queries of a group that wait for the next read of raft.
+// The bounds of the queries of a node that wait for the next read of raft.
 const (
 	maxGathered      = 65_536
 	maxGatheredBytes = 64 << 20
@@ -136,7 +136,7 @@ func (e *Engine) query(g *group, one []core.Request, out *Effects) {
 	switch index = max(index, q.AtLeast); {
 	case !ok && q.Local && !g.leads():
 		g.answer(q.Caller, q.Token, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
-	case !ok && (len(g.gathered) >= maxGathered || g.gatheredBytes+len(q.Data) > maxGatheredBytes):
+	case !ok && !g.mayGather(q):
 		g.answer(q.Caller, q.Token, core.ErrBusy, out)
 	case !ok:
 		if g.gathered == nil {

@@ -409,11 +409,13 @@ func TestSnapshotThatDoesNotFitStopsTheGroup(t *testing.T) {
 	g := d.engine.byID[core.DefaultGroup]
 	for _, i := range []core.Index{2, 1} {
 		g.record(core.SnapshotMeta{Position: core.Position{Term: 1, Index: i}})
+		d.step()
 		if err := d.engine.Err(); err != nil {
 			t.Fatalf("snapshot at %d: %v", i, err)
 		}
 	}
 	g.record(core.SnapshotMeta{Position: core.Position{Term: 1, Index: 9}})
+	d.step()
 	if err := d.engine.Err(); !errors.Is(err, raft.ErrSnapshot) {
 		t.Errorf("got %v, want %v", err, raft.ErrSnapshot)
 	}

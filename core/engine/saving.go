@@ -54,14 +54,15 @@ func (t turn) share(whole int64) int64 {
 //
 // It ends the pauses of a snapshot being written if a member or a resync waits for it (see
 // tickResync), if the snapshot is no longer useful and only keeps an old state in memory, if the
-// store is short of space, or if half of the distance to the next has been applied.
+// store is short of space, if half of the distance to the next has been applied, or if the node's
+// log exceeds its budget by a quarter.
 func (g *group) scheduleSnapshot(out *Effects) {
 	s := &g.saving
 	switch {
 	case s.at != 0 && s.written == nil:
 		useless := !g.stateTrusted() || s.at < g.raft.Snapshot().Index
 		waited := s.hasty || s.wanted || s.trusted
-		if *g.short || useless || waited || g.covered(turn{1, 2}) {
+		if *g.short || useless || waited || g.covered(turn{1, 2}) || g.budget.exceedsLog(turn{5, 4}) {
 			out.Hurry = append(out.Hurry, g.id)
 		}
 	case s.at == 0 && !s.wanted:
@@ -87,11 +88,11 @@ func (g *group) replaceSnapshot(i core.Index, wall int64) {
 // mayTakeSnapshot reports whether to take a snapshot at a checkpoint now. A node writes one
 // snapshot at a time, slowly (see Effects.Hurry). Other groups wait before they freeze their state,
 // because writes to a frozen state make copies. They stop waiting when a member has requested the
-// snapshot, or after 1.5 times the distance.
+// snapshot, or after 1.5 times the distance or the budget of the node's log.
 func (g *group) mayTakeSnapshot() bool {
 	s := &g.saving
-	return s.wanted && s.at == 0 && (*g.writing == 0 || s.trusted ||
-		g.covers(g.sinceEntries/3*2, g.sinceBytes/3*2, g.turn))
+	return s.at == 0 && (s.wanted || g.holdsTooMuchLog()) && (*g.writing == 0 || s.trusted ||
+		g.covers(g.sinceEntries/3*2, g.sinceBytes/3*2, g.turn) || g.budget.exceedsLog(turn{3, 2}))
 }
 
 // covered reports whether the fraction t of the distance between two snapshots has been applied,
@@ -118,6 +119,7 @@ func (g *group) addCheckpoint(w Work) Work {
 		*g.writing++
 		g.sinceEntries, g.sinceBytes, g.audit.tail.counted = 0, 0, 0
 		g.turn = turn{1, 1}
+		g.account()
 	}
 	return w
 }

@@ -50,7 +50,8 @@ type Config struct {
 	Observer Observer
 
 	// MaxRequests limits the requests that wait for the handler, and separately the queries that
-	// wait for a machine. Requests beyond it are answered with core.ErrBusy. Default 65,536.
+	// wait for a machine. Requests beyond it are answered with core.ErrBusy. One of several groups
+	// cannot use all of it. Default 65,536.
 	MaxRequests int
 
 	// MaxRequestBytes limits the data of these requests, and of these queries. Default 256 MiB.

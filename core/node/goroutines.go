@@ -104,7 +104,7 @@ func (g *goroutines) run() {
 	}
 }
 
-// work runs the jobs of a queue until it is empty. The caller holds mu, which is released meanwhile.
+// work runs the jobs of a queue until it is empty. The caller holds mu, as for report.
 func (g *goroutines) work(q *queue) {
 	for q.jobs.Len() > 0 {
 		if g.ready.Len() > 0 || g.unreported {

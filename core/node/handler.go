@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -17,30 +16,32 @@ import (
 //
 // Only one goroutine may use it at a time. Once Err returns an error, the handler does nothing.
 type Handler struct {
-	config     Config
-	workers    Workers
-	transport  core.Transport
-	engine     *engine.Engine
-	out        engine.Effects
-	completed  engine.Events // results of jobs since the last Handle
-	disk       disk
-	machines   []*machine     // ascending by group
-	states     sync.Map       // *session.Machine by core.GroupID, for other goroutines
-	draining   []*machine     // of groups that are being deleted, with tasks left
-	changing   []core.GroupID // the groups for which Open or Delete is in progress
-	sending    []*sending
-	receiving  []*receiving
-	contacts   []contact
-	greeted    []contact    // the voters that greet has kept in touch with, and since when
-	greetAt    core.Instant // when to greet next; zero: never
-	roleCheck  core.Instant // when to check for groups without a leader next
-	queries    atomic.Int64 // waiting for a machine or a query worker
-	queryBytes atomic.Int64 // of their data
-	work       core.WorkStatus
-	stats      Stats // only the counters
-	now        core.Instant
-	closing    chan struct{} // closed when the node stops, which aborts snapshots being written
-	err        error
+	config    Config
+	workers   Workers
+	transport core.Transport
+	engine    *engine.Engine
+	out       engine.Effects
+	completed engine.Events // results of jobs since the last Handle
+	disk      disk
+	machines  []*machine     // ascending by group
+	states    sync.Map       // *session.Machine by core.GroupID, for other goroutines
+	due       []*machine     // those with gathered tasks
+	draining  []*machine     // of groups that are being deleted, with tasks left
+	changing  []core.GroupID // the groups for which Open or Delete is in progress
+	sending   []*sending
+	receiving []*receiving
+	received  bool // a transfer in receiving may have bytes to write
+	contacts  []contact
+	greeted   []contact    // the voters that greet has kept in touch with, and since when
+	greetAt   core.Instant // when to greet next; zero: never
+	roleCheck core.Instant // when to check for groups without a leader next
+	queries   queryLoad    // of all groups
+	large     largeResults
+	work      core.WorkStatus
+	stats     Stats // only the counters
+	now       core.Instant
+	closing   chan struct{} // closed when the node stops, which aborts snapshots being written
+	err       error
 }
 
 // NewHandler opens every group in the store and in c.Groups, and restores its machine from its
@@ -144,10 +145,11 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	for i := range out.Work {
 		h.machine(out.Work[i].Group).add(out.Work[i])
 	}
-	for _, m := range h.machines {
+	h.due = slices.DeleteFunc(h.due, func(m *machine) bool {
 		m.start()
-		m.large.expire(h.now)
-	}
+		return len(m.gathering) == 0
+	})
+	h.large.expire(h.now)
 	for _, g := range out.Hurry {
 		if p := h.machine(g).pace; p != nil {
 			p.hurry()
@@ -174,7 +176,7 @@ func (h *Handler) answer() {
 	for i := range h.out.Answers {
 		a := &h.out.Answers[i]
 		if own, ok := a.Reply.Err.(engine.OwnResult); ok {
-			a.Caller.Replied(a.Token, h.machine(own.Group).large.complete(a.Reply))
+			a.Caller.Replied(a.Token, h.large.complete(own.Group, a.Reply))
 			continue
 		}
 		a.Caller.Replied(a.Token, a.Reply)

@@ -14,19 +14,20 @@ const (
 	// command. A larger one would delay appends and heartbeats, and that node computes it anyway.
 	maxSentResult = engine.MaxMessageBytes
 
-	// A replica keeps larger results until the leader says whose they are, within these limits.
+	// A node keeps larger results until the leader says whose they are, within these limits.
 	maxLargeBytes = 128 << 20
 	maxLargeTime  = 5 * time.Second
 )
 
-// largeResults has the newest results beyond maxSentResult, the oldest first. The worker of the
-// machine adds them, and the handler takes them.
+// largeResults has the newest results beyond maxSentResult, the oldest first. The workers of the
+// machines add them, and the handler takes them.
 type largeResults struct {
 	mu   sync.Mutex
 	kept []largeResult
 }
 
 type largeResult struct {
+	group core.GroupID
 	index core.Index
 	since core.Instant
 	value []byte
@@ -55,10 +56,12 @@ func (l *largeResults) expire(now core.Instant) {
 
 // complete replaces an engine.OwnResult by the result. The outcome is unknown if that was dropped,
 // or if the entry came in a snapshot.
-func (l *largeResults) complete(reply core.Reply) core.Reply {
+func (l *largeResults) complete(g core.GroupID, reply core.Reply) core.Reply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.IndexFunc(l.kept, func(r largeResult) bool { return r.index == reply.Index })
+	i := slices.IndexFunc(l.kept, func(r largeResult) bool {
+		return r.group == g && r.index == reply.Index
+	})
 	if i < 0 {
 		return core.Reply{Leader: reply.Leader, Err: core.ErrUnknownOutcome}
 	}
@@ -73,7 +76,7 @@ func (m *machine) keepLarge(commands []core.Entry, calls []engine.Call) {
 		value, index := m.results[i].Value, commands[i].Index
 		if len(value) > maxSentResult &&
 			!slices.ContainsFunc(calls, func(c engine.Call) bool { return c.Index == index }) {
-			m.large.add(largeResult{index, m.handler.config.Clock.Now(), value})
+			m.handler.large.add(largeResult{m.group, index, m.handler.config.Clock.Now(), value})
 		}
 	}
 }

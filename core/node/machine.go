@@ -29,7 +29,7 @@ type machine struct {
 	pace        *pace                 // of the newest snapshot; nil: there was none
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
 	leadership  leadership
-	large       largeResults
+	queries     queryLoad
 	deleted     func(error) // the caller of Delete; nil: the group is open
 
 	failed       bool             // an error occurred within a task: the state is undefined
@@ -77,13 +77,16 @@ func (m *machine) refreshName() {
 // add enqueues a task. Queries beyond the limit are answered with ErrBusy.
 func (m *machine) add(t engine.Work) {
 	if len(t.Queries) > 0 {
-		room := m.handler.admit(t.Queries)
+		room := m.admit(t.Queries)
 		for _, q := range t.Queries[room:] {
 			q.Caller.Replied(q.Token, core.Reply{Leader: t.Leader, Err: core.ErrBusy})
 		}
 		m.reportServed(engine.Waited(t.Queries[room:]), nil)
 		clear(t.Queries[room:]) // the slice is reused, and may not grow up to here again
 		t.Queries = t.Queries[:room]
+	}
+	if len(m.gathering) == 0 {
+		m.handler.due = append(m.handler.due, m)
 	}
 	if n := len(m.gathering); n == 0 || !m.gathering[n-1].Join(&t) {
 		m.gathering = append(m.gathering, t)
@@ -279,6 +282,8 @@ func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
 	}
 	m.reply(entries, calls)
 	clear(m.results)
+	clear(m.commands)
+	m.commands = m.commands[:0]
 	m.results = m.results[:0]
 	last := &entries[len(entries)-1]
 	m.at, m.time = last.Position, last.Time

@@ -2,9 +2,11 @@ package node
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/internal/fair"
 )
 
 // mailbox queues events for the handler. Each queue has a limit, except the functions that complete
@@ -22,8 +24,14 @@ type mailbox struct {
 	suppressed   urgency       // kinds that do not make it ready; see suppressWakeups
 	wake         chan struct{} // holds one element while the loop has to run the handler
 
+	groups atomic.Int64            // of the node
+	crowd  map[core.GroupID]amount // the requests beyond half of a limit; the key 0 has their sum
+
 	refusedMessages uint64 // for lack of room
 }
+
+// amount is a number of requests and their bytes.
+type amount struct{ n, bytes int }
 
 // urgency is a set of kinds of requests, distinguished by what they may have to wait for.
 type urgency uint8
@@ -48,7 +56,7 @@ func newMailbox(c Config) *mailbox {
 	return &mailbox{
 		maxRequests: c.MaxRequests, maxRequestBytes: c.MaxRequestBytes,
 		maxMessages: c.MaxMessages, maxBytes: c.MaxMessageBytes,
-		wake: make(chan struct{}, 1),
+		wake: make(chan struct{}, 1), crowd: make(map[core.GroupID]amount),
 	}
 }
 
@@ -72,11 +80,30 @@ func (b *mailbox) requests(requests []core.Request) (n int, news, closed bool) {
 		if b.requestBytes > 0 && b.requestBytes+size > b.maxRequestBytes {
 			break
 		}
+		isCrowded := 2*(room-n) <= b.maxRequests || 2*b.requestBytes >= b.maxRequestBytes
+		if isCrowded && !b.admit(requests[n].Group, size) {
+			break
+		}
 		b.requestBytes += size
 		b.gathered |= urgencyOf(&requests[n])
 	}
 	b.events.Requests = append(b.events.Requests, requests[:n]...)
 	return n, b.readyLocked(), false
+}
+
+// admit reports whether a group has room for a request in the second half of the queue, which the
+// groups share, and counts it. The caller holds mu.
+func (b *mailbox) admit(g core.GroupID, size int) bool {
+	groups, own, all := int(b.groups.Load()), b.crowd[g], b.crowd[0]
+	if groups <= 1 {
+		return true
+	}
+	if own.n >= fair.Share(b.maxRequests/2, all.n-own.n, groups) ||
+		own.bytes > 0 && own.bytes+size > fair.Share(b.maxRequestBytes/2, all.bytes-own.bytes, groups) {
+		return false
+	}
+	b.crowd[g], b.crowd[0] = amount{own.n + 1, own.bytes + size}, amount{all.n + 1, all.bytes + size}
+	return true
 }
 
 // messages enqueues as many messages as there is room for, and returns their number.
@@ -132,6 +159,7 @@ func (b *mailbox) take(events *engine.Events, done []func()) []func() {
 	*events, b.events = b.events, *events
 	done, b.done = b.done, done
 	b.requestBytes, b.messageBytes, b.suppressed, b.gathered = 0, 0, 0, 0
+	clear(b.crowd)
 	return done
 }
 

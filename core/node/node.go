@@ -132,6 +132,7 @@ func (n *Node) handle() {
 	clear(n.done)
 	n.done = n.done[:0]
 	n.events.Reset()
+	n.mailbox.groups.Store(int64(len(n.handler.machines)))
 }
 
 // release unlocks the handler. It signals the loop if events arrived meanwhile or the handler

@@ -5,32 +5,41 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/internal/fair"
 	"github.com/tidelock-raft/tidelock/core/session"
 )
 
+// queryLoad counts the queries that wait for a machine or a query worker, and their bytes.
+type queryLoad struct{ n, bytes atomic.Int64 }
+
 // admit returns how many of the queries there is room for, and counts them as waiting.
-func (h *Handler) admit(queries []core.Request) (n int) {
-	waiting, bytes := int(h.queries.Load()), int(h.queryBytes.Load())
-	for ; n < len(queries) && waiting+n < h.config.MaxRequests; n++ {
+func (m *machine) admit(queries []core.Request) (n int) {
+	h := m.handler
+	waiting, bytes := int(m.queries.n.Load()), int(m.queries.bytes.Load())
+	most := fair.Share(h.config.MaxRequests, int(h.queries.n.Load())-waiting, len(h.machines))
+	room := fair.Share(h.config.MaxRequestBytes, int(h.queries.bytes.Load())-bytes, len(h.machines))
+	for ; n < len(queries) && waiting+n < most; n++ {
 		size := len(queries[n].Data)
-		if bytes > 0 && bytes+size > h.config.MaxRequestBytes {
+		if bytes > 0 && bytes+size > room {
 			break
 		}
 		bytes += size
 	}
-	h.queries.Add(int64(n))
-	h.queryBytes.Add(dataBytes(queries[:n]))
+	m.countQueries(int64(n), dataBytes(queries[:n]))
 	return n
 }
 
-// answered releases the room of answered queries.
-func (h *Handler) answered(queries []core.Request) {
-	h.queries.Add(-int64(len(queries)))
-	h.queryBytes.Add(-dataBytes(queries))
+// countQueries adds to the load of the machine and of the node.
+func (m *machine) countQueries(n, bytes int64) {
+	for _, load := range [...]*queryLoad{&m.queries, &m.handler.queries} {
+		load.n.Add(n)
+		load.bytes.Add(bytes)
+	}
 }
 
 func dataBytes(requests []core.Request) (n int64) {
@@ -91,7 +100,7 @@ func (m *machine) answer(
 			}})
 		}
 	}
-	m.handler.answered(queries)
+	m.countQueries(-int64(len(queries)), -dataBytes(queries))
 }
 
 // answering is a list of queries that are answered in order.

@@ -154,8 +154,8 @@ func TestAsManyQueriesAreTakenAsThereIsRoomFor(t *testing.T) {
 			t.Errorf("query %d: got %v", token, r.Err)
 		}
 	}
-	if len(got) != 5 || b.queries.Load() != 0 {
-		t.Errorf("%d answers, and %d queries wait", len(got), b.queries.Load())
+	if len(got) != 5 || b.queries.n.Load() != 0 {
+		t.Errorf("%d answers, and %d queries wait", len(got), b.queries.n.Load())
 	}
 }
 
@@ -189,9 +189,9 @@ func TestBytesOfQueriesAreBounded(t *testing.T) {
 				refused++
 			}
 		}
-		if len(got) != 5 || refused == 0 || refused > 2 || b.queryBytes.Load() != 0 {
+		if len(got) != 5 || refused == 0 || refused > 2 || b.queries.bytes.Load() != 0 {
 			t.Errorf("%d answers, %d of them refusals; %d bytes wait",
-				len(got), refused, b.queryBytes.Load())
+				len(got), refused, b.queries.bytes.Load())
 		}
 	}
 }

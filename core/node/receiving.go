@@ -54,6 +54,7 @@ func (h *Handler) receive(m *core.Message) {
 	if r == nil {
 		return
 	}
+	h.received = true
 	r.from, r.term, r.history = m.From, m.Term, m.History()
 	switch {
 	case r.complete:
@@ -186,6 +187,7 @@ func (r *receiving) write(chunks [][]byte, last bool) (int64, error) {
 func (r *receiving) wrote(written int64, last bool, err error) {
 	r.busy = false
 	h := r.handler
+	h.received = true
 	if r.over {
 		r.discard()
 		return

@@ -18,8 +18,8 @@ func (n *Node) Open(g core.GroupID, r engine.Replica, first *core.SnapshotMeta) 
 	return n.await(func(done func(error)) { n.handler.Open(g, r, first, done) })
 }
 
-// Delete closes a group other than core.DefaultGroup if it is open, and removes its log and then its
-// snapshots, as far as they exist. Callers that wait get a *core.NotLeaderError or
+// Delete closes a group other than core.DefaultGroup if it is open, and removes its log and then
+// its snapshots, as far as they exist. Callers that wait get a *core.NotLeaderError or
 // core.ErrUnknownOutcome, later ones core.ErrNoGroup. Errors: as Open.
 func (n *Node) Delete(g core.GroupID) error {
 	return n.await(func(done func(error)) { n.handler.Delete(g, done) })

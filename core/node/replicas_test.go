@@ -221,7 +221,7 @@ func (f *fleet) checkGone(n *Node, g core.GroupID) {
 	left, _ := inHandler(n, func() int {
 		h := n.handler
 		return len(h.machines) - 1 + len(h.draining) + len(h.changing) + len(h.sending) +
-			len(h.receiving) + int(h.queries.Load())
+			len(h.receiving) + int(h.queries.n.Load())
 	})
 	synctest.Wait()
 	n.workers.mu.Lock()

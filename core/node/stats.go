@@ -70,8 +70,8 @@ func (b *mailbox) stats() Stats {
 func (h *Handler) currentStats() Stats {
 	s := h.stats
 	s.Queues = append(h.engine.Queues(), engine.Queue{
-		Name: "queries", Length: int(h.queries.Load()), MaxLength: h.config.MaxRequests,
-		Bytes: int(h.queryBytes.Load()), MaxBytes: h.config.MaxRequestBytes,
+		Name: "queries", Length: int(h.queries.n.Load()), MaxLength: h.config.MaxRequests,
+		Bytes: int(h.queries.bytes.Load()), MaxBytes: h.config.MaxRequestBytes,
 	})
 	for _, m := range h.machines {
 		s.Sessions += m.sessions

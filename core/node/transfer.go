@@ -49,6 +49,10 @@ func (h *Handler) pumpTransfers() {
 		s.pump()
 	}
 	h.sending = slices.DeleteFunc(h.sending, func(s *sending) bool { return s.over })
+	if !h.received { // each group that was sent a snapshot stays in receiving
+		return
+	}
+	h.received = false
 	for _, r := range h.receiving {
 		r.pump()
 	}

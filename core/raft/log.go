@@ -15,6 +15,7 @@ const (
 	minChunkEntries = 8
 	maxChunkEntries = 4096
 	chunkBytes      = 1 << 20
+	minChunkBytes   = 4 << 10 // the lowest raftLog.chunkLimit
 )
 
 // raftLog is the log of this replica: the newest entries are in memory, the others only on disk.
@@ -36,6 +37,8 @@ type raftLog struct {
 	chunks    []chunk
 	bytes     int
 	joined    []core.Entry // the result of the last join
+
+	chunkLimit int // the bytes up to which a chunk grows by further appends; zero: chunkBytes
 }
 
 type chunk struct {
@@ -184,11 +187,12 @@ func (l *raftLog) chunkFor(n, bytes int) *chunk {
 	size := minChunkEntries
 	if k := len(l.chunks); k > 0 {
 		c := &l.chunks[k-1]
-		if len(c.entries)+n <= cap(c.entries) && c.bytes+bytes <= chunkBytes {
+		hasRoom := c.bytes+bytes <= cmp.Or(l.chunkLimit, chunkBytes)
+		if len(c.entries)+n <= cap(c.entries) && hasRoom {
 			return c
 		}
 		size = max(size, len(c.entries)+n)
-		if c.bytes+bytes <= chunkBytes {
+		if hasRoom {
 			size = max(size, 2*cap(c.entries))
 		}
 		size = min(maxChunkEntries, size)
@@ -226,7 +230,7 @@ func (l *raftLog) truncate(before core.Position) {
 
 // reset makes the log empty, starting after at. Nothing of the new log is durable.
 func (l *raftLog) reset(at core.Position) {
-	*l = raftLog{disk: l.disk, start: at, last: at, unwritten: at.Index + 1}
+	*l = raftLog{disk: l.disk, start: at, last: at, unwritten: at.Index + 1, chunkLimit: l.chunkLimit}
 }
 
 // compact removes the entries up to and including at.

@@ -126,7 +126,7 @@ func (o *Output) reset() {
 func (r *Raft) takeApply(out *Output) {
 	out.Restore, r.staged.restore = r.staged.restore, nil
 	hi := min(r.commit, r.log.durable)
-	budget := r.config.MaxApplyBytes - r.unapplied.bytes
+	budget := r.limits.ApplyBytes - r.unapplied.bytes
 	if r.err != nil || r.halted || r.applying >= hi ||
 		budget < r.config.MaxMessageBytes && r.unapplied.len() > 0 {
 		return
@@ -240,8 +240,8 @@ func (r *Raft) Applied(i core.Index) {
 // applied are kept up to a limit: a machine may be slow or halted, and they can be read from the
 // disk.
 func (r *Raft) trim() {
-	r.log.evict(r.config.CacheBytes, min(r.log.durable, r.applied))
-	r.log.evict(r.config.CacheBytes+r.config.MaxApplyBytes, r.log.durable)
+	r.log.evict(r.limits.CacheBytes, min(r.log.durable, r.applied))
+	r.log.evict(r.limits.CacheBytes+r.limits.ApplyBytes, r.log.durable)
 }
 
 // send stages a message. If the current term is not durable yet, the message waits until it is.

@@ -11,6 +11,7 @@ import (
 // Raft is one replica of one group. Its invariants are listed in the package comment.
 type Raft struct {
 	config Config
+	limits Limits
 	err    error // fatal: every method but the getters does nothing after it
 	rand   random
 
@@ -58,6 +59,8 @@ type Raft struct {
 	round         uint64 // leader: the newest confirmation round of this term
 	answeredRound uint64 // follower: the newest round answered in this term
 	reads         reads
+	delaysCommit  bool // see DelayCommit
+	commitDue     bool // leader: the commit index waits no longer
 
 	writeSeq    uint64           // the newest write returned by Take
 	writes      ring.Ring[write] // returned by Take, not yet durable
@@ -88,6 +91,7 @@ func New(c Config, st core.State, log Log) (*Raft, error) {
 		log:         raftLog{disk: log, start: st.Start, last: st.Last},
 	}
 	r.staged.reported, r.staged.reportedHistory = softState{Follower, r.term, 0}, c.History
+	r.limits = Limits{c.CacheBytes, c.MaxUncommittedBytes, c.MaxApplyBytes}
 	r.reads.number = uint64(c.Incarnation) << 32
 	r.resetElectionTimer()
 	if !c.Leases {

@@ -137,6 +137,7 @@ func (r *Raft) releaseReads(i core.Index) {
 		if w := q.pop(); w.from == 0 {
 			r.staged.reads = append(r.staged.reads, ReadState{Token: w.token, Index: i})
 		} else {
+			r.commitDue = true
 			r.send(core.Message{
 				Kind: core.MsgReadIndexReply, To: w.from, Token: w.token, Commit: i,
 			})

@@ -44,7 +44,7 @@ func (r *Raft) Propose(entries []core.Entry) error {
 			return fmt.Errorf("%w: it is of %v", ErrProposal, e.Kind)
 		}
 	}
-	if bytes > r.config.MaxUncommittedBytes-r.uncommitted.bytes || r.transfer.blocksProposals() {
+	if bytes > r.limits.UncommittedBytes-r.uncommitted.bytes || r.transfer.blocksProposals() {
 		return core.ErrBusy
 	}
 	if err := r.checkMembershipChanges(entries); err != nil {
@@ -106,6 +106,7 @@ func (r *Raft) append(entries []core.Entry) {
 // replica, not since the election, so that all groups of a node send theirs in the same tick.
 func (r *Raft) tickLeader() {
 	r.reads.askAll = true
+	r.commitDue = true
 	if r.heartbeatElapsed++; r.ticks == 0 {
 		r.heartbeatElapsed = 0
 		r.round++
@@ -147,6 +148,7 @@ func (r *Raft) takeLeader() {
 			r.replicateTo(p)
 		}
 	}
+	r.commitDue = r.commitDue && r.Writing()
 	r.sendTimeoutNow()
 	r.stepDownIfRemoved()
 }
@@ -184,7 +186,7 @@ func (r *Raft) replicateTo(p *peer) {
 		}
 	}
 	asked := p.heartbeatDue || r.needsReadRound(p)
-	if asked || !r.Writing() && p.needsCommit(r.commit) {
+	if asked || !r.Writing() && p.needsCommit(r.commit) && (r.commitDue || !r.delaysCommit) {
 		r.sendAppend(p, nil, asked)
 	}
 }

@@ -116,8 +116,7 @@ func (r *Raft) Status() Status {
 	return s
 }
 
-// Backlog has the bytes of the entries that are not committed and not applied, with their limits:
-// Config.MaxUncommittedBytes and Config.MaxApplyBytes.
+// Backlog has the bytes of the entries that are not committed and not applied, with their Limits.
 type Backlog struct {
 	Uncommitted, MaxUncommitted int
 	Unapplied, MaxUnapplied     int
@@ -126,6 +125,6 @@ type Backlog struct {
 // Backlog returns the present backlog.
 func (r *Raft) Backlog() Backlog {
 	return Backlog{
-		r.uncommitted.bytes, r.config.MaxUncommittedBytes, r.unapplied.bytes, r.config.MaxApplyBytes,
+		r.uncommitted.bytes, r.limits.UncommittedBytes, r.unapplied.bytes, r.limits.ApplyBytes,
 	}
 }

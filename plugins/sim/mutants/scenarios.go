@@ -36,7 +36,7 @@ var scenarios = []Mutant{
 		Test: "TestBigEntriesBounded",
 	}, {
 		Name: "the entries passed to the machine at once have no limit", File: "core/raft/output.go",
-		Old:  "budget := r.config.MaxApplyBytes - r.unapplied.bytes",
+		Old:  "budget := r.limits.ApplyBytes - r.unapplied.bytes",
 		New:  "budget := 1 << 30",
 		Test: "TestSlowApplyBoundedMemory",
 	}, {
