@@ -22,6 +22,18 @@ type cluster struct {
 	bare map[*testcluster.Node]float64 // the memory of each process without data
 }
 
+// places returns the places of n nodes.
+func (o options) places(dir string, n int) []testcluster.Place {
+	places := testcluster.Hosts(dir, n)
+	for i := 0; i < n && o.host != ""; i++ {
+		for _, addr := range []*string{&places[i].Listen, &places[i].Addr, &places[i].API} {
+			_, port, _ := strings.Cut(*addr, ":")
+			*addr = o.host + ":" + port
+		}
+	}
+	return places
+}
+
 // newCluster starts n nodes and waits until they have a leader and a script.
 func newCluster(ctx context.Context, o options, n int, flags ...string) (*cluster, error) {
 	c := &cluster{options: o, bare: map[*testcluster.Node]float64{}}
@@ -29,7 +41,7 @@ func newCluster(ctx context.Context, o options, n int, flags ...string) (*cluste
 	if err != nil {
 		return nil, err
 	}
-	c.Cluster, err = testcluster.New(testcluster.Hosts(dir, n), client.Config{Timeout: patience})
+	c.Cluster, err = testcluster.New(o.places(dir, n), client.Config{Timeout: patience})
 	if err != nil {
 		return nil, err
 	}

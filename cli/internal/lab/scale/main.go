@@ -4,15 +4,16 @@
 //
 //	go run ./cli/internal/lab/scale       all parts, to the terminal: about ten minutes
 //	go run ./cli/internal/lab/scale -parts keys -keys 1000000
+//	go run ./cli/internal/lab/scale -parts groups,idle,growth -for 1s
 //	go run ./cli/internal/lab/scale -docs docs/scale.md -parts values
 //
 // Nodes are processes with default settings, each on its own loopback address, which Linux supports
-// without configuration. Only the groups are measured with three nodes of the library in this
-// process, because raft-node has one group. Clients are in this process; each waits for an answer
-// before its next request. Each table names the limiting resource; see figures.limit.
+// without configuration. The parts groups, idle and growth run nodes of the library in this
+// process. Clients are in this process; each waits for an answer before its next request. Tables
+// name the limiting resource; see figures.limit.
 //
 // Read next: measure.go for the measurements, and one file for each part: nodes.go, values.go,
-// keys.go, connections.go, groups.go.
+// keys.go, connections.go, groups.go, idle.go, machines.go, growth.go.
 package main
 
 import (
@@ -44,6 +45,10 @@ type options struct {
 	keys        list
 	connections int
 	groups      list
+	writers     list   // clients of part groups
+	replicas    list   // of parts idle and machines
+	simulated   list   // nodes of part growth
+	host        string // of all nodes; empty: random loopback addresses
 	docs        string
 	raftNode    string // the program; empty: build it
 	dir         string
@@ -53,10 +58,12 @@ type options struct {
 // defaultOptions returns the options of `make scale`.
 func defaultOptions() options {
 	return options{
-		parts: "nodes,values,keys,connections,groups", laps: 3, hold: 3 * time.Second,
+		parts: "nodes,values,keys,connections,groups,idle,machines,growth",
+		laps:  3, hold: 3 * time.Second,
 		nodes:   list{3, 5, 7},
 		clients: list{64, 256}, sizes: list{128, 1 << 10, 64 << 10, 1 << 20},
 		keys: list{1_000_000, 10_000_000}, connections: 10_000, groups: list{1, 16, 256},
+		writers: list{256, 4096}, replicas: list{1, 1024}, simulated: list{3, 6, 12, 30},
 		out: os.Stdout,
 	}
 }
@@ -71,6 +78,10 @@ func main() {
 	flag.Var(&o.keys, "keys", "numbers of keys")
 	flag.IntVar(&o.connections, "connections", o.connections, "number of connected clients")
 	flag.Var(&o.groups, "groups", "numbers of groups per node")
+	flag.Var(&o.writers, "writers", "numbers of clients that write to the groups")
+	flag.Var(&o.replicas, "replicas", "numbers of idle groups per node")
+	flag.Var(&o.simulated, "simulated", "sizes of simulated clusters, in nodes, at least 3")
+	flag.StringVar(&o.host, "host", "", "`ADDRESS` of all nodes; default: a random one for each")
 	flag.StringVar(&o.docs, "docs", "", "file in which to replace the part between markers")
 	flag.StringVar(&o.raftNode, "raft-node", "", "the program; default: build it")
 	flag.StringVar(&o.dir, "dir", "", "directory for temporary data; default: that of the system")
@@ -89,15 +100,15 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
-	if o.raftNode == "" {
-		if err := testcluster.Build(o.dir, "raft-node"); err != nil {
-			return err
-		}
-		o.raftNode = filepath.Join(o.dir, "raft-node")
-	}
 	for _, p := range parts {
 		if !slices.Contains(strings.Split(o.parts, ","), p.name) {
 			continue
+		}
+		if p.hasProcesses && o.raftNode == "" {
+			if err := testcluster.Build(o.dir, "raft-node"); err != nil {
+				return err
+			}
+			o.raftNode = filepath.Join(o.dir, "raft-node")
 		}
 		began := time.Now()
 		text, err := p.measure(ctx, o)
@@ -117,16 +128,20 @@ func run(ctx context.Context, o options) (err error) {
 
 // part is one measurement.
 type part struct {
-	name, title string
-	measure     func(context.Context, options) (string, error)
+	name, title  string
+	measure      func(context.Context, options) (string, error)
+	hasProcesses bool
 }
 
 var parts = []part{
-	{"nodes", "Nodes", measureNodes},
-	{"values", "Values", measureValues},
-	{"keys", "Keys", measureKeys},
-	{"connections", "Connections", measureConnections},
-	{"groups", "Groups", measureGroups},
+	{"nodes", "Nodes", measureNodes, true},
+	{"values", "Values", measureValues, true},
+	{"keys", "Keys", measureKeys, true},
+	{"connections", "Connections", measureConnections, true},
+	{"groups", "Groups", measureGroups, false},
+	{"idle", "Idle groups", measureIdle, false},
+	{"machines", "Idle machines", measureMachines, true},
+	{"growth", "Growth, simulated", measureGrowth, false},
 }
 
 // list is a flag with numbers, separated by commas.

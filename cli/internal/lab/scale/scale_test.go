@@ -30,6 +30,7 @@ func short(t *testing.T, out *strings.Builder) options {
 	o.laps, o.hold, o.nodes, o.clients = 2, 200*time.Millisecond, list{1, 3}, list{4}
 	o.sizes, o.keys, o.connections = list{128, 1 << 20}, list{20_000}, 200
 	o.groups, o.dir, o.out = list{1, 3}, t.TempDir(), out
+	o.writers, o.replicas, o.simulated = list{16}, list{3}, list{3, 4}
 	return o
 }
 
@@ -45,7 +46,10 @@ func TestPartsMeasure(t *testing.T) {
 		"values":      {2, 10, []string{"128", "1,048,576"}},
 		"keys":        {1, 12, []string{"20,000"}},
 		"connections": {2, 10, []string{"64", "264"}},
-		"groups":      {2, 13, []string{"1", "3"}},
+		"groups":      {2, 11, []string{"1", "3"}},
+		"idle":        {1, 6, []string{"3"}},
+		"machines":    {1, 5, []string{"3"}},
+		"growth":      {2, 9, []string{"3", "4"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder
