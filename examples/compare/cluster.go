@@ -192,10 +192,12 @@ func spentBy(pid int) time.Duration {
 }
 
 // freeAddresses returns free loopback addresses.
-func freeAddresses(n int) ([]string, error) {
+func freeAddresses(n int) ([]string, error) { return freeAddressesOn("127.0.0.1", n) }
+
+func freeAddressesOn(host string, n int) ([]string, error) {
 	var addresses []string
 	for range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 		if err != nil {
 			return nil, err
 		}

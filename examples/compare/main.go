@@ -5,6 +5,7 @@
 //	compare recover  failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis     HTTP, gRPC and the gateway beside etcd; TLS and access control
 //	compare budget   processor time of a request in each process, by stage and by function
+//	compare shards   processor time of a write to one of many groups, beside dragonboat
 //	compare lap      one system, once; prints JSON
 //	compare node     one replica, for laps with separate processes
 package main
@@ -37,7 +38,8 @@ const (
 	apart      = "apart"
 )
 
-var errUsage = errors.New("compare run|recover|apis|budget|lap|node [flags]; -h lists the flags of each")
+var errUsage = errors.New(
+	"compare run|recover|apis|budget|shards|lap|node [flags]; -h lists the flags of each")
 
 func command(words []string) error {
 	if len(words) == 0 {
@@ -69,6 +71,8 @@ func command(words []string) error {
 			return err
 		}
 		return b.run()
+	case "shards":
+		return compareShards(flags, words[1:], os.Stdout)
 	case "lap":
 		l := lapFlags(flags)
 		if err := flags.Parse(words[1:]); err != nil {

@@ -20,7 +20,14 @@ var Dragonboat = System{
 	Name: "dragonboat", Machine: "Go",
 	Setup: "v4 of 2024-06-18 over its log tan: one shard, concurrent state machine with batches, " +
 		"no-op session, CheckQuorum and PreVote",
-	Open: openDragonboat,
+	Open: func(c Config) (Node, error) { return openDragonboat(c, tan.Factory) },
+}
+
+// DragonboatPebble is Dragonboat over its default log, in which shards share their syncs. With tan
+// each has its own file.
+var DragonboatPebble = System{
+	Name: "dragonboat-pebble", Machine: "Go",
+	Open: func(c Config) (Node, error) { return openDragonboat(c, nil) },
 }
 
 const (
@@ -31,12 +38,12 @@ const (
 
 type boat struct {
 	*dragonboat.NodeHost
-	machine *boatMachine
-	session *client.Session
-	id      uint64
+	machine  *boatMachine
+	sessions []*client.Session // of each shard
+	id       uint64
 }
 
-func openDragonboat(c Config) (Node, error) {
+func openDragonboat(c Config, log config.LogDBFactory) (Node, error) {
 	for _, name := range []string{
 		"dragonboat", "raft", "rsm", "logdb", "transport", "grpc", "config", "tan", "registry",
 		"util", "raftpb", "settings", "order", "server",
@@ -44,7 +51,7 @@ func openDragonboat(c Config) (Node, error) {
 		logger.GetLogger(name).SetLevel(logger.CRITICAL)
 	}
 	expert := config.GetDefaultExpertConfig()
-	expert.LogDBFactory = tan.Factory
+	expert.LogDBFactory = log
 	const electionTicks = 15
 	tick := max(cmp.Or(c.Election, defaultElection)/electionTicks, time.Millisecond)
 	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{
@@ -59,25 +66,39 @@ func openDragonboat(c Config) (Node, error) {
 		members[uint64(i+1)] = address
 	}
 	b := &boat{NodeHost: host, machine: new(boatMachine), id: uint64(c.ID)}
-	b.session = host.GetNoOPSession(dragonboatShard)
-	err = host.StartConcurrentReplica(members, false,
-		func(uint64, uint64) statemachine.IConcurrentStateMachine { return b.machine },
-		config.Config{
-			ReplicaID: b.id, ShardID: dragonboatShard, ElectionRTT: electionTicks,
-			HeartbeatRTT: electionTicks / 3,
-			CheckQuorum:  true, PreVote: true, SnapshotEntries: 1_000_000, CompactionOverhead: 10_000,
-		})
-	if err != nil {
-		host.Close()
-		return nil, err
+	for shard := range uint64(max(c.Shards, 1)) {
+		machine := b.machine
+		if shard > 0 {
+			machine = new(boatMachine)
+		}
+		b.sessions = append(b.sessions, host.GetNoOPSession(dragonboatShard+shard))
+		err = host.StartConcurrentReplica(members, false,
+			func(uint64, uint64) statemachine.IConcurrentStateMachine { return machine },
+			config.Config{
+				ReplicaID: b.id, ShardID: dragonboatShard + shard, ElectionRTT: electionTicks,
+				HeartbeatRTT: electionTicks / 3,
+				CheckQuorum:  true, PreVote: true, SnapshotEntries: 1_000_000, CompactionOverhead: 10_000,
+			})
+		if err != nil {
+			host.Close()
+			return nil, err
+		}
 	}
 	return b, nil
 }
 
 // Leads implements Node.
-func (b *boat) Leads() bool {
-	leader, _, known, err := b.GetLeaderID(dragonboatShard)
+func (b *boat) Leads() bool { return b.LeadsShard(0) }
+
+// LeadsShard implements Sharded.
+func (b *boat) LeadsShard(shard int) bool {
+	leader, _, known, err := b.GetLeaderID(dragonboatShard + uint64(shard))
 	return err == nil && known && leader == b.id
+}
+
+// PutShard implements Sharded.
+func (b *boat) PutShard(shard int, key string, value []byte) Future {
+	return b.propose(shard, single(0, key, value))
 }
 
 // Put implements Target.
@@ -86,9 +107,11 @@ func (b *boat) Put(key string, value []byte) Future {
 }
 
 // PutAll implements Target.
-func (b *boat) PutAll(batch Batch) Future {
+func (b *boat) PutAll(batch Batch) Future { return b.propose(0, batch) }
+
+func (b *boat) propose(shard int, batch Batch) Future {
 	for {
-		state, err := b.Propose(b.session, batch, dragonboatTimeout)
+		state, err := b.Propose(b.sessions[shard], batch, dragonboatTimeout)
 		switch {
 		case err == nil:
 			return boatFuture{state: state}

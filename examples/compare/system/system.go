@@ -41,6 +41,13 @@ type Holder interface{ Holds(key string) bool }
 // Snapshotter takes a snapshot, and returns when it is stored and the log may be truncated.
 type Snapshotter interface{ Snapshot() error }
 
+// Sharded is a Node with Config.Shards groups, which are numbered from zero.
+type Sharded interface {
+	Node
+	LeadsShard(shard int) bool
+	PutShard(shard int, key string, value []byte) Future
+}
+
 // Config is the configuration of a replica.
 type Config struct {
 	ID    int      // 1 to 3
@@ -49,6 +56,9 @@ type Config struct {
 
 	// Beside is the number of other replicas in this process.
 	Beside int
+
+	// Shards is the number of groups of a Sharded system; zero: one.
+	Shards int
 
 	// Election is the minimum election timeout, three times the heartbeat interval if that is
 	// configurable; zero: the default of the system, or 500 ms if it has none.

@@ -86,6 +86,9 @@ func openTidelock(c Config) (Node, error) {
 			return scripting.New(src, scripting.Config{Language: scripting.NewestLanguage})
 		},
 	}
+	for shard := 1; shard < c.Shards; shard++ {
+		config.Groups = append(config.Groups, node.Group{ID: groupOf(shard), Members: members})
+	}
 	config.Engine.Raft.Seed = uint64(id)
 	n, err := node.New(config)
 	if err != nil {
@@ -120,6 +123,19 @@ func tune(e engine.Config, c Config) engine.Config {
 func (t tidelock) Leads() bool {
 	groups := t.Status().Groups
 	return len(groups) > 0 && groups[0].Role == "leader"
+}
+
+func groupOf(shard int) core.GroupID { return core.DefaultGroup + core.GroupID(shard) }
+
+// LeadsShard implements Sharded.
+func (t tidelock) LeadsShard(shard int) bool {
+	g, _ := t.GroupStatus(groupOf(shard))
+	return g.Role == "leader"
+}
+
+// PutShard implements Sharded.
+func (t tidelock) PutShard(shard int, key string, v []byte) Future {
+	return t.submit(core.Request{Group: groupOf(shard), Kind: core.RequestCommand, Data: putCall(key, v)})
 }
 
 // newCall starts the encoding of a call of the Lua machine, with capacity for more bytes.
@@ -221,7 +237,7 @@ var askeds = sync.Pool{New: func() any { return &asked{settled: make(chan error,
 func (t tidelock) submit(r core.Request) Future { return askeds.Get().(*asked).submit(t, r) }
 
 func (a *asked) submit(t tidelock, r core.Request) Future {
-	r.Group, r.Caller = core.DefaultGroup, a
+	r.Group, r.Caller = max(r.Group, core.DefaultGroup), a
 	a.requests[0] = r
 	t.Submit(a.requests[:])
 	return a
