@@ -42,9 +42,15 @@ func (l *ledger) checkItems(items []byte, n int) {
 	}
 }
 
-// request sends a write or a read of some user to some machine, through some node.
+// request sends a write or a read of some user to some machine, through some node. It favours
+// nodes whose copy of the directory is behind.
 func (w *world) request() {
-	h := pick(w, w.hosts, (*host).isUp)
+	h := pick(w, w.hosts, func(h *host) bool {
+		return h.isUp() && h.process.directory().Index < w.truth.Index
+	})
+	if h == nil || w.chance(0.6) {
+		h = pick(w, w.hosts, (*host).isUp)
+	}
 	if h == nil {
 		return
 	}

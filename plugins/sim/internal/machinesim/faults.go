@@ -22,6 +22,7 @@ var faults = []action{
 	{5, func(p *process) { p.w.cutOff(defaultGroup, p.id) }},
 	{3, func(p *process) { p.w.cutOff(defaultGroup, p.w.drawSide()...) }},
 	{3, func(p *process) { p.w.cutOff(machineGroups, p.id) }},
+	{3, (*process).surprise},
 	{1, func(p *process) { p.w.splitDefault() }},
 	{2, func(p *process) { p.w.spoil(&p.w.network.loss) }},
 	{3, func(p *process) { p.w.spoil(&p.w.network.repeated) }},
@@ -46,6 +47,22 @@ func (w *world) cutOff(stops func(core.GroupID) bool, side ...core.NodeID) {
 		w.logf("nodes %v are back", side)
 		join()
 	})
+}
+
+// surprise drops a machine, or revokes a user, while most of its replicas do not hear of it.
+func (p *process) surprise() {
+	w := p.w
+	g := pick(w, p.directory().Groups, isReady)
+	if g == nil {
+		return
+	}
+	w.cutOff(defaultGroup, g.Replicas[(len(g.Replicas)-1)/2:]...)
+	if w.chance(0.4) {
+		p.drop(g)
+	}
+	if w.chance(0.7) {
+		w.revoke()
+	}
 }
 
 // splitDefault leaves core.DefaultGroup without a majority for a while.

@@ -33,7 +33,12 @@ func run(seed uint64, log io.Writer) *world {
 	for _, name := range names[:w.rng.IntN(4)] {
 		w.hosts[0].process.create(name, 3, nil, 0)
 	}
-	w.pass(second)
+	w.addUser()
+	w.pass(second / 2)
+	if w.chance(0.6) {
+		w.enableAccess()
+	}
+	w.pass(second / 2)
 	level := func(most float64) float64 { return most * float64(w.rng.IntN(3)) / 2 }
 	w.crashes, w.hesitation, w.regret = level(0.15), level(0.05), level(0.5)
 	w.act(operations, w.span(second/5, second/2))

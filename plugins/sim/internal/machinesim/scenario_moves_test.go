@@ -73,6 +73,11 @@ func TestLeaderReportsOnlyACommittedMembership(t *testing.T) {
 	})
 	s.host(5).stop()
 	s.host(6).stop()
+	s.await("loss of the leader", func() bool { return s.leader(id) == nil })
+	// It is elected again, with that membership in its log, and cannot commit it.
+	s.host(5).start()
+	s.await("leader", func() bool { return s.leader(id) == s.at(1) })
+	s.host(5).stop()
 	s.wait(second)
 	s.end()
 }

@@ -17,8 +17,11 @@ type users struct {
 	relaxed  int      // counts the attempts to turn it off, and the recoveries
 }
 
-// draw returns one of the newest users.
+// draw returns one of the newest users, or the one who was revoked last.
 func (u *users) draw(w *world) string {
+	if n := len(u.revoked); n > 0 && w.chance(0.2) {
+		return u.revoked[n-1]
+	}
 	return pick(w, u.names[max(0, len(u.names)-3):], func(string) bool { return true })
 }
 
@@ -62,8 +65,7 @@ func (w *world) disableAccess() {
 	w.changeAccess(access.Change{Op: access.Disable}, func() { w.count(disabled) })
 }
 
-// changeAccess submits a change to the leader, and calls returned once all groups that may serve
-// clients have committed the floor.
+// changeAccess submits a change to the leader, and calls returned once the other groups know of it.
 func (w *world) changeAccess(c access.Change, returned func()) {
 	p := w.leader(core.DefaultGroup)
 	if p == nil {
@@ -73,37 +75,40 @@ func (w *world) changeAccess(c access.Change, returned func()) {
 	r := stamped(access.OfChange, access.Encode(c))
 	r.Local = true // a forwarded change could overtake a later one
 	p.submit(r, func(reply core.Reply) {
-		if !succeeded(reply) {
-			return
+		if succeeded(reply) {
+			p.spreadFloor(func() {
+				w.logf("operator: %v has returned", &c)
+				returned()
+			})
 		}
-		d := p.directory()
-		floor := access.Floor{History: p.history.ID, Index: d.Floor}
-		w.repeat(50*millisecond, func() bool {
-			if !p.isRunning() {
-				return false
-			}
-			if slices.ContainsFunc(d.Groups, func(g *directory.Group) bool { return p.lacks(g, floor) }) {
-				return true
-			}
-			w.logf("operator: %v has returned", &c)
-			returned()
-			return false
-		})
 	})
 }
 
-// lacks reports whether a group may serve clients below a floor. One that was being created when
-// the floor rose cannot become ready below it.
-func (p *process) lacks(g *directory.Group, floor access.Floor) bool {
-	now := p.directory().Group(g.ID)
-	if g.Settled == 0 || now == nil || !now.MayAdmit() {
-		return false
-	}
-	return !slices.ContainsFunc(p.w.hosts, func(h *host) bool {
-		if h.process == nil {
-			return false
+// spreadFloor does what the guard does: it sends the floor to all groups that may admit clients,
+// until they have committed it. A group that is being created cannot become ready below it.
+func (p *process) spreadFloor(done func()) {
+	d := p.directory()
+	floor := access.Floor{History: p.history.ID, Index: d.Floor, Enabled: d.Access}
+	r, lacking := stamped(access.OfFloor, access.Encode(floor)), slices.Clone(d.Groups)
+	confirmed := map[core.GroupID]bool{}
+	var attempt func()
+	attempt = func() {
+		lacking = slices.DeleteFunc(lacking, func(g *directory.Group) bool {
+			now := p.directory().Group(g.ID)
+			return confirmed[g.ID] || now == nil || !now.MayAdmit()
+		})
+		if len(lacking) == 0 {
+			done()
+			return
 		}
-		policy := h.process.policy(g.ID)
-		return policy != nil && policy.Floor.Covers(floor)
-	})
+		for _, g := range lacking {
+			if r.Group = g.ID; isReady(p.directory().Group(g.ID)) {
+				p.route(g, r, func(reply core.Reply) {
+					confirmed[g.ID] = confirmed[g.ID] || succeeded(reply)
+				})
+			}
+		}
+		p.after(200*millisecond, attempt)
+	}
+	attempt()
 }
