@@ -156,6 +156,9 @@ var common = []string{
 	"tls", "tls.ca", "tls.cert", "tls.key", "tls.name",
 }
 
+// maxOwners is the number of commands that the row of a flag names at most.
+const maxOwners = 12
+
 // commandTable lists the commands of a program, and then their flags but those of a node, which
 // restore takes as well.
 func commandTable(root, node *cli.Command) string {
@@ -187,7 +190,7 @@ func commandTable(root, node *cli.Command) string {
 	}
 	var rows []row
 	for r, names := range owners {
-		if meanings[strings.Fields(r.flag)[0]] > 1 {
+		if meanings[strings.Fields(r.flag)[0]] > 1 && len(names) <= maxOwners {
 			r.usage += " (" + strings.Join(names, ", ") + ")"
 		}
 		rows = append(rows, r)

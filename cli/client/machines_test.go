@@ -16,6 +16,7 @@ var ofCluster = []string{
 	"cluster add", "cluster promote", "cluster demote", "cluster remove", "cluster address",
 	"cluster status", "cluster why", "cluster members", "cluster transfer", "cluster upgrade",
 	"cluster admit", "cluster rebalance", "cluster drain", "cluster snapshot inspect",
+	"cluster recover", // which is dangerous, and takes a machine only from the command line
 }
 
 // A command that lacks the variable by mistake would act on the default machine.

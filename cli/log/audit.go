@@ -20,7 +20,7 @@ func newAudit(env connect.Env) *cli.Command {
 			"control is on, changes of members and scripts, backups and recoveries. Snapshots keep the\n" +
 			"last 10,000 records.\n\n" +
 			"  raft-client log audit --last 20",
-		Flags: flags(
+		Flags: append(connect.Flags(),
 			&cli.Uint64Flag{Name: "last", Usage: "print the last `NUMBER` records", DefaultText: "all"}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			var trail []access.Record

@@ -253,6 +253,9 @@ func (c *Client) upload(ctx context.Context, endpoint string, stream uint64, src
 				return fmt.Errorf("upload backup to %s: %w", endpoint, err)
 			}
 		}
+		if r.Offset == 0 {
+			return failure(directory.CodeInvalid, "the backup is empty")
+		}
 		if end != nil {
 			return nil
 		}
