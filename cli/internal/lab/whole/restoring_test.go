@@ -163,7 +163,7 @@ func TestBackupsChangeBetweenDefaultAndOtherMachines(t *testing.T) {
 		h.CreateMachine("a", adder, 1)
 		h.add(1, "a", 1)
 		become(h.backupOf(1, "a"))
-		h.add(1, core.DefaultMachine, 2)
+		must(h.CallOn(1, core.DefaultMachine, "add", 1))
 		h.CreateMachine("a", adder, 1)
 		file := h.backupOf(1, core.DefaultMachine)
 		h.upload(1, 7, file)
