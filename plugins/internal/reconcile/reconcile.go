@@ -38,7 +38,7 @@ type Host interface {
 	// Directory returns the copy of this node, and History the history of the cluster.
 	Directory() *directory.Directory
 	History() core.HistoryID
-	// Status returns the status of a group, if it is open. Floor returns its applied floor.
+	// Status returns the status of a group, if it is open. Floor returns its applied floor, or zero.
 	Status(g core.GroupID) (core.GroupStatus, bool)
 	Floor(g core.GroupID) access.Floor
 

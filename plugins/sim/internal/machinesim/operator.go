@@ -10,7 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 )
 
-// maxHosts bounds the hosts of a world, including those that are gone.
+// maxHosts is the number of hosts, gone or not, at which the operator adds none without need.
 const maxHosts = 9
 
 // names are those of the machines. They are few, so that they are used again.
@@ -32,7 +32,11 @@ var operations = []action{
 	{4, func(p *process) { p.drain(pick(p.w, p.directory().Nodes, isAnyNode).ID) }},
 	{12, func(p *process) { p.moveAndBack(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.cancel(pick(p.w, p.directory().Nodes, isDraining).ID) }},
-	{1, func(p *process) { p.w.addNode() }},
+	{1, func(p *process) {
+		if len(p.w.hosts) < maxHosts {
+			p.w.addNode()
+		}
+	}},
 	{1, (*process).retire},
 	{4, func(p *process) { p.w.revoke() }},
 	{3, func(p *process) { p.w.enableAccess() }},
@@ -160,9 +164,6 @@ func (w *world) leader(g core.GroupID) (leader *process) {
 
 // addNode starts a node, and adds it to the cluster.
 func (w *world) addNode() {
-	if len(w.hosts) == maxHosts {
-		return
-	}
 	w.count(added)
 	h := w.addHost()
 	h.first = w.joining(h.id)

@@ -169,8 +169,14 @@ type agent struct{ *process }
 func (a agent) Directory() *directory.Directory                { return a.directory() }
 func (a agent) History() core.HistoryID                        { return a.history.ID }
 func (a agent) Status(g core.GroupID) (core.GroupStatus, bool) { return a.status(g) }
-func (a agent) Floor(g core.GroupID) access.Floor              { return a.policy(g).Floor }
 func (a agent) Random() uint64                                 { return a.w.rng.Uint64() }
+
+func (a agent) Floor(g core.GroupID) access.Floor {
+	if policy := a.policy(g); policy != nil {
+		return policy.Floor
+	}
+	return access.Floor{}
+}
 
 // Submit holds up some requests, as a busy node does between a decision and its effect.
 func (a agent) Submit(r core.Request, done func(core.Reply)) {

@@ -49,8 +49,9 @@ func (w *world) rest() {
 	}
 }
 
-// rescue does what the product leaves to the operator: it recovers or drops the machines that
-// faults have left without a majority, and drops creations from before a recovery.
+// rescue does what the product leaves to the operator. It drops creations from before a recovery,
+// adds a node for a repair that has lost its own, and recovers or drops the machines that faults
+// have left without a majority.
 func (w *world) rescue() {
 	operator := w.leader(core.DefaultGroup)
 	if operator == nil {
@@ -60,6 +61,9 @@ func (w *world) rescue() {
 		switch l := w.ledger(g.ID); {
 		case g.Seed != nil && g.Seed.History != operator.history.ID && len(l.acknowledged) == 0:
 			operator.drop(g)
+		case g.IsMoving() && w.truth.HasLost(g.From) && w.truth.HasLost(g.Replicas) &&
+			len(w.candidates(g)) < len(g.Replicas) && w.leader(g.ID) != nil:
+			w.addNode()
 		case !isLive(g) || w.leader(g.ID) != nil:
 		case l.mayBeLost():
 			w.count(rescued)
