@@ -62,20 +62,22 @@ func (n *node) narrow(key string) (lo, hi int) {
 // hint sets the hint of item i, which is new.
 func (t *tree) hint(n *node, i int) {
 	var ok bool
-	if n.next[i], ok = n.of(t.space.key(n.items[i])); !ok || len(n.items) == 1 {
+	var room [rankRoom]byte
+	if n.next[i], ok = n.of(t.key(&room, n.items[i])); !ok || len(n.items) == 1 {
 		t.hintAll(n)
 	}
 }
 
 // hintAll finds the longest prefix of a node, and sets all hints.
 func (t *tree) hintAll(n *node) {
-	first, last := t.space.key(n.items[0]), t.space.key(n.items[len(n.items)-1])
+	var room, other [rankRoom]byte
+	first, last := t.key(&room, n.items[0]), t.key(&other, n.items[len(n.items)-1])
 	shared := 0
 	for shared < min(len(first), len(last), maxPrefix) && first[shared] == last[shared] {
 		shared++
 	}
 	n.shared = uint8(copy(n.prefix[:], first[:shared]))
 	for i, at := range n.items {
-		n.next[i] = firstFour(t.space.key(at)[shared:])
+		n.next[i] = firstFour(t.key(&room, at)[shared:])
 	}
 }

@@ -92,17 +92,24 @@ func RankOf(dst []byte, by, key, val string) ([]byte, bool) {
 	if val == "" {
 		return dst, false
 	}
-	row, key := splitRow(key)
-	if dst = append(dst, row...); by == ByHash {
-		dst, _ = Rank(dst, value.Token{Kind: value.Number, Number: HashOf(key)})
-		return append(dst, key...), true
+	if by == ByHash {
+		return hashRank(dst, key), true
 	}
-	if isIndex(by) {
+	row, key := splitRow(key)
+	if dst = append(dst, row...); isIndex(by) {
 		dst, fit := rankFields(dst, by, val)
 		return append(dst, key...), fit == fits
 	}
 	dst, ok := Rank(dst, fieldOf(val, strings.TrimPrefix(by, byEscaped)))
 	return append(dst, key...), ok
+}
+
+// hashRank is RankOf for ByHash.
+func hashRank(dst []byte, key string) []byte {
+	row, key := splitRow(key)
+	dst = append(append(dst, row...), numberRank)
+	dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(HashOf(key))|1<<63) // it is positive
+	return append(dst, key...)
 }
 
 // fieldOf returns the first token of a field of a value, or nil. A value that is not a map is its
@@ -124,10 +131,11 @@ func fieldOf(val, name string) value.Token {
 // move moves an item from the place of its old value in an order to that of the new one. Either may
 // be empty. The value there is the cell of the item.
 func (s *Space) move(o *collection, at cell, old, val string) {
-	if o.by == ByHash && val != "" && old != "" {
-		return // the place depends on the key alone
+	if o.order.hashed {
+		s.moveHashed(o, at, old != "", val != "")
+		return
 	}
-	var room, next [128]byte
+	var room, next [rankRoom]byte
 	was, had := RankOf(room[:0], o.by, s.key(at), old)
 	now, has := RankOf(next[:0], o.by, s.key(at), val)
 	if had && has && bytes.Equal(was, now) {

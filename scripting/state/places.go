@@ -18,7 +18,7 @@ type root struct {
 // were rolled back later; such a View must not be asked for places.
 func (v *View) tree(o Order) tree {
 	v.record(o.Number)
-	t := tree{space: v.s}
+	t := tree{space: v.s, hashed: o.By == ByHash}
 	switch c := v.all[o.Number]; {
 	case o.By == "" && v.roots != nil:
 		t.root = v.roots[o.Number]
@@ -61,7 +61,7 @@ func (v *View) Slice(dst []Pair, o Order, place, n int, back bool) []Pair {
 	c := cursor{t: &t}
 	for in := c.goTo(place); in && n > 0; in = c.move(way) {
 		at := c.item()
-		if o.By != "" {
+		if o.By != "" && !t.hashed {
 			entry, _ := v.s.versionAt(at, v.epoch)
 			at = cellOf(v.s.slab.text(entry))
 		}

@@ -90,7 +90,7 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 		return o
 	}
 	o := s.newCollection("")
-	if o.by = by; isIndex(by) {
+	if o.by, o.order.hashed = by, by == ByHash; isIndex(by) {
 		o.faults = s.newCollection("")
 		o.faults.by = by
 	}
@@ -112,7 +112,7 @@ func (c *collection) find(by string) *collection {
 func (s *Space) freeDropped(n int) {
 	for ; n > 0 && len(s.dropped) > 0; n-- {
 		o := s.dropped[0]
-		if o.order.root == nil {
+		if o.order.root == nil || o.order.hashed { // which has no items to free
 			s.dropped = slices.Delete(s.dropped, 0, 1)
 			continue
 		}

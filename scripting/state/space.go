@@ -9,6 +9,7 @@
 //	collection ─ items   an index by the hash of the key, for speed
 //	           ├ order   a B-tree of those that have a value, by key, for ranges
 //	           ├ gone    a B-tree of those that only views show yet
+//	           ├ tail    pairs without items, of a history; see Append
 //	           └ orders  collections whose keys are in other orders; see Reorder
 //	item       ─ key, val, epoch ─> past: val, epoch ─> …   newest first, only what Views need
 //
@@ -50,7 +51,8 @@ type Space struct {
 	count atomic.Int32 // len(views); the writer takes no lock while it is zero
 	stale queue        // items with past versions, by epoch; only for the writer
 
-	moves uint64 // number of items added and removed
+	moves  uint64 // number of items added and removed
+	latest place  // the row that the writer has found or added last; see recall
 
 	unstamped stamps // always zero
 }
@@ -61,10 +63,11 @@ type collection struct {
 	items index
 	order tree
 	gone  tree
-	live  int    // items with a value
+	tail  *tail  // nil: Append was never called
+	live  int    // items with a value, and pairs of the tail
 	sum   uint64 // of the hashes of the items
 
-	orders []*collection // each has an item for every item in that order
+	orders []*collection // each has an item for every item in that order, except for ByHash
 
 	// Only for a column, which has no items of its own.
 	host *collection
@@ -116,13 +119,14 @@ type place struct {
 	at cell
 }
 
-// change is the state of an item before a write.
+// change is the state of an item before a write. In an order ByHash it has only place and enters.
 type change struct {
 	place
 	was    version
 	column *collection // that was written; nil: the value was
 	kept   bool        // as the newest past
 	frees  bool        // Commit frees was.val
+	enters bool        // the item was added to the order, not removed
 }
 
 // New returns a Space with empty collections of these names.
@@ -171,6 +175,9 @@ func (s *Space) insert(c *collection, hash uint64, key []byte) cell {
 	s.moves++
 	at := s.lay(key)
 	c.items.add(hash, at)
+	if c.by == "" {
+		s.latest = place{c, at}
+	}
 	return at
 }
 
@@ -186,6 +193,7 @@ func (s *Space) lay(key []byte) cell {
 // remove removes a blank item.
 func (s *Space) remove(p place) {
 	s.moves++
+	s.latest = place{}
 	p.in.items.remove(s.keyHash(raw(s.key(p.at))), p.at)
 	s.slab.free(p.at)
 }
@@ -197,7 +205,13 @@ func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // Set writes a value. Key and value are copied; an empty value deletes.
 func (s *Space) Set(number int, key, val []byte) {
-	s.SetSought(&Sought{Number: number, Key: key, hash: s.keyHash(key)}, val)
+	q := Sought{Number: number, Key: key}
+	if s.isLatest(s.collections[number].holder(), key) {
+		q.at, q.moves = s.latest.at, s.moves // so locate needs no hash
+	} else {
+		q.hash = s.keyHash(key)
+	}
+	s.SetSought(&q, val)
 }
 
 // SetSought is Set for a key that was passed to Warm.
@@ -320,6 +334,10 @@ func (s *Space) Rollback(mark int) {
 }
 
 func (s *Space) undo(ch *change) {
+	if ch.in.order.hashed {
+		ch.in.order.include(ch.at, !ch.enters)
+		return
+	}
 	it := s.item(ch.at)
 	if c := ch.column; c != nil {
 		s.restamp(c, ch.at, ch.was.stamps[c.slot])
@@ -361,7 +379,7 @@ func (s *Space) commit() {
 		if ch.frees {
 			s.slab.free(ch.was.val)
 		}
-		if it := s.item(ch.at); it.past != 0 {
+		if it := s.item(ch.at); it.past != 0 && !ch.in.order.hashed {
 			s.prune(ch.place, it)
 		}
 	}

@@ -16,9 +16,10 @@ import (
 // each of its kids, and all items of a node are greater than those of the one before it; 5. size is
 // the number of items in the leaves below a node.
 type tree struct {
-	space *Space
-	root  *node // nil: it is empty
-	kept  bool
+	space  *Space
+	root   *node // nil: it is empty
+	kept   bool
+	hashed bool // it sorts by the ranks of ByHash; see tree.key
 }
 
 // node is a leaf or, with kids, a branch.
@@ -75,8 +76,9 @@ const (
 func (t *tree) find(n *node, key string) (at int, found bool) {
 	lo, hi := n.narrow(key)
 	for lo < hi {
+		var room [rankRoom]byte
 		middle := int(uint(lo+hi) / 2)
-		switch c := strings.Compare(t.space.key(n.items[middle]), key); {
+		switch c := strings.Compare(t.key(&room, n.items[middle]), key); {
 		case c < 0:
 			lo = middle + 1
 		case c > 0:

@@ -23,6 +23,7 @@ func (t *tree) valid(tb testing.TB) {
 	tb.Helper()
 	var leaves []*node
 	depth := 0
+	key := func(at cell) string { return t.key(new([rankRoom]byte), at) }
 	var check func(n *node, above int)
 	check = func(n *node, above int) {
 		if len(n.items) == 0 || len(n.items) > fan || n.kids != nil && len(n.kids) != len(n.items) {
@@ -35,8 +36,8 @@ func (t *tree) valid(tb testing.TB) {
 			depth = above
 		}
 		for i, at := range n.items {
-			if hint, ok := n.of(t.space.key(at)); !ok || hint != n.next[i] {
-				tb.Fatalf("%q has the prefix %q and hint %x", t.space.key(at), n.prefix[:n.shared], n.next[i])
+			if hint, ok := n.of(key(at)); !ok || hint != n.next[i] {
+				tb.Fatalf("%q has the prefix %q and hint %x", key(at), n.prefix[:n.shared], n.next[i])
 			}
 		}
 		if n.size != n.measure() {
@@ -57,10 +58,10 @@ func (t *tree) valid(tb testing.TB) {
 	count, last := 0, ""
 	for _, leaf := range leaves {
 		for _, at := range leaf.items {
-			if key := t.space.key(at); count > 0 && key <= last {
+			if key := key(at); count > 0 && key <= last {
 				tb.Fatalf("%q after %q", key, last)
 			}
-			count, last = count+1, t.space.key(at)
+			count, last = count+1, key(at)
 		}
 	}
 	if count != t.count() || depth > maxDepth {

@@ -216,7 +216,7 @@ func checkTrees(t *testing.T, s *Space) {
 				gone++
 			}
 		}
-		if c.order.count() != c.live || c.gone.count() != gone {
+		if c.order.count() != c.live && !c.order.hashed || c.gone.count() != gone {
 			t.Fatalf("%d in order, %d live, %d of %d gone", c.order.count(), c.live, gone, c.gone.count())
 		}
 		c.order.valid(t)

@@ -25,7 +25,8 @@ type View struct {
 type span struct {
 	live        int
 	sum         uint64 // see collection
-	first, last string
+	first, last string // of the items
+	tail        *tail
 }
 
 // beyond is greater than any key.
@@ -61,6 +62,7 @@ func (s *Space) View() *View {
 			v.spans[i] = c.span()
 		}
 		v.spans[i].live, v.spans[i].sum, v.roots[i] = c.live, c.sum, c.order.root
+		v.spans[i].tail = c.tail.frozen()
 		for _, other := range c.orders {
 			v.others = append(v.others, root{Order{i, other.by}, other.order.root})
 		}
@@ -105,6 +107,9 @@ func (v *View) find(c *collection, key []byte) cell {
 	items := &c.holder().items
 	if items.n == 0 || c.live == 0 && v.epoch == liveEpoch {
 		return 0
+	}
+	if v.epoch == liveEpoch {
+		return v.s.recall(c.holder(), key)
 	}
 	return items.find(v.s.keyHash(key), text(key))
 }
@@ -163,7 +168,7 @@ func (v *View) Len(number int) int {
 
 func (v *View) span(number int) span {
 	if v.spans == nil {
-		return span{last: beyond}
+		return span{last: beyond, tail: v.all[number].tail}
 	}
 	return v.spans[number]
 }
@@ -180,13 +185,14 @@ func (v *View) Page(dst []Pair, number int, lo, hi string, n int) []Pair {
 	if v.all[number].host != nil && v.Len(number) == 0 {
 		return dst // without a look at every item of the host
 	}
-	lo = max(lo, v.span(number).first)
-	for more := true; more && n > 0; {
-		var found int
+	all := v.span(number)
+	for from, more := max(lo, all.first), true; more && n > 0; {
 		had := len(dst)
-		dst, lo, more = v.page(dst, number, lo, hi, n)
-		found = len(dst) - had
-		n -= found
+		dst, from, more = v.page(dst, number, from, hi, n)
+		n -= len(dst) - had
+	}
+	if all.tail != nil {
+		return all.tail.page(dst, lo, hi, n)
 	}
 	return dst
 }

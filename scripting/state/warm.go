@@ -89,6 +89,23 @@ func (s *Space) locate(c *collection, q *Sought) cell {
 	return c.items.find(q.hash, text(q.Key))
 }
 
+// recall is index.find for the writer. Commands often read a row, write it and stamp it; only the
+// first of these hashes the key and searches the index.
+func (s *Space) recall(c *collection, key []byte) cell {
+	if s.isLatest(c, key) {
+		return s.latest.at
+	}
+	at := c.items.find(s.keyHash(key), text(key))
+	if at != 0 {
+		s.latest = place{c, at}
+	}
+	return at
+}
+
+func (s *Space) isLatest(c *collection, key []byte) bool {
+	return s.latest.in == c && s.key(s.latest.at) == string(key)
+}
+
 // Put is SetSought and Commit of a value that is not empty, in a collection that is no column.
 // Nothing else may have been written since the last Commit.
 func (s *Space) Put(q *Sought, val []byte) { s.PutStamped(q, val, Stamping{}, 0) }

@@ -39,9 +39,9 @@ func (s *Store) Emit(val []byte) error {
 	case size-s.held.size > s.most.emitted:
 		return fmt.Errorf("more than %d bytes of events in one command", s.most.emitted)
 	}
-	number := s.events + len(s.made)
-	s.made = append(s.made, made{s.space.Mark(), size, last.weight + weightOf(uint32(number), val)})
-	s.space.Set(eventsAt, s.eventKey(number), val)
+	weight := last.weight + weightOf(uint32(s.events+len(s.made)), val)
+	s.made = append(s.made, made{s.uncommitted(), size, weight})
+	s.pending = append(s.pending, val...)
 	return nil
 }
 
@@ -53,6 +53,9 @@ func weightOf(number uint32, val []byte) int {
 	if number >= MaxEffects {
 		return 0
 	}
+	if val[len(val)-1] != encodedNil {
+		return 1
+	}
 	r := value.NewReader(val)
 	_, _ = r.Next() // the array
 	_, _ = r.Next() // the topic
@@ -61,6 +64,9 @@ func weightOf(number uint32, val []byte) int {
 	}
 	return 1
 }
+
+// encodedNil is the encoding of nil.
+const encodedNil = 0xc0
 
 // OnEvents has Notify call f with the events committed since its last call.
 func (s *Store) OnEvents(f func([]Event)) { s.onEvent = f }
@@ -126,12 +132,17 @@ func eventOf(p state.Pair) Event {
 	_, _ = r.Next() // the array
 	topic, _ := r.Next()
 	return Event{
-		Index:  core.Index(binary.BigEndian.Uint64(raw(p.Key[1:]))),
-		Number: binary.BigEndian.Uint32(raw(p.Key[9:])),
+		Index:  indexOf(p.Key),
+		Number: numberOf(p.Key),
 		Topic:  unsafe.String(unsafe.SliceData(topic.Bytes), len(topic.Bytes)),
 		Value:  raw(p.Val)[r.Pos():],
 	}
 }
+
+// indexOf and numberOf decode the key of an event.
+func indexOf(key string) core.Index { return core.Index(binary.BigEndian.Uint64(raw(key[1:]))) }
+
+func numberOf(key string) uint32 { return binary.BigEndian.Uint32(raw(key[9:])) }
 
 // raw converts a string to bytes without a copy. They are read-only.
 func raw(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

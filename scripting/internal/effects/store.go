@@ -7,6 +7,8 @@
 //	          integer key 0: index of the newest event that was dropped to make room
 //	@timers   string key: due time, index of the entry, number   ─> [command, arguments…]
 //
+// Events are written with state.Space.Append, so only pages show them.
+//
 // The package does not know Lua. Package scripting carries out the commands of timers.
 package effects
 
@@ -14,7 +16,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"strings"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -69,7 +70,8 @@ type Store struct {
 	ids     uint32     // made by NewID for the entry
 	timers  uint32     // set by the entry, including those rolled back
 	made    []made     // the events since Commit, in order
-	held    made       // the mark of the journal and the bytes of made, at the last Hold
+	pending []byte     // their values
+	held    made       // the number of effects and the bytes of made, at the last Hold
 	changed bool       // a timer was set or cancelled
 
 	kept, keptSize int // events in the history, and their bytes
@@ -84,7 +86,7 @@ type Store struct {
 
 // made is an event that is not committed.
 type made struct {
-	mark   int // of the journal before it
+	mark   int // the number of effects before it
 	size   int // bytes of the events up to it
 	weight int // of the events up to it
 }
@@ -140,7 +142,7 @@ func (s *Store) Replace(space *state.Space) {
 func (s *Store) count(p state.Pair, sign int) {
 	s.kept += sign
 	s.keptSize += sign * len(p.Val)
-	s.weight += sign * weightOf(eventOf(p).Number, raw(p.Val))
+	s.weight += sign * weightOf(numberOf(p.Key), raw(p.Val))
 }
 
 // Space returns the space, for reading.
@@ -184,8 +186,12 @@ func (s *Store) Mark() int {
 	if s == nil {
 		return 0
 	}
-	return s.space.Mark() - s.held.mark
+	return s.uncommitted() - s.held.mark
 }
+
+// uncommitted returns the number of effects since Commit. Timers are in the journal of the space;
+// events enter it only with Commit.
+func (s *Store) uncommitted() int { return s.space.Mark() + len(s.made) }
 
 // Rollback undoes the changes since Mark returned mark.
 func (s *Store) Rollback(mark int) {
@@ -193,14 +199,15 @@ func (s *Store) Rollback(mark int) {
 		return
 	}
 	mark += s.held.mark
-	s.space.Rollback(mark)
 	for len(s.made) > 0 && s.made[len(s.made)-1].mark >= mark {
 		s.made = s.made[:len(s.made)-1]
 	}
+	s.pending = s.pending[:s.lastMade().size]
+	s.space.Rollback(mark - len(s.made))
 }
 
 // Hold ends a command of a transaction, whose effects wait for Commit or Abort.
-func (s *Store) Hold() { s.held = made{mark: s.space.Mark(), size: s.lastMade().size} }
+func (s *Store) Hold() { s.held = made{mark: s.uncommitted(), size: s.lastMade().size} }
 
 // Abort undoes all changes since Commit.
 func (s *Store) Abort() {
@@ -211,22 +218,14 @@ func (s *Store) Abort() {
 // Commit commits the effects of a command, or of a transaction. The history may exceed its limits
 // until Trim.
 func (s *Store) Commit() {
-	if s.space.Mark() == 0 {
+	if s.uncommitted() == 0 {
 		return
 	}
 	last := s.lastMade()
 	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+last.size
 	s.weight, s.held = s.weight+last.weight, made{}
-	if s.onEvent != nil && len(s.made) > 0 {
-		lo := string(s.eventKey(s.events))
-		s.page = s.live.Page(s.page[:0], eventsAt, lo, "", len(s.made))
-		for _, p := range s.page {
-			s.batch = append(s.batch, eventOf(state.Pair{Key: p.Key, Val: strings.Clone(p.Val)}))
-		}
-	}
-	s.events += len(s.made)
-	s.made = s.made[:0]
 	s.space.Commit()
+	s.appendMade()
 	if s.excess() > pageSize || s.keptSize > s.most.keptSize {
 		s.Trim()
 	}
@@ -234,6 +233,25 @@ func (s *Store) Commit() {
 		s.findFirstTimer()
 	}
 }
+
+// appendMade moves the events that are not committed to the history.
+func (s *Store) appendMade() {
+	from := 0
+	for _, e := range s.made {
+		key, val := s.eventKey(s.events), s.pending[from:e.size]
+		s.space.Append(eventsAt, key, val)
+		if s.onEvent != nil {
+			s.batch = append(s.batch, eventOf(state.Pair{Key: string(key), Val: string(val)}))
+		}
+		s.events, from = s.events+1, e.size
+	}
+	if s.made, s.pending = s.made[:0], s.pending[:0]; cap(s.pending) > maxIdlePending {
+		s.pending = nil
+	}
+}
+
+// maxIdlePending is the maximum capacity that pending keeps for the next command, in bytes.
+const maxIdlePending = 64 << 10
 
 // lastMade returns the newest event that is not committed, or the zero value.
 func (s *Store) lastMade() made {
@@ -249,17 +267,25 @@ func (s *Store) excess() int { return max(s.kept-s.most.kept, s.weight-MaxKept) 
 // Trim drops the oldest events until the history is within its limits. It must be called between
 // commands, before the history is read. The result does not depend on how often it was called.
 func (s *Store) Trim() {
-	for s.excess() > 0 || s.keptSize > s.most.keptSize {
-		s.page = s.live.Page(s.page[:0], eventsAt, firstString, "", max(1, s.excess()))
-		if len(s.page) == 0 {
-			break // two entries had the same index, which no log has
-		}
-		lost := eventOf(s.page[len(s.page)-1]).Index
-		for _, p := range s.page {
-			s.count(p, -1)
-			s.space.Set(eventsAt, raw(p.Key), nil)
-		}
-		s.space.Set(eventsAt, lostKey(), value.AppendNumber(nil, float64(lost)))
-		s.space.Commit()
+	if !s.isOverfull() {
+		return
 	}
+	var lost core.Index
+	kept := s.kept
+	s.space.Shift(eventsAt, firstString, func(p state.Pair) bool {
+		if !s.isOverfull() {
+			return false
+		}
+		s.count(p, -1)
+		lost = indexOf(p.Key)
+		return true
+	})
+	if s.kept == kept {
+		return // two entries had the same index, which no log has
+	}
+	s.key = value.AppendNumber(s.key[:0], float64(lost))
+	s.space.Set(eventsAt, lostKey(), s.key)
+	s.space.Commit()
 }
+
+func (s *Store) isOverfull() bool { return s.excess() > 0 || s.keptSize > s.most.keptSize }

@@ -1,0 +1,89 @@
+package scripting
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// loadKeys is the number of keys, and of different requests, of BenchmarkCompared.
+const loadKeys = 100_000
+
+// BenchmarkCompared measures the part of the loads of examples/compare that runs in the machine.
+// The Redis commands write each key for the first time in the first 100,000 iterations.
+func BenchmarkCompared(b *testing.B) {
+	text, err := os.ReadFile("../examples/compare/system/machine.lua")
+	bank := Source{Name: "machine.lua", Text: must(b, text, err)}
+	random := rand.New(rand.NewPCG(1, 2))
+	account := func() string { return fmt.Sprintf("key-%08d", random.IntN(loadKeys)) }
+	transfer := func(int) []byte { return encode(b, "transfer", account(), account(), 1) }
+	b.Run("transfer", func(b *testing.B) { applyInBatches(b, newMachine(b, bank), transfer) })
+	for name, format := range map[string]string{
+		"set": "set key:%012d xxx", "zadd": "zadd zset 0 member:%012d",
+	} {
+		b.Run(name, func(b *testing.B) {
+			keys := random.Perm(loadKeys)
+			applyInBatches(b, newMachine(b, NewestRedis()), func(i int) []byte {
+				return redisCall(b, format, keys[i])
+			})
+		})
+	}
+	b.Run("total", func(b *testing.B) {
+		m := newMachine(b, bank)
+		for i := range loadKeys {
+			apply(b, m, []core.Entry{commandEntry(core.Index(i+1), transfer(i))})
+		}
+		queryInBatches(b, m, func() []byte {
+			accounts := make([]any, 20)
+			for i := range accounts {
+				accounts[i] = account()
+			}
+			return encode(b, "total", accounts)
+		})
+	})
+}
+
+func applyInBatches(b *testing.B, m *Machine, command func(i int) []byte) {
+	calls := make([][]byte, min(b.N, loadKeys))
+	for i := range calls {
+		calls[i] = command(i)
+	}
+	batch, results := make([]core.Entry, 50), []core.Result(nil)
+	b.ReportAllocs()
+	b.ResetTimer()
+	for done := 0; done < b.N; done += len(batch) {
+		for i := range batch {
+			batch[i] = commandEntry(core.Index(done+i+1), calls[(done+i)%len(calls)])
+		}
+		var err error
+		if results, err = m.Apply(results[:0], batch); err != nil || results[0].Failure != nil {
+			b.Fatal(err, results[0].Failure)
+		}
+	}
+}
+
+func queryInBatches(b *testing.B, m *Machine, query func() []byte) {
+	const batch = 50
+	requests := make([]core.Request, 100*batch)
+	for i := range requests {
+		requests[i].Data = query()
+	}
+	b.ReportAllocs()
+	b.ResetTimer()
+	for done := 0; done < b.N; done += batch {
+		v, err := m.View()
+		if err != nil {
+			b.Fatal(err)
+		}
+		from := done % len(requests)
+		v.(core.BatchView).QueryAll(requests[from:from+batch], func(_ int, r core.Result) {
+			if r.Failure != nil {
+				b.Fatal(r.Failure)
+			}
+		})
+		v.Release()
+	}
+}
