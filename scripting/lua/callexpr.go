@@ -45,6 +45,11 @@ func (c *compiler) call(e *ast.FuncCallExpr) *callSite {
 			c.reserve(1)
 		}
 	}
+	if n := len(e.Args); n > 0 {
+		if _, ok := e.Args[n-1].(*ast.TableExpr); ok {
+			s.location.literal = c.f.top - top
+		}
+	}
 	c.f.top = top
 	return s
 }

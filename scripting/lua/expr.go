@@ -285,6 +285,12 @@ func (t *Table) removeOverlap(f *Frame) {
 // NewTable returns a table with capacity for a list and for other keys, and charges its memory.
 func (f *Frame) NewTable(listed, keyed int) *Table {
 	f.chargeBytes(tableBytes + int64(listed)*valueBytes)
+	if listed == 0 && uint(keyed) <= maxLinear && f.vm.spare[keyed] != nil {
+		f.chargeBytes(int64(keyed) * entryBytes) // as reserve does
+		t := f.vm.spare[keyed]
+		f.vm.spare[keyed] = nil
+		return t
+	}
 	t := &Table{}
 	if listed > 0 {
 		t.list = make([]Value, 0, listed)

@@ -13,6 +13,7 @@ type location struct {
 	left, right string // operands, such as local 'x' or field 'name'; empty: without a name
 	path        *path  // of the left operand; nil: it is not global
 	name        string // the last part of left
+	literal     int    // the number of arguments of a call, if the last is a table constructor
 }
 
 // path is a global variable or a field within one, such as string.pack. It is a list, because the

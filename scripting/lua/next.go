@@ -72,11 +72,22 @@ func (t *Table) Places() int { return len(t.list) + len(t.entries) }
 
 // Count returns the number of keys.
 func (t *Table) Count() (n int) {
-	for range t.All {
-		n++
+	for i := range t.list {
+		if !t.list[i].IsNil() {
+			n++
+		}
+	}
+	for i := range t.entries {
+		if !t.entries[i].value.IsNil() {
+			n++
+		}
 	}
 	return n
 }
+
+// IsFrozen reports whether the table and all within it are read-only, because the script has made
+// them while it loaded.
+func (t *Table) IsFrozen() bool { return t.frozen }
 
 // List returns a table with a list of values, none of which may be nil. The table takes ownership
 // of the slice. List charges nothing.
@@ -86,7 +97,7 @@ func List(list []Value) *Table { return &Table{list: list} }
 func Map(keys int) *Table {
 	t := &Table{}
 	if keys > maxLinear {
-		t.reserve(&Frame{vm: &VM{memory: math.MaxInt64}}, keys) // which allocates that VM
+		t.entries, t.slots = make([]entry, 0, keys), make([]int32, slotsFor(keys))
 	} else if keys > 0 {
 		t.entries = make([]entry, 0, keys)
 	}
@@ -99,6 +110,20 @@ func (vm *VM) Fill(t *Table, k, v Value) {
 	vm.steps, vm.memory = math.MaxInt64, math.MaxInt64
 	t.set(&vm.first, k, v)
 	vm.steps, vm.memory = steps, memory
+}
+
+// Discard says that the running host function is done with its arguments, and has given them to
+// nobody. If the last one was written as a table constructor, as in emit("t", {a = 1}), nothing
+// else refers to that table, and the next constructor uses its memory. Prices are the same.
+func (f *Frame) Discard(args []Value) {
+	if n := f.callee.literal; n == 0 || n != len(args) {
+		return
+	}
+	if t := args[len(args)-1].Table(); cap(t.list) == 0 && t.slots == nil {
+		clear(t.entries)
+		t.entries = t.entries[:0]
+		f.vm.spare[cap(t.entries)] = t
+	}
 }
 
 // Append appends a value to the list, and charges the memory.

@@ -254,13 +254,19 @@ func (t *Table) reserve(f *Frame, room int) {
 	if room <= maxLinear {
 		return
 	}
-	slots := 16
-	for slots < 2*room {
-		slots *= 2
-	}
+	slots := slotsFor(room)
 	f.chargeBytes(int64(slots) * 4)
 	t.slots = make([]int32, slots)
 	for i := range t.entries {
 		t.insertSlot(i, hash(t.entries[i].key))
 	}
+}
+
+// slotsFor returns the number of slots for entries of this capacity.
+func slotsFor(room int) int {
+	slots := 16
+	for slots < 2*room {
+		slots *= 2
+	}
+	return slots
 }

@@ -58,6 +58,7 @@ type VM struct {
 	chunks        chunkCache
 	shared        []sharedChunk // the newest first
 	isSharing     bool
+	spare         [maxLinear + 1]*Table // empty, by the capacity of their entries; see Discard
 
 	// Mark and Rollback undo the effects of a failed pcall on the host. If set, pcall calls Mark
 	// before the function and, if the function fails, Rollback with the result of Mark.

@@ -48,6 +48,7 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 		s.declaredOptions(f, &c, lua.Arg(args, 1))
 	}
 	s.Collections = append(s.Collections, c)
+	s.ownedNames = append(s.ownedNames, "state.map '"+c.Name+"' of a row")
 	return f.Give(lua.FromObject(&lua.Object{
 		Class: class, Value: handle{len(s.Collections) - 1},
 		Name: fmt.Sprintf("state.%s '%s'", what, c.Name),
@@ -64,9 +65,15 @@ func (s *interpreter) self(f *lua.Frame, args []lua.Value) int {
 	s.within, s.row = nil, ""
 	s.surcharge(f, len(s.Companions)/fewCollections, 0)
 	if o := lua.Arg(args, 0).Object(); o != nil {
-		if w, ok := o.Value.(*within); ok {
-			s.enter(f, w)
-			return w.number
+		switch m := o.Value.(type) {
+		case *within:
+			s.enter(f, m)
+			return m.number
+		case handle:
+			if s.Collections[m.number].Of == 0 && !s.vm.Loading() { // the usual case of what follows
+				s.Uses(m.number)
+				return m.number
+			}
 		}
 	}
 	number := s.whole(f, args)
@@ -180,7 +187,9 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
 	s.touch(f, number, key)
-	s.checkIndexes(f, number)
+	if s.Collections[number].Indexes != nil {
+		s.checkIndexes(f, number)
+	}
 }
 
 // replace is write for set and set_all, which may forget when the row expires. m:expire has paid
@@ -218,6 +227,7 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 			} else {
 				s.replace(f, number, key, s.encoded(f, v))
 			}
+			f.Discard(args)
 			return nil
 		},
 		"delete": func(f *lua.Frame, args []lua.Value) []lua.Value {

@@ -38,7 +38,14 @@ func (d *definition) converters(v lua.Value) {
 
 // current returns a stored value as the script sees it: converted, unless the steps have passed it.
 func (s *interpreter) current(f *lua.Frame, number int, key, val string) string {
-	if s.converters == nil || val == "" || !s.Collections[number].Converts {
+	if s.converters == nil { // this part is inlined
+		return val
+	}
+	return s.converted(f, number, key, val)
+}
+
+func (s *interpreter) converted(f *lua.Frame, number int, key, val string) string {
+	if val == "" || !s.Collections[number].Converts {
 		return val
 	}
 	f.Charge(len(s.Companions)/fewCollections, 0)
@@ -107,8 +114,15 @@ func (s *interpreter) callConverter(f *lua.Frame, number int, key, val string) s
 // alone.
 func (s *interpreter) notInConvert(f *lua.Frame, what string) {
 	if s.converting {
-		f.Raisef("convert must not use %s; its result may depend on the row and its key alone", what)
+		refuseInConvert(f, what)
 	}
+}
+
+// refuseInConvert is apart so that notInConvert, which every method calls, is inlined.
+//
+//go:noinline
+func refuseInConvert(f *lua.Frame, what string) {
+	f.Raisef("convert must not use %s; its result may depend on the row and its key alone", what)
 }
 
 // withoutConvert returns a library whose functions fail within a function of convert.

@@ -39,6 +39,7 @@ func (s *interpreter) emit(f *lua.Frame, args []lua.Value) []lua.Value {
 	if err := e.Emit(val); err != nil {
 		f.Raisef("emit: %s", err)
 	}
+	f.Discard(args)
 	return nil
 }
 

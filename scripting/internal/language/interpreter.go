@@ -37,6 +37,8 @@ type interpreter struct {
 	args       []lua.Value        // of the call
 	within     *within            // the map of the current method, if a row owns it
 	row        string             // the prefix of its keys
+	ownedNames []string           // of such maps, for messages; by collection
+	constant   constant           // see result
 	key        []byte
 	page       []state.Pair
 	copied     int                // bytes of strings, by the current encodeAt
@@ -144,6 +146,11 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}
+	t := v.Table()
+	if t != nil && t == s.constant.table && s.takeIfLeft(s.constant.price) {
+		return s.constant.result
+	}
+	before := s.vm.Used()
 	s.objects, s.largeSize = true, value.MaxResultSize
 	encoded, err := s.encode(s.Buf[:0], v, 0)
 	s.objects, s.largeSize = false, 0
@@ -156,8 +163,31 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	}
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})
+	} else if t != nil && t.IsFrozen() && len(encoded) <= maxConstant {
+		price := s.vm.Used()
+		price.Steps, price.Bytes = price.Steps-before.Steps, price.Bytes-before.Bytes
+		s.constant = constant{t, s.Result(encoded), price}
+		return s.constant.result
 	}
 	return s.Result(encoded)
+}
+
+// constant is the last result that was a read-only table, such as {ok = "OK"} of the machine redis.
+// Its encoding and the price of that never change.
+type constant struct {
+	table  *lua.Table
+	result core.Result
+	price  script.Usage
+}
+
+// maxConstant is the maximum length of an encoded constant.
+const maxConstant = 256
+
+// takeIfLeft charges a price, unless that would exceed a limit.
+func (s *interpreter) takeIfLeft(price script.Usage) bool {
+	used, most := s.vm.Used(), s.vm.Limits()
+	return used.Steps+price.Steps <= most.Steps && used.Bytes+price.Bytes <= most.Bytes &&
+		s.vm.Take(int(price.Steps), int(price.Bytes))
 }
 
 func (s *interpreter) Has(kind script.Kind) bool     { return !s.others[kind].IsNil() }

@@ -17,6 +17,12 @@ type within struct {
 	key    []byte // of the row, among those of the owner
 	id     string // of the row, encoded; valid during the call, as all strings of the state are
 	row    string // the prefix of its keys; empty until it has had one
+
+	checked uint64 // Script.Removals when the row was last seen
+
+	// What of needs besides, in the same allocation.
+	object lua.Object
+	room   [48]byte // for key and row, if they fit
 }
 
 // of is m:of(key): it returns the map that a row owns.
@@ -27,9 +33,9 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Raisef("of: '%s' is a map of its own; declare it as state.map(\"%s\", {of = owner}) for one "+
 			"within each row of another map", c.Name, c.Name)
 	}
-	w := &within{number: number, owner: c.Of - 1}
+	w := &within{number: number, owner: c.Of - 1, checked: s.Removals}
 	s.row = ""
-	w.key = bytes.Clone(s.keyAt(f, args, 1))
+	w.key = append(w.room[:0], s.keyAt(f, args, 1)...)
 	f.Charge(3*script.KeySteps(len(w.key)), 256+len(w.key))
 	if _, ok := s.View.Get(w.owner, w.key); !ok {
 		f.Raisef("of: '%s' has no row '%s'; set it first", s.Collections[w.owner].Name,
@@ -43,22 +49,23 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		s.Wrote = true
 		id, _ = s.View.Get(ids, w.key)
 	}
-	if w.id, w.row = id, script.RowOf(id); s.Space != nil {
+	if w.id, w.row = id, script.Text(script.AppendRowOf(w.key[len(w.key):], id)); s.Space != nil {
 		s.Owners = append(s.Owners, script.Owner{Key: w.key, Row: w.row, IsNew: !ok})
 	}
-	return f.Give(lua.FromObject(&lua.Object{
-		Class: s.maps, Value: w, Name: "state.map '" + c.Name + "' of a row",
-	}))
+	w.object = lua.Object{Class: s.maps, Value: w, Name: s.ownedNames[number]}
+	return f.Give(lua.FromObject(&w.object))
 }
 
 // enter makes the current method work on the map that a row owns. That row must still be there.
 func (s *interpreter) enter(f *lua.Frame, w *within) {
 	f.Charge(script.KeySteps(len(w.key)), 0)
-	ids, _ := s.Companion(w.owner, script.RowIDs)
-	id, _ := s.View.Get(ids, w.key)
-	_, ok := s.View.Get(w.owner, w.key)
-	if !ok || id != w.id {
-		f.Raisef("the row that this map was within has gone; call of again")
+	if w.checked != s.Removals {
+		ids, _ := s.Companion(w.owner, script.RowIDs)
+		id, _ := s.View.Get(ids, w.key)
+		if _, ok := s.View.Get(w.owner, w.key); !ok || id != w.id {
+			f.Raisef("the row that this map was within has gone; call of again")
+		}
+		w.checked = s.Removals
 	}
 	if s.within, s.row = w, w.row; w.row == "" {
 		s.row = string(state.AppendRow(nil, make([]byte, state.RowIDSize))) // which no row has

@@ -149,16 +149,22 @@ type Owner struct {
 // RowOf returns the prefix of the keys of owned rows, from the encoded id of the owner; it is empty
 // without an id.
 func RowOf(val string) string {
+	return string(AppendRowOf(make([]byte, 0, 1+state.RowIDSize), val))
+}
+
+// AppendRowOf appends the result of RowOf.
+func AppendRowOf(dst []byte, val string) []byte {
 	if val == "" {
-		return ""
+		return dst
 	}
 	r := value.NewReader(Raw(val))
 	t, _ := r.Next() // what is stored has been checked
-	return string(state.AppendRow(nil, t.Bytes))
+	return state.AppendRow(dst, t.Bytes)
 }
 
 // RemoveRow deletes a row, its entries in companions, and the rows that it owns.
 func (s *Script) RemoveRow(space *state.Space, view *state.View, number int, key []byte) {
+	s.Removals++
 	for _, c := range s.Companions {
 		if c.Of != number || !c.HasRowKeys() {
 			continue

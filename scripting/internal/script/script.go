@@ -61,6 +61,9 @@ type Script struct {
 	Wrote   bool   // since the last of loops began
 	Buf     []byte // free for encoding
 
+	// Removals counts the calls of RemoveRow and Rollback. Only they end the life of a row in a call.
+	Removals uint64
+
 	Single  []byte // the key of the value in a state.value
 	Nothing []byte // nil, encoded: the result of a call that returns nothing
 	last    []byte // the previous result; read-only
@@ -299,6 +302,7 @@ func (s *Script) Rollback(mark int) {
 		s.Space.Rollback(mark >> markBits)
 		s.Effects.Rollback(mark & (1<<markBits - 1))
 		s.Wrote = true
+		s.Removals++
 		for _, l := range s.loops {
 			l.IsUndone = l.IsUndone || l.mark > mark>>markBits
 		}
