@@ -112,7 +112,7 @@ func (b *batchRun) exceeded(o batch.Outcome, n int) *core.Failure {
 func prefetch(s *script.Script, v *state.View, items []batch.Item) {
 	for _, item := range items {
 		if c, err := script.OpenCall(item.Data); err == nil {
-			s.Prefetch(v, c)
+			s.Prefetch(v, &c)
 		}
 	}
 	s.EndPrefetch(v)

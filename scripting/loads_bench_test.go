@@ -31,6 +31,11 @@ func BenchmarkCompared(b *testing.B) {
 			})
 		})
 	}
+	b.Run("watched", func(b *testing.B) {
+		m := newMachine(b, NewestRedis())
+		m.Observe(func(*core.Entry, []Write) {})
+		applyInBatches(b, m, func(i int) []byte { return redisCall(b, "hset h f%d x", i%1000) })
+	})
 	b.Run("total", func(b *testing.B) {
 		m := newMachine(b, bank)
 		for i := range loadKeys {

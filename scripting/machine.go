@@ -82,13 +82,14 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
-	observer    func(*core.Entry, []Write) // nil: none
-	meter       *Meter                     // nil: none
-	recent      recent
-	owners      ownerIndex
-	subscribers subscribers
-	executing   executing
-	restored    bool // last is unknown if it is zero
+	observer     func(*core.Entry, []Write) // nil: none
+	meter        *Meter                     // nil: none
+	recent       recent
+	owners       ownerIndex
+	ownerChanges ownerChanges // empty between commands
+	subscribers  subscribers
+	executing    executing
+	restored     bool // last is unknown if it is zero
 }
 
 var (

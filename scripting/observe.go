@@ -49,7 +49,7 @@ func (m *Machine) observe(e *core.Entry) {
 			writes = append(writes, w)
 		}
 	})
-	if len(writes) == 0 {
+	if owners.reset(); len(writes) == 0 {
 		return
 	}
 	if m.recent.on {
@@ -75,11 +75,11 @@ func (m *Machine) written(f func(collection, key, val string)) {
 	if touched == nil {
 		return
 	}
-	reported, names := map[row]bool{}, m.space.Names()
+	reported := map[row]bool{}
 	m.space.Written(func(collection, key, _ string) { reported[row{collection, key}] = true })
 	for _, r := range touched {
 		if !reported[r] {
-			val, _ := m.live.Get(slices.Index(names, r.collection), script.Raw(r.key))
+			val, _ := m.live.Get(slices.Index(m.space.Names(), r.collection), script.Raw(r.key))
 			f(r.collection, r.key, val)
 		}
 	}

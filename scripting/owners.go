@@ -82,12 +82,29 @@ type ownerChanges struct {
 	rowsOf map[[2]string]string    // of each collection and key whose rows it has replaced
 }
 
-// writtenOwners returns the changes of the current command.
-func (m *Machine) writtenOwners() (c ownerChanges) {
+// maxIdleOwners is the number of owners beyond which ownerChanges drops its maps. Clearing a map
+// takes time in proportion to the most that it has had.
+const maxIdleOwners = 8
+
+// reset ends a command.
+func (c *ownerChanges) reset() {
+	if len(c.now) > maxIdleOwners || len(c.rowsOf) > maxIdleOwners {
+		*c = ownerChanges{}
+	}
+	clear(c.before)
+	clear(c.now)
+	clear(c.rowsOf)
+}
+
+// writtenOwners returns the changes of the current command. The caller resets them.
+func (m *Machine) writtenOwners() *ownerChanges {
+	c := &m.ownerChanges
 	if len(m.writer.Owned) == 0 && !slices.ContainsFunc(m.space.Names(), isRowIDs) {
 		return c
 	}
-	c = ownerChanges{map[string]script.Owner{}, map[string]string{}, map[[2]string]string{}}
+	if c.now == nil {
+		*c = ownerChanges{map[string]script.Owner{}, map[string]string{}, map[[2]string]string{}}
+	}
 	for _, o := range m.writer.Owners {
 		if _, ok := c.before[o.Row]; !ok {
 			c.before[o.Row], c.now[o.Row] = o, string(o.Key)

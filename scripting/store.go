@@ -46,26 +46,31 @@ func (a *lookahead) decode(s *script.Script, live *state.View, entries []core.En
 			a.keys = state.StringKey(a.keys, p.key)
 			q.Number, q.Key = p.Number, a.keys[from:]
 		} else {
-			s.Prefetch(live, a.others[i].Call)
+			s.Prefetch(live, &a.others[i].Call)
 		}
 	}
 	s.EndPrefetch(live)
-	live.Warm(a.sought[:a.n])
+	if len(a.keys) > 0 {
+		live.Warm(a.sought[:a.n])
+	}
 }
 
 func (p *put) open(s *script.Script, data []byte, o *opened) {
 	*p = put{}
-	c, err := s.Open(data)
-	if err == nil && c.Arguments > 0 {
-		r := c.R
-		p.key, _ = r.Text()
-		p.val = data[r.Pos():]
-		if p.key != nil && c.Arguments == 2 && len(p.val) <= script.MaxLookup && value.IsString(p.val) {
-			p.Store = s.Stores[script.Text(c.Name)]
+	o.err, o.data, o.all = s.OpenInto(&o.Call, data), data, nil
+	switch {
+	case o.err != nil:
+	case o.Arguments == 1:
+		o.all = s.StoresAll[script.Text(o.Name)]
+	case o.Arguments == 2:
+		if store := s.Stores[script.Text(o.Name)]; store != nil {
+			r := value.NewReader(data[o.R.Pos():])
+			p.key, _ = r.Text()
+			p.val = data[o.R.Pos()+r.Pos():]
+			if p.key != nil && len(p.val) <= script.MaxLookup && value.IsString(p.val) {
+				p.Store = store
+			}
 		}
-	}
-	if p.Store == nil {
-		*o = openedBy(s, c, err, data)
 	}
 }
 

@@ -93,7 +93,9 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	if f.IsNil() {
 		f = s.internal[name] // Answer has checked the caller
 	}
-	s.vm.Reset()
+	if kind > script.Query { // Answer has done it for the others
+		s.vm.Reset()
+	}
 	s.written = 0
 	s.args, s.lost, s.Losses = s.args[:0], nil, nil
 	for range c.Arguments {
@@ -163,7 +165,7 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	}
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})
-	} else if t != nil && t.IsFrozen() && len(encoded) <= maxConstant {
+	} else if t != nil && t.IsFrozen() && s.Losses == nil && len(encoded) <= maxConstant {
 		price := s.vm.Used()
 		price.Steps, price.Bytes = price.Steps-before.Steps, price.Bytes-before.Bytes
 		s.constant = constant{t, s.Result(encoded), price}

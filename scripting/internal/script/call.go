@@ -32,11 +32,18 @@ func CheckCall(data []byte) error {
 func OpenCall(data []byte) (Call, error) { return OpenCallOf(data, MaxArguments) }
 
 // Open is OpenCall with the limit of bytes that the script's version of the language has.
-func (s *Script) Open(data []byte) (Call, error) {
+func (s *Script) Open(data []byte) (c Call, err error) {
+	err = s.OpenInto(&c, data)
+	return c, err
+}
+
+// OpenInto is Open without copies of the Call, which take longer than decoding it.
+func (s *Script) OpenInto(c *Call, data []byte) error {
 	if len(data) > MaxCall && !s.Rules.LargeValues {
-		return Call{}, longCall(len(data), MaxCall)
+		*c = Call{}
+		return longCall(len(data), MaxCall)
 	}
-	return OpenCall(data)
+	return c.open(data, MaxArguments)
 }
 
 func longCall(size, most int) error {
@@ -44,11 +51,16 @@ func longCall(size, most int) error {
 }
 
 // OpenCallOf is OpenCall with another limit of arguments.
-func OpenCallOf(data []byte, maxArguments int) (Call, error) {
-	if len(data) > MaxLargeCall {
-		return Call{}, longCall(len(data), MaxLargeCall)
+func OpenCallOf(data []byte, maxArguments int) (c Call, err error) {
+	err = c.open(data, maxArguments)
+	return c, err
+}
+
+func (c *Call) open(data []byte, maxArguments int) error {
+	if *c = (Call{}); len(data) > MaxLargeCall {
+		return longCall(len(data), MaxLargeCall)
 	}
-	c := Call{R: value.NewReader(data)}
+	c.R = value.NewReader(data)
 	n, ok := c.R.Array()
 	if !ok {
 		if head, err := c.R.Next(); err == nil && head.Kind == value.Array {
@@ -56,18 +68,18 @@ func OpenCallOf(data []byte, maxArguments int) (Call, error) {
 		}
 	}
 	if n == 0 {
-		return c, errors.New("a call is an array of a name and arguments")
+		return errors.New("a call is an array of a name and arguments")
 	}
 	name, ok := c.R.Text()
 	if !ok {
 		token, err := c.R.Next()
 		if name = token.Bytes; err != nil || token.Kind != value.String {
-			return c, errors.New("a call begins with a name")
+			return errors.New("a call begins with a name")
 		}
 	}
 	c.Name, c.Arguments = name, n-1
 	if c.Arguments > maxArguments {
-		return c, fmt.Errorf("%d arguments, at most %d are allowed", c.Arguments, maxArguments)
+		return fmt.Errorf("%d arguments, at most %d are allowed", c.Arguments, maxArguments)
 	}
-	return c, nil
+	return nil
 }

@@ -34,9 +34,9 @@ type prefetcher struct {
 type guess [guessedArguments]uint64
 
 // Prefetch starts loading the rows of a call. EndPrefetch must follow the last call.
-func (s *Script) Prefetch(v *state.View, c Call) {
+func (s *Script) Prefetch(v *state.View, c *Call) {
 	if g := s.ahead.guesses[string(c.Name)]; g != nil {
-		eachString(c, func(argument int, text []byte) { s.ahead.add(v, g[argument], text) })
+		eachString(*c, func(argument int, text []byte) { s.ahead.add(v, g[argument], text) })
 	}
 }
 
