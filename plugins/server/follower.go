@@ -41,6 +41,7 @@ func (p *parts) followDirectory(hosts ...*host) *follower {
 	for _, r := range p.records.replicaList() {
 		c.Records = append(c.Records, reconcile.Record(r))
 	}
+	f.checkRemoval()
 	f.stop = background(func(ctx context.Context) { f.run(ctx, reconcile.New(f, c), hosts) })
 	return f
 }
@@ -62,6 +63,7 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+			f.checkRemoval()
 			f.checkBehind()
 			f.storeCommit()
 		case <-f.posted:
@@ -95,6 +97,13 @@ func (f *follower) take() (events []func()) {
 	defer f.mu.Unlock()
 	events, f.events = f.events, nil
 	return events
+}
+
+// checkRemoval tells the router whether the node was removed from a cluster that has machines.
+func (f *follower) checkRemoval() {
+	if f.parts.directory().IsEnabled() {
+		f.parts.isRemoved.Store(f.parts.groupStatus(core.DefaultGroup).Role == "removed")
+	}
 }
 
 // checkBehind lets the node's clients use new replicas once these have caught up.

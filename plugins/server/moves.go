@@ -114,11 +114,14 @@ func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
 }
 
 // admitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it
-// is forced.
+// is forced. Even then it must not take the majority of a machine that could be moved instead.
 func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
 	c, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
+	if c.Force {
+		return admitForced(d, c)
+	}
 	for _, s := range c.Steps {
-		if s.Op != core.ChangeRemove || c.Force {
+		if s.Op != core.ChangeRemove {
 			continue
 		}
 		var names []string
@@ -134,6 +137,36 @@ func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
 			return refusal(codeUnsafe, "node %d has replicas of %s: move them first with raft-client "+
 				"cluster drain %[1]d; if the node is lost, the removal can be forced", s.Node,
 				strings.Join(names, ", "))
+		}
+	}
+	return nil
+}
+
+// admitForced refuses a change after which a machine lacks a majority only because nodes that are
+// up were removed.
+func admitForced(d *directory.Directory, c core.Change) *core.Failure {
+	for _, g := range d.Groups {
+		if g.State != directory.Ready {
+			continue
+		}
+		for _, voters := range [][]core.NodeID{g.Replicas, g.From} {
+			var kept, up []core.NodeID
+			for _, id := range voters {
+				isRemoved := slices.ContainsFunc(c.Steps, func(s core.ChangeStep) bool {
+					return s.Op == core.ChangeRemove && s.Node == id
+				})
+				switch n, isMember := d.Node(id); {
+				case isMember && !isRemoved:
+					kept = append(kept, id)
+				case isMember && !n.Down:
+					up = append(up, id)
+				}
+			}
+			if len(up) > 0 && 2*len(kept) <= len(voters) {
+				return refusal(directory.CodeInvalid, "machine %s would lose its majority for good: move "+
+					"its replica first with raft-client cluster drain %d; if that node is lost, wait until "+
+					"raft-client machine list shows it as down", g.Name, up[0])
+			}
 		}
 	}
 	return nil

@@ -55,10 +55,25 @@ func (t router) submitTo(id core.GroupID, isLocal bool, requests []core.Request)
 		refuseAll(requests, core.ErrNoGroup)
 	case g == nil || g.State == directory.Dropped:
 		refuseAll(requests, core.ErrNoMachine)
+	case t.isRemoved.Load():
+		submitAsRemoved(r, requests)
 	case r != nil && (isLocal || t.serves(r, g)):
 		r.service.Submit(requests)
 	default:
 		t.relay.Submit(requests)
+	}
+}
+
+// submitAsRemoved handles the requests for another group at a node that was removed from the
+// cluster. Such a node misses drops and revocations, so it only lets an operator save the data of
+// its replica, which may be nil.
+func submitAsRemoved(r *replica, requests []core.Request) {
+	for i := range requests {
+		if one := requests[i : i+1 : i+1]; r != nil && one[0].Kind == core.RequestBackup {
+			r.service.Submit(one)
+		} else {
+			refuseAll(one, &core.NotLeaderError{})
+		}
 	}
 }
 

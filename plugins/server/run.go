@@ -102,6 +102,8 @@ type parts struct {
 	served  atomic.Pointer[clients.Server]      // nil: not yet
 	members atomic.Pointer[[]core.MemberStatus] // nil: not yet known
 	ports   atomic.Pointer[[]core.PeerPort]     // nil: not yet open
+
+	isRemoved atomic.Bool // the node knows that it is no member of the cluster any more
 }
 
 func openParts(c Config, fsys vfs.FS, r *records) (*parts, error) {

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -214,6 +215,9 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	reply, err := new(api.Sender).Do(ctx, p.guard.Trusted(), core.Request{
 		Group: v.group, Kind: core.RequestQuery, Level: core.Stale, AtLeast: g.AppliedIndex, Data: query,
 	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
+	if errors.Is(err, core.ErrNotLeader) { // the client has not insisted on this node
+		err = api.ErrNoLeader
+	}
 	if err != nil {
 		return core.Description{}, fmt.Errorf("describe machine %s: %w", v.name, err)
 	}

@@ -12,7 +12,10 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // Options are the options of a change.
@@ -142,6 +145,9 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	if reply.Leader != 0 {
 		out.Leader = exit.Node(reply.Leader)
 	}
+	if o.Change.Force && o.Change.Steps[0].Op == core.ChangeRemove {
+		warnOfMachines(ctx, o, report.Members)
+	}
 	if step := o.Change.Steps[0]; step.Op == core.ChangeAdd {
 		status, err := s.Status(ctx)
 		if err != nil {
@@ -150,6 +156,26 @@ func run(ctx context.Context, o Options) (outcome, error) {
 		out.Start, out.added = start(step, report.Members, &status), step.Node
 	}
 	return out, nil
+}
+
+// warnOfMachines names the machines that have no majority among some members.
+func warnOfMachines(ctx context.Context, o Options, members []core.MemberStatus) {
+	_ = o.WithDirectory(func(c *client.Client) error { // cluster why reports them as well
+		d, err := c.Machines(ctx)
+		if err != nil {
+			return err
+		}
+		for _, g := range d.Groups {
+			kept := slices.DeleteFunc(slices.Clone(members), func(m core.MemberStatus) bool {
+				return !slices.Contains(g.Replicas, m.ID)
+			})
+			if g.State == directory.Ready && 2*len(kept) <= len(g.Replicas) {
+				quote.Fprintf(o.Err, "warning: this leaves machine %s with %d of %d replicas: it works "+
+					"again only after cluster recover or machine restore\n", g.Name, len(kept), len(g.Replicas))
+			}
+		}
+		return nil
+	})
 }
 
 // checkTransport refuses an address whose transport is not running on one of the nodes that answer,

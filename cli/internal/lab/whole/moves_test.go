@@ -148,6 +148,28 @@ func TestNodeWithReplicasIsOnlyRemovedByForce(t *testing.T) {
 	})
 }
 
+func TestRemovedNodeServesNoMachine(t *testing.T) {
+	withHosting(t, Options{Nodes: 4}, func(t *testing.T, h hosting) {
+		id := h.CreateMachine("a", adder, 1).Replicas[0]
+		h.add(id, "a", 1)
+		remove := core.ChangeStep{Op: core.ChangeRemove, Node: id}
+		h.wantRefusal(h.changeMembers(true, remove), "invalid", "machine a would lose its majority")
+		h.Host(id).Kill()
+		h.Await("remove", func() error { return h.changeMembers(true, remove) })
+		h.Host(id).Start()
+		h.Await("hear of the removal", func() error {
+			if s := h.Host(id).Status(); s.Groups[0].Role != "removed" {
+				return fmt.Errorf("the role is %s", s.Groups[0].Role)
+			}
+			return nil
+		})
+		h.Pass(time.Second)
+		if got, err := h.CallOn(id, "a", "add", 1); err == nil {
+			t.Errorf("a command at the removed node: got %v, want an error", got)
+		}
+	})
+}
+
 func TestSixthNodeIsALearnerAndGetsReplicas(t *testing.T) {
 	zoned := func(c *server.Config) { c.Zone = fmt.Sprint("z", c.ID%3) }
 	withHosting(t, Options{Nodes: 4, Adjust: zoned}, func(t *testing.T, h hosting) {
