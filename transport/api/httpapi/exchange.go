@@ -109,6 +109,9 @@ func (x *exchange) readHeaders() error {
 	if id := header.Get("X-Request-Id"); id != "" && len(id) <= maxIDBytes {
 		x.w.Header().Set("X-Request-Id", id)
 	}
+	if err := x.checkMachineHeader(); err != nil {
+		return err
+	}
 	if err := x.options.SetKey(header.Values(api.KeyName)); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -54,6 +55,17 @@ func cutMachine(path string) (name, rest string, ok bool) {
 
 // named returns the name of the machine in the URL, or an empty string.
 func (x *exchange) named() string { return x.request.PathValue("machine") }
+
+// checkMachineHeader refuses the header with which gRPC chooses a machine, unless the path agrees.
+func (x *exchange) checkMachineHeader() error {
+	for _, name := range x.request.Header["Raft-Machine"] {
+		if name != cmp.Or(x.named(), core.DefaultMachine) {
+			return fmt.Errorf("%w: the header Raft-Machine chooses no machine; use the path %sNAME/…",
+				api.ErrMalformed, machinesPath)
+		}
+	}
+	return nil
+}
 
 // onMachine handles a request by the rule of its route, on the machine that its URL names.
 func (r route) onMachine(x *exchange) (err error) {
