@@ -147,27 +147,40 @@ func (v *View) withoutQuorum() []Finding {
 	}
 	return f.end("no quorum: too few replicas of %s answer here",
 		"start these nodes again, or mend what the other findings say of them",
-		"only if their disks are destroyed: raft-client cluster recover --on-machine NAME --plan",
+		"only if their disks are destroyed, and a replica is left: "+
+			"raft-client cluster recover --on-machine NAME --plan",
 		"if no replica is left: raft-client machine drop, then machine restore with a backup")
 }
 
 // withoutLeader detects machines that have a majority, and no leader.
 func (v *View) withoutLeader() []Finding {
-	f := newMerged(Error, "machine_no_leader")
+	f, empty := newMerged(Error, "machine_no_leader"), newMerged(Error, "machine_no_leader")
 	for _, m := range v.machines {
 		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
 			continue
 		}
 		var states []string
 		for _, r := range m.answered() {
-			states = append(states, fmt.Sprintf("node %d is %s in term %d", r.ID, r.Group.Role,
-				r.Group.Term))
+			state := fmt.Sprintf("node %d is %s in term %d", r.ID, r.Group.Role, r.Group.Term)
+			if r.isVoter() && m.place(r) != "" {
+				state += " on a new disk, so its vote does not count"
+			}
+			states = append(states, state)
 		}
-		f.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
+		to := empty
+		if slices.ContainsFunc(m.answered(), func(r *Replica) bool { return r.Group.LastIndex > 0 }) {
+			to = f
+		}
+		to.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
 	}
-	return f.end("nobody leads %s, although a majority answers",
+	return slices.Concat(f.end("nobody leads %s, although a majority answers",
 		"raft-client cluster why, once more in a second; if it stays so, see the other findings",
-		"raft-client status --on-machine NAME")
+		"start its replicas that do not answer: one on a new disk only counts after an election",
+		"if none is left to start: raft-client cluster recover --on-machine NAME --plan",
+		"raft-client status --on-machine NAME"),
+		empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
+			"start its other nodes, or bring back the data directory of one that was started empty",
+			"if no replica is left: raft-client machine drop, then machine restore with a backup"))
 }
 
 // aboutState are the errors about a node that do not keep its other replicas from taking part.
@@ -214,10 +227,13 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(fails)) {
+		next := fmt.Sprintf("move its replicas away: raft-client cluster drain %d --plan", id)
+		if !v.isMember(id) {
+			next = "see the other findings: a machine replaces a replica only while it has a majority"
+		}
 		list = append(list, fails[id].end(fmt.Sprintf("node %d takes no part in %%s", id),
 			"raft-client machine describe NAME; the log of the node has the errors of its replicas",
-			fmt.Sprintf("if it stays so, move its replicas away: raft-client cluster drain %d --plan", id),
-		)...)
+			"if it stays so, "+next)...)
 	}
 	return list
 }
@@ -235,7 +251,7 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 		return "its replica holds other committed entries than the leader", true
 	case m.Leader != nil && r.Member.Alive && r.Member.Place != "":
 		return "its replica is new, and does not vote before it has caught up", true
-	case v.find(r.ID) == nil:
+	case !v.isMember(r.ID):
 		return "it is no member of the cluster any more", true
 	case !m.Answers(r):
 		return "it does not answer", false

@@ -128,6 +128,23 @@ var machineCases = map[string]struct {
 		h.Directory.Plan, h.Directory.Nodes[2].Down = []directory.Move{{Group: 11, To: 3}}, true
 		h.kill(3)
 	}, "down move_stuck", 0, []string{"1m0s; node 3 does not answer", "m1: waits for node 3"}},
+	"a cancelled move from a dead node": {func(h *hosting) {
+		g := h.changed(0, directory.Ready, time.Minute)
+		g.From, g.Replicas, g.Cancelled = g.Replicas, g.Replicas[:2], true
+		h.kill(3)
+	}, "down move_stuck", 0, []string{"returning to the nodes [1 2 3] for 1m0s; node 3 does not"}},
+	"a removed node has the only replica": {func(h *hosting) {
+		gone := healthyNodes()[2]
+		gone.ID, gone.Status.Node, gone.Status.Groups[0].Role = 4, 4, "removed"
+		h.nodes = append(h.nodes, gone)
+		h.Directory.Groups = append(h.Directory.Groups,
+			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
+	}, "machine_no_quorum replica_fails removed", -1, []string{"the only copy of machine s"}},
+	"empty replicas": {func(h *hosting) {
+		for id := core.NodeID(1); id <= 3; id++ {
+			h.replica(1, id).Role, h.replica(1, id).LastIndex = "follower", 0
+		}
+	}, "machine_no_leader", -1, []string{"machine m1 that answer are empty", "machine restore"}},
 	"the directory was set back": {func(h *hosting) { h.Directory.Groups = h.Directory.Groups[1:] },
 		"unknown_replica", 1, []string{"m0: node 3 has group 10"}},
 	"too few zones": {func(h *hosting) {

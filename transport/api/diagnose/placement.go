@@ -66,8 +66,16 @@ func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []co
 // stuckMoves detects moves that do not end, or cannot begin.
 func (v *View) stuckMoves() []Finding {
 	f, d := newMerged(Warning, "move_stuck"), v.census.Directory
-	for _, g := range v.groups(directory.Ready) {
-		if g.IsMoving() {
+	for _, m := range v.machines {
+		switch g := m.group; {
+		case !g.IsMoving():
+		case g.Cancelled:
+			v.addIfStuck(f, g, fmt.Sprintf("cancelled, and returning to the nodes %v", g.From),
+				slices.Concat(g.From, g.Replicas))
+		case m.Leader == nil: // it needs a majority of the old replicas
+			v.addIfStuck(f, g, fmt.Sprintf("moving from the nodes %v without a leader", g.From),
+				slices.Concat(g.From, g.Replicas))
+		default:
 			v.addIfStuck(f, g, fmt.Sprintf("moving to the nodes %v", g.Replicas), g.Replicas)
 		}
 	}
@@ -76,8 +84,13 @@ func (v *View) stuckMoves() []Finding {
 			f.add(d.Group(m.Group).Name, []core.NodeID{m.To}, "waits for node %d, which is down", m.To)
 		}
 	}
-	return f.end("the move of %s does not end", "raft-client machine describe NAME",
-		"mend what the other findings say of these nodes, or: raft-client cluster rebalance --cancel")
+	next := "mend what the other findings say of these nodes"
+	if len(d.Plan) > 0 || slices.ContainsFunc(v.machines, func(m *machine) bool {
+		return m.group.IsMoving() && !m.group.Cancelled && m.Leader != nil
+	}) {
+		next += ", or: raft-client cluster rebalance --cancel"
+	}
+	return f.end("the move of %s does not end", "raft-client machine describe NAME", next)
 }
 
 // stuckCreations detects machines that do not become ready.

@@ -222,6 +222,11 @@ func removed(v *View, r *Replica) *Finding {
 	default:
 		return nil
 	}
+	if names := v.dependentOn(r.ID); len(names) > 0 {
+		f.next("keep its data directory, which may have the only copy of %s; save each from this node "+
+			"by raft-client cluster snapshot save FILE --on-machine NAME", machineNames(names))
+		return &f
+	}
 	f.next("stop it, and keep or delete its data directory")
 	return &f
 }

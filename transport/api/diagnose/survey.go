@@ -106,7 +106,7 @@ func (v *View) setCensus(c *directory.Census) {
 			}
 		}
 		m.isUnknown = m.Leader == nil && slices.ContainsFunc(m.Replicas, func(r *Replica) bool {
-			return r.isVoter() && !v.isSurveyed(r.ID) && v.runs(r.ID)
+			return r.isVoter() && !v.isSurveyed(r.ID) && v.runs(r.ID) && v.isMember(r.ID)
 		})
 	}
 }
@@ -146,6 +146,22 @@ func (v *View) runs(id core.NodeID) bool {
 	r := v.find(id)
 	return r != nil && (r.Group != nil || r == v.RemoteLeader ||
 		v.Leader != nil && r.Member != nil && r.Member.Alive)
+}
+
+// isMember reports whether a node is a member of the cluster.
+func (v *View) isMember(id core.NodeID) bool {
+	r := v.find(id)
+	return r != nil && r.Member != nil
+}
+
+// dependentOn returns the machines without a leader that have a replica on a node.
+func (v *View) dependentOn(id core.NodeID) (names []string) {
+	for _, m := range v.machines {
+		if m.Leader == nil && isHolder(m.group, id) {
+			names = append(names, m.group.Name)
+		}
+	}
+	return names
 }
 
 // isSurveyed reports whether the census has the replicas of a node.
