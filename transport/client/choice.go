@@ -99,17 +99,25 @@ func (c *Client) admit(t *task, e *endpoint, conn *conn) error {
 	return c.endpoints.admit(t, e)
 }
 
+// restoredError returns ErrRestored, with the other cause that it has for a named machine.
+func (b *endpoints) restoredError() error {
+	if b.machine == "" {
+		return ErrRestored
+	}
+	return fmt.Errorf("%w, or machine %s was dropped and created again", ErrRestored, b.machine)
+}
+
 // checkEpoch fails a task that belongs to an earlier history, and the first one after a change.
 func (b *endpoints) checkEpoch(t *task) error {
 	isOld := t.window != nil && t.window.epoch != b.epoch
 	switch {
 	case isOld && t.unknown != nil, t.isForFirstHistory && b.epoch > 0:
-		return ErrRestored
+		return b.restoredError()
 	case b.machine != "" && t.unknown != nil && t.epoch != b.epoch:
-		return ErrRestored // the new machine does not know the key of the command
+		return b.restoredError() // the new machine does not know the key of the command
 	case b.restored:
 		b.restored = false
-		return ErrRestored
+		return b.restoredError()
 	case isOld:
 		return errRenewed
 	}

@@ -79,7 +79,7 @@ func (c *Client) move(
 		}
 		if last.IsMoving() && c.poll(ctx, isSettled) != nil {
 			return nil, failure(directory.CodePending, "earlier moves are still under way, so no new "+
-				"ones were begun")
+				"ones were begun; moving: %v", first(moving(last)))
 		}
 	}
 	if _, err := c.ask(ctx, "", r, &moves); err != nil || r.Plan {
@@ -96,6 +96,16 @@ func (c *Client) move(
 		return moves, failure(CodeNotAsPlanned, "the drain of node %d was cancelled", r.Node)
 	}
 	return moves, nil
+}
+
+// moving returns the names of the machines whose moves have begun.
+func moving(d *directory.Directory) (names []string) {
+	for _, g := range d.Groups {
+		if g.IsMoving() {
+			names = append(names, g.Name)
+		}
+	}
+	return names
 }
 
 // misplaced returns the names of the machines that are not where the moves lead, or that have a

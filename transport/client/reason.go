@@ -53,6 +53,7 @@ func (e *unavailable) Unwrap() []error { return e.causes }
 func (c *Client) unavailable(t *task, end error) error {
 	c.mu.Lock()
 	endpoints := max(len(c.endpoints.rotation), len(t.endpointErrors))
+	machine := c.endpoints.machine
 	c.mu.Unlock()
 	var leaderless, others []string
 	causes := []error{ErrUnavailable}
@@ -78,6 +79,9 @@ func (c *Client) unavailable(t *task, end error) error {
 		}
 		text = fmt.Sprintf("no leader: %d of %d endpoints %s (%s)", len(leaderless), endpoints, verbs,
 			strings.Join(first(leaderless), ", "))
+	}
+	if len(leaderless) > 0 && machine != "" {
+		text = "machine " + machine + " has " + text
 	}
 	if end != nil {
 		others = slices.Insert(others, 0, end.Error())

@@ -24,7 +24,8 @@ func newList(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "list", Usage: "list the machines",
 		Description: "Prints a row for each machine. STATE is creating, ready, moving, leaderless or\n" +
-			"dropping. REPLICAS are the nodes on which it is placed.\n\n" +
+			"dropping. REPLICAS are the nodes on which it is placed. Nodes that are down or\n" +
+			"drained follow the table.\n\n" +
 			"  raft-client machine list\n" +
 			"  raft-client machine list --output json",
 		Flags: connect.AnyNodeFlags(),
@@ -65,6 +66,7 @@ type machine struct {
 	Leader     core.NodeID    `json:"leader"`           // zero: none answers
 	Replicas   []core.NodeID  `json:"replicas"`         // as placed
 	MovingFrom []core.NodeID  `json:"moving_from,omitempty"`
+	Cancelled  bool           `json:"cancelled,omitempty"` // the move returns to MovingFrom
 	Nodes      []replica      `json:"nodes"`
 
 	term core.Term // of Leader
@@ -79,6 +81,8 @@ type replica struct {
 	Commit  core.Index  `json:"commit_index"`
 	Applied core.Index  `json:"applied_index"`
 	Note    string      `json:"note,omitempty"`
+	Drained bool        `json:"drained,omitempty"` // the node gets no new replicas
+	Down    bool        `json:"down,omitempty"`    // likewise, until it answers again
 }
 
 // list is the result of list in JSON.
@@ -105,8 +109,19 @@ func read(ctx context.Context, o connect.Options) (all list, d *directory.Direct
 	if err != nil {
 		return nil, nil, err
 	}
-	all = machinesOf(d, census.Nodes)
-	return slices.Insert(all, 0, defaultOf(diagnose.NewView(nodes))), d, nil
+	all = slices.Insert(machinesOf(d, census.Nodes), 0, defaultOf(diagnose.NewView(nodes)))
+	all.markNodes(d)
+	return all, d, nil
+}
+
+// markNodes marks the replicas on nodes that are drained or down.
+func (l list) markNodes(d *directory.Directory) {
+	for _, m := range l {
+		for i := range m.Nodes {
+			node, _ := d.Node(m.Nodes[i].Node)
+			m.Nodes[i].Drained, m.Nodes[i].Down = node.Draining, node.Down
+		}
+	}
 }
 
 // find returns the machine with a name. A name has two while it is recovered, or created after a
@@ -166,7 +181,7 @@ func machinesOf(d *directory.Directory, holdings []directory.Holding) (all list)
 	for _, g := range d.Groups {
 		m := machine{
 			Name: g.Name, Group: g.ID, History: g.History.ID, Replicas: g.Replicas, MovingFrom: g.From,
-			Nodes: []replica{},
+			Cancelled: g.Cancelled && g.IsMoving(), Nodes: []replica{},
 		}
 		for _, row := range placesOf(d, g) {
 			var status *core.GroupStatus
@@ -244,7 +259,9 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 		if s.Role == "leader" && s.Term >= m.term {
 			m.Leader, m.term, m.Script = row.Node, s.Term, s.Machine
 		}
-		m.Script = cmp.Or(m.Script, s.Machine)
+		if s.AppliedIndex > 0 { // a new replica does not know the script
+			m.Script = cmp.Or(m.Script, s.Machine)
+		}
 	}
 	m.Nodes = append(m.Nodes, row)
 }
@@ -257,7 +274,22 @@ func (l list) Text(w io.Writer) error {
 		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
 			cmp.Or(m.Script, "-"))
 	}
+	if len(l) > 0 {
+		l[0].printNodes(table) // the default machine is on every node
+	}
 	return table.Flush()
+}
+
+// printNodes prints a line for each node of a machine that is down or drained.
+func (m machine) printNodes(w io.Writer) {
+	for _, r := range m.Nodes {
+		if r.Down {
+			fmt.Fprintf(w, "node %d is down\n", r.Node)
+		}
+		if r.Drained {
+			fmt.Fprintf(w, "node %d is drained, until raft-client cluster drain %[1]d --cancel\n", r.Node)
+		}
+	}
 }
 
 // Text implements connect.Result.
@@ -277,6 +309,7 @@ func (m machine) Text(w io.Writer) error {
 		quote.Fprintf(table, "%s\n", cmp.Or(r.Note, "-"))
 	}
 	_ = table.Flush() // a strings.Builder takes everything
+	m.printNodes(&b)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -291,6 +324,9 @@ func (m machine) leader() string {
 func (m machine) placement() string {
 	if m.MovingFrom == nil || slices.Equal(m.MovingFrom, m.Replicas) {
 		return joined(m.Replicas)
+	}
+	if m.Cancelled {
+		return "back to " + joined(m.MovingFrom)
 	}
 	return joined(m.MovingFrom) + " to " + joined(m.Replicas)
 }

@@ -42,7 +42,8 @@ func New(env connect.Env) []*cli.Command {
 		Name: "rebalance", Usage: "spread the machines evenly over the nodes",
 		Description: "Moves replicas and leaders of machines until they are spread over the zones and\n" +
 			"even among the nodes, and waits for that. The machines work meanwhile. If the command is\n" +
-			"interrupted, the moves go on; run it again to wait for them.\n\n" +
+			"interrupted, the moves go on; run it again to wait for them. With --cancel, --wait is\n" +
+			"30s by default.\n\n" +
 			"  raft-client cluster rebalance --plan\n" +
 			"  raft-client cluster rebalance\n" +
 			"  raft-client cluster rebalance --cancel",
@@ -52,7 +53,8 @@ func New(env connect.Env) []*cli.Command {
 		Name: "drain", Usage: "move the machines away from a node", ArgsUsage: "NODE",
 		Description: "Moves all replicas away from a node, as before cluster remove, and waits for\n" +
 			"that. The node gets no new ones until --cancel. It keeps the machine default, which every\n" +
-			"member has. If the command is interrupted, the moves go on.\n\n" +
+			"member has. If the command is interrupted, the moves go on. With --cancel, --wait is\n" +
+			"30s by default.\n\n" +
 			"  raft-client cluster drain 4 --plan\n" +
 			"  raft-client cluster drain 4\n" +
 			"  raft-client cluster drain 4 --cancel",
@@ -74,9 +76,22 @@ func action(c *cli.Context, common connect.Options) (err error) {
 	case o.plan:
 		return exit.Usagef("--cancel excludes --plan")
 	}
-	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
-		return cancelled{true, o.node}, to.CancelMoves(ctx, o.node)
-	})
+	if !c.IsSet("wait") { // a move is often cancelled because it is stuck, and may stay so
+		if err := c.Set("wait", stallTime.String()); err != nil {
+			return err
+		}
+	}
+	return o.Administer(c, o.cancel)
+}
+
+// cancel ends the moves, and waits until those under way have returned.
+func (o options) cancel(ctx context.Context, c *client.Client) (connect.Result, error) {
+	err := c.CancelMoves(ctx, o.node)
+	if errors.Is(err, client.ErrUnfinished) {
+		err = fmt.Errorf("%w; a move returns by itself once its machine has a majority; see "+
+			"raft-client cluster why", err)
+	}
+	return cancelled{true, o.node}, err
 }
 
 // outcome is the result in JSON.

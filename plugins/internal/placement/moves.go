@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -42,8 +43,9 @@ func Drain(d *directory.Directory, id core.NodeID) ([]directory.Move, error) {
 		}
 		to := l.best(g.on, from)
 		if to == nil {
-			return nil, fmt.Errorf("no node can take the replica of machine %s: each has one already, is "+
-				"down, is drained or has %d replicas", g.Name, directory.MaxNodeReplicas)
+			return nil, fmt.Errorf("no node can take the replica of machine %s: %s; add a node, start "+
+				"one that is down, or end a drain by raft-client cluster drain NODE --cancel", g.Name,
+				l.obstacles(g))
 		}
 		g.move(from, to)
 	}
@@ -52,6 +54,30 @@ func Drain(d *directory.Directory, id core.NodeID) ([]directory.Move, error) {
 			"the replacement of a removed node", id, from.replicas)
 	}
 	return l.moves(), nil
+}
+
+// obstacles says of each node why it takes no further replica of a group.
+func (l *layout) obstacles(g *group) string {
+	var reasons []string
+	nodes := map[string][]core.NodeID{}
+	for _, n := range l.nodes {
+		reason := fmt.Sprintf("full with %d replicas", directory.MaxNodeReplicas)
+		switch {
+		case slices.Contains(g.on, n):
+			reason = "have one already"
+		case n.Draining:
+			reason = "drained"
+		case n.Down:
+			reason = "down"
+		}
+		if nodes[reason] = append(nodes[reason], n.ID); len(nodes[reason]) == 1 {
+			reasons = append(reasons, reason)
+		}
+	}
+	for i, reason := range reasons {
+		reasons[i] = fmt.Sprintf("%s: nodes %v", reason, nodes[reason])
+	}
+	return strings.Join(reasons, ", ")
 }
 
 // move replaces a replica, and the leader if that was it.

@@ -131,8 +131,9 @@ func TestDrainEmptiesANodeOrSaysWhyNot(t *testing.T) {
 	if want := []int{0, 12, 6, 6, 12}; !slices.Equal(replicas, want) || leaders[0]+pairs != 0 {
 		t.Errorf("got %v, leaders %v, %d pairs, %v; want %v", replicas, leaders, pairs, err, want)
 	}
-	if moves, err := Drain(cluster(t, "abc", 1), 1); err == nil {
-		t.Errorf("of three nodes: got %v, want an error", moves)
+	if moves, err := Drain(cluster(t, "abc", 1), 1); err == nil ||
+		!strings.Contains(err.Error(), "have one already: nodes [1 2 3];") {
+		t.Errorf("of three nodes: got %v, %v, want an error that names them", moves, err)
 	}
 }
 
