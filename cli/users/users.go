@@ -4,6 +4,7 @@ package users
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 
@@ -50,7 +51,22 @@ func change(ctx context.Context, o connect.Options, c access.Change) error {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	reply, err := o.Access(ctx, access.Request{Change: &c}, nil)
+	if f, ok := errors.AsType[*core.Failure](err); ok && c.Op == access.RevokeRole &&
+		f.Code == access.CodeNotFound {
+		err = &core.Failure{Code: f.Code, Message: f.Message + keptGrants(ctx, o, c.User)}
+	}
 	return o.Print(changed{exit.Node(reply.Leader), reply.Index}, err)
+}
+
+// keptGrants names the grants of a user, one of which may cover that which was not found.
+func keptGrants(ctx context.Context, o connect.Options, name string) string {
+	users, _ := summaries(ctx, o) // the refusal is true without them
+	for _, u := range users {
+		if u.Name == name && len(u.Grants) > 0 {
+			return ", and keeps " + listed(u.Grants)
+		}
+	}
+	return ""
 }
 
 // summaries returns all users.

@@ -178,13 +178,18 @@ func find(flags []cli.Flag, name string) cli.Flag {
 // sorted returns the words in order. It fails if the command does not have one of the flags.
 func (s *sorter) sorted(program string) ([]string, error) {
 	words := append([]string{program}, s.path...)
-	for _, g := range s.given {
-		if find(s.flags, g.name) == nil && !slices.Contains(helpNames, g.name) {
+	for i, g := range s.given {
+		f := find(s.flags, g.name)
+		if f == nil && !slices.Contains(helpNames, g.name) {
 			return nil, s.unknown(g.name)
+		}
+		if _, isSingle := f.(*cli.StringFlag); isSingle && g.name == OnMachine &&
+			slices.ContainsFunc(s.given[:i], func(other given) bool { return other.name == g.name }) {
+			return nil, exit.Usagef("--%s is repeated, but the command acts on one machine", g.name)
 		}
 		word := "--" + g.name
 		if g.hasValue {
-			value, err := Value(find(s.flags, g.name), word, g.value)
+			value, err := Value(f, word, g.value)
 			if err != nil {
 				return nil, err
 			}
@@ -214,6 +219,9 @@ func (s *sorter) unknown(name string) error {
 	if name == OnMachine {
 		return exit.Usagef("--%s does not apply to %s, which does not act on one machine of a "+
 			"cluster", name, cmp.Or(strings.TrimSpace(command), "this command"))
+	}
+	if name == "machine" && find(s.flags, OnMachine) != nil {
+		return exit.Usagef("unknown flag --%s%s; did you mean --%s?", name, of(command), OnMachine)
 	}
 	if len(names) == 0 {
 		return exit.Usagef("unknown flag --%s%s", name, of(command))

@@ -144,6 +144,10 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 			if !found {
 				continue
 			}
+			isMachine := f.Names()[0] == OnMachine
+			if text == "" && isMachine { // as from a variable of the shell that is not set
+				return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
+			}
 			if text == "" {
 				break
 			}
@@ -153,7 +157,9 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 			}
 			if value != text {
 				words = append(words, fmt.Sprintf("--%s=%s", f.Names()[0], value))
-				ignoreVariables(f)
+				if !isMachine { // its variable tells it from other flags of that name
+					ignoreVariables(f)
+				}
 			}
 			break
 		}

@@ -29,7 +29,11 @@ import (
 // It returns the secrets of the context, and a name for the source, which is empty without one.
 func (o Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
 	name, hasEndpoints := c.String("context"), isGiven(c, "endpoints")
-	if name == NoContext || name == "" && hasEndpoints {
+	if name == NoContext {
+		return secrets, "", nil
+	}
+	if name == "" && hasEndpoints {
+		o.warnOfSkippedContext(c)
 		return secrets, "", nil
 	}
 	all, err := ReadContexts(o.Files.Contexts)

@@ -1,9 +1,11 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -14,6 +16,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -58,6 +63,9 @@ func (o *Options) useMachine(c *cli.Context) (err error) {
 	if !hasMachineFlag(c) {
 		return nil
 	}
+	if o.isChosen = isGiven(c, args.OnMachine); !o.isChosen {
+		o.warnOfPluginVariable(c)
+	}
 	if o.OnMachine, err = ParseMachine(c); o.OnMachine == "" {
 		return err
 	}
@@ -67,6 +75,41 @@ func (o *Options) useMachine(c *cli.Context) (err error) {
 		return connect(config)
 	}
 	return nil
+}
+
+// warnOfPluginVariable warns if RAFT_MACHINE seems to be meant as RAFT_ON_MACHINE. A client in the
+// environment of a node has it too, with the name of a plugin.
+func (o Options) warnOfPluginVariable(c *cli.Context) {
+	name := os.Getenv("RAFT_MACHINE")
+	isIt := func(p plugins.Plugin) bool { return p.Name == name }
+	if name == "" || name == core.DefaultMachine || name == defaults.Machine ||
+		slices.ContainsFunc(plugins.List(plugins.Machine), isIt) ||
+		slices.Contains(program.Variables(c.Command), "RAFT_MACHINE") {
+		return
+	}
+	quote.Fprintf(o.Err, "warning: using the machine %s: RAFT_MACHINE names the plugin of a node; "+
+		"did you mean %s or --%s?\n", core.DefaultMachine, machineVariable, args.OnMachine)
+}
+
+// warnOfSkippedContext warns if the current context, which endpoints replace, names a machine.
+func (o Options) warnOfSkippedContext(c *cli.Context) {
+	if !hasMachineFlag(c) || isGiven(c, args.OnMachine) {
+		return
+	}
+	all, _ := ReadContexts(o.Files.Contexts) // a command with endpoints does not need the file
+	if name := all.ByName[all.Current].Machine; name != "" && name != core.DefaultMachine {
+		quote.Fprintf(o.Err, "warning: using the machine %s, not %s: the context %s does not apply "+
+			"with --endpoints or RAFT_ENDPOINTS; choose one by --%s\n", core.DefaultMachine, name,
+			all.Current, args.OnMachine)
+	}
+}
+
+// MachineEnvironment returns the variables with which another process acts on the same machine.
+func (o Options) MachineEnvironment() []string {
+	if o.OnMachine == "" && !o.isChosen {
+		return nil
+	}
+	return []string{machineVariable + "=" + cmp.Or(o.OnMachine, core.DefaultMachine)}
 }
 
 // OfCluster returns the options without the machine, for a request about the whole cluster.

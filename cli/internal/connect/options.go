@@ -54,6 +54,7 @@ type Options struct {
 	Credentials *core.Credentials // nil: none; Connect uses them
 
 	isGuessed bool // Endpoints are defaultEndpoints, which nobody has named
+	isChosen  bool // the machine was named, even if it is the default one
 	// unbound is Connect without OnMachine; nil: the same.
 	unbound func(client.Config) (Client, error)
 }

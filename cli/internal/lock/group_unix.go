@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 
 // passedOn returns the signals that are passed on to the command.
@@ -74,7 +75,7 @@ type group struct {
 // read, the group gets that. Neither can be suspended by Ctrl-Z, as the lock would expire.
 func start(command *exec.Cmd, log io.Writer) (*group, error) {
 	signal.Ignore(syscall.SIGTSTP)
-	g := &group{command: command, mark: "RAFT_LOCK_JOB_" + rand.Text() + "=1"}
+	g := &group{command: command, mark: program.LockMark + rand.Text() + "=1"}
 	command.Env = append(command.Environ(), g.mark)
 	if err := g.startWatchdog(); err != nil {
 		fmt.Fprintf(log, "warning: the command goes on if this process is killed: %v\n", err)

@@ -34,6 +34,9 @@ var variables = []string{
 // flagless are the variables that have no flag: secrets, and those that lock sets for its command.
 var flagless = []string{"RAFT_PASSWORD", "RAFT_TOKEN", "RAFT_LOCK_NAME", "RAFT_LOCK_TOKEN"}
 
+// LockMark begins the name of the variable by which lock finds the processes of its command.
+const LockMark = "RAFT_LOCK_JOB_"
+
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
 var foreign = regexp.MustCompile(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
 
@@ -43,7 +46,7 @@ func warn(w io.Writer, root *cli.Command, environment []string) {
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, "RAFT_") || slices.Contains(known, name) ||
-			foreign.MatchString(name) || isOfPlugin(name, known) {
+			strings.HasPrefix(name, LockMark) || foreign.MatchString(name) || isOfPlugin(name, known) {
 			continue
 		}
 		quote.Fprintf(w, "%s: warning: unknown environment variable %s; did you mean %s?\n",

@@ -22,6 +22,7 @@ func TestUnknownVariablesAreWarnedOf(t *testing.T) {
 		"RAFT_SERVICE_HOST":      "", // of Kubernetes
 		"RAFT_PORT_8101_TCP":     "",
 		"RAFT_PORT":              "",
+		"RAFT_LOCK_JOB_RE4R":     "", // of lock
 		"RAFTER":                 "",
 		"HOME":                   "",
 	} {

@@ -1,0 +1,50 @@
+package connect
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+)
+
+func TestNothingLeadsToDefaultSilently(t *testing.T) {
+	files := program.Files{Contexts: filepath.Join(t.TempDir(), "contexts.json")}
+	all := Contexts{Current: "c", ByName: map[string]Context{"c": {Endpoints: "a:1", Machine: "a"}}}
+	if err := all.Write(files.Contexts); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ variable, flags, want string }{
+		{"", "", "[RAFT_ON_MACHINE=a]"},
+		{"", "--context none", "[]"},
+		{"", "--endpoints a:1", "warning: using the machine default, not a"},
+		{"", "--endpoints a:1 --on-machine default", "[RAFT_ON_MACHINE=default]"},
+		{"", "--on-machine a --on-machine b", "probe: --on-machine is repeated"},
+		{"", "--machine a", "probe: unknown flag --machine; did you mean --on-machine?"},
+		{"RAFT_ON_MACHINE=", "", "probe: RAFT_ON_MACHINE is empty"},
+		{"RAFT_ON_MACHINE=", "--on-machine b", "[RAFT_ON_MACHINE=b]"},
+		{"RAFT_ON_MACHINE=b\r\n", "", "[RAFT_ON_MACHINE=b]"},
+		{"RAFT_MACHINE=a", "--context none", "warning: using the machine default: RAFT_MACHINE"},
+		{"RAFT_MACHINE=lua", "--context none", "[]"},
+	} {
+		t.Run(c.variable+c.flags, func(t *testing.T) {
+			if name, value, ok := strings.Cut(c.variable, "="); ok {
+				t.Setenv(name, value)
+			}
+			var out strings.Builder
+			env := Env{Streams: program.Streams{Out: &out, Err: &out, Files: files}}
+			probe := &cli.Command{Name: "probe", Flags: MachineFlags()}
+			probe.Action = Action(env, 0, 0, func(_ *cli.Context, o Options) error {
+				_, err := fmt.Fprint(&out, o.MachineEnvironment())
+				return err
+			})
+			program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+c.flags))
+			if !strings.HasPrefix(out.String(), c.want) {
+				t.Errorf("got %q, want %q", out.String(), c.want)
+			}
+		})
+	}
+}
