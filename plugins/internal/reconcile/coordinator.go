@@ -111,8 +111,13 @@ func NewGroup(
 // repair replaces the replicas of a group on nodes that were removed. It returns false if the group
 // has no majority for that.
 func (r *Reconciler) repair(g *directory.Group) bool {
-	d := r.directory
-	if !d.HasMajority(g.Replicas) && !d.HasMajority(g.From) {
+	d, up := r.directory, 0
+	for _, id := range g.Holders { // after two repairs in a row, From need not have the voters
+		if n, ok := d.Node(id); ok && !n.Down {
+			up++
+		}
+	}
+	if 2*up <= len(g.Replicas) {
 		return false
 	}
 	if on, leader, err := placement.Repair(d, g); err == nil {

@@ -82,7 +82,7 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	missing, extra := except(target, members), except(members, target)
 	switch {
 	case len(missing) > 0 || s.Epoch < g.Epoch:
-		r.changeMembers(t, g, core.ChangeAdd, missing)
+		r.changeMembers(t, g, core.ChangeAdd, missing, false)
 	case len(except(target, voting)) > 0: // raft promotes them once they have caught up
 	case slices.Contains(target, g.Leader) && r.prefer(t, g, s):
 	case slices.Contains(extra, r.config.Node):
@@ -90,7 +90,10 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 			r.submit(t, transfer(g, target[at]), nil)
 		}
 	case len(extra) > 0:
-		r.changeMembers(t, g, core.ChangeRemove, extra)
+		// A recovery can leave an even number of replicas, which survives fewer failures than one more.
+		isWeak := func(id core.NodeID) bool { return id != r.config.Node && !canLead(s, id) }
+		force := len(target)%2 == 0 && !slices.ContainsFunc(target, isWeak)
+		r.changeMembers(t, g, core.ChangeRemove, extra, force)
 	default:
 		r.change(t, directory.Change{
 			Op: directory.OpReport, Group: g.ID, Epoch: s.Epoch, Replicas: voting,
@@ -99,11 +102,12 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	}
 }
 
-// changeMembers is never forced, so the group refuses a removal after which fewer nodes may fail.
+// changeMembers adds or removes members. Unless forced, the group refuses a removal after which
+// fewer nodes may fail.
 func (r *Reconciler) changeMembers(
-	t task, g *directory.Group, op core.ChangeOp, ids []core.NodeID,
+	t task, g *directory.Group, op core.ChangeOp, ids []core.NodeID, force bool,
 ) {
-	c := core.Change{Epoch: g.Epoch, User: access.NodeUser}
+	c := core.Change{Epoch: g.Epoch, Force: force, User: access.NodeUser}
 	for _, id := range ids {
 		c.Steps = append(c.Steps, core.ChangeStep{Op: op, Node: id})
 	}
