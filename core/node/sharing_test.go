@@ -32,6 +32,7 @@ func TestStuckMachinesDelayNoOther(t *testing.T) {
 			}
 		}
 		f.roles(free)
+		synctest.Wait()
 		if n := f.waiting.Load(); n < 3*(lastStuck-free) {
 			t.Fatalf("only %d jobs are stuck", n)
 		}
