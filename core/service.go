@@ -195,7 +195,7 @@ type NodeStatus struct {
 	DiskID  DiskID   `json:"disk_id,omitzero"`  // of the data directory; zero: it has none
 
 	API          string              `json:"api,omitempty"`  // where clients find the node
-	Zone         string              `json:"zone,omitempty"` // replicas of a machine are kept apart by it
+	Zone         string              `json:"zone,omitempty"` // see directory.Node
 	Certificates []CertificateStatus `json:"certificates,omitempty"`
 	Backup       *BackupStatus       `json:"backup,omitempty"` // nil: none is scheduled
 	// Flags are the flags of this node, without dashes, that one which joins needs as well. The

@@ -23,7 +23,7 @@ const (
 	MaxGroupID core.GroupID = 1<<53 - 1
 )
 
-// Directory has the machines other than core.DefaultMachine. Neither it nor its groups are modified:
+// Directory has the machines other than core.DefaultMachine. It and its groups are never modified:
 // a change makes a copy. The zero value is that of a cluster that has never had such a machine. Its
 // JSON form is stable.
 type Directory struct {

@@ -76,7 +76,7 @@ func (d *Directory) checkNew(n *Group) *core.Failure {
 	return nil
 }
 
-// fullNode returns a node that has no room for a replica of a new group, or zero. A placement avoids
+// fullNode returns a node without room for a replica of a new group, or zero. A placement avoids
 // such nodes, but another may have been made at the same time.
 func (d *Directory) fullNode(n *Group) core.NodeID {
 	for _, id := range n.Replicas {

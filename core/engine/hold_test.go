@@ -138,7 +138,7 @@ func TestGroupsGatherDuringAWrite(t *testing.T) {
 	}
 }
 
-// TestCommitIndexWaitsForATick: while the node writes for another group. It does not wait on a quiet
+// TestCommitIndexWaitsForATick: while the node writes for another group. It never waits on a quiet
 // node.
 func TestCommitIndexWaitsForATick(t *testing.T) {
 	for _, isBusy := range []bool{false, true} {

@@ -135,7 +135,8 @@ func (t tidelock) LeadsShard(shard int) bool {
 
 // PutShard implements Sharded.
 func (t tidelock) PutShard(shard int, key string, v []byte) Future {
-	return t.submit(core.Request{Group: groupOf(shard), Kind: core.RequestCommand, Data: putCall(key, v)})
+	r := core.Request{Group: groupOf(shard), Kind: core.RequestCommand, Data: putCall(key, v)}
+	return t.submit(r)
 }
 
 // newCall starts the encoding of a call of the Lua machine, with capacity for more bytes.

@@ -95,7 +95,7 @@ func (l *layout) best(others []*node, except *node) (best *node) {
 	return best
 }
 
-// New returns the nodes and the leader for a new machine. Zero replicas mean 3, or 1 in a cluster of
+// New returns the nodes and the leader of a new machine. Zero replicas mean 3, or 1 in a cluster of
 // fewer nodes.
 func New(d *directory.Directory, replicas int) ([]core.NodeID, core.NodeID, error) {
 	if replicas == 0 {
