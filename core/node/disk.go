@@ -10,7 +10,8 @@ import (
 )
 
 // disk writes batches to the store, one at a time. Updates that arrive during a write form the next
-// batch (group commit).
+// batch (group commit). Starting that batch during the sync would split the same clients among more
+// syncs, and a frame of persist/wal could no longer prove that the frames before it were durable.
 type disk struct {
 	handler   *Handler
 	room      core.RoomStore // the store, if it reports ahead that its disk fills up; else nil

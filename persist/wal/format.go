@@ -63,6 +63,9 @@ const FormatVersion = version
 //	    sum       4   the chain: CRC-32C of the record without its sum, started with the previous
 //	                  sum, which is always in the 4 bytes before the record
 //
+// Each entry has a record of its own, so that it can be read, checked and moved alone. A header
+// shared by a run of entries would save their fixed bytes, but not their slots in the index.
+//
 // Payloads:
 //
 //	entry, moved       index 8, term 8, time 8, data
