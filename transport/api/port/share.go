@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 // headBytes is how much is read of a new connection at once: most first requests fit.
@@ -97,6 +98,9 @@ type conn struct {
 
 // Read implements net.Conn.
 func (c *conn) Read(b []byte) (int, error) { return c.head.read(c.Conn, b) }
+
+// WriteAtOnce implements socket.Hasty.
+func (c *conn) WriteAtOnce(b []byte) int { return socket.WriteAtOnce(c.Conn, b) }
 
 // Close implements net.Conn.
 func (c *conn) Close() error {

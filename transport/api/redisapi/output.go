@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 const (
@@ -18,8 +19,8 @@ const (
 	partBytes, slowTime = 1 << 20, time.Second
 )
 
-// output queues what a connection sends. A goroutine of its own writes it, because many clients
-// read nothing until they have sent their whole pipeline.
+// output queues what a connection sends. A goroutine of its own writes what the socket has no room
+// for, because many clients read nothing until they have sent their whole pipeline.
 type output struct {
 	link   net.Conn
 	budget *core.Budget
@@ -74,12 +75,16 @@ func (o *output) send(replies []byte) (spare []byte, isOpen bool) {
 	if o.unsent > keptBytes && o.budget.Used() > o.budget.Limit()/2*3 {
 		o.closeLocked(0)
 	}
-	if o.admit(len(replies)) {
+	rest := replies
+	if o.unsent == len(o.held) && !o.isClosed && len(replies) <= keptBytes { // run is idle
+		rest = replies[socket.WriteAtOnce(o.link, replies):]
+	}
+	if o.admit(len(rest)) {
 		if len(replies) > keptBytes { // a copy would double it
 			o.enqueue(replies)
-			replies = nil
+			replies, rest = nil, nil
 		}
-		o.copy(replies)
+		o.copy(rest)
 		o.copy(o.held)
 		o.held, o.isHolding = nil, false
 		o.count()

@@ -27,6 +27,7 @@ func Wrap(c net.Conn) net.Conn {
 	}
 	w := &conn{TCPConn: tcp, raw: raw}
 	w.in.attempt, w.out.attempt = w.in.read, w.out.write
+	w.writeOnce = func(fd uintptr) bool { w.out.write(fd); return true }
 	return w
 }
 
@@ -63,6 +64,8 @@ type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out transfer
+
+	writeOnce func(fd uintptr) (done bool) // out.write that does not wait
 }
 
 // transfer is the read or the write in progress. It is part of the connection, so that a call
@@ -96,6 +99,14 @@ func (c *conn) Write(p []byte) (int, error) {
 	err := c.raw.Write(c.out.attempt)
 	n, errno := c.out.end()
 	return n, c.opError("write", err, errno)
+}
+
+// WriteAtOnce implements Hasty.
+func (c *conn) WriteAtOnce(p []byte) int {
+	c.out.begin(p)
+	_ = c.raw.Write(c.writeOnce)
+	n, _ := c.out.end()
+	return n
 }
 
 // opError returns the error that package net would, for one of the poller or of the system call.

@@ -78,3 +78,20 @@ func TestCallsAllocateNothing(t *testing.T) {
 		t.Errorf("got %v allocations", n)
 	}
 }
+
+func TestWriteAtOnceStopsWhereTheBuffersAreFull(t *testing.T) {
+	client, server := pair(t)
+	want := make([]byte, 64<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(want[:1<<20])
+	n := WriteAtOnce(server, want)
+	if n == 0 || n == len(want) {
+		t.Fatalf("wrote %d of %d bytes", n, len(want))
+	}
+	_ = server.Close()
+	if more := WriteAtOnce(server, want); more != 0 {
+		t.Errorf("wrote %d bytes after Close", more)
+	}
+	if got, err := io.ReadAll(client); err != nil || !bytes.Equal(got, want[:n]) {
+		t.Errorf("got %d bytes and %v, want the %d written", len(got), err, n)
+	}
+}
