@@ -95,7 +95,7 @@ func (n *named) open(view core.MachineService) {
 		MaxRequestBytes: s.maxBatchBytes + headerBytes, Guard: view, Budget: s.budget,
 		MaxConns: s.maxConns, Log: s.log,
 	})
-	inner.service, inner.hub = view, newHub(view, s.config.Timeout)
+	inner.use(view)
 	n.view, n.inner, n.isLogged = view, inner, false
 	n.appear()
 	s.running.Go(func() { // ends with the view, and with Drain

@@ -62,6 +62,7 @@ type Server struct {
 	log           *slog.Logger
 	started       time.Time
 	service       core.Service // set by Serve
+	batched       core.Service // service, for the requests of connections
 	machine       atomic.Pointer[machine]
 	hub           *hub
 	named         *named // instead of service and hub; it has a Server with those
@@ -118,7 +119,7 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 	defer context.AfterFunc(s.draining, func() { _ = l.Close() })()
 	s.mu.Lock()
 	if api.IsDefault(s.config.Machine) {
-		s.service, s.hub = service, newHub(service, s.config.Timeout)
+		s.use(service)
 	} else if s.draining.Err() == nil {
 		s.serveNamed(service)
 	}
@@ -134,6 +135,11 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 			return fmt.Errorf("accept Redis client: %w", err)
 		}
 	}
+}
+
+// use sets the service of the connections.
+func (s *Server) use(service core.Service) {
+	s.service, s.batched, s.hub = service, api.Batched(service), newHub(service, s.config.Timeout)
 }
 
 func (s *Server) start(link net.Conn) {

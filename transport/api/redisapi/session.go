@@ -129,7 +129,7 @@ func (s *clientSession) send(
 	kind core.RequestKind, data []byte, retry api.Retry,
 ) (core.Reply, error) {
 	retry.Timeout, retry.Closed = cmp.Or(s.timeout, s.server.config.Timeout), s.left
-	reply, err := s.sender.Do(s.server.ctx, s.server.service, core.Request{
+	reply, err := s.sender.Do(s.server.ctx, s.server.batched, core.Request{
 		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data,
 		Credentials: s.credentials,
 	}, retry)

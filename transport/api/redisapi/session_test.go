@@ -33,7 +33,7 @@ func TestCommandIsNotRepeatedAfterAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		service := &busy{}
 		s := clientSession{server: &Server{
-			ctx: stalled{t.Context()}, service: service, config: Config{Timeout: 1500 * time.Millisecond},
+			ctx: stalled{t.Context()}, batched: service, config: Config{Timeout: 1500 * time.Millisecond},
 		}}
 		_, wasUnknown, err := s.repeat(core.RequestSession, nil) // the time runs out in the first pause
 		if service.requests != 1 || wasUnknown || !errors.Is(err, core.ErrBusy) {
