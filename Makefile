@@ -21,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim sim-machines whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis
+.PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -145,9 +145,13 @@ api: ## compare the exported API with that of each released version: RELEASED=co
 bench: ## run the benchmarks of the packages
 	go test -run '^$$' -bench . -benchmem ./...
 
-compare: compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
+compare: compare-table compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
 	cd examples/compare && go run . run -docs ../../docs/performance.md -image ../../docs/compare.svg \
 		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
+
+compare-table: build ## its first table: logic, sessions, HTTP, Redis; five minutes; needs h2load, Redis
+	cd examples/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+		-dir $(or $(DIR),/var/tmp)
 
 compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	cd examples/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \

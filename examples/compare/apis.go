@@ -84,7 +84,9 @@ func (a *apis) run() (err error) {
 
 func (a *apis) addPuts(name string, put putAPI, address string, pids []int) {
 	for _, protocol := range []string{"JSON", "gRPC"} {
-		load := func() (int, error) { return put.load(a.Dir, address, protocol == "gRPC", a.Seconds) }
+		load := func() (int, error) {
+			return put.load(a.Dir, address, protocol == "gRPC", time.Duration(a.Seconds)*time.Second)
+		}
 		a.rows = append(a.rows, &apiRow{name: name + ", " + protocol, pids: pids, load: load})
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -18,6 +19,9 @@ import (
 
 // patience is the timeout for the election of a leader, and for a replica to catch up.
 const patience = 2 * time.Minute
+
+// loopback returns the address at which replicas listen. COMPARE_HOST sets another one.
+func loopback() string { return cmp.Or(os.Getenv("COMPARE_HOST"), "127.0.0.1") }
 
 // cluster has three replicas, in this process or in separate ones.
 type cluster struct {
@@ -192,7 +196,7 @@ func spentBy(pid int) time.Duration {
 }
 
 // freeAddresses returns free loopback addresses.
-func freeAddresses(n int) ([]string, error) { return freeAddressesOn("127.0.0.1", n) }
+func freeAddresses(n int) ([]string, error) { return freeAddressesOn(loopback(), n) }
 
 func freeAddressesOn(host string, n int) ([]string, error) {
 	var addresses []string

@@ -20,8 +20,9 @@ type deployment struct {
 	processes    []*exec.Cmd
 }
 
-// deploy starts a deployment in a new directory. It has to be closed even after an error.
-func deploy(program, dir string, withTLS, withAccess bool) (*deployment, error) {
+// deploy starts a deployment in a new directory, with further flags for the nodes. It has to be
+// closed even after an error.
+func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*deployment, error) {
 	d := &deployment{program: program, dir: dir}
 	addresses, err := freeAddresses(7)
 	if err := errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
@@ -43,7 +44,7 @@ func deploy(program, dir string, withTLS, withAccess bool) (*deployment, error) 
 				" --%[2]s.cert %[3]s.pem --%[2]s.key %[3]s.key",
 				"transport.tcp.tls", "api.tls", fmt.Sprint("certs/node-", id))
 		}
-		err = d.start(line)
+		err = d.start(line, flags...)
 	}
 	if err != nil {
 		return d, err
@@ -67,8 +68,9 @@ func (d *deployment) command(line string) *exec.Cmd {
 }
 
 // start starts a server, which runs until Close.
-func (d *deployment) start(line string) error {
+func (d *deployment) start(line string, more ...string) error {
 	c := d.command(line)
+	c.Args = append(c.Args, more...)
 	if err := c.Start(); err != nil {
 		return err
 	}
@@ -88,8 +90,13 @@ func (d *deployment) runAll(lines ...string) error {
 
 // bench runs tidelock bench, and returns the number of requests.
 func (d *deployment) bench(seconds int, flags string) (int, error) {
-	out, err := d.command(fmt.Sprintf("bench --json --warm-up 0s --duration %ds --clients %d %s",
-		seconds, apiClients, flags)).Output()
+	return d.benchWith(fmt.Sprintf("--warm-up 0s --duration %ds --clients %d %s", seconds, apiClients,
+		flags))
+}
+
+// benchWith is bench with all flags from the caller.
+func (d *deployment) benchWith(flags string) (int, error) {
+	out, err := d.command("bench --json " + flags).Output()
 	var result struct{ Requests, Errors int }
 	if err := errors.Join(err, json.Unmarshal(out, &result)); err != nil || result.Errors > 0 {
 		return 0, errors.Join(fmt.Errorf("tidelock bench: %s", out), err)

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -58,9 +59,26 @@ func (a putAPI) position(address string) (int, error) {
 	return numberIn(text, positionPattern)
 }
 
-// load runs h2load, and returns the number of puts. To h2load an error of gRPC is a success, so the
-// position of the system must have grown by that number.
-func (a putAPI) load(dir, address string, isGRPC bool, seconds int) (int, error) {
+// load is send for a system. To h2load an error of gRPC is a success, so the position of the system
+// must have grown by the number of puts.
+func (a putAPI) load(dir, address string, isGRPC bool, d time.Duration) (int, error) {
+	before, err := a.position(address)
+	if err != nil {
+		return 0, err
+	}
+	n, err := a.send(dir, address, isGRPC, d)
+	if err != nil {
+		return 0, err
+	}
+	after, err := a.position(address)
+	if err == nil && after-before < n {
+		err = fmt.Errorf("%d puts were answered, and %d carried out", n, after-before)
+	}
+	return n, err
+}
+
+// send runs h2load, and returns the number of puts.
+func (a putAPI) send(dir, address string, isGRPC bool, d time.Duration) (int, error) {
 	body, args := []byte(a.body), []string{"--h1", "http://" + address + a.path}
 	if isGRPC {
 		body, args = a.frame(), []string{
@@ -71,24 +89,13 @@ func (a putAPI) load(dir, address string, isGRPC bool, seconds int) (int, error)
 	if err := os.WriteFile(file, body, 0o600); err != nil {
 		return 0, err
 	}
-	before, err := a.position(address)
-	if err != nil {
-		return 0, err
-	}
-	args = append(args, "-d", file, "-c", strconv.Itoa(apiClients), "-D", strconv.Itoa(seconds))
+	args = append(args, "-d", file, "-c", strconv.Itoa(apiClients),
+		"-D", fmt.Sprint(d.Milliseconds(), "ms"))
 	out, err := exec.Command("h2load", args...).CombinedOutput()
 	if err != nil {
 		return 0, fmt.Errorf("h2load, of the package nghttp2-client: %w: %s", err, out)
 	}
-	n, err := numberIn(out, succeededPattern)
-	if err != nil {
-		return 0, err
-	}
-	after, err := a.position(address)
-	if err == nil && after-before < n {
-		err = fmt.Errorf("%d puts were answered, and %d carried out", n, after-before)
-	}
-	return n, err
+	return numberIn(out, succeededPattern)
 }
 
 // numberIn returns the number that the first group of a pattern matches.

@@ -2,6 +2,7 @@
 // writes the results to docs/performance.md.
 //
 //	compare run      rates and latencies of all systems: about twenty minutes
+//	compare table    logic, sessions, HTTP and Redis beside their baselines: five minutes
 //	compare recover  failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis     HTTP, gRPC and the gateway beside etcd; TLS and access control
 //	compare budget   processor time of a request in each process, by stage and by function
@@ -39,7 +40,7 @@ const (
 )
 
 var errUsage = errors.New(
-	"compare run|recover|apis|budget|shards|lap|node [flags]; -h lists the flags of each")
+	"compare run|table|recover|apis|budget|shards|lap|node [flags]; -h lists the flags of each")
 
 func command(words []string) error {
 	if len(words) == 0 {
@@ -53,6 +54,8 @@ func command(words []string) error {
 			return err
 		}
 		return p.run()
+	case "table":
+		return compareTable(flags, words[1:])
 	case "recover":
 		r := recoveryFlags(flags)
 		if err := flags.Parse(words[1:]); err != nil {

@@ -123,7 +123,7 @@ func serveNode(s system.System, c system.Config) error {
 	if serve == nil {
 		serve = front.Serve
 	}
-	server, err := serve(n, "127.0.0.1:0")
+	server, err := serve(n, loopback()+":0")
 	if err != nil {
 		return errors.Join(err, n.Close())
 	}

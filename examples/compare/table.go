@@ -1,0 +1,197 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.org/compare/load"
+	"example.org/compare/system"
+)
+
+var tablePart = part{
+	"<!-- table: begin; written by `make compare-table` -->", "<!-- table: end -->",
+}
+
+// withLogic is the workload of the headline.
+const withLogic = "with logic, 256 clients"
+
+// libraryRows are the workloads of the table that the libraries run, and the goals of their ratios.
+var libraryRows = []struct {
+	name, workload string
+	goal           float64
+}{
+	{"**" + withLogic + "**", withLogic, 1.4},
+	{"puts, 16 clients", "16 clients", 1.5},
+	{"puts, 64 clients", "64 clients", 1.5},
+	{"puts, 256 clients", "256 clients", 1.4},
+	{"puts, 1024 clients", "1024 clients", 1.4},
+	{"puts, 8 × 512 in flight", "8 × 512 in flight", 1.3},
+	{"queries of 20 keys, 256 clients", "queries of 20 keys, 256 clients", 1.5},
+}
+
+// table measures the loads that people run, each beside the fastest thing of its kind.
+type table struct {
+	plan
+	program string // tidelock
+
+	libraries []*contestant // Tidelock is the first
+	pairs     []*pair
+}
+
+// ratioRow is a line of the table.
+type ratioRow struct {
+	name         string
+	ours, theirs figure
+	goal         float64
+}
+
+// figure has the rates of all laps.
+type figure struct {
+	name  string // of what has run; may be empty
+	rates []float64
+}
+
+func (f figure) median() float64 { return median(slices.Sorted(slices.Values(f.rates))) }
+
+// String returns the median in thousands, half the range of the laps, and the name.
+func (f figure) String() string {
+	spread := 50 * (slices.Max(f.rates) - slices.Min(f.rates)) / f.median()
+	text := fmt.Sprintf("%.1f ±%.0f%%", f.median()/1000, spread)
+	if f.name == "" {
+		return text
+	}
+	return text + ", " + f.name
+}
+
+// compareTable is `compare table`.
+func compareTable(f *flag.FlagSet, words []string) error {
+	t := &table{plan: plan{lap: &lap{Bytes: len(putValue)}}}
+	f.StringVar(&t.program, "program", "tidelock", "absolute path of the program, or its name")
+	f.StringVar(&t.Dir, "dir", "", "where data go and are removed; a temporary directory")
+	f.StringVar(&t.Docs, "docs", "", "file whose part between markers is written; none")
+	f.StringVar(&t.Procs, "procs", "1,2,4", "values of GOMAXPROCS for each library, with commas")
+	f.IntVar(&t.Runs, "runs", 3, "laps of each row")
+	f.IntVar(&t.Keys, "keys", 100_000, "different keys")
+	f.DurationVar(&t.Duration, "duration", 800*time.Millisecond,
+		"of each load on a library; loads on servers take about twice that")
+	if err := f.Parse(words); err != nil {
+		return err
+	}
+	if t.Runs < 1 || t.Duration < time.Millisecond {
+		return errors.New("-runs must be positive, and -duration at least 1ms")
+	}
+	t.WarmUp = t.Duration / 4
+	began := time.Now()
+	if err := t.measureServers(); err != nil { // first, because they need outside programs
+		return err
+	}
+	if err := t.measureLibraries(); err != nil {
+		return err
+	}
+	text := t.text(time.Since(began))
+	if _, err := fmt.Print(text); err != nil || t.Docs == "" {
+		return err
+	}
+	return tablePart.replace(t.Docs, text)
+}
+
+// measureLibraries runs every workload with every number of threads, the libraries in turn. A lap
+// that fails is repeated once.
+func (t *table) measureLibraries() error {
+	var workloads []string
+	for _, r := range libraryRows {
+		workloads = append(workloads, r.workload)
+	}
+	only := strings.Join(workloads, ",")
+	for _, s := range []system.System{system.Tidelock, system.EtcdRaft, system.Hashicorp} {
+		t.libraries = append(t.libraries, &contestant{System: s, Layout: apart})
+	}
+	procs := strings.Split(t.Procs, ",")
+	for n := range t.Runs {
+		for i := range t.libraries {
+			c := t.libraries[(i+n)%len(t.libraries)]
+			results, err := t.measure(c, strings.Join(procs, ","), only, t.Duration)
+			if err != nil {
+				fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", c.Name, err)
+				results, err = t.measure(c, strings.Join(procs, ","), only, t.Duration)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", c.Name, err)
+			}
+			c.Laps = append(c.Laps, results)
+		}
+		procs = append(procs[1:], procs[0]) // each is the first on a new cluster once
+	}
+	return nil
+}
+
+// byThreads returns a figure of a workload for each number of threads, in ascending order of those.
+func (c *contestant) byThreads(workload string) (all []figure) {
+	results := slices.DeleteFunc(slices.Concat(c.Laps...), func(r load.Result) bool {
+		return r.Workload != workload
+	})
+	slices.SortStableFunc(results, func(a, b load.Result) int { return a.Procs - b.Procs })
+	for i, r := range results {
+		if i == 0 || r.Procs != results[i-1].Procs {
+			name := strconv.Itoa(r.Procs) + " threads"
+			if r.Procs == 1 {
+				name = "1 thread"
+			}
+			all = append(all, figure{name: name})
+		}
+		all[len(all)-1].rates = append(all[len(all)-1].rates, r.Rate)
+	}
+	return all
+}
+
+// fastest returns the figure with the highest median.
+func fastest(all []figure) figure {
+	return slices.MaxFunc(all, func(a, b figure) int { return int(a.median() - b.median()) })
+}
+
+func (t *table) rows() (all []ratioRow) {
+	for _, r := range libraryRows {
+		var others []figure
+		for _, c := range t.libraries[1:] {
+			best := fastest(c.byThreads(r.workload))
+			others = append(others, figure{c.Name + ", " + best.name, best.rates})
+		}
+		ours := fastest(t.libraries[0].byThreads(r.workload))
+		all = append(all, ratioRow{r.name, ours, fastest(others), r.goal})
+	}
+	for _, p := range t.pairs {
+		all = append(all, p.ratioRow)
+	}
+	return all
+}
+
+func (t *table) text(took time.Duration) string {
+	var w strings.Builder
+	w.WriteString("\nThousands of requests a second ± half the range of the laps:\n\n" +
+		"| load | Tidelock | beside it | ratio | goal | met |\n|---|---|---|---|---|---|\n")
+	for _, r := range t.rows() {
+		ratio := r.ours.median() / r.theirs.median()
+		fmt.Fprintf(&w, "| %s | %v | %v | %.2f | %g | %s |\n", r.name, r.ours, r.theirs, ratio, r.goal,
+			yes(ratio >= r.goal))
+	}
+	var logic []string
+	for _, f := range t.libraries[0].byThreads(withLogic) {
+		logic = append(logic, f.String())
+	}
+	fmt.Fprintf(&w, "\nTidelock with logic: %s.\n\nMeasured %s in %v. %s. Medians of %d laps, "+
+		"in turn, of %v for a library; %d keys, values of %d bytes (`redis-benchmark`: 3).\n",
+		strings.Join(logic, "; "), time.Now().UTC().Format("2006-01-02 15:04 UTC"),
+		took.Round(time.Second), machine(t.Dir), t.Runs, t.Duration, t.Keys, t.Bytes)
+	for _, c := range t.libraries {
+		if n, cause := c.errors(); n > 0 {
+			fmt.Fprintf(&w, "\n%d requests to %s failed, the first with: %s.\n", n, c.Name, cause)
+		}
+	}
+	return w.String()
+}

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+)
+
+// redisLoads are the rows of redis-benchmark. It takes a number of requests, not a time, so each
+// has a rate by which that is computed.
+var redisLoads = []struct {
+	command                     string
+	connections, pipeline, rate int
+}{
+	{"SET", 50, 1, 20_000}, {"SET", 512, 1, 30_000},
+	{"SET", 50, 16, 120_000}, {"ZADD", 50, 16, 70_000},
+}
+
+var redisRatePattern = regexp.MustCompile(`(?m)^"[A-Z]+","(\d+)`)
+
+// pair is a row whose loads come from other programs. A load returns its requests a second.
+type pair struct {
+	ratioRow
+	onOurs, onTheirs func() (float64, error)
+}
+
+// measureServers measures the rows of the program tidelock, with its defaults.
+func (t *table) measureServers() (err error) {
+	dir, err := os.MkdirTemp(t.Dir, "compare")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	kv, err := deploy(t.program, filepath.Join(dir, "kv"), false, false)
+	defer kv.Close()
+	if err != nil {
+		return err
+	}
+	ours, err := deploy(t.program, filepath.Join(dir, "ours"), false, false, "--script", "redis")
+	defer ours.Close()
+	if err != nil {
+		return err
+	}
+	theirs, err := deployRedis(filepath.Join(dir, "theirs"))
+	defer theirs.Close()
+	if err != nil {
+		return err
+	}
+	empty, err := net.Listen("tcp", loopback()+":0")
+	if err != nil {
+		return err
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	server := http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	defer server.Close()
+	go func() { _ = server.Serve(empty) }() // ends with Close
+	t.addSessions(kv)
+	t.addHTTP(dir, kv.leader, empty.Addr().String())
+	t.addRedis(ours.leader, theirs.leader)
+	for range t.Runs {
+		for _, p := range t.pairs {
+			if err := p.measure(); err != nil {
+				return fmt.Errorf("%s: %w", p.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// measure runs one lap.
+func (p *pair) measure() error {
+	ours, err := p.onOurs()
+	if err != nil {
+		return err
+	}
+	theirs, err := p.onTheirs()
+	p.ours.rates, p.theirs.rates = append(p.ours.rates, ours), append(p.theirs.rates, theirs)
+	fmt.Fprintf(os.Stderr, "%-50s %9.0f/s beside %9.0f/s\n", p.name, ours, theirs)
+	return err
+}
+
+func (t *table) add(name, beside string, goal float64, ours, theirs func() (float64, error)) {
+	r := ratioRow{name: name, theirs: figure{name: beside}, goal: goal}
+	t.pairs = append(t.pairs, &pair{r, ours, theirs})
+}
+
+func (t *table) addSessions(d *deployment) {
+	for _, clients := range []int{64, 256} {
+		bench := func(flags string) func() (float64, error) {
+			return func() (float64, error) {
+				n, err := d.benchWith(fmt.Sprintf("--warm-up %v --duration %v --keys %d --clients %d %s",
+					t.WarmUp, 2*t.Duration, t.Keys, clients, flags))
+				return float64(n) / (2 * t.Duration).Seconds(), err
+			}
+		}
+		t.add(fmt.Sprintf("`tidelock bench` with sessions, %d clients", clients), "without sessions",
+			0.97, bench(""), bench("--no-session"))
+	}
+}
+
+func (t *table) addHTTP(dir, ours, empty string) {
+	d := 2 * t.Duration
+	t.add(fmt.Sprintf("HTTP writes, %d connections", apiClients), "empty net/http handler, 1 thread",
+		0.55, func() (float64, error) {
+			n, err := tidelockPut.load(dir, ours, false, d)
+			return float64(n) / d.Seconds(), err
+		}, func() (float64, error) {
+			n, err := tidelockPut.send(dir, empty, false, d)
+			return float64(n) / d.Seconds(), err
+		})
+}
+
+func (t *table) addRedis(ours, theirs string) {
+	for _, l := range redisLoads {
+		requests := max(int(float64(l.rate)*(2*t.Duration).Seconds()), l.connections*l.pipeline)
+		on := func(address string) func() (float64, error) {
+			return func() (float64, error) {
+				return redisBenchmark(address, fmt.Sprintf("-r %d -t %s -c %d -P %d -n %d", t.Keys,
+					l.command, l.connections, l.pipeline, requests))
+			}
+		}
+		name := fmt.Sprintf("Redis `%s`, %d connections", l.command, l.connections)
+		if l.pipeline > 1 {
+			name += fmt.Sprintf(", `-P %d`", l.pipeline)
+		}
+		t.add(name, "Redis with two replicas", 0.8, on(ours), on(theirs))
+	}
+}
+
+// redisBenchmark returns the requests a second. The program fails if any gets an error.
+func redisBenchmark(address, flags string) (float64, error) {
+	host, port, _ := net.SplitHostPort(address)
+	args := append(strings.Fields(flags), "--csv", "-h", host, "-p", port)
+	out, err := exec.Command("redis-benchmark", args...).CombinedOutput()
+	if err != nil {
+		return 0, fmt.Errorf("redis-benchmark: %w: %s", err, out)
+	}
+	rate, err := numberIn(out, redisRatePattern)
+	return float64(rate), err
+}
+
+// deployRedis starts a redis-server and two replicas of it, all of which sync every write. The
+// deployment has to be closed even after an error.
+func deployRedis(dir string) (*deployment, error) {
+	d := &deployment{program: "redis-server", dir: dir}
+	addresses, err := freeAddresses(3)
+	if err != nil {
+		return d, err
+	}
+	d.leader = addresses[0]
+	for i, address := range addresses {
+		host, port, _ := net.SplitHostPort(address)
+		line := fmt.Sprintf("--bind %s --port %s --dir %d --appendonly yes --appendfsync always "+
+			"--repl-diskless-sync-delay 0", host, port, i)
+		if i > 0 {
+			line += " --replicaof " + strings.Replace(d.leader, ":", " ", 1)
+		}
+		if err := os.MkdirAll(filepath.Join(dir, strconv.Itoa(i)), 0o700); err != nil {
+			return d, err
+		}
+		if err := d.start(line, "--save", ""); err != nil {
+			return d, err
+		}
+	}
+	var failed error
+	err = await(func() bool {
+		out, err := exec.Command("redis-cli", "-u", "redis://"+d.leader, "info", "replication").Output()
+		if errors.Is(err, exec.ErrNotFound) {
+			failed = err
+		}
+		return failed != nil || strings.Count(string(out), "state=online") == 2
+	})
+	return d, cmp.Or(failed, err)
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"example.org/compare/load"
+	"example.org/compare/system"
+)
+
+func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {
+	library := func(s system.System, one, two [3]float64) *contestant {
+		c := &contestant{System: s}
+		for i := range one {
+			var lap []load.Result
+			for _, r := range libraryRows {
+				lap = append(lap, load.Result{Workload: r.workload, Procs: 2, Rate: 1000 * two[i]},
+					load.Result{Workload: r.workload, Procs: 1, Rate: 1000 * one[i]})
+			}
+			c.Laps = append(c.Laps, lap)
+		}
+		return c
+	}
+	all := &table{plan: plan{lap: &lap{Dir: t.TempDir()}}, libraries: []*contestant{
+		library(system.Tidelock, [3]float64{87, 29, 29}, [3]float64{20, 20, 99}),
+		library(system.EtcdRaft, [3]float64{15, 15, 15}, [3]float64{5, 5, 5}),
+		library(system.Hashicorp, [3]float64{1, 1, 1}, [3]float64{20, 18, 22}),
+	}}
+	text := all.text(0)
+	for _, want := range []string{
+		"256 clients** | 29.0 ±100%, 1 thread | " +
+			"20.0 ±10%, hashicorp/raft, 2 threads | 1.45 | 1.4 | yes |",
+		"| 1.45 | 1.5 | **no** |",
+		"with logic: 29.0 ±100%, 1 thread; 20.0 ±198%, 2 threads.",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in %s", want, text)
+		}
+	}
+}
