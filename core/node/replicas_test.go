@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -122,6 +123,9 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, change func(*Config)) *fleet {
+	// With several processors, many timers can crash the race detector: https://go.dev/issue/78156.
+	processors := runtime.GOMAXPROCS(1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(processors) })
 	f := &fleet{gates: &gates{shut: map[string]chan struct{}{}}, t: t}
 	f.nodes = startNodes(t, 3, func(c *Config) {
 		disk := vfs.NewMemory(1)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -272,9 +273,16 @@ func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
 		wantBody(t, n.request(n.Addr(), visit, bearer(bob, api.KeyName, "k")...), "app:bob of acme 2")
 	}
 	wantBody(t, n.request(n.Addr(), "GET /v1/machines/who/state", bearer(ann)...), "403")
-	n.change(access.Change{
-		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
-	})
+	revoke := core.Request{Kind: core.RequestAccess, Data: access.Encode(access.Request{
+		Change: &access.Change{
+			Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+		},
+	})}
+	// On a slow disk the machine confirms it late. The only node has the change nevertheless.
+	if _, err := n.Do(t.Context(), revoke); err != nil &&
+		!errors.Is(err, &core.Failure{Code: access.CodePending}) {
+		t.Fatal(err)
+	}
 	wantBody(t, n.request(n.Addr(), me, bearer(ann)...), "app:ann of acme")
 	wantBody(t, n.request(n.Addr(), visit, bearer(ann)...),
 		"user app:ann may not call the command visit on machine who")

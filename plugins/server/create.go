@@ -129,14 +129,13 @@ func (p *parts) newGroup(
 		return nil, core.ErrBusy
 	}
 	g, err := reconcile.NewGroup(d, a.Name, a.Replicas, history, rand.Uint64)
-	if err != nil {
+	n, isAnnounced := d.Node(cmp.Or(seed, p.ID))
+	switch {
+	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
+		return nil, tryAgain{"the node has not announced itself to the cluster yet; try again"}
+	case err != nil:
 		return nil, refusal(directory.CodeInvalid, "%v", err)
-	}
-	if seed != 0 {
-		n, ok := d.Node(seed)
-		if !ok {
-			return nil, tryAgain{"the node has not announced itself to the cluster yet; try again"}
-		}
+	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
 	}
 	return g, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -43,6 +44,8 @@ type arrival struct {
 }
 
 func inWorld(t *testing.T, test func(w *world)) {
+	// With several processors, many timers can crash the race detector: https://go.dev/issue/78156.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{
 			t: t, relays: map[core.NodeID]*Relay{}, random: rand.New(rand.NewPCG(1, 2)),
