@@ -188,8 +188,8 @@ func TestOpenAPIOfAMachineHasItsPaths(t *testing.T) {
 
 func TestHeaderChoosesNoMachine(t *testing.T) {
 	withHost(t, "", func(h hosted) {
-		h.expect("GET /status", 400, "/v1/machines/NAME", "Raft-Machine", "shop")
-		h.expect("GET cache/status", 400, "/v1/machines/NAME", "Raft-Machine", "shop")
-		h.expect("GET shop/status", 200, "", "Raft-Machine", "shop")
+		h.expect("GET /status", 400, "/v1/machines/NAME", "Raft-Machine: shop")
+		h.expect("GET cache/status", 400, "/v1/machines/NAME", "Raft-Machine: shop")
+		h.expect("GET shop/status", 200, "", "Raft-Machine: shop")
 	})
 }
