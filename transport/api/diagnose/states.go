@@ -223,8 +223,9 @@ func removed(v *View, r *Replica) *Finding {
 		return nil
 	}
 	if names := v.dependentOn(r.ID); len(names) > 0 {
-		f.next("keep its data directory, which may have the only copy of %s; save each from this node "+
-			"by raft-client cluster snapshot save FILE --on-machine NAME", machineNames(names))
+		f.next("keep its data directory, which may have the only copy of %s; for machine restore, "+
+			"save each by raft-client cluster snapshot save FILE --on-machine NAME --from %d",
+			machineNames(names), r.ID)
 		return &f
 	}
 	f.next("stop it, and keep or delete its data directory")
