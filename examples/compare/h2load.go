@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -16,6 +17,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
+
+// h2loadGrace is how long h2load may run beyond its time before it is killed.
+const h2loadGrace = 15 * time.Second
 
 // putAPI says how a system takes a put in JSON and in gRPC.
 type putAPI struct {
@@ -91,7 +95,9 @@ func (a putAPI) send(dir, address string, isGRPC bool, d time.Duration) (int, er
 	}
 	args = append(args, "-d", file, "-c", strconv.Itoa(apiClients),
 		"-D", fmt.Sprint(d.Milliseconds(), "ms"))
-	out, err := exec.Command("h2load", args...).CombinedOutput()
+	ctx, cancel := context.WithTimeout(context.Background(), d+h2loadGrace)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "h2load", args...).CombinedOutput()
 	if err != nil {
 		return 0, fmt.Errorf("h2load, of the package nghttp2-client: %w: %s", err, out)
 	}

@@ -68,7 +68,12 @@ func (t *table) measureServers() (err error) {
 	t.addRedis(ours.leader, theirs.leader)
 	for range t.Runs {
 		for _, p := range t.pairs {
-			if err := p.measure(); err != nil {
+			err := p.measure()
+			if err != nil {
+				fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", p.name, err)
+				err = p.measure()
+			}
+			if err != nil {
 				return fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
@@ -83,9 +88,12 @@ func (p *pair) measure() error {
 		return err
 	}
 	theirs, err := p.onTheirs()
+	if err != nil {
+		return err
+	}
 	p.ours.rates, p.theirs.rates = append(p.ours.rates, ours), append(p.theirs.rates, theirs)
 	fmt.Fprintf(os.Stderr, "%-50s %9.0f/s beside %9.0f/s\n", p.name, ours, theirs)
-	return err
+	return nil
 }
 
 func (t *table) add(name, beside string, goal float64, ours, theirs func() (float64, error)) {
