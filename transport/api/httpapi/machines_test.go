@@ -40,7 +40,7 @@ func withHost(t *testing.T, token string, test func(h hosted)) {
 			t.Fatal(err)
 		}
 		ended := make(chan error)
-		go func() { ended <- server.Serve(l, h) }()
+		go func() { ended <- server.Serve(punctual{l}, h) }()
 		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) }
 		test(hosted{h, t, &http.Client{Transport: &http.Transport{DialContext: dial}}})
 		if err := errors.Join(server.Drain(t.Context()), <-ended); err != nil {

@@ -35,10 +35,40 @@ func serve(t *testing.T, c httpapi.Config, s core.Service) string {
 func inMemory(t *testing.T, s core.Service, test func(*testing.T, *http.Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := bufconn.Listen(1 << 16)
-		serveOn(t, l, httpapi.Config{}, s)
+		serveOn(t, punctual{l}, httpapi.Config{}, s)
 		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) }
 		test(t, &http.Client{Transport: &http.Transport{DialContext: dial}})
 	})
+}
+
+// punctual is a listener of package bufconn whose connections are read through a net.Pipe. In
+// bufconn, a deadline can strike after it was removed, which ends the next request of net/http.
+type punctual struct{ net.Listener }
+
+func (l punctual) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	in, out := net.Pipe()
+	go func() { // ends with the connection
+		_, _ = io.Copy(out, c)
+		_ = out.Close()
+	}()
+	return punctualConn{c, in}, nil
+}
+
+type punctualConn struct {
+	net.Conn
+	in net.Conn
+}
+
+func (c punctualConn) Read(p []byte) (int, error)        { return c.in.Read(p) }
+func (c punctualConn) SetReadDeadline(t time.Time) error { return c.in.SetReadDeadline(t) }
+
+func (c punctualConn) Close() error {
+	_ = c.in.Close()
+	return c.Conn.Close()
 }
 
 func serveOn(t *testing.T, l net.Listener, c httpapi.Config, s core.Service) {
