@@ -211,7 +211,8 @@ func CheckName(name string) error {
 func CheckZone(zone string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 	if len(zone) > MaxName || strings.Trim(zone, allowed) != "" {
-		return fmt.Errorf("the zone %.80q must have at most %d letters, digits or -_.", zone, MaxName)
+		return fmt.Errorf("the zone %.80q must have at most %d letters, digits, dots, - or _", zone,
+			MaxName)
 	}
 	return nil
 }
