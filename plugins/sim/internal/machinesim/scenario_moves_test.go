@@ -1,6 +1,7 @@
 package machinesim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -120,6 +121,37 @@ func TestDrainToARemovedNodeTurnsBack(t *testing.T) {
 	s.host(4).abandon()
 	s.end()
 	s.wantReplicas(id, 1, 2, 3)
+}
+
+// Then the voters 1 and 3 are a majority neither of Replicas nor of From.
+func TestMoveThatLosesTwoTargetsIsRepairedAgain(t *testing.T) {
+	s := newScenario(t, 7)
+	id := s.machine("a", 1, 2, 3)
+	s.network.separate(machineGroups, 4, 5)
+	wants := func(node core.NodeID) func() bool {
+		return func() bool { return slices.Contains(s.truth.Group(id).Replicas, node) }
+	}
+	s.at(1).drain(3)
+	s.await("move", wants(4))
+	s.host(2).stop()
+	s.host(2).abandon()
+	s.await("repair", wants(5))
+	s.host(4).stop()
+	s.host(5).stop()
+	s.wait(5 * second)
+	s.host(4).abandon()
+	s.host(5).abandon()
+	s.end()
+	s.wantReplicas(id, 1, 6, 7)
+}
+
+// A recovery of the directory can leave an even number.
+func TestGroupOfFourReplicasEndsAMove(t *testing.T) {
+	s := newScenario(t, 5)
+	id := s.machine("a", 1, 2, 3, 4)
+	s.move(id, 1, 4, 5)
+	s.end()
+	s.wantReplicas(id, 1, 2, 3, 5)
 }
 
 func TestNodesAreAddedDrainedAndDestroyedUnderClients(t *testing.T) {
