@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -128,7 +129,10 @@ func (p *parts) newGroup(
 	if history == 0 {
 		return nil, core.ErrBusy
 	}
-	g, err := reconcile.NewGroup(d, a.Name, a.Replicas, history, rand.Uint64)
+	// Members count, not the nodes that have announced themselves: some may be down.
+	members := len(p.groupStatus(core.DefaultGroup).Members)
+	replicas := cmp.Or(a.Replicas, placement.DefaultReplicas(members))
+	g, err := reconcile.NewGroup(d, a.Name, replicas, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, p.ID))
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime

@@ -95,14 +95,16 @@ func (l *layout) best(others []*node, except *node) (best *node) {
 	return best
 }
 
-// New returns the nodes and the leader of a new machine. Zero replicas mean 3, or 1 in a cluster of
-// fewer nodes.
-func New(d *directory.Directory, replicas int) ([]core.NodeID, core.NodeID, error) {
-	if replicas == 0 {
-		if replicas = 3; len(d.Nodes) < replicas {
-			replicas = 1
-		}
+// DefaultReplicas returns the replicas of a machine in a cluster of so many nodes: 3, or else 1.
+func DefaultReplicas(nodes int) int {
+	if nodes < 3 {
+		return 1
 	}
+	return 3
+}
+
+// New returns the nodes and the leader of a new machine.
+func New(d *directory.Directory, replicas int) ([]core.NodeID, core.NodeID, error) {
 	if replicas < 0 || replicas > directory.MaxReplicas || replicas%2 == 0 {
 		return nil, 0, fmt.Errorf("a machine has an odd number of replicas from 1 to %d, got %d",
 			directory.MaxReplicas, replicas)

@@ -90,7 +90,7 @@ func TestNewRefusesWhatCannotBePlaced(t *testing.T) {
 			t.Errorf("%d replicas: got %v, want an error", replicas, on)
 		}
 	}
-	if on, _, err := New(cluster(t, "ab", 0), 0); err != nil || len(on) != 1 {
+	if on, _, err := New(cluster(t, "ab", 0), DefaultReplicas(2)); err != nil || len(on) != 1 {
 		t.Errorf("the default for two nodes: got %v, %v, want one replica", on, err)
 	}
 }

@@ -161,6 +161,16 @@ func TestEveryNodeServesEveryMachine(t *testing.T) {
 	})
 }
 
+func TestFirstMachineGetsNoFewerReplicasWhileANodeIsDown(t *testing.T) {
+	withHosting(t, Options{Nodes: 3}, func(t *testing.T, h hosting) {
+		h.Pass(3 * time.Second)
+		h.Host(3).Kill()
+		h.Pass(3 * time.Second)
+		create := directory.Request{Verb: directory.Create, Name: "a", Script: []byte(adder)}
+		h.wantRefusal(h.Ask(1, create, nil), directory.CodeInvalid, "3 replicas need")
+	})
+}
+
 func TestRequestsAboutMachinesAreRefusedInWords(t *testing.T) {
 	withHosting(t, Options{Nodes: 3}, func(t *testing.T, h hosting) {
 		create := func(name, script string, replicas int) error {
