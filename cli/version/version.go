@@ -25,7 +25,7 @@ import (
 var formats = map[string]int{
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
 	"backup": backup.FormatVersion, "language": scripting.NewestLanguage, "peers": link.Version,
-	"clients": wire.VersionOrigin,
+	"clients": wire.VersionMachine,
 }
 
 // Options are the options of the command.
