@@ -118,7 +118,7 @@ var limits = []struct {
 
 // padded returns a message of n bytes, most of them in a field that the protocol does not have.
 func padded(n int) []byte {
-	message := protowire.AppendTag(messageOf(query("ask")), 15, protowire.BytesType)
+	message := protowire.AppendTag(messageOf(query("ask")), 14, protowire.BytesType)
 	return protowire.AppendBytes(message, make([]byte, n-len(message)-4))
 }
 
