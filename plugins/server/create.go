@@ -65,8 +65,7 @@ func (p *parts) installOf(src scripting.Source) ([]byte, error) {
 	return scripting.EncodeInstallIn(src, language)
 }
 
-// enable enables the directory if necessary, and waits for the members to announce themselves. A
-// leader refuses that below core.FeatureLevel3.
+// enable enables the directory if necessary, and waits for the members to announce themselves.
 func (p *parts) enable(ctx context.Context, a *asked) error {
 	isNew := !p.directory().IsEnabled()
 	if isNew {

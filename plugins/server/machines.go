@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -119,6 +120,14 @@ func (p *parts) carryOut(ctx context.Context, r *core.Request) (any, error) {
 // change commits a change of the directory in the name of a user, and waits until this node has
 // applied it, or ctx ends. Errors: the *core.Failure of the directory, and those of core.Reply.
 func (p *parts) change(ctx context.Context, a *asked, c directory.Change) error {
+	// The node checks the level itself. A leader of an earlier version would append the entry, which
+	// nodes of the two versions apply differently.
+	switch level := p.groupStatus(core.DefaultGroup).FeatureLevel; {
+	case level == 0:
+		return core.ErrClosed
+	case level < core.FeatureLevel3:
+		return guard.DirectoryNeedsUpgrade()
+	}
 	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
 	reply, err := new(api.Sender).Do(ctx, p.node, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestStamped,

@@ -92,7 +92,7 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 	}
 	if kind == core.RequestStamped && level < core.FeatureLevel3 {
 		if s, _, _ := g.config.State().Policy.DecodeStamp(data); s.Content == access.OfDirectory {
-			return machinesNeedUpgrade("other machines are")
+			return DirectoryNeedsUpgrade()
 		}
 	}
 	if f := admit(kind, data); f != nil || kind != core.RequestStamped {
@@ -121,6 +121,9 @@ func refusalOfLevel(c *access.Change) *core.Failure {
 	}
 	return nil
 }
+
+// DirectoryNeedsUpgrade returns the refusal of a change of the directory below core.FeatureLevel3.
+func DirectoryNeedsUpgrade() *core.Failure { return machinesNeedUpgrade("other machines are") }
 
 func machinesNeedUpgrade(subject string) *core.Failure {
 	return &core.Failure{Code: access.CodeNotUpgraded, Message: subject + " not possible beside " +
