@@ -49,7 +49,9 @@ type setup struct {
 }
 
 // startProcess starts a replica with its data under dir, and waits for its address.
-func startProcess(s system.System, id int, peers []string, dir string, how setup) (*process, error) {
+func startProcess(
+	s system.System, id int, peers []string, dir string, how setup,
+) (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
