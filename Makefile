@@ -36,7 +36,7 @@ test: ## run all tests
 	.ci/test ./...
 
 # Packages that run on one goroutine, or whose tests start other programs.
-NO_RACE := tidelock/plugins/sim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
+NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
 NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
 
 race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs
