@@ -28,6 +28,9 @@ func flipped() (all []Mutant) {
 		for i, test := range []string{
 			"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog",
 		} {
+			if name == "LargeValues" && i == 1 { // the recorded log has no large value
+				test = "TestLargeValuesAndEventsSurviveASnapshot"
+			}
 			all = append(all, Mutant{
 				Name: fmt.Sprintf("language %d has %s flipped", 6+i, name), File: file, Old: old,
 				New: fmt.Sprintf(`%s r := rulesOf(version); r.%s = %t; return r }

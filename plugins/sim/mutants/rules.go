@@ -20,8 +20,8 @@ var rules = []Mutant{
 	}, {
 		Name: "whole: a scheduled backup does not catch up", Rule: "2 backups",
 		File: "plugins/server/backups.go",
-		Old:  "var at core.Index\n",
-		New:  "at := core.Index(1)\n",
+		Old:  "w, err := (&Node{service: s.replica.service}).catchUp(ctx, s.replica.id, w)",
+		New:  "var err error",
 	}, {
 		Name: "whole: a stream says alive without a leader", Rule: "3 streams",
 		File: "transport/api/stall.go",
