@@ -78,7 +78,7 @@ func TestReportShowsMediansAndSpread(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"| 16 clients | 3,000 / 3.2 |", "had up to 20.0 times the rate of its slowest.",
+		"| 16 clients | 3,000 ±317% / 3.2 |",
 		"redis (one node) could not be measured: it is away.",
 		"![writes a second and their p99](image.svg)",
 	} {
@@ -124,7 +124,7 @@ func TestGoalsAreRatiosInOneRun(t *testing.T) {
 	for _, want := range []string{
 		"| 1024 clients, a second | 130,000 | 100,000 (dragonboat) | 1.30 | ≥ 1.3 | yes |",
 		"| 1024 clients, p99 | 5.00 ms | 4.00 ms (hashicorp/raft) | 1.25 | ≤ 1 | **no** |",
-		"| 1024 clients, processor time | 6.0 µs | 7.0 µs (dragonboat) | 0.86 | ≤ 0.8 | **no** |",
+		"| 1024 clients, processor time | 6.0 µs | 7.0 µs (dragonboat) | 0.86 | ≤ 0.7 | **no** |",
 		"| 1024 clients, a second | 130,000 | 20,000 (etcd) | 6.50 | ≥ 8 | **no** |",
 	} {
 		if !strings.Contains(w.String(), want) {
