@@ -33,10 +33,12 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 type options struct {
 	from      string
+	level     uint
 	store     string
 	transport string
 	clients   int
@@ -50,6 +52,8 @@ func main() {
 	o := options{out: os.Stdout}
 	flag.StringVar(&o.from, "from", "", "directory with raft-node and raft-client of a released "+
 		"version: upgrade a cluster from it to this one instead")
+	flag.UintVar(&o.level, "level", 0, "with -from: the newest feature level of the released "+
+		"version; default: a lower one than that of this version")
 	flag.StringVar(&o.store, "store", "wal", "store of the nodes")
 	flag.StringVar(&o.transport, "transport", "tcp", "transport of the nodes")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients")
@@ -89,6 +93,9 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 	flags := []string{"--store", o.store, "--transport", o.transport}
 	if o.from != "" {
 		first, todo = o.from, upgrade(o.from, dir)
+		if o.level == uint(core.NewestFeatureLevel()) {
+			todo = upgradeAtLevel(o.from, dir)
+		}
 		flags = append(flags, "--snapshot-entries", "2000") // so that logs are cut
 	}
 	c, err := newCluster(ctx, dir, first, flags...)

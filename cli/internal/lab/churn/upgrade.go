@@ -62,6 +62,29 @@ func upgrade(released, today string) []step {
 	}
 }
 
+// upgradeAtLevel is upgrade for released programs that support the newest feature level. Nothing is
+// refused then: nodes of both versions hold further machines, and read each other's data.
+func upgradeAtLevel(released, today string) []step {
+	return []step{
+		{"today's commands", commands(today), false},
+		{"a second machine", addMachine, false},
+		{"upgrade a follower", change(today, stop), false},
+		{"it leads", lead(today), false},
+		{"commands of both", commands(released, today), false},
+		{"machines of both", useMachines(released, today), false},
+		{"a released node leads", lead(released), false},
+		{"upgrade the other follower, late", change(today, miss), false},
+		{"upgrade the leader", change(today, stop), false},
+		{"released commands", commands(released), false},
+		{"take a follower back, late", change(released, miss), false},
+		{"it leads", lead(released), false},
+		{"commands of both", commands(released, today), false},
+		{"machines of both", useMachines(released, today), false},
+		{"upgrade it again", change(today, stop), false},
+		{"released commands", commands(released), false},
+	}
+}
+
 // change replaces the programs of a node, a follower if possible.
 func change(programs string, end action) func(context.Context, *cluster) error {
 	return onLeader(func(ctx context.Context, c *cluster, leader *testcluster.Node) error {
@@ -207,6 +230,23 @@ func addMachine(ctx context.Context, c *cluster) error {
 		c.answers(ctx, c.dir, "get greeting --on-machine second", "other\n"),
 		c.answers(ctx, c.dir, "get greeting", "hello\n"),
 	)
+}
+
+// useMachines reads the machine of addMachine with the raft-client of each version, and creates,
+// uses and drops another.
+func useMachines(versions ...string) func(context.Context, *cluster) error {
+	return func(ctx context.Context, c *cluster) (err error) {
+		for _, programs := range versions {
+			err = errors.Join(err,
+				c.answers(ctx, programs, "get greeting --on-machine second", "other\n"),
+				c.answers(ctx, programs, "machine create third --script next.lua", "OK "),
+				c.answers(ctx, programs, "put greeting new --on-machine third", " leader="),
+				c.answers(ctx, programs, "get greeting --on-machine third", "new\n"),
+				c.answers(ctx, programs, "machine drop third --confirm third", "OK "),
+			)
+		}
+		return err
+	}
 }
 
 // refusalTime bounds the run of a program that is to refuse its data.
