@@ -14,7 +14,7 @@ const apiFollows = 128
 const apiLengthBytes = 2
 
 // WithAPIs returns m with the client addresses that api returns. An address is left empty below
-// FeatureLevel3, and if it is too long: see invariant 8.
+// LevelClientAddrs, and if it is too long: see invariant 8.
 func (m Membership) WithAPIs(api func(Member) string) Membership {
 	m.Members = slices.Clone(m.Members)
 	for i := range m.Members {
@@ -31,7 +31,7 @@ func (m Membership) checkAPI(member Member) error {
 	const limit = MaxAddrBytes - apiLengthBytes
 	switch n := len(member.Addr) + len(member.API); {
 	case member.API == "":
-	case m.Level < FeatureLevel3:
+	case m.Level < LevelClientAddrs:
 		return fmt.Errorf("%w: node %d has a client address at feature level %d", ErrMembership,
 			member.ID, m.FeatureLevel())
 	case n > limit:

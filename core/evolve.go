@@ -47,7 +47,7 @@ const epochFollows = 1024
 
 // checkEpoch checks invariant 9.
 func (m Membership) checkEpoch() error {
-	if m.Epoch != 0 && (m.FeatureLevel() < FeatureLevel3 || !m.Retired.empty()) {
+	if m.Epoch != 0 && (m.FeatureLevel() < LevelDirectory || !m.Retired.empty()) {
 		return fmt.Errorf("%w: an epoch needs feature level 3 and no retired ids", ErrMembership)
 	}
 	return nil

@@ -9,11 +9,28 @@ type FeatureLevel uint8
 
 // The feature levels. The numbers are part of the disk and wire formats.
 const (
-	FeatureLevel1 FeatureLevel = 1 // votes belong to nodes; version 5 of the language
-	FeatureLevel2 FeatureLevel = 2 // votes belong to disks; keys of commands, users, language 6
-	FeatureLevel3 FeatureLevel = 3 // language 7; client addresses; end users; the directory
+	FeatureLevel1 FeatureLevel = 1 // version 0.1: votes belong to nodes; language 5
+	FeatureLevel2 FeatureLevel = 2 // version 0.2: votes belong to disks; language 6
+	FeatureLevel3 FeatureLevel = 3 // version 0.3: language 7
 
 	newestLevel = FeatureLevel3
+)
+
+// The lowest level that enables each feature. Code that needs a feature compares with one of these.
+const (
+	LevelKeys  = FeatureLevel2 // commands may have an idempotency key
+	LevelUsers = FeatureLevel2 // entries may carry the stamp of a user
+
+	LevelNumbered       = FeatureLevel3 // memberships and changes of access state the level
+	LevelClientAddrs    = FeatureLevel3 // the membership has each member's client address
+	LevelDirectory      = FeatureLevel3 // the machine directory, epochs, grants for machines
+	LevelEndUsers       = FeatureLevel3 // stamps may carry the claims of an end user
+	LevelSessionOwners  = FeatureLevel3 // a session is closed to a later user of the same name
+	LevelHistories      = FeatureLevel3 // positions name their history; any leader may begin one
+	LevelLargeCommands  = FeatureLevel3 // commands may exceed the size that 0.2 accepts
+	LevelLargeResults   = FeatureLevel3 // a follower takes a large result from its own replica
+	LevelNamedArguments = FeatureLevel3 // every replica binds the named arguments of a query
+	LevelLanguage7      = FeatureLevel3 // scripts may run in version 7 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

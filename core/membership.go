@@ -54,8 +54,9 @@ type Member struct {
 //  6. Only voters and outgoing voters of a placed membership have a disk. More than half of the
 //     voters of each set have one, because nothing could be committed otherwise.
 //  7. Level is zero, or above FeatureLevel2 in a placed membership.
-//  8. A member has an API only from FeatureLevel3 on. With Addr, it is at most MaxAddrBytes-2 long.
-//  9. Epoch is zero below FeatureLevel3. With an Epoch, no ID is retired.
+//  8. A member has an API only from LevelClientAddrs on. With Addr, it has at most MaxAddrBytes-2
+//     bytes.
+//  9. Epoch is zero below LevelDirectory. With an Epoch, no ID is retired.
 type Membership struct {
 	Members []Member
 	Retired Retired

@@ -66,7 +66,7 @@ const (
 	MsgRemoved MessageKind = 18
 
 	// MsgRelay carries a piece of a request from a node without a replica of Group to one that has
-	// one: Token, Offset, Round, Data. It needs FeatureLevel3, and is not for the engine.
+	// one: Token, Offset, Round, Data. It needs LevelDirectory, and is not for the engine.
 	MsgRelay MessageKind = 19
 	// MsgRelayReply carries a piece of the answer to MsgRelay, in the same fields.
 	MsgRelayReply MessageKind = 20

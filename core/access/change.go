@@ -36,7 +36,7 @@ type Change struct {
 	Quota    Quota     `json:"quota,omitzero"`
 	Token    *Token    `json:"token,omitempty"`
 	TokenID  string    `json:"token_id,omitempty"`
-	// Level is the feature level of the group from core.FeatureLevel3 on, and zero before. The node
+	// Level is the feature level of the group from core.LevelNumbered on, and zero before. The node
 	// sets it, not the client.
 	Level core.FeatureLevel `json:"level,omitempty"`
 }
@@ -101,7 +101,7 @@ func (c *Change) checkForm() error {
 	return u.check()
 }
 
-// NamesMachine reports whether a grant has a Machine, so that the change needs core.FeatureLevel3.
+// NamesMachine reports whether a grant has a Machine, so that the change needs core.LevelDirectory.
 func (c *Change) NamesMachine() bool {
 	return slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.Machine != "" })
 }
@@ -170,7 +170,7 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 // record it. A group that has recorded one has no such nodes, even while a restore has lowered its
 // level.
 func (p *Policy) birth(c *Change, e *core.Entry) core.Index {
-	if c.Level < core.FeatureLevel3 && p.began == 0 {
+	if c.Level < core.LevelSessionOwners && p.began == 0 {
 		return 0
 	}
 	return e.Index

@@ -32,7 +32,7 @@ func IsBuiltIn(name string) bool { return name == NodeUser || name == RecoveryUs
 type Policy struct {
 	Enabled bool
 	Index   core.Index // the entry that last changed it
-	began   core.Index // the entry that last turned it on; zero before core.FeatureLevel3
+	began   core.Index // the entry that last turned it on; zero below core.LevelSessionOwners
 	Floor   Floor      // replaces users in a group of the machine directory; else zero
 	users   *trie[*User]
 	owners  *trie[string] // user names by token ID
@@ -50,7 +50,7 @@ type User struct {
 	Quota    Quota     `json:"quota,omitzero"`
 	// Since is the entry that added the user, or last revoked a right or a secret.
 	Since core.Index `json:"since"`
-	// Added is the entry that added the user. It is zero if that was before core.FeatureLevel3.
+	// Added is the entry that added the user. It is zero if that was below core.LevelSessionOwners.
 	Added core.Index `json:"added,omitempty"`
 }
 

@@ -115,7 +115,7 @@ type Grant struct {
 	On string `json:"on,omitempty"`
 	// Machine limits the role to the machines of this name, which is a prefix if it ends with *.
 	// Empty: core.DefaultMachine for Read and Write, and the whole cluster for other roles. It needs
-	// core.FeatureLevel3.
+	// core.LevelDirectory.
 	Machine string `json:"machine,omitempty"`
 }
 

@@ -16,7 +16,7 @@ const (
 	OfChange  Content = 3 // a Change in JSON
 	OfNothing Content = 4 // nothing: the entry only adds its note to the audit trail
 
-	// OfDirectory and OfFloor need core.FeatureLevel3.
+	// OfDirectory and OfFloor need core.LevelDirectory.
 	OfDirectory Content = 5 // a directory.Change in JSON, in core.DefaultGroup
 	OfFloor     Content = 6 // a Floor in JSON, in another group
 )
@@ -27,9 +27,9 @@ type Stamp struct {
 	Checked core.Index // Policy.Index of the policy that allowed the request
 	User    string     // empty while access control is off
 	Note    string     // for the audit trail; empty: the entry is not recorded
-	Claims  string     // an end user's claims as a JSON object, or empty; needs core.FeatureLevel3
+	Claims  string     // an end user's claims as a JSON object, or empty; needs core.LevelEndUsers
 	// Born is Policy.Born of the user, for OfSession in a group that has no users; else zero. It needs
-	// core.FeatureLevel3.
+	// core.LevelDirectory.
 	Born core.Index
 }
 

@@ -75,7 +75,7 @@ type Config struct {
 	// message of Raft.MaxMessageBytes.
 	MaxCommandBytes int
 
-	// MaxLargeCommandBytes replaces MaxCommandBytes from core.FeatureLevel3 on, if it is higher.
+	// MaxLargeCommandBytes replaces MaxCommandBytes from core.LevelLargeCommands on, if it is higher.
 	// Nodes of earlier versions refuse messages with such commands.
 	MaxLargeCommandBytes int
 

@@ -50,7 +50,7 @@ func (g *group) level() core.FeatureLevel {
 // isTooLarge reports whether the data of a request exceeds the limit at the group's feature level.
 func (g *group) isTooLarge(data []byte) bool {
 	return len(data) > g.config.MaxCommandBytes &&
-		(len(data) > g.config.MaxLargeCommandBytes || g.level() < core.FeatureLevel3)
+		(len(data) > g.config.MaxLargeCommandBytes || g.level() < core.LevelLargeCommands)
 }
 
 // tooLarge returns the error for data that isTooLarge. If there are two limits, it names the one
@@ -59,7 +59,7 @@ func (g *group) tooLarge(data []byte) error {
 	switch small, large := g.config.MaxCommandBytes, g.config.MaxLargeCommandBytes; {
 	case large <= small:
 		return core.ErrTooLarge
-	case g.level() < core.FeatureLevel3:
+	case g.level() < core.LevelLargeCommands:
 		return fmt.Errorf("%w: %d bytes, at most %d until cluster upgrade has run", core.ErrTooLarge,
 			len(data), small)
 	default:
@@ -262,7 +262,7 @@ func (e *Engine) forwarded(g *group, m *core.Message, wall int64, out *Effects) 
 		if t, ok := m.Trace(); ok {
 			c.Traced = &Traced{t, e.now}
 		}
-		c.Applies = g.level() >= core.FeatureLevel3
+		c.Applies = g.level() >= core.LevelLargeResults
 		kind := cmp.Or(core.RequestKind(min(m.Round, math.MaxUint8)), core.RequestCommand)
 		g.handleAsLeader(kind, m.Data, g.logTime(e.now, wall), c, out)
 	}

@@ -17,7 +17,7 @@ func (r *Raft) announceAPI(m *core.Message) {
 		return
 	}
 	if self := r.peer(r.config.ID); m.Kind == core.MsgVoteReply || self == nil ||
-		r.membership().Level >= core.FeatureLevel3 && self.member.API != r.config.API {
+		r.membership().Level >= core.LevelClientAddrs && self.member.API != r.config.API {
 		m.Data = []byte(r.config.API)
 	}
 }
@@ -33,7 +33,7 @@ func (p *peer) recordAPI(m *core.Message) {
 func (r *Raft) hasNewAPI() bool {
 	for i := range r.peers {
 		if p := &r.peers[i]; p.api != "" && p.api != p.member.API {
-			return r.membership().Level >= core.FeatureLevel3
+			return r.membership().Level >= core.LevelClientAddrs
 		}
 	}
 	return false
@@ -41,7 +41,7 @@ func (r *Raft) hasNewAPI() bool {
 
 // withAPIs returns m with the addresses that were announced. It forgets those that m cannot hold.
 func (r *Raft) withAPIs(m core.Membership) core.Membership {
-	if m.Level < core.FeatureLevel3 {
+	if m.Level < core.LevelClientAddrs {
 		return m
 	}
 	m = m.WithAPIs(func(member core.Member) string {

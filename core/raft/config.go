@@ -61,9 +61,9 @@ type Config struct {
 	// RestoredIndex is the last entry in that backup, if History.After is its history; else zero.
 	RestoredIndex core.Index
 	// Epoch is core.Membership.Epoch of the first entry, if this replica begins the group. It needs
-	// Disk and core.FeatureLevel3.
+	// Disk and core.LevelDirectory.
 	Epoch uint64
-	// API is the address at which clients reach this node. From core.FeatureLevel3 on, the leader
+	// API is the address at which clients reach this node. From core.LevelClientAddrs on, the leader
 	// writes it into the membership. Default: none is announced.
 	API string
 	// Lost says that this replica had a log and lost it, so the group exists. While its log is

@@ -39,7 +39,7 @@ func (r *Raft) newHistoryData(withDisks bool) []byte {
 // startHistoryIn lets the first empty EntryNoop of a proposal start the history. A group of version
 // 0.1 has none after its upgrade, and would have to wait for its next leader.
 func (r *Raft) startHistoryIn(entries []core.Entry) {
-	if r.config.NewHistory == 0 || r.membership().FeatureLevel() < core.FeatureLevel3 {
+	if r.config.NewHistory == 0 || r.membership().FeatureLevel() < core.LevelHistories {
 		return
 	}
 	for i := range entries {

@@ -144,7 +144,7 @@ func (m *Machine) mayOwn(user string, created core.Index) bool {
 
 // claim reports whether a session has the name of a user: others could read its results, or use up
 // its sequence numbers. A session without a name gets that of its first user. From
-// core.FeatureLevel3 on, mayOwn restricts that to the user who opened it.
+// core.LevelSessionOwners on, mayOwn restricts that to the user who opened it.
 func (t *table) claim(s *session, user string) bool {
 	if user != "" && s.user == "" {
 		t.digest ^= s.digest()

@@ -28,7 +28,7 @@ type levelAdmitter interface {
 func (p *parts) admit(
 	r *replica, level core.FeatureLevel, kind core.RequestKind, data []byte,
 ) *core.Failure {
-	if level == core.FeatureLevel1 && kind == core.RequestKeyed {
+	if level < core.LevelKeys && kind == core.RequestKeyed {
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with a key is not possible " +
 			"while the cluster may have nodes of earlier versions; run raft-client cluster upgrade"}
 	}
@@ -45,7 +45,7 @@ func (p *parts) admit(
 	if m, ok := r.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
 	}
-	if m, ok := r.made.(earlierAdmitter); ok && f == nil && level == core.FeatureLevel1 {
+	if m, ok := r.made.(earlierAdmitter); ok && f == nil && level < core.LevelKeys {
 		f = m.AdmitBesideEarlier(command)
 	}
 	if m, ok := r.made.(levelAdmitter); ok && f == nil {

@@ -124,7 +124,7 @@ func (p *parts) change(ctx context.Context, a *asked, c directory.Change) error 
 	switch level := p.groupStatus(core.DefaultGroup).FeatureLevel; {
 	case level == 0:
 		return core.ErrClosed
-	case level < core.FeatureLevel3:
+	case level < core.LevelDirectory:
 		return guard.DirectoryNeedsUpgrade()
 	}
 	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}

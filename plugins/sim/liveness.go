@@ -178,7 +178,7 @@ func (w *World) becomeReady(hosts []*Host) error {
 	}
 	return w.Until(patience, "address for clients of every healed member", func() bool {
 		now := w.oracle.membership
-		return now.Level < core.FeatureLevel3 || !slices.ContainsFunc(hosts, func(h *Host) bool {
+		return now.Level < core.LevelClientAddrs || !slices.ContainsFunc(hosts, func(h *Host) bool {
 			m, isMember := now.Find(h.ID)
 			return isMember && m.API != h.api()
 		})

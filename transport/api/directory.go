@@ -41,7 +41,7 @@ func (c Cluster) Machines(ctx context.Context, isStale bool) ([]byte, error) {
 		}
 		list := machineList{[]listedMachine{first}}
 		// Below that level there is no directory, and nodes may not know the request.
-		if g.FeatureLevel < core.FeatureLevel3 {
+		if g.FeatureLevel < core.LevelDirectory {
 			return marshal(list)
 		}
 		others, err := c.otherMachines(isStale)

@@ -87,7 +87,7 @@ func (r *Reconciler) seed(g *directory.Group, record Record) (*core.SnapshotMeta
 		return nil, err
 	}
 	alone = alone.Place(func(core.Member) core.DiskID { return record.Disk })
-	meta.Membership = alone.AtLevel(core.FeatureLevel3)
+	meta.Membership = alone.AtLevel(core.LevelDirectory)
 	meta.Membership.Epoch = 1
 	return &meta, nil
 }

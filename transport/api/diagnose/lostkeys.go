@@ -30,7 +30,7 @@ func lostKeys(v *View) []Finding {
 			}
 		}
 	}
-	if v.Leader == nil || v.Leader.Group.FeatureLevel < core.FeatureLevel3 {
+	if v.Leader == nil || v.Leader.Group.FeatureLevel < core.LevelLanguage7 {
 		f.next("raft-client cluster upgrade, once all nodes run this version")
 	}
 	f.next("raft-client script upgrade: version 7 keeps all keys")

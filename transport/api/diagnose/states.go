@@ -68,7 +68,7 @@ func (v *View) isOutdated(r *Replica) bool {
 	}
 	g := v.Leader.Group
 	return g.Placed && r.Member.Disk == 0 ||
-		g.FeatureLevel > core.FeatureLevel2 && r.Member.FeatureLevel < g.FeatureLevel
+		g.FeatureLevel >= core.LevelNumbered && r.Member.FeatureLevel < g.FeatureLevel
 }
 
 func outdated(v *View, r *Replica) *Finding {

@@ -29,7 +29,7 @@ type AskFunc func(endpoint string, data []byte) ([]byte, error)
 func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	at := v.answered()
 	if !slices.ContainsFunc(at, func(r *Replica) bool {
-		return r.Group.FeatureLevel >= core.FeatureLevel3
+		return r.Group.FeatureLevel >= core.LevelDirectory
 	}) {
 		return
 	}

@@ -88,7 +88,7 @@ func (x *exchange) machineBinds(d core.Description, isQuery bool) bool {
 		return true
 	}
 	g, _ := x.machine.Service.Status().Group(core.DefaultGroup)
-	return g.FeatureLevel >= core.FeatureLevel3
+	return g.FeatureLevel >= core.LevelNamedArguments
 }
 
 // doNamed carries out a command with named arguments.

@@ -26,7 +26,7 @@ func (b *batch) endUser(c *call) (identity, error) {
 		return identity{}, err
 	}
 	if !g.knowsEndUsers.Load() {
-		if g.group().FeatureLevel < core.FeatureLevel3 {
+		if g.group().FeatureLevel < core.LevelEndUsers {
 			return identity{}, unauthenticated(endUsersNeedUpgrade)
 		}
 		g.knowsEndUsers.Store(true)

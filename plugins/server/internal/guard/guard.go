@@ -71,7 +71,7 @@ type Guard struct {
 	unchecked sync.Pool // of *unchecked
 
 	fetching      fetching
-	knowsEndUsers atomic.Bool // the group was seen at core.FeatureLevel3
+	knowsEndUsers atomic.Bool // the group was seen at core.LevelEndUsers
 
 	ctx     context.Context // ended by Close
 	cancel  context.CancelFunc

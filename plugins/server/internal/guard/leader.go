@@ -87,10 +87,10 @@ func (g *Guard) AdmitBesideEarlier(kind core.RequestKind, data []byte) *core.Fai
 // change of access that a node has made for another level; that node catches up and makes it again.
 func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
 	admit := g.Admit
-	if level == core.FeatureLevel1 {
+	if level < core.LevelUsers {
 		admit = g.AdmitBesideEarlier
 	}
-	if kind == core.RequestStamped && level < core.FeatureLevel3 {
+	if kind == core.RequestStamped && level < core.LevelDirectory {
 		if s, _, _ := g.config.State().Policy.DecodeStamp(data); s.Content == access.OfDirectory {
 			return DirectoryNeedsUpgrade()
 		}
@@ -100,7 +100,7 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 	}
 	s, content, _ := g.config.State().Policy.DecodeStamp(data)
 	switch {
-	case s.Claims != "" && level < core.FeatureLevel3:
+	case s.Claims != "" && level < core.LevelEndUsers:
 		return &core.Failure{Code: access.CodeNotUpgraded, Message: endUsersNeedUpgrade}
 	case s.Content == access.OfFloor || s.Born != 0:
 		return misdirected()
@@ -116,13 +116,13 @@ func (g *Guard) AdmitAt(level core.FeatureLevel, kind core.RequestKind, data []b
 
 // refusalOfLevel refuses a change that needs more than its Level.
 func refusalOfLevel(c *access.Change) *core.Failure {
-	if c.Level < core.FeatureLevel3 && c.NamesMachine() {
+	if c.Level < core.LevelDirectory && c.NamesMachine() {
 		return machinesNeedUpgrade("a grant for a machine is")
 	}
 	return nil
 }
 
-// DirectoryNeedsUpgrade returns the refusal of a change of the directory below core.FeatureLevel3.
+// DirectoryNeedsUpgrade returns the refusal of a change of the directory below core.LevelDirectory.
 func DirectoryNeedsUpgrade() *core.Failure { return machinesNeedUpgrade("other machines are") }
 
 func machinesNeedUpgrade(subject string) *core.Failure {
@@ -132,7 +132,7 @@ func machinesNeedUpgrade(subject string) *core.Failure {
 
 // levelOfChanges returns access.Change.Level for a group at a feature level.
 func levelOfChanges(level core.FeatureLevel) core.FeatureLevel {
-	if level < core.FeatureLevel3 {
+	if level < core.LevelNumbered {
 		return 0
 	}
 	return level

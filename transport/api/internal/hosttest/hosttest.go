@@ -113,7 +113,7 @@ func (m *machine) Submit(requests []core.Request) {
 // Status implements core.Service.
 func (m *machine) Status() core.NodeStatus {
 	s := m.Node.Status()
-	s.History, s.Groups[0].FeatureLevel = &m.history, core.FeatureLevel3
+	s.History, s.Groups[0].FeatureLevel = &m.history, core.LevelDirectory
 	return s
 }
 
