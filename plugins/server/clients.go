@@ -25,7 +25,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	env.Listen = core.Addr(p.clientsAt())
 	env.Clients = &plugins.Clients{
 		MaxConns: p.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
-		APIAddr: p.apiAddr, History: p.records.history, Guard: p.guard, Monitor: p.Monitor,
+		APIAddr: p.apiAddr, History: p.records.History, Guard: p.guard, Monitor: p.Monitor,
 		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
 	}
 	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.ListenAPI}

@@ -5,8 +5,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
 func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
@@ -19,7 +17,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 		c.Machine.Name != "lua" || c.Cluster != "tidelock" || c.Log == nil {
 		t.Errorf("got %+v", c)
 	}
-	p := &parts{Config: c, records: &records{runs: nodedir.Runs{Last: 7}}, ended: &endingStore{}}
+	p := &parts{Config: c}
 	if got := p.apiAddr(3); got != "127.0.0.1:8103" {
 		t.Errorf("API of peer 3 at %s", got)
 	}
@@ -33,9 +31,12 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 	if m.Members[1].Addr != "127.0.0.1:9002" {
 		t.Errorf("peer 2 at %s", m.Members[1].Addr)
 	}
+	c.Dir = "d"
+	p.records = must(openRecords(fsForTest(t), c))
+	p.ended = p.records.Wrap(nil)
 	n := p.nodeConfig()
 	if n.Engine.Raft.ElectionTicks != 50 || n.Engine.Raft.HeartbeatTicks != 10 ||
-		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != 7 {
+		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != 3 {
 		t.Errorf("got %+v", n.Engine)
 	}
 }
@@ -50,7 +51,7 @@ func TestPeersOnOtherHosts(t *testing.T) {
 	if len(c.Peers) != 2 || c.Peers[0] != want[0] || c.Peers[1] != want[1] {
 		t.Errorf("got %+v, want %+v", c.Peers, want)
 	}
-	p := &parts{Config: c, records: &records{runs: nodedir.Runs{Last: 7}}, ended: &endingStore{}}
+	p := &parts{Config: c}
 	if c.listen[0] != "0.0.0.0:9001" || p.apiAddr(1) != "" {
 		t.Errorf("listens on %s, API at %q", c.listen, p.apiAddr(1))
 	}

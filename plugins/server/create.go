@@ -83,7 +83,7 @@ func (p *parts) enable(ctx context.Context, a *asked) error {
 // startHistory commits an empty entry if the cluster has no history, as after an upgrade from
 // version 0.1. The leader starts one with that entry. Nodes act on the directory only then.
 func (p *parts) startHistory(ctx context.Context) error {
-	hasOne := func() bool { return p.records.history().ID != 0 }
+	hasOne := func() bool { return p.records.History().ID != 0 }
 	if hasOne() {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
 func (p *parts) newGroup(
 	a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
-	d, history := new(*p.directory()), p.records.history().ID
+	d, history := new(*p.directory()), p.records.History().ID
 	d.Nodes = slices.Clone(d.Nodes)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)

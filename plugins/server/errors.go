@@ -3,6 +3,11 @@ package server
 import (
 	"errors"
 	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // ErrConfig matches every *ConfigError.
@@ -51,4 +56,20 @@ func (e *ConfigError) with(name func(Field) string) error {
 		args[i] = arg
 	}
 	return fmt.Errorf(e.format, args...)
+}
+
+// advise adds to an error about damaged data what to do next. Other nodes have the data, too, if
+// this one has accepted messages from any.
+func advise(err error, dir string) error {
+	var at *core.CorruptError
+	if !errors.As(err, &at) {
+		return err
+	}
+	next := "if other nodes have the data: tidelock rejoin " + quote.Path(dir)
+	if _, lost := nodedir.ReadIdentity(vfs.OS(), dir); lost != nil {
+		next = fmt.Sprintf("if other nodes have the data, move %s away and start the node as before", dir)
+	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {
+		next = "start over from a backup: tidelock restore"
+	}
+	return fmt.Errorf("%w. Restore the missing files, or, %s", err, next)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 // maxBehindChecks is the number of replicas that one step asks whether they have caught up.
@@ -38,9 +39,9 @@ type follower struct {
 func (p *parts) followDirectory(hosts ...*host) *follower {
 	f := &follower{parts: p, posted: make(chan struct{}, 1)}
 	c := reconcile.Config{
-		Node: p.ID, Zone: p.Zone, Disk: p.records.identity().Disk, Log: p.groupLog(),
+		Node: p.ID, Zone: p.Zone, Disk: p.records.Identity().Disk, Log: p.groupLog(),
 	}
-	for _, r := range p.records.replicaList() {
+	for _, r := range p.records.Replicas() {
 		c.Records = append(c.Records, reconcile.Record(r))
 	}
 	f.checkRemoval()
@@ -142,7 +143,7 @@ func (f *follower) storeCommit() {
 func (f *follower) Directory() *directory.Directory { return f.parts.applied() }
 
 // History implements reconcile.Host.
-func (f *follower) History() core.HistoryID { return f.parts.records.history().ID }
+func (f *follower) History() core.HistoryID { return f.parts.records.History().ID }
 
 // Status implements reconcile.Host. It also keeps the members and the role for the router.
 func (f *follower) Status(g core.GroupID) (core.GroupStatus, bool) {
@@ -180,13 +181,13 @@ type callerFunc func(core.Reply)
 func (f callerFunc) Replied(_ uint64, r core.Reply) { f(r) }
 
 // Save implements reconcile.Host.
-func (f *follower) Save(records []reconcile.Record) error {
-	list := make([]nodedir.Replica, len(records))
-	for i, r := range records {
+func (f *follower) Save(kept []reconcile.Record) error {
+	list := make([]nodedir.Replica, len(kept))
+	for i, r := range kept {
 		list[i] = nodedir.Replica(r)
 	}
-	err := f.parts.records.saveReplicas(list)
-	if isFatal(err) {
+	err := f.parts.records.SaveReplicas(list)
+	if records.IsFatal(err) {
 		f.parts.end(err)
 	}
 	return err

@@ -2,46 +2,26 @@ package server
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// readReplicas reads the records of the replicas, and compares them with the store. A group without
-// a record is kept, but not opened: the disk to which its votes belong is unknown. Errors:
-// core.ErrCorrupt.
-func (p *parts) readReplicas() error {
-	stored, err := p.store.Groups()
-	if err != nil {
-		return fmt.Errorf("list groups: %w", err)
-	}
-	stored = slices.DeleteFunc(stored, func(g core.GroupID) bool { return g == core.DefaultGroup })
-	found, err := nodedir.ReadReplicas(p.records.fs, p.Dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && len(stored) > 0:
-		return &core.CorruptError{Path: filepath.Join(p.Dir, nodedir.ReplicasName), Offset: -1,
-			Err: errors.New("the file is missing, but the store has logs of other machines")}
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+// readReplicas adds the replicas that the records list. A group without a record is kept, but not
+// opened: the disk to which its votes belong is unknown. Errors: core.ErrCorrupt.
+func (p *parts) readReplicas() (err error) {
+	if p.strays, err = p.records.ReadReplicas(p.store); err != nil {
 		return err
 	}
-	p.records.replicas.Store(&found.Replicas)
-	for _, record := range found.Replicas {
+	for _, record := range p.records.Replicas() {
 		p.addReplica(record)
 	}
-	for _, g := range stored {
-		if p.replicas.get(g) == nil {
-			p.strays = append(p.strays, g)
-			p.Log.Warn("the store has a group that "+nodedir.ReplicasName+" lacks; it stays closed",
-				"group", uint64(g))
-		}
+	for _, g := range p.strays {
+		p.Log.Warn("the store has a group that "+nodedir.ReplicasName+" lacks; it stays closed",
+			"group", uint64(g))
 	}
 	return nil
 }
@@ -73,7 +53,7 @@ func (p *parts) isUnplaced(id core.GroupID) bool {
 // holding returns the status of all replicas but that of core.DefaultGroup.
 func (p *parts) holding() directory.Holding {
 	h := directory.Holding{Node: p.ID}
-	records := p.records.replicaList()
+	records := p.records.Replicas()
 	open := map[core.GroupID]core.GroupStatus{}
 	if len(records) > 0 {
 		for _, g := range p.node.Status().Groups {
@@ -113,34 +93,4 @@ func (p *parts) describeReplica(record nodedir.Replica, g core.GroupStatus) dire
 		GroupStatus: s.Groups[0], LongCommands: s.LongCommands, Services: s.Services,
 		StoppedConversions: s.StoppedConversions, Backup: p.backupStatus(r.id),
 	}
-}
-
-// replicaList returns the replicas as they were last saved. It does not block.
-func (r *records) replicaList() []nodedir.Replica {
-	if list := r.replicas.Load(); list != nil {
-		return *list
-	}
-	return nil
-}
-
-// saveReplicas makes the list of replicas durable, after an identity that earlier versions refuse.
-func (r *records) saveReplicas(list []nodedir.Replica) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	err := r.held.check()
-	if owner := r.owner.WithReplicas(); err == nil && owner != r.owner {
-		err = r.setOwner(owner)
-	}
-	if err == nil {
-		err = r.explained(nodedir.Replicas{Replicas: list}.Write(r.fs, r.dir))
-	}
-	if err == nil {
-		r.replicas.Store(&list)
-	}
-	return err
-}
-
-// isFatal reports whether the node must stop after an error of its data directory.
-func isFatal(err error) bool {
-	return errors.Is(err, core.ErrCorrupt) || errors.Is(err, vfs.ErrSync)
 }

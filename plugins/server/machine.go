@@ -17,7 +17,7 @@ import (
 // machine, so that a node which its peers have refused can be started again with the right one.
 // Errors: *ConfigError, and those of the store and the snapshots.
 func (p *parts) checkMachine() error {
-	recorded := p.records.identity().Machine
+	recorded := p.records.Identity().Machine
 	if recorded == p.Machine.Name {
 		return nil
 	}

@@ -39,7 +39,7 @@ func (p *parts) checkMembers() error {
 // checkAlone returns an error if a node without a log and without Config.Peers has had peers: it
 // would start a new cluster instead of getting its data from them.
 func (p *parts) checkAlone() error {
-	if len(p.records.runs.Heard) == 0 {
+	if !p.records.HasHeardPeers() {
 		return nil
 	}
 	return mismatch("Peers", "%s: the log is empty, but this node had peers, which have its data: "+

@@ -132,18 +132,6 @@ func (c Config) checkTLSKept(had nodedir.Coverage) error {
 		Field("PeerTLS.Key"), Field("PeerTLS.CA"), Field("PeerTLS.Mode"))
 }
 
-// recordTLS writes how many of the transports have TLS, if that has changed.
-func (r *records) recordTLS(has nodedir.Coverage) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	owner := r.owner
-	if owner.PeerTLS == has {
-		return nil
-	}
-	owner.PeerTLS = has
-	return r.setOwner(owner)
-}
-
 // inProcess is the transport whose addresses are only names.
 const inProcess = "memory"
 

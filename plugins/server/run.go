@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
@@ -52,21 +53,33 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		return err
 	}
 	defer lock.Close()
-	records, err := openRecords(fsys, c)
+	r, err := openRecords(fsys, c)
 	if err != nil {
 		return advise(err, c.Dir)
 	}
-	if err := c.checkTLSKept(records.identity().PeerTLS); err != nil {
+	if err := c.checkTLSKept(r.Identity().PeerTLS); err != nil {
 		return err
 	}
 	if c.StoreFS == nil {
-		c.StoreFS = tracker{fsys, records.files}
+		c.StoreFS = r.StoreFS()
 	}
-	p, err := openParts(c, fsys, records)
+	p, err := openParts(c, fsys, r)
 	if err == nil {
 		err = p.run(ctx, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
+}
+
+// openRecords claims the data directory. Errors: *ConfigError, core.ErrCorrupt.
+func openRecords(fsys vfs.FS, c Config) (*records.Records, error) {
+	r, err := records.Open(records.Config{
+		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
+		Machine: c.Machine.Name, Log: c.Log,
+	})
+	if other, ok := errors.AsType[*records.OwnerError](err); ok {
+		return nil, mismatch(Field(other.Field), "%s", other.Text)
+	}
+	return r, err
 }
 
 // parts are the parts of a node. The store is open; the node opens the others.
@@ -76,8 +89,8 @@ type parts struct {
 	snapshots core.Snapshots
 	services  map[string]*outbox.Service // by name; all replicas share them
 	output    chan outputLine            // of all scripts
-	records   *records
-	ended     *endingStore       // store, as the node has it
+	records   *records.Records
+	ended     *records.Store     // store, as the node has it
 	ending    chan error         // why the node must stop; see end
 	tls       *secure.Server     // for clients; nil: none
 	scheduler *archive.Scheduler // nil without Backup
@@ -106,13 +119,12 @@ type parts struct {
 	isRemoved atomic.Bool // the node knows that it is no longer a member
 }
 
-func openParts(c Config, fsys vfs.FS, r *records) (*parts, error) {
+func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	services, err := c.openServices()
 	if err != nil {
 		return nil, err
 	}
-	env := c.env()
-	store, err := plugins.OpenStore(c.Store.Name, env, c.Store.Options)
+	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +132,8 @@ func openParts(c Config, fsys vfs.FS, r *records) (*parts, error) {
 		Config: c, store: store, records: r, ending: make(chan error, 1),
 		services: services, output: make(chan outputLine, maxOutputLines),
 		placing: make(chan struct{}, 1),
-		first:   &replica{id: core.DefaultGroup, history: r.history, log: c.Log},
-		ended:   &endingStore{Store: store, disk: diskGuard{env.Dir, vfs.Space}, records: r},
+		first:   &replica{id: core.DefaultGroup, history: r.History, log: c.Log},
+		ended:   r.Wrap(store),
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)

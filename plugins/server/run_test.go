@@ -228,3 +228,23 @@ func TestAddressInUseIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestDirectoryOfAnotherNodeNamesTheField(t *testing.T) {
+	c := alone(t, Config{})
+	if err := must(Start(t.Context(), c)).Close(); err != nil {
+		t.Fatal(err)
+	}
+	for field, change := range map[Field]func(*Config){
+		"ID":      func(c *Config) { c.ID = 2 },
+		"Cluster": func(c *Config) { c.Cluster = "x" },
+		"Store":   func(c *Config) { c.Store.Name = "bbolt" },
+	} {
+		other := c
+		change(&other)
+		_, err := Start(t.Context(), other)
+		if e, ok := errors.AsType[*ConfigError](err); !ok || e.Field != field ||
+			!strings.HasPrefix(err.Error(), "server: "+filepath.Join(c.Dir, "identity.json")+": the ") {
+			t.Errorf("%s: got %v", field, err)
+		}
+	}
+}

@@ -50,7 +50,7 @@ func (p *parts) restoreMachine(ctx context.Context, a *asked) (any, error) {
 		g, err := p.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
 			to := seeds.Target{Group: g.ID, Key: key}
 			cluster := session.Destination{
-				History: p.records.history(), IsGuarded: p.directory().Access, Now: time.Now().UnixNano(),
+				History: p.records.History(), IsGuarded: p.directory().Access, Now: time.Now().UnixNano(),
 			}
 			meta, lost, err := p.seeds.FromUpload(ctx, to, cluster, a.user, a.Stream)
 			g.History.After, g.History.From, g.LostKeys = meta.History.ID, meta.Snapshot.Index, lost

@@ -20,7 +20,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err := p.prepare(ctx); err != nil {
 		return closeAll(err, p.store)
 	}
-	defer p.records.release()
+	defer p.records.Release()
 	n, err := node.New(p.nodeConfig())
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
@@ -70,7 +70,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err = closeAll(err, api, layers, n, follower); err != nil {
 		return err
 	}
-	return p.closeRecords()
+	return p.ended.RecordEnd()
 }
 
 // prepare checks the data directory, and begins an incarnation. Afterwards the records must be
@@ -84,13 +84,13 @@ func (p *parts) prepare(ctx context.Context) error {
 		err = p.readReplicas()
 	}
 	if err == nil {
-		err = p.beginIncarnation(ctx)
+		err = p.records.Begin(ctx, p.store, p.clock())
 	}
 	if err == nil {
 		err = p.openSeeds()
 	}
 	if err == nil {
-		err = p.records.hold()
+		err = p.records.Hold()
 	}
 	return err
 }
@@ -109,10 +109,10 @@ func (p *parts) startReplicas() (stop func()) {
 
 // nodeConfig returns the configuration of the node.
 func (p *parts) nodeConfig() node.Config {
-	owner := p.records.identity()
+	owner := p.records.Identity()
 	return node.Config{
 		Engine: engine.Config{
-			Node: p.ID, Incarnation: p.records.incarnation(), Tick: p.Tick.Nanoseconds(),
+			Node: p.ID, Incarnation: p.records.Incarnation(), Tick: p.Tick.Nanoseconds(),
 			Disk: owner.Disk, History: owner.History, NewHistory: nodedir.NewHistory(),
 			Raft: raft.Config{
 				ElectionTicks:  int(p.Election / p.Tick),
@@ -130,10 +130,10 @@ func (p *parts) nodeConfig() node.Config {
 			SnapshotEntries: p.SnapshotEntries, SnapshotBytes: p.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
-		OnHistory: p.records.learn,
+		OnHistory: p.records.Learn,
 		Cluster:   core.ClusterIDOf(p.Cluster), Version: p.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: p.Members()}},
-		Store:     p.ended.watched(),
+		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.makeMachine, Replica: p.storedReplica,
 		Log: p.groupLog(), IsUnplaced: p.isUnplaced, Clock: p.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,

@@ -34,7 +34,7 @@ func (p *parts) openPeerPorts(env plugins.Env, inbox core.Inbox) (core.Transport
 	if err != nil {
 		return nil, err
 	}
-	if err := p.records.recordTLS(p.tlsCoverage()); err != nil {
+	if err := p.records.RecordTLS(p.tlsCoverage()); err != nil {
 		return nil, closeAll(err, transport)
 	}
 	p.ports.Store(&ports)

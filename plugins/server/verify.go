@@ -3,26 +3,28 @@ package server
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 // verifier implements core.PeerVerifier with the records of the data directory. It stops the node
 // if a peer proves that the directory must not be used.
 type verifier struct {
-	*records
-	join []core.NodeID               // the nodes of the cluster to join
-	addr func(core.NodeID) core.Addr // the address of a node; empty: unknown
-	end  func(reason error)          // stops the node
+	records      *records.Records
+	dir, machine string
+	join         []core.NodeID               // the nodes of the cluster to join
+	addr         func(core.NodeID) core.Addr // the address of a node; empty: unknown
+	end          func(reason error)          // stops the node
 }
 
 func (p *parts) verifier() *verifier {
-	v := &verifier{records: p.records, end: p.end, addr: p.addrOf}
+	v := &verifier{
+		records: p.records, dir: p.Dir, machine: p.Machine.Name, end: p.end, addr: p.addrOf,
+	}
 	if p.Join {
 		for _, peer := range p.Peers {
 			v.join = append(v.join, peer.ID)
@@ -49,16 +51,7 @@ func (p *parts) addrOf(id core.NodeID) core.Addr {
 }
 
 // Identity implements core.PeerVerifier.
-func (v *verifier) Identity(to core.NodeID) core.PeerIdentity {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	heard := v.runs.Heard[to]
-	return core.PeerIdentity{
-		History: v.owner.History.ID, After: v.owner.After, Disk: v.owner.Disk, Run: v.runs.Last,
-		Before: v.runs.Before, HeardDisk: heard.Disk, HeardRun: heard.Run,
-		Machine: core.MachineIDOf(v.machine),
-	}
-}
+func (v *verifier) Identity(to core.NodeID) core.PeerIdentity { return v.records.PeerIdentity(to) }
 
 // VerifyPeer implements core.PeerVerifier.
 func (v *verifier) VerifyPeer(
@@ -92,30 +85,12 @@ func (v *verifier) VerifyPeer(
 				core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
 		}
 	}
-	return v.hear(peer, incarnationOf(is))
+	return v.records.Hear(peer, incarnationOf(is))
 }
 
 // incarnationOf returns the incarnation that a peer reports for itself.
 func incarnationOf(is core.PeerIdentity) nodedir.PeerRun {
 	return nodedir.PeerRun{Disk: is.Disk, Run: is.Run}
-}
-
-// hear records the newest incarnation of a peer.
-func (v *verifier) hear(peer core.NodeID, run nodedir.PeerRun) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	next := v.runs
-	if next.Heard = maps.Clone(next.Heard); next.Heard == nil {
-		next.Heard = map[core.NodeID]nodedir.PeerRun{}
-	}
-	next.Heard[peer] = run
-	err := v.save(next)
-	if vfs.IsFull(err) {
-		// Refusing the peer would do more harm. The next write of the file includes its
-		// incarnation.
-		v.runs, err = next, nil
-	}
-	return err
 }
 
 // forgotten stops this node if a peer has accepted a later incarnation of it than the directory
@@ -150,7 +125,7 @@ func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
 func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity) error {
 	text := fmt.Sprintf("this node runs machine %s, node %d %s", v.machine, peer,
 		machineText(is.Machine))
-	if slices.Contains(v.join, peer) && v.identity().History.ID == 0 {
+	if slices.Contains(v.join, peer) && v.records.Identity().History.ID == 0 {
 		v.end(invalid("Machine", ": %s", text))
 	}
 	return fmt.Errorf("%w: %s", core.ErrOtherMachine, text)

@@ -11,20 +11,35 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
-// verifierForTest is one of node 1, in its third run, that was to join node 2. What ends the node
-// is left in ended.
+// fsForTest returns a disk with the directory d of node 1, in its third run.
+func fsForTest(t *testing.T) vfs.FS {
+	t.Helper()
+	fsys, owner := vfs.NewMemory(1), nodedir.NewIdentity(1, "tidelock", "wal")
+	owner.Disk, owner.History.ID = 1, 7
+	err := errors.Join(fsys.MkdirAll("d"), owner.Write(fsys, "d"),
+		nodedir.Runs{Format: 1, Last: 3, Before: 2}.Write(fsys, "d"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fsys
+}
+
+// verifierForTest is one of node 1, which was to join node 2. What ends the node is left in ended.
 func verifierForTest(t *testing.T, fsys vfs.FS) (v *verifier, ended *error) {
 	t.Helper()
-	ended = new(error)
-	r := &records{
-		fs: fsys, dir: "d", held: heldFiles{},
-		owner: nodedir.Identity{Format: 1, Node: 1, Disk: 1, History: core.History{ID: 7}},
-		runs:  nodedir.Runs{Format: 1, Last: 3, Before: 2},
+	r, err := records.Open(records.Config{
+		FS: fsys, Dir: "d", Node: 1, Cluster: "tidelock", Store: "wal", Machine: "lua",
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
+	ended = new(error)
 	return &verifier{
-		records: r, join: []core.NodeID{2}, end: func(reason error) { *ended = reason },
+		records: r, dir: "d", machine: "lua", join: []core.NodeID{2},
+		end:  func(reason error) { *ended = reason },
 		addr: func(id core.NodeID) core.Addr { return core.Addr(fmt.Sprint("at:", id)) },
 	}, ended
 }

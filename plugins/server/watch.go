@@ -4,82 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 // watchPeriod is the time between two checks of the data directory.
 const watchPeriod = time.Second
-
-// heldFiles are the files and directories that a running node relies on, by path. They stay open,
-// so that no other file can get their inode number.
-type heldFiles map[string]*os.File
-
-// open opens a path, and closes the file that was opened there before.
-func (h heldFiles) open(path string) error {
-	file, err := vfs.OpenShared(path)
-	if err != nil {
-		return err
-	}
-	if old := h[path]; old != nil {
-		_ = old.Close() // it was only held
-	}
-	h[path] = file
-	return nil
-}
-
-// check checks that each path still leads to the same file. A link to a directory that was moved
-// does; a directory with a new mount does not. Errors: core.ErrCorrupt; after any other error, the
-// result is unknown.
-func (h heldFiles) check() error {
-	for path, file := range h {
-		was, err := file.Stat()
-		if err != nil {
-			return fmt.Errorf("check %s: %w", path, err)
-		}
-		if err := checkFile(path, was); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkFile checks that a path leads to a file: to was, unless that is nil. Errors: as
-// heldFiles.check.
-func checkFile(path string, was os.FileInfo) error {
-	is, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-		return removed(path + " is gone")
-	case err != nil:
-		return fmt.Errorf("check %s: %w", path, err)
-	case was != nil && !os.SameFile(was, is):
-		return removed(path + " was replaced")
-	}
-	return nil
-}
-
-func removed(how string) error {
-	return nodedir.Corrupt(fmt.Errorf("the data directory, or a part of it, was removed or replaced "+
-		"while the node ran: %s. Writes would be lost, so the node has stopped: bring the directory "+
-		"back, then start the node", how))
-}
-
-// close closes all files.
-func (h heldFiles) close() {
-	for path, file := range h {
-		_ = file.Close() // it was only held
-		delete(h, path)
-	}
-}
 
 // watch starts checking the data directory. end stops it and waits.
 func (p *parts) watch(n *node.Node) (end func()) {
@@ -98,14 +34,14 @@ func (p *parts) look(n *node.Node, done <-chan struct{}) {
 	defer ticker.Stop()
 	var last string // that was logged
 	for round := 0; ; round++ {
-		err := p.records.present()
+		err := p.records.Present()
 		if err == nil {
 			err = p.noteReach(groupService{n, core.DefaultGroup})
 		}
 		if err == nil {
 			err = errors.Join(p.checkSnapshots(n, round), p.seeds.Sweep(p.directory()))
 		}
-		if isFatal(err) {
+		if records.IsFatal(err) {
 			p.end(err)
 			return
 		}
@@ -129,14 +65,7 @@ func (p *parts) noteReach(service core.Service) error {
 		return nil
 	}
 	p.members.Store(&group.Members)
-	term, err := p.store.Term(core.DefaultGroup, group.AppliedIndex)
-	if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
-		return nil // the next check records it
-	}
-	if err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
-	return p.records.extend(nodedir.Reach{Term: term, Index: group.AppliedIndex})
+	return p.records.NoteApplied(p.store, group.AppliedIndex)
 }
 
 // snapshotChecks bounds the other groups whose snapshots are looked for in one round.
@@ -146,7 +75,7 @@ const snapshotChecks = 64
 // snapshots, and those of the other groups whose turn it is.
 func (p *parts) checkSnapshots(n *node.Node, round int) error {
 	err := p.checkSnapshot(n, core.DefaultGroup)
-	replicas := p.records.replicaList()
+	replicas := p.records.Replicas()
 	for i := range min(len(replicas), snapshotChecks) {
 		if r := replicas[(round*snapshotChecks+i)%len(replicas)]; p.replicaOf(r.Group) != nil {
 			if gone := p.checkSnapshot(n, r.Group); gone != nil && err == nil {

@@ -79,6 +79,9 @@ type arrow struct {
 	foreign bool
 }
 
+// inServer begins the paths of the parts of a node.
+const inServer = "plugins/server/internal/"
+
 var arrows = []arrow{
 	{"core/internal", []string{"core/internal"}, false},
 	{"core/quorum", []string{"core!", "core/internal"}, false},
@@ -100,6 +103,7 @@ var arrows = []arrow{
 	{"plugins/standard", []string{"plugins", "transport", "persist", "scripting"}, false},
 	{"plugins/minimal", []string{"plugins", "transport", "persist", "scripting"}, false},
 	{"plugins/server/internal/issuer", []string{"core!", "core/access", "transport/secure"}, true},
+	{inServer + "records", []string{"core!", "core/node", "persist", "plugins!"}, false},
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
 		"persist", "scripting"}, false},

@@ -108,6 +108,6 @@ var records = []Mutant{
 		File: "persist/nodedir/runs.go",
 		Old:  "case want == nil:",
 		New:  "case want == nil || want.Index > 0:",
-		Test: "TestLogThatLacksWhatItHeldIsRefused", Package: "plugins/server",
+		Test: "TestLogThatLacksWhatItHeldIsRefused", Package: "plugins/server/internal/records",
 	},
 }

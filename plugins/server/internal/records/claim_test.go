@@ -1,7 +1,8 @@
-package server
+package records
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -9,13 +10,18 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-func configForTest(t *testing.T, dir string) Config {
-	t.Helper()
-	c, err := Config{ID: 1, Dir: dir}.complete()
-	if err != nil {
-		t.Fatal(err)
+func configForTest(fsys vfs.FS) Config {
+	return Config{
+		FS: fsys, Dir: "d", Node: 1, Cluster: "tidelock", Store: "wal", Machine: "lua",
+		Log: slog.New(slog.DiscardHandler),
 	}
-	return c
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }
 
 func fsForTest(t *testing.T) vfs.FS {
@@ -28,12 +34,13 @@ func fsForTest(t *testing.T) vfs.FS {
 }
 
 func TestDirectoryIsClaimedOnceAndForAll(t *testing.T) {
-	fsys, c := fsForTest(t), configForTest(t, "d")
-	made, err := claim(fsys, c)
+	fsys := fsForTest(t)
+	c := configForTest(fsys)
+	made, err := claim(c)
 	if err != nil || made.Disk == 0 || made.Disk>>63 != 0 {
 		t.Fatalf("got %+v, %v, want a disk of 63 bits", made, err)
 	}
-	if again, err := claim(fsys, c); err != nil || again != made {
+	if again, err := claim(c); err != nil || again != made {
 		t.Errorf("got %+v, %v, want %+v", again, err, made)
 	}
 	content, err := vfs.ReadFile(fsys, "d/identity.json", 4096)
@@ -49,15 +56,16 @@ func TestDirectoryOfAnotherIsLeftAlone(t *testing.T) {
 		change func(*Config)
 		text   string
 	}{
-		{func(c *Config) { c.ID = 2 }, "the directory belongs to node 1, this is node 2"},
+		{func(c *Config) { c.Node = 2 }, "the directory belongs to node 1, this is node 2"},
 		{func(c *Config) { c.Cluster = "x" },
 			`the directory belongs to cluster "tidelock", this node to "x"`},
-		{func(c *Config) { c.Store.Name = "bbolt" },
+		{func(c *Config) { c.Store = "bbolt" },
 			"the log is kept by store wal, but this node is configured for bbolt; to move it: " +
 				"tidelock migrate-store --from wal:d --to bbolt:d"},
 	} {
-		fsys, config := fsForTest(t), configForTest(t, "d")
-		if _, err := claim(fsys, config); err != nil {
+		fsys := fsForTest(t)
+		config := configForTest(fsys)
+		if _, err := claim(config); err != nil {
 			t.Fatal(err)
 		}
 		before, err := vfs.ReadFile(fsys, "d/identity.json", 4096)
@@ -65,8 +73,8 @@ func TestDirectoryOfAnotherIsLeftAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.change(&config)
-		_, err = claim(fsys, config)
-		if !errors.Is(err, ErrConfig) || err.Error() != "server: d/identity.json: "+c.text {
+		_, err = claim(config)
+		if !errors.As(err, new(*OwnerError)) || err.Error() != "d/identity.json: "+c.text {
 			t.Errorf("got %v, want %s", err, c.text)
 		}
 		after, err := vfs.ReadFile(fsys, "d/identity.json", 4096)
@@ -84,7 +92,7 @@ func TestDataOfAnotherStoreAreNoEmptyDirectory(t *testing.T) {
 	if err := vfs.WriteFile(fsys, "d/memory/log", []byte("a log")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := claim(fsys, configForTest(t, "d")); !errors.Is(err, core.ErrCorrupt) {
+	if _, err := claim(configForTest(fsys)); !errors.Is(err, core.ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }
@@ -97,7 +105,7 @@ func TestDamagedIdentityIsCorruption(t *testing.T) {
 		if err := vfs.WriteFile(fsys, "d/identity.json", []byte(content)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := claim(fsys, configForTest(t, "d")); !errors.Is(err, core.ErrCorrupt) {
+		if _, err := claim(configForTest(fsys)); !errors.Is(err, core.ErrCorrupt) {
 			t.Errorf("%s: got %v", content, err)
 		}
 	}
@@ -108,7 +116,7 @@ func TestIdentityOfAnotherVersionIsRefused(t *testing.T) {
 	if err := vfs.WriteFile(fsys, "d/identity.json", []byte(`{"format":3}`)); err != nil {
 		t.Fatal(err)
 	}
-	_, err := claim(fsys, configForTest(t, "d"))
+	_, err := claim(configForTest(fsys))
 	if err == nil || !strings.Contains(err.Error(), "format 3, want 1 or 2") {
 		t.Errorf("got %v", err)
 	}
@@ -120,7 +128,7 @@ func TestDataWithoutIdentityIsCorruption(t *testing.T) {
 		if err := fsys.MkdirAll(sub); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := claim(fsys, configForTest(t, "d")); err != nil {
+		if _, err := claim(configForTest(fsys)); err != nil {
 			t.Fatalf("an empty directory: %v", err)
 		}
 		if err := fsys.Remove("d/identity.json"); err != nil {
@@ -129,7 +137,7 @@ func TestDataWithoutIdentityIsCorruption(t *testing.T) {
 		if err := vfs.WriteFile(fsys, sub+"/something", nil); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := claim(fsys, configForTest(t, "d")); !errors.Is(err, core.ErrCorrupt) {
+		if _, err := claim(configForTest(fsys)); !errors.Is(err, core.ErrCorrupt) {
 			t.Errorf("%s: got %v", sub, err)
 		}
 	}
@@ -150,16 +158,16 @@ func TestClaimSurvivesPowerCuts(t *testing.T) {
 			}
 			return nil
 		})
-		_, err := claim(faulty, configForTest(t, "d"))
+		_, err := claim(configForTest(faulty))
 		claimed := err == nil
 		after := memory.Crash()
-		if _, err := claim(after, configForTest(t, "d")); err != nil {
+		if _, err := claim(configForTest(after)); err != nil {
 			t.Fatalf("cut at %d: %v", cut, err)
 		}
 		if claimed {
-			other := configForTest(t, "d")
-			other.ID = 2
-			if _, err := claim(after, other); !errors.Is(err, ErrConfig) {
+			other := configForTest(after)
+			other.Node = 2
+			if _, err := claim(other); !errors.As(err, new(*OwnerError)) {
 				t.Errorf("cut at %d: got %v", cut, err)
 			}
 			return
@@ -174,11 +182,11 @@ func TestDirectoryOfAnEarlierVersionGetsADiskID(t *testing.T) {
 	if err := vfs.WriteFile(fsys, "d/identity.json", []byte(old)); err != nil {
 		t.Fatal(err)
 	}
-	got, err := claim(fsys, configForTest(t, "d"))
+	got, err := claim(configForTest(fsys))
 	if err != nil || got.Disk == 0 || got.Node != 1 || got.Cluster != "tidelock" {
 		t.Fatalf("got %+v, %v", got, err)
 	}
-	if again, err := claim(fsys, configForTest(t, "d")); err != nil || again != got {
+	if again, err := claim(configForTest(fsys)); err != nil || again != got {
 		t.Errorf("got %+v, %v, want %+v", again, err, got)
 	}
 }

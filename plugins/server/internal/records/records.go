@@ -1,9 +1,10 @@
-package server
+package records
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"path/filepath"
@@ -18,15 +19,29 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// records are the identity and the incarnations in the data directory of a running node. The
+// Config describes a node and its data directory. All fields are required.
+type Config struct {
+	FS      vfs.FS
+	Dir     string // the data directory, which exists and is locked
+	Node    core.NodeID
+	Cluster string
+	Store   string // the name of the plugin
+	Machine string // the name of the plugin
+	Log     *slog.Logger
+}
+
+func (c Config) storeDir() string { return filepath.Join(c.Dir, c.Store) }
+
+// Records are the identity and the incarnations in the data directory of a running node. The
 // methods may be called from several goroutines; the files change one at a time.
-type records struct {
+type Records struct {
 	fs    vfs.FS
 	dir   string
 	store string      // directory of the store's files, if it has any
 	files *storeFiles // those that the store uses
 
 	machine string // the name of the running machine
+	log     *slog.Logger
 
 	mu    sync.Mutex
 	owner nodedir.Identity
@@ -38,31 +53,35 @@ type records struct {
 	written  written
 }
 
-// openRecords claims the data directory for the node. If the log has had entries, it checks that
-// the store still has files: the store would create new ones. Errors: as claim.
-func openRecords(fsys vfs.FS, c Config) (*records, error) {
-	r := &records{fs: fsys, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
-	r.files, r.machine = newStoreFiles(r.store), c.Machine.Name
+// Open claims the data directory for the node. If the log has had entries, it checks that
+// the store still has files: the store would create new ones. Errors: *OwnerError,
+// core.ErrCorrupt.
+func Open(c Config) (*Records, error) {
+	r := &Records{fs: c.FS, dir: c.Dir, log: c.Log, store: c.storeDir(), held: heldFiles{}}
+	r.files, r.machine = newStoreFiles(r.store), c.Machine
 	var err error
-	if r.owner, err = claim(fsys, c); err != nil {
+	if r.owner, err = claim(c); err != nil {
 		return nil, err
 	}
 	known := r.owner.History
 	r.known.Store(&known)
-	if r.runs, err = nodedir.ReadRuns(fsys, c.Dir); err != nil || r.runs.Reach == nil {
+	if r.runs, err = nodedir.ReadRuns(c.FS, c.Dir); err != nil || r.runs.Reach == nil {
 		return r, err
 	}
-	found, err := nodedir.HasFiles(fsys, r.store)
+	found, err := nodedir.HasFiles(c.FS, r.store)
 	if err == nil && !found {
 		err = r.runs.Missing(r.dir, r.owner, "the log is gone", true)
 	}
 	return r, err
 }
 
-// begin checks that the log is the one that the directory has held, records the machine, and
-// numbers this incarnation. The number is durable before any peer learns it. Errors:
-// core.ErrCorrupt.
-func (r *records) begin(store core.Store, now time.Time) error {
+// StoreFS returns the file system for the store. If the store uses it as a vfs.Tracker, Present
+// checks its files.
+func (r *Records) StoreFS() vfs.FS { return tracker{r.fs, r.files} }
+
+// begin is one attempt of Begin. It also records the machine. The number of the incarnation is
+// durable before any peer learns it.
+func (r *Records) begin(store core.Store, now time.Time) error {
 	next, err := r.next(now)
 	if err != nil {
 		return err
@@ -93,7 +112,7 @@ const maxFirstOffset = 1 << 24
 // next returns the record with a new incarnation. Its number is above all earlier ones, even if the
 // clock was set back; and it depends on the clock, so that a node with a new disk does not repeat
 // its old numbers. Errors: core.ErrCorrupt for a file of another data directory.
-func (r *records) next(now time.Time) (nodedir.Runs, error) {
+func (r *Records) next(now time.Time) (nodedir.Runs, error) {
 	next, disk := r.runs, r.owner.Disk
 	path := filepath.Join(r.dir, nodedir.RunsName)
 	switch {
@@ -114,7 +133,7 @@ func (r *records) next(now time.Time) (nodedir.Runs, error) {
 }
 
 // save writes the incarnations. The caller holds mu.
-func (r *records) save(next nodedir.Runs) error {
+func (r *Records) save(next nodedir.Runs) error {
 	err := next.Write(r.fs, r.dir)
 	if err == nil {
 		r.runs = next
@@ -123,7 +142,7 @@ func (r *records) save(next nodedir.Runs) error {
 }
 
 // explained replaces an error by that of removed files, if they were removed. The caller holds mu.
-func (r *records) explained(err error) error {
+func (r *Records) explained(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -133,15 +152,15 @@ func (r *records) explained(err error) error {
 	return err
 }
 
-// incarnation returns the number of this incarnation.
-func (r *records) incarnation() uint32 {
+// Incarnation returns the number of this incarnation.
+func (r *Records) Incarnation() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.runs.Last
 }
 
-// identity returns the identity of the data directory.
-func (r *records) identity() nodedir.Identity {
+// Identity returns the identity of the data directory.
+func (r *Records) Identity() nodedir.Identity {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.owner
@@ -149,7 +168,7 @@ func (r *records) identity() nodedir.Identity {
 
 // renew gives the directory a new disk id if the node has run before and the log is empty: the node
 // may have forgotten its votes.
-func (r *records) renew() error {
+func (r *Records) renew() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.runs.Last == 0 {
@@ -166,7 +185,7 @@ func (r *records) renew() error {
 }
 
 // setOwner writes the identity, unless the files were removed. The caller holds mu.
-func (r *records) setOwner(owner nodedir.Identity) error {
+func (r *Records) setOwner(owner nodedir.Identity) error {
 	err := r.held.check()
 	if err == nil {
 		err = r.explained(owner.Write(r.fs, r.dir))
@@ -182,8 +201,8 @@ func (r *records) setOwner(owner nodedir.Identity) error {
 	return r.held.open(path) // writing has replaced the file
 }
 
-// hold opens the files that the node relies on, to notice if they are removed.
-func (r *records) hold() error {
+// Hold opens the files that the node relies on, to notice if they are removed.
+func (r *Records) Hold() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := r.held.open(filepath.Join(r.dir, nodedir.IdentityName)); err != nil {
@@ -195,8 +214,9 @@ func (r *records) hold() error {
 	return nil // the store has no files here
 }
 
-// present checks that the files are still there; see heldFiles.check and storeFiles.check.
-func (r *records) present() error {
+// Present checks that the files are still there. Errors: core.ErrCorrupt; after any other
+// error, the result is unknown.
+func (r *Records) Present() error {
 	r.mu.Lock()
 	err := r.held.check()
 	r.mu.Unlock()
@@ -206,15 +226,15 @@ func (r *records) present() error {
 	return r.files.check()
 }
 
-// release closes the files of hold.
-func (r *records) release() {
+// Release closes the files of Hold.
+func (r *Records) Release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.held.close()
 }
 
-// learn writes the history of the cluster, once it is known or has changed.
-func (r *records) learn(known core.History) error {
+// Learn writes the history of the cluster, once it is known or has changed.
+func (r *Records) Learn(known core.History) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	owner := r.owner
@@ -226,11 +246,24 @@ func (r *records) learn(known core.History) error {
 	return nil
 }
 
-// history returns the known history of the cluster. It does not block.
-func (r *records) history() core.History { return *r.known.Load() }
+// History returns the known history of the cluster. It does not block.
+func (r *Records) History() core.History { return *r.known.Load() }
+
+// NoteApplied records the last applied entry of core.DefaultGroup, which is committed and durable
+// here.
+func (r *Records) NoteApplied(store core.Store, applied core.Index) error {
+	term, err := store.Term(core.DefaultGroup, applied)
+	if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
+		return nil // the next call records it
+	}
+	if err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	return r.extend(nodedir.Reach{Term: term, Index: applied})
+}
 
 // extend records how far the logs reach now: that of core.DefaultGroup to an entry.
-func (r *records) extend(to nodedir.Reach) error {
+func (r *Records) extend(to nodedir.Reach) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := r.runs
@@ -250,7 +283,7 @@ func (r *records) extend(to nodedir.Reach) error {
 
 // check checks that the log is the one that the directory has held. It returns the last committed
 // entry; nil for a store without files in the directory. Errors: core.ErrCorrupt.
-func (r *records) check(store core.Store) (*nodedir.Reach, error) {
+func (r *Records) check(store core.Store) (*nodedir.Reach, error) {
 	state, err := store.State(core.DefaultGroup)
 	if errors.Is(err, core.ErrNoGroup) {
 		if r.runs.Reach != nil {
@@ -272,7 +305,7 @@ func (r *records) check(store core.Store) (*nodedir.Reach, error) {
 }
 
 // committed returns the last entry that is known to be committed.
-func (r *records) committed(store core.Store, state core.State) (*nodedir.Reach, error) {
+func (r *Records) committed(store core.Store, state core.State) (*nodedir.Reach, error) {
 	if found, err := nodedir.HasFiles(r.fs, r.store); err != nil || !found {
 		return nil, err
 	}
@@ -282,4 +315,21 @@ func (r *records) committed(store core.Store, state core.State) (*nodedir.Reach,
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
 	return &at, nil
+}
+
+// IsFatal reports whether the node must stop after an error of its data directory.
+func IsFatal(err error) bool {
+	return errors.Is(err, core.ErrCorrupt) || errors.Is(err, vfs.ErrSync)
+}
+
+// RecordTLS writes how many of the transports have TLS, if that has changed.
+func (r *Records) RecordTLS(has nodedir.Coverage) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	owner := r.owner
+	if owner.PeerTLS == has {
+		return nil
+	}
+	owner.PeerTLS = has
+	return r.setOwner(owner)
 }

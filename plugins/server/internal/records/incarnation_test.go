@@ -1,4 +1,4 @@
-package server
+package records
 
 import (
 	"errors"
@@ -18,9 +18,9 @@ import (
 )
 
 // beginForTest begins a run on an empty log.
-func beginForTest(t *testing.T, fsys vfs.FS, now time.Time) (*records, error) {
+func beginForTest(t *testing.T, fsys vfs.FS, now time.Time) (*Records, error) {
 	t.Helper()
-	r, err := openRecords(fsys, configForTest(t, "d"))
+	r, err := Open(configForTest(fsys))
 	if err != nil {
 		return r, err
 	}
@@ -42,11 +42,11 @@ func TestIncarnationRises(t *testing.T) {
 	} {
 		now = now.Add(later)
 		r, err := beginForTest(t, disk, now)
-		if err != nil || r.incarnation() <= last || r.incarnation() < node.Incarnation(now) ||
+		if err != nil || r.Incarnation() <= last || r.Incarnation() < node.Incarnation(now) ||
 			r.runs.Before != last {
 			t.Fatalf("run %d at %v: got %+v after %d, %v", i, now, r.runs, last, err)
 		}
-		last, disk = r.incarnation(), disk.Crash()
+		last, disk = r.Incarnation(), disk.Crash()
 	}
 }
 
@@ -107,7 +107,7 @@ func TestFilesOfDifferentDirectoriesDoNotFit(t *testing.T) {
 	if err := nodedir.NewIdentity(1, "tidelock", "wal").Write(fsys, "d"); err != nil {
 		t.Fatal(err)
 	}
-	r, err := openRecords(fsys, configForTest(t, "d"))
+	r, err := Open(configForTest(fsys))
 	if err == nil {
 		err = r.begin(logForTest(t, 1, 1), time.Now())
 	}
@@ -125,7 +125,7 @@ func TestNodeThatRemembersNothingIsANewDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		seen[r.identity().Disk] = true
+		seen[r.Identity().Disk] = true
 	}
 	if len(seen) != 3 {
 		t.Errorf("three runs had %d disks", len(seen))

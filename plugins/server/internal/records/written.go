@@ -1,4 +1,4 @@
-package server
+package records
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// written holds what becomes nodedir.Runs.Written with the next records.extend. It has its own
+// written holds what becomes nodedir.Runs.Written with the next Records.extend. It has its own
 // mutex, so that no write of the log waits for a write of that file.
 type written struct {
 	mu   sync.Mutex
@@ -32,7 +32,7 @@ func (w *written) replace(g core.GroupID, next ...nodedir.Written) {
 }
 
 // beforeWrite forgets the entries of the logs that a batch empties, durably.
-func (r *records) beforeWrite(batch []core.Update) error {
+func (r *Records) beforeWrite(batch []core.Update) error {
 	for i := range batch {
 		if u := &batch[i]; u.Group != core.DefaultGroup && (u.Remove || u.Install != nil) {
 			if err := r.forget(u.Group); err != nil {
@@ -43,7 +43,7 @@ func (r *records) beforeWrite(batch []core.Update) error {
 	return nil
 }
 
-func (r *records) forget(g core.GroupID) error {
+func (r *Records) forget(g core.GroupID) error {
 	r.written.replace(g)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,7 +60,7 @@ func (r *records) forget(g core.GroupID) error {
 }
 
 // afterWrite notes the last entries of a batch that is durable.
-func (r *records) afterWrite(batch []core.Update) {
+func (r *Records) afterWrite(batch []core.Update) {
 	for i := range batch {
 		if u := &batch[i]; u.Group != core.DefaultGroup && len(u.Entries) > 0 {
 			last := u.Entries[len(u.Entries)-1].Position

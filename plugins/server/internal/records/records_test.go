@@ -1,4 +1,4 @@
-package server
+package records
 
 import (
 	"errors"
@@ -57,7 +57,7 @@ func TestLogThatLacksWhatItHeldIsRefused(t *testing.T) {
 			vfs.WriteFile(fsys, "d/wal/log", nil)); err != nil {
 			t.Fatal(err)
 		}
-		r, err := openRecords(fsys, configForTest(t, "d"))
+		r, err := Open(configForTest(fsys))
 		if err == nil {
 			r.runs.Heard = map[core.NodeID]nodedir.PeerRun{2: {Disk: 1, Run: 1}} // it is not alone
 			err = r.begin(logForTest(t, 1, 1, 2), time.Now())
@@ -68,7 +68,7 @@ func TestLogThatLacksWhatItHeldIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r, err = openRecords(fsys, configForTest(t, "d")); err != nil {
+		if r, err = Open(configForTest(fsys)); err != nil {
 			t.Fatal(err)
 		}
 		err = r.begin(c.now, time.Now())
@@ -84,6 +84,6 @@ func TestLogThatLacksWhatItHeldIsRefused(t *testing.T) {
 
 func claimed(t *testing.T, fsys vfs.FS) error {
 	t.Helper()
-	_, err := claim(fsys, configForTest(t, "d"))
+	_, err := claim(configForTest(fsys))
 	return err
 }

@@ -1,0 +1,59 @@
+package records
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+)
+
+// ReadReplicas reads the list of replicas, and compares it with the store. It returns the groups of
+// the store that the list lacks. Errors: core.ErrCorrupt.
+func (r *Records) ReadReplicas(store core.Store) (unlisted []core.GroupID, err error) {
+	stored, err := store.Groups()
+	if err != nil {
+		return nil, fmt.Errorf("list groups: %w", err)
+	}
+	stored = slices.DeleteFunc(stored, func(g core.GroupID) bool { return g == core.DefaultGroup })
+	found, err := nodedir.ReadReplicas(r.fs, r.dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(stored) > 0:
+		return nil, &core.CorruptError{Path: filepath.Join(r.dir, nodedir.ReplicasName), Offset: -1,
+			Err: errors.New("the file is missing, but the store has logs of other machines")}
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	}
+	r.replicas.Store(&found.Replicas)
+	return slices.DeleteFunc(stored, func(g core.GroupID) bool {
+		return slices.ContainsFunc(found.Replicas, func(o nodedir.Replica) bool { return o.Group == g })
+	}), nil
+}
+
+// Replicas returns the replicas as they were last saved. It does not block.
+func (r *Records) Replicas() []nodedir.Replica {
+	if list := r.replicas.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+// SaveReplicas makes the list of replicas durable, after an identity that earlier versions refuse.
+func (r *Records) SaveReplicas(list []nodedir.Replica) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	err := r.held.check()
+	if owner := r.owner.WithReplicas(); err == nil && owner != r.owner {
+		err = r.setOwner(owner)
+	}
+	if err == nil {
+		err = r.explained(nodedir.Replicas{Replicas: list}.Write(r.fs, r.dir))
+	}
+	if err == nil {
+		r.replicas.Store(&list)
+	}
+	return err
+}

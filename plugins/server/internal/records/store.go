@@ -1,0 +1,72 @@
+package records
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// Store is a core.Store that keeps the records up to date, and explains a full disk.
+type Store struct {
+	core.Store
+	disk diskGuard
+	last *core.Position // nil until Close succeeds
+
+	records *Records // of the last entries of other groups
+}
+
+// Wrap returns the store of the data directory as a Store.
+func (r *Records) Wrap(store core.Store) *Store {
+	return &Store{Store: store, disk: diskGuard{r.store, vfs.Space}, records: r}
+}
+
+// Write implements core.Store.
+func (s *Store) Write(batch []core.Update) error {
+	err := s.records.beforeWrite(batch)
+	if err == nil {
+		err = s.disk.write(s.Store, batch)
+	}
+	if err == nil {
+		s.records.afterWrite(batch)
+	}
+	return err
+}
+
+// Close implements core.Store.
+func (s *Store) Close() error {
+	state, err := s.Store.State(core.DefaultGroup)
+	closing := s.disk.close(s.Store)
+	if err == nil && closing == nil {
+		s.last = &state.Last
+	}
+	return closing
+}
+
+// roomStore is a Store that implements core.RoomStore.
+type roomStore struct {
+	*Store
+	room core.RoomStore
+}
+
+// Short implements core.RoomStore.
+func (s roomStore) Short() bool { return s.room.Short() }
+
+// ForNode returns s, as a core.RoomStore if the store that it wraps is one.
+func (s *Store) ForNode() core.Store {
+	if room, ok := s.Store.(core.RoomStore); ok {
+		return roomStore{s, room}
+	}
+	return s
+}
+
+// RecordEnd records the end of the log if Close has succeeded, so that the next start notices
+// missing entries.
+func (s *Store) RecordEnd() error {
+	if s.last == nil {
+		return nil
+	}
+	if err := s.records.Present(); err != nil {
+		return err
+	}
+	return s.records.extend(nodedir.Reach{Term: s.last.Term, Index: s.last.Index, Closed: true})
+}
