@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 )
 
 // withAddresses sets the addresses that are empty, and checks all of them.
@@ -60,7 +61,7 @@ func (c Config) withAddresses() (Config, error) {
 	if c.Join && len(c.Peers) == 0 {
 		return c, invalid("Join", " names no node")
 	}
-	if hostOf(c.Advertise) == "" && len(c.Peers) > 0 {
+	if cluster.HostOf(c.Advertise) == "" && len(c.Peers) > 0 {
 		return c, invalid("Listen", ": peers cannot reach %s by that name; set %s to an address that "+
 			"they can reach", c.listen[0], Field("Advertise"))
 	}
@@ -99,19 +100,19 @@ func (c *Config) completePeer(p *Peer, host string) (err error) {
 	if _, _, err := c.transportOf("Peers", p.Addr); err != nil {
 		return err
 	}
-	if hostOf(p.Addr) == "" {
+	if cluster.HostOf(p.Addr) == "" {
 		return invalid("Peers", ": %q names no host", p.Addr)
 	}
 	if p.API == "" {
 		if p.ID <= 65535-defaults.APIPort {
-			p.API, err = defaultAddress("Peers.API", hostOf(p.Addr), defaults.APIPort, p.ID)
+			p.API, err = defaultAddress("Peers.API", cluster.HostOf(p.Addr), defaults.APIPort, p.ID)
 		}
 		return err
 	}
 	if err := checkAddress(p.API); err != nil {
 		return invalid("Peers.API", ": %q %w", p.API, err)
 	}
-	if hostOf(p.API) == "" {
+	if cluster.HostOf(p.API) == "" {
 		return invalid("Peers.API", ": %q names no host", p.API)
 	}
 	return nil
@@ -181,7 +182,7 @@ func (c Config) checkListening() error {
 func collide(a, b string) bool {
 	_, portA, _ := net.SplitHostPort(a)
 	_, portB, _ := net.SplitHostPort(b)
-	hostA, hostB := hostOf(a), hostOf(b)
+	hostA, hostB := cluster.HostOf(a), cluster.HostOf(b)
 	return portA == portB && portA != "0" && (hostA == hostB || hostA == "" || hostB == "")
 }
 
@@ -208,14 +209,4 @@ func checkAddress(address string) error {
 		return nil
 	}
 	return core.CheckHost(host)
-}
-
-// hostOf returns the host of an address; empty: all addresses of this host.
-func hostOf(address string) string {
-	_, hostPort := core.Addr(address).Split()
-	host, _, err := net.SplitHostPort(string(hostPort))
-	if ip := net.ParseIP(host); err != nil || ip != nil && ip.IsUnspecified() {
-		return ""
-	}
-	return host
 }

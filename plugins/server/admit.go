@@ -102,7 +102,7 @@ func (p *parts) admitFor(
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {
-		if f := admitRemoval(p.directory(), data); f != nil {
+		if f := admitRemoval(p.cluster.Directory(), data); f != nil {
 			return f
 		}
 	}

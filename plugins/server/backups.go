@@ -39,9 +39,9 @@ func (p *parts) scheduleBackups() (stop func()) {
 // heldMachines returns the machines of the directory that are ready, and that this node can save:
 // its replica has a sound state, and knows a leader.
 func (p *parts) heldMachines() (held []archive.Machine) {
-	d := p.directory()
+	d := p.cluster.Directory()
 	for _, r := range p.openReplicas() {
-		g, s := d.Group(r.id), p.groupStatus(r.id)
+		g, s := d.Group(r.id), p.cluster.Group(r.id)
 		isSound := s.AppliedIndex > 0 && s.Quarantined == nil && s.Role != "removed"
 		if g != nil && g.State == directory.Ready && isSound && s.Leader != 0 {
 			held = append(held, archive.Machine{Node: backupSource{p, r}, Group: r.id, Name: r.name})

@@ -3,14 +3,12 @@ package server
 import (
 	"fmt"
 	"net"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	_ "github.com/tidelock-raft/tidelock/transport/api/native" // raft-client needs it
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -25,7 +23,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	env.Listen = core.Addr(p.clientsAt())
 	env.Clients = &plugins.Clients{
 		MaxConns: p.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
-		APIAddr: p.apiAddr, History: p.records.History, Guard: p.guard, Monitor: p.Monitor,
+		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: p.Monitor,
 		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
 	}
 	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.ListenAPI}
@@ -82,36 +80,4 @@ func (c Config) announcedAPI() string {
 		return ""
 	}
 	return c.clientsAt()
-}
-
-// apiAddr returns a node's client address; empty: unknown. The configuration takes precedence, then
-// the membership, then the default.
-func (p *parts) apiAddr(id core.NodeID) string {
-	if id == p.ID {
-		if hostOf(p.APIListen) == "" {
-			return ""
-		}
-		return p.APIListen
-	}
-	var configured Peer
-	for _, peer := range p.Peers {
-		if peer.ID == id {
-			configured = peer
-		}
-	}
-	if members := p.members.Load(); members != nil {
-		for _, m := range *members {
-			if m.ID == id && m.API != "" && m.API != configured.API && !configured.namesAPI() {
-				return m.API
-			}
-		}
-	}
-	return configured.API
-}
-
-// namesAPI reports whether a peer's client address differs from its default.
-func (p Peer) namesAPI() bool {
-	host, port, err := net.SplitHostPort(p.API)
-	n, _ := strconv.Atoi(port)
-	return err == nil && (n != defaults.APIPort+int(p.ID) || host != hostOf(p.Addr))
 }

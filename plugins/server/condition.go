@@ -12,12 +12,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// groupStatus returns the status of a group at the node; the zero value if it is not open.
-func (p *parts) groupStatus(g core.GroupID) core.GroupStatus {
-	s, _ := p.node.GroupStatus(g)
-	return s
-}
-
 // statusOf returns the status of the node with only this group, if the node has a replica of it.
 func (p *parts) statusOf(g core.GroupID) (core.NodeStatus, bool) {
 	r := p.replicaOf(g)
@@ -50,7 +44,7 @@ func (p *parts) status(r *replica) core.NodeStatus {
 	}
 	s.Backup = p.backupStatus(r.id)
 	for i := range s.Peers {
-		s.Peers[i].API = p.apiAddr(s.Peers[i].Node)
+		s.Peers[i].API = p.cluster.APIAddr(s.Peers[i].Node)
 	}
 	return s
 }

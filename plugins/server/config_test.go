@@ -17,11 +17,11 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 		c.Machine.Name != "lua" || c.Cluster != "tidelock" || c.Log == nil {
 		t.Errorf("got %+v", c)
 	}
-	p := &parts{Config: c}
-	if got := p.apiAddr(3); got != "127.0.0.1:8103" {
+	p := &parts{Config: c, cluster: newCluster(c)}
+	if got := p.cluster.APIAddr(3); got != "127.0.0.1:8103" {
 		t.Errorf("API of peer 3 at %s", got)
 	}
-	if got := p.apiAddr(1) + p.apiAddr(9); got != "127.0.0.1:8101" {
+	if got := p.cluster.APIAddr(1) + p.cluster.APIAddr(9); got != "127.0.0.1:8101" {
 		t.Errorf("APIs of 1 and 9 at %s", got)
 	}
 	m := c.Members()
@@ -51,9 +51,9 @@ func TestPeersOnOtherHosts(t *testing.T) {
 	if len(c.Peers) != 2 || c.Peers[0] != want[0] || c.Peers[1] != want[1] {
 		t.Errorf("got %+v, want %+v", c.Peers, want)
 	}
-	p := &parts{Config: c}
-	if c.listen[0] != "0.0.0.0:9001" || p.apiAddr(1) != "" {
-		t.Errorf("listens on %s, API at %q", c.listen, p.apiAddr(1))
+	p := &parts{Config: c, cluster: newCluster(c)}
+	if c.listen[0] != "0.0.0.0:9001" || p.cluster.APIAddr(1) != "" {
+		t.Errorf("listens on %s, API at %q", c.listen, p.cluster.APIAddr(1))
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -42,18 +44,18 @@ func (p *parts) createMachine(ctx context.Context, a *asked) (any, error) {
 		return nil, err
 	}
 	g.State, g.Epoch = directory.Creating, 1
-	return cmp.Or(p.directory().Group(g.ID), g).WithoutScript(), nil
+	return cmp.Or(p.cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
 // installOf checks a script, and returns the command that installs it in the newest language.
 func (p *parts) installOf(src scripting.Source) ([]byte, error) {
 	if len(src.Text) == 0 {
-		return nil, refusal(directory.CodeInvalid, "a machine needs a script")
+		return nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
 	language := cmp.Or(p.Development.Language, scripting.NewestLanguage)
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
-		return nil, refusal(scripting.Refused, "%v", err)
+		return nil, answer.Refusal(scripting.Refused, "%v", err)
 	}
 	defer m.Close()
 	outbox, _ := m.Outbox()
@@ -67,7 +69,7 @@ func (p *parts) installOf(src scripting.Source) ([]byte, error) {
 
 // enable enables the directory if necessary, and waits for the members to announce themselves.
 func (p *parts) enable(ctx context.Context, a *asked) error {
-	isNew := !p.directory().IsEnabled()
+	isNew := !p.cluster.Directory().IsEnabled()
 	if isNew {
 		if err := p.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
 			return err
@@ -89,11 +91,11 @@ func (p *parts) startHistory(ctx context.Context) error {
 	}
 	_, err := new(api.Sender).Do(ctx, p.node, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestProbe,
-	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
+	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
 	if err != nil {
-		return tryAgain{"the cluster has no history yet (" + err.Error() + "); try again"}
+		return answer.Busy("the cluster has no history yet (" + err.Error() + "); try again")
 	}
-	awaitTrue(ctx, catchUpLimit, hasOne)
+	awaitTrue(ctx, cluster.CatchUpLimit, hasOne)
 	return nil
 }
 
@@ -109,7 +111,7 @@ func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
 	}
 	awaitTrue(ctx, announceTime, func() bool {
 		return !slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
-			_, isKnown := p.directory().Node(m.ID)
+			_, isKnown := p.cluster.Directory().Node(m.ID)
 			return !isKnown && !isSilent(m)
 		})
 	})
@@ -120,7 +122,7 @@ func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
 func (p *parts) newGroup(
 	a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
-	d, history := new(*p.directory()), p.records.History().ID
+	d, history := new(*p.cluster.Directory()), p.records.History().ID
 	d.Nodes = slices.Clone(d.Nodes)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
@@ -129,15 +131,15 @@ func (p *parts) newGroup(
 		return nil, core.ErrBusy
 	}
 	// Members count, not the nodes that have announced themselves: some may be down.
-	members := len(p.groupStatus(core.DefaultGroup).Members)
+	members := len(p.cluster.Group(core.DefaultGroup).Members)
 	replicas := cmp.Or(a.Replicas, placement.DefaultReplicas(members))
 	g, err := reconcile.NewGroup(d, a.Name, replicas, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, p.ID))
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
-		return nil, tryAgain{"the node has not announced itself to the cluster yet; try again"}
+		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
 	case err != nil:
-		return nil, refusal(directory.CodeInvalid, "%v", err)
+		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
 	}
@@ -146,15 +148,15 @@ func (p *parts) newGroup(
 
 // dropMachine implements directory.Drop.
 func (p *parts) dropMachine(ctx context.Context, a *asked) (any, error) {
-	d := p.directory()
+	d := p.cluster.Directory()
 	g := cmp.Or(d.Find(a.Name, directory.Ready), d.Find(a.Name, directory.Creating))
 	if g == nil {
-		return nil, refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
+		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
 	if err := p.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID}); err != nil {
 		return nil, err
 	}
-	dropped := *cmp.Or(p.directory().Group(g.ID), g)
+	dropped := *cmp.Or(p.cluster.Directory().Group(g.ID), g)
 	dropped.State, dropped.Seed = directory.Dropped, nil
 	return &dropped, nil
 }

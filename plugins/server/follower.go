@@ -44,7 +44,7 @@ func (p *parts) followDirectory(hosts ...*host) *follower {
 	for _, r := range p.records.Replicas() {
 		c.Records = append(c.Records, reconcile.Record(r))
 	}
-	f.checkRemoval()
+	f.parts.cluster.CheckRemoval()
 	f.stop = background(func(ctx context.Context) { f.run(ctx, reconcile.New(f, c), hosts) })
 	return f
 }
@@ -66,7 +66,7 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			f.checkRemoval()
+			f.parts.cluster.CheckRemoval()
 			f.checkBehind()
 			f.storeCommit()
 		case <-f.posted:
@@ -74,7 +74,7 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 				event()
 			}
 		}
-		if d := f.parts.directory(); d != seen {
+		if d := f.parts.cluster.Directory(); d != seen {
 			seen = d
 			for _, h := range hosts {
 				h.endDropped()
@@ -102,19 +102,12 @@ func (f *follower) take() (events []func()) {
 	return events
 }
 
-// checkRemoval tells the router whether the node was removed from a cluster that has machines.
-func (f *follower) checkRemoval() {
-	if f.parts.directory().IsEnabled() {
-		f.parts.isRemoved.Store(f.parts.groupStatus(core.DefaultGroup).Role == "removed")
-	}
-}
-
 // checkBehind lets the node's clients use new replicas once these have caught up.
 func (f *follower) checkBehind() {
 	for range min(len(f.behind), maxBehindChecks) {
 		r := f.behind[0]
 		f.behind[0], f.behind = nil, f.behind[1:]
-		if s := f.parts.groupStatus(r.id); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
+		if s := f.parts.cluster.Group(r.id); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
 			r.isBehind.Store(false)
 		} else if r.isOpen.Load() {
 			f.behind = append(f.behind, r)
@@ -126,7 +119,7 @@ func (f *follower) checkBehind() {
 // the commit index only together with entries. Without it, a node that restarts while the default
 // group has no majority would not know of the last change, such as that a machine is ready.
 func (f *follower) storeCommit() {
-	index := f.parts.directory().Index
+	index := f.parts.cluster.Directory().Index
 	if index == f.stored {
 		return
 	}
@@ -140,7 +133,7 @@ func (f *follower) storeCommit() {
 }
 
 // Directory implements reconcile.Host.
-func (f *follower) Directory() *directory.Directory { return f.parts.applied() }
+func (f *follower) Directory() *directory.Directory { return f.parts.cluster.Applied() }
 
 // History implements reconcile.Host.
 func (f *follower) History() core.HistoryID { return f.parts.records.History().ID }
@@ -154,7 +147,7 @@ func (f *follower) Status(g core.GroupID) (core.GroupStatus, bool) {
 	s, ok := f.parts.node.GroupStatus(g)
 	r.leads.Store(s.Role == "leader")
 	if ok && g == core.DefaultGroup {
-		f.parts.members.Store(new(slices.Clone(s.Members)))
+		f.parts.cluster.SetMembers(slices.Clone(s.Members))
 	}
 	return s, ok
 }

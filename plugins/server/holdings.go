@@ -44,12 +44,6 @@ func (p *parts) storedReplica(g core.GroupID) (engine.Replica, bool) {
 	return engine.Replica{}, false
 }
 
-// isUnplaced implements node.Config.IsUnplaced.
-func (p *parts) isUnplaced(id core.GroupID) bool {
-	g := p.directory().Group(id)
-	return g != nil && !slices.Contains(g.Holders, p.ID)
-}
-
 // holding returns the status of all replicas but that of core.DefaultGroup.
 func (p *parts) holding() directory.Holding {
 	h := directory.Holding{Node: p.ID}

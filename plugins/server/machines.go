@@ -3,13 +3,14 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -19,8 +20,6 @@ const (
 	maxTasks = 256
 	// taskTime bounds such a request if it has no deadline.
 	taskTime = time.Minute
-	// catchUpLimit bounds the wait for the leader of core.DefaultGroup.
-	catchUpLimit = 2 * time.Second
 	// directoryPoll is the time between two checks of the directory while a request waits for it.
 	directoryPoll = 10 * time.Millisecond
 )
@@ -46,43 +45,6 @@ var verbs = map[directory.Verb]func(*parts, context.Context, *asked) (any, error
 	directory.Cancel:    (*parts).cancelMoves,
 }
 
-// directory returns the newest copy of the directory that this incarnation has seen. A resync may
-// set the state back for a moment; machines do not vanish meanwhile. It does not block.
-func (p *parts) directory() *directory.Directory {
-	for d := p.applied(); ; {
-		seen := p.newest.Load()
-		if seen != nil && seen.Index >= d.Index {
-			return seen
-		}
-		if p.newest.CompareAndSwap(seen, d) {
-			return d
-		}
-	}
-}
-
-// catchUpDirectory waits until the node has applied all that core.DefaultGroup had acknowledged
-// before the call. Errors: core.ErrClosed, and a core.ErrBusy that says what has failed.
-func (p *parts) catchUpDirectory(ctx context.Context) error {
-	reply, err := new(api.Sender).Do(ctx, p.node, core.Request{
-		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable,
-		User: access.NodeUser,
-	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
-	switch {
-	case err == nil || reply.Result.Failure != nil: // the result does not matter
-		return nil
-	case errors.Is(err, core.ErrClosed):
-		return err
-	}
-	return tryAgain{fmt.Sprintf("node %d cannot read the cluster's list of machines now (%v); try "+
-		"again", p.ID, err)}
-}
-
-// tryAgain is a core.ErrBusy with another text.
-type tryAgain struct{ text string }
-
-func (e tryAgain) Error() string      { return e.text }
-func (tryAgain) Is(target error) bool { return target == core.ErrBusy }
-
 // answerDirectory answers a core.RequestDirectory.
 func (p *parts) answerDirectory(r core.Request) {
 	p.tasks.run(r, func(ctx context.Context) {
@@ -94,22 +56,22 @@ func (p *parts) answerDirectory(r core.Request) {
 		if err == nil && value != nil {
 			data = directory.Encode(value)
 		}
-		answer(&r, data, err)
+		answer.With(&r, data, err)
 	})
 }
 
 func (p *parts) carryOut(ctx context.Context, r *core.Request) (any, error) {
 	q, err := directory.DecodeRequest(r.Data)
 	if err != nil {
-		return nil, refusal(directory.CodeInvalid, "%v", err)
+		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	}
 	verb := verbs[q.Verb]
 	if verb == nil {
-		return nil, refusal(directory.CodeInvalid, "this node cannot %s", q.Verb)
+		return nil, answer.Refusal(directory.CodeInvalid, "this node cannot %s", q.Verb)
 	}
 	if q.Verb != directory.Survey && q.Verb != directory.Upload &&
 		!(q.Verb == directory.List && q.Stale) {
-		if err := p.catchUpDirectory(ctx); err != nil {
+		if err := p.cluster.CatchUp(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -121,7 +83,7 @@ func (p *parts) carryOut(ctx context.Context, r *core.Request) (any, error) {
 func (p *parts) change(ctx context.Context, a *asked, c directory.Change) error {
 	// The node checks the level itself. A leader of an earlier version would append the entry, which
 	// nodes of the two versions apply differently.
-	switch level := p.groupStatus(core.DefaultGroup).FeatureLevel; {
+	switch level := p.cluster.Group(core.DefaultGroup).FeatureLevel; {
 	case level == 0:
 		return core.ErrClosed
 	case level < core.LevelDirectory:
@@ -133,7 +95,8 @@ func (p *parts) change(ctx context.Context, a *asked, c directory.Change) error 
 		Data: append(stamp.Append(nil), directory.Encode(c)...),
 	}, api.Retry{NoLeader: true, Busy: true, Reserve: directoryPoll})
 	if err == nil {
-		awaitTrue(ctx, catchUpLimit, func() bool { return p.directory().Index >= reply.Index })
+		awaitTrue(ctx, cluster.CatchUpLimit,
+			func() bool { return p.cluster.Directory().Index >= reply.Index })
 	}
 	return err
 }
@@ -150,7 +113,7 @@ func awaitTrue(ctx context.Context, limit time.Duration, holds func() bool) {
 }
 
 func (p *parts) listMachines(context.Context, *asked) (any, error) {
-	return p.directory().WithoutScripts(), nil
+	return p.cluster.Directory().WithoutScripts(), nil
 }
 
 func (p *parts) survey(ctx context.Context, a *asked) (any, error) {
@@ -158,7 +121,7 @@ func (p *parts) survey(ctx context.Context, a *asked) (any, error) {
 		return p.relay.Survey(ctx, []core.NodeID{p.ID}), nil
 	}
 	var members []core.NodeID
-	for _, m := range p.groupStatus(core.DefaultGroup).Members {
+	for _, m := range p.cluster.Group(core.DefaultGroup).Members {
 		members = append(members, m.ID)
 	}
 	return p.relay.Survey(ctx, members), nil
@@ -182,7 +145,7 @@ func newTasks() *tasks {
 // run answers a request with f by its deadline, or refuses the request.
 func (t *tasks) run(r core.Request, f func(context.Context)) {
 	if err := t.begin(); err != nil {
-		answer(&r, nil, err)
+		answer.With(&r, nil, err)
 		return
 	}
 	end := time.Now().Add(taskTime)

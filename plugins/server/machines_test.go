@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -97,7 +98,7 @@ type answering struct {
 	err error
 }
 
-func (a answering) Submit(requests []core.Request) { refuseAll(requests, a.err) }
+func (a answering) Submit(requests []core.Request) { answer.All(requests, a.err) }
 
 func TestRequestsToADeletedReplicaCanBeRepeated(t *testing.T) {
 	for _, c := range []struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 )
 
 const (
@@ -23,30 +24,30 @@ const (
 
 // rebalance implements directory.Rebalance.
 func (p *parts) rebalance(ctx context.Context, a *asked) (any, error) {
-	if !p.directory().IsEnabled() {
+	if !p.cluster.Directory().IsEnabled() {
 		return []directory.Move{}, nil
 	}
 	p.awaitAnnouncements(ctx, false)
-	return p.plan(ctx, a, placement.Rebalance(p.directory()), 0)
+	return p.plan(ctx, a, placement.Rebalance(p.cluster.Directory()), 0)
 }
 
 // drain implements directory.Drain.
 func (p *parts) drain(ctx context.Context, a *asked) (any, error) {
-	isMember := slices.ContainsFunc(p.groupStatus(core.DefaultGroup).Members,
+	isMember := slices.ContainsFunc(p.cluster.Group(core.DefaultGroup).Members,
 		func(m core.MemberStatus) bool { return m.ID == a.Node })
 	if !isMember {
-		return nil, refusal(directory.CodeNotFound, "node %d is not a member", a.Node)
+		return nil, answer.Refusal(directory.CodeNotFound, "node %d is not a member", a.Node)
 	}
-	if p.directory().IsEnabled() {
+	if p.cluster.Directory().IsEnabled() {
 		p.awaitAnnouncements(ctx, false)
 	}
-	d := p.directory()
+	d := p.cluster.Directory()
 	if _, ok := d.Node(a.Node); !ok {
 		return []directory.Move{}, nil // it has never had a replica
 	}
 	moves, err := placement.Drain(d, a.Node)
 	if err != nil {
-		return nil, refusal(directory.CodeInvalid, "%v", err)
+		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	}
 	return p.plan(ctx, a, moves, a.Node)
 }
@@ -66,7 +67,7 @@ func (p *parts) plan(
 
 // cancelMoves implements directory.Cancel.
 func (p *parts) cancelMoves(ctx context.Context, a *asked) (any, error) {
-	if !p.directory().IsEnabled() {
+	if !p.cluster.Directory().IsEnabled() {
 		return nil, nil
 	}
 	return nil, p.change(ctx, a, directory.Change{Op: directory.OpCancel, Node: a.Node})
@@ -76,7 +77,7 @@ func (p *parts) cancelMoves(ctx context.Context, a *asked) (any, error) {
 func (p *parts) changeMembers(r core.Request) {
 	p.tasks.run(r, func(context.Context) {
 		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
-			if limitVoters(&c, p.groupStatus(core.DefaultGroup).Members) {
+			if limitVoters(&c, p.cluster.Group(core.DefaultGroup).Members) {
 				r.Data = directory.Encode(c)
 			}
 		}
@@ -134,8 +135,9 @@ func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
 			names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
 		}
 		if len(names) > 0 {
-			return refusal(codeUnsafe, "node %d has replicas of %s: move them first with raft-client "+
-				"cluster drain %[1]d; if the node is lost, the removal can be forced", s.Node,
+			return answer.Refusal(codeUnsafe,
+				"node %d has replicas of %s: move them first with raft-client "+
+					"cluster drain %[1]d; if the node is lost, the removal can be forced", s.Node,
 				strings.Join(names, ", "))
 		}
 	}
@@ -149,7 +151,8 @@ func admitForced(d *directory.Directory, c core.Change) *core.Failure {
 	if g == nil {
 		return nil
 	}
-	return refusal(directory.CodeInvalid, "machine %s would lose its majority permanently: move "+
-		"its replica first with raft-client cluster drain %d; if that node is lost, wait until "+
-		"raft-client machine list shows it as down, and try again", g.Name, up)
+	return answer.Refusal(directory.CodeInvalid,
+		"machine %s would lose its majority permanently: move "+
+			"its replica first with raft-client cluster drain %d; if that node is lost, wait until "+
+			"raft-client machine list shows it as down, and try again", g.Name, up)
 }

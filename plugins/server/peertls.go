@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -137,7 +138,8 @@ const inProcess = "memory"
 
 // portOf describes the port of a transport that was opened to listen on an address.
 func (c Config) portOf(transport Plugin, listen core.Addr, opened core.Transport) core.PeerPort {
-	if bound, ok := opened.(interface{ Addr() core.Addr }); ok && hostOf(string(listen)) != "" {
+	if bound, ok := opened.(interface{ Addr() core.Addr }); ok &&
+		cluster.HostOf(string(listen)) != "" {
 		listen = bound.Addr() // a name is resolved
 	}
 	return core.PeerPort{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
@@ -57,12 +58,12 @@ func (p *parts) recoverMachine(ctx context.Context, a *asked) (any, error) {
 // planRecovery asks all members for their replicas of a machine. Unless the request is only for the
 // plan, it must confirm it. planRecovery sets a.Replicas.
 func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err error) {
-	if plan.old = p.directory().Find(a.Name, directory.Ready); plan.old == nil {
-		return plan, refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
+	if plan.old = p.cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
+		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
 	reports := p.gatherReports(ctx, plan.old.ID)
 	if ctx.Err() != nil { // nodes were not waited for
-		return plan, tryAgain{"timed out before all nodes were asked"}
+		return plan, answer.Busy("timed out before all nodes were asked")
 	}
 	if plan.Recovery, plan.last, err = seeds.Plan(plan.old, reports); err != nil {
 		return plan, err
@@ -74,8 +75,9 @@ func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err 
 	}
 	a.Replicas = cmp.Or(a.Replicas, len(plan.old.Replicas))
 	if _, err := p.newGroup(a, plan.Source, plan.silent...); err != nil {
-		return plan, refusal(directory.CodeInvalid, "machine %s cannot be placed (%v): add nodes, or "+
-			"ask for fewer with --replicas", a.Name, err)
+		return plan, answer.Refusal(directory.CodeInvalid,
+			"machine %s cannot be placed (%v): add nodes, or "+
+				"ask for fewer with --replicas", a.Name, err)
 	}
 	if a.Plan {
 		return plan, nil
@@ -87,7 +89,7 @@ func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err 
 func (p *parts) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
-	members := p.groupStatus(core.DefaultGroup).Members
+	members := p.cluster.Group(core.DefaultGroup).Members
 	reports := make([]seeds.Report, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
@@ -109,7 +111,7 @@ func (p *parts) gatherReports(ctx context.Context, g core.GroupID) []seeds.Repor
 // report describes the replica of a group on this node.
 func (p *parts) report(g core.GroupID) seeds.Report {
 	state, err := p.store.State(g)
-	r, status := p.replicaOf(g), p.groupStatus(g)
+	r, status := p.replicaOf(g), p.cluster.Group(g)
 	if err != nil || r == nil || status.Group == 0 {
 		return seeds.Report{Node: p.ID, Closed: err == nil}
 	}
@@ -144,10 +146,10 @@ func (p *parts) answerCall(
 		return directory.Encode(p.report(g)), nil
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||
 		h.Request.Verb != directory.Recover:
-		return nil, refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",
+		return nil, answer.Refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",
 			p.ID, kind)
 	}
-	if err := p.catchUpDirectory(ctx); err != nil {
+	if err := p.cluster.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	a := &asked{h.Request, h.User, h.Checked}
@@ -156,7 +158,7 @@ func (p *parts) answerCall(
 		return nil, err
 	}
 	if plan.Source != p.ID {
-		return nil, refusal(directory.CodeOutdated, "node %d has the newest log now", plan.Source)
+		return nil, answer.Refusal(directory.CodeOutdated, "node %d has the newest log now", plan.Source)
 	}
 	done, err := p.recoverHere(ctx, a, plan)
 	if err != nil {

@@ -160,7 +160,7 @@ func (p *parts) start(r *replica) {
 	}
 	if r.calls != nil {
 		r.stopCalls = r.calls.Start(p.guard.Trusted(),
-			func() (core.GroupStatus, core.History) { return p.groupStatus(r.id), r.history() })
+			func() (core.GroupStatus, core.History) { return p.cluster.Group(r.id), r.history() })
 	}
 }
 

@@ -2,12 +2,12 @@ package server
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 )
 
 // router is the service below the guard. It passes each request to the replica of its group, on
@@ -24,7 +24,7 @@ func (t router) Submit(requests []core.Request) {
 		switch {
 		case first.Kind == core.RequestDirectory:
 			t.answerDirectory(*first)
-		case first.Kind == core.RequestChange && t.directory().IsEnabled():
+		case first.Kind == core.RequestChange && t.cluster.Directory().IsEnabled():
 			t.changeMembers(*first) // the guard has refused those of other groups
 		default:
 			for n < len(requests) && goTogether(first, &requests[n]) {
@@ -49,13 +49,13 @@ func (t router) submitTo(id core.GroupID, isLocal bool, requests []core.Request)
 		t.first.service.Submit(requests)
 		return
 	}
-	d := t.directory()
+	d := t.cluster.Directory()
 	switch g, r := d.Group(id), t.replicaOf(id); {
 	case id == 0 || !d.IsEnabled() || g != nil && g.State == directory.Creating:
-		refuseAll(requests, core.ErrNoGroup)
+		answer.All(requests, core.ErrNoGroup)
 	case g == nil || g.State == directory.Dropped:
-		refuseAll(requests, core.ErrNoMachine)
-	case t.isRemoved.Load():
+		answer.All(requests, core.ErrNoMachine)
+	case t.cluster.IsRemoved():
 		submitAsRemoved(r, requests)
 	case r != nil && (isLocal || t.serves(r, g)):
 		r.service.Submit(requests)
@@ -72,7 +72,7 @@ func submitAsRemoved(r *replica, requests []core.Request) {
 		if one := requests[i : i+1 : i+1]; r != nil && one[0].Kind == core.RequestBackup {
 			r.service.Submit(one)
 		} else {
-			refuseAll(one, &core.NotLeaderError{})
+			answer.All(one, &core.NotLeaderError{})
 		}
 	}
 }
@@ -89,29 +89,11 @@ func (p *parts) serves(r *replica, g *directory.Group) bool {
 
 // servingReplica returns the replica of a group that the clients of this node use, or nil.
 func (p *parts) servingReplica(id core.GroupID) *replica {
-	if g, r := p.directory().Group(id), p.replicaOf(id); g != nil && r != nil && p.serves(r, g) {
+	if g, r := p.cluster.Directory().Group(id), p.replicaOf(id); g != nil && r != nil && p.serves(r,
+		g) {
 		return r
 	}
 	return nil
-}
-
-func refuseAll(requests []core.Request, err error) {
-	for i := range requests {
-		requests[i].Caller.Replied(requests[i].Token, core.Reply{Err: err})
-	}
-}
-
-// answer replies with a value or an error. A *core.Failure becomes the result.
-func answer(r *core.Request, value []byte, err error) {
-	reply := core.Reply{Result: core.Result{Value: value}, Err: err}
-	if f, ok := errors.AsType[*core.Failure](err); ok {
-		reply = core.Reply{Result: core.Result{Failure: f}}
-	}
-	r.Caller.Replied(r.Token, reply)
-}
-
-func refusal(code, format string, args ...any) *core.Failure {
-	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
 // batches holds buffers for services that pass on changed copies of their callers' requests.

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -17,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
@@ -95,6 +95,7 @@ type parts struct {
 	tls       *secure.Server     // for clients; nil: none
 	scheduler *archive.Scheduler // nil without Backup
 
+	cluster  *cluster.State
 	first    *replica // of core.DefaultGroup
 	replicas replicaTable
 	strays   []core.GroupID // groups in the store at startup that have no record
@@ -103,7 +104,6 @@ type parts struct {
 
 	// Set before the node starts.
 	node    *node.Node
-	applied func() *directory.Directory // as of the newest applied entry
 	guard   *guard.Guard
 	relay   *relay.Relay
 	logs    *requests.Logs
@@ -111,12 +111,8 @@ type parts struct {
 	seeds   *seeds.Keeper
 	tasks   *tasks
 
-	newest  atomic.Pointer[directory.Directory] // see directory
-	served  atomic.Pointer[clients.Server]      // nil: not yet
-	members atomic.Pointer[[]core.MemberStatus] // nil: not yet known
-	ports   atomic.Pointer[[]core.PeerPort]     // nil: not yet open
-
-	isRemoved atomic.Bool // the node knows that it is no longer a member
+	served atomic.Pointer[clients.Server]  // nil: not yet
+	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
 }
 
 func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
@@ -131,9 +127,9 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	p := &parts{
 		Config: c, store: store, records: r, ending: make(chan error, 1),
 		services: services, output: make(chan outputLine, maxOutputLines),
-		placing: make(chan struct{}, 1),
-		first:   &replica{id: core.DefaultGroup, history: r.History, log: c.Log},
-		ended:   r.Wrap(store),
+		cluster: newCluster(c), placing: make(chan struct{}, 1),
+		first: &replica{id: core.DefaultGroup, history: r.History, log: c.Log},
+		ended: r.Wrap(store),
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
@@ -146,11 +142,19 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	return p, nil
 }
 
+func newCluster(c Config) *cluster.State {
+	known := cluster.Config{Node: c.ID, APIListen: c.APIListen}
+	for _, peer := range c.Peers {
+		known.Peers = append(known.Peers, cluster.Peer(peer))
+	}
+	return cluster.New(known)
+}
+
 // transport opens the transports.
 func (p *parts) transport(inbox core.Inbox) (core.Transport, error) {
 	env := p.env()
 	env.Verifier = p.verifier()
-	env.Clients = &plugins.Clients{APIAddr: p.apiAddr, ServeHTTP: p.serveHTTP}
+	env.Clients = &plugins.Clients{APIAddr: p.cluster.APIAddr, ServeHTTP: p.serveHTTP}
 	return p.openPeerPorts(env, inbox)
 }
 

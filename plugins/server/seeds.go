@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
@@ -50,7 +51,8 @@ func (p *parts) restoreMachine(ctx context.Context, a *asked) (any, error) {
 		g, err := p.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
 			to := seeds.Target{Group: g.ID, Key: key}
 			cluster := session.Destination{
-				History: p.records.History(), IsGuarded: p.directory().Access, Now: time.Now().UnixNano(),
+				History: p.records.History(), IsGuarded: p.cluster.Directory().Access,
+				Now: time.Now().UnixNano(),
 			}
 			meta, lost, err := p.seeds.FromUpload(ctx, to, cluster, a.user, a.Stream)
 			g.History.After, g.History.From, g.LostKeys = meta.History.ID, meta.Snapshot.Index, lost
@@ -71,13 +73,13 @@ func (p *parts) createSeeded(
 	ctx context.Context, a *asked, key string, avoid []core.NodeID,
 	prepare func(*directory.Group) error,
 ) (*directory.Group, error) {
-	d := p.directory()
+	d := p.cluster.Directory()
 	if g := p.seeds.Created(d, key); g != nil {
 		return g, nil
 	}
 	if d.Find(a.Name, directory.Creating) != nil ||
 		a.Verb == directory.Restore && d.Find(a.Name, directory.Ready) != nil {
-		return nil, refusal(directory.CodeExists, "machine %s already exists, or is being created",
+		return nil, answer.Refusal(directory.CodeExists, "machine %s already exists, or is being created",
 			a.Name)
 	}
 	enabling, cancel := context.WithTimeout(ctx, taskTime)
@@ -95,7 +97,7 @@ func (p *parts) createSeeded(
 	if err != nil {
 		return nil, err
 	}
-	if created := p.directory().Group(g.ID); created != nil {
+	if created := p.cluster.Directory().Group(g.ID); created != nil {
 		return created, nil
 	}
 	g.State, g.Epoch = directory.Creating, 1

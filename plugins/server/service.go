@@ -36,9 +36,10 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if err != nil {
 		return l, err
 	}
-	p.node, p.applied, p.tasks = n, n.Directory(), newTasks()
+	p.node, p.tasks = n, newTasks()
+	p.cluster.Attach(n)
 	below := router{p}
-	p.logs = requests.NewLogs(p.groupStatus, p.store, p.snapshots)
+	p.logs = requests.NewLogs(p.cluster.Group, p.store, p.snapshots)
 	p.backups = requests.NewBackups(below, n.Freeze)
 	p.backups.StatusOf = p.statusOf
 	p.relay = relay.New(p.relayConfig())
@@ -50,7 +51,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	}
 	p.guard, err = guard.New(guard.Config{
 		Service: below, State: p.first.access, Machine: p.first.made, Store: p.store,
-		Directory: p.directory, MachineOf: func(g core.GroupID) core.StateMachine {
+		Directory: p.cluster.Directory, MachineOf: func(g core.GroupID) core.StateMachine {
 			if r := p.replicaOf(g); r != nil {
 				return r.made
 			}
@@ -71,7 +72,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		clients, program = m.Measure(clients), m.Measure(program)
 	}
 	if m, ok := p.Monitor.(machineMonitor); ok {
-		m.AttachMachines(p.directory, p.holding)
+		m.AttachMachines(p.cluster.Directory, p.holding)
 	}
 	return layers{p.newHost(clients), p.newHost(program),
 		[]io.Closer{p.guard, p.tasks, p.seeds, p.relay, p.logs, p.backups}}, nil
@@ -83,9 +84,9 @@ func (l layers) Close() error { return closeAll(nil, l.closers...) }
 // relayConfig returns what the relay needs to serve other nodes, and to find their replicas.
 func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
-		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.directory,
+		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.cluster.Directory,
 		Holding: func() []directory.Replica { return p.holding().Replicas },
-		Address: p.memberAddr, Answer: p.answerCall,
+		Address: p.cluster.MemberAddr, Answer: p.answerCall,
 		Local: func(g core.GroupID) core.Service {
 			if r := p.replicaOf(g); r != nil && r != p.first {
 				return r.service
@@ -93,18 +94,6 @@ func (p *parts) relayConfig() relay.Config {
 			return nil
 		},
 	}
-}
-
-// memberAddr returns the address of a member of core.DefaultGroup. It does not block.
-func (p *parts) memberAddr(id core.NodeID) (core.Addr, bool) {
-	if members := p.members.Load(); members != nil {
-		for _, m := range *members {
-			if m.ID == id {
-				return m.Addr, true
-			}
-		}
-	}
-	return "", false
 }
 
 func (p *parts) answerBackup(r core.Request) { p.backups.Submit([]core.Request{r}) }

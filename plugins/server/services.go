@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -50,6 +51,7 @@ func (r *replica) admitServices(node core.NodeID, command []byte) *core.Failure 
 }
 
 func lacksService(node core.NodeID, name string) *core.Failure {
-	return refusal(scripting.Refused, "the script calls the service %s, and the configuration of "+
-		"node %d has no [service.%[1]s]", name, node)
+	return answer.Refusal(scripting.Refused,
+		"the script calls the service %s, and the configuration of "+
+			"node %d has no [service.%[1]s]", name, node)
 }

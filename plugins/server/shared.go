@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -67,11 +68,11 @@ func (c Config) certificates(now time.Time) (list []core.CertificateStatus) {
 // that has no host, the node listens on all addresses, and clientsAt uses the host that its peers
 // know.
 func (c Config) clientsAt() string {
-	if hostOf(c.APIListen) != "" {
+	if cluster.HostOf(c.APIListen) != "" {
 		return c.APIListen
 	}
 	_, port, err := net.SplitHostPort(c.APIListen)
-	host := cmp.Or(hostOf(c.Advertise), hostOf(c.Listen))
+	host := cmp.Or(cluster.HostOf(c.Advertise), cluster.HostOf(c.Listen))
 	if err != nil || host == "" {
 		return ""
 	}

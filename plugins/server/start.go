@@ -46,7 +46,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	defer p.install(ctx, groupService{n, core.DefaultGroup})()
 	defer p.watch(n)()
 	defer p.watchCommands()()
-	defer logOutputs(p.output, p.groupStatus)()
+	defer logOutputs(p.output, p.cluster.Group)()
 	defer p.watchCertificates()()
 	if !p.Insecure && !service.Status().Access {
 		api.WarnIfExposed()
@@ -135,7 +135,7 @@ func (p *parts) nodeConfig() node.Config {
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: p.Members()}},
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.makeMachine, Replica: p.storedReplica,
-		Log: p.groupLog(), IsUnplaced: p.isUnplaced, Clock: p.Clock,
+		Log: p.groupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: p.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,
 	}
 }

@@ -23,7 +23,7 @@ type verifier struct {
 
 func (p *parts) verifier() *verifier {
 	v := &verifier{
-		records: p.records, dir: p.Dir, machine: p.Machine.Name, end: p.end, addr: p.addrOf,
+		records: p.records, dir: p.Dir, machine: p.Machine.Name, end: p.end, addr: p.cluster.Addr,
 	}
 	if p.Join {
 		for _, peer := range p.Peers {
@@ -31,23 +31,6 @@ func (p *parts) verifier() *verifier {
 		}
 	}
 	return v
-}
-
-// addrOf returns the address of a node in the log or, before the log is read, in the configuration.
-func (p *parts) addrOf(id core.NodeID) core.Addr {
-	if members := p.members.Load(); members != nil {
-		for _, m := range *members {
-			if m.ID == id {
-				return m.Addr
-			}
-		}
-	}
-	for _, peer := range p.Peers {
-		if peer.ID == id {
-			return core.Addr(peer.Addr)
-		}
-	}
-	return ""
 }
 
 // Identity implements core.PeerVerifier.

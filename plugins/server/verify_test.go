@@ -156,20 +156,3 @@ func TestNodeDoesNotJoinWithTheDataOfAnotherCluster(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-// TestPeersAreExpectedWhereTheLogHasThem: a copy of a node is found out by asking there, even by a
-// node that has never sent it anything.
-func TestPeersAreExpectedWhereTheLogHasThem(t *testing.T) {
-	p := &parts{Config: Config{Peers: []Peer{{ID: 2, Addr: "flag:2"}, {ID: 3, Addr: "flag:3"}}}}
-	expect := func(want ...core.Addr) {
-		t.Helper()
-		for i, want := range want {
-			if got := p.addrOf(core.NodeID(i + 2)); got != want {
-				t.Errorf("node %d: got %q, want %q", i+2, got, want)
-			}
-		}
-	}
-	expect("flag:2", "flag:3", "")
-	p.members.Store(&[]core.MemberStatus{{ID: 2, Addr: "log:2"}, {ID: 4, Addr: "log:4"}})
-	expect("log:2", "flag:3", "log:4")
-}

@@ -13,6 +13,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -43,7 +45,7 @@ func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService,
 	h.mu.RLock()
 	v := h.views[name]
 	h.mu.RUnlock()
-	if v != nil && v.isReadyIn(h.parts.directory()) {
+	if v != nil && v.isReadyIn(h.parts.cluster.Directory()) {
 		return v, nil
 	}
 	if err := directory.CheckName(name); err != nil {
@@ -56,12 +58,12 @@ func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService,
 		if isCurrent {
 			break
 		}
-		if err := h.parts.catchUpDirectory(ctx); err != nil {
+		if err := h.parts.cluster.CatchUp(ctx); err != nil {
 			return nil, fmt.Errorf("find machine %s: %w", name, err)
 		}
 	}
-	if h.parts.directory().Find(name, directory.Creating) != nil {
-		return nil, tryAgain{"machine " + name + " is being created"}
+	if h.parts.cluster.Directory().Find(name, directory.Creating) != nil {
+		return nil, answer.Busy("machine " + name + " is being created")
 	}
 	return nil, fmt.Errorf("%w: %s", core.ErrNoMachine, name)
 }
@@ -70,7 +72,7 @@ func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService,
 func (h *host) viewOf(name string) *view {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	d := h.parts.directory()
+	d := h.parts.cluster.Directory()
 	if v := h.views[name]; v != nil && !h.endIfDropped(v, d) {
 		return v
 	}
@@ -87,7 +89,7 @@ func (h *host) viewOf(name string) *view {
 func (h *host) endDropped() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	d := h.parts.directory()
+	d := h.parts.cluster.Directory()
 	for _, v := range h.views {
 		h.endIfDropped(v, d)
 	}
@@ -132,7 +134,7 @@ func (v *view) Submit(requests []core.Request) {
 	kept := (*copied)[:0]
 	for _, r := range *copied {
 		if r.Group > core.DefaultGroup {
-			answer(&r, nil, core.ErrNoGroup)
+			answer.With(&r, nil, core.ErrNoGroup)
 			continue
 		}
 		r.Group = v.group // the guard passes those about the cluster to core.DefaultGroup
@@ -153,7 +155,7 @@ func (v *view) Status() core.NodeStatus {
 	g.Group, g.Name, g.Members = core.DefaultGroup, v.name, slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.API = cmp.Or(m.API, v.host.parts.apiAddr(m.ID))
+		m.API = cmp.Or(m.API, v.host.parts.cluster.APIAddr(m.ID))
 	}
 	s.Groups, s.History = []core.GroupStatus{g}, new(v.history)
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
@@ -171,7 +173,7 @@ func (v *view) replicaStatus(ctx context.Context) core.NodeStatus {
 		}
 	}
 	why := "the machine was dropped"
-	if v.isReadyIn(p.directory()) {
+	if v.isReadyIn(p.cluster.Directory()) {
 		ctx, cancel := context.WithTimeout(ctx, statusTime)
 		defer cancel()
 		s, err := p.relay.Status(ctx, v.group)
@@ -214,7 +216,7 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	}
 	reply, err := new(api.Sender).Do(ctx, p.guard.Trusted(), core.Request{
 		Group: v.group, Kind: core.RequestQuery, Level: core.Stale, AtLeast: g.AppliedIndex, Data: query,
-	}, api.Retry{NoLeader: true, Busy: true, Timeout: catchUpLimit})
+	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
 	if errors.Is(err, core.ErrNotLeader) { // the client has not insisted on this node
 		err = api.ErrNoLeader
 	}

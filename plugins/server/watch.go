@@ -39,7 +39,7 @@ func (p *parts) look(n *node.Node, done <-chan struct{}) {
 			err = p.noteReach(groupService{n, core.DefaultGroup})
 		}
 		if err == nil {
-			err = errors.Join(p.checkSnapshots(n, round), p.seeds.Sweep(p.directory()))
+			err = errors.Join(p.checkSnapshots(n, round), p.seeds.Sweep(p.cluster.Directory()))
 		}
 		if records.IsFatal(err) {
 			p.end(err)
@@ -57,14 +57,13 @@ func (p *parts) look(n *node.Node, done <-chan struct{}) {
 	}
 }
 
-// noteReach records the last applied entry, which is committed and durable here, and the members,
-// for addrOf.
+// noteReach records the last applied entry and the members.
 func (p *parts) noteReach(service core.Service) error {
 	group, ok := service.Status().Group(core.DefaultGroup)
 	if !ok {
 		return nil
 	}
-	p.members.Store(&group.Members)
+	p.cluster.SetMembers(group.Members)
 	return p.records.NoteApplied(p.store, group.AppliedIndex)
 }
 
