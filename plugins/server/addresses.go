@@ -210,3 +210,21 @@ func checkAddress(address string) error {
 	}
 	return core.CheckHost(host)
 }
+
+// transportNames returns the names of the transports, in order.
+func (c Config) transportNames() []string {
+	var names []string
+	for _, transport := range c.Transports {
+		names = append(names, transport.Name)
+	}
+	return names
+}
+
+// peersAt returns the addresses on which the node listens for peers, in the format of Listen.
+func (c Config) peersAt() string {
+	text := string(c.listen[0])
+	for i, hostPort := range c.listen[1:] {
+		text += "," + c.Transports[i+1].Name + "://" + string(hostPort)
+	}
+	return text
+}

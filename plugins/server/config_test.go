@@ -5,6 +5,11 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/persist/memory"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
@@ -31,12 +36,14 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 	if m.Members[1].Addr != "127.0.0.1:9002" {
 		t.Errorf("peer 2 at %s", m.Members[1].Addr)
 	}
-	c.Dir = "d"
-	p.records = must(openRecords(fsForTest(t), c))
+	p.records = must(records.Open(records.Config{FS: vfs.OS(), Dir: t.TempDir(), Store: "wal"}))
+	if err := p.records.Begin(t.Context(), memory.New(), node.NewClock()); err != nil {
+		t.Fatal(err)
+	}
 	p.ended = p.records.Wrap(nil)
 	n := p.nodeConfig()
 	if n.Engine.Raft.ElectionTicks != 50 || n.Engine.Raft.HeartbeatTicks != 10 ||
-		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != 3 {
+		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != p.records.Incarnation() {
 		t.Errorf("got %+v", n.Engine)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 // ErrConfig matches every *ConfigError.
@@ -56,6 +58,18 @@ func (e *ConfigError) with(name func(Field) string) error {
 		args[i] = arg
 	}
 	return fmt.Errorf(e.format, args...)
+}
+
+// asConfigError converts the errors by which the parts of a node blame a field. It returns others
+// unchanged.
+func asConfigError(err error) error {
+	switch e := err.(type) {
+	case *records.OwnerError:
+		return mismatch(Field(e.Field), "%s", e.Text)
+	case *peers.JoinError:
+		return invalid(Field(e.Field), ": %s", e.Text)
+	}
+	return err
 }
 
 // advise adds to an error about damaged data what to do next. Other nodes have the data, too, if

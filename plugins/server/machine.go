@@ -107,13 +107,3 @@ func doubtOf(what string, err error) error {
 	}
 	return doubt(fmt.Sprintf("%s (%v)", what, err))
 }
-
-// machineText names the machine of a peer, if this program has it.
-func machineText(id core.MachineID) string {
-	for _, p := range plugins.List(plugins.Machine) {
-		if core.MachineIDOf(p.Name) == id {
-			return "machine " + p.Name
-		}
-	}
-	return "a machine that is not built into this program"
-}

@@ -185,27 +185,6 @@ func TestTrialLeavesNoTraceInASharedMachine(t *testing.T) {
 	}
 }
 
-func TestPeerWithAnotherMachineIsRefused(t *testing.T) {
-	v, ended := verifierForTest(t, fsForTest(t))
-	for _, id := range []core.MachineID{0, core.MachineIDOf("lua")} {
-		if err := v.VerifyPeer(2, core.PeerIdentity{Disk: 9, Run: 5, Machine: id}, nil); err != nil {
-			t.Errorf("machine %d: %v", id, err)
-		}
-	}
-	other := core.PeerIdentity{Disk: 9, Run: 5, Machine: core.MachineIDOf("ticks")}
-	err := v.VerifyPeer(2, other, nil)
-	if !errors.Is(err, core.ErrOtherMachine) || *ended != nil ||
-		!strings.Contains(err.Error(), "this node runs machine lua, node 2 machine ticks") {
-		t.Errorf("got %v, and the member ended with %v", err, *ended)
-	}
-	if err := v.records.Learn(core.History{}); err != nil {
-		t.Fatal(err)
-	}
-	if v.Refused(2, other, core.ErrOtherMachine); !errors.Is(*ended, ErrConfig) {
-		t.Errorf("a node that is to join ended with %v", *ended)
-	}
-}
-
 // TestRefusedNodeMayChangeItsMachine, because it has no entries.
 func TestRefusedNodeMayChangeItsMachine(t *testing.T) {
 	c := aloneWith(filepath.Join(t.TempDir(), "d"), "")

@@ -3,9 +3,11 @@ package server
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/memory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
 )
 
 // TestFlagsAreComparedUntilMembersChange refuses flags that contradict the beginning of a cluster,
@@ -79,5 +81,27 @@ func TestJoiningNodeHasNoVote(t *testing.T) {
 	}
 	if _, err := (Config{ID: 4, Join: true}).complete(); !errors.Is(err, ErrConfig) {
 		t.Errorf("join nobody: got %v", err)
+	}
+}
+
+// TestNodeDoesNotJoinWithTheDataOfAnotherCluster, and rejoins its own.
+func TestNodeDoesNotJoinWithTheDataOfAnotherCluster(t *testing.T) {
+	c := Config{ID: 2, Dir: t.TempDir()}
+	n := runForTest(t, c)
+	n.do(t, core.RequestCommand, "put", "x", "1")
+	n.close(t)
+	c.Join, c.Peers = true, []Peer{{ID: 1, Addr: "127.0.0.1:1"}}
+	c.Listen, c.APIListen = "127.0.0.1:0", "127.0.0.1:0"
+	began := time.Now()
+	if err := Run(t.Context(), c); !errors.Is(err, ErrConfig) || time.Since(began) > patience {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestPeerThatDoesNotFitNamesTheField(t *testing.T) {
+	err := asConfigError(&peers.JoinError{Field: "Machine", Text: "100% another"})
+	if e, ok := errors.AsType[*ConfigError](err); !ok || e.Field != "Machine" ||
+		err.Error() != "server: Config.Machine: 100% another" {
+		t.Errorf("got %v", err)
 	}
 }

@@ -3,16 +3,12 @@ package server
 import (
 	"cmp"
 	"maps"
-	"net"
-	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -131,49 +127,4 @@ func (c Config) checkTLSKept(had nodedir.Coverage) error {
 		"without it; set %s, %s and %s, or disable TLS by setting %s to off",
 		filepath.Join(c.Dir, nodedir.IdentityName), strings.Join(plain, ","), Field("PeerTLS.Cert"),
 		Field("PeerTLS.Key"), Field("PeerTLS.CA"), Field("PeerTLS.Mode"))
-}
-
-// inProcess is the transport whose addresses are only names.
-const inProcess = "memory"
-
-// portOf describes the port of a transport that was opened to listen on an address.
-func (c Config) portOf(transport Plugin, listen core.Addr, opened core.Transport) core.PeerPort {
-	if bound, ok := opened.(interface{ Addr() core.Addr }); ok &&
-		cluster.HostOf(string(listen)) != "" {
-		listen = bound.Addr() // a name is resolved
-	}
-	return core.PeerPort{
-		Transport: transport.Name, Addr: listen, TLS: string(c.tlsOf(transport).InForce()),
-		Exposed: transport.Name != inProcess && isExposed(string(listen)),
-	}
-}
-
-// isExposed reports whether other hosts may reach a listening address.
-func isExposed(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return false // not a network address, such as the path of a socket
-	}
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return !ip.IsLoopback()
-	}
-	return host != "localhost"
-}
-
-// warnOfOpenPorts logs the ports that accept peers without a certificate, if other hosts reach them
-// or if the node has TLS otherwise.
-func (c Config) warnOfOpenPorts(ports []core.PeerPort) {
-	for _, port := range ports {
-		log := c.Log.With("transport", port.Transport, "peers", string(port.Addr))
-		switch mode := secure.Mode(port.TLS); {
-		case c.Insecure:
-		case mode == secure.Optional:
-			log.Warn("TLS between nodes is optional: anyone who reaches this address can read and " +
-				"change all data; when all nodes have certificates, remove --transport.tls.mode")
-		case mode == secure.Off && (port.Exposed || c.tlsCoverage() != ""):
-			log.Warn("no TLS between nodes: anyone who reaches this address can read and change all " +
-				"data, even with access control; set --transport.tls.cert, .key and .ca, or silence " +
-				"this with --insecure")
-		}
-	}
 }

@@ -1,12 +1,9 @@
 package server
 
 import (
-	"bytes"
-	"log/slog"
 	"strings"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	_ "github.com/tidelock-raft/tidelock/transport/memory"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -87,25 +84,6 @@ func TestTLSIsNotLostSilently(t *testing.T) {
 	} {
 		if err := c.config.checkTLSKept(c.had); !hasText(err, c.want) {
 			t.Errorf("%q, then %v: got %v, want %q", c.had, c.config.Transports, err, c.want)
-		}
-	}
-}
-
-func TestOpenPeerPortIsLogged(t *testing.T) {
-	for listen, want := range map[core.Addr]bool{
-		"0.0.0.0:1": true, ":1": true, "[::]:1": true, "192.0.2.1:1": true, "a.invalid:1": true,
-		"127.0.0.2:1": false, "[::1]:1": false, "localhost:1": false, "/run/node.sock": false,
-	} {
-		for _, insecure := range []bool{false, true} {
-			var log bytes.Buffer
-			c := Config{
-				Transports: []Plugin{{Name: "tcp"}}, Insecure: insecure,
-				Log: slog.New(slog.NewTextHandler(&log, nil)),
-			}
-			c.warnOfOpenPorts([]core.PeerPort{c.portOf(c.Transports[0], listen, nil)})
-			if got := strings.Contains(log.String(), "no TLS between nodes"); got != (want && !insecure) {
-				t.Errorf("%s, insecure %v: logged %q", listen, insecure, &log)
-			}
 		}
 	}
 }

@@ -53,9 +53,12 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		return err
 	}
 	defer lock.Close()
-	r, err := openRecords(fsys, c)
+	r, err := records.Open(records.Config{
+		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
+		Machine: c.Machine.Name, Log: c.Log,
+	})
 	if err != nil {
-		return advise(err, c.Dir)
+		return advise(asConfigError(err), c.Dir)
 	}
 	if err := c.checkTLSKept(r.Identity().PeerTLS); err != nil {
 		return err
@@ -68,18 +71,6 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		err = p.run(ctx, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
-}
-
-// openRecords claims the data directory. Errors: *ConfigError, core.ErrCorrupt.
-func openRecords(fsys vfs.FS, c Config) (*records.Records, error) {
-	r, err := records.Open(records.Config{
-		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
-		Machine: c.Machine.Name, Log: c.Log,
-	})
-	if other, ok := errors.AsType[*records.OwnerError](err); ok {
-		return nil, mismatch(Field(other.Field), "%s", other.Text)
-	}
-	return r, err
 }
 
 // parts are the parts of a node. The store is open; the node opens the others.
@@ -148,14 +139,6 @@ func newCluster(c Config) *cluster.State {
 		known.Peers = append(known.Peers, cluster.Peer(peer))
 	}
 	return cluster.New(known)
-}
-
-// transport opens the transports.
-func (p *parts) transport(inbox core.Inbox) (core.Transport, error) {
-	env := p.env()
-	env.Verifier = p.verifier()
-	env.Clients = &plugins.Clients{APIAddr: p.cluster.APIAddr, ServeHTTP: p.serveHTTP}
-	return p.openPeerPorts(env, inbox)
 }
 
 // checkPlugins checks the names and options of the plugins, the certificates and the script, before

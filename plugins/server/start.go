@@ -29,7 +29,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err != nil {
 		return closeAll(err, n)
 	}
-	transport, err := p.transport(p.relay.Inbox(n))
+	transport, err := p.openTransport(p.relay.Inbox(n))
 	if err != nil {
 		return closeAll(err, layers, n)
 	}

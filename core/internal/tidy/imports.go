@@ -106,6 +106,8 @@ var arrows = []arrow{
 	{inServer + "answer", []string{"core!"}, false},
 	{inServer + "cluster", []string{inServer + "answer", "core", "plugins/defaults", "transport/api!"},
 		false},
+	{inServer + "peers", []string{inServer + "records", inServer + "cluster", "core!", "persist",
+		"plugins!", "transport/multi", "transport/secure", "transport/trace"}, false},
 	{inServer + "records", []string{"core!", "core/node", "persist", "plugins!"}, false},
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",

@@ -1,4 +1,4 @@
-package server
+package peers
 
 import (
 	"errors"
@@ -8,33 +8,38 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
-// verifier implements core.PeerVerifier with the records of the data directory. It stops the node
-// if a peer proves that the directory must not be used.
-type verifier struct {
-	records      *records.Records
-	dir, machine string
-	join         []core.NodeID               // the nodes of the cluster to join
-	addr         func(core.NodeID) core.Addr // the address of a node; empty: unknown
-	end          func(reason error)          // stops the node
+// VerifierConfig describes the node that verifies its peers. All fields but Join are required.
+type VerifierConfig struct {
+	Records *records.Records
+	Dir     string                      // the data directory
+	Machine string                      // the name of the plugin
+	Join    []core.NodeID               // the nodes of the cluster to join
+	Addr    func(core.NodeID) core.Addr // the address of a node; empty: unknown
+	// End stops the node. The reason is a *JoinError, or matches core.ErrCorrupt.
+	End func(reason error)
 }
 
-func (p *parts) verifier() *verifier {
-	v := &verifier{
-		records: p.records, dir: p.Dir, machine: p.Machine.Name, end: p.end, addr: p.cluster.Addr,
-	}
-	if p.Join {
-		for _, peer := range p.Peers {
-			v.join = append(v.join, peer.ID)
-		}
-	}
-	return v
+// JoinError says that a node does not fit the cluster that it is to join.
+type JoinError struct {
+	Field string // of server.Config: Join or Machine
+	Text  string
 }
+
+// Error returns the text.
+func (e *JoinError) Error() string { return e.Text }
+
+// NewVerifier returns a verifier that compares peers with the records of the data directory. It
+// stops the node if a peer proves that the directory must not be used.
+func NewVerifier(c VerifierConfig) core.PeerVerifier { return &verifier{c} }
+
+type verifier struct{ VerifierConfig }
 
 // Identity implements core.PeerVerifier.
-func (v *verifier) Identity(to core.NodeID) core.PeerIdentity { return v.records.PeerIdentity(to) }
+func (v *verifier) Identity(to core.NodeID) core.PeerIdentity { return v.Records.PeerIdentity(to) }
 
 // VerifyPeer implements core.PeerVerifier.
 func (v *verifier) VerifyPeer(
@@ -61,14 +66,14 @@ func (v *verifier) VerifyPeer(
 			"incarnation %d has connected here",
 			core.ErrSetBack, peer, is.Before, known.Run)
 	case ask != nil:
-		there, err := ask(v.addr(peer))
+		there, err := ask(v.Addr(peer))
 		if err == nil && there.Disk != 0 && incarnationOf(there) != now {
 			return fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but disk "+
 				"%v, incarnation %d has connected",
 				core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
 		}
 	}
-	return v.records.Hear(peer, incarnationOf(is))
+	return v.Records.Hear(peer, incarnationOf(is))
 }
 
 // incarnationOf returns the incarnation that a peer reports for itself.
@@ -89,27 +94,27 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
 		"use: node %d has seen its incarnation %d, and %s. Bring the newest copy back; if it is lost "+
 		"and other nodes have the data: tidelock rejoin %s",
-		v.dir, peer, is.HeardRun, here, quote.Path(v.dir)))
-	v.end(err)
+		v.Dir, peer, is.HeardRun, here, quote.Path(v.Dir)))
+	v.End(err)
 	return err
 }
 
 // stranger stops this node if a peer with another history belongs to the cluster to join.
 func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
-	if slices.Contains(v.join, peer) {
-		v.end(invalid("Join", ": %s holds the data of another cluster: %s, and node %d has %s. To "+
-			"join as an empty node, move the directory away",
-			v.dir, historyText(own), peer, historyText(is)))
+	if slices.Contains(v.Join, peer) {
+		v.End(&JoinError{"Join", fmt.Sprintf("%s holds the data of another cluster: %s, and node %d "+
+			"has %s. To join as an empty node, move the directory away",
+			v.Dir, historyText(own), peer, historyText(is))})
 	}
 }
 
 // otherMachine returns the refusal of a peer with another machine. It stops this node if the peer
 // belongs to the cluster to join, and this node has not joined it yet.
 func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity) error {
-	text := fmt.Sprintf("this node runs machine %s, node %d %s", v.machine, peer,
+	text := fmt.Sprintf("this node runs machine %s, node %d %s", v.Machine, peer,
 		machineText(is.Machine))
-	if slices.Contains(v.join, peer) && v.records.Identity().History.ID == 0 {
-		v.end(invalid("Machine", ": %s", text))
+	if slices.Contains(v.Join, peer) && v.Records.Identity().History.ID == 0 {
+		v.End(&JoinError{"Machine", text})
 	}
 	return fmt.Errorf("%w: %s", core.ErrOtherMachine, text)
 }
@@ -132,11 +137,21 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 	case errors.Is(reason, core.ErrOtherMachine):
 		_ = v.otherMachine(by, is) // the transport reports the refusal
 	case errors.Is(reason, core.ErrRunsTwice):
-		v.end(nodedir.Corrupt(fmt.Errorf("another process runs as this node: node %d reaches it at the "+
+		v.End(nodedir.Corrupt(fmt.Errorf("another process runs as this node: node %d reaches it at the "+
 			"node's address. Stop one of them, and never use two copies of a data directory; this "+
 			"one is %s", by,
-			v.dir)))
+			v.Dir)))
 	default:
 		_ = v.forgotten(by, own, is) // stops the node
 	}
+}
+
+// machineText names the machine of a peer, if this program has it.
+func machineText(id core.MachineID) string {
+	for _, p := range plugins.List(plugins.Machine) {
+		if core.MachineIDOf(p.Name) == id {
+			return "machine " + p.Name
+		}
+	}
+	return "a machine that is not built into this program"
 }

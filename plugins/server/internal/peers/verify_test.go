@@ -1,4 +1,4 @@
-package server
+package peers
 
 import (
 	"errors"
@@ -6,11 +6,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	_ "github.com/tidelock-raft/tidelock/plugins/minimal" // the machine lua
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
@@ -27,21 +27,28 @@ func fsForTest(t *testing.T) vfs.FS {
 	return fsys
 }
 
+// errJoin stands for a *JoinError.
+var errJoin = errors.New("cannot join")
+
 // verifierForTest is one of node 1, which was to join node 2. What ends the node is left in ended.
 func verifierForTest(t *testing.T, fsys vfs.FS) (v *verifier, ended *error) {
 	t.Helper()
 	r, err := records.Open(records.Config{
-		FS: fsys, Dir: "d", Node: 1, Cluster: "tidelock", Store: "wal", Machine: "lua",
+		FS: fsys, Dir: "d", Node: 1, Cluster: "tidelock", Store: "wal", Machine: "ticks",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended = new(error)
-	return &verifier{
-		records: r, dir: "d", machine: "lua", join: []core.NodeID{2},
-		end:  func(reason error) { *ended = reason },
-		addr: func(id core.NodeID) core.Addr { return core.Addr(fmt.Sprint("at:", id)) },
-	}, ended
+	return &verifier{VerifierConfig{
+		Records: r, Dir: "d", Machine: "ticks", Join: []core.NodeID{2},
+		End: func(reason error) {
+			if *ended = reason; errors.As(reason, new(*JoinError)) {
+				*ended = fmt.Errorf("%w: %w", errJoin, reason)
+			}
+		},
+		Addr: func(id core.NodeID) core.Addr { return core.Addr(fmt.Sprint("at:", id)) },
+	}}, ended
 }
 
 // TestPeersAreVerified by what they say of themselves after node 2 was heard in its run 5.
@@ -66,9 +73,9 @@ func TestPeersAreVerified(t *testing.T) {
 		{name: "another disk beside it", is: id{Disk: 10, Run: 1}, there: id{Disk: 9, Run: 5},
 			want: core.ErrRunsTwice},
 		{name: "another cluster", is: id{Disk: 9, Run: 5, History: 8}, want: core.ErrOtherHistory,
-			ended: ErrConfig},
+			ended: errJoin},
 		{name: "restored from this one", is: id{Disk: 10, Run: 1, After: 7}, want: core.ErrOtherHistory,
-			ended: ErrConfig},
+			ended: errJoin},
 		{name: "knows this run", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 3}},
 		{name: "knows the run before", is: id{Disk: 9, Run: 5, HeardDisk: 1, HeardRun: 2}},
 		{name: "knows another disk", is: id{Disk: 9, Run: 5, HeardDisk: 2, HeardRun: 9}},
@@ -129,7 +136,7 @@ func TestRefusalEndsTheNode(t *testing.T) {
 		want   error
 		text   string
 	}{
-		{2, core.PeerIdentity{History: 8}, core.ErrOtherHistory, ErrConfig, "data of another cluster"},
+		{2, core.PeerIdentity{History: 8}, core.ErrOtherHistory, errJoin, "data of another cluster"},
 		{3, core.PeerIdentity{History: 8}, core.ErrOtherHistory, nil, ""},
 		{3, core.PeerIdentity{HeardDisk: 1, HeardRun: 9}, core.ErrSetBack, core.ErrCorrupt, "rejoin d"},
 		{3, core.PeerIdentity{}, core.ErrSetBack, nil, ""},
@@ -143,16 +150,23 @@ func TestRefusalEndsTheNode(t *testing.T) {
 	}
 }
 
-// TestNodeDoesNotJoinWithTheDataOfAnotherCluster, and rejoins its own.
-func TestNodeDoesNotJoinWithTheDataOfAnotherCluster(t *testing.T) {
-	c := Config{ID: 2, Dir: t.TempDir()}
-	n := runForTest(t, c)
-	n.do(t, core.RequestCommand, "put", "x", "1")
-	n.close(t)
-	c.Join, c.Peers = true, []Peer{{ID: 1, Addr: "127.0.0.1:1"}}
-	c.Listen, c.APIListen = "127.0.0.1:0", "127.0.0.1:0"
-	began := time.Now()
-	if err := Run(t.Context(), c); !errors.Is(err, ErrConfig) || time.Since(began) > patience {
-		t.Errorf("got %v", err)
+func TestPeerWithAnotherMachineIsRefused(t *testing.T) {
+	v, ended := verifierForTest(t, fsForTest(t))
+	for _, id := range []core.MachineID{0, core.MachineIDOf("ticks")} {
+		if err := v.VerifyPeer(2, core.PeerIdentity{Disk: 9, Run: 5, Machine: id}, nil); err != nil {
+			t.Errorf("machine %d: %v", id, err)
+		}
+	}
+	other := core.PeerIdentity{Disk: 9, Run: 5, Machine: core.MachineIDOf("lua")}
+	err := v.VerifyPeer(2, other, nil)
+	if !errors.Is(err, core.ErrOtherMachine) || *ended != nil ||
+		!strings.Contains(err.Error(), "this node runs machine ticks, node 2 machine lua") {
+		t.Errorf("got %v, and the member ended with %v", err, *ended)
+	}
+	if err := v.Records.Learn(core.History{}); err != nil {
+		t.Fatal(err)
+	}
+	if v.Refused(2, other, core.ErrOtherMachine); !errors.Is(*ended, errJoin) {
+		t.Errorf("a node that is to join ended with %v", *ended)
 	}
 }

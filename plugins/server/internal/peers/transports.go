@@ -1,0 +1,108 @@
+// Package peers opens the transports of a node, and decides which peers may connect.
+//
+// It sends no messages itself. Read next: Open, then NewVerifier.
+package peers
+
+import (
+	"errors"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/transport/multi"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+	"github.com/tidelock-raft/tidelock/transport/trace"
+)
+
+// Transport is a transport plugin and its settings.
+type Transport struct {
+	Name    string
+	Options map[string]string
+	Listen  core.Addr
+	TLS     secure.Mode // the one in force
+}
+
+// Config describes the connections of a node to its peers.
+type Config struct {
+	Transports []Transport
+	Env        plugins.Env      // for all transports; Open sets Listen and Inbox
+	Coverage   nodedir.Coverage // how many of the transports have TLS
+	Records    *records.Records
+
+	Insecure bool                   // do not warn of ports without TLS
+	TraceRPC bool                   // log every message
+	IsCutOff func(core.NodeID) bool // whether to drop the messages of a peer; nil: never
+}
+
+// Open opens all transports as one, records whether they have TLS, and warns if they do not. It
+// also returns their ports.
+func Open(c Config, inbox core.Inbox) (core.Transport, []core.PeerPort, error) {
+	var ports []core.PeerPort
+	transport, err := c.open(inbox, func(port core.PeerPort) { ports = append(ports, port) })
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := c.Records.RecordTLS(c.Coverage); err != nil {
+		return nil, nil, errors.Join(err, transport.Close())
+	}
+	c.warnOfOpenPorts(ports)
+	return transport, ports, nil
+}
+
+// open opens all transports, as one. It calls listening for each.
+func (c Config) open(inbox core.Inbox, listening func(core.PeerPort)) (core.Transport, error) {
+	if c.IsCutOff != nil {
+		inbox = cutInbox{inbox, c.IsCutOff}
+	}
+	var parts []multi.Part
+	for _, t := range c.Transports {
+		env := c.Env
+		env.Listen = t.Listen
+		if len(c.Transports) > 1 {
+			env.Log = env.Log.With("transport", t.Name)
+		}
+		parts = append(parts, multi.Part{
+			Name: t.Name, Open: func(inbox core.Inbox) (core.Transport, error) {
+				env.Inbox = inbox
+				opened, err := plugins.OpenTransport(t.Name, env, t.Options)
+				if err == nil {
+					listening(t.port(opened))
+				}
+				return opened, err
+			},
+		})
+	}
+	if !c.TraceRPC {
+		return multi.Open(parts, inbox, c.Env.Log)
+	}
+	show := trace.Log(c.Env.Log)
+	transport, err := multi.Open(parts, trace.Inbox(inbox, show), c.Env.Log)
+	if err != nil {
+		return nil, err
+	}
+	return trace.Transport(transport, show), nil
+}
+
+// cutInbox drops the messages of some peers.
+type cutInbox struct {
+	core.Inbox
+	isCutOff func(core.NodeID) bool
+}
+
+// Deliver implements core.Inbox.
+func (in cutInbox) Deliver(msgs []core.Message) (taken int) {
+	for taken < len(msgs) {
+		from, n := msgs[taken].From, 1
+		for taken+n < len(msgs) && msgs[taken+n].From == from {
+			n++
+		}
+		if !in.isCutOff(from) {
+			if room := in.Inbox.Deliver(msgs[taken : taken+n]); room < n {
+				return taken + room
+			}
+		}
+		taken += n
+	}
+	return taken
+}
