@@ -12,7 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
 const (
@@ -28,8 +29,11 @@ func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
 		return func() {}
 	}
-	first := background(func(ctx context.Context) { p.scheduler.Run(ctx, backupSource{p, p.first}) })
-	others := background(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
+	first := background.Go(func(ctx context.Context) {
+		p.scheduler.Run(ctx, backupSource{p.replicas,
+			p.replicas.Default()})
+	})
+	others := background.Go(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
 	return func() {
 		first()
 		others()
@@ -40,11 +44,12 @@ func (p *parts) scheduleBackups() (stop func()) {
 // its replica has a sound state, and knows a leader.
 func (p *parts) heldMachines() (held []archive.Machine) {
 	d := p.cluster.Directory()
-	for _, r := range p.openReplicas() {
-		g, s := d.Group(r.id), p.cluster.Group(r.id)
+	for _, r := range p.replicas.Others() {
+		g, s := d.Group(r.ID()), p.cluster.Group(r.ID())
 		isSound := s.AppliedIndex > 0 && s.Quarantined == nil && s.Role != "removed"
 		if g != nil && g.State == directory.Ready && isSound && s.Leader != 0 {
-			held = append(held, archive.Machine{Node: backupSource{p, r}, Group: r.id, Name: r.name})
+			held = append(held, archive.Machine{Node: backupSource{p.replicas, r}, Group: r.ID(),
+				Name: r.Name()})
 		}
 	}
 	return held
@@ -63,20 +68,20 @@ func (p *parts) backupStatus(g core.GroupID) *core.BackupStatus {
 
 // backupSource implements archive.Node for a replica.
 type backupSource struct {
-	parts   *parts
-	replica *replica
+	set     *replicas.Set
+	replica *replicas.Replica
 }
 
 // Status implements archive.Node.
-func (s backupSource) Status() core.NodeStatus { return s.parts.status(s.replica) }
+func (s backupSource) Status() core.NodeStatus { return s.replica.Service().Status() }
 
 // Backup implements archive.Node.
 func (s backupSource) Backup(ctx context.Context, w io.Writer) error {
-	w, err := (&Node{service: s.replica.service}).catchUp(ctx, s.replica.id, w)
+	w, err := (&Node{service: s.replica.Service()}).catchUp(ctx, s.replica.ID(), w)
 	if err != nil {
 		return err
 	}
-	return s.parts.backups.Save(w, s.replica.id, requests.BackupFormat)
+	return s.set.Save(w, s.replica.ID())
 }
 
 // catchUp commits an empty entry, and waits until this node has applied it. Otherwise a node that

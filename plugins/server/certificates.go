@@ -3,10 +3,10 @@ package server
 import (
 	"context"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -27,7 +27,7 @@ func (c Config) DialNodes() func(ctx context.Context, address string) (net.Conn,
 
 // watchCertificates logs certificates that expire, and handles Config.Reload, until stop is called.
 func (p *parts) watchCertificates() (stop func()) {
-	return background(func(ctx context.Context) {
+	return background.Go(func(ctx context.Context) {
 		secure.Watch(ctx, p.Log, p.Reload, func(now time.Time) []core.CertificateStatus {
 			if p.tls != nil {
 				p.tls.Reload()
@@ -35,15 +35,4 @@ func (p *parts) watchCertificates() (stop func()) {
 			return p.certificates(now)
 		})
 	})
-}
-
-// background calls run in a goroutine. stop cancels its context and waits for it.
-func background(run func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { run(ctx) })
-	return func() {
-		cancel()
-		running.Wait()
-	}
 }

@@ -9,31 +9,20 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// statusOf returns the status of the node with only this group, if the node has a replica of it.
-func (p *parts) statusOf(g core.GroupID) (core.NodeStatus, bool) {
-	r := p.replicaOf(g)
-	if r == nil {
-		return core.NodeStatus{}, false
-	}
-	s := p.status(r)
-	return s, len(s.Groups) > 0
-}
-
 // status returns the status of the node with the group of one replica, and with what core/node does
 // not know.
-func (p *parts) status(r *replica) core.NodeStatus {
-	s := p.node.StatusOf(r.id)
+func (p *parts) status(r *replicas.Replica) core.NodeStatus {
+	s := p.node.StatusOf(r.ID())
 	if s.Disk != nil {
 		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(p.Dir)
 	}
-	r.addStatus(&s)
-	if r == p.first {
+	r.AddStatus(&s)
+	if r == p.replicas.Default() {
 		s.Script = p.scriptStatus()
-	} else {
-		s.History = new(r.history())
 	}
 	s.Zone, s.Issuers = p.Zone, p.issuerStatus()
 	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
@@ -42,35 +31,17 @@ func (p *parts) status(r *replica) core.NodeStatus {
 	if ports := p.ports.Load(); ports != nil {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), p.Insecure
 	}
-	s.Backup = p.backupStatus(r.id)
+	s.Backup = p.backupStatus(r.ID())
 	for i := range s.Peers {
 		s.Peers[i].API = p.cluster.APIAddr(s.Peers[i].Node)
 	}
 	return s
 }
 
-// addStatus adds what is known of the machine to a status that has only the group of the replica.
-func (r *replica) addStatus(s *core.NodeStatus) {
-	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
-	if m, ok := r.made.(*scripting.Machine); ok {
-		s.StoppedConversions = m.StoppedConversions()
-	}
-	if r.calls != nil {
-		s.Services = r.calls.Status(r.history())
-	}
-	m, mayWait := r.made.(readier)
-	for i := range s.Groups {
-		g := &s.Groups[i]
-		if g.Name = r.name; mayWait && !m.Ready() && g.Leader != 0 && g.Unready == "" {
-			g.Unready = "no script is installed yet"
-		}
-	}
-}
-
 // scriptStatus returns the running and the local script if they differ other than by a push,
 // else nil.
 func (p *parts) scriptStatus() *core.ScriptStatus {
-	machine, ok := p.first.made.(*scripting.Machine)
+	machine, ok := p.replicas.Default().Machine().(*scripting.Machine)
 	if !ok || p.Machine.Options["script"] == "" {
 		return nil
 	}

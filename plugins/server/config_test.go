@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
 func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
@@ -41,6 +42,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.ended = p.records.Wrap(nil)
+	p.replicas = replicas.New(p.replicasConfig())
 	n := p.nodeConfig()
 	if n.Engine.Raft.ElectionTicks != 50 || n.Engine.Raft.HeartbeatTicks != 10 ||
 		n.Engine.Tick != 10_000_000 || n.Engine.Incarnation != p.records.Incarnation() {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -61,7 +62,7 @@ func (p *parts) installOf(src scripting.Source) ([]byte, error) {
 	outbox, _ := m.Outbox()
 	for _, name := range outbox.Services {
 		if p.services[name] == nil {
-			return nil, lacksService(p.ID, name)
+			return nil, replicas.LacksService(p.ID, name)
 		}
 	}
 	return scripting.EncodeInstallIn(src, language)

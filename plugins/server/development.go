@@ -15,10 +15,3 @@ type Development struct {
 	// user.
 	UserOf func(token string) (user, claims string)
 }
-
-// watch passes the output of a machine to the Printer, if there is one.
-func (d Development) watch(m *scripting.Machine) {
-	if d.Printer != nil {
-		m.UsePrinter(d.Printer)
-	}
-}

@@ -14,7 +14,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
 // maxBehindChecks is the number of replicas that one step asks whether they have caught up.
@@ -27,8 +29,8 @@ type follower struct {
 	stop   func()         // ends the goroutine, and waits for it; it may be called again
 	onDisk sync.WaitGroup // calls of Open and Delete, which end when the node stops
 
-	behind []*replica // replicas that have not caught up, ordered by their next check
-	stored core.Index // of the newest directory for which storeCommit has submitted an entry
+	behind []*replicas.Replica // replicas that have not caught up, ordered by their next check
+	stored core.Index          // of the newest directory for which storeCommit has submitted an entry
 
 	mu     sync.Mutex
 	events []func()      // for the goroutine; one for each request or call on the disk
@@ -39,13 +41,13 @@ type follower struct {
 func (p *parts) followDirectory(hosts ...*host) *follower {
 	f := &follower{parts: p, posted: make(chan struct{}, 1)}
 	c := reconcile.Config{
-		Node: p.ID, Zone: p.Zone, Disk: p.records.Identity().Disk, Log: p.groupLog(),
+		Node: p.ID, Zone: p.Zone, Disk: p.records.Identity().Disk, Log: p.replicas.GroupLog(),
 	}
 	for _, r := range p.records.Replicas() {
 		c.Records = append(c.Records, reconcile.Record(r))
 	}
 	f.parts.cluster.CheckRemoval()
-	f.stop = background(func(ctx context.Context) { f.run(ctx, reconcile.New(f, c), hosts) })
+	f.stop = background.Go(func(ctx context.Context) { f.run(ctx, reconcile.New(f, c), hosts) })
 	return f
 }
 
@@ -107,9 +109,9 @@ func (f *follower) checkBehind() {
 	for range min(len(f.behind), maxBehindChecks) {
 		r := f.behind[0]
 		f.behind[0], f.behind = nil, f.behind[1:]
-		if s := f.parts.cluster.Group(r.id); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
-			r.isBehind.Store(false)
-		} else if r.isOpen.Load() {
+		if s := f.parts.cluster.Group(r.ID()); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
+			r.SetCaughtUp()
+		} else if r.IsOpen() {
 			f.behind = append(f.behind, r)
 		}
 	}
@@ -140,12 +142,12 @@ func (f *follower) History() core.HistoryID { return f.parts.records.History().I
 
 // Status implements reconcile.Host. It also keeps the members and the role for the router.
 func (f *follower) Status(g core.GroupID) (core.GroupStatus, bool) {
-	r := f.parts.replicaOf(g)
+	r := f.parts.replicas.Get(g)
 	if r == nil {
 		return core.GroupStatus{}, false
 	}
 	s, ok := f.parts.node.GroupStatus(g)
-	r.leads.Store(s.Role == "leader")
+	r.SetLeads(s.Role == "leader")
 	if ok && g == core.DefaultGroup {
 		f.parts.cluster.SetMembers(slices.Clone(s.Members))
 	}
@@ -154,8 +156,8 @@ func (f *follower) Status(g core.GroupID) (core.GroupStatus, bool) {
 
 // Floor implements reconcile.Host.
 func (f *follower) Floor(g core.GroupID) access.Floor {
-	if r := f.parts.replicaOf(g); r != nil {
-		return r.access().Policy.Floor
+	if r := f.parts.replicas.Get(g); r != nil {
+		return r.Access().Policy.Floor
 	}
 	return access.Floor{}
 }
@@ -188,7 +190,7 @@ func (f *follower) Save(kept []reconcile.Record) error {
 
 // IsStored implements reconcile.Host.
 func (f *follower) IsStored(g core.GroupID) bool {
-	if f.parts.replicaOf(g) != nil {
+	if f.parts.replicas.Get(g) != nil {
 		return true
 	}
 	_, err := f.parts.store.State(g)
@@ -201,42 +203,27 @@ func (f *follower) Seed(g core.GroupID) (core.SnapshotMeta, error) { return f.pa
 // Open implements reconcile.Host.
 func (f *follower) Open(record reconcile.Record, first *core.SnapshotMeta, done func(error)) {
 	p := f.parts
-	r := p.addReplica(nodedir.Replica(record))
-	r.isBehind.Store(first != nil && len(first.Membership.Members) > 1)
+	r := p.replicas.Add(nodedir.Replica(record), first != nil && len(first.Membership.Members) > 1)
 	f.onDisk.Go(func() { // ended by the node
-		err := p.node.Open(r.id, engine.Replica{Disk: record.Disk}, first)
+		err := p.node.Open(r.ID(), engine.Replica{Disk: record.Disk}, first)
 		f.post(func() {
-			if err != nil {
-				r.trouble.Store(new(err.Error()))
-			} else {
-				f.opened(r)
+			p.replicas.Opened(r, err)
+			if err == nil && r.IsBehind() {
+				f.behind = append(f.behind, r)
 			}
 			done(err)
 		})
 	})
 }
 
-func (f *follower) opened(r *replica) {
-	f.parts.connect(r)
-	f.parts.start(r)
-	if r.isBehind.Load() {
-		f.behind = append(f.behind, r)
-	}
-}
-
 // Delete implements reconcile.Host.
 func (f *follower) Delete(g core.GroupID, done func(error)) {
 	p := f.parts
-	if r := p.replicaOf(g); r != nil {
-		r.trouble.Store(new("it is being deleted"))
-		r.isOpen.Store(false)
-		r.stop()
-	}
+	p.replicas.BeginDelete(g)
 	f.onDisk.Go(func() { // ended by the node
 		err := p.node.Delete(g)
 		f.post(func() {
-			p.replicas.remove(g)
-			p.meter(g, nil)
+			p.replicas.EndDelete(g)
 			done(err)
 		})
 	})

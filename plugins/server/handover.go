@@ -15,8 +15,8 @@ import (
 func (p *parts) handOverAll(service core.Service) {
 	data := directory.Encode(core.Transfer{User: access.NodeUser})
 	var transfers sync.WaitGroup
-	for _, r := range p.openReplicas() {
-		transfers.Go(func() { p.transfer(p.node, r.id, data, r.log) }) // ends with the transfer
+	for _, r := range p.replicas.Others() {
+		transfers.Go(func() { p.transfer(p.node, r.ID(), data, r.Log()) }) // ends with the transfer
 	}
 	p.handOver(service)
 	transfers.Wait()

@@ -27,14 +27,16 @@ type installer struct {
 	newest  uint32 // the newest language version
 }
 
-// install starts the installer, if the machine is a Lua machine. end stops it and waits.
-func (p *parts) install(ctx context.Context, service core.Service) (end func()) {
-	machine, ok := p.first.made.(*scripting.Machine)
+// install starts the installer, if the machine is a Lua machine. stop ends it and waits.
+func install(
+	ctx context.Context, c Config, m core.StateMachine, service core.Service,
+) (stop func()) {
+	machine, ok := m.(*scripting.Machine)
 	if !ok {
 		return func() {}
 	}
-	i := &installer{service, machine, p.Machine.Options["script"] != "", p.Log,
-		cmp.Or(p.Development.Language, scripting.NewestLanguage)}
+	i := &installer{service, machine, c.Machine.Options["script"] != "", c.Log,
+		cmp.Or(c.Development.Language, scripting.NewestLanguage)}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { // ended by cancel, or by a script

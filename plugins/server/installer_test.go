@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // refusing is a leader that refuses all commands, and counts them.
@@ -78,5 +79,57 @@ queries = {fired = function() return fired:get() end}}`
 		if time.Now().After(deadline) {
 			t.Fatal("the timer does not fire")
 		}
+	}
+}
+
+func TestMachineInGoGetsNoInstaller(t *testing.T) {
+	asked := 0
+	install(t.Context(), Config{}, struct{ core.StateMachine }{}, refusing{&asked})()
+	if asked != 0 {
+		t.Errorf("%d commands were proposed", asked)
+	}
+}
+
+// TestPushForAnotherLanguageIsRefused: in the log it would stop every node for good.
+func TestPushForAnotherLanguageIsRefused(t *testing.T) {
+	n := runForTest(t, Config{ID: 1, Dir: t.TempDir()})
+	defer n.close(t)
+	n.do(t, core.RequestCommand, "put", "x", "1")
+	push, err := scripting.EncodeCall("@push", "kv.lua", "return {}", scripting.NewestLanguage+1, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, sessions := range []bool{false, true} {
+		c, err := client.New(client.Config{
+			Endpoints: []string{n.api}, Timeout: patience, NoSession: !sessions,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		_, err = c.Do(t.Context(), client.Request{Kind: core.RequestCommand, Data: push})
+		if err == nil || !strings.Contains(err.Error(), "language") {
+			t.Errorf("sessions %t: got %v", sessions, err)
+		}
+	}
+	if got := n.do(t, core.RequestQuery, "get", "x"); got != "1" {
+		t.Errorf("get: got %v", got)
+	}
+}
+
+// TestRestartedNodeFindsItsScriptInTheLog restarts a node and writes.
+func TestRestartedNodeFindsItsScriptInTheLog(t *testing.T) {
+	c := Config{ID: 1, Dir: t.TempDir()}
+	for range 3 {
+		n := runForTest(t, c)
+		if got := n.do(t, core.RequestCommand, "incr", "starts"); got == nil {
+			t.Error("no answer")
+		}
+		n.close(t)
+	}
+	n := runForTest(t, c)
+	defer n.close(t)
+	if got := n.do(t, core.RequestQuery, "get", "starts"); got != int64(3) {
+		t.Errorf("got %v starts, want 3", got)
 	}
 }

@@ -49,7 +49,7 @@ func (d doubt) Error() string { return string(d) }
 
 // scripted is the Lua machine, or one that embeds it.
 type scripted interface {
-	readier
+	Ready() bool
 	Local() scripting.Source
 }
 

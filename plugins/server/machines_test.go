@@ -15,7 +15,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -88,31 +87,6 @@ func TestDataDirectoryRecordsItsReplicas(t *testing.T) {
 	for _, name := range []string{"a", core.DefaultMachine} {
 		if got, err := must(n.Machine(t.Context(), name)).Query(t.Context(), "get", "k"); got != name {
 			t.Errorf("%s: got %v, %v", name, got, err)
-		}
-	}
-}
-
-// answering is a service that answers each request with an error.
-type answering struct {
-	core.Service
-	err error
-}
-
-func (a answering) Submit(requests []core.Request) { answer.All(requests, a.err) }
-
-func TestRequestsToADeletedReplicaCanBeRepeated(t *testing.T) {
-	for _, c := range []struct {
-		isOpen    bool
-		err, want error
-	}{
-		{false, core.ErrClosed, core.ErrNotLeader}, {false, core.ErrNoGroup, core.ErrNotLeader},
-		{false, core.ErrUnknownOutcome, core.ErrUnknownOutcome}, {true, core.ErrClosed, core.ErrClosed},
-	} {
-		r, got := new(replica), heard{}
-		r.isOpen.Store(c.isOpen)
-		deletable{answering{err: c.err}, r, new(pools)}.Submit([]core.Request{{Token: 3, Caller: got}})
-		if !errors.Is(got[3].Err, c.want) {
-			t.Errorf("%+v: got %v", c, got[3].Err)
 		}
 	}
 }

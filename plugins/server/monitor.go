@@ -25,10 +25,3 @@ type machineMonitor interface {
 	AttachMachines(func() *directory.Directory, func() directory.Holding)
 	MeterMachine(core.GroupID, *scripting.Machine)
 }
-
-// meter tells the monitor the machine of a new replica, or nil for one that was deleted.
-func (p *parts) meter(g core.GroupID, machine *scripting.Machine) {
-	if m, ok := p.Monitor.(machineMonitor); ok && g != core.DefaultGroup {
-		m.MeterMachine(g, machine)
-	}
-}

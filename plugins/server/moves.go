@@ -81,7 +81,7 @@ func (p *parts) changeMembers(r core.Request) {
 				r.Data = directory.Encode(c)
 			}
 		}
-		p.first.service.Submit([]core.Request{r})
+		p.replicas.Default().Service().Submit([]core.Request{r})
 	})
 }
 

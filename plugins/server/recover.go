@@ -111,12 +111,12 @@ func (p *parts) gatherReports(ctx context.Context, g core.GroupID) []seeds.Repor
 // report describes the replica of a group on this node.
 func (p *parts) report(g core.GroupID) seeds.Report {
 	state, err := p.store.State(g)
-	r, status := p.replicaOf(g), p.cluster.Group(g)
+	r, status := p.replicas.Get(g), p.cluster.Group(g)
 	if err != nil || r == nil || status.Group == 0 {
 		return seeds.Report{Node: p.ID, Closed: err == nil}
 	}
 	return seeds.Report{
-		Node: p.ID, Last: state.Last, Commit: status.CommitIndex, Disk: r.disk, Leader: status.Leader,
+		Node: p.ID, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(), Leader: status.Leader,
 		Members: status.Members,
 	}
 }

@@ -20,8 +20,9 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -79,7 +80,6 @@ type parts struct {
 	store     core.Store
 	snapshots core.Snapshots
 	services  map[string]*outbox.Service // by name; all replicas share them
-	output    chan outputLine            // of all scripts
 	records   *records.Records
 	ended     *records.Store     // store, as the node has it
 	ending    chan error         // why the node must stop; see end
@@ -87,20 +87,15 @@ type parts struct {
 	scheduler *archive.Scheduler // nil without Backup
 
 	cluster  *cluster.State
-	first    *replica // of core.DefaultGroup
-	replicas replicaTable
-	strays   []core.GroupID // groups in the store at startup that have no record
-	placing  chan struct{}  // capacity 1; full while a new machine is placed
-	pools    pools
+	replicas *replicas.Set
+	placing  chan struct{} // capacity 1; full while a new machine is placed
 
 	// Set before the node starts.
-	node    *node.Node
-	guard   *guard.Guard
-	relay   *relay.Relay
-	logs    *requests.Logs
-	backups *requests.Backups
-	seeds   *seeds.Keeper
-	tasks   *tasks
+	node  *node.Node
+	guard *guard.Guard
+	relay *relay.Relay
+	seeds *seeds.Keeper
+	tasks *tasks
 
 	served atomic.Pointer[clients.Server]  // nil: not yet
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
@@ -117,9 +112,8 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	}
 	p := &parts{
 		Config: c, store: store, records: r, ending: make(chan error, 1),
-		services: services, output: make(chan outputLine, maxOutputLines),
-		cluster: newCluster(c), placing: make(chan struct{}, 1),
-		first: &replica{id: core.DefaultGroup, history: r.History, log: c.Log},
+		services: services,
+		cluster:  newCluster(c), placing: make(chan struct{}, 1),
 		ended: r.Wrap(store),
 	}
 	if c.Backup != nil {
@@ -130,7 +124,25 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
+	p.replicas = replicas.New(p.replicasConfig())
 	return p, nil
+}
+
+func (p *parts) replicasConfig() replicas.Config {
+	c := replicas.Config{
+		Node: p.ID, Log: p.Log, Clock: p.clock(), Records: p.records, Cluster: p.cluster,
+		Store: p.store, Snapshots: p.snapshots, SnapshotDir: p.snapshotDir(), Services: p.services,
+		AllowSameVersion: p.AllowSameVersion, Printer: p.Development.Printer,
+		Status: p.status, BackupStatus: p.backupStatus,
+		Meter: func(core.GroupID, *scripting.Machine) {},
+		OpenDefault: func() (core.StateMachine, error) {
+			return plugins.OpenMachine(p.Machine.Name, p.env(), p.Machine.Options)
+		},
+	}
+	if m, ok := p.Monitor.(machineMonitor); ok {
+		c.Meter = m.MeterMachine
+	}
+	return c
 }
 
 func newCluster(c Config) *cluster.State {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
@@ -20,7 +21,7 @@ import (
 func (p *parts) openSeeds() (err error) {
 	p.seeds, err = seeds.Open(seeds.Config{
 		Dir: filepath.Join(p.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
-		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return emptyMachine(g) },
+		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
 		FreeBytes: func() (int64, bool) {
 			free, size := vfs.Space(p.Dir)
 			return int64(free), size > 0

@@ -12,6 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
@@ -42,11 +44,12 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 		return closeAll(err, layers, n)
 	}
 	p.served.Store(api)
-	defer p.startReplicas()()
-	defer p.install(ctx, groupService{n, core.DefaultGroup})()
-	defer p.watch(n)()
-	defer p.watchCommands()()
-	defer logOutputs(p.output, p.cluster.Group)()
+	defer p.replicas.Start(service)()
+	defer install(ctx, p.Config, p.replicas.Default().Machine(), replicas.OfGroup(n,
+		core.DefaultGroup))()
+	defer background.Go(p.watch)()
+	defer p.replicas.WatchCommands()()
+	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
 	if !p.Insecure && !service.Status().Access {
 		api.WarnIfExposed()
@@ -81,7 +84,7 @@ func (p *parts) prepare(ctx context.Context) error {
 		err = p.checkMachine()
 	}
 	if err == nil {
-		err = p.readReplicas()
+		err = p.replicas.Load()
 	}
 	if err == nil {
 		err = p.records.Begin(ctx, p.store, p.clock())
@@ -93,18 +96,6 @@ func (p *parts) prepare(ctx context.Context) error {
 		err = p.records.Hold()
 	}
 	return err
-}
-
-// startReplicas starts the replicas that are open. stop stops those that are open by then.
-func (p *parts) startReplicas() (stop func()) {
-	for _, r := range append(p.openReplicas(), p.first) {
-		p.start(r)
-	}
-	return func() {
-		for _, r := range append(p.openReplicas(), p.first) {
-			r.stop()
-		}
-	}
 }
 
 // nodeConfig returns the configuration of the node.
@@ -134,8 +125,8 @@ func (p *parts) nodeConfig() node.Config {
 		Cluster:   core.ClusterIDOf(p.Cluster), Version: p.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: p.Members()}},
 		Store:     p.ended.ForNode(),
-		Snapshots: p.snapshots, Machine: p.makeMachine, Replica: p.storedReplica,
-		Log: p.groupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: p.Clock,
+		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
+		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: p.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -27,7 +28,8 @@ const statusTime = time.Second
 // It implements core.Host and core.Describer.
 type host struct {
 	core.Service
-	parts *parts
+	parts   *parts
+	batches replicas.Batches
 
 	mu    sync.RWMutex
 	views map[string]*view // by name
@@ -38,7 +40,7 @@ func (p *parts) newHost(s core.Service) *host {
 }
 
 // Describe implements core.Describer.
-func (h *host) Describe() core.Description { return h.parts.first.description.Describe() }
+func (h *host) Describe() core.Description { return h.parts.replicas.Default().Describe() }
 
 // OnMachine implements core.Host.
 func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
@@ -113,7 +115,13 @@ type view struct {
 	history core.History
 	dropped chan struct{}
 
-	described atomic.Pointer[labelled] // by a replica on another node; nil: none was needed yet
+	described atomic.Pointer[description] // by a replica on another node; nil: none was needed yet
+}
+
+// description describes the script with a label.
+type description struct {
+	label string
+	core.Description
 }
 
 func (v *view) isReadyIn(d *directory.Directory) bool {
@@ -129,8 +137,8 @@ func (v *view) Dropped() <-chan struct{} { return v.dropped }
 
 // Submit implements core.Service.
 func (v *view) Submit(requests []core.Request) {
-	pools := &v.host.parts.pools
-	copied := pools.copyOf(requests)
+	batches := &v.host.batches
+	copied := batches.Copy(requests)
 	kept := (*copied)[:0]
 	for _, r := range *copied {
 		if r.Group > core.DefaultGroup {
@@ -142,7 +150,7 @@ func (v *view) Submit(requests []core.Request) {
 	}
 	clear((*copied)[len(kept):])
 	*copied = kept
-	pools.submit(v.host.Service, copied)
+	batches.Submit(v.host.Service, copied)
 }
 
 // Status implements core.Service.
@@ -203,8 +211,8 @@ func (v *view) StatusFor(ctx context.Context) (core.NodeStatus, error) {
 // checks who may see the description. Another node is only asked again after a change of script.
 func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	p := v.host.parts
-	if r := p.servingReplica(v.group); r != nil && r.made.(readier).Ready() {
-		return r.description.Describe(), nil
+	if r := p.servingReplica(v.group); r != nil && r.IsReady() {
+		return r.Describe(), nil
 	}
 	g := v.replicaStatus(ctx).Groups[0]
 	if last := v.described.Load(); last != nil && last.label == g.Machine {
@@ -225,7 +233,7 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	}
 	d, err := api.DecodeDescription(reply.Result.Value)
 	if err == nil && g.Machine != "" {
-		v.described.Store(&labelled{g.Machine, d})
+		v.described.Store(&description{g.Machine, d})
 	}
 	return d, err
 }

@@ -1,10 +1,12 @@
-package server
+package replicas
 
 import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // admitter is a machine that refuses some commands before they are appended to the log. The result
@@ -23,16 +25,14 @@ type levelAdmitter interface {
 	AdmitAt(level core.FeatureLevel, command []byte) *core.Failure
 }
 
-// admit returns why the leader of a group at this feature level must keep a command out of the log,
+// Admit returns why the leader of a group at this feature level must keep a command out of the log,
 // with or without a session, or nil.
-func (p *parts) admit(
-	r *replica, level core.FeatureLevel, kind core.RequestKind, data []byte,
-) *core.Failure {
+func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
 	if level < core.LevelKeys && kind == core.RequestKeyed {
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with a key is not possible " +
 			"while the cluster may have nodes of earlier versions; run raft-client cluster upgrade"}
 	}
-	if kind == core.RequestChange && r == p.first { // other groups have no addresses
+	if kind == core.RequestChange && r.id == core.DefaultGroup { // other groups have no addresses
 		return admitChange(data)
 	}
 	command, ok, f := commandIn(kind, data)
@@ -40,7 +40,7 @@ func (p *parts) admit(
 		return f
 	}
 	if f = r.admitAnswer(command); f == nil {
-		f = r.admitServices(p.ID, command)
+		f = r.admitServices(command)
 	}
 	if m, ok := r.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
@@ -86,26 +86,31 @@ func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *
 	return nil, false, nil
 }
 
-// admitFor implements engine.Config.AdmitFor: it checks the user, and then the request.
-func (p *parts) admitFor(
-	g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
-) *core.Failure {
-	r, state := p.first, p.first.access
-	if g != core.DefaultGroup {
-		if r = p.replicas.get(g); r.isOpen.Load() {
-			state = r.access
-		} else { // the node has opened the group, and the replica is not connected yet
-			state = p.node.Access(g)
-		}
+// admitAnswer refuses an answer of a service that this node has not received itself. It is a part
+// of the leader's check, which every command passes, whatever its API.
+func (r *Replica) admitAnswer(command []byte) *core.Failure {
+	if r.calls == nil || !scripting.IsAnswer(command) || r.calls.Owns(command) {
+		return nil
 	}
-	if f := p.guard.AdmitFor(g, state(), r.made, level, kind, data); f != nil {
-		return f
+	return &core.Failure{Code: scripting.UnknownCommand,
+		Message: "only a node may propose the answer of a service"}
+}
+
+// admitServices refuses a push or a rollback to a script with a service that this node could not
+// call. It does not know the configuration of the other members; raft-client asks them.
+func (r *Replica) admitServices(command []byte) *core.Failure {
+	if r.calls == nil {
+		return nil
 	}
-	if kind == core.RequestChange && g == core.DefaultGroup {
-		if f := admitRemoval(p.cluster.Directory(), data); f != nil {
-			return f
-		}
+	if name := r.calls.Lacks(command); name != "" {
+		return LacksService(r.node, name)
 	}
-	kind, data = p.guard.Unstamped(kind, data)
-	return p.admit(r, level, kind, data)
+	return nil
+}
+
+// LacksService returns the refusal of a script that calls a service which a node does not have.
+func LacksService(node core.NodeID, name string) *core.Failure {
+	return answer.Refusal(scripting.Refused,
+		"the script calls the service %s, and the configuration of "+
+			"node %d has no [service.%[1]s]", name, node)
 }

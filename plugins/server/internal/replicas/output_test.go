@@ -1,4 +1,4 @@
-package server
+package replicas
 
 import (
 	"log/slog"
@@ -25,7 +25,7 @@ func TestOnlyTheLeaderLogsACommandAndNotInAReplay(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
 			lines := make(chan outputLine, maxOutputLines)
-			o := scriptOutput{replica: &replica{log: slog.New(slog.NewTextHandler(&log, nil))}, lines: lines}
+			o := scriptOutput{replica: &Replica{log: slog.New(slog.NewTextHandler(&log, nil))}, lines: lines}
 			stop := logOutputs(lines, func(g core.GroupID) core.GroupStatus {
 				return core.GroupStatus{Group: g, Role: c.role, Term: 5}
 			})

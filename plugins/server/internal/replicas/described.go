@@ -1,4 +1,4 @@
-package server
+package replicas
 
 import (
 	"encoding/json"

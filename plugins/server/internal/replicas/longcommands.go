@@ -1,4 +1,4 @@
-package server
+package replicas
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -31,9 +32,9 @@ type endedCommand struct {
 	at time.Time
 }
 
-// watchCommands starts sampling all Lua machines. end stops it and waits.
-func (p *parts) watchCommands() (end func()) {
-	return background(func(ctx context.Context) {
+// WatchCommands starts sampling all Lua machines. stop ends it and waits.
+func (s *Set) WatchCommands() (stop func()) {
+	return background.Go(func(ctx context.Context) {
 		ticker := time.NewTicker(samplePeriod)
 		defer ticker.Stop()
 		for {
@@ -43,8 +44,8 @@ func (p *parts) watchCommands() (end func()) {
 			case <-ticker.C:
 			}
 			now := time.Now()
-			p.first.sample(now)
-			for r := range p.replicas.all {
+			s.first.sample(now)
+			for r := range s.others.all {
 				r.sample(now)
 			}
 		}
@@ -52,7 +53,7 @@ func (p *parts) watchCommands() (end func()) {
 }
 
 // sample records what a Lua machine executes now.
-func (r *replica) sample(now time.Time) {
+func (r *Replica) sample(now time.Time) {
 	if !r.isOpen.Load() {
 		return
 	}

@@ -1,4 +1,4 @@
-package server
+package replicas
 
 import (
 	"context"
@@ -7,20 +7,20 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// groupLog returns the log for the parts that know groups only by their IDs.
-func (p *parts) groupLog() *slog.Logger {
-	return slog.New(machineNamer{p.Log.Handler(), &p.replicas})
+// GroupLog returns the log for the parts that know groups only by their IDs.
+func (s *Set) GroupLog() *slog.Logger {
+	return slog.New(machineNamer{s.config.Log.Handler(), &s.others})
 }
 
 // machineNamer adds the attribute machine to records that name the group of a replica.
 type machineNamer struct {
 	slog.Handler
-	replicas *replicaTable
+	replicas *table
 }
 
 // Handle implements slog.Handler.
 func (h machineNamer) Handle(ctx context.Context, record slog.Record) error {
-	var about *replica
+	var about *Replica
 	isNamed := false
 	for a := range record.Attrs {
 		if g, ok := a.Value.Any().(core.GroupID); ok && a.Key == "group" {

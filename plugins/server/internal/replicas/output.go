@@ -1,4 +1,4 @@
-package server
+package replicas
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -22,7 +23,7 @@ const (
 // outputLine is a line that waits for the log.
 type outputLine struct {
 	scripting.Output
-	from *replica
+	from *Replica
 }
 
 // scriptOutput logs what the script prints, and tracebacks. It implements scripting.Printer.
@@ -31,7 +32,7 @@ type outputLine struct {
 // entries of the term in which it leads. The machine must not wait for the node's status, so
 // another goroutine decides that.
 type scriptOutput struct {
-	replica *replica
+	replica *Replica
 	lines   chan<- outputLine
 
 	mu      sync.Mutex
@@ -77,11 +78,13 @@ func (o *scriptOutput) Print(line scripting.Output) {
 	}
 }
 
-// logOutputs logs the output of all scripts until stop is called.
+// LogOutputs logs the output of all scripts until stop is called.
+func (s *Set) LogOutputs() (stop func()) { return logOutputs(s.output, s.config.Cluster.Group) }
+
 func logOutputs(
 	lines <-chan outputLine, statusOf func(core.GroupID) core.GroupStatus,
 ) (stop func()) {
-	return background(func(ctx context.Context) {
+	return background.Go(func(ctx context.Context) {
 		for {
 			select {
 			case <-ctx.Done():

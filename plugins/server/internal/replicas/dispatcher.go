@@ -1,0 +1,89 @@
+package replicas
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
+)
+
+// OfGroup returns a node as a service whose status lists one group.
+func OfGroup(n *node.Node, g core.GroupID) core.Service { return groupService{n, g} }
+
+type groupService struct {
+	*node.Node
+	group core.GroupID
+}
+
+// Status implements core.Service.
+func (s groupService) Status() core.NodeStatus { return s.StatusOf(s.group) }
+
+// readier is a machine that may not be ready for requests yet, such as one without a script. Ready
+// may be called from any goroutine; once it returns true, it always does.
+type readier interface{ Ready() bool }
+
+// dispatcher is the service that passes each request to the part that answers its kind.
+type dispatcher struct {
+	log, backup func(core.Request)
+	node        core.Service // answers all other kinds, once machine is ready
+	machine     readier      // nil: always ready
+	status      func() core.NodeStatus
+}
+
+// Status implements core.Service.
+func (d *dispatcher) Status() core.NodeStatus { return d.status() }
+
+// Submit implements core.Service.
+func (d *dispatcher) Submit(requests []core.Request) {
+	for i := range requests {
+		if d.handlerOf(requests[i].Kind) != nil {
+			requests = d.divert(requests)
+			break
+		}
+	}
+	switch {
+	case len(requests) == 0:
+	case d.machine == nil || d.machine.Ready():
+		d.node.Submit(requests)
+	default:
+		d.refuse(requests)
+	}
+}
+
+// handlerOf returns what answers a kind of request, or nil if the node does.
+func (d *dispatcher) handlerOf(kind core.RequestKind) func(core.Request) {
+	switch kind {
+	case core.RequestLog:
+		return d.log
+	case core.RequestBackup:
+		return d.backup
+	}
+	return nil
+}
+
+// divert passes requests to their handlers, and returns those that are for the node.
+func (d *dispatcher) divert(requests []core.Request) (rest []core.Request) {
+	for _, r := range requests {
+		if handle := d.handlerOf(r.Kind); handle != nil {
+			handle(r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	return rest
+}
+
+// refuse answers with a *core.NotLeaderError, so that clients ask another node. Requests that only
+// this node can answer get core.ErrBusy.
+func (d *dispatcher) refuse(requests []core.Request) {
+	status := d.node.Status()
+	for _, r := range requests {
+		var leader core.NodeID
+		if g, _ := status.Group(r.Group); g.Leader != status.Node {
+			leader = g.Leader
+		}
+		reply := core.Reply{Err: &core.NotLeaderError{Leader: leader}, Leader: leader}
+		if r.Local && (r.Kind != core.RequestCommand || leader == 0) {
+			reply.Err = core.ErrBusy
+		}
+		r.Caller.Replied(r.Token, reply)
+	}
+}

@@ -1,0 +1,55 @@
+package replicas
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+)
+
+// Holding returns the status of all replicas but that of core.DefaultGroup.
+func (s *Set) Holding() directory.Holding {
+	h := directory.Holding{Node: s.config.Node}
+	listed := s.config.Records.Replicas()
+	open := map[core.GroupID]core.GroupStatus{}
+	if len(listed) > 0 {
+		for _, g := range s.node.Status().Groups {
+			open[g.Group] = g
+		}
+	}
+	for _, record := range listed {
+		h.Replicas = append(h.Replicas, s.describe(record, open[record.Group]))
+	}
+	for _, g := range s.strays {
+		if s.others.get(g) == nil {
+			h.Replicas = append(h.Replicas, directory.Replica{
+				GroupStatus: core.GroupStatus{Group: g}, Error: nodedir.ReplicasName + " lacks it",
+			})
+		}
+	}
+	slices.SortFunc(h.Replicas, func(a, b directory.Replica) int {
+		return cmp.Compare(a.Group, b.Group)
+	})
+	return h
+}
+
+// describe describes a replica. g is its status in the node, or zero.
+func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Replica {
+	r := s.others.get(record.Group)
+	if r == nil || !r.isOpen.Load() || g.Group == 0 {
+		closed := directory.Replica{Error: "it is not open yet"}
+		closed.Group, closed.Name = record.Group, record.Name
+		if r != nil && r.trouble.Load() != nil {
+			closed.Error = *r.trouble.Load()
+		}
+		return closed
+	}
+	status := core.NodeStatus{Groups: []core.GroupStatus{g}}
+	r.AddStatus(&status)
+	return directory.Replica{
+		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
+		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
+	}
+}

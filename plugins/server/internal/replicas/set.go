@@ -1,0 +1,197 @@
+package replicas
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// Config describes the node that has the replicas. All fields are required, unless they say what
+// nil means.
+type Config struct {
+	Node      core.NodeID
+	Log       *slog.Logger
+	Clock     core.Clock
+	Records   *records.Records
+	Cluster   *cluster.State
+	Store     core.Store
+	Snapshots core.Snapshots
+
+	SnapshotDir string                     // created again if it is removed
+	Services    map[string]*outbox.Service // by name; all replicas share them
+
+	AllowSameVersion bool              // see scripting.Machine.AllowSameVersion
+	Printer          scripting.Printer // gets the output of scripts; nil: the log does
+
+	// OpenDefault opens the machine of core.DefaultGroup.
+	OpenDefault func() (core.StateMachine, error)
+	// Meter gets the machine of a new replica of another group, or nil for one that was deleted.
+	Meter func(core.GroupID, *scripting.Machine)
+	// Status returns the status of the node with the group of one replica.
+	Status func(*Replica) core.NodeStatus
+	// BackupStatus describes the scheduled backups of a group, or returns nil.
+	BackupStatus func(core.GroupID) *core.BackupStatus
+}
+
+// Set holds the replicas of a node. The node calls Load, lets core/node open the groups, and calls
+// Attach and Start. From then on, the methods may be called from several goroutines, except that
+// one goroutine adds and deletes replicas.
+type Set struct {
+	config Config
+	first  *Replica // of core.DefaultGroup
+	others table
+	strays []core.GroupID  // groups in the store at startup that have no record
+	output chan outputLine // of all scripts
+	pools  pools
+
+	// Set by Attach.
+	node    *node.Node
+	logs    *requests.Logs
+	backups *requests.Backups
+
+	trusted core.Service // set by Start
+}
+
+// New returns a set with the replica of core.DefaultGroup.
+func New(c Config) *Set {
+	return &Set{
+		config: c, output: make(chan outputLine, maxOutputLines),
+		first: &Replica{node: c.Node, id: core.DefaultGroup, history: c.Records.History, log: c.Log},
+	}
+}
+
+// Load adds the replicas that the records list. A group without a record is kept, but not opened:
+// the disk to which its votes belong is unknown. Errors: core.ErrCorrupt.
+func (s *Set) Load() (err error) {
+	if s.strays, err = s.config.Records.ReadReplicas(s.config.Store); err != nil {
+		return err
+	}
+	for _, record := range s.config.Records.Replicas() {
+		s.Add(record, false)
+	}
+	for _, g := range s.strays {
+		s.config.Log.Warn("the store has a group that "+nodedir.ReplicasName+" lacks; it stays closed",
+			"group", uint64(g))
+	}
+	return nil
+}
+
+// Stored implements node.Config.Replica.
+func (s *Set) Stored(g core.GroupID) (engine.Replica, bool) {
+	if r := s.others.get(g); r != nil {
+		return engine.Replica{Disk: r.disk}, true
+	}
+	return engine.Replica{}, false
+}
+
+// Attach connects the replicas that a node has opened. The node is not started yet.
+func (s *Set) Attach(n *node.Node) {
+	s.node = n
+	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
+	s.backups = requests.NewBackups(n, n.Freeze)
+	s.backups.StatusOf = func(g core.GroupID) (status core.NodeStatus, ok bool) {
+		if r := s.Get(g); r != nil {
+			status = s.config.Status(r)
+		}
+		return status, len(status.Groups) > 0
+	}
+	s.connect(s.first)
+	for r := range s.others.all {
+		if r.made != nil {
+			s.connect(r)
+		}
+	}
+}
+
+// Start fires the timers of the open replicas, and sends their outside calls. The answers go to
+// trusted, which needs no credentials. stop stops the replicas that are open by then.
+func (s *Set) Start(trusted core.Service) (stop func()) {
+	s.trusted = trusted
+	for _, r := range append(s.Others(), s.first) {
+		s.start(r)
+	}
+	return func() {
+		for _, r := range append(s.Others(), s.first) {
+			r.stop()
+		}
+	}
+}
+
+// Close answers the requests for logs and backups, and waits for their goroutines.
+func (s *Set) Close() error { return errors.Join(s.logs.Close(), s.backups.Close()) }
+
+// Default returns the replica of core.DefaultGroup.
+func (s *Set) Default() *Replica { return s.first }
+
+// Get returns the open replica of a group, or nil.
+func (s *Set) Get(g core.GroupID) *Replica {
+	if g == core.DefaultGroup {
+		return s.first
+	}
+	if r := s.others.get(g); r != nil && r.isOpen.Load() {
+		return r
+	}
+	return nil
+}
+
+// Others returns the open replicas of groups other than core.DefaultGroup, ascending.
+func (s *Set) Others() (list []*Replica) {
+	for r := range s.others.all {
+		if r.isOpen.Load() {
+			list = append(list, r)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Replica) int { return cmp.Compare(a.id, b.id) })
+	return list
+}
+
+// InNode returns the replica of a group that the node has opened, and its users or its floor.
+// Unlike with Get, the replica need not be connected.
+func (s *Set) InNode(g core.GroupID) (*Replica, *access.State) {
+	if g == core.DefaultGroup {
+		return s.first, s.first.access()
+	}
+	r := s.others.get(g)
+	if !r.isOpen.Load() {
+		return r, s.node.Access(g)()
+	}
+	return r, r.access()
+}
+
+// Save writes a backup of the state that the replica of a group has now.
+func (s *Set) Save(w io.Writer, g core.GroupID) error {
+	return s.backups.Save(w, g, requests.BackupFormat)
+}
+
+// table holds the replicas of groups other than core.DefaultGroup, including those that are
+// being opened. Its methods may be called from several goroutines, and do not block.
+type table struct{ byID sync.Map }
+
+func (t *table) get(g core.GroupID) *Replica {
+	found, _ := t.byID.Load(g)
+	r, _ := found.(*Replica)
+	return r
+}
+
+func (t *table) add(r *Replica) { t.byID.Store(r.id, r) }
+
+func (t *table) remove(g core.GroupID) { t.byID.Delete(g) }
+
+// all yields the replicas in no order.
+func (t *table) all(yield func(*Replica) bool) {
+	t.byID.Range(func(_, r any) bool { return yield(r.(*Replica)) })
+}

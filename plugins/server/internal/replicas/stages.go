@@ -1,0 +1,143 @@
+package replicas
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/timekeeper"
+)
+
+// Add adds a replica that is not open yet. The node's clients do not use one that is behind.
+func (s *Set) Add(record nodedir.Replica, isBehind bool) *Replica {
+	r := &Replica{
+		node: s.config.Node, id: record.Group, name: record.Name, disk: record.Disk,
+		history: func() core.History { return record.History },
+		log:     s.config.Log.With("machine", record.Name),
+	}
+	r.isBehind.Store(isBehind)
+	s.others.add(r)
+	return r
+}
+
+// Opened takes the result of node.Node.Open for a replica that was added after Start. It connects
+// and starts the replica, or keeps the error for Holding.
+func (s *Set) Opened(r *Replica, err error) {
+	if err != nil {
+		r.trouble.Store(new(err.Error()))
+		return
+	}
+	s.connect(r)
+	s.start(r)
+}
+
+// BeginDelete stops the replica of a group, if it is open, before node.Node.Delete.
+func (s *Set) BeginDelete(g core.GroupID) {
+	if r := s.Get(g); r != nil {
+		r.trouble.Store(new("it is being deleted"))
+		r.isOpen.Store(false)
+		r.stop()
+	}
+}
+
+// EndDelete forgets the replica of a group, after node.Node.Delete.
+func (s *Set) EndDelete(g core.GroupID) {
+	s.others.remove(g)
+	s.config.Meter(g, nil)
+}
+
+// MakeMachine implements node.Config.Machine.
+func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
+	r := s.first
+	if g == core.DefaultGroup {
+		m, err = s.config.OpenDefault()
+	} else if r = s.others.get(g); r == nil {
+		err = fmt.Errorf("the node has no record of group %d", g)
+	} else {
+		m, err = EmptyMachine(g)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.made, r.description.machine = m, m
+	if timed, ok := m.(timekeeper.Machine); ok {
+		r.keeper = timekeeper.New(g, timed)
+	}
+	if lua, ok := m.(*scripting.Machine); ok {
+		if s.config.AllowSameVersion {
+			lua.AllowSameVersion()
+		}
+		r.lostKeys.watch(lua, r.log)
+		r.output.replica, r.output.lines = r, s.output
+		lua.UsePrinter(&r.output)
+		if s.config.Printer != nil {
+			lua.UsePrinter(s.config.Printer)
+		}
+		if g != core.DefaultGroup {
+			s.config.Meter(g, lua)
+		}
+		r.calls = outbox.NewRunner(g, lua, s.config.Services)
+	}
+	return m, nil
+}
+
+// noScript is the local script of a machine of the directory. It never runs.
+const noScript = `return { name = "none", version = 1, commands = { none = function() end } }`
+
+// EmptyMachine returns a Lua machine that gets its script from the log of a group.
+func EmptyMachine(g core.GroupID) (*scripting.Machine, error) {
+	local := scripting.Source{Name: "none.lua", Text: []byte(noScript)}
+	m, err := scripting.NewEmpty(local, scripting.Config{})
+	if err != nil {
+		return nil, err
+	}
+	m.UseGroup(g)
+	m.UseClock(func() int64 { return time.Now().UnixNano() })
+	return m, nil
+}
+
+// connect builds the layers between the router and the node for a group that is open.
+func (s *Set) connect(r *Replica) {
+	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer}
+	d.backup = func(q core.Request) { s.backups.Submit([]core.Request{q}) }
+	d.status = func() core.NodeStatus { return s.config.Status(r) }
+	d.machine, _ = r.made.(readier)
+	if m, ok := r.made.(timekeeper.Expiring); ok {
+		d.node = timekeeper.NewPunctual(d.node, r.id, m, s.config.Clock)
+	}
+	if _, knowsReserved := r.made.(guard.Namer); !knowsReserved {
+		d.node = described{d.node, r.made}
+	}
+	r.access, r.service = s.node.Access(r.id), d
+	if r.id != core.DefaultGroup {
+		r.service = deletable{guard.Floored(d, r.access), r, &s.pools}
+	}
+	r.isOpen.Store(true)
+}
+
+// start fires the timers of a replica and sends its calls, until stop is called.
+func (s *Set) start(r *Replica) {
+	if r.keeper != nil {
+		r.keeper.Start(s.node, s.config.Clock)
+	}
+	if r.calls != nil {
+		r.stopCalls = r.calls.Start(s.trusted, func() (core.GroupStatus, core.History) {
+			return s.config.Cluster.Group(r.id), r.history()
+		})
+	}
+}
+
+// stop ends the goroutines of a replica, and waits for them.
+func (r *Replica) stop() {
+	if r.stopCalls != nil {
+		r.stopCalls()
+		r.stopCalls = nil
+	}
+	if r.keeper != nil {
+		r.keeper.Close()
+	}
+}
