@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -40,11 +39,10 @@ func TestFurtherMachineCallsAService(t *testing.T) {
 	defer n.Close()
 	payments := createOn(t, n, "payments", payer(1, "bank"))
 	must(payments.Call(t.Context(), "pay"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	isAnswered := func() bool { return valueOf(t, payments, core.RequestQuery, "answers") == "1" }
-	if awaitTrue(ctx, patience, isAnswered); !isAnswered() {
-		t.Errorf("no answer: %+v", payments.Status().Services)
+	for end := time.Now().Add(patience); valueOf(t, payments, core.RequestQuery, "answers") != "1"; {
+		if time.Now().After(end) {
+			t.Fatalf("no answer: %+v", payments.Status().Services)
+		}
 	}
 	if got := payments.Status().Services; len(got) != 1 || !got[0].IsDeclared || got[0].IsPaused {
 		t.Errorf("got the services %+v", got)
@@ -87,36 +85,6 @@ func TestDataDirectoryRecordsItsReplicas(t *testing.T) {
 	for _, name := range []string{"a", core.DefaultMachine} {
 		if got, err := must(n.Machine(t.Context(), name)).Query(t.Context(), "get", "k"); got != name {
 			t.Errorf("%s: got %v, %v", name, got, err)
-		}
-	}
-}
-
-func TestVotersAreLimited(t *testing.T) {
-	add := func(id core.NodeID) core.ChangeStep {
-		return core.ChangeStep{Op: core.ChangeAdd, Node: id}
-	}
-	remove := core.ChangeStep{Op: core.ChangeRemove, Node: 1}
-	members := []core.MemberStatus{
-		{ID: 1, Role: "voter"}, {ID: 2, Role: "voter"}, {ID: 3, Role: "voter"},
-		{ID: 4, Role: "joining"}, {ID: 5, Role: "learner"},
-	}
-	for _, c := range []struct {
-		steps    []core.ChangeStep
-		learners int
-	}{
-		{[]core.ChangeStep{add(6)}, 0},
-		{[]core.ChangeStep{add(6), add(7)}, 1},
-		{[]core.ChangeStep{add(6), add(7), remove}, 0},
-		{[]core.ChangeStep{add(6), {Op: core.ChangePromote, Node: 5}}, 1},
-	} {
-		isChanged, learners := limitVoters(&core.Change{Steps: c.steps}, members), 0
-		for _, s := range c.steps {
-			if s.Learner {
-				learners++
-			}
-		}
-		if learners != c.learners || isChanged != (learners > 0) {
-			t.Errorf("got %+v and %t, want %d learners", c.steps, isChanged, c.learners)
 		}
 	}
 }

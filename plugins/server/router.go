@@ -20,9 +20,9 @@ func (t router) Submit(requests []core.Request) {
 		first, n := &requests[0], 1
 		switch {
 		case first.Kind == core.RequestDirectory:
-			t.answerDirectory(*first)
+			t.machines.Answer(*first)
 		case first.Kind == core.RequestChange && t.cluster.Directory().IsEnabled():
-			t.changeMembers(*first) // the guard has refused those of other groups
+			t.machines.ChangeMembers(*first) // the guard has refused those of other groups
 		default:
 			for n < len(requests) && goTogether(first, &requests[n]) {
 				n++

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -88,14 +89,13 @@ type parts struct {
 
 	cluster  *cluster.State
 	replicas *replicas.Set
-	placing  chan struct{} // capacity 1; full while a new machine is placed
 
 	// Set before the node starts.
-	node  *node.Node
-	guard *guard.Guard
-	relay *relay.Relay
-	seeds *seeds.Keeper
-	tasks *tasks
+	node     *node.Node
+	guard    *guard.Guard
+	relay    *relay.Relay
+	seeds    *seeds.Keeper
+	machines *machines.Operations
 
 	served atomic.Pointer[clients.Server]  // nil: not yet
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
@@ -113,8 +113,8 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	p := &parts{
 		Config: c, store: store, records: r, ending: make(chan error, 1),
 		services: services,
-		cluster:  newCluster(c), placing: make(chan struct{}, 1),
-		ended: r.Wrap(store),
+		cluster:  newCluster(c),
+		ended:    r.Wrap(store),
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)

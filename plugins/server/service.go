@@ -1,12 +1,14 @@
 package server
 
 import (
+	"context"
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 )
 
@@ -35,11 +37,16 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if err != nil {
 		return l, err
 	}
-	p.node, p.tasks = n, newTasks()
+	p.node = n
 	p.cluster.Attach(n)
 	below := router{p}
 	p.replicas.Attach(n)
 	p.relay = relay.New(p.relayConfig())
+	p.machines = machines.New(machines.Config{
+		Node: p.ID, Log: p.Log, Language: p.Development.Language, Services: p.services,
+		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
+		Seeds: p.seeds,
+	}, n)
 	p.guard, err = guard.New(guard.Config{
 		Service: below, State: p.replicas.Default().Access, Machine: p.replicas.Default().Machine(),
 		Store:     p.store,
@@ -67,7 +74,13 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
 	return layers{p.newHost(clients), p.newHost(program),
-		[]io.Closer{p.guard, p.tasks, p.seeds, p.relay, p.replicas}}, nil
+		[]io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}}, nil
+}
+
+// endDropped ends the views of the machines that were dropped.
+func (l layers) endDropped() {
+	l.clients.endDropped()
+	l.program.endDropped()
 }
 
 // Close answers the requests that wait in the layers, and ends their goroutines.
@@ -78,7 +91,10 @@ func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
 		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.cluster.Directory,
 		Holding: func() []directory.Replica { return p.replicas.Holding().Replicas },
-		Address: p.cluster.MemberAddr, Answer: p.answerCall,
+		Address: p.cluster.MemberAddr,
+		Answer: func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error) {
+			return p.machines.AnswerCall(ctx, from, kind, data) // which needs the relay
+		},
 		Local: func(g core.GroupID) core.Service {
 			if r := p.replicas.Get(g); r != nil && r != p.replicas.Default() {
 				return r.Service()
@@ -97,7 +113,7 @@ func (p *parts) admitFor(
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {
-		if f := admitRemoval(p.cluster.Directory(), data); f != nil {
+		if f := machines.AdmitRemoval(p.cluster.Directory(), data); f != nil {
 			return f
 		}
 	}

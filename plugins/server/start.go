@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,7 +14,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
@@ -57,12 +60,15 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	p.Log.Info("node is running", "cluster", p.Cluster, "peers", p.peersAt(), "clients", api.Addr(),
 		"data", p.Dir, "seed", p.Seed, "version", p.Version)
 	stopBackups := p.scheduleBackups()
-	follower := p.followDirectory(layers.clients, layers.program)
+	follower := machines.Follow(machines.FollowerConfig{
+		Node: p.ID, Zone: p.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
+		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
+	}, n)
 	started(layers.program, api.Addr())
 	select {
 	case <-ctx.Done():
 		p.Log.Info("node is stopping")
-		follower.stop()
+		follower.Stop()
 		p.handOverAll(service)
 	case <-n.Done():
 		p.Log.Error("node has stopped", "err", n.Err())
@@ -140,4 +146,17 @@ func (p *parts) logAudit() error {
 	p.Log.Warn("this node was recovered after a majority was lost",
 		"audit", strings.TrimSpace(string(audit)))
 	return nil
+}
+
+// openSeeds sets p.seeds, which removes what unfinished restores and recoveries have left.
+func (p *parts) openSeeds() (err error) {
+	p.seeds, err = seeds.Open(seeds.Config{
+		Dir: filepath.Join(p.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
+		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
+		FreeBytes: func() (int64, bool) {
+			free, size := vfs.Space(p.Dir)
+			return int64(free), size > 0
+		},
+	})
+	return err
 }

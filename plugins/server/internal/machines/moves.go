@@ -1,4 +1,4 @@
-package server
+package machines
 
 import (
 	"context"
@@ -23,25 +23,25 @@ const (
 )
 
 // rebalance implements directory.Rebalance.
-func (p *parts) rebalance(ctx context.Context, a *asked) (any, error) {
-	if !p.cluster.Directory().IsEnabled() {
+func (o *Operations) rebalance(ctx context.Context, a *asked) (any, error) {
+	if !o.config.Cluster.Directory().IsEnabled() {
 		return []directory.Move{}, nil
 	}
-	p.awaitAnnouncements(ctx, false)
-	return p.plan(ctx, a, placement.Rebalance(p.cluster.Directory()), 0)
+	o.awaitAnnouncements(ctx, false)
+	return o.plan(ctx, a, placement.Rebalance(o.config.Cluster.Directory()), 0)
 }
 
 // drain implements directory.Drain.
-func (p *parts) drain(ctx context.Context, a *asked) (any, error) {
-	isMember := slices.ContainsFunc(p.cluster.Group(core.DefaultGroup).Members,
+func (o *Operations) drain(ctx context.Context, a *asked) (any, error) {
+	isMember := slices.ContainsFunc(o.config.Cluster.Group(core.DefaultGroup).Members,
 		func(m core.MemberStatus) bool { return m.ID == a.Node })
 	if !isMember {
 		return nil, answer.Refusal(directory.CodeNotFound, "node %d is not a member", a.Node)
 	}
-	if p.cluster.Directory().IsEnabled() {
-		p.awaitAnnouncements(ctx, false)
+	if o.config.Cluster.Directory().IsEnabled() {
+		o.awaitAnnouncements(ctx, false)
 	}
-	d := p.cluster.Directory()
+	d := o.config.Cluster.Directory()
 	if _, ok := d.Node(a.Node); !ok {
 		return []directory.Move{}, nil // it has never had a replica
 	}
@@ -49,16 +49,16 @@ func (p *parts) drain(ctx context.Context, a *asked) (any, error) {
 	if err != nil {
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	}
-	return p.plan(ctx, a, moves, a.Node)
+	return o.plan(ctx, a, moves, a.Node)
 }
 
 // plan begins moves, unless the request only asks for them. drained may be zero.
-func (p *parts) plan(
+func (o *Operations) plan(
 	ctx context.Context, a *asked, moves []directory.Move, drained core.NodeID,
 ) (any, error) {
 	if !a.Plan {
 		c := directory.Change{Op: directory.OpPlan, Moves: moves, Node: drained}
-		if err := p.change(ctx, a, c); err != nil {
+		if err := o.change(ctx, a, c); err != nil {
 			return nil, err
 		}
 	}
@@ -66,22 +66,22 @@ func (p *parts) plan(
 }
 
 // cancelMoves implements directory.Cancel.
-func (p *parts) cancelMoves(ctx context.Context, a *asked) (any, error) {
-	if !p.cluster.Directory().IsEnabled() {
+func (o *Operations) cancelMoves(ctx context.Context, a *asked) (any, error) {
+	if !o.config.Cluster.Directory().IsEnabled() {
 		return nil, nil
 	}
-	return nil, p.change(ctx, a, directory.Change{Op: directory.OpCancel, Node: a.Node})
+	return nil, o.change(ctx, a, directory.Change{Op: directory.OpCancel, Node: a.Node})
 }
 
-// changeMembers submits a core.RequestChange of a cluster that has a directory.
-func (p *parts) changeMembers(r core.Request) {
-	p.tasks.run(r, func(context.Context) {
+// ChangeMembers submits a core.RequestChange of a cluster that has a directory.
+func (o *Operations) ChangeMembers(r core.Request) {
+	o.tasks.run(r, func(context.Context) {
 		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
-			if limitVoters(&c, p.cluster.Group(core.DefaultGroup).Members) {
+			if limitVoters(&c, o.config.Cluster.Group(core.DefaultGroup).Members) {
 				r.Data = directory.Encode(c)
 			}
 		}
-		p.replicas.Default().Service().Submit([]core.Request{r})
+		o.config.Replicas.Default().Service().Submit([]core.Request{r})
 	})
 }
 
@@ -114,9 +114,9 @@ func limitVoters(c *core.Change, members []core.MemberStatus) (isChanged bool) {
 	return isChanged
 }
 
-// admitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it
+// AdmitRemoval refuses a change of core.DefaultGroup that removes a node with replicas, unless it
 // is forced. Even then it must not take the majority of a machine that could be moved instead.
-func admitRemoval(d *directory.Directory, data []byte) *core.Failure {
+func AdmitRemoval(d *directory.Directory, data []byte) *core.Failure {
 	c, _ := core.DecodeChange(data) // the engine refuses what cannot be decoded
 	if c.Force {
 		return admitForced(d, c)

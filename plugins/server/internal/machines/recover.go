@@ -1,4 +1,4 @@
-package server
+package machines
 
 import (
 	"cmp"
@@ -40,28 +40,28 @@ type recovery struct {
 }
 
 // recoverMachine implements directory.Recover.
-func (p *parts) recoverMachine(ctx context.Context, a *asked) (any, error) {
-	plan, err := p.planRecovery(ctx, a)
+func (o *Operations) recoverMachine(ctx context.Context, a *asked) (any, error) {
+	plan, err := o.planRecovery(ctx, a)
 	switch {
 	case err != nil:
 		return nil, err
 	case a.Plan:
 		return plan.Recovery, nil
-	case plan.Source == p.ID:
-		return p.recoverHere(ctx, a, plan)
+	case plan.Source == o.config.Node:
+		return o.recoverHere(ctx, a, plan)
 	}
 	data := directory.Encode(handedOver{a.Request, a.user, a.checked})
-	done, err := p.relay.Call(ctx, plan.Source, callRecover, data)
+	done, err := o.config.Relay.Call(ctx, plan.Source, callRecover, data)
 	return json.RawMessage(done), err
 }
 
 // planRecovery asks all members for their replicas of a machine. Unless the request is only for the
 // plan, it must confirm it. planRecovery sets a.Replicas.
-func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err error) {
-	if plan.old = p.cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
+func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery, err error) {
+	if plan.old = o.config.Cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
 		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	reports := p.gatherReports(ctx, plan.old.ID)
+	reports := o.gatherReports(ctx, plan.old.ID)
 	if ctx.Err() != nil { // nodes were not waited for
 		return plan, answer.Busy("timed out before all nodes were asked")
 	}
@@ -74,7 +74,7 @@ func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err 
 		}
 	}
 	a.Replicas = cmp.Or(a.Replicas, len(plan.old.Replicas))
-	if _, err := p.newGroup(a, plan.Source, plan.silent...); err != nil {
+	if _, err := o.newGroup(a, plan.Source, plan.silent...); err != nil {
 		return plan, answer.Refusal(directory.CodeInvalid,
 			"machine %s cannot be placed (%v): add nodes, or "+
 				"ask for fewer with --replicas", a.Name, err)
@@ -86,15 +86,15 @@ func (p *parts) planRecovery(ctx context.Context, a *asked) (plan recovery, err 
 }
 
 // gatherReports returns the reports of all members about a group, ascending.
-func (p *parts) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
+func (o *Operations) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
-	members := p.cluster.Group(core.DefaultGroup).Members
+	members := o.config.Cluster.Group(core.DefaultGroup).Members
 	reports := make([]seeds.Report, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() { // ends with ctx
-			data, err := p.relay.Call(ctx, m.ID, callReport, directory.Encode(g))
+			data, err := o.config.Relay.Call(ctx, m.ID, callReport, directory.Encode(g))
 			if err == nil {
 				err = json.Unmarshal(data, &reports[i])
 			}
@@ -109,58 +109,59 @@ func (p *parts) gatherReports(ctx context.Context, g core.GroupID) []seeds.Repor
 }
 
 // report describes the replica of a group on this node.
-func (p *parts) report(g core.GroupID) seeds.Report {
-	state, err := p.store.State(g)
-	r, status := p.replicas.Get(g), p.cluster.Group(g)
+func (o *Operations) report(g core.GroupID) seeds.Report {
+	state, err := o.config.Store.State(g)
+	r, status := o.config.Replicas.Get(g), o.config.Cluster.Group(g)
 	if err != nil || r == nil || status.Group == 0 {
-		return seeds.Report{Node: p.ID, Closed: err == nil}
+		return seeds.Report{Node: o.config.Node, Closed: err == nil}
 	}
 	return seeds.Report{
-		Node: p.ID, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(), Leader: status.Leader,
+		Node: o.config.Node, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(),
+		Leader:  status.Leader,
 		Members: status.Members,
 	}
 }
 
 // recoverHere carries out a confirmed plan whose source is this node.
-func (p *parts) recoverHere(ctx context.Context, a *asked, plan recovery) (any, error) {
+func (o *Operations) recoverHere(ctx context.Context, a *asked, plan recovery) (any, error) {
 	key := fmt.Sprintf("recover %d at %v", plan.old.ID, plan.last)
-	return p.seeds.Once(ctx, key, func(ctx context.Context) (_ any, err error) {
-		plan.Group, err = p.createSeeded(ctx, a, key, plan.silent, func(g *directory.Group) error {
-			p.Log.Warn("recovering a machine that has lost its majority", "machine", a.Name,
+	return o.config.Seeds.Once(ctx, key, func(ctx context.Context) (_ any, err error) {
+		plan.Group, err = o.createSeeded(ctx, a, key, plan.silent, func(g *directory.Group) error {
+			o.config.Log.Warn("recovering a machine that has lost its majority", "machine", a.Name,
 				"last", plan.last, "lost", plan.Lost, "user", a.user)
 			g.Replaces, g.History.After, g.History.From = plan.old.ID, plan.old.History.ID, plan.Last
-			return p.seeds.FromLog(ctx, seeds.Target{Group: g.ID, Key: key}, plan.old.ID, plan.last)
+			return o.config.Seeds.FromLog(ctx, seeds.Target{Group: g.ID, Key: key}, plan.old.ID, plan.last)
 		})
 		return plan.Recovery, err
 	})
 }
 
-// answerCall implements relay.Config.Answer.
-func (p *parts) answerCall(
+// AnswerCall implements relay.Config.Answer.
+func (o *Operations) AnswerCall(
 	ctx context.Context, _ core.NodeID, kind uint8, data []byte,
 ) ([]byte, error) {
 	var g core.GroupID
 	var h handedOver
 	switch {
 	case kind == callReport && json.Unmarshal(data, &g) == nil:
-		return directory.Encode(p.report(g)), nil
+		return directory.Encode(o.report(g)), nil
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||
 		h.Request.Verb != directory.Recover:
 		return nil, answer.Refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",
-			p.ID, kind)
+			o.config.Node, kind)
 	}
-	if err := p.cluster.CatchUp(ctx); err != nil {
+	if err := o.config.Cluster.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	a := &asked{h.Request, h.User, h.Checked}
-	plan, err := p.planRecovery(ctx, a)
+	plan, err := o.planRecovery(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	if plan.Source != p.ID {
+	if plan.Source != o.config.Node {
 		return nil, answer.Refusal(directory.CodeOutdated, "node %d has the newest log now", plan.Source)
 	}
-	done, err := p.recoverHere(ctx, a, plan)
+	done, err := o.recoverHere(ctx, a, plan)
 	if err != nil {
 		return nil, err
 	}

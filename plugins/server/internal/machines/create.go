@@ -1,4 +1,4 @@
-package server
+package machines
 
 import (
 	"cmp"
@@ -22,38 +22,38 @@ import (
 const announceTime = 3 * time.Second
 
 // createMachine implements directory.Create.
-func (p *parts) createMachine(ctx context.Context, a *asked) (any, error) {
-	install, err := p.installOf(scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script})
+func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
+	install, err := o.installOf(scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script})
 	if err == nil {
-		err = p.enable(ctx, a)
+		err = o.enable(ctx, a)
 	}
 	if err != nil {
 		return nil, err
 	}
 	select { // each placement must see the previous one, or all would choose the same nodes
-	case p.placing <- struct{}{}:
-		defer func() { <-p.placing }()
+	case o.placing <- struct{}{}:
+		defer func() { <-o.placing }()
 	case <-ctx.Done():
 		return nil, core.ErrBusy
 	}
-	g, err := p.newGroup(a, 0)
+	g, err := o.newGroup(a, 0)
 	if err != nil {
 		return nil, err
 	}
 	g.Seed.Install = install
-	if err := p.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g}); err != nil {
+	if err := o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g}); err != nil {
 		return nil, err
 	}
 	g.State, g.Epoch = directory.Creating, 1
-	return cmp.Or(p.cluster.Directory().Group(g.ID), g).WithoutScript(), nil
+	return cmp.Or(o.config.Cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
 // installOf checks a script, and returns the command that installs it in the newest language.
-func (p *parts) installOf(src scripting.Source) ([]byte, error) {
+func (o *Operations) installOf(src scripting.Source) ([]byte, error) {
 	if len(src.Text) == 0 {
 		return nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
-	language := cmp.Or(p.Development.Language, scripting.NewestLanguage)
+	language := cmp.Or(o.config.Language, scripting.NewestLanguage)
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
 		return nil, answer.Refusal(scripting.Refused, "%v", err)
@@ -61,36 +61,36 @@ func (p *parts) installOf(src scripting.Source) ([]byte, error) {
 	defer m.Close()
 	outbox, _ := m.Outbox()
 	for _, name := range outbox.Services {
-		if p.services[name] == nil {
-			return nil, replicas.LacksService(p.ID, name)
+		if o.config.Services[name] == nil {
+			return nil, replicas.LacksService(o.config.Node, name)
 		}
 	}
 	return scripting.EncodeInstallIn(src, language)
 }
 
 // enable enables the directory if necessary, and waits for the members to announce themselves.
-func (p *parts) enable(ctx context.Context, a *asked) error {
-	isNew := !p.cluster.Directory().IsEnabled()
+func (o *Operations) enable(ctx context.Context, a *asked) error {
+	isNew := !o.config.Cluster.Directory().IsEnabled()
 	if isNew {
-		if err := p.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
+		if err := o.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
 			return err
 		}
 	}
-	if err := p.startHistory(ctx); err != nil {
+	if err := o.startHistory(ctx); err != nil {
 		return err
 	}
-	p.awaitAnnouncements(ctx, isNew)
+	o.awaitAnnouncements(ctx, isNew)
 	return nil
 }
 
 // startHistory commits an empty entry if the cluster has no history, as after an upgrade from
 // version 0.1. The leader starts one with that entry. Nodes act on the directory only then.
-func (p *parts) startHistory(ctx context.Context) error {
-	hasOne := func() bool { return p.records.History().ID != 0 }
+func (o *Operations) startHistory(ctx context.Context) error {
+	hasOne := func() bool { return o.config.Records.History().ID != 0 }
 	if hasOne() {
 		return nil
 	}
-	_, err := new(api.Sender).Do(ctx, p.node, core.Request{
+	_, err := new(api.Sender).Do(ctx, o.node, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestProbe,
 	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
 	if err != nil {
@@ -102,17 +102,18 @@ func (p *parts) startHistory(ctx context.Context) error {
 
 // awaitAnnouncements waits, for announceTime at most, until the directory has the members that this
 // node has heard from recently, or all members.
-func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
-	s := p.node.StatusOf(core.DefaultGroup)
+func (o *Operations) awaitAnnouncements(ctx context.Context, ofAll bool) {
+	s := o.node.StatusOf(core.DefaultGroup)
 	g, _ := s.Group(core.DefaultGroup)
 	isSilent := func(m core.MemberStatus) bool {
-		return !ofAll && m.ID != p.ID && !slices.ContainsFunc(s.Peers, func(o core.PeerStatus) bool {
-			return o.Node == m.ID && o.HeardMS >= 0 && o.HeardMS < announceTime.Milliseconds()
-		})
+		return !ofAll && m.ID != o.config.Node && !slices.ContainsFunc(s.Peers,
+			func(p core.PeerStatus) bool {
+				return p.Node == m.ID && p.HeardMS >= 0 && p.HeardMS < announceTime.Milliseconds()
+			})
 	}
 	awaitTrue(ctx, announceTime, func() bool {
 		return !slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
-			_, isKnown := p.cluster.Directory().Node(m.ID)
+			_, isKnown := o.config.Cluster.Directory().Node(m.ID)
 			return !isKnown && !isSilent(m)
 		})
 	})
@@ -120,10 +121,10 @@ func (p *parts) awaitAnnouncements(ctx context.Context, ofAll bool) {
 
 // newGroup returns directory.Change.New for the machine of a request, without Seed.Install. The
 // group begins on the node seed or, if that is zero, on its leader. Nodes in avoid count as down.
-func (p *parts) newGroup(
+func (o *Operations) newGroup(
 	a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
-	d, history := new(*p.cluster.Directory()), p.records.History().ID
+	d, history := new(*o.config.Cluster.Directory()), o.config.Records.History().ID
 	d.Nodes = slices.Clone(d.Nodes)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
@@ -132,10 +133,10 @@ func (p *parts) newGroup(
 		return nil, core.ErrBusy
 	}
 	// Members count, not the nodes that have announced themselves: some may be down.
-	members := len(p.cluster.Group(core.DefaultGroup).Members)
+	members := len(o.config.Cluster.Group(core.DefaultGroup).Members)
 	replicas := cmp.Or(a.Replicas, placement.DefaultReplicas(members))
 	g, err := reconcile.NewGroup(d, a.Name, replicas, history, rand.Uint64)
-	n, isAnnounced := d.Node(cmp.Or(seed, p.ID))
+	n, isAnnounced := d.Node(cmp.Or(seed, o.config.Node))
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
 		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
@@ -148,16 +149,16 @@ func (p *parts) newGroup(
 }
 
 // dropMachine implements directory.Drop.
-func (p *parts) dropMachine(ctx context.Context, a *asked) (any, error) {
-	d := p.cluster.Directory()
+func (o *Operations) dropMachine(ctx context.Context, a *asked) (any, error) {
+	d := o.config.Cluster.Directory()
 	g := cmp.Or(d.Find(a.Name, directory.Ready), d.Find(a.Name, directory.Creating))
 	if g == nil {
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	if err := p.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID}); err != nil {
+	if err := o.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID}); err != nil {
 		return nil, err
 	}
-	dropped := *cmp.Or(p.cluster.Directory().Group(g.ID), g)
+	dropped := *cmp.Or(o.config.Cluster.Directory().Group(g.ID), g)
 	dropped.State, dropped.Seed = directory.Dropped, nil
 	return &dropped, nil
 }

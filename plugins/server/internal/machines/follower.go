@@ -1,8 +1,9 @@
-package server
+package machines
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -12,21 +13,40 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
 
 // maxBehindChecks is the number of replicas that one step asks whether they have caught up.
 const maxBehindChecks = 64
 
-// follower makes the node follow the directory: it runs the reconcile.Reconciler on one goroutine,
+// FollowerConfig describes the node that follows the directory. All fields but Zone are required.
+type FollowerConfig struct {
+	Node core.NodeID
+	Zone string
+
+	Store    core.Store
+	Records  *records.Records
+	Cluster  *cluster.State
+	Replicas *replicas.Set
+	Seeds    *seeds.Keeper
+
+	Changed func()             // called after the directory has changed
+	End     func(reason error) // stops the node
+}
+
+// Follower makes the node follow the directory: it runs the reconcile.Reconciler on one goroutine,
 // and implements its reconcile.Host.
-type follower struct {
-	parts  *parts
-	stop   func()         // ends the goroutine, and waits for it; it may be called again
+type Follower struct {
+	config FollowerConfig
+	node   *node.Node
+	stop   func()         // see Stop
 	onDisk sync.WaitGroup // calls of Open and Delete, which end when the node stops
 
 	behind []*replicas.Replica // replicas that have not caught up, ordered by their next check
@@ -37,28 +57,31 @@ type follower struct {
 	posted chan struct{} // capacity 1
 }
 
-// followDirectory starts a follower. It also ends the views of machines that were dropped.
-func (p *parts) followDirectory(hosts ...*host) *follower {
-	f := &follower{parts: p, posted: make(chan struct{}, 1)}
-	c := reconcile.Config{
-		Node: p.ID, Zone: p.Zone, Disk: p.records.Identity().Disk, Log: p.replicas.GroupLog(),
+// Follow starts a follower for a running node.
+func Follow(c FollowerConfig, n *node.Node) *Follower {
+	f := &Follower{config: c, node: n, posted: make(chan struct{}, 1)}
+	local := reconcile.Config{
+		Node: c.Node, Zone: c.Zone, Disk: c.Records.Identity().Disk, Log: c.Replicas.GroupLog(),
 	}
-	for _, r := range p.records.Replicas() {
-		c.Records = append(c.Records, reconcile.Record(r))
+	for _, r := range c.Records.Replicas() {
+		local.Records = append(local.Records, reconcile.Record(r))
 	}
-	f.parts.cluster.CheckRemoval()
-	f.stop = background.Go(func(ctx context.Context) { f.run(ctx, reconcile.New(f, c), hosts) })
+	c.Cluster.CheckRemoval()
+	f.stop = background.Go(func(ctx context.Context) { f.run(ctx, reconcile.New(f, local)) })
 	return f
 }
 
+// Stop ends the goroutine of the reconciler, and waits for it. It may be called again.
+func (f *Follower) Stop() { f.stop() }
+
 // Close waits for all goroutines of the follower. The node must already be closed.
-func (f *follower) Close() error {
+func (f *Follower) Close() error {
 	f.stop()
 	f.onDisk.Wait()
 	return nil
 }
 
-func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*host) {
+func (f *Follower) run(ctx context.Context, r *reconcile.Reconciler) {
 	ticker := time.NewTicker(time.Duration(reconcile.Period))
 	defer ticker.Stop()
 	began := time.Now()
@@ -68,7 +91,7 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			f.parts.cluster.CheckRemoval()
+			f.config.Cluster.CheckRemoval()
 			f.checkBehind()
 			f.storeCommit()
 		case <-f.posted:
@@ -76,18 +99,16 @@ func (f *follower) run(ctx context.Context, r *reconcile.Reconciler, hosts []*ho
 				event()
 			}
 		}
-		if d := f.parts.cluster.Directory(); d != seen {
+		if d := f.config.Cluster.Directory(); d != seen {
 			seen = d
-			for _, h := range hosts {
-				h.endDropped()
-			}
+			f.config.Changed()
 		}
 		r.Step(core.Instant(time.Since(began)))
 	}
 }
 
 // post schedules event on the follower's goroutine. It does not block.
-func (f *follower) post(event func()) {
+func (f *Follower) post(event func()) {
 	f.mu.Lock()
 	f.events = append(f.events, event)
 	f.mu.Unlock()
@@ -97,7 +118,7 @@ func (f *follower) post(event func()) {
 	}
 }
 
-func (f *follower) take() (events []func()) {
+func (f *Follower) take() (events []func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	events, f.events = f.events, nil
@@ -105,11 +126,11 @@ func (f *follower) take() (events []func()) {
 }
 
 // checkBehind lets the node's clients use new replicas once these have caught up.
-func (f *follower) checkBehind() {
+func (f *Follower) checkBehind() {
 	for range min(len(f.behind), maxBehindChecks) {
 		r := f.behind[0]
 		f.behind[0], f.behind = nil, f.behind[1:]
-		if s := f.parts.cluster.Group(r.ID()); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
+		if s := f.config.Cluster.Group(r.ID()); s.Leader != 0 && s.Unready == "" && s.AppliedIndex > 0 {
 			r.SetCaughtUp()
 		} else if r.IsOpen() {
 			f.behind = append(f.behind, r)
@@ -120,8 +141,8 @@ func (f *follower) checkBehind() {
 // storeCommit makes the leader append an empty entry after a change of the directory. A node stores
 // the commit index only together with entries. Without it, a node that restarts while the default
 // group has no majority would not know of the last change, such as that a machine is ready.
-func (f *follower) storeCommit() {
-	index := f.parts.cluster.Directory().Index
+func (f *Follower) storeCommit() {
+	index := f.config.Cluster.Directory().Index
 	if index == f.stored {
 		return
 	}
@@ -135,40 +156,40 @@ func (f *follower) storeCommit() {
 }
 
 // Directory implements reconcile.Host.
-func (f *follower) Directory() *directory.Directory { return f.parts.cluster.Applied() }
+func (f *Follower) Directory() *directory.Directory { return f.config.Cluster.Applied() }
 
 // History implements reconcile.Host.
-func (f *follower) History() core.HistoryID { return f.parts.records.History().ID }
+func (f *Follower) History() core.HistoryID { return f.config.Records.History().ID }
 
 // Status implements reconcile.Host. It also keeps the members and the role for the router.
-func (f *follower) Status(g core.GroupID) (core.GroupStatus, bool) {
-	r := f.parts.replicas.Get(g)
+func (f *Follower) Status(g core.GroupID) (core.GroupStatus, bool) {
+	r := f.config.Replicas.Get(g)
 	if r == nil {
 		return core.GroupStatus{}, false
 	}
-	s, ok := f.parts.node.GroupStatus(g)
+	s, ok := f.node.GroupStatus(g)
 	r.SetLeads(s.Role == "leader")
 	if ok && g == core.DefaultGroup {
-		f.parts.cluster.SetMembers(slices.Clone(s.Members))
+		f.config.Cluster.SetMembers(slices.Clone(s.Members))
 	}
 	return s, ok
 }
 
 // Floor implements reconcile.Host.
-func (f *follower) Floor(g core.GroupID) access.Floor {
-	if r := f.parts.replicas.Get(g); r != nil {
+func (f *Follower) Floor(g core.GroupID) access.Floor {
+	if r := f.config.Replicas.Get(g); r != nil {
 		return r.Access().Policy.Floor
 	}
 	return access.Floor{}
 }
 
 // Submit implements reconcile.Host.
-func (f *follower) Submit(r core.Request, done func(core.Reply)) {
+func (f *Follower) Submit(r core.Request, done func(core.Reply)) {
 	r.Caller = callerFunc(func(reply core.Reply) {
 		reply.Result.Value = slices.Clone(reply.Result.Value)
 		f.post(func() { done(reply) })
 	})
-	f.parts.node.Submit([]core.Request{r})
+	f.node.Submit([]core.Request{r})
 }
 
 type callerFunc func(core.Reply)
@@ -176,38 +197,45 @@ type callerFunc func(core.Reply)
 func (f callerFunc) Replied(_ uint64, r core.Reply) { f(r) }
 
 // Save implements reconcile.Host.
-func (f *follower) Save(kept []reconcile.Record) error {
+func (f *Follower) Save(kept []reconcile.Record) error {
 	list := make([]nodedir.Replica, len(kept))
 	for i, r := range kept {
 		list[i] = nodedir.Replica(r)
 	}
-	err := f.parts.records.SaveReplicas(list)
+	err := f.config.Records.SaveReplicas(list)
 	if records.IsFatal(err) {
-		f.parts.end(err)
+		f.config.End(err)
 	}
 	return err
 }
 
 // IsStored implements reconcile.Host.
-func (f *follower) IsStored(g core.GroupID) bool {
-	if f.parts.replicas.Get(g) != nil {
+func (f *Follower) IsStored(g core.GroupID) bool {
+	if f.config.Replicas.Get(g) != nil {
 		return true
 	}
-	_, err := f.parts.store.State(g)
+	_, err := f.config.Store.State(g)
 	return !errors.Is(err, core.ErrNoGroup)
 }
 
 // Seed implements reconcile.Host.
-func (f *follower) Seed(g core.GroupID) (core.SnapshotMeta, error) { return f.parts.seedOf(g) }
+func (f *Follower) Seed(g core.GroupID) (core.SnapshotMeta, error) {
+	first, ok := f.config.Seeds.First(g)
+	if !ok {
+		return first, fmt.Errorf("node %d restarted before the machine started on it; repeat the command",
+			f.config.Node)
+	}
+	return first, nil
+}
 
 // Open implements reconcile.Host.
-func (f *follower) Open(record reconcile.Record, first *core.SnapshotMeta, done func(error)) {
-	p := f.parts
-	r := p.replicas.Add(nodedir.Replica(record), first != nil && len(first.Membership.Members) > 1)
+func (f *Follower) Open(record reconcile.Record, first *core.SnapshotMeta, done func(error)) {
+	r := f.config.Replicas.Add(nodedir.Replica(record), first != nil &&
+		len(first.Membership.Members) > 1)
 	f.onDisk.Go(func() { // ended by the node
-		err := p.node.Open(r.ID(), engine.Replica{Disk: record.Disk}, first)
+		err := f.node.Open(r.ID(), engine.Replica{Disk: record.Disk}, first)
 		f.post(func() {
-			p.replicas.Opened(r, err)
+			f.config.Replicas.Opened(r, err)
 			if err == nil && r.IsBehind() {
 				f.behind = append(f.behind, r)
 			}
@@ -217,17 +245,16 @@ func (f *follower) Open(record reconcile.Record, first *core.SnapshotMeta, done 
 }
 
 // Delete implements reconcile.Host.
-func (f *follower) Delete(g core.GroupID, done func(error)) {
-	p := f.parts
-	p.replicas.BeginDelete(g)
+func (f *Follower) Delete(g core.GroupID, done func(error)) {
+	f.config.Replicas.BeginDelete(g)
 	f.onDisk.Go(func() { // ended by the node
-		err := p.node.Delete(g)
+		err := f.node.Delete(g)
 		f.post(func() {
-			p.replicas.EndDelete(g)
+			f.config.Replicas.EndDelete(g)
 			done(err)
 		})
 	})
 }
 
 // Random implements reconcile.Host. Config.Seed would repeat the numbers after a restart.
-func (f *follower) Random() uint64 { return rand.Uint64() }
+func (f *Follower) Random() uint64 { return rand.Uint64() }

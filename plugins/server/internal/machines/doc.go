@@ -1,0 +1,9 @@
+// Package machines changes the machines of a cluster, and makes a node follow those changes.
+//
+// Operations turns an operator's request (create, drop, restore, recover, drain, rebalance) into a
+// change of the machine directory. A Follower on each node then creates, moves and deletes replicas
+// to match the directory. Packages placement and reconcile in plugins/internal make the decisions
+// for both, without I/O.
+//
+// Read next: the table verbs, then Follow.
+package machines
