@@ -10,14 +10,15 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
 )
 
 // layers are everything between an API and the node. A request passes them in this order:
 //
-//	host or view         gives it the group of its machine
+//	route.Host           gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
 //	guard.Guard          checks its user and quota
-//	router               answers it if it is about the directory; else passes it on by its group, to
+//	route.Router         answers it if it is about the directory; else passes it on by its group, to
 //	  relay.Relay          a replica on another node, or to the local replica's
 //	  dispatcher           which passes it on by its kind, to one of
 //	    requests.Logs        a page of the log
@@ -25,8 +26,8 @@ import (
 //	    described            all others: answers @describe, if the machine does not; then
 //	    timekeeper.Punctual  holds queries back while rows are overdue; then node.Node
 type layers struct {
-	clients *host // for the APIs
-	program *host // for the program that runs the node, which needs no credentials
+	clients *route.Host // for the APIs
+	program *route.Host // for the program that runs the node, which needs no credentials
 
 	closers []io.Closer
 }
@@ -39,7 +40,6 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	}
 	p.node = n
 	p.cluster.Attach(n)
-	below := router{p}
 	p.replicas.Attach(n)
 	p.relay = relay.New(p.relayConfig())
 	p.machines = machines.New(machines.Config{
@@ -47,6 +47,10 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds,
 	}, n)
+	below := route.NewRouter(route.Config{
+		Node: p.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
+		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
+	})
 	p.guard, err = guard.New(guard.Config{
 		Service: below, State: p.replicas.Default().Access, Machine: p.replicas.Default().Machine(),
 		Store:     p.store,
@@ -73,14 +77,14 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if m, ok := p.Monitor.(machineMonitor); ok {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
-	return layers{p.newHost(clients), p.newHost(program),
+	return layers{route.NewHost(clients, p.guard, below), route.NewHost(program, p.guard, below),
 		[]io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}}, nil
 }
 
 // endDropped ends the views of the machines that were dropped.
 func (l layers) endDropped() {
-	l.clients.endDropped()
-	l.program.endDropped()
+	l.clients.EndDropped()
+	l.program.EndDropped()
 }
 
 // Close answers the requests that wait in the layers, and ends their goroutines.

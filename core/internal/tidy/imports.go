@@ -110,6 +110,8 @@ var arrows = []arrow{
 		"plugins/internal/outbox", "scripting", "transport/api!"}, false},
 	{inServer + "cluster", []string{inServer + "answer", "core", "plugins/defaults", "transport/api!"},
 		false},
+	{inServer + "route", []string{inServer + "replicas", inServer + "cluster", inServer + "answer",
+		inServer + "guard", inServer + "relay", "core", "scripting", "transport/api!"}, false},
 	{inServer + "machines", []string{inServer + "replicas", inServer + "records", inServer + "cluster",
 		inServer + "answer", inServer + "background", inServer + "guard", inServer + "relay",
 		inServer + "seeds", "core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!"},

@@ -1,4 +1,4 @@
-package server
+package route
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -24,92 +22,9 @@ import (
 // statusTime bounds the wait for the status of a replica on another node.
 const statusTime = time.Second
 
-// host is the top layer of a node: the service of core.DefaultMachine, and the views of the others.
-// It implements core.Host and core.Describer.
-type host struct {
-	core.Service
-	parts   *parts
-	batches replicas.Batches
-
-	mu    sync.RWMutex
-	views map[string]*view // by name
-}
-
-func (p *parts) newHost(s core.Service) *host {
-	return &host{Service: s, parts: p, views: map[string]*view{}}
-}
-
-// Describe implements core.Describer.
-func (h *host) Describe() core.Description { return h.parts.replicas.Default().Describe() }
-
-// OnMachine implements core.Host.
-func (h *host) OnMachine(ctx context.Context, name string) (core.MachineService, error) {
-	h.mu.RLock()
-	v := h.views[name]
-	h.mu.RUnlock()
-	if v != nil && v.isReadyIn(h.parts.cluster.Directory()) {
-		return v, nil
-	}
-	if err := directory.CheckName(name); err != nil {
-		return nil, fmt.Errorf("%w: %w", core.ErrNoMachine, err)
-	}
-	for isCurrent := false; ; isCurrent = true {
-		if v := h.viewOf(name); v != nil {
-			return v, nil
-		}
-		if isCurrent {
-			break
-		}
-		if err := h.parts.cluster.CatchUp(ctx); err != nil {
-			return nil, fmt.Errorf("find machine %s: %w", name, err)
-		}
-	}
-	if h.parts.cluster.Directory().Find(name, directory.Creating) != nil {
-		return nil, answer.Busy("machine " + name + " is being created")
-	}
-	return nil, fmt.Errorf("%w: %s", core.ErrNoMachine, name)
-}
-
-// viewOf returns the view of a machine that is ready by the node's copy of the directory, or nil.
-func (h *host) viewOf(name string) *view {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	d := h.parts.cluster.Directory()
-	if v := h.views[name]; v != nil && !h.endIfDropped(v, d) {
-		return v
-	}
-	g := d.Find(name, directory.Ready)
-	if g == nil {
-		return nil
-	}
-	v := &view{host: h, group: g.ID, name: name, history: g.History, dropped: make(chan struct{})}
-	h.views[name] = v
-	return v
-}
-
-// endDropped ends the views of the machines that were dropped.
-func (h *host) endDropped() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	d := h.parts.cluster.Directory()
-	for _, v := range h.views {
-		h.endIfDropped(v, d)
-	}
-}
-
-// endIfDropped reports whether it has ended a view. The caller holds mu.
-func (h *host) endIfDropped(v *view, d *directory.Directory) bool {
-	if v.isReadyIn(d) {
-		return false
-	}
-	close(v.dropped)
-	delete(h.views, v.name)
-	return true
-}
-
 // view implements core.MachineService and api.RemoteDescriber for one group of the directory.
 type view struct {
-	host    *host
+	host    *Host
 	group   core.GroupID
 	name    string
 	history core.History
@@ -163,7 +78,7 @@ func (v *view) Status() core.NodeStatus {
 	g.Group, g.Name, g.Members = core.DefaultGroup, v.name, slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.API = cmp.Or(m.API, v.host.parts.cluster.APIAddr(m.ID))
+		m.API = cmp.Or(m.API, v.host.router.config.Cluster.APIAddr(m.ID))
 	}
 	s.Groups, s.History = []core.GroupStatus{g}, new(v.history)
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
@@ -174,21 +89,20 @@ func (v *view) Status() core.NodeStatus {
 // replicaStatus returns the status of a replica, with one group. If no replica answers, that group
 // has no leader, and says why.
 func (v *view) replicaStatus(ctx context.Context) core.NodeStatus {
-	p := v.host.parts
-	if r := p.servingReplica(v.group); r != nil {
-		if s := p.status(r); len(s.Groups) == 1 {
+	if r := v.host.router.servingReplica(v.group); r != nil {
+		if s := r.Service().Status(); len(s.Groups) == 1 {
 			return s
 		}
 	}
-	why := "the machine was dropped"
-	if v.isReadyIn(p.cluster.Directory()) {
+	c, why := &v.host.router.config, "the machine was dropped"
+	if v.isReadyIn(c.Cluster.Directory()) {
 		ctx, cancel := context.WithTimeout(ctx, statusTime)
 		defer cancel()
-		s, err := p.relay.Status(ctx, v.group)
+		s, err := c.Relay.Status(ctx, v.group)
 		if err == nil && len(s.Groups) == 1 {
 			return s
 		}
-		why = fmt.Sprintf("no replica of the machine answers node %d", p.ID)
+		why = fmt.Sprintf("no replica of the machine answers node %d", c.Node)
 	}
 	return core.NodeStatus{Groups: []core.GroupStatus{{Role: "relay", Unready: why}}}
 }
@@ -196,7 +110,7 @@ func (v *view) replicaStatus(ctx context.Context) core.NodeStatus {
 // Authorize implements core.Guard.
 func (v *view) Authorize(ctx context.Context, a core.Action) error {
 	a.Machine = v.name
-	return v.host.parts.guard.Authorize(ctx, a)
+	return v.host.guard.Authorize(ctx, a)
 }
 
 // StatusFor implements core.Guard.
@@ -210,8 +124,7 @@ func (v *view) StatusFor(ctx context.Context) (core.NodeStatus, error) {
 // DescribeFor implements api.RemoteDescriber. As with the core.Describer of a node, the caller
 // checks who may see the description. Another node is only asked again after a change of script.
 func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
-	p := v.host.parts
-	if r := p.servingReplica(v.group); r != nil && r.IsReady() {
+	if r := v.host.router.servingReplica(v.group); r != nil && r.IsReady() {
 		return r.Describe(), nil
 	}
 	g := v.replicaStatus(ctx).Groups[0]
@@ -222,7 +135,7 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	if err != nil {
 		return core.Description{}, err
 	}
-	reply, err := new(api.Sender).Do(ctx, p.guard.Trusted(), core.Request{
+	reply, err := new(api.Sender).Do(ctx, v.host.guard.Trusted(), core.Request{
 		Group: v.group, Kind: core.RequestQuery, Level: core.Stale, AtLeast: g.AppliedIndex, Data: query,
 	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
 	if errors.Is(err, core.ErrNotLeader) { // the client has not insisted on this node

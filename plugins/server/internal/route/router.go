@@ -1,28 +1,51 @@
-package server
+// Package route finds the replica that a request is for.
+//
+// A Host is above the guard: it makes each machine look like a cluster of its own, and gives the
+// requests of a machine its group. A Router is below the guard: it passes them to a replica of that
+// group, on this node or another. Neither retries a request; api.Sender and the relay do.
+//
+// Read next: Host, then Router.
+package route
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
-// router is the service below the guard. It passes each request to the replica of its group, on
+// Config describes the node that routes. All fields are required.
+type Config struct {
+	Node     core.NodeID
+	Cluster  *cluster.State
+	Replicas *replicas.Set
+	Relay    *relay.Relay
+
+	Directory     func(core.Request) // answers a core.RequestDirectory
+	ChangeMembers func(core.Request) // answers a core.RequestChange once there is a directory
+}
+
+// Router is the service below the guard. It passes each request to the replica of its group, on
 // this node or another, and answers those about the directory.
-type router struct{ *parts }
+type Router struct{ config Config }
+
+// NewRouter returns a router.
+func NewRouter(c Config) *Router { return &Router{c} }
 
 // Status implements core.Service. It lists only core.DefaultGroup.
-func (t router) Status() core.NodeStatus { return t.status(t.replicas.Default()) }
+func (t *Router) Status() core.NodeStatus { return t.config.Replicas.Default().Service().Status() }
 
 // Submit implements core.Service. Neighbours with the same destination stay in one batch.
-func (t router) Submit(requests []core.Request) {
+func (t *Router) Submit(requests []core.Request) {
 	for len(requests) > 0 {
 		first, n := &requests[0], 1
 		switch {
 		case first.Kind == core.RequestDirectory:
-			t.machines.Answer(*first)
-		case first.Kind == core.RequestChange && t.cluster.Directory().IsEnabled():
-			t.machines.ChangeMembers(*first) // the guard has refused those of other groups
+			t.config.Directory(*first)
+		case first.Kind == core.RequestChange && t.config.Cluster.Directory().IsEnabled():
+			t.config.ChangeMembers(*first) // the guard has refused those of other groups
 		default:
 			for n < len(requests) && goTogether(first, &requests[n]) {
 				n++
@@ -41,23 +64,23 @@ func goTogether(first, r *core.Request) bool {
 
 // submitTo submits requests of one group, which are all Local or none unless the group is
 // core.DefaultGroup.
-func (t router) submitTo(id core.GroupID, isLocal bool, requests []core.Request) {
+func (t *Router) submitTo(id core.GroupID, isLocal bool, requests []core.Request) {
 	if id == core.DefaultGroup {
-		t.replicas.Default().Service().Submit(requests)
+		t.config.Replicas.Default().Service().Submit(requests)
 		return
 	}
-	d := t.cluster.Directory()
-	switch g, r := d.Group(id), t.replicas.Get(id); {
+	d := t.config.Cluster.Directory()
+	switch g, r := d.Group(id), t.config.Replicas.Get(id); {
 	case id == 0 || !d.IsEnabled() || g != nil && g.State == directory.Creating:
 		answer.All(requests, core.ErrNoGroup)
 	case g == nil || g.State == directory.Dropped:
 		answer.All(requests, core.ErrNoMachine)
-	case t.cluster.IsRemoved():
+	case t.config.Cluster.IsRemoved():
 		submitAsRemoved(r, requests)
 	case r != nil && (isLocal || r.Serves(g)):
 		r.Service().Submit(requests)
 	default:
-		t.relay.Submit(requests)
+		t.config.Relay.Submit(requests)
 	}
 }
 
@@ -75,8 +98,8 @@ func submitAsRemoved(r *replicas.Replica, requests []core.Request) {
 }
 
 // servingReplica returns the replica of a group that the clients of this node use, or nil.
-func (p *parts) servingReplica(id core.GroupID) *replicas.Replica {
-	g, r := p.cluster.Directory().Group(id), p.replicas.Get(id)
+func (t *Router) servingReplica(id core.GroupID) *replicas.Replica {
+	g, r := t.config.Cluster.Directory().Group(id), t.config.Replicas.Get(id)
 	if g != nil && r != nil && r.Serves(g) {
 		return r
 	}
