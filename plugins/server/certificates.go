@@ -28,11 +28,11 @@ func (c Config) DialNodes() func(ctx context.Context, address string) (net.Conn,
 // watchCertificates logs certificates that expire, and handles Config.Reload, until stop is called.
 func (p *parts) watchCertificates() (stop func()) {
 	return background.Go(func(ctx context.Context) {
-		secure.Watch(ctx, p.Log, p.Reload, func(now time.Time) []core.CertificateStatus {
+		secure.Watch(ctx, p.config.Log, p.config.Reload, func(now time.Time) []core.CertificateStatus {
 			if p.tls != nil {
 				p.tls.Reload()
 			}
-			return p.certificates(now)
+			return p.config.certificates(now)
 		})
 	})
 }

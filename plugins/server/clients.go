@@ -13,22 +13,23 @@ import (
 
 // serveClients starts the APIs, which serve clients until the result is closed.
 func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
+	c := &p.config
 	var err error
-	if p.tls, err = p.APITLS.Load(p.Log); err != nil {
+	if p.tls, err = c.APITLS.Load(c.Log); err != nil {
 		return nil, mismatch("APITLS", "TLS for clients: %w", err)
 	}
-	env := p.env()
-	env.Listen = core.Addr(p.clientsAt())
+	env := c.env()
+	env.Listen = core.Addr(c.clientsAt())
 	env.Clients = &plugins.Clients{
-		MaxConns: p.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
-		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: p.Monitor,
-		StatusAt: client.Config{Dial: p.DialNodes()}.StatusAt,
+		MaxConns: c.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
+		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: c.Monitor,
+		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}
-	c := clients.Config{Listen: p.APIListen, Env: env, TLS: p.tls, Open: p.ListenAPI}
-	for _, choice := range p.APIs {
-		c.APIs = append(c.APIs, clients.API(choice))
+	apis := clients.Config{Listen: c.APIListen, Env: env, TLS: p.tls, Open: c.ListenAPI}
+	for _, choice := range c.APIs {
+		apis.APIs = append(apis.APIs, clients.API(choice))
 	}
-	return clients.Serve(c, service)
+	return clients.Serve(apis, service)
 }
 
 // serveHTTP implements plugins.Clients.ServeHTTP.

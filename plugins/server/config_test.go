@@ -23,7 +23,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 		c.Machine.Name != "lua" || c.Cluster != "tidelock" || c.Log == nil {
 		t.Errorf("got %+v", c)
 	}
-	p := &parts{Config: c, cluster: newCluster(c)}
+	p := &parts{config: c, clock: node.NewClock(), cluster: newCluster(c)}
 	if got := p.cluster.APIAddr(3); got != "127.0.0.1:8103" {
 		t.Errorf("API of peer 3 at %s", got)
 	}
@@ -60,9 +60,8 @@ func TestPeersOnOtherHosts(t *testing.T) {
 	if len(c.Peers) != 2 || c.Peers[0] != want[0] || c.Peers[1] != want[1] {
 		t.Errorf("got %+v, want %+v", c.Peers, want)
 	}
-	p := &parts{Config: c, cluster: newCluster(c)}
-	if c.listen[0] != "0.0.0.0:9001" || p.cluster.APIAddr(1) != "" {
-		t.Errorf("listens on %s, API at %q", c.listen, p.cluster.APIAddr(1))
+	if api := newCluster(c).APIAddr(1); c.listen[0] != "0.0.0.0:9001" || api != "" {
+		t.Errorf("listens on %s, API at %q", c.listen, api)
 	}
 }
 

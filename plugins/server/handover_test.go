@@ -41,11 +41,9 @@ func TestStoppingNodeHandsOver(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			service := &leaver{reply: c.reply}
-			p := &parts{Config: Config{
-				Election: time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
-			}}
+			config := Config{Election: time.Second, Log: slog.New(slog.NewTextHandler(&log, nil))}
 			start := time.Now()
-			p.handOver(service)
+			handOver(config, service)
 			if took := time.Since(start); took != c.takes {
 				t.Errorf("%s: took %v, want %v", name, took, c.takes)
 			}

@@ -16,28 +16,27 @@ import (
 // machine would run on them, and replace them at its next snapshot. A log without entries fits any
 // machine, so that a node which its peers have refused can be started again with the right one.
 // Errors: *ConfigError, and those of the store and the snapshots.
-func (p *parts) checkMachine() error {
-	recorded := p.records.Identity().Machine
-	if recorded == p.Machine.Name {
+func checkMachine(c Config, recorded string, store core.Store, snapshots core.Snapshots) error {
+	if recorded == c.Machine.Name {
 		return nil
 	}
-	state, err := p.store.State(core.DefaultGroup)
+	state, err := store.State(core.DefaultGroup)
 	switch {
 	case errors.Is(err, core.ErrNoGroup), err == nil && state.Last.Index == 0:
 		return nil
 	case err != nil:
 		return fmt.Errorf("read the log: %w", err)
 	}
-	path := filepath.Join(p.Dir, nodedir.IdentityName)
+	path := filepath.Join(c.Dir, nodedir.IdentityName)
 	if recorded != "" {
 		return mismatch("Machine", "%s: the data belong to machine %s, but this node is configured "+
-			"for %s; set %s to %s", path, recorded, p.Machine.Name, Field("Machine"), recorded)
+			"for %s; set %s to %s", path, recorded, c.Machine.Name, Field("Machine"), recorded)
 	}
-	err = p.recognize(state)
+	err = recognize(c, storedData{store, snapshots, state})
 	if doubt, ok := errors.AsType[doubt](err); ok {
 		return mismatch("Machine", "%s names no machine, and the data do not look like those of machine "+
 			"%s: %s. Set %s to the machine that wrote them; if that is %s, add \"machine\": %q to the file",
-			path, p.Machine.Name, string(doubt), Field("Machine"), p.Machine.Name, p.Machine.Name)
+			path, c.Machine.Name, string(doubt), Field("Machine"), c.Machine.Name, c.Machine.Name)
 	}
 	return err
 }
@@ -56,37 +55,45 @@ type scripted interface {
 // recognize lets the configured machine read the data of an earlier version, which did not record
 // its machine. A machine in Go may accept any bytes, so the Lua machine must not recognize them,
 // too. Errors: doubt.
-func (p *parts) recognize(state core.State) error {
-	machine, err := plugins.OpenMachine(p.Machine.Name, p.env(), p.Machine.Options)
+func recognize(c Config, data storedData) error {
+	machine, err := plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
 	if err != nil {
 		return err
 	}
 	if _, ok := machine.(scripted); ok {
-		return closeAll(p.try(&trial{StateMachine: machine}, state), machine)
+		return closeAll(data.try(&trial{StateMachine: machine}), machine)
 	}
 	lua, err := scripting.NewEmpty(scripting.KV(), scripting.Config{})
 	if err != nil {
 		return closeAll(err, machine)
 	}
 	t := &trial{StateMachine: lua}
-	if err = p.try(t, state); err == nil && t.hasData || errors.Is(err, scripting.ErrLanguage) {
+	if err = data.try(t); err == nil && t.hasData || errors.Is(err, scripting.ErrLanguage) {
 		return closeAll(doubt("they are those of a Lua script"), lua, machine)
 	}
-	return closeAll(p.try(&trial{StateMachine: machine}, state), lua, machine)
+	return closeAll(data.try(&trial{StateMachine: machine}), lua, machine)
+}
+
+// storedData are the log and the snapshot of core.DefaultGroup.
+type storedData struct {
+	store     core.Store
+	snapshots core.Snapshots
+	state     core.State
 }
 
 // try lets a machine read the snapshot or, if there is none, the log up to the first command that
 // it understands. Errors: doubt.
-func (p *parts) try(t *trial, state core.State) (err error) {
+func (d storedData) try(t *trial) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = doubt(fmt.Sprintf("it panics on them (%v)", r))
 		}
 	}()
+	state := d.state
 	if state.Snapshot.Size == 0 {
-		return t.replay(p.store, state)
+		return t.replay(d.store, state)
 	}
-	body, err := p.snapshots.Open(core.DefaultGroup, state.Snapshot.Position)
+	body, err := d.snapshots.Open(core.DefaultGroup, state.Snapshot.Position)
 	if err != nil {
 		return fmt.Errorf("open snapshot %v: %w", state.Snapshot.Position, err)
 	}

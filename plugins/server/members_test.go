@@ -19,10 +19,10 @@ func TestFlagsAreComparedUntilMembersChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	store := memory.New()
-	p := &parts{Config: begun, store: store}
+	c := begun
 	check := func(what string, want error) {
 		t.Helper()
-		if got := p.checkMembers(); !errors.Is(got, want) {
+		if got := checkMembers(c, store, false); !errors.Is(got, want) {
 			t.Errorf("%s: got %v, want %v", what, got, want)
 		}
 	}
@@ -43,13 +43,13 @@ func TestFlagsAreComparedUntilMembersChange(t *testing.T) {
 	check("no data", nil)
 	write(core.Update{Install: &core.SnapshotMeta{Membership: begun.Members()}})
 	check("the same", nil)
-	if p.Config, err = (Config{ID: 1, Peers: []Peer{{ID: 3}}}).complete(); err != nil {
+	if c, err = (Config{ID: 1, Peers: []Peer{{ID: 3}}}).complete(); err != nil {
 		t.Fatal(err)
 	}
 	check("others", ErrConfig)
-	p.Join = true
+	c.Join = true
 	check("to join", nil)
-	p.Join = false
+	c.Join = false
 	write(core.Update{Hard: core.HardState{Term: 1},
 		Entries: []core.Entry{entry(1, core.EntryNoop, core.Membership{})}})
 	check("others, and no change", ErrConfig)

@@ -8,18 +8,19 @@ import (
 
 // openTransport opens the transports, as one.
 func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
-	c := peers.Config{
-		Env: p.env(), Coverage: p.tlsCoverage(), Records: p.records,
-		Insecure: p.Insecure, TraceRPC: p.TraceRPC, IsCutOff: p.IsCutOff,
+	c := &p.config
+	open := peers.Config{
+		Env: c.env(), Coverage: c.tlsCoverage(), Records: p.records,
+		Insecure: c.Insecure, TraceRPC: c.TraceRPC, IsCutOff: c.IsCutOff,
 	}
-	c.Env.Verifier = p.verifier()
-	c.Env.Clients = &plugins.Clients{APIAddr: p.cluster.APIAddr, ServeHTTP: p.serveHTTP}
-	for i, t := range p.Transports {
-		c.Transports = append(c.Transports, peers.Transport{
-			Name: t.Name, Options: p.optionsOf(t), Listen: p.listen[i], TLS: p.tlsOf(t).InForce(),
+	open.Env.Verifier = p.verifier()
+	open.Env.Clients = &plugins.Clients{APIAddr: p.cluster.APIAddr, ServeHTTP: p.serveHTTP}
+	for i, t := range c.Transports {
+		open.Transports = append(open.Transports, peers.Transport{
+			Name: t.Name, Options: c.optionsOf(t), Listen: c.listen[i], TLS: c.tlsOf(t).InForce(),
 		})
 	}
-	transport, ports, err := peers.Open(c, inbox)
+	transport, ports, err := peers.Open(open, inbox)
 	if err == nil {
 		p.ports.Store(&ports)
 	}
@@ -28,11 +29,11 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 
 func (p *parts) verifier() core.PeerVerifier {
 	c := peers.VerifierConfig{
-		Records: p.records, Dir: p.Dir, Machine: p.Machine.Name, Addr: p.cluster.Addr,
+		Records: p.records, Dir: p.config.Dir, Machine: p.config.Machine.Name, Addr: p.cluster.Addr,
 		End: func(reason error) { p.end(asConfigError(reason)) },
 	}
-	if p.Join {
-		for _, peer := range p.Peers {
+	if p.config.Join {
+		for _, peer := range p.config.Peers {
 			c.Join = append(c.Join, peer.ID)
 		}
 	}

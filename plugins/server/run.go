@@ -5,26 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/node"
-	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
-	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
-	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Run runs a node until ctx ends, and then shuts it down gracefully: a leader first transfers
@@ -73,84 +59,6 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		err = p.run(ctx, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
-}
-
-// parts are the parts of a node. The store is open; the node opens the others.
-type parts struct {
-	Config
-	store     core.Store
-	snapshots core.Snapshots
-	services  map[string]*outbox.Service // by name; all replicas share them
-	records   *records.Records
-	ended     *records.Store     // store, as the node has it
-	ending    chan error         // why the node must stop; see end
-	tls       *secure.Server     // for clients; nil: none
-	scheduler *archive.Scheduler // nil without Backup
-
-	cluster  *cluster.State
-	replicas *replicas.Set
-
-	// Set before the node starts.
-	node     *node.Node
-	guard    *guard.Guard
-	relay    *relay.Relay
-	seeds    *seeds.Keeper
-	machines *machines.Operations
-
-	served atomic.Pointer[clients.Server]  // nil: not yet
-	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
-}
-
-func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
-	services, err := c.openServices()
-	if err != nil {
-		return nil, err
-	}
-	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
-	if err != nil {
-		return nil, err
-	}
-	p := &parts{
-		Config: c, store: store, records: r, ending: make(chan error, 1),
-		services: services,
-		cluster:  newCluster(c),
-		ended:    r.Wrap(store),
-	}
-	if c.Backup != nil {
-		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
-	}
-	if own, ok := store.(core.SnapshotStore); ok {
-		p.snapshots = own
-	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
-		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
-	}
-	p.replicas = replicas.New(p.replicasConfig())
-	return p, nil
-}
-
-func (p *parts) replicasConfig() replicas.Config {
-	c := replicas.Config{
-		Node: p.ID, Log: p.Log, Clock: p.clock(), Records: p.records, Cluster: p.cluster,
-		Store: p.store, Snapshots: p.snapshots, SnapshotDir: p.snapshotDir(), Services: p.services,
-		AllowSameVersion: p.AllowSameVersion, Printer: p.Development.Printer,
-		Status: p.status, BackupStatus: p.backupStatus,
-		Meter: func(core.GroupID, *scripting.Machine) {},
-		OpenDefault: func() (core.StateMachine, error) {
-			return plugins.OpenMachine(p.Machine.Name, p.env(), p.Machine.Options)
-		},
-	}
-	if m, ok := p.Monitor.(machineMonitor); ok {
-		c.Meter = m.MeterMachine
-	}
-	return c
-}
-
-func newCluster(c Config) *cluster.State {
-	known := cluster.Config{Node: c.ID, APIListen: c.APIListen}
-	for _, peer := range c.Peers {
-		known.Peers = append(known.Peers, cluster.Peer(peer))
-	}
-	return cluster.New(known)
 }
 
 // checkPlugins checks the names and options of the plugins, the certificates and the script, before

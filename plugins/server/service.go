@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
@@ -34,7 +35,8 @@ type layers struct {
 
 // openLayers builds the layers of a node that is not started yet.
 func (p *parts) openLayers(n *node.Node) (l layers, err error) {
-	issuers, err := p.openIssuers(p.clock())
+	c := &p.config
+	issuers, err := c.openIssuers(p.clock)
 	if err != nil {
 		return l, err
 	}
@@ -43,38 +45,23 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	p.replicas.Attach(n)
 	p.relay = relay.New(p.relayConfig())
 	p.machines = machines.New(machines.Config{
-		Node: p.ID, Log: p.Log, Language: p.Development.Language, Services: p.services,
+		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds,
 	}, n)
 	below := route.NewRouter(route.Config{
-		Node: p.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
+		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 	})
-	p.guard, err = guard.New(guard.Config{
-		Service: below, State: p.replicas.Default().Access, Machine: p.replicas.Default().Machine(),
-		Store:     p.store,
-		Directory: p.cluster.Directory, MachineOf: func(g core.GroupID) core.StateMachine {
-			if r := p.replicas.Get(g); r != nil {
-				return r.Machine()
-			}
-			return nil
-		},
-		Dir: p.Dir, Clock: p.clock(), Log: p.Log, Issuers: issuers, UserOf: p.Development.UserOf,
-		IsOpen: func(address string) bool {
-			s := p.served.Load()
-			return s == nil || s.IsOpen(address)
-		},
-	})
-	if err != nil {
+	if p.guard, err = guard.New(p.guardConfig(below, issuers)); err != nil {
 		return l, err
 	}
 	clients, program := core.Service(p.guard), p.guard.Trusted()
-	if m := p.Monitor; m != nil {
+	if m := c.Monitor; m != nil {
 		m.Attach(n, p.replicas.Default().Machine(), below.Status)
 		clients, program = m.Measure(clients), m.Measure(program)
 	}
-	if m, ok := p.Monitor.(machineMonitor); ok {
+	if m, ok := c.Monitor.(machineMonitor); ok {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
 	return layers{route.NewHost(clients, p.guard, below), route.NewHost(program, p.guard, below),
@@ -90,10 +77,29 @@ func (l layers) endDropped() {
 // Close answers the requests that wait in the layers, and ends their goroutines.
 func (l layers) Close() error { return closeAll(nil, l.closers...) }
 
+// guardConfig returns what the guard needs to check requests before it passes them on.
+func (p *parts) guardConfig(below core.Service, issuers *issuer.Set) guard.Config {
+	c, first := &p.config, p.replicas.Default()
+	return guard.Config{
+		Service: below, State: first.Access, Machine: first.Machine(), Store: p.store,
+		Directory: p.cluster.Directory, MachineOf: func(g core.GroupID) core.StateMachine {
+			if r := p.replicas.Get(g); r != nil {
+				return r.Machine()
+			}
+			return nil
+		},
+		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: issuers, UserOf: c.Development.UserOf,
+		IsOpen: func(address string) bool {
+			s := p.served.Load()
+			return s == nil || s.IsOpen(address)
+		},
+	}
+}
+
 // relayConfig returns what the relay needs to serve other nodes, and to find their replicas.
 func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
-		Node: p.ID, Log: p.Log, Silence: p.Election, Directory: p.cluster.Directory,
+		Node: p.config.ID, Log: p.config.Log, Silence: p.config.Election, Directory: p.cluster.Directory,
 		Holding: func() []directory.Replica { return p.replicas.Holding().Replicas },
 		Address: p.cluster.MemberAddr,
 		Answer: func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error) {

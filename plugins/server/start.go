@@ -22,6 +22,7 @@ import (
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
 // everything that is open.
 func (p *parts) run(ctx context.Context, started func(core.Service, string)) error {
+	c := &p.config
 	if err := p.prepare(ctx); err != nil {
 		return closeAll(err, p.store)
 	}
@@ -47,33 +48,33 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 		return closeAll(err, layers, n)
 	}
 	p.served.Store(api)
+	first := replicas.OfGroup(n, core.DefaultGroup)
 	defer p.replicas.Start(service)()
-	defer install(ctx, p.Config, p.replicas.Default().Machine(), replicas.OfGroup(n,
-		core.DefaultGroup))()
+	defer install(ctx, *c, p.replicas.Default().Machine(), first)()
 	defer background.Go(p.watch)()
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
-	if !p.Insecure && !service.Status().Access {
+	if !c.Insecure && !service.Status().Access {
 		api.WarnIfExposed()
 	}
-	p.Log.Info("node is running", "cluster", p.Cluster, "peers", p.peersAt(), "clients", api.Addr(),
-		"data", p.Dir, "seed", p.Seed, "version", p.Version)
+	c.Log.Info("node is running", "cluster", c.Cluster, "peers", c.peersAt(), "clients", api.Addr(),
+		"data", c.Dir, "seed", c.Seed, "version", c.Version)
 	stopBackups := p.scheduleBackups()
 	follower := machines.Follow(machines.FollowerConfig{
-		Node: p.ID, Zone: p.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
+		Node: c.ID, Zone: c.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
 	}, n)
 	started(layers.program, api.Addr())
 	select {
 	case <-ctx.Done():
-		p.Log.Info("node is stopping")
+		c.Log.Info("node is stopping")
 		follower.Stop()
-		p.handOverAll(service)
+		handOverAll(*c, service, n, p.replicas.Others())
 	case <-n.Done():
-		p.Log.Error("node has stopped", "err", n.Err())
+		c.Log.Error("node has stopped", "err", n.Err())
 	case err = <-p.ending:
-		p.Log.Error("node cannot continue", "err", err)
+		c.Log.Error("node cannot continue", "err", err)
 	}
 	stopBackups()
 	if err = closeAll(err, api, layers, n, follower); err != nil {
@@ -85,15 +86,15 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 // prepare checks the data directory, and begins an incarnation. Afterwards the records must be
 // released.
 func (p *parts) prepare(ctx context.Context) error {
-	err := errors.Join(p.checkMembers(), p.logAudit())
+	err := errors.Join(checkMembers(p.config, p.store, p.records.HasHeardPeers()), logAudit(p.config))
 	if err == nil {
-		err = p.checkMachine()
+		err = checkMachine(p.config, p.records.Identity().Machine, p.store, p.snapshots)
 	}
 	if err == nil {
 		err = p.replicas.Load()
 	}
 	if err == nil {
-		err = p.records.Begin(ctx, p.store, p.clock())
+		err = p.records.Begin(ctx, p.store, p.clock)
 	}
 	if err == nil {
 		err = p.openSeeds()
@@ -106,44 +107,45 @@ func (p *parts) prepare(ctx context.Context) error {
 
 // nodeConfig returns the configuration of the node.
 func (p *parts) nodeConfig() node.Config {
+	c := &p.config
 	owner := p.records.Identity()
 	return node.Config{
 		Engine: engine.Config{
-			Node: p.ID, Incarnation: p.records.Incarnation(), Tick: p.Tick.Nanoseconds(),
+			Node: c.ID, Incarnation: p.records.Incarnation(), Tick: c.Tick.Nanoseconds(),
 			Disk: owner.Disk, History: owner.History, NewHistory: nodedir.NewHistory(),
 			Raft: raft.Config{
-				ElectionTicks:  int(p.Election / p.Tick),
-				HeartbeatTicks: int(p.Heartbeat / p.Tick),
-				Seed:           p.Seed,
-				Priority:       p.Priority,
+				ElectionTicks:  int(c.Election / c.Tick),
+				HeartbeatTicks: int(c.Heartbeat / c.Tick),
+				Seed:           c.Seed,
+				Priority:       c.Priority,
 				Lost:           owner.Lost,
 				RestoredLevel:  owner.RestoredLevel,
 				RestoredIndex:  owner.RestoredIndex,
 				FeatureLevel:   core.NewestFeatureLevel(),
-				API:            p.announcedAPI(),
+				API:            c.announcedAPI(),
 			},
-			ClockDriftPPM:   p.ClockDrift,
+			ClockDriftPPM:   c.ClockDrift,
 			AdmitFor:        p.admitFor,
-			SnapshotEntries: p.SnapshotEntries, SnapshotBytes: p.SnapshotBytes, Readiness: true,
+			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
 		OnHistory: p.records.Learn,
-		Cluster:   core.ClusterIDOf(p.Cluster), Version: p.Version,
-		Groups:    []node.Group{{ID: core.DefaultGroup, Members: p.Members()}},
+		Cluster:   core.ClusterIDOf(c.Cluster), Version: c.Version,
+		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
-		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: p.Clock,
-		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: p.Monitor,
+		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
+		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: c.Monitor,
 	}
 }
 
 // logAudit logs the last recovery without a quorum, if there was one.
-func (p *parts) logAudit() error {
-	audit, err := nodedir.ReadAudit(vfs.OS(), p.Dir)
+func logAudit(c Config) error {
+	audit, err := nodedir.ReadAudit(vfs.OS(), c.Dir)
 	if err != nil || audit == nil {
 		return err
 	}
-	p.Log.Warn("this node was recovered after a majority was lost",
+	c.Log.Warn("this node was recovered after a majority was lost",
 		"audit", strings.TrimSpace(string(audit)))
 	return nil
 }
@@ -151,10 +153,10 @@ func (p *parts) logAudit() error {
 // openSeeds sets p.seeds, which removes what unfinished restores and recoveries have left.
 func (p *parts) openSeeds() (err error) {
 	p.seeds, err = seeds.Open(seeds.Config{
-		Dir: filepath.Join(p.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
+		Dir: filepath.Join(p.config.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
 		FreeBytes: func() (int64, bool) {
-			free, size := vfs.Space(p.Dir)
+			free, size := vfs.Space(p.config.Dir)
 			return int64(free), size > 0
 		},
 	})

@@ -19,9 +19,8 @@ func (p *parts) watch(ctx context.Context) {
 	var last string // that was logged
 	for round := 0; ; round++ {
 		err := p.records.Present()
-		if g, isOpen := p.node.GroupStatus(core.DefaultGroup); err == nil && isOpen {
-			p.cluster.SetMembers(g.Members)
-			err = p.records.NoteApplied(p.store, g.AppliedIndex)
+		if err == nil {
+			err = p.noteApplied()
 		}
 		if err == nil {
 			err = errors.Join(p.replicas.CheckSnapshots(round), p.seeds.Sweep(p.cluster.Directory()))
@@ -32,7 +31,7 @@ func (p *parts) watch(ctx context.Context) {
 		}
 		if err != nil && err.Error() != last {
 			last = err.Error()
-			p.Log.Warn("checking the data directory", "error", err)
+			p.config.Log.Warn("checking the data directory", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -42,10 +41,12 @@ func (p *parts) watch(ctx context.Context) {
 	}
 }
 
-// end stops the node for this reason, unless it is already stopping for another.
-func (p *parts) end(reason error) {
-	select {
-	case p.ending <- reason:
-	default:
+// noteApplied records the members and the last applied entry of core.DefaultGroup.
+func (p *parts) noteApplied() error {
+	g, isOpen := p.node.GroupStatus(core.DefaultGroup)
+	if !isOpen {
+		return nil
 	}
+	p.cluster.SetMembers(g.Members)
+	return p.records.NoteApplied(p.store, g.AppliedIndex)
 }

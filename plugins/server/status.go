@@ -16,20 +16,21 @@ import (
 // status returns the status of the node with the group of one replica, and with what core/node does
 // not know.
 func (p *parts) status(r *replicas.Replica) core.NodeStatus {
+	c := &p.config
 	s := p.node.StatusOf(r.ID())
 	if s.Disk != nil {
-		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(p.Dir)
+		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(c.Dir)
 	}
 	r.AddStatus(&s)
 	if r == p.replicas.Default() {
 		s.Script = p.scriptStatus()
 	}
-	s.Zone, s.Issuers = p.Zone, p.issuerStatus()
-	s.ClusterName, s.Transport = p.Cluster, strings.Join(p.transportNames(), ",")
-	s.API, s.Flags = p.clientsAt(), p.sharedFlags()
-	s.Certificates = p.certificates(time.Now())
+	s.Zone, s.Issuers = c.Zone, c.issuerStatus()
+	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")
+	s.API, s.Flags = c.clientsAt(), c.sharedFlags()
+	s.Certificates = c.certificates(time.Now())
 	if ports := p.ports.Load(); ports != nil {
-		s.PeerPorts, s.Insecure = slices.Clone(*ports), p.Insecure
+		s.PeerPorts, s.Insecure = slices.Clone(*ports), c.Insecure
 	}
 	s.Backup = p.backupStatus(r.ID())
 	for i := range s.Peers {
@@ -42,7 +43,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 // else nil.
 func (p *parts) scriptStatus() *core.ScriptStatus {
 	machine, ok := p.replicas.Default().Machine().(*scripting.Machine)
-	if !ok || p.Machine.Options["script"] == "" {
+	if !ok || p.config.Machine.Options["script"] == "" {
 		return nil
 	}
 	runs, installed := machine.Running()

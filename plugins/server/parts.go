@@ -1,0 +1,117 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/snapfile"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// parts are the parts of a node. Only this package has them: each part gets the others that it
+// needs in a Config of its own.
+type parts struct {
+	config Config
+	clock  core.Clock
+	ending chan error // why the node must stop; see end
+
+	// Set by openParts.
+	store     core.Store
+	ended     *records.Store // store, as the node has it
+	snapshots core.Snapshots
+	services  map[string]*outbox.Service // by name
+	scheduler *archive.Scheduler         // nil without Config.Backup
+	records   *records.Records
+	cluster   *cluster.State
+	replicas  *replicas.Set
+
+	// Set before the node starts.
+	node     *node.Node
+	seeds    *seeds.Keeper
+	relay    *relay.Relay
+	machines *machines.Operations
+	guard    *guard.Guard
+
+	tls    *secure.Server                  // for clients; nil: none
+	served atomic.Pointer[clients.Server]  // nil: not yet
+	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
+}
+
+// openParts opens the store and the snapshots, and makes the parts that need no node.
+func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
+	services, err := c.openServices()
+	if err != nil {
+		return nil, err
+	}
+	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
+	if err != nil {
+		return nil, err
+	}
+	p := &parts{
+		config: c, clock: c.Clock, store: store, records: r, ending: make(chan error, 1),
+		services: services, cluster: newCluster(c), ended: r.Wrap(store),
+	}
+	if p.clock == nil {
+		p.clock = node.NewClock()
+	}
+	if c.Backup != nil {
+		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
+	}
+	if own, ok := store.(core.SnapshotStore); ok {
+		p.snapshots = own
+	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
+		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
+	}
+	p.replicas = replicas.New(p.replicasConfig())
+	return p, nil
+}
+
+func (p *parts) replicasConfig() replicas.Config {
+	c := &p.config
+	set := replicas.Config{
+		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
+		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
+		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
+		Status: p.status, BackupStatus: p.backupStatus,
+		Meter: func(core.GroupID, *scripting.Machine) {},
+		OpenDefault: func() (core.StateMachine, error) {
+			return plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
+		},
+	}
+	if m, ok := c.Monitor.(machineMonitor); ok {
+		set.Meter = m.MeterMachine
+	}
+	return set
+}
+
+func newCluster(c Config) *cluster.State {
+	known := cluster.Config{Node: c.ID, APIListen: c.APIListen}
+	for _, peer := range c.Peers {
+		known.Peers = append(known.Peers, cluster.Peer(peer))
+	}
+	return cluster.New(known)
+}
+
+// end stops the node for this reason, unless it is already stopping for another.
+func (p *parts) end(reason error) {
+	select {
+	case p.ending <- reason:
+	default:
+	}
+}
