@@ -82,6 +82,15 @@ type arrow struct {
 // inServer begins the paths of the parts of a node.
 const inServer = "plugins/server/internal/"
 
+// part returns the arrow of a part of a node, which may import other parts and the trees in to.
+// docs/architecture.md has the same table.
+func part(name, parts string, to ...string) arrow {
+	for other := range strings.FieldsSeq(parts) {
+		to = append(to, inServer+other)
+	}
+	return arrow{from: inServer + name, to: to}
+}
+
 var arrows = []arrow{
 	{"core/internal", []string{"core/internal"}, false},
 	{"core/quorum", []string{"core!", "core/internal"}, false},
@@ -102,23 +111,22 @@ var arrows = []arrow{
 	{"plugins/internal", []string{"core", "scripting", "transport/secure"}, true},
 	{"plugins/standard", []string{"plugins", "transport", "persist", "scripting"}, false},
 	{"plugins/minimal", []string{"plugins", "transport", "persist", "scripting"}, false},
-	{"plugins/server/internal/issuer", []string{"core!", "core/access", "transport/secure"}, true},
-	{inServer + "answer", []string{"core!"}, false},
-	{inServer + "background", nil, false},
-	{inServer + "replicas", []string{inServer + "records", inServer + "cluster", inServer + "answer",
-		inServer + "background", inServer + "guard", inServer + "requests", "core", "persist",
-		"plugins/internal/outbox", "scripting", "transport/api!"}, false},
-	{inServer + "cluster", []string{inServer + "answer", "core", "plugins/defaults", "transport/api!"},
-		false},
-	{inServer + "route", []string{inServer + "replicas", inServer + "cluster", inServer + "answer",
-		inServer + "guard", inServer + "relay", "core", "scripting", "transport/api!"}, false},
-	{inServer + "machines", []string{inServer + "replicas", inServer + "records", inServer + "cluster",
-		inServer + "answer", inServer + "background", inServer + "guard", inServer + "relay",
-		inServer + "seeds", "core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!"},
-		false},
-	{inServer + "peers", []string{inServer + "records", inServer + "cluster", "core!", "persist",
-		"plugins!", "transport/multi", "transport/secure", "transport/trace"}, false},
-	{inServer + "records", []string{"core!", "core/node", "persist", "plugins!"}, false},
+	part("route", "replicas cluster guard relay answer", "core", "scripting", "transport/api!"),
+	part("machines", "replicas records cluster guard relay seeds answer background",
+		"core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!"),
+	part("peers", "records cluster",
+		"core!", "persist", "plugins!", "transport/multi", "transport/secure", "transport/trace"),
+	part("replicas", "records cluster guard requests answer background",
+		"core", "persist", "plugins/internal/outbox", "scripting", "transport/api!"),
+	part("cluster", "answer", "core", "plugins/defaults", "transport/api!"),
+	part("records", "", "core!", "core/node", "persist", "plugins!"),
+	part("guard", "issuer", "core", "persist", "scripting", "transport/api"),
+	{inServer + "issuer", []string{"core!", "core/access", "transport/secure"}, true},
+	part("relay", "", "core", "transport/api!"),
+	part("requests", "", "core!", "persist/backup"),
+	part("seeds", "answer", "core", "persist"),
+	part("answer", "", "core!"),
+	part("background", ""),
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
 		"persist", "scripting"}, false},

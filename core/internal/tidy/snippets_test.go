@@ -86,6 +86,9 @@ var badSources = []struct {
 	{31, "core's plugin.go", "core/node/plugin.go", imports(Module + "/plugins"), 1, "2: core/node"},
 	{31, "registry", "plugins/x.go", imports(Module + "/persist/wal"), 1, "2: plugins must not"},
 	{31, "standard", "plugins/standard/x.go", imports(Module + "/persist/wal"), 0, ""},
+	{31, "part up", inServer + "peers/x.go", imports(Module + "/" + inServer + "replicas"), 1, "2: "},
+	{31, "part to server", inServer + "route/x.go", imports(Module + "/plugins/server"), 1, "2: plug"},
+	{31, "part down", inServer + "route/x.go", imports(Module + "/" + inServer + "replicas"), 0, ""},
 	{31, "cli", "cli/x/x.go", imports(Module + "/core/node"), 0, ""},
 	{31, "new tree", "new/x.go", imports("fmt"), 1, "2: no arrow says what new may import"},
 
