@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 )
 
 // Report describes a node's replica of a group. Nodes send it to each other in JSON.
@@ -29,7 +30,7 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 	hash := fnv.New32a()
 	for _, s := range reports {
 		if s.Leader != 0 {
-			return r, best.Last, refusal(directory.CodeInvalid, "machine %s has a leader, node %d, "+
+			return r, best.Last, answer.Refusal(directory.CodeInvalid, "machine %s has a leader, node %d, "+
 				"according to node %d: nothing has to be recovered", g.Name, s.Leader, s.Node)
 		}
 		if s.Last.Index == 0 {
@@ -43,12 +44,14 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 	}
 	switch {
 	case best.Node == 0:
-		return r, best.Last, refusal(directory.CodeInvalid, "no node that answers has data of machine "+
-			"%s: start one of %v if it is still a member, or drop the machine and restore a backup",
+		return r, best.Last, answer.Refusal(directory.CodeInvalid,
+			"no node that answers has data of machine %s: start one of %v if it is still a member, "+
+				"or drop the machine and restore a backup",
 			g.Name, g.Replicas)
 	case hasMajority(best.Members, reports):
-		return r, best.Last, refusal(directory.CodeInvalid, "a majority of machine %s answers, on "+
-			"nodes %v: nothing has to be recovered; if it elects no leader, see raft-client cluster why",
+		return r, best.Last, answer.Refusal(directory.CodeInvalid,
+			"a majority of machine %s answers, on nodes %v: nothing has to be recovered; if it "+
+				"elects no leader, see raft-client cluster why",
 			g.Name, r.Survivors)
 	}
 	r.Source, r.Last, r.Confirm = best.Node, best.Last.Index, fmt.Sprintf("%08x", hash.Sum32())
@@ -60,13 +63,15 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 // Confirmed returns a *core.Failure unless a request confirms a plan.
 func Confirmed(plan directory.Recovery, r directory.Request) error {
 	if r.Confirm != plan.Confirm {
-		return refusal(directory.CodeOutdated, "--confirm %.16s does not match the current plan, %s: "+
-			"review it again with --plan", r.Confirm, plan.Confirm)
+		return answer.Refusal(directory.CodeOutdated,
+			"--confirm %.16s does not match the current plan, %s: review it again with --plan",
+			r.Confirm, plan.Confirm)
 	}
 	if !slices.Equal(slices.Sorted(slices.Values(r.Destroyed)), plan.Lost) {
-		return refusal(directory.CodeInvalid, "--destroyed must name the lost nodes %v, and no others. "+
-			"A node that does not answer may still run elsewhere, and acknowledge writes: name it only "+
-			"if its disk is destroyed", plan.Lost)
+		return answer.Refusal(directory.CodeInvalid,
+			"--destroyed must name the lost nodes %v, and no others. A node that does not answer "+
+				"may still run elsewhere, and acknowledge writes: name it only if its disk is destroyed",
+			plan.Lost)
 	}
 	return nil
 }

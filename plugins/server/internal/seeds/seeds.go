@@ -219,7 +219,3 @@ func (k *Keeper) mark(g core.GroupID) error {
 func (k *Keeper) markOf(g core.GroupID) string {
 	return filepath.Join(k.config.Dir, fmt.Sprint(uint64(g), seedSuffix))
 }
-
-func refusal(code, format string, args ...any) error {
-	return &core.Failure{Code: code, Message: fmt.Sprintf(format, args...)}
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 )
 
 // pageBytes bounds the entries that are read at a time.
@@ -78,8 +79,8 @@ func (k *Keeper) FromLog(
 			err = k.replay(ctx, m, old, &at, state.Last.Index)
 		}
 		if err == nil && at.Position != last {
-			err = refusal(directory.CodeOutdated, "the log now ends at %v, previously at %v", at.Position,
-				last)
+			err = answer.Refusal(directory.CodeOutdated, "the log now ends at %v, previously at %v",
+				at.Position, last)
 		}
 		return at, err
 	})
@@ -159,7 +160,7 @@ func (k *Keeper) make(
 	case ctx.Err() != nil:
 		return core.ErrClosed
 	}
-	return refusal(directory.CodeInvalid, "%v", err)
+	return answer.Refusal(directory.CodeInvalid, "%v", err)
 }
 
 func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 )
 
 const (
@@ -40,31 +41,35 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 	u := k.uploads[stream]
 	switch {
 	case len(data) == 0 || len(data) > maxPieceBytes:
-		return refusal(directory.CodeInvalid, "a piece has 1 to %d bytes, got %d", maxPieceBytes,
+		return answer.Refusal(directory.CodeInvalid, "a piece has 1 to %d bytes, got %d", maxPieceBytes,
 			len(data))
 	case u == nil && offset != 0, u != nil && u.user != user:
 		return errNoUpload()
 	case u == nil && len(k.uploads) == maxUploads:
-		return refusal(directory.CodePending, "a node accepts %d uploads at a time; an abandoned one "+
-			"expires after %v", maxUploads, patience)
+		return answer.Refusal(directory.CodePending,
+			"a node accepts %d uploads at a time; an abandoned one expires after %v",
+			maxUploads, patience)
 	case u == nil:
 		u = &upload{user: user}
 		k.uploads[stream] = u
 	case offset == u.last && offset+int64(len(data)) == u.size:
 		return nil
 	case offset != u.size || u.readers > 0:
-		return refusal(directory.CodeInvalid, "a piece at offset %d does not continue the %d bytes of "+
-			"the upload", offset, u.size)
+		return answer.Refusal(directory.CodeInvalid,
+			"a piece at offset %d does not continue the %d bytes of the upload",
+			offset, u.size)
 	}
 	if err := k.append(stream, u, data); err != nil {
-		return refusal(directory.CodeInvalid, "store the backup: %v", errors.Join(err, k.remove(stream)))
+		return answer.Refusal(directory.CodeInvalid, "store the backup: %v",
+			errors.Join(err, k.remove(stream)))
 	}
 	return nil
 }
 
 func errNoUpload() error {
-	return refusal(directory.CodeNotFound, "this node has no such upload: it was restarted, the "+
-		"pieces went to another, or none came for %v; restore again", patience)
+	return answer.Refusal(directory.CodeNotFound,
+		"this node has no such upload: it was restarted, the pieces went to another, or none "+
+			"came for %v; restore again", patience)
 }
 
 // append adds a piece to an upload. The caller holds uploadMu.
