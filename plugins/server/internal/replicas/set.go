@@ -102,19 +102,21 @@ func (s *Set) Stored(g core.GroupID) (engine.Replica, bool) {
 func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
-	s.backups = requests.NewBackups(n, n.Freeze)
-	s.backups.StatusOf = func(g core.GroupID) (status core.NodeStatus, ok bool) {
-		if r := s.Get(g); r != nil {
-			status = s.config.Status(r)
-		}
-		return status, len(status.Groups) > 0
-	}
+	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.connect(s.first)
 	for r := range s.others.all {
 		if r.made != nil {
 			s.connect(r)
 		}
 	}
+}
+
+// statusOf returns the status of the node with only this group, if the node has a replica of it.
+func (s *Set) statusOf(g core.GroupID) (status core.NodeStatus, ok bool) {
+	if r := s.Get(g); r != nil {
+		status = s.config.Status(r)
+	}
+	return status, len(status.Groups) > 0
 }
 
 // Start fires the timers of the open replicas, and sends their outside calls. The answers go to

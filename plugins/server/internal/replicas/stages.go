@@ -102,8 +102,7 @@ func EmptyMachine(g core.GroupID) (*scripting.Machine, error) {
 
 // connect builds the layers between the router and the node for a group that is open.
 func (s *Set) connect(r *Replica) {
-	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer}
-	d.backup = func(q core.Request) { s.backups.Submit([]core.Request{q}) }
+	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer, backup: s.backups.Answer}
 	d.status = func() core.NodeStatus { return s.config.Status(r) }
 	d.machine, _ = r.made.(readier)
 	if m, ok := r.made.(timekeeper.Expiring); ok {

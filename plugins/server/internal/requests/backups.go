@@ -28,13 +28,9 @@ const (
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
 const codeBackup = "backup"
 
-// Backups is a service that also answers core.RequestBackup.
+// Backups answers core.RequestBackup.
 type Backups struct {
-	core.Service
-	// StatusOf returns the status with a group of this node, and with the history of its machine. It
-	// may be replaced before the first request. Default: that of the service.
-	StatusOf func(core.GroupID) (core.NodeStatus, bool)
-
+	status   func(core.GroupID) (core.NodeStatus, bool)
 	freeze   func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error)
 	patience time.Duration
 
@@ -46,37 +42,14 @@ type Backups struct {
 	running sync.WaitGroup
 }
 
-// NewBackups adds backups to a service. freeze returns the current state of a group.
+// NewBackups returns the backups of a node. status returns the status with a group of this node and
+// the history of its machine, or false. freeze returns the current state of a group.
 func NewBackups(
-	service core.Service, freeze func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error),
+	status func(core.GroupID) (core.NodeStatus, bool),
+	freeze func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error),
 ) *Backups {
 	return &Backups{
-		Service: service, freeze: freeze, patience: backupPatience, closing: make(chan struct{}),
-		StatusOf: func(core.GroupID) (core.NodeStatus, bool) { return service.Status(), true },
-	}
-}
-
-// Submit implements core.Service.
-func (b *Backups) Submit(requests []core.Request) {
-	divert(b.Service, requests, core.RequestBackup, b.answer)
-}
-
-// divert passes the requests of a kind to answer, and the others to a service.
-func divert(to core.Service, requests []core.Request, kind core.RequestKind,
-	answer func(core.Request),
-) {
-	wanted := func(r core.Request) bool { return r.Kind == kind }
-	if !slices.ContainsFunc(requests, wanted) {
-		to.Submit(requests)
-		return
-	}
-	for _, r := range requests {
-		if wanted(r) {
-			answer(r)
-		}
-	}
-	if rest := slices.DeleteFunc(requests, wanted); len(rest) > 0 {
-		to.Submit(rest)
+		status: status, freeze: freeze, patience: backupPatience, closing: make(chan struct{}),
 	}
 }
 
@@ -92,8 +65,8 @@ func (b *Backups) Close() error {
 	return nil
 }
 
-// answer passes a request to its stream. The request for the first piece creates the stream.
-func (b *Backups) answer(r core.Request) {
+// Answer passes a request to its stream. The request for the first piece creates the stream.
+func (b *Backups) Answer(r core.Request) {
 	asked, err := core.DecodeBackupRequest(r.Data)
 	if err != nil {
 		reply(&r, nil, err)
@@ -222,7 +195,7 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 		return err
 	}
 	defer snapshot.Release()
-	status, isHere := b.StatusOf(g)
+	status, isHere := b.status(g)
 	if g != core.DefaultGroup {
 		if format = BackupFormat; !isHere { // it was deleted meanwhile
 			return core.ErrNoGroup

@@ -33,9 +33,13 @@ var frozenMeta = core.SnapshotMeta{
 	Membership: core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter}}},
 }
 
-// backupsOf makes a service with a state to be saved.
+func statusOf(core.GroupID) (core.NodeStatus, bool) {
+	return core.NodeStatus{Node: 1, Groups: []core.GroupStatus{{Group: core.DefaultGroup}}}, true
+}
+
+// backupsOf returns backups with a state to be saved.
 func backupsOf(f *frozen) *Backups {
-	return NewBackups(inner{}, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
+	return NewBackups(statusOf, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 		return frozenMeta, f, nil
 	})
 }
@@ -53,9 +57,9 @@ func (b *Backups) ask(t *testing.T, r core.BackupRequest) core.Reply {
 		t.Fatal(err)
 	}
 	answer := make(replies, 1)
-	b.Submit([]core.Request{{
+	b.Answer(core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestBackup, Data: data, Caller: answer,
-	}})
+	})
 	return <-answer
 }
 
@@ -105,7 +109,7 @@ func TestEarlierClientsGetNoDisks(t *testing.T) {
 	for format, want := range map[int]core.Membership{
 		0: frozenMeta.Membership, 2: disks, 3: placed.Membership,
 	} {
-		b := NewBackups(inner{}, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
+		b := NewBackups(statusOf, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 			return placed, &frozen{content: []byte("body")}, nil
 		})
 		r := b.ask(t, core.BackupRequest{Stream: 1, Format: format})
@@ -183,16 +187,10 @@ func TestBackupTellsWhatGoesWrong(t *testing.T) {
 	if r := b.piece(t, 2, 3); r.Result.Failure == nil {
 		t.Errorf("begun in the middle: got %+v", r)
 	}
-	answer := make(replies, 2)
-	b.Submit([]core.Request{
-		{Kind: core.RequestBackup, Data: []byte("{"), Caller: answer},
-		{Kind: core.RequestQuery, Caller: answer},
-	})
+	answer := make(replies, 1)
+	b.Answer(core.Request{Kind: core.RequestBackup, Data: []byte("{"), Caller: answer})
 	if r := <-answer; r.Result.Failure == nil {
 		t.Errorf("no request: got %+v", r)
-	}
-	if r := <-answer; r.Index != 7 {
-		t.Errorf("a query beside it: got %+v", r)
 	}
 	if err := b.Close(); err != nil {
 		t.Error(err)
@@ -201,7 +199,7 @@ func TestBackupTellsWhatGoesWrong(t *testing.T) {
 		t.Errorf("closed: got %+v", r)
 	}
 	for _, want := range []error{core.ErrQuarantined, core.ErrNoGroup} {
-		b := NewBackups(inner{}, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
+		b := NewBackups(statusOf, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 			return core.SnapshotMeta{}, nil, want
 		})
 		if r := b.piece(t, 1, 0); !errors.Is(r.Err, want) {
@@ -210,3 +208,8 @@ func TestBackupTellsWhatGoesWrong(t *testing.T) {
 		b.Close()
 	}
 }
+
+// replies receives the answers of a test.
+type replies chan core.Reply
+
+func (c replies) Replied(_ uint64, r core.Reply) { c <- r }
