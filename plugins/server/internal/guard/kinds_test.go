@@ -1,0 +1,36 @@
+package guard
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestSetsOfKinds(t *testing.T) {
+	type kinds = []core.RequestKind
+	for name, set := range map[string]struct {
+		has  func(core.Request) bool
+		want kinds
+	}{
+		"needs the floor": {needsFloor, kinds{core.RequestResync, core.RequestBackup, core.RequestLog}},
+		"is left to the directory": {func(r core.Request) bool {
+			r.Group = core.DefaultGroup + 1
+			return checkOperation(&r) == errPlaced
+		}, kinds{core.RequestChange, core.RequestTransfer, core.RequestAdmit}},
+		"goes to the default group": {func(r core.Request) bool {
+			r.Group = core.DefaultGroup + 1
+			return !(&call{request: r}).isForOther()
+		}, kinds{core.RequestAccess, core.RequestDirectory}},
+		"may skip the checks": {func(r core.Request) bool {
+			return areAnonymousCalls([]core.Request{r})
+		}, kinds{core.RequestCommand, core.RequestQuery, core.RequestSession, core.RequestKeyed}},
+	} {
+		for i := range 256 {
+			k := core.RequestKind(i)
+			if got := set.has(core.Request{Kind: k}); got != slices.Contains(set.want, k) {
+				t.Errorf("kind %d %s: got %t", k, name, got)
+			}
+		}
+	}
+}
