@@ -78,17 +78,17 @@ func (g *group) handleAsLeader(
 		g.fail(&c, f.Code, f.Message, out)
 		return
 	}
-	switch kind {
-	case core.RequestChange:
-		g.startChange(data, wall, c, out)
-	case core.RequestTransfer:
-		g.startTransfer(data, c, out)
-	case core.RequestProbe:
-		g.command(core.EntryNoop, nil, wall, c)
-	case core.RequestSession, core.RequestKeyed, core.RequestStamped:
-		g.command(core.EntrySession, data, wall, c)
-	case core.RequestCommand:
+	switch {
+	case kind == core.RequestCommand:
 		g.command(core.EntryCommand, data, wall, c)
+	case kind.IsCommand(), kind == core.RequestStamped: // the data begins with a header
+		g.command(core.EntrySession, data, wall, c)
+	case kind == core.RequestProbe:
+		g.command(core.EntryNoop, nil, wall, c)
+	case kind == core.RequestChange:
+		g.startChange(data, wall, c, out)
+	case kind == core.RequestTransfer:
+		g.startTransfer(data, c, out)
 	default:
 		g.fail(&c, codeInvalid, fmt.Sprintf("unsupported request kind %d", kind),
 			out)

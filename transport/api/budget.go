@@ -38,7 +38,7 @@ func withOwnHold(ctx, from context.Context) (context.Context, *core.Hold) {
 // the reply to a request that changes nothing is refused with core.ErrBusy. Another request has
 // been carried out and must not be repeated, so its reply is refused last, with ErrReplyTooLarge.
 func TakeReply(h *core.Hold, kind core.RequestKind, n, size int) error {
-	if isReading(kind) {
+	if kind.IsHarmless() {
 		return h.Take(n, size)
 	}
 	if h.Overdraw(n, size) != nil {
@@ -60,7 +60,7 @@ func CheckBudget(b *core.Budget, n int) error {
 // nothing.
 func CheckReply(b *core.Budget, kind core.RequestKind, r core.Reply) error {
 	switch n := len(r.Result.Value); {
-	case isReading(kind):
+	case kind.IsHarmless():
 		return CheckBudget(b, n)
 	case n > core.SmallBytes && b.IsFarExceeded():
 		return exceeded(ErrReplyTooLarge, b)

@@ -181,7 +181,7 @@ func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, 
 	if !s.abandon(len(r.Data)) { // both were ready
 		return s.received(<-s.answer)
 	}
-	if isReading(r.Kind) {
+	if r.Kind.IsHarmless() {
 		return core.Reply{}, t.err()
 	}
 	return core.Reply{}, unansweredError{t.err()}
@@ -265,12 +265,6 @@ type watchedAnswer struct {
 // HasLeft implements core.Leaver.
 func (a watchedAnswer) HasLeft(token uint64) bool {
 	return a.answer.HasLeft(token) || a.hasLeft != nil && a.hasLeft()
-}
-
-// isReading reports whether a request of this kind changes nothing.
-func isReading(k core.RequestKind) bool {
-	return k == core.RequestQuery || k == core.RequestBackup || k == core.RequestLog ||
-		k == core.RequestProbe
 }
 
 // errorOf returns the error of a reply, be it the machine's or the node's.

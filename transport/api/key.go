@@ -34,7 +34,7 @@ func (o *Options) Do(
 ) (core.Reply, error) {
 	r := o.Request(kind, data)
 	r.Trace = o.Trace // not in Request, from which streams make queries that clients share
-	if o.Key == "" || isReading(kind) {
+	if o.Key == "" || kind.IsHarmless() {
 		return Do(ctx, s, r)
 	}
 	if kind != core.RequestCommand {

@@ -207,11 +207,8 @@ func (c *Client) prepare(ctx context.Context, t *task) error {
 	if r.Level != core.Bounded {
 		r.MaxStale = 0
 	}
-	switch t.op {
-	case wire.OpResync, wire.OpBackup, wire.OpLog, wire.OpAdmit:
-		if r.Target == "" {
-			return fmt.Errorf("%w: resync, backup, log or admission without a target node", ErrInvalid)
-		}
+	if r.Kind.IsForReplica() && r.Target == "" {
+		return fmt.Errorf("%w: resync, backup, log or admission without a target node", ErrInvalid)
 	}
 	if len(r.Data) > wire.MaxDataBytes {
 		return fmt.Errorf("%w: %d bytes, limit %d", core.ErrTooLarge, len(r.Data),

@@ -78,12 +78,12 @@ func (t *task) wire() wire.Request {
 
 // once reports whether the request must not be retried after an attempt of unknown outcome.
 func (t *task) once() bool {
-	return t.op == wire.OpCommand || t.op == wire.OpChange || t.op == wire.OpTransfer ||
-		t.isChange
+	kind := t.op.Kind()
+	return t.isChange || kind.Valid() && !kind.IsIdempotent() && !kind.IsForCluster()
 }
 
 // isAboutCluster reports whether the default group answers the request, on any connection.
-func (t *task) isAboutCluster() bool { return t.op == wire.OpAccess || t.op == wire.OpDirectory }
+func (t *task) isAboutCluster() bool { return t.op.Kind().IsForCluster() }
 
 // isRecorded reports whether the nodes record the result of the request, by the session or the key
 // of a command, so that all attempts have the same result.

@@ -53,6 +53,16 @@ var badSources = []struct {
 	{23, "wide", "", "package x\n\n//" + strings.Repeat("é", 99), 1, "3: the line has 101 columns"},
 	{23, "just so", "", "package x\n\n//" + strings.Repeat("é", 98), 0, ""},
 
+	{25, "condition", "", "package x\nvar a = k == core.RequestA || k == core.RequestB ||\n" +
+		"!(k != core.RequestC) || b", 1, "2: core.RequestA, core.RequestB, core.RequestC are listed"},
+	{25, "case", "", "package x\nfunc f() { switch k {\ncase wire.OpA, wire.OpB, wire.OpC:\n}}", 1,
+		"3: wire.OpA, wire.OpB, wire.OpC are listed"},
+	{25, "list", "core/x.go", "package core\nvar a = []RequestKind{RequestA, RequestB, RequestC}", 1,
+		"2: core.RequestA"},
+	{25, "two", "", "package x\nvar a = k == core.RequestA || k == core.RequestB && " +
+		"j != core.RequestA", 0, ""},
+	{25, "table", "", "package x\nvar a = []int{wire.OpA: 1, wire.OpB: 2, wire.OpC: 3}", 0, ""},
+
 	{28, "counter", "", "package x\nvar n, m int", 2, "2: n is neither error"},
 	{28, "pool", "", "package x\nvar pool = sync.Pool{}", 1, "2: pool is"},
 	{28, "called", "", "package x\nvar a = f()\nfunc f() int { return 1 }", 1, "2: a is"},

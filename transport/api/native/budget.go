@@ -111,7 +111,7 @@ var sizeClasses = [...]int{128, 512, sharedBytes}
 // frame of it.
 func (c *conn) callerFor(r *core.Request) *caller {
 	kind, callers := core.RequestCommand, &c.callers[0]
-	if r.Kind == core.RequestQuery || r.Kind == core.RequestBackup || r.Kind == core.RequestLog {
+	if r.Kind.IsReadOnly() {
 		kind, callers = core.RequestQuery, &c.callers[1]
 	}
 	for i, size := range sizeClasses {

@@ -92,7 +92,7 @@ func (c *call) isOutdated(r *core.Reply) bool {
 	case f != nil && (f.Code == access.CodeOutdated || c.user == "" && *f == *access.Anonymous()):
 		return true
 	case c.isListing:
-	case kind != core.RequestQuery && kind != core.RequestBackup && kind != core.RequestLog:
+	case !kind.IsReadOnly():
 		return false
 	case kind == core.RequestLog && c.user == "" && c.guard.mayBeEnabledInLog():
 		return true

@@ -56,7 +56,7 @@ func (b *batch) add(c *call) {
 	if b.policy.Enabled {
 		err = b.authorize(c, &in)
 	} else if userOf, r := b.guard.config.UserOf, &c.request; userOf != nil && r.Credentials != nil &&
-		(r.Kind == core.RequestQuery || r.Kind.IsCommand()) {
+		isForMachine(r.Kind) {
 		c.user, c.claims = userOf(r.Credentials.Token)
 	}
 	switch {
@@ -120,7 +120,7 @@ func (b *batch) pass(c *call, in *intent) {
 	r := c.request
 	r.Caller, r.User, r.Claims, r.Credentials = c, c.user, c.claims, nil
 	r.Checked, r.AtLeast = b.policy.Index, max(r.AtLeast, c.own.index)
-	if isAboutCluster(r.Kind) {
+	if r.Kind.IsForCluster() {
 		r.Group = core.DefaultGroup
 	}
 	switch {
@@ -183,14 +183,10 @@ func (in *intent) setsOwnPassword(from *core.Credentials) bool {
 	return c != nil && c.Op == access.SetPassword && from.Token == "" && c.User == from.User
 }
 
-// operations holds the operations of the kinds of requests that are not for the machine.
-var operations = map[core.RequestKind]string{
-	core.RequestResync: "resync", core.RequestChange: "change", core.RequestTransfer: "transfer",
-	core.RequestBackup: "backup", core.RequestProbe: "health", core.RequestLog: "log",
-	core.RequestAdmit: "admit",
-}
-
-var errKey = errors.New("a request must have a key if and only if it is a RequestKeyed")
+var (
+	errKey  = errors.New("a request must have a key if and only if it is a RequestKeyed")
+	errKind = errors.New("a client cannot send requests of kind")
+)
 
 // intentOf decodes a request. With an error, the action is that of learning about the error.
 func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
@@ -211,18 +207,17 @@ func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
 	case core.RequestDirectory:
 		return intentOfDirectory(r.Data)
 	}
-	name, ok := operations[r.Kind]
-	if !ok {
+	name := operations[r.Kind].name
+	if name == "" {
 		return intent{action: access.Operation(access.Describe)},
-			fmt.Errorf("a client cannot send requests of kind %d", r.Kind)
+			fmt.Errorf("%w %d", errKind, r.Kind)
 	}
 	return intent{action: access.Operation(name), note: noteOf(r)}, checkOperation(r)
 }
 
 // checkOperation returns an error for an operation that only nodes may ask for.
 func checkOperation(r *core.Request) error {
-	if isOther(r.Group) && (r.Kind == core.RequestChange || r.Kind == core.RequestTransfer ||
-		r.Kind == core.RequestAdmit) {
+	if isOther(r.Group) && operations[r.Kind].isPlaced {
 		return errPlaced
 	}
 	operation, user, ok := decodeForwarded(r.Kind, r.Data)

@@ -186,9 +186,7 @@ type floored struct {
 	state func() *access.State
 }
 
-func needsFloor(r core.Request) bool {
-	return r.Kind == core.RequestBackup || r.Kind == core.RequestLog || r.Kind == core.RequestResync
-}
+func needsFloor(r core.Request) bool { return operations[r.Kind].needsFloor }
 
 // Submit implements core.Service.
 func (f floored) Submit(requests []core.Request) {

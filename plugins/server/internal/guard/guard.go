@@ -156,8 +156,7 @@ func (g *Guard) Submit(requests []core.Request) {
 func areAnonymousCalls(requests []core.Request) bool {
 	for i := range requests {
 		r := &requests[i]
-		if r.Credentials != nil || r.User != "" || r.Claims != "" ||
-			r.Kind != core.RequestQuery && !r.Kind.IsCommand() {
+		if r.Credentials != nil || r.User != "" || r.Claims != "" || !isForMachine(r.Kind) {
 			return false
 		}
 	}

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -31,6 +32,16 @@ func TestSetsOfKinds(t *testing.T) {
 			if got := set.has(core.Request{Kind: k}); got != slices.Contains(set.want, k) {
 				t.Errorf("kind %d %s: got %t", k, name, got)
 			}
+		}
+	}
+}
+
+func TestEveryKindOfClientsHasARule(t *testing.T) {
+	for i := range 256 {
+		k := core.RequestKind(i)
+		_, err := new(Guard).intentOf(&core.Request{Kind: k})
+		if got, want := !errors.Is(err, errKind), k.Valid() && k != core.RequestStamped; got != want {
+			t.Errorf("kind %d has a rule: got %t, want %t", k, got, want)
 		}
 	}
 }

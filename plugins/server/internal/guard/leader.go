@@ -27,7 +27,7 @@ func (g *Guard) Admit(kind core.RequestKind, data []byte) *core.Failure {
 		if !ok || access.IsBuiltIn(*user) { // the engine refuses what is malformed
 			return nil
 		}
-		if u := p.User(*user); u == nil || !u.May(access.Operation(operations[kind])) {
+		if u := p.User(*user); u == nil || !u.May(access.Operation(operations[kind].name)) {
 			return access.Outdated()
 		}
 	}

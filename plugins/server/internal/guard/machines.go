@@ -15,14 +15,9 @@ var errPlaced = errors.New("the cluster places the replicas and the leader of th
 // isOther reports whether a group is not the default one.
 func isOther(group core.GroupID) bool { return group > core.DefaultGroup }
 
-// isAboutCluster reports whether requests of a kind go to the default group, whichever they name.
-func isAboutCluster(kind core.RequestKind) bool {
-	return kind == core.RequestAccess || kind == core.RequestDirectory
-}
-
 // isForOther reports whether a group other than the default one carries out the call.
 func (c *call) isForOther() bool {
-	return isOther(c.request.Group) && !isAboutCluster(c.request.Kind)
+	return isOther(c.request.Group) && !c.request.Kind.IsForCluster()
 }
 
 // directory returns the directory that the node has applied.
@@ -56,7 +51,7 @@ func (g *Guard) errNoGroup() error {
 // or else about that of its group.
 func (g *Guard) locate(r *core.Request, in *intent) {
 	if !isOther(r.Group) || in.action.Machine != "" ||
-		isAboutCluster(r.Kind) && in.access.Check == nil {
+		r.Kind.IsForCluster() && in.access.Check == nil {
 		return
 	}
 	group := g.directory().Group(r.Group)

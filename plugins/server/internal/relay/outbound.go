@@ -33,8 +33,7 @@ func (c *call) isReading() bool {
 	if c.op != opRequest {
 		return c.op != opCall
 	}
-	return c.Kind == core.RequestQuery || c.Kind == core.RequestProbe ||
-		c.Kind == core.RequestBackup || c.Kind == core.RequestLog
+	return c.Kind.IsHarmless()
 }
 
 // outbound is a session in which this node asks.

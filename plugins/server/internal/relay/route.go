@@ -31,7 +31,7 @@ func (c *call) purpose() purpose {
 	case c.op != opRequest:
 	case c.Kind == core.RequestQuery && c.Level != core.Lease:
 		return toRead
-	case c.Kind == core.RequestBackup || c.Kind == core.RequestLog:
+	case c.Kind.IsForReplica() && c.Kind.IsReadOnly():
 		return toCopy
 	}
 	return toLead
@@ -61,7 +61,7 @@ func (r *Relay) start(c *call) {
 	g, to := r.lookUp(c)
 	switch {
 	case g == nil:
-	case c.Kind == core.RequestResync || c.Kind == core.RequestAdmit || c.Local && c.isStale():
+	case c.Kind.IsForReplica() && !c.Kind.IsReadOnly() || c.Local && c.isStale():
 		r.finish(c, core.Reply{Result: core.Result{Failure: &core.Failure{
 			Code: CodeNoReplica, Message: fmt.Sprintf("node %d has no replica of the machine %s: "+
 				"ask one of the nodes %v", r.config.Node, g.Name, g.Replicas),
