@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"strings"
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -19,7 +18,8 @@ type corrupt struct{ error }
 func (corrupt) Is(target error) bool { return target == core.ErrCorrupt }
 func (c corrupt) Unwrap() error      { return c.error }
 
-// Corrupt returns err with its text unchanged, as a core.ErrCorrupt.
+// Corrupt returns err with its text unchanged, as a core.ErrCorrupt. The text should name the path
+// of the data, because Damaged adds none.
 func Corrupt(err error) error { return corrupt{err} }
 
 // Damaged converts an error about the data below dir to a *core.CorruptError with a path, if it is
@@ -30,7 +30,7 @@ func Damaged(err error, dir string) error {
 	if err == nil || errors.As(err, &at) {
 		return err
 	}
-	named := strings.Contains(err.Error(), dir)
+	_, named := errors.AsType[corrupt](err)
 	var access *fs.PathError
 	var renamed *os.LinkError
 	switch {
