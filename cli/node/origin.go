@@ -2,18 +2,31 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/plugins"
 )
 
-// mention matches the flags, and the plugins and their options, that an error names.
+// mention matches a flag, or an option of a plugin, in a message. These are names and not wording:
+// explain locates those that the user reads, also in the errors of plugins from other modules.
 var mention = regexp.MustCompile(`--([a-z][a-z0-9.-]*[a-z0-9])` +
-	`|no (transport|store|machine|api) is` +
 	`|(transport|store|machine|api) ([\w-]+): option ([\w.-]+)`)
+
+// flagsIn returns the flags that an error is about.
+func flagsIn(err error) (names []string) {
+	if unknown, ok := errors.AsType[*plugins.UnknownError](err); ok {
+		names = append(names, string(unknown.Kind))
+	}
+	for _, m := range mention.FindAllStringSubmatch(err.Error(), -1) {
+		names = append(names, cmp.Or(m[1], strings.Join(m[2:], ".")))
+	}
+	return names
+}
 
 // explain adds to an error of usage where the file sets the flags that it names.
 func (s *settings) explain(err error) error {
@@ -21,8 +34,7 @@ func (s *settings) explain(err error) error {
 		return err
 	}
 	var locations []string
-	for _, m := range mention.FindAllStringSubmatch(err.Error(), -1) {
-		name := cmp.Or(m[1], m[2], strings.Join(m[3:], "."))
+	for _, name := range flagsIn(err) {
 		location := s.origins[name].location
 		if text := name + ": " + location; strings.HasPrefix(location, s.file.Path+":") &&
 			!slices.Contains(locations, text) {
