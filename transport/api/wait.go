@@ -79,7 +79,7 @@ func (w *waiter) call(ctx context.Context, mayWait bool) (_ core.Reply, waits bo
 	reply, err := w.do(ctx, core.RequestQuery, w.poll(mayWait, 0))
 	w.known = max(w.known, reply.Index)
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
-		if strings.Contains(f.Message, " is written in Go,") { // there is no script to upgrade
+		if reserved.NeedsScript(f) { // there is no script to upgrade
 			return core.Reply{}, false, &core.Failure{Code: "no_wait", Message: f.Message}
 		}
 		return core.Reply{}, false, cannotWait()
@@ -185,7 +185,7 @@ func (w *waiter) submit(ctx context.Context, mayWait bool) (core.Reply, bool, er
 		// of the repetition, and the command has not seen the events between the two.
 		w.note(f.Message, w.known)
 		return core.Reply{Index: reply.Index}, true, nil
-	case ok && f.Code == "unknown_command" && strings.Contains(f.Message, "'"+reserved.Wait+"'"):
+	case reserved.LacksCommand(err, reserved.Wait):
 		return core.Reply{}, false, cannotWait() // after a rollback
 	}
 	return reply, false, err

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -17,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -47,7 +47,7 @@ func (s Session) Do(ctx context.Context, c connect.Call) (any, client.Reply, err
 	if f, ok := errors.AsType[*core.Failure](err); ok &&
 		(f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery) {
 		advice := "; this command requires the machine kv"
-		if strings.HasPrefix(f.Message, "kv has no ") {
+		if reserved.NeedsNewerKV(f) {
 			advice = ", which was added in version 2: run raft-client script push kv"
 		}
 		err = &core.Failure{Code: f.Code, Message: f.Message + advice}

@@ -3,11 +3,11 @@ package httpapi
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -105,7 +105,7 @@ func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
 	case !isRefused || !b.isNamed:
 	case f.Code == "key_reused" && b.plain != nil: // perhaps by this command, in its plain form
 		return x.do(core.RequestCommand, b.plain)
-	case f.Code == "unknown_command" && strings.Contains(f.Message, "'"+byname.Name+"'"):
+	case reserved.LacksCommand(f, byname.Name):
 		if b, err = x.bindNow(c, false); err != nil { // a rollback has returned to an older language
 			return core.Reply{}, err
 		}

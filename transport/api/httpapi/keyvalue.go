@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -79,8 +80,7 @@ func (x *exchange) keyValue() error {
 		return err
 	}
 	err = x.answer(f.kind, data)
-	if failure, ok := errors.AsType[*core.Failure](err); ok && f.isNew &&
-		strings.HasPrefix(failure.Code, "unknown_") && strings.HasPrefix(failure.Message, "kv has no ") {
+	if failure, ok := errors.AsType[*core.Failure](err); ok && f.isNew && reserved.NeedsNewerKV(err) {
 		return &core.Failure{Code: failure.Code, Message: failure.Message +
 			", which was added in version 2: run raft-client script push kv"}
 	}
