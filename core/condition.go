@@ -47,6 +47,10 @@ type PeerStatus struct {
 	// GreetedMS is how long the node has been sending it several messages a second, as voters do
 	// even while another node leads. Zero: it is not, or it runs an earlier version.
 	GreetedMS int64 `json:"greeted_ms,omitempty"`
+
+	// Cause and Unresolved are those of the Trouble behind Error. Nodes up to 0.3 report neither.
+	Cause      string `json:"cause,omitempty"`
+	Unresolved string `json:"unresolved,omitempty"`
 }
 
 // PeerPort describes where a transport of a node listens for peers.
@@ -64,6 +68,10 @@ type CertificateStatus struct {
 	Error string `json:"error,omitempty"` // why other nodes reject it, if known
 
 	Clients bool `json:"clients,omitempty"` // it is used with clients, not with peers
+
+	// UnsignedBy is the file of the authorities, if the Error is that none of them has signed the
+	// certificate. Nodes up to 0.3 do not report it.
+	UnsignedBy string `json:"unsigned_by,omitempty"`
 }
 
 // ScriptStatus reports that the script in the log differs from the one that the node was started
@@ -127,13 +135,18 @@ func (s NodeStatus) HasService(name string) bool {
 	return false
 }
 
-// MaxTroubleBytes bounds the text of a Trouble.
+// MaxTroubleBytes bounds each text of a Trouble.
 const MaxTroubleBytes = 256
 
 // Trouble is the error of sending messages to a node.
 type Trouble struct {
 	Node  NodeID
 	Error string
+
+	// Cause is a code for Error that does not change with its wording, such as closed_port;
+	// docs/cli.md lists them. Empty: the transport has no codes.
+	Cause      string
+	Unresolved string // the host name, if the cause is unresolved_name
 }
 
 // Diagnoser is a Transport that reports the errors of its connections.

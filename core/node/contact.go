@@ -138,8 +138,10 @@ func (h *Handler) peers(groups []core.GroupStatus, now core.Instant) []core.Peer
 		find(c.node).GreetedMS = int64(now-c.at) / 1e6
 	}
 	if d, ok := h.transport.(core.Diagnoser); ok {
+		clip := func(text string) string { return text[:min(len(text), core.MaxTroubleBytes)] }
 		for _, t := range d.Troubles() {
-			find(t.Node).Error = t.Error[:min(len(t.Error), core.MaxTroubleBytes)]
+			p := find(t.Node)
+			p.Error, p.Cause, p.Unresolved = clip(t.Error), clip(t.Cause), clip(t.Unresolved)
 		}
 	}
 	return peers

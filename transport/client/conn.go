@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -137,6 +138,8 @@ func handshake(
 		return welcome, origin, err
 	case welcome.Refusal == wire.RefusedVersion:
 		return welcome, origin, errVersion
+	case welcome.Refusal == wire.RefusedFull:
+		return welcome, origin, fmt.Errorf("%w: %w", ErrRefused, trouble.ErrFull)
 	case welcome.Refusal != 0:
 		return welcome, origin, fmt.Errorf("%w: %v", ErrRefused, welcome.Refusal)
 	case hello.Cluster != 0 && welcome.Cluster != hello.Cluster:

@@ -18,6 +18,7 @@ type Conn struct {
 	net.Conn       // for reading and writing; pass it instead of Conn to keep writev
 	t              *Transport
 	raw            net.Conn    // without TLS
+	to             core.NodeID // the node that was dialled; zero: the connection is inbound
 	handshakeTimer *time.Timer // closes c at the timeout; nil: dialled by this node
 	hello          Hello       // the accepted hello of an inbound connection; guarded by t.mu
 
@@ -33,7 +34,7 @@ func (t *Transport) dial(ctx context.Context, to Target, encrypt bool) (*Conn, e
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
-	c := &Conn{Conn: raw, t: t, raw: raw}
+	c := &Conn{Conn: raw, t: t, raw: raw, to: to.Node}
 	t.mu.Lock()
 	if t.closed {
 		t.mu.Unlock()
@@ -60,6 +61,15 @@ func (c *Conn) authenticate(ctx context.Context, to core.NodeID, encrypt bool) e
 		return c.t.config.Verify(c.Conn, to)
 	}
 	return nil
+}
+
+// Read implements net.Conn.
+func (c *Conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil && c.to != 0 {
+		return n, c.t.noteCause(c.to, err)
+	}
+	return n, err
 }
 
 // errProbe is returned by Welcome for a probe: it was answered, and no messages follow.

@@ -134,6 +134,10 @@ func (t *Transport) Hello(to core.NodeID) Hello {
 
 // Check checks an answer that should come from node to. The error is, or wraps, a *RefusedError.
 func (t *Transport) Check(a Answer, to core.NodeID) error {
+	return t.noteCause(to, t.checkAnswer(a, to))
+}
+
+func (t *Transport) checkAnswer(a Answer, to core.NodeID) error {
 	s := a.Status
 	switch {
 	case s != Accepted:

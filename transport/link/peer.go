@@ -17,7 +17,7 @@ const BatchBytes = 256 << 10
 var errExpired = errors.New("link: connection was not used")
 
 // peer sends messages to one node. Only the goroutine of run uses the fields below wake, except
-// trouble.
+// trouble and noted.
 type peer struct {
 	t      *Transport
 	key    Target
@@ -31,7 +31,8 @@ type peer struct {
 	failures     int       // since a connection last outlived RetryMax
 	loggedReason string    // the last reason that was logged; empty: none since the last connection
 
-	trouble atomic.Pointer[error] // the last connection error; nil: connected, or not tried yet
+	trouble atomic.Pointer[core.Trouble] // of the last session; nil: connected, or not tried yet
+	noted   atomic.Pointer[error]        // by Transport.noteCause, during this session; nil: none
 }
 
 func newPeer(t *Transport, key Target) *peer {
@@ -96,6 +97,7 @@ func (p *peer) expire() bool {
 // session connects and sends until an error or until the connection expires.
 func (p *peer) session() error {
 	drain(p.wake)
+	p.noted.Store(nil)
 	conn, err := p.connect()
 	if err != nil {
 		return err
@@ -207,7 +209,7 @@ func (p *peer) lost(err error) {
 	p.taken, p.next = nil, 0
 	p.t.counters.dropped.Add(uint64(dropped))
 	p.used = time.Now() // so that the peer does not expire while it retries
-	p.trouble.Store(&err)
+	p.trouble.Store(p.troubleOf(err))
 	reason := "unreachable"
 	if refused := (*RefusedError)(nil); errors.As(err, &refused) {
 		reason = refused.Error()

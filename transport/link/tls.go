@@ -30,7 +30,7 @@ var errNoTLS = errors.New("no answer in TLS")
 func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 	c, err := t.dial(ctx, to, t.identity != nil)
 	if t.config.TLSMode != secure.Optional || !errors.Is(err, errNoTLS) {
-		return c, err
+		return c, t.noteCause(to.Node, err)
 	}
 	if c, err = t.dial(ctx, to, false); err == nil && t.probed == nil &&
 		t.logLimit.allow("plain "+string(to.Addr)) {
@@ -38,7 +38,7 @@ func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 			"allows",
 			"peer", to.Node, "addr", to.Addr)
 	}
-	return c, err
+	return c, t.noteCause(to.Node, err)
 }
 
 // encryptDialled makes the TLS handshake of a dialled connection.
@@ -60,10 +60,11 @@ func (c *Conn) encryptDialled(ctx context.Context, to core.NodeID) error {
 	switch {
 	case err == nil:
 		c.Conn = encrypted
+		return nil
 	case answer.first != recordHandshake && answer.first != recordAlert:
 		return fmt.Errorf("%w: %w", errNoTLS, err)
 	}
-	return err
+	return markTLS(err)
 }
 
 // encryptAccepted makes the TLS handshake of an accepted connection. In the mode secure.Optional,

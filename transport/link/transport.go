@@ -176,12 +176,9 @@ func (t *Transport) Troubles() []core.Trouble {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	var troubles []core.Trouble
-	for to, p := range t.peers {
-		if err := p.trouble.Load(); err != nil {
-			text := (*err).Error()
-			troubles = append(troubles, core.Trouble{
-				Node: to.Node, Error: text[:min(len(text), core.MaxTroubleBytes)],
-			})
+	for _, p := range t.peers {
+		if last := p.trouble.Load(); last != nil {
+			troubles = append(troubles, *last)
 		}
 	}
 	return troubles

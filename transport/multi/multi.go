@@ -18,6 +18,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // Part is one of the transports.
@@ -140,15 +141,15 @@ func (t *Transport) Troubles() []core.Trouble {
 		if !ok {
 			continue
 		}
-		for _, trouble := range d.Troubles() {
-			if by, _ := t.route(t.routes[trouble.Node]); by == at {
-				troubles = append(troubles, trouble)
+		for _, one := range d.Troubles() {
+			if by, _ := t.route(t.routes[one.Node]); by == at {
+				troubles = append(troubles, one)
 			}
 		}
 	}
 	for id, to := range t.routes {
 		if by, _ := t.route(to); by < 0 {
-			troubles = append(troubles, core.Trouble{Node: id, Error: t.noPart(to)})
+			troubles = append(troubles, core.Trouble{Node: id, Error: t.noPart(to), Cause: trouble.Other})
 		}
 	}
 	return troubles

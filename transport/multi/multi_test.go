@@ -156,7 +156,7 @@ func TestTroublesAreThoseOfTheTransportInUse(t *testing.T) {
 		both.Send("c://h:4", []core.Message{{To: 4}})
 	}
 	want := []core.Trouble{{Node: 3, Error: "real"}, {Node: 9}, {Node: 4, Error: "transport c does " +
-		"not run on this node, and the address is c://h:4; available: a, b"}}
+		"not run on this node, and the address is c://h:4; available: a, b", Cause: "other"}}
 	if got := both.Troubles(); !slices.Equal(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

@@ -29,6 +29,7 @@ func (f Files) Inspect(node core.NodeID, now time.Time) []core.CertificateStatus
 	signer := signerOf(chain[len(chain)-1], certificates([]byte(c[2])))
 	if signer == nil {
 		own.Error = fmt.Sprintf("none of the authorities in %s has signed it", authority.File)
+		own.UnsignedBy = authority.File
 		return []core.CertificateStatus{own}
 	}
 	describe(&authority, []*x509.Certificate{signer}, now)

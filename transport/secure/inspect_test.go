@@ -122,3 +122,21 @@ func TestInspectTellsOfTheAuthorityThatSigned(t *testing.T) {
 		t.Errorf("got %+v, want an authority that has expired", got)
 	}
 }
+
+func TestInspectNamesTheAuthoritiesThatHaveNotSigned(t *testing.T) {
+	good, err := authority(t).Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	foreign, err := authority(t).Node(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	foreign.CA = good.CA
+	if got := foreign.Inspect(1, time.Now())[0].UnsignedBy; got != good.CA {
+		t.Errorf("got %q, want %q", got, good.CA)
+	}
+	if got := good.Inspect(1, time.Time{})[0]; got.Error == "" || got.UnsignedBy != "" {
+		t.Errorf("before it is valid: got %+v", got)
+	}
+}

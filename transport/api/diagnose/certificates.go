@@ -3,10 +3,10 @@ package diagnose
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -109,19 +109,11 @@ func (v *View) adviseOnAuthority(f *Finding, r *Replica, c core.CertificateStatu
 	return true
 }
 
-// unsignedBy returns the file of the authorities, if the error of c is that none has signed it.
-func unsignedBy(c core.CertificateStatus) (file string, ok bool) {
-	file, hasPrefix := strings.CutPrefix(c.Error, "none of the authorities in ")
-	file, hasSuffix := strings.CutSuffix(file, " has signed it")
-	return file, hasPrefix && hasSuffix
-}
-
 func isInvalid(c core.CertificateStatus) bool { return c.Error != "" }
 
 // distrusts reports whether a replica has refused the certificate of another for its authority.
 func (r *Replica) distrusts(o *Replica) bool {
-	p := r.peer(o.ID)
-	return p != nil && strings.Contains(p.Error, "x509: certificate signed by unknown authority")
+	return r.sendErrorTo(o).has(trouble.UnknownAuthority)
 }
 
 // suspects returns the nodes with the most broken links: a node with a foreign certificate is

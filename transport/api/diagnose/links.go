@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // pairs yields the pairs of answering nodes that have to reach each other: the leader with each
@@ -61,22 +62,37 @@ func (v *View) misses(to, from *Replica) bool {
 		from.greets(to) && !to.isStarting() && (ever || to.greets(from) || from.peer(to.ID).Error != "")
 }
 
+// sendError is the error of a node's transport for another node. The zero value means none.
+type sendError struct {
+	text       string   // only for evidence
+	causes     []string // of package trouble; a text may show several
+	unresolved string   // the host name that does not resolve; empty: none
+}
+
+// sendErrorTo returns why a replica cannot send to another.
+func (r *Replica) sendErrorTo(to *Replica) sendError {
+	switch p := r.peer(to.ID); {
+	case p == nil:
+		return sendError{}
+	case p.Cause == "":
+		return parseSendError(p.Error)
+	default:
+		return sendError{p.Error, []string{p.Cause}, p.Unresolved}
+	}
+}
+
+func (e sendError) has(cause string) bool { return slices.Contains(e.causes, cause) }
+
 // brokenLink is a direction in which messages do not arrive.
 type brokenLink struct {
 	from, to *Replica
-	text     string // the error of the sender's transport, if there is one
+	sendError
 }
 
 // brokenLinks returns the broken links between pairs, and those to members that do not answer this
 // client.
 func (v *View) brokenLinks() (list []brokenLink) {
-	add := func(from, to *Replica) {
-		o := brokenLink{from: from, to: to}
-		if peer := from.peer(to.ID); peer != nil {
-			o.text = peer.Error
-		}
-		list = append(list, o)
-	}
+	add := func(from, to *Replica) { list = append(list, brokenLink{from, to, from.sendErrorTo(to)}) }
 	for a, b := range v.pairs() {
 		if v.misses(b, a) {
 			add(a, b)
@@ -102,12 +118,8 @@ func (v *View) brokenLinks() (list []brokenLink) {
 // aboutCertificates reports whether the certificates are the reason: both nodes have TLS, and the
 // transport's error is about them.
 func (o *brokenLink) aboutCertificates() bool {
-	for _, sign := range []string{"x509: ", "tls: ", "secure: certificate"} {
-		if strings.Contains(o.text, sign) {
-			return !o.lacksTLS()
-		}
-	}
-	return false
+	return (o.has(trouble.TLS) || o.has(trouble.UnknownAuthority) || o.has(trouble.NoTLS)) &&
+		!o.lacksTLS()
 }
 
 // reportsCertificates reports whether the status of the replica includes its certificates, if any.
@@ -127,19 +139,10 @@ func (r *Replica) peerCertificates() (list []core.CertificateStatus) {
 	return list
 }
 
-// name returns the host name that the sender could not resolve, or an empty string.
-func (o *brokenLink) name() string {
-	_, rest, found := strings.Cut(o.text, "lookup ")
-	if end := strings.IndexAny(rest, " :"); found && end > 0 {
-		return rest[:end]
-	}
-	return ""
-}
-
 // refused reports whether the receiver refuses the connection for one of the known refusals.
 func (o *brokenLink) refused() bool {
 	for _, r := range refusals {
-		if strings.Contains(o.text, r.text) {
+		if o.has(r.trouble) {
 			return true
 		}
 	}
@@ -150,7 +153,7 @@ func (o *brokenLink) refused() bool {
 // that it listens on other ports.
 func (o *brokenLink) isMisaddressed() bool {
 	_, port, ok := splitAddress(string(o.to.Member.Addr))
-	if !ok || o.to.Group == nil || !strings.Contains(o.text, "connection refused") {
+	if !ok || o.to.Group == nil || !o.has(trouble.ClosedPort) {
 		return false
 	}
 	ports := o.to.Node.Status.PeerPorts
@@ -182,7 +185,7 @@ func wrongPort(v *View) (list []Finding) {
 func (v *View) explained(a, b *Replica) bool {
 	for _, o := range v.brokenLinks() {
 		if (o.to == a && (b == nil || o.from == b) || o.to == b && o.from == a) &&
-			(o.lacksTLS() || o.aboutCertificates() || o.name() != "" ||
+			(o.lacksTLS() || o.aboutCertificates() || o.unresolved != "" ||
 				b != nil && (o.refused() || o.isMisaddressed())) {
 			return true
 		}
@@ -283,7 +286,7 @@ func unresolvedName(v *View) (list []Finding) {
 	brokenLinks := v.brokenLinks()
 	for _, to := range v.Replicas {
 		for _, o := range brokenLinks {
-			name := o.name()
+			name := o.unresolved
 			if o.to != to || name == "" {
 				continue
 			}
@@ -300,7 +303,7 @@ func unresolvedName(v *View) (list []Finding) {
 // nameFinding returns the finding about a name that does not resolve. That of a container or a pod
 // exists only while it runs.
 func (v *View) nameFinding(o brokenLink) Finding {
-	to, name := o.to, o.name()
+	to, name := o.to, o.unresolved
 	f := to.finding(Error, "unresolved_name", "node %d is expected at %s, and the name %s does not "+
 		"resolve", to.ID, to.Member.Addr, name)
 	lead := ""

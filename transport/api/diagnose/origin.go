@@ -2,9 +2,9 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // origin returns the cluster and the history of most answering nodes; after a tie, those of the
@@ -106,36 +106,43 @@ func (v *View) otherHistory(n *Node) Finding {
 	return f
 }
 
-// refusals maps texts in the errors of transports to findings.
-var refusals = []struct{ text, cause, next string }{
-	{"another cluster", "wrong_cluster", "raft-node --id %d --cluster NAME …: with the NAME of the " +
-		"others"},
-	{"another protocol version", "version_skew", "update the program of node %d"},
-	{"another node has this address", "wrong_address", "raft-client cluster address %d HOST:PORT"},
-	{"both have the same node id", "wrong_address", "start node %d with an --id of its own"},
-	{"the logs have different histories", "other_history", "if the data that only node %d holds is " +
-		"not needed: stop it, move its data directory away, and start it as before"},
-	{"the disk was set back", "set_back", "on the host of node %d: put back the newest copy of its " +
-		"data directory, or: tidelock rejoin DIR"},
-	{"another process runs", "runs_twice", "stop one of the two processes that run as node %d"},
-	{"the nodes run different machines", "other_machine", "raft-node --id %d --machine NAME …: with " +
-		"the NAME of the others"},
-	{"identity not verified", "wrong_certificate", "give node %d a certificate that names it"},
+// refusals has the finding for each trouble that is a refusal.
+var refusals = []struct{ trouble, text, cause, next string }{
+	{trouble.WrongCluster, "another cluster", "wrong_cluster",
+		"raft-node --id %d --cluster NAME …: with the NAME of the others"},
+	{trouble.WrongVersion, "another protocol version", "version_skew",
+		"update the program of node %d"},
+	{trouble.WrongNode, "another node has this address", "wrong_address",
+		"raft-client cluster address %d HOST:PORT"},
+	{trouble.SameNode, "both have the same node id", "wrong_address",
+		"start node %d with an --id of its own"},
+	{trouble.OtherHistory, "the logs have different histories", "other_history",
+		"if the data that only node %d holds is not needed: stop it, move its data directory away, " +
+			"and start it as before"},
+	{trouble.SetBack, "the disk was set back", "set_back",
+		"on the host of node %d: put back the newest copy of its data directory, or: " +
+			"tidelock rejoin DIR"},
+	{trouble.RunsTwice, "another process runs", "runs_twice",
+		"stop one of the two processes that run as node %d"},
+	{trouble.OtherMachine, "the nodes run different machines", "other_machine",
+		"raft-node --id %d --machine NAME …: with the NAME of the others"},
+	{trouble.NotVerified, "identity not verified", "wrong_certificate",
+		"give node %d a certificate that names it"},
 }
 
 // refusedLinks detects nodes that refuse connections with a known reason.
 func refusedLinks(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		for _, o := range v.Replicas {
-			peer := r.peer(o.ID)
-			if peer == nil || peer.Error == "" || o == r || v.foreign(o.ID) != nil ||
+			failed := r.sendErrorTo(o)
+			if failed.text == "" || o == r || v.foreign(o.ID) != nil ||
 				v.Leader != nil && r != v.Leader && !(v.Answers(r) && v.Answers(o) && v.misses(o, r)) {
 				continue
 			}
 			for _, refusal := range refusals {
-				if strings.Contains(peer.Error, refusal.text) {
+				if failed.has(refusal.trouble) {
 					f := o.finding(Error, refusal.cause, "node %d is refused: %s", o.ID, refusal.text)
-					f.saw("node %d cannot send to it: %s", r.ID, peer.Error)
+					f.saw("node %d cannot send to it: %s", r.ID, failed.text)
 					f.next(refusal.next, o.ID)
 					list = append(list, f)
 				}

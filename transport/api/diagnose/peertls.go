@@ -2,8 +2,8 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -32,8 +32,7 @@ func (o *brokenLink) mismatch() (strict, plain *Replica) {
 	switch from, to := o.from.tlsMode(transport), o.to.tlsMode(transport); {
 	case from == secure.Off && to == secure.Required:
 		return o.to, o.from
-	case from == secure.Required && to == secure.Off,
-		to == "" && strings.Contains(o.text, "does not look like a TLS handshake"):
+	case from == secure.Required && to == secure.Off, to == "" && o.has(trouble.NoTLS):
 		return o.from, o.to
 	}
 	return nil, nil

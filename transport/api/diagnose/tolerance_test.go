@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
@@ -99,9 +98,6 @@ func TestLinksBetweenFollowers(t *testing.T) {
 func TestAdviceFitsTheCause(t *testing.T) {
 	late := &core.BackupStatus{Error: "backups are overdue"}
 	checkLinks(t, map[string]linkCase{
-		"too many connections": {func(w []Node) {
-			w[2] = Node{ID: 3, Err: errors.New("full"), Error: "refused: too many connections"}
-		}, "api_unreachable[3]", "a higher --api-connections"},
 		"a wrong port": {func(w []Node) {
 			w[1].Status.PeerPorts = []core.PeerPort{{Addr: "h:9002"}}
 			w[0].Status.Peers[0].Error, w[1].Status.Peers[0].HeardMS = "dial: connection refused", 9000

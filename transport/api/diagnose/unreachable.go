@@ -1,8 +1,10 @@
 package diagnose
 
 import (
+	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // down detects members that answer neither this client nor the leader.
@@ -38,7 +40,7 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 	} else {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.Error)
 	}
-	if r.Node != nil && strings.Contains(r.Node.Error, "too many connections") {
+	if r.Node != nil && errors.Is(r.Node.Err, trouble.ErrFull) {
 		f.next("close some of its clients, or start it with a higher --api-connections")
 		return &f
 	}

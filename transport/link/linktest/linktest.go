@@ -60,6 +60,7 @@ func Run(t *testing.T, open Open) {
 		"IdentitiesAreExchanged":             identities,
 		"RefusedIdentityIsTold":              refusals,
 		"EarlierVersionIsHeard":              earlierVersion,
+		"TroublesHaveTheirCause":             causes,
 		"CopyOfARunningNodeIsFoundOut":       copies,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,0 +1,32 @@
+// Package trouble names the causes for which a connection fails. Transports report them, and
+// package diagnose makes findings of them, so that neither depends on the text of an error.
+package trouble
+
+import "errors"
+
+// The values of core.Trouble.Cause. They are part of the JSON of a status, and never change.
+const (
+	Other      = "other"           // none of those below, such as a timeout
+	ClosedPort = "closed_port"     // nothing listens at the address
+	Unresolved = "unresolved_name" // the host name does not resolve
+
+	NoTLS            = "no_tls"            // the peer answers a TLS handshake with something else
+	UnknownAuthority = "unknown_authority" // no trusted authority has signed the peer's certificate
+	TLS              = "tls"               // TLS fails for another reason, on either side
+)
+
+// The values of core.Trouble.Cause for a node that refuses another; see link.Status.
+const (
+	WrongVersion = "wrong_version"
+	WrongCluster = "wrong_cluster"
+	WrongNode    = "wrong_node"
+	SameNode     = "same_node"
+	NotVerified  = "not_verified"
+	OtherHistory = "other_history"
+	SetBack      = "set_back"
+	RunsTwice    = "runs_twice"
+	OtherMachine = "other_machine"
+)
+
+// ErrFull is wrapped by the error of a client that a node refuses for its limit of connections.
+var ErrFull = errors.New("too many connections")

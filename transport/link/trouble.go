@@ -1,0 +1,104 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// statusCauses has the cause of each refusal.
+var statusCauses = map[Status]string{
+	WrongVersion: trouble.WrongVersion, WrongCluster: trouble.WrongCluster,
+	WrongNode: trouble.WrongNode, SameNode: trouble.SameNode, NotVerified: trouble.NotVerified,
+	OtherHistory: trouble.OtherHistory, SetBack: trouble.SetBack, RunsTwice: trouble.RunsTwice,
+	OtherMachine: trouble.OtherMachine,
+}
+
+// tlsError marks an error of package tls, most of which have no type.
+type tlsError struct{ error }
+
+func (e tlsError) Unwrap() error { return e.error }
+
+// markTLS marks the error of a TLS handshake, unless the connection below has failed.
+func markTLS(err error) error {
+	if has[net.Error](err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, io.ErrClosedPipe) || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return tlsError{err}
+}
+
+// causeOf returns the cause of an error of a connection.
+func causeOf(err error) string {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
+		return cmp.Or(statusCauses[refused.Status], trouble.Other)
+	}
+	header, isHeader := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case has[*net.DNSError](err):
+		return trouble.Unresolved
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return trouble.ClosedPort
+	case header.Conn != nil: // only set for a first record that is not TLS
+		return trouble.NoTLS
+	case has[x509.UnknownAuthorityError](err):
+		return trouble.UnknownAuthority
+	case isHeader, isAlert(err), has[tlsError](err), errors.Is(err, secure.ErrStranger),
+		has[x509.HostnameError](err), has[x509.CertificateInvalidError](err):
+		return trouble.TLS
+	}
+	return trouble.Other
+}
+
+// isAlert reports whether either side has ended TLS with an alert. That is how a dialler learns, at
+// its first read, that its certificate is refused.
+func isAlert(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && (op.Op == "remote error" || op.Op == "local error")
+}
+
+func has[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// noteCause keeps an error of a connection to a node if it has a known cause, and returns it. A
+// protocol may pass on only the text of an error, as gRPC does.
+func (t *Transport) noteCause(to core.NodeID, err error) error {
+	if err == nil || causeOf(err) == trouble.Other {
+		return err
+	}
+	noted := err // so that err is not allocated when it is nil
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for key, p := range t.peers {
+		if key.Node == to {
+			p.noted.Store(&noted)
+		}
+	}
+	return err
+}
+
+// troubleOf describes the error that has ended a session.
+func (p *peer) troubleOf(err error) *core.Trouble {
+	text := err.Error()
+	if noted := p.noted.Load(); noted != nil && causeOf(err) == trouble.Other {
+		err = *noted
+	}
+	t := &core.Trouble{Node: p.key.Node, Error: clip(text), Cause: causeOf(err)}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		t.Unresolved = clip(lookup.Name)
+	}
+	return t
+}
+
+func clip(text string) string { return text[:min(len(text), core.MaxTroubleBytes)] }
