@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -25,7 +26,7 @@ import (
 var formats = map[string]int{
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
 	"backup": backup.FormatVersion, "language": scripting.NewestLanguage, "peers": link.Version,
-	"clients": wire.VersionMachine,
+	"clients": wire.VersionMachine, "cluster_backup": backupset.FormatVersion,
 }
 
 // Options are the options of the command.
