@@ -11,6 +11,7 @@
 // which backup of a history is the newest: see Newest.
 //
 // Each machine other than core.DefaultMachine has a folder for its backups: see machines.go.
+// Another folder lists the machines that exist: see directory.go.
 //
 // Read next: schedule.go, and package s3.
 package archive
@@ -70,15 +71,9 @@ func historyOf(s *core.NodeStatus) string {
 // List returns the backups in a bucket by the time in their names, the latest first. That is not
 // the order of their states if a clock was wrong: see Newest.
 func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
-	sizes := map[string]int64{}
-	err = bucket.List(ctx, func(name string, bytes int64) error {
-		if sizes[name] = bytes; len(sizes) > maxFiles {
-			return fmt.Errorf("more than %d files", maxFiles)
-		}
-		return nil
-	})
+	sizes, err := sizesOf(ctx, bucket)
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", bucket, err)
+		return nil, err
 	}
 	for name, size := range sizes {
 		parts := backupName.FindStringSubmatch(name)
@@ -94,6 +89,21 @@ func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
 	}
 	slices.SortFunc(list, func(a, b Backup) int { return cmp.Compare(b.Name, a.Name) })
 	return list, nil
+}
+
+// sizesOf returns the sizes of the files of a bucket, by name.
+func sizesOf(ctx context.Context, bucket Bucket) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	err := bucket.List(ctx, func(name string, bytes int64) error {
+		if sizes[name] = bytes; len(sizes) > maxFiles {
+			return fmt.Errorf("more than %d files", maxFiles)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", bucket, err)
+	}
+	return sizes, nil
 }
 
 // Fetch copies a backup to w, checks its format and its checksums, and returns its size. Errors:

@@ -19,11 +19,14 @@ type Folders interface {
 func (d Dir) Folder(path string) Bucket { return Dir(d.path(filepath.FromSlash(path))) }
 
 // folderOf returns the bucket with the backups of a machine.
-func folderOf(b Bucket, machine string) Bucket {
+func folderOf(b Bucket, machine string) Bucket { return folderAt(b, "machines/"+machine) }
+
+// folderAt is Folders.Folder for any bucket.
+func folderAt(b Bucket, path string) Bucket {
 	if f, ok := b.(Folders); ok {
-		return f.Folder("machines/" + machine)
+		return f.Folder(path)
 	}
-	return prefixed{b, "machines." + machine + "."}
+	return prefixed{b, strings.ReplaceAll(path, "/", ".") + "."}
 }
 
 // prefixed is a Bucket of the files of another whose names have a prefix.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -29,14 +30,39 @@ func (p *parts) scheduleBackups() (stop func()) {
 	if p.scheduler == nil {
 		return func() {}
 	}
-	first := background.Go(func(ctx context.Context) {
-		p.scheduler.Run(ctx, backupSource{p.replicas,
-			p.replicas.Default()})
+	source := backupSource{p.replicas, p.replicas.Default()}
+	first := background.Go(func(ctx context.Context) { p.scheduler.Run(ctx, source) })
+	list := background.Go(func(ctx context.Context) {
+		p.scheduler.RunDirectory(ctx, source, machineLister(p.cluster.Directory))
 	})
 	others := background.Go(func(ctx context.Context) { p.scheduler.RunMachines(ctx, p.heldMachines) })
 	return func() {
 		first()
+		list()
 		others()
+	}
+}
+
+// machineLister returns a function that encodes the ready machines of the current directory. Its
+// result changes only with those machines and their numbers of replicas.
+func machineLister(current func() *directory.Directory) func() (core.Index, []byte) {
+	var seen *directory.Directory
+	var listed directory.Directory
+	var list []byte
+	isSame := func(a, b *directory.Group) bool {
+		return a.ID == b.ID && len(a.Replicas) == len(b.Replicas)
+	}
+	return func() (core.Index, []byte) {
+		if d := current(); d != seen {
+			ready := slices.DeleteFunc(slices.Clone(d.Groups), func(g *directory.Group) bool {
+				return g.State != directory.Ready
+			})
+			if seen = d; listed.Index == 0 || !slices.EqualFunc(ready, listed.Groups, isSame) {
+				listed = directory.Directory{Index: d.Index, Groups: ready}
+				list = directory.Encode(&listed)
+			}
+		}
+		return listed.Index, list
 	}
 }
 
