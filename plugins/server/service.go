@@ -52,6 +52,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	below := route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
+		Transfer: p.machines.Transfer,
 	})
 	if p.guard, err = guard.New(p.guardConfig(below, issuers)); err != nil {
 		return l, err

@@ -8,11 +8,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // Options are the options of transfer.
@@ -29,12 +32,25 @@ func New(env connect.Env) *cli.Command {
 		Description: "Transfers leadership to a voter; by default, to the one with the most\n" +
 			"entries. Writes are delayed for a moment. If the node does not take over within an\n" +
 			"election timeout, the leader does not change.\n\n" +
+			"With --on-machine, the node becomes the desired leader of that machine, and takes over\n" +
+			"whenever it can.\n\n" +
 			"  raft-client cluster transfer 2 --plan\n" +
 			"  raft-client cluster transfer 2\n" +
+			"  raft-client cluster transfer 2 --on-machine shop\n" +
 			"  raft-client cluster transfer",
-		Flags: append(connect.Flags(), connect.PlanFlag()),
+		// Scripts that set RAFT_ON_MACHINE for other commands expect this one to ignore it.
+		Flags: append(connect.Flags(), connect.PlanFlag(), &cli.StringFlag{
+			Name: args.OnMachine, DefaultText: core.DefaultMachine, Usage: "`NAME` of the machine",
+		}),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			o := Options{Options: common, Plan: c.Bool("plan")}
+			machine, err := connect.ParseMachine(c)
+			if err != nil {
+				return err
+			}
+			if machine != "" {
+				o.Options = o.OfMachine(machine)
+			}
 			if c.NArg() == 1 {
 				to, err := connect.ParseNode(c.Command.Name, c.Args().First())
 				if err != nil {
@@ -84,7 +100,31 @@ func (o Options) plan(ctx context.Context) (plan, error) {
 	}
 	defer s.Close()
 	g, node, err := s.Group(ctx)
+	if err == nil && o.OnMachine != "" && g.Role != "leader" {
+		g, node, err = o.findLeader(ctx)
+	}
 	return plan(diagnose.PlanTransfer(g, node, o.To)), err
+}
+
+// findLeader returns the status of the leader of a machine, which need not be among the endpoints,
+// or zero values.
+func (o Options) findLeader(ctx context.Context) (g core.GroupStatus, node core.NodeID, err error) {
+	err = o.WithDirectory(func(c *client.Client) error {
+		census, err := c.Survey(ctx)
+		if err != nil {
+			return err
+		}
+		machine := census.Directory.Find(o.OnMachine, directory.Ready)
+		for _, n := range census.Nodes {
+			for _, r := range n.Replicas {
+				if machine != nil && r.Group == machine.ID && r.Role == "leader" && r.Term > g.Term {
+					g, node = r.GroupStatus, n.Node
+				}
+			}
+		}
+		return nil
+	})
+	return g, node, err
 }
 
 // Text implements connect.Result.

@@ -197,7 +197,7 @@ func TestRequestsAboutMachinesAreRefusedInWords(t *testing.T) {
 		drop := directory.Request{Verb: directory.Drop, Name: "b"}
 		h.wantRefusal(h.Ask(2, drop, nil), directory.CodeNotFound, "no machine b")
 		_, err := h.machine(1, "a").Do(h.limit(),
-			core.Request{Kind: core.RequestTransfer, Data: []byte(`{"to":2}`)})
+			core.Request{Kind: core.RequestChange, Data: []byte(`{}`)})
 		h.wantRefusal(err, directory.CodeInvalid, "rebalance")
 	})
 }

@@ -11,7 +11,7 @@ var operations = [256]struct {
 }{
 	core.RequestResync:   {name: "resync", needsFloor: true},
 	core.RequestChange:   {name: "change", isPlaced: true},
-	core.RequestTransfer: {name: "transfer", isPlaced: true},
+	core.RequestTransfer: {name: "transfer"},
 	core.RequestBackup:   {name: "backup", needsFloor: true},
 	core.RequestProbe:    {name: "health"},
 	core.RequestLog:      {name: "log", needsFloor: true},

@@ -18,7 +18,7 @@ func TestSetsOfKinds(t *testing.T) {
 		"is left to the directory": {func(r core.Request) bool {
 			r.Group = core.DefaultGroup + 1
 			return checkOperation(&r) == errPlaced
-		}, kinds{core.RequestChange, core.RequestTransfer, core.RequestAdmit}},
+		}, kinds{core.RequestChange, core.RequestAdmit}},
 		"goes to the default group": {func(r core.Request) bool {
 			r.Group = core.DefaultGroup + 1
 			return !(&call{request: r}).isForOther()

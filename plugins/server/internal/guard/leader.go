@@ -46,8 +46,8 @@ func admitAnonymous(machine core.StateMachine, command []byte) *core.Failure {
 	return nil
 }
 
-// AdmitFor is AdmitAt for any group, with its state and its machine. Clients cannot ask a group
-// other than the default one for a change or a transfer, so there these have no user.
+// AdmitFor is AdmitAt for any group, with its state and its machine. In a group other than the
+// default one, only nodes ask for a change or a transfer, so there these have no user.
 func (g *Guard) AdmitFor(
 	group core.GroupID, state *access.State, machine core.StateMachine, level core.FeatureLevel,
 	kind core.RequestKind, data []byte,

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-var errPlaced = errors.New("the cluster places the replicas and the leader of this machine; " +
+var errPlaced = errors.New("the cluster places the replicas of this machine; " +
 	"raft-client cluster rebalance and drain move them")
 
 // isOther reports whether a group is not the default one.

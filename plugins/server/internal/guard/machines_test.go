@@ -270,9 +270,7 @@ func TestClientsForgeNoEntries(t *testing.T) {
 			}
 			f.want(root, core.Request{Kind: core.RequestChange, Data: []byte(`{"epoch":9}`)},
 				"invalid: the field epoch")
-			for _, kind := range []core.RequestKind{
-				core.RequestChange, core.RequestTransfer, core.RequestAdmit,
-			} {
+			for _, kind := range []core.RequestKind{core.RequestChange, core.RequestAdmit} {
 				f.want(root, core.Request{Group: shop, Kind: kind}, "invalid: the cluster places")
 			}
 			f.want(root, changeOf(access.Change{Op: access.Enable}), "ok")

@@ -25,6 +25,7 @@ type Config struct {
 
 	Directory     func(core.Request) // answers a core.RequestDirectory
 	ChangeMembers func(core.Request) // answers a core.RequestChange once there is a directory
+	Transfer      func(core.Request) // answers a core.RequestTransfer of a group of the directory
 }
 
 // Router is the service below the guard. It passes each request to the replica of its group, on
@@ -46,6 +47,8 @@ func (t *Router) Submit(requests []core.Request) {
 			t.config.Directory(*first)
 		case first.Kind == core.RequestChange && t.config.Cluster.Directory().IsEnabled():
 			t.config.ChangeMembers(*first) // the guard has refused those of other groups
+		case isForDirectory(first):
+			t.config.Transfer(*first)
 		default:
 			for n < len(requests) && goTogether(first, &requests[n]) {
 				n++
@@ -59,7 +62,12 @@ func (t *Router) Submit(requests []core.Request) {
 // goTogether reports whether a request can be in the batch of submitTo that another begins.
 func goTogether(first, r *core.Request) bool {
 	return r.Group == first.Group && (r.Local == first.Local || r.Group == core.DefaultGroup) &&
-		r.Kind != core.RequestDirectory && r.Kind != core.RequestChange
+		r.Kind != core.RequestDirectory && r.Kind != core.RequestChange && !isForDirectory(r)
+}
+
+// isForDirectory reports whether a request transfers leadership that the directory assigns.
+func isForDirectory(r *core.Request) bool {
+	return r.Kind == core.RequestTransfer && r.Group > core.DefaultGroup
 }
 
 // submitTo submits requests of one group, which are all Local or none unless the group is
