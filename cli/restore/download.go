@@ -1,12 +1,14 @@
 package restore
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -35,18 +37,19 @@ func runURL(ctx context.Context, o Options) error {
 		}
 		quote.Fprintf(o.Err, "the newest backup is %s/%s; restore all nodes from it\n", bucket, name)
 	}
+	rest := o.scheduled(ctx, schedule, name)
 	if dir, ok := bucket.(archive.Dir); ok {
 		o.File = string(dir) + string(os.PathSeparator) + name
-		return run(o)
+		return run(o, rest)
 	}
-	return runCopy(o, "downloading", func(w io.Writer) error {
+	return withCopy(o, "downloading", func(w io.Writer) error {
 		_, err := archive.Fetch(ctx, bucket, name, w)
 		return err
-	})
+	}, func(o Options) error { return run(o, rest) })
 }
 
-// runInput is run for standard input. It stops reading at the first damage.
-func runInput(o Options) error {
+// runInput is run for standard input. In the backup of one machine, it stops at the first damage.
+func runInput(ctx context.Context, o Options) error {
 	const name = "standard input"
 	if program.IsTerminal(o.In) {
 		return exit.Usagef("restore: standard input is a terminal; redirect it, and use docker run " +
@@ -55,17 +58,22 @@ func runInput(o Options) error {
 	if _, err := o.Config.Complete(); err != nil { // before a long copy
 		return node.ExitError(err)
 	}
-	return runCopy(o, "reading "+name, func(w io.Writer) error {
-		body, err := backup.NewReader(io.TeeReader(o.In, w), name)
+	return withCopy(o, "reading "+name, func(w io.Writer) error {
+		in := bufio.NewReader(o.In)
+		if head, _ := in.Peek(backupset.HeadBytes); backupset.Begins(head) { // a later read fails too
+			_, err := io.Copy(w, in)
+			return err
+		}
+		body, err := backup.NewReader(io.TeeReader(in, w), name)
 		if err == nil {
 			_, err = io.Copy(io.Discard, body)
 		}
 		return node.ExitError(nodedir.Damaged(err, name))
-	})
+	}, func(o Options) error { return runFile(ctx, o, "-") })
 }
 
-// runCopy is run for a temporary file with the backup that fetch writes.
-func runCopy(o Options, step string, fetch func(io.Writer) error) error {
+// withCopy calls use with a temporary file that has the backup which fetch writes.
+func withCopy(o Options, step string, fetch func(io.Writer) error, use func(Options) error) error {
 	file, err := os.CreateTemp("", "tidelock-*"+archive.Extension)
 	if err != nil {
 		return fmt.Errorf("make temporary file (see TMPDIR): %w", err)
@@ -79,5 +87,5 @@ func runCopy(o Options, step string, fetch func(io.Writer) error) error {
 		return err
 	}
 	o.File = file.Name()
-	return run(o)
+	return use(o)
 }

@@ -45,6 +45,8 @@ func New(s program.Streams) *cli.Command {
 			"must be empty. A URL names either one backup or the location given to raft-node\n" +
 			"--backup, whose newest backup is used. With -, the backup is read from standard input,\n" +
 			"which needs space in TMPDIR.\n\n" +
+			"It restores the machine default, with the users and their grants. For a file of save\n" +
+			"--all and for scheduled backups, it prints the command that restores all others.\n\n" +
 			"  tidelock restore cluster.snap --cluster second --id 1 --peers 2,3\n" +
 			"  raft-node --cluster second --id 1 --peers 2,3\n" +
 			"  tidelock restore s3://bucket/prefix --cluster second --id 1 --peers 2,3\n" +
@@ -62,12 +64,12 @@ func New(s program.Streams) *cli.Command {
 			o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: asJSON}
 			o.ResetTime = c.Bool("reset-time")
 			if o.File == "-" {
-				return runInput(o)
+				return runInput(c.Context, o)
 			}
 			if strings.Contains(o.File, "://") {
 				return runURL(c.Context, o)
 			}
-			return run(o)
+			return runFile(c.Context, o, "")
 		}),
 	}
 }
@@ -84,7 +86,8 @@ type outcome struct {
 	Digest  string     `json:"digest,omitempty"`
 }
 
-func run(o Options) error {
+// run restores the backup of one machine.
+func run(o Options, rest others) error {
 	c, err := o.Config.Complete()
 	if err != nil {
 		return node.ExitError(err)
@@ -103,7 +106,8 @@ func run(o Options) error {
 	if err != nil {
 		return node.ExitError(err)
 	}
-	o.warnOfMachines(r)
+	o.warnOfUsers(r)
+	rest.print(o.Err, c, r.Machines)
 	if !o.JSON {
 		o.warn(r)
 		_, err = quote.Fprintf(o.Out, "OK node=%d cluster=%s data=%s index=%d term=%d %v digest=%d\n",
@@ -123,16 +127,13 @@ func run(o Options) error {
 	return connect.PrintJSON(o.Out, out)
 }
 
-// warnOfMachines says what the new cluster lacks of the old one, also beside JSON.
-func (o Options) warnOfMachines(r datadir.Restored) {
+// warnOfUsers says that the backup of another machine than the default one has no users, also
+// beside JSON.
+func (o Options) warnOfUsers(r datadir.Restored) {
 	if r.Of != "" {
 		quote.Fprintf(o.Err, "the backup is of machine %s, which is %s here. It has no users, so access "+
 			"control is off, and a command that a user repeats with an idempotency key is applied again\n",
 			r.Of, core.DefaultMachine)
-	}
-	if len(r.Machines) > 0 {
-		quote.Fprintf(o.Err, "the backup does not have the other machines (%s); when all nodes run, for "+
-			"each: raft-client machine restore NAME FILE\n", datadir.Some(r.Machines))
 	}
 }
 

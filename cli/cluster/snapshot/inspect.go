@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -37,7 +38,8 @@ func newInspect(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "inspect", Usage: "verify a backup and print its contents", ArgsUsage: "FILE",
 		Description: "Verifies a whole file and prints its contents. If it is damaged, the command\n" +
-			"prints the offset, and the exit code is 4. It does not connect to the cluster.\n\n" +
+			"prints the offset, and the exit code is 4. It does not connect to the cluster.\n" +
+			"For a file of save --all, it lists the machines.\n\n" +
 			"  raft-client cluster snapshot inspect monday.snap\n" +
 			"  raft-client cluster snapshot inspect monday.snap --output json",
 		Flags: []cli.Flag{
@@ -93,6 +95,23 @@ type content struct {
 }
 
 func (o Inspect) run() error {
+	file, err := os.Open(o.File)
+	if err != nil {
+		return nodedir.Damaged(err, o.File)
+	}
+	defer file.Close()
+	set, err := backupset.Open(file, o.File)
+	switch {
+	case err != nil:
+		return err
+	case set != nil:
+		return o.runSet(set)
+	}
+	return o.runMachine()
+}
+
+// runMachine is run for the backup of one machine.
+func (o Inspect) runMachine() error {
 	meta, err := backup.Verify(o.File)
 	if err != nil {
 		return nodedir.Damaged(err, o.File)

@@ -12,9 +12,11 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -32,6 +34,9 @@ type Save struct {
 	File   string // -: standard output
 	Force  bool
 	AnyAge bool // copy Target even if it is behind
+
+	all     bool // save every machine
+	partial bool // with all, leave out the machines that cannot be saved
 }
 
 func newSave(env connect.Env) *cli.Command {
@@ -42,6 +47,9 @@ func newSave(env connect.Env) *cli.Command {
 			"it is. The node keeps serving. The copy is renamed to FILE once it is written, synced\n" +
 			"and verified. If FILE is -, the copy is verified in a temporary file and then written\n" +
 			"to standard output, which must not be a terminal. --timeout applies to each chunk.\n\n" +
+			"The file has one machine. With --all it is a tar archive of all machines, each\n" +
+			"consistent by itself; if one cannot be saved, no file is written without --partial.\n\n" +
+			"  raft-client cluster snapshot save monday.tar --all\n" +
 			"  raft-client cluster snapshot save monday.snap\n" +
 			"  raft-client cluster snapshot save monday.snap --from 3 --force\n" +
 			"  raft-client cluster snapshot save - | ssh backup 'cat > monday.snap'",
@@ -49,9 +57,17 @@ func newSave(env connect.Env) *cli.Command {
 			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
 		}, &cli.BoolFlag{
 			Name: "force", Usage: "replace an existing file", DisableDefaultText: true,
+		}, &cli.BoolFlag{
+			Name: "all", Usage: "save all machines of the cluster", DisableDefaultText: true,
+		}, &cli.BoolFlag{
+			Name: "partial", DisableDefaultText: true,
+			Usage: "with --all, leave out the machines that cannot be saved, and name them",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := Save{Options: common, File: c.Args().First(), Force: c.Bool("force")}
+			if err := o.parseAll(c); err != nil {
+				return err
+			}
 			if o.AnyAge = c.IsSet("from"); o.AnyAge {
 				id, err := connect.ParseNode("from", c.String("from"))
 				if err != nil {
@@ -64,6 +80,21 @@ func newSave(env connect.Env) *cli.Command {
 			return o.run(c.Context)
 		}),
 	}
+}
+
+// parseAll reads --all and --partial. A machine from the environment or a context does not apply.
+func (o *Save) parseAll(c *cli.Context) error {
+	switch o.all, o.partial = c.Bool("all"), c.Bool("partial"); {
+	case !o.all && o.partial:
+		return exit.Usagef("--partial needs --all")
+	case !o.all:
+	case c.IsSet("from") || o.Target != "" || program.Said(c, args.OnMachine):
+		return exit.Usagef("--all saves each machine from its leader, so --from, --target and --%s do "+
+			"not apply", args.OnMachine)
+	default:
+		o.Options = o.OfCluster()
+	}
+	return nil
 }
 
 // saved is the result in JSON.
@@ -83,11 +114,16 @@ func (o Save) run(ctx context.Context) error {
 				"use docker exec or ssh without -t, docker compose exec with -T")
 		}
 		out := o.Out
-		o.Out = o.Err
+		if o.Out = o.Err; o.all {
+			return o.runAll(ctx, out)
+		}
 		return o.Print(o.pipe(ctx, out))
 	}
 	if err := files.CheckOutput(o.File, o.Out, o.Force); err != nil {
 		return err
+	}
+	if o.all {
+		return o.runAll(ctx, nil)
 	}
 	return o.Print(o.save(ctx))
 }
@@ -128,6 +164,9 @@ func (o Save) save(ctx context.Context) (saved, error) {
 	}
 	defer s.Close()
 	meta, err := o.write(ctx, s)
+	if err == nil && o.OnMachine == "" {
+		warnOfOthers(o.Err, o.File)
+	}
 	at := meta.Snapshot
 	return saved{o.File, exit.Node(meta.Node), at.Index, at.Term, at.Size,
 		fmt.Sprintf("%016x", at.Checksum)}, err

@@ -58,7 +58,7 @@ func Parse(text string, getenv func(string) string) (s archive.Schedule, file st
 	if u.Scheme == "s3" {
 		s.Bucket, err = bucket(u, query, getenv)
 	} else {
-		s.Bucket, err = directory(u)
+		s.Bucket, err = dirOf(u)
 	}
 	if err != nil {
 		return s, "", err
@@ -108,8 +108,8 @@ func parseEvery(text string) (time.Duration, error) {
 	return every, nil
 }
 
-// directory returns the bucket of file:///absolute, file:///C:/absolute or file://relative.
-func directory(u *url.URL) (archive.Bucket, error) {
+// dirOf returns the bucket of file:///absolute, file:///C:/absolute or file://relative.
+func dirOf(u *url.URL) (archive.Bucket, error) {
 	dir := u.Path
 	if u.Host != "localhost" {
 		dir = u.Host + dir

@@ -109,3 +109,12 @@ func notCurrent(id core.NodeID, role string, cause error) error {
 		"--endpoints, or copy it as it is with cluster snapshot save --from %d", id, role, cause.Error(),
 		id), client.ErrUnavailable)
 }
+
+// Summarize puts a text about several machines before the error of one. Wrapping would not do,
+// because Report prints only the message of a core.Failure.
+func Summarize(err error, text string) error {
+	if f, ok := errors.AsType[*core.Failure](err); ok {
+		return &core.Failure{Code: f.Code, Message: text + ": " + f.Message}
+	}
+	return fmt.Errorf("%s: %w", text, err)
+}

@@ -82,10 +82,14 @@ func parseNew(c *cli.Context) (client.NewMachine, error) {
 	if err := directory.CheckName(m.Name); err != nil {
 		return m, exit.Usagef("%s: %w", c.Command.Name, err)
 	}
-	if n := m.Replicas; c.IsSet("replicas") && (n%2 != 1 || n > directory.MaxReplicas) {
-		return m, exit.Usagef("--replicas must be odd and from 1 to %d, got %d", directory.MaxReplicas, n)
+	return m, checkReplicas(c)
+}
+
+func checkReplicas(c *cli.Context) error {
+	if n := c.Int("replicas"); c.IsSet("replicas") && (n%2 != 1 || n > directory.MaxReplicas) {
+		return exit.Usagef("--replicas must be odd and from 1 to %d, got %d", directory.MaxReplicas, n)
 	}
-	return m, nil
+	return nil
 }
 
 // readScript reads the script of a new machine, and checks that it loads.
@@ -114,7 +118,7 @@ type created struct {
 // createdOf returns the result for a new machine, and warns if its nodes lack its services.
 func createdOf(
 	ctx context.Context, o connect.Options, c *client.Client, g *directory.Group,
-) connect.Result {
+) created {
 	var placed []directory.Move
 	for _, id := range g.Replicas {
 		placed = append(placed, directory.Move{Group: g.ID, To: id})

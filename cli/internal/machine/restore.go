@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -29,45 +30,75 @@ func newRestore(env connect.Env) *cli.Command {
 		Description: "Creates a machine with the script and the state of a backup, in a running\n" +
 			"cluster. The name must be unused; the backup may come from any Lua machine. FILE may\n" +
 			"be - for standard input, or the URL of scheduled backups.\n\n" +
+			"With --all in place of NAME, it restores every machine but default from a file of\n" +
+			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +
+			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n\n" +
 			"  raft-client cluster snapshot save shop.snap --on-machine shop\n" +
 			"  raft-client machine restore shop-copy shop.snap\n" +
-			"  raft-client machine restore shop s3://bucket/prefix/machines/shop",
-		Flags: append(connect.DirectoryFlags(0), replicasFlag()),
-		Action: connect.Action(env, 2, 2, func(c *cli.Context, o connect.Options) error {
-			m, err := parseNew(c)
-			if err != nil {
-				return err
-			}
-			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
-				meter := progress.New(o.Err)
-				defer meter.Clear()
-				file, err := openBackup(ctx, o.Streams, c.Args().Get(1), meter)
-				if err != nil {
-					return nil, err
-				}
-				defer file.Close()
-				meter.Clear()
-				whole := announce(o.Err, file)
-				meter.Step("uploading", files.Size(file), progress.Bytes)
-				g, err := to.RestoreMachine(ctx, m.Name, m.Replicas, io.TeeReader(whole, meter))
-				if meter.Clear(); err != nil {
-					return nil, err
-				}
-				warnOfKeys(o.Err, g.LostKeys)
-				return createdOf(ctx, o, to, g), nil
-			})
+			"  raft-client machine restore shop s3://bucket/prefix/machines/shop\n" +
+			"  raft-client machine restore --all monday.tar\n" +
+			"  raft-client machine restore --all s3://bucket/prefix",
+		Flags: append(connect.DirectoryFlags(0), replicasFlag(), &cli.BoolFlag{
+			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
 		}),
+		Action: func(c *cli.Context) error {
+			if c.Bool("all") {
+				return connect.Action(env, 0, connect.Any, restoreAll)(c)
+			}
+			return connect.Action(env, 2, 2, restoreOne)(c)
+		},
 	}
 }
 
-// announce prints which machine a backup is of, and returns a reader of the whole backup. It leaves
-// an invalid header to the node, which reports it.
-func announce(w io.Writer, file io.Reader) io.Reader {
-	var head bytes.Buffer
-	if r, err := backup.NewReader(io.TeeReader(file, &head), ""); err == nil {
-		quote.Fprintf(w, "the backup is of machine %s\n", cmp.Or(r.Meta().Name, core.DefaultMachine))
+func restoreAll(c *cli.Context, o connect.Options) error {
+	if c.NArg() != 1 {
+		return exit.Usagef("restore --all: wrong number of arguments: got %d, want FILE", c.NArg())
 	}
-	return io.MultiReader(&head, file)
+	if err := checkReplicas(c); err != nil {
+		return err
+	}
+	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+		r := restorer{Options: o, to: to, maxReplicas: c.Int("replicas")}
+		return r.run(ctx, c.Args().First())
+	})
+}
+
+func restoreOne(c *cli.Context, o connect.Options) error {
+	m, err := parseNew(c)
+	if err != nil {
+		return err
+	}
+	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+		meter := progress.New(o.Err)
+		defer meter.Clear()
+		file, err := openBackup(ctx, o.Streams, &m, c.Args().Get(1), meter)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		meter.Clear()
+		meta, whole, err := peek(file)
+		if err == nil { // the node reports an invalid header
+			quote.Fprintf(o.Err, "the backup is of machine %s\n", cmp.Or(meta.Name, core.DefaultMachine))
+		}
+		meter.Step("uploading", files.Size(file), progress.Bytes)
+		g, err := to.RestoreMachine(ctx, m.Name, m.Replicas, io.TeeReader(whole, meter))
+		if meter.Clear(); err != nil {
+			return nil, err
+		}
+		warnOfKeys(o.Err, g.LostKeys)
+		return createdOf(ctx, o, to, g), nil
+	})
+}
+
+// peek returns the description of a backup and, even after an error, a reader of the whole backup.
+func peek(file io.Reader) (meta backup.Meta, whole io.Reader, _ error) {
+	var head bytes.Buffer
+	r, err := backup.NewReader(io.TeeReader(file, &head), "the backup")
+	if err == nil {
+		meta = r.Meta()
+	}
+	return meta, io.MultiReader(&head, file), err
 }
 
 // warnOfKeys reports the idempotency keys that a restore has lost.
@@ -81,45 +112,81 @@ func warnOfKeys(w io.Writer, lost int) {
 
 // openBackup opens the argument FILE. A regular file is verified first; the node verifies all.
 func openBackup(
-	ctx context.Context, s program.Streams, path string, meter *progress.Meter,
+	ctx context.Context, s program.Streams, m *client.NewMachine, path string, meter *progress.Meter,
 ) (io.ReadCloser, error) {
 	switch {
 	case path == "-" && program.IsTerminal(s.In):
-		return nil, exit.Usagef("restore: standard input is a terminal; redirect it")
+		return nil, errTerminal()
 	case path == "-":
 		return io.NopCloser(s.In), nil
 	case strings.Contains(path, "://"):
-		return download(ctx, s, path)
+		schedule, name, err := locate(ctx, s, path)
+		if err != nil {
+			return nil, err
+		}
+		return fetch(ctx, schedule.Bucket, name), nil
 	}
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, exit.Usagef("restore: %w", err)
 	}
-	if files.Size(file) > 0 {
-		if _, err := files.VerifyBackup(path, meter); err != nil {
-			_ = file.Close()
-			return nil, err
-		}
+	var opened io.ReadCloser = file
+	set, err := backupset.Open(file, path)
+	switch {
+	case set != nil:
+		opened, err = openMember(ctx, set, m, file)
+	case err == nil && files.Size(file) > 0:
+		_, err = files.VerifyBackup(path, meter)
 	}
-	return file, nil
+	if err != nil {
+		_ = file.Close()
+		return nil, err
+	}
+	return opened, nil
 }
 
-// download returns a reader of the backup at a URL, or of the newest one below it.
-func download(ctx context.Context, s program.Streams, url string) (io.ReadCloser, error) {
+// openMember opens the machine with the name of m in a backup of a cluster. It gives m the number
+// of replicas in the backup, unless it has one.
+func openMember(
+	ctx context.Context, set *backupset.Set, m *client.NewMachine, file *os.File,
+) (io.ReadCloser, error) {
+	for _, saved := range backupsIn(set) {
+		if saved.Name == m.Name {
+			m.Replicas = cmp.Or(m.Replicas, saved.Replicas)
+			member, err := saved.open(ctx)
+			return struct {
+				io.Reader
+				io.Closer
+			}{member, file}, err
+		}
+	}
+	return nil, exit.Usagef("restore: %s is a backup of a cluster without a machine %s; to restore "+
+		"one under another name, extract its file with tar", file.Name(), m.Name)
+}
+
+// locate returns the backup at a URL, or the newest one below it.
+func locate(
+	ctx context.Context, s program.Streams, url string,
+) (_ archive.Schedule, name string, _ error) {
 	schedule, name, err := backupurl.Parse(url, os.Getenv)
 	if err != nil {
-		return nil, exit.Usagef("restore: %w", err)
+		return schedule, "", exit.Usagef("restore: %w", err)
 	}
 	if name == "" {
 		if name, err = backupurl.Newest(ctx, schedule.Bucket); err != nil {
-			return nil, err
+			return schedule, "", err
 		}
 		quote.Fprintf(s.Err, "the newest backup is %s/%s\n", schedule.Bucket, name)
 	}
+	return schedule, name, nil
+}
+
+// fetch returns a reader of a backup, which fails if that is damaged.
+func fetch(ctx context.Context, bucket archive.Bucket, name string) io.ReadCloser {
 	r, w := io.Pipe()
 	go func() { // ends with the download, or when r is closed
-		_, err := archive.Fetch(ctx, schedule.Bucket, name, w)
+		_, err := archive.Fetch(ctx, bucket, name, w)
 		w.CloseWithError(err)
 	}()
-	return r, nil
+	return r
 }

@@ -54,6 +54,7 @@ type Mutant struct {
 var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
+	backups,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

@@ -176,8 +176,8 @@ func (h *Host) Group() core.GroupStatus {
 }
 
 // Restore gives the cluster a new name, and nodes that do not run the data of a backup, by tidelock
-// restore with further flags.
-func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) {
+// restore with further flags. It returns the output for the first node.
+func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said string) {
 	c.name += "+"
 	for _, id := range ids {
 		h := c.Host(id)
@@ -196,5 +196,9 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) {
 		}, flags...)) != exit.OK {
 			c.check(errors.New(out.String()))
 		}
+		if said == "" {
+			said = out.String()
+		}
 	}
+	return said
 }

@@ -1,0 +1,130 @@
+package backupurl
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+)
+
+// Cluster lists the machines that belong to a scheduled backup of the default machine.
+type Cluster struct {
+	Meta     backup.Meta        // of that backup
+	Machines []*directory.Group // by name
+	Dropped  []*directory.Group // it lists them, but they were dropped later
+	// Doubt says why the later changes are unknown; nil: they were read, or none is recorded.
+	Doubt error
+}
+
+// ReadCluster returns the newest list of machines for the history of a backup in a bucket.
+func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Cluster, _ error) {
+	where := bucket.String() + "/" + name
+	file, err := bucket.Get(ctx, name)
+	if err != nil {
+		return c, fmt.Errorf("read %s: %w", where, err)
+	}
+	defer file.Close()
+	meta, d, err := backupset.ReadDirectory(file, where)
+	if err != nil {
+		return c, err
+	}
+	c.Meta, c.Machines = meta, backupset.Ready(d)
+	later, err := readList(ctx, bucket, meta.History.ID)
+	if c.Doubt = err; err == nil && later.Index > d.Index {
+		c.Dropped = slices.DeleteFunc(c.Machines, func(g *directory.Group) bool {
+			return later.Find(g.Name, directory.Ready) != nil
+		})
+		c.Machines = backupset.Ready(later)
+	}
+	return c, nil
+}
+
+// readList returns the newest list of machines that the nodes have recorded, or an empty one.
+func readList(
+	ctx context.Context, bucket archive.Bucket, history core.HistoryID,
+) (*directory.Directory, error) {
+	data, err := archive.ReadDirectory(ctx, bucket, history)
+	if data == nil {
+		return new(directory.Directory), err
+	}
+	d, err := decodeList(data)
+	if err != nil {
+		return nil, fmt.Errorf("the list of machines in %s: %w", bucket, err)
+	}
+	return d, nil
+}
+
+func decodeList(data []byte) (*directory.Directory, error) {
+	d := new(directory.Directory)
+	if err := json.Unmarshal(data, d); err != nil {
+		return nil, err
+	}
+	if len(d.Groups) > directory.MaxGroups || slices.Contains(d.Groups, nil) {
+		return nil, fmt.Errorf("want at most %d groups, and none that is null", directory.MaxGroups)
+	}
+	for _, g := range d.Groups {
+		if err := directory.CheckName(g.Name); err != nil {
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+// Folder returns the bucket with the backups of a machine. The outer one must come from Parse.
+func Folder(bucket archive.Bucket, machine string) archive.Bucket {
+	return bucket.(archive.Folders).Folder(folderOf(machine))
+}
+
+func folderOf(machine string) string { return "machines/" + machine }
+
+// NewestOf returns the name of the verified backup of a machine with the highest index, in its
+// Folder, or nothing. Other machines of the same name do not count. It does not pass over a file
+// that it cannot read.
+func NewestOf(ctx context.Context, folder archive.Bucket, g *directory.Group) (string, error) {
+	list, unreadable, err := archive.Newest(ctx, folder)
+	if err != nil {
+		return "", err
+	}
+	history := g.History.ID.String()
+	for name, err := range unreadable {
+		if strings.Contains(name, "-"+history+"-") {
+			return "", err
+		}
+	}
+	for _, b := range list {
+		if b.History == history {
+			return b.Name, nil
+		}
+	}
+	return "", nil
+}
+
+// OfFile returns the URL of a file at the location of a schedule that comes from Parse. It has the
+// parameters that lead to the store, and works from any directory.
+func OfFile(s archive.Schedule, name string) string {
+	if dir, ok := s.Bucket.(archive.Dir); ok {
+		u := url.URL{Scheme: "file", Path: path.Join("/", filepath.ToSlash(string(dir)), name)}
+		return u.String()
+	}
+	u, query, _ := split(s.URL) // Parse has accepted it
+	if strings.HasSuffix(u.Path, archive.Extension) {
+		u.Path = path.Dir(u.Path)
+	}
+	query.Del("every")
+	query.Del("keep")
+	u.Path, u.RawQuery = path.Join("/", u.Path, name), query.Encode()
+	return u.String()
+}
+
+// OfMachine is OfFile for the folder of a machine.
+func OfMachine(s archive.Schedule, machine string) string { return OfFile(s, folderOf(machine)) }

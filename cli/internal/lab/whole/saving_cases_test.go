@@ -1,0 +1,155 @@
+package whole
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// loseDisks restores some nodes from a backup, and checks a part of what tidelock restore says.
+func (f *fleet) loseDisks(ids []core.NodeID, backup, want string) {
+	f.t.Helper()
+	for _, id := range f.Running() {
+		f.Host(id).Kill()
+	}
+	if said := f.Restore(ids, backup); !strings.Contains(said, want) {
+		f.t.Errorf("got %s\nwant %q", said, want)
+	}
+	for _, id := range ids {
+		f.Host(id).Start()
+	}
+	f.Pass(5 * time.Second)
+}
+
+func TestBackupSaysWhatItLacks(t *testing.T) {
+	withTenants(t, func(t *testing.T, y tenancy) {
+		o, lost := operator{y.Cluster}, y.alone[3]
+		o.says("123", "cluster snapshot save DIR/one.snap", "lacks the other machines (a, b, c, shop)")
+		o.says("123", "machine restore --all DIR/one.snap", "was not written by")
+		o.says("123", "cluster snapshot save DIR/x --all --from 1", "do not apply")
+		o.says("123", "cluster snapshot save DIR/x --all --on-machine a", "do not apply")
+		o.says("123", "cluster snapshot save DIR/x --partial", "needs --all")
+		y.Host(3).Kill()
+		o.says("12", "cluster snapshot save DIR/all.tar --all", "it would lack "+lost+";")
+		if left := must(filepath.Glob(y.Dir + "/all.tar*")); len(left) > 0 {
+			t.Errorf("a failed backup has left %v", left)
+		}
+		o.says("12", "cluster snapshot save DIR/all.tar --all --partial", "machines=4 lacks=1")
+		y.loseDisks([]core.NodeID{1, 2, 3}, y.Dir+"/all.tar", "partial, and lacks "+lost)
+		o.says("123", "machine restore --all DIR/all.tar", "1 of 4 machines were not restored ("+lost)
+		if d := y.Settle(); len(d.Groups) != 3 {
+			t.Errorf("got %s, want three machines", directory.Encode(d))
+		}
+	})
+}
+
+func TestBackupOfAllNeedsRightsOnEachMachine(t *testing.T) {
+	withTenants(t, func(t *testing.T, y tenancy) {
+		y.addUser("cron", "")
+		y.says("root", "1", "role grant cron operate --on-machine default", "OK")
+		y.says("root", "1", "access enable", "OK")
+		y.says("cron", "123", "cluster snapshot save DIR/all.tar --all",
+			"on machine a; no file was written, because it would lack a, b, c, shop")
+	})
+}
+
+func TestRestoreOfAllChangesNoMachine(t *testing.T) {
+	withTenants(t, func(t *testing.T, y tenancy) {
+		o := operator{y.Cluster}
+		o.says("123", "call put k old --on-machine a", "OK")
+		o.says("123", "cluster snapshot save DIR/old.tar --all", "OK")
+		o.says("123", "call put k new --on-machine a", "OK")
+		o.says("123", "cluster snapshot save DIR/new.tar --all", "OK")
+		o.says("123", "machine drop b --confirm b", "OK")
+		o.says("123", "machine restore --all DIR/old.tar", "b was not restored: it was dropped after")
+		o.says("123", "query get k --on-machine a", "new")
+		o.says("123", "machine restore b DIR/old.tar", "OK machine=b")
+		o.says("123", "machine restore z DIR/old.tar", "without a machine z")
+
+		y.loseDisks([]core.NodeID{1, 2}, y.Dir+"/old.tar", "machine restore --all")
+		o.says("12", "machine restore --all DIR/old.tar", "1 of 4 machines were not restored (shop)")
+		o.says("12", "machine restore --all DIR/old.tar --replicas 1", "OK restored=1 present=3")
+		o.says("12", "machine restore --all DIR/new.tar", "a machine a exists that does not come from")
+		o.says("12", "query get k --on-machine a", "old")
+	})
+}
+
+func TestDamageInABackupCostsOneMachine(t *testing.T) {
+	withTenants(t, func(t *testing.T, y tenancy) {
+		o, path := operator{y.Cluster}, y.Dir+"/all.tar"
+		o.says("123", "call put k precious --on-machine a", "OK")
+		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
+		file := bytes.Replace(must(os.ReadFile(path)), []byte("precious"), []byte("previous"), 1)
+		y.check(os.WriteFile(path, file, 0o600))
+		y.loseDisks([]core.NodeID{1, 2, 3}, path, "machine restore --all")
+		o.says("123", "machine restore --all DIR/all.tar", `"corrupt","message":"1 of 4 machines`)
+		o.says("123", "query get k --on-machine shop", "(nil)")
+	})
+}
+
+func TestScheduledBackupsKnowOfLaterDropsAndCreations(t *testing.T) {
+	dir := t.TempDir()
+	withFleet(t, 3, func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(dir), Every: time.Minute}
+	}, func(t *testing.T, f *fleet) {
+		o := operator{f.Cluster}
+		f.CreateMachine("gone", teller, 1)
+		f.CreateMachine("again", teller, 1)
+		f.Pass(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute + 2*time.Second)))
+		o.says("123", "machine drop gone --confirm gone", "OK")
+		f.CreateMachine("late", teller, 3)
+		f.Pass(21 * time.Second) // two rounds of the machines' backups
+		o.says("123", "machine drop again --confirm again", "OK")
+		f.Settle()
+		f.CreateMachine("again", teller, 1)
+		f.Pass(time.Second)
+		url := "file://" + dir + "/" + must(archive.List(t.Context(), archive.Dir(dir)))[0].Name
+		f.loseDisks([]core.NodeID{1, 2, 3}, "file://"+dir, "(again, late)")
+		o.says("123", "machine restore --all "+url, "gone was dropped later, and is left out")
+		o.says("123", "machine restore --all "+url, "1 of 2 machines were not restored (again)")
+		o.says("123", "machine restore --all file://"+dir+"/machines/late", "--all needs the URL")
+		if d := f.Settle(); len(d.Groups) != 1 || len(d.Find("late", directory.Ready).Replicas) != 3 {
+			t.Errorf("got %s, want only the machine late", directory.Encode(d))
+		}
+	})
+}
+
+func TestTransferOfAMachineLasts(t *testing.T) {
+	withFleet(t, 4, nil, func(t *testing.T, f *fleet) {
+		g := f.CreateMachine("shop", teller, 3)
+		far := hosting{f.Cluster}.outside(g)[0]
+		y := guarded(f)
+		y.addUser("ann", "--role write")
+		transfer := func(user string, to any, want string) {
+			t.Helper()
+			y.says(user, fmt.Sprint(far), fmt.Sprint("cluster transfer --on-machine shop ", to), want)
+		}
+		leader := func() core.NodeID {
+			return must(f.Host(g.Replicas[0]).Machine(t.Context(), "shop")).Status().Groups[0].Leader
+		}
+		for _, to := range append(g.Replicas, g.Replicas[2]) {
+			transfer("root", to, fmt.Sprintf("OK leader=%d ", to))
+			if f.Pass(11 * time.Second); leader() != to { // two sweeps of the reconciler
+				t.Errorf("node %d leads, want %d", leader(), to)
+			}
+		}
+		transfer("ann", g.Replicas[0], "forbidden")
+		transfer("root", far, "is not a member")
+		if transfer("root", "", "OK leader="); leader() == g.Replicas[2] {
+			t.Errorf("node %d still leads", leader())
+		}
+		transfer("root", "--plan", "nothing was changed; the plan is:\nleader")
+		if got := f.Host(1).Group().Leader; got != 1 {
+			t.Errorf("node %d leads the default machine, want 1", got)
+		}
+	})
+}

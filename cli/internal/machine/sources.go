@@ -1,0 +1,155 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+)
+
+// clusterBackup is a backup of all machines: a file, or scheduled backups.
+type clusterBackup struct {
+	history  core.HistoryID // of the cluster that was saved
+	machines []machineBackup
+	close    func()
+}
+
+// machineBackup is a machine other than the default one in a clusterBackup.
+type machineBackup struct {
+	// Index is zero for scheduled backups, whose newest may change. History is zero if the backup
+	// lacks the machine.
+	backupset.Machine
+	open func(context.Context) (io.ReadCloser, error)
+}
+
+// openCluster opens the argument of restore --all.
+func openCluster(ctx context.Context, s program.Streams, path string) (clusterBackup, error) {
+	if strings.Contains(path, "://") {
+		return openScheduled(ctx, s, path)
+	}
+	file, closeFile, err := openSeekable(s, path)
+	if err != nil {
+		return clusterBackup{}, err
+	}
+	set, err := backupset.Open(file, path)
+	if err == nil && set == nil {
+		err = exit.Usagef("restore: %s was not written by cluster snapshot save --all; for one machine, "+
+			"replace --all by its name, and for scheduled backups use their URL", path)
+	}
+	if err != nil {
+		closeFile()
+		return clusterBackup{}, err
+	}
+	return clusterBackup{set.Machines[0].History, backupsIn(set), closeFile}, nil
+}
+
+// openSeekable opens a file. It copies standard input and other pipes to a temporary one.
+func openSeekable(s program.Streams, path string) (_ *os.File, closeFile func(), _ error) {
+	in := s.In
+	if path == "-" && program.IsTerminal(in) {
+		return nil, nil, errTerminal()
+	}
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, nil, exit.Usagef("restore: %w", err)
+		}
+		if info, err := file.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+			return file, func() { _ = file.Close() }, nil // it is only read
+		}
+		defer file.Close()
+		in = file
+	}
+	scratch, err := files.NewScratch()
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err := io.Copy(scratch, in); err != nil {
+		scratch.Close()
+		return nil, nil, fmt.Errorf("copy the backup to a temporary file (see TMPDIR): %w", err)
+	}
+	return scratch.File, scratch.Close, nil
+}
+
+func errTerminal() error {
+	return exit.Usagef("restore: standard input is a terminal; redirect it")
+}
+
+// backupsIn returns the machines of a file other than the default one, with those that it lacks.
+func backupsIn(set *backupset.Set) (all []machineBackup) {
+	for _, m := range set.Machines[1:] {
+		all = append(all, machineBackup{m, func(context.Context) (io.ReadCloser, error) {
+			_, err := set.Verify(m, io.Discard)
+			return io.NopCloser(set.Backup(m)), err
+		}})
+	}
+	for _, lack := range set.Lacks {
+		open := func(context.Context) (io.ReadCloser, error) {
+			return nil, errors.New("the backup lacks it: " + lack.Reason)
+		}
+		all = append(all, machineBackup{backupset.Machine{Name: lack.Name}, open})
+	}
+	return all
+}
+
+// openScheduled lists the machines of the cluster whose backups are at a URL.
+func openScheduled(ctx context.Context, s program.Streams, url string) (clusterBackup, error) {
+	schedule, name, err := locate(ctx, s, url)
+	if err != nil {
+		return clusterBackup{}, err
+	}
+	c, err := backupurl.ReadCluster(ctx, schedule.Bucket, name)
+	if err != nil {
+		return clusterBackup{}, err
+	}
+	if c.Meta.Name != "" {
+		return clusterBackup{}, exit.Usagef("restore: %s has the backups of machine %s; --all needs "+
+			"the URL that the nodes had in --backup", schedule.Bucket, c.Meta.Name)
+	}
+	quote.Fprintf(s.Err, "the backup of %s is from %s; machines that were created or dropped "+
+		"later count only if the nodes have recorded that\n", core.DefaultMachine, clock(c.Meta.Taken))
+	if c.Doubt != nil {
+		quote.Fprintf(s.Err, "warning: later creations and drops are unknown: %v\n", c.Doubt)
+	}
+	for _, g := range c.Dropped {
+		quote.Fprintf(s.Err, "machine %s was dropped later, and is left out; its backups are in %s\n",
+			g.Name, backupurl.OfMachine(schedule, g.Name))
+	}
+	b := clusterBackup{history: c.Meta.History.ID, close: func() {}}
+	for _, g := range c.Machines {
+		m := backupset.Machine{Name: g.Name, Replicas: backupset.Replicas(g), History: g.History.ID}
+		open := func(ctx context.Context) (io.ReadCloser, error) { return openNewest(ctx, schedule, g) }
+		b.machines = append(b.machines, machineBackup{m, open})
+	}
+	return b, nil
+}
+
+func openNewest(
+	ctx context.Context, s archive.Schedule, g *directory.Group,
+) (io.ReadCloser, error) {
+	folder := backupurl.Folder(s.Bucket, g.Name)
+	name, err := backupurl.NewestOf(ctx, folder, g)
+	if err == nil && name == "" {
+		err = fmt.Errorf("%s has no backup of it; those of an earlier machine of that name do not count",
+			folder)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return fetch(ctx, folder, name), nil
+}
+
+func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339) }

@@ -1,0 +1,30 @@
+package main
+
+// savingSeeds is the test that runs the checker of backups of a whole cluster.
+const savingSeeds = "TestSavingSeeds"
+
+// backups breaks the backup and the restore of all machines.
+var backups = []Mutant{
+	{
+		Name: "backups: a machine that cannot be saved is left out silently",
+		File: "cli/cluster/snapshot/all.go", Test: savingSeeds, Package: wholeNodes,
+		Old: "if cause != nil && !c.options.partial {",
+		New: "if cause != nil && c.options.partial {",
+	}, {
+		Name: "backups: machines are restored with the default number of replicas",
+		File: "cli/internal/machine/restoreall.go", Test: savingSeeds, Package: wholeNodes,
+		Old: "replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))",
+		New: "replicas := r.maxReplicas",
+	}, {
+		Name: "backups: a restore ignores drops after the backup of the default machine",
+		File: "cli/internal/backupurl/cluster.go", Test: savingSeeds, Package: wholeNodes,
+		Old: "err == nil && later.Index > d.Index {",
+		New: "err == nil && !d.IsEnabled() {",
+	}, {
+		Name: "backups: a restore takes an earlier machine of the same name",
+		File: "cli/internal/backupurl/cluster.go", Package: wholeNodes,
+		Test: "TestScheduledBackupsKnowOfLaterDropsAndCreations",
+		Old:  "if b.History == history {",
+		New:  "if b.Verified {",
+	},
+}
