@@ -17,9 +17,10 @@ var backups = []Mutant{
 		New: "replicas := r.maxReplicas",
 	}, {
 		Name: "backups: a restore ignores drops after the backup of the default machine",
-		File: "cli/internal/backupurl/cluster.go", Test: savingSeeds, Package: wholeNodes,
-		Old: "err == nil && later.Index > d.Index {",
-		New: "err == nil && !d.IsEnabled() {",
+		File: "cli/internal/backupurl/cluster.go", Package: wholeNodes,
+		Test: "TestScheduledBackupsKnowOfLaterDropsAndCreations",
+		Old:  "err == nil && later.Index > d.Index {",
+		New:  "err == nil && !d.IsEnabled() {",
 	}, {
 		Name: "backups: a restore takes an earlier machine of the same name",
 		File: "cli/internal/backupurl/cluster.go", Package: wholeNodes,
