@@ -21,7 +21,7 @@ type Host interface {
 // history. A machine that is created again under the same name has a new history.
 //
 // Requests that are about the cluster, such as RequestAccess and RequestDirectory, are passed on.
-// RequestChange and RequestTransfer are refused, because the directory places the replicas.
+// RequestChange is refused. RequestTransfer sets the desired leader in the directory.
 type MachineService interface {
 	Service
 	Guard // for actions on this machine
