@@ -76,7 +76,7 @@ func TestNobodyWatchingCostsNothing(t *testing.T) {
 	r.Observe(nil)
 	e := core.Entry{Position: core.Position{Index: 1}}
 	r.space.Set(0, []byte("\x02k"), []byte{1})
-	if n := testing.AllocsPerRun(100, func() { r.observe(&e) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { r.observers.observe(&e) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

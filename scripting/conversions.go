@@ -129,7 +129,7 @@ func (m *Machine) stepConversion(e *core.Entry) bool {
 		} else {
 			m.space.Set(c.At, m.writer.Single, now.Encode())
 		}
-		m.observe(e)
+		m.observers.observe(e)
 		m.space.Commit()
 		return true
 	}

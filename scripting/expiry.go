@@ -73,7 +73,7 @@ func (m *Machine) removeExpired(e *core.Entry, now int64) {
 				}
 				m.writer.RemoveRow(m.space, m.live, c.Of, script.Raw(p.Key))
 			}
-			m.observe(e)
+			m.observers.observe(e)
 			m.space.Commit()
 		}
 	}

@@ -38,17 +38,16 @@ type Config struct {
 
 // Machine is a core.StateMachine, a core.Reader and a core.Itemizer that runs a script.
 type Machine struct {
+	active
+	observers observers
+
 	config    Config
 	local     Source
 	localAs   Identity                   // the identity of local, without an index
 	earlier   func() [][sha256.Size]byte // earlier hashes of local, if it is built in
 	installed atomic.Pointer[installedScript]
-	last      core.Entry     // the newest entry applied, without its data
-	time      atomic.Int64   // the time of last, for other goroutines; see LastTime
-	writer    *script.Script // carries out commands, and queries between them
-	space     *state.Space
-	live      *state.View // the current view of space
-	effects   *effects.Store
+	last      core.Entry    // the newest entry applied, without its data
+	time      atomic.Int64  // the time of last, for other goroutines; see LastTime
 	expiry    atomic.Int64  // when the next row expires, in milliseconds, or effects.Never
 	expired   atomic.Uint64 // see LastExpiry
 	working   atomic.Bool   // rows wait for @fire to free, sort or convert them
@@ -73,8 +72,6 @@ type Machine struct {
 	batched opened       // the current call of the batch
 	wall    func() int64 // see UseClock
 
-	inTransaction bool // commands are not committed, because a later one may undo them
-
 	users []string // the users of the entries in ApplyAs; else nil
 	user  string   // the user of the current call
 
@@ -84,14 +81,19 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
-	observer     func(*core.Entry, []Write) // nil: none
-	meter        *Meter                     // nil: none
-	recent       recent
-	owners       ownerIndex
-	ownerChanges ownerChanges // empty between commands
-	subscribers  subscribers
-	executing    executing
-	restored     bool // last is unknown if it is zero
+	meter     *Meter // nil: none
+	executing executing
+}
+
+// active is the running script with its state. The parts of a Machine share it by a pointer, as
+// its fields change when a script is replaced. Only the goroutine that applies uses it.
+type active struct {
+	writer  *script.Script // carries out commands, and queries between them
+	space   *state.Space
+	live    *state.View // the current view of space
+	effects *effects.Store
+
+	inTransaction bool // commands are not committed, because a later one may undo them
 }
 
 var (
@@ -142,7 +144,9 @@ func withoutScript(local Source, c Config) *Machine {
 		c.Readers = runtime.GOMAXPROCS(0)
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
-	m := &Machine{config: c, local: local, effects: effects.New(), nextTold: effects.Never}
+	m := &Machine{config: c, local: local, nextTold: effects.Never}
+	m.effects = effects.New()
+	m.observers = observers{active: &m.active}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -289,10 +293,13 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}
-		if do := m.commandOf(name); do != nil {
-			return do(m, e, a)
-		}
+		return m.applyReserved(e, o, name, a)
 	}
+	return m.applyCall(e, o)
+}
+
+// applyCall executes an entry that calls a command of the script.
+func (m *Machine) applyCall(e *core.Entry, o *opened) (core.Result, error) {
 	result := m.execute(e, o, 0)
 	return result, m.reloadBroken(e.Index)
 }
@@ -333,7 +340,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 
 // commit commits a command or a transaction.
 func (m *Machine) commit(e *core.Entry) {
-	m.observe(e)
+	m.observers.observe(e)
 	m.space.Commit()
 	m.findExpiry()
 	m.effects.Commit()

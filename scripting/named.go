@@ -17,8 +17,7 @@ func (m *Machine) named(e *core.Entry, a *arguments) (core.Result, error) {
 		}
 		o = open(m.writer, data)
 	}
-	result := m.execute(e, o, 0)
-	return result, m.reloadBroken(e.Index)
+	return m.applyCall(e, o)
 }
 
 // bind returns the plain call that a request of package byname means to this script, of which s is

@@ -23,27 +23,39 @@ type Write struct {
 
 // Observe has f called for each command that wrote to a collection, with one Write for each key,
 // and before the next command is applied. A nil f ends that. It is for tools that follow a log.
-func (m *Machine) Observe(f func(e *core.Entry, writes []Write)) { m.observer = f }
+func (m *Machine) Observe(f func(e *core.Entry, writes []Write)) { m.observers.observer = f }
+
+// observers tells those outside the script what the commands do: the function of Observe, and the
+// clients that watch keys or subscribe to topics. Nothing in it is replicated.
+type observers struct {
+	*active
+	observer    func(*core.Entry, []Write) // nil: none
+	recent      recent
+	restored    bool // the state is from a snapshot, so an index of zero is unknown
+	owners      ownerIndex
+	changes     ownerChanges // empty between commands
+	subscribers subscribers
+}
 
 // observed reports whether there is an observer.
-func (m *Machine) observed() bool { return m.observer != nil || m.recent.on }
+func (o *observers) observed() bool { return o.observer != nil || o.recent.on }
 
 // observe reports the writes that are about to be committed. Without an observer, it returns at
 // once.
-func (m *Machine) observe(e *core.Entry) {
-	if !m.observed() {
+func (o *observers) observe(e *core.Entry) {
+	if !o.observed() {
 		return
 	}
 	var writes []Write
-	owners := m.writtenOwners()
-	m.owners.expire(e.Time)
-	m.written(func(collection, key, val string) {
+	owners := o.writtenOwners()
+	o.owners.expire(e.Time)
+	o.written(func(collection, key, val string) {
 		w := Write{Collection: strings.Clone(collection), Key: itemKey(key)}
 		if val != "" {
 			w.Value = []byte(val)
 		}
 		if _, isKnown := owners.now[rowPrefix(key)]; state.IsWithin(key) && !isKnown {
-			owners.now[rowPrefix(key)] = m.owners.find(m.space, rowPrefix(key), e.Time)
+			owners.now[rowPrefix(key)] = o.owners.find(o.space, rowPrefix(key), e.Time)
 		}
 		if owners.describe(&w, key) {
 			writes = append(writes, w)
@@ -52,20 +64,20 @@ func (m *Machine) observe(e *core.Entry) {
 	if owners.reset(); len(writes) == 0 {
 		return
 	}
-	if m.recent.on {
-		m.recent.add(e.Index, writes)
+	if o.recent.on {
+		o.recent.add(e.Index, writes)
 	}
-	if m.observer != nil {
-		m.observer(e, writes)
+	if o.observer != nil {
+		o.observer(e, writes)
 	}
 }
 
 // written calls f for the rows that were written. In a map with the option changes, a row also
 // counts as written if its expiry or a row within it was.
-func (m *Machine) written(f func(collection, key, val string)) {
+func (o *observers) written(f func(collection, key, val string)) {
 	type row struct{ collection, key string }
 	var touched []row
-	m.space.Written(func(collection, key, val string) {
+	o.space.Written(func(collection, key, val string) {
 		if owner, ok := strings.CutSuffix(collection, script.LastChanges); ok && val != "" {
 			touched = append(touched, row{owner, key})
 		} else if !script.IsCompanion(collection) {
@@ -76,10 +88,10 @@ func (m *Machine) written(f func(collection, key, val string)) {
 		return
 	}
 	reported := map[row]bool{}
-	m.space.Written(func(collection, key, _ string) { reported[row{collection, key}] = true })
+	o.space.Written(func(collection, key, _ string) { reported[row{collection, key}] = true })
 	for _, r := range touched {
 		if !reported[r] {
-			val, _ := m.live.Get(slices.Index(m.space.Names(), r.collection), script.Raw(r.key))
+			val, _ := o.live.Get(slices.Index(o.space.Names(), r.collection), script.Raw(r.key))
 			f(r.collection, r.key, val)
 		}
 	}

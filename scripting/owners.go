@@ -97,20 +97,20 @@ func (c *ownerChanges) reset() {
 }
 
 // writtenOwners returns the changes of the current command. The caller resets them.
-func (m *Machine) writtenOwners() *ownerChanges {
-	c := &m.ownerChanges
-	if len(m.writer.Owned) == 0 && !slices.ContainsFunc(m.space.Names(), isRowIDs) {
+func (o *observers) writtenOwners() *ownerChanges {
+	c := &o.changes
+	if len(o.writer.Owned) == 0 && !slices.ContainsFunc(o.space.Names(), isRowIDs) {
 		return c
 	}
 	if c.now == nil {
 		*c = ownerChanges{map[string]script.Owner{}, map[string]string{}, map[[2]string]string{}}
 	}
-	for _, o := range m.writer.Owners {
-		if _, ok := c.before[o.Row]; !ok {
-			c.before[o.Row], c.now[o.Row] = o, string(o.Key)
+	for _, owner := range o.writer.Owners {
+		if _, ok := c.before[owner.Row]; !ok {
+			c.before[owner.Row], c.now[owner.Row] = owner, string(owner.Key)
 		}
 	}
-	m.space.Written(func(collection, key, val string) {
+	o.space.Written(func(collection, key, val string) {
 		if name, ok := strings.CutSuffix(collection, script.RowIDs); ok {
 			c.rowsOf[[2]string{name, key}], c.now[script.RowOf(val)] = script.RowOf(val), key
 		} else if strings.HasSuffix(collection, script.DeletedRows) && val != "" {

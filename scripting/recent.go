@@ -51,15 +51,22 @@ type recent struct {
 // Place implements core.Placed.
 func (m *Machine) Place(at core.Position) { m.last.Position = at }
 
-// heed begins to keep changes if a query has asked for them and the index is known.
-func (m *Machine) heed() {
-	r := &m.recent
-	if r.on || !r.wanted.Load() || m.restored && m.last.Index == 0 {
+// heed begins to keep changes if a query has asked for them and the index of the last entry is
+// known.
+func (o *observers) heed(last core.Index) {
+	r := &o.recent
+	if r.on || !r.wanted.Load() || o.restored && last == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.on, r.asked, r.first = true, m.last.Index, m.last.Index+1
+	r.on, r.asked, r.first = true, last, last+1
+}
+
+// forget drops the changes of a state that a snapshot has replaced.
+func (o *observers) forget() {
+	o.restored = true
+	o.recent.stop()
 }
 
 // stop drops all changes. The next query starts it again.

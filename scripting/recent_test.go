@@ -160,13 +160,14 @@ func TestChangesThatAreKeptAreBounded(t *testing.T) {
 	if n := MaxRecentSize / (64 << 10); first.(int64) < 400-int64(n) || first.(int64) > 403-int64(n) {
 		t.Errorf("kept from %v", first)
 	}
-	if n := len(events); n == 0 || n > maxListedSize/(64<<10) || r.recent.size > MaxRecentSize {
-		t.Errorf("got %d changes at once, %d bytes kept", n, r.recent.size)
+	if n := len(events); n == 0 || n > maxListedSize/(64<<10) ||
+		r.observers.recent.size > MaxRecentSize {
+		t.Errorf("got %d changes at once, %d bytes kept", n, r.observers.recent.size)
 	}
 	r.index += recentPatience
 	r.call("put", 1, 1)
-	if len(r.recent.kept) > 0 || r.recent.on {
-		t.Errorf("%d changes are kept though nobody has asked for long", len(r.recent.kept))
+	if len(r.observers.recent.kept) > 0 || r.observers.recent.on {
+		t.Errorf("%d changes are kept though nobody has asked for long", len(r.observers.recent.kept))
 	}
 	begin()
 	r.call("put", 1, 1)

@@ -23,7 +23,7 @@ func (m *Machine) replaceScript(
 		m.effects.Rollback(0)
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
 	}
-	m.observe(e)
+	m.observers.observe(e)
 	m.space.Commit()
 	m.effects.Commit()
 	m.activate(next.installAt(e.Index, past), s, m.space)

@@ -15,48 +15,48 @@ import (
 // Calls whose names begin with @ are reserved for the machine: no script can declare such a name.
 const reservedMark = '@'
 
-// command executes a reserved command. An error stops this replica.
-type command func(m *Machine, e *core.Entry, a *arguments) (core.Result, error)
-
-// commandOf returns the reserved command of this name, or nil.
-func (m *Machine) commandOf(name string) command {
+// applyReserved executes a call with a reserved name. If no such command exists, the script refuses
+// the call. An error stops this replica.
+func (m *Machine) applyReserved(
+	e *core.Entry, o *opened, name string, a *arguments,
+) (core.Result, error) {
 	if m.writer.Rules.Additions { // older logs may have these names as unknown commands
 		switch name {
 		case prepareCommand:
-			return (*Machine).prepare
+			return m.prepare(e, a)
 		case waitCommand:
-			return (*Machine).wait
+			return m.wait(e, a)
 		case cancelCommand:
-			return (*Machine).cancel
+			return m.cancel(e, a)
 		case names.Announce:
-			return (*Machine).announce
+			return m.observers.announce(e, a), nil
 		}
 	}
 	if m.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
 		switch name {
 		case answerCommand:
-			return (*Machine).answer
+			return m.answer(e, a)
 		case callsCommand:
-			return (*Machine).operateCalls
+			return m.operateCalls(e, a)
 		}
 	}
 	switch name {
 	case installCommand:
-		return (*Machine).install
+		return m.install(e, a)
 	case pushCommand:
-		return (*Machine).push
+		return m.push(e, a)
 	case rollbackCommand:
-		return (*Machine).rollback
+		return m.rollback(e, a)
 	case upgradeCommand:
-		return (*Machine).upgrade
+		return m.upgrade(e, a)
 	case batch.Name:
-		return (*Machine).batch
+		return m.batch(e, a)
 	case byname.Name:
-		return (*Machine).named
+		return m.named(e, a)
 	case fireCommand:
-		return (*Machine).fire
+		return m.fire(e, a)
 	}
-	return nil
+	return m.applyCall(e, o)
 }
 
 // query answers a reserved query. It may run concurrently with Apply.

@@ -111,9 +111,9 @@ func (m *Machine) Restore(r io.Reader) error {
 		return fmt.Errorf("restore: %w: bytes behind the snapshot", core.ErrCorrupt)
 	}
 	m.activate(next, s, space)
-	m.last, m.restored = core.Entry{}, true
+	m.last = core.Entry{}
 	m.time.Store(0)
-	m.recent.stop()
+	m.observers.forget()
 	m.effects.Replace(events)
 	m.notify()
 	return nil

@@ -104,8 +104,8 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 		m.meter.add(m.writer, p.Name, m.spent, false)
 	}
 	m.write(p.Store, at, p.val)
-	if m.observed() {
-		m.observe(e)
+	if m.observers.observed() {
+		m.observers.observe(e)
 		m.space.Commit()
 	}
 	return core.Result{Value: p.Result}

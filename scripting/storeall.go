@@ -90,7 +90,7 @@ func (m *Machine) storeSome(st *script.Store, data []byte, some []item) {
 // transaction.
 func (m *Machine) write(st *script.Store, q *state.Sought, val []byte) {
 	index := int64(m.last.Index)
-	if m.observed() || m.inTransaction {
+	if m.observers.observed() || m.inTransaction {
 		m.space.SetStamped(q, val, st.Stamping, index)
 		m.findExpiry()
 	} else if m.space.PutStamped(q, val, st.Stamping, index) {

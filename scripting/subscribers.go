@@ -70,7 +70,7 @@ func kindOf(isPattern bool) int {
 }
 
 // announce executes reserved.Announce. Its result depends on the arguments alone.
-func (m *Machine) announce(e *core.Entry, a *arguments) (core.Result, error) {
+func (o *observers) announce(e *core.Entry, a *arguments) core.Result {
 	topic := a.text(effects.MaxTopic)
 	holder, sequence := a.next(value.Number).Number, a.next(value.Number).Number
 	a.openArray()
@@ -86,16 +86,16 @@ func (m *Machine) announce(e *core.Entry, a *arguments) (core.Result, error) {
 		a.problem = "the holder is not an integer"
 	}
 	if f := a.end(); f != nil {
-		return core.Result{Failure: f}, nil
+		return core.Result{Failure: f}
 	}
-	s := &m.subscribers
+	s := &o.subscribers
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sweep(e.Time)
 	for _, one := range all {
 		s.set(e, holder, sequence, one)
 	}
-	return core.Result{Value: m.writer.Nothing}, nil
+	return core.Result{Value: o.writer.Nothing}
 }
 
 // openArray reads the head of an array. Its elements are the next arguments.

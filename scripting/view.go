@@ -12,19 +12,20 @@ const maxKeptBytes = 8 << 20
 
 // View freezes the state in constant time for queries beside Apply; see core.Reader.
 func (m *Machine) View() (core.View, error) {
-	m.heed()
+	m.observers.heed(m.last.Index)
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.space.View(), effects: m.effects.View(),
-		recent: &m.recent, subscribers: &m.subscribers, wall: m.wall,
+		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
 	}, nil
 }
 
 // liveView returns the current state, for the goroutine that applies.
 func (m *Machine) liveView() *view {
-	m.heed()
+	m.observers.heed(m.last.Index)
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
-		recent: &m.recent, subscribers: &m.subscribers, wall: m.wall, request: &core.Request{},
+		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
+		request: &core.Request{},
 	}
 }
 
