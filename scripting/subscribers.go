@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -164,9 +165,9 @@ func (s *subscribers) all(kind int, index core.Index, now int64) map[string]int6
 }
 
 // counting returns the time for a query of subscribers whose arguments have been read, or why it
-// fails. Before version 7 of the language, nothing is announced.
+// fails. Without lua.Rules.Additions, nothing is announced.
 func (v *view) counting(a *arguments) (now int64, f *core.Failure) {
-	if v.installed.Language < 7 {
+	if !lua.RulesOf(v.installed.Language).Additions {
 		return 0, script.Failed(UnknownQuery,
 			fmt.Sprintf("%s needs version 7 of the language", a.c.Name)).Failure
 	}
