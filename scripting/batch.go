@@ -143,15 +143,15 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	if !m.batches.IsTransaction || !s.Rules.LargeValues {
 		return m.runBatch(e), nil
 	}
-	owned := m.ownedRows()
+	owned := m.sweeper.ownedRows()
 	m.inTransaction = true
 	result := m.runBatch(e)
 	if m.inTransaction = false; result.Failure != nil {
 		m.space.Rollback(0)
 		m.effects.Abort()
 	}
-	if m.commit(e); result.Failure == nil && m.isPaced() {
-		m.freePaced(m.ownedRows() - owned)
+	if m.commit(e); result.Failure == nil && m.sweeper.isPaced() {
+		m.sweeper.freePaced(m.sweeper.ownedRows() - owned)
 	}
 	return result, nil
 }
@@ -165,7 +165,7 @@ func (m *Machine) runBatch(e *core.Entry) core.Result {
 		*o = openedBy(s, c, err, item.Data)
 		salt := uint64(MaxFired + 1 + i)
 		if item.Kind.IsCommand() {
-			m.freeUnpaced()
+			m.sweeper.freeUnpaced()
 			s.Reset()
 			return m.execute(e, o, salt)
 		}

@@ -20,35 +20,35 @@ import (
 // does.
 // It may be called from any goroutine.
 func (m *Machine) NextExpiry() (ms int64, ok bool) {
-	next := m.expiry.Load()
+	next := m.sweeper.expiry.Load()
 	return next, next != effects.Never
 }
 
 // LastExpiry returns the index of the last entry at which this replica deleted expired rows, or
 // zero. It changes before the result of NextExpiry does, and may be called from any goroutine.
-func (m *Machine) LastExpiry() core.Index { return core.Index(m.expired.Load()) }
+func (m *Machine) LastExpiry() core.Index { return core.Index(m.sweeper.expired.Load()) }
 
 // findExpiry finds out when the next row expires.
-func (m *Machine) findExpiry() {
+func (s *sweeper) findExpiry() {
 	next := int64(effects.Never)
-	for _, c := range m.writer.Companions {
-		if c.What != script.ExpiryTimes || m.live.Len(c.At) == 0 {
+	for _, c := range s.writer.Companions {
+		if c.What != script.ExpiryTimes || s.live.Len(c.At) == 0 {
 			continue
 		}
-		if ms, ok := m.live.Least(c.At); ok {
+		if ms, ok := s.live.Least(c.At); ok {
 			next = min(next, int64(ms))
 		}
 	}
-	if m.expiry.Load() != next { // a store waits for all writes of the command to reach the cache
-		m.expiry.Store(next)
+	if s.expiry.Load() != next { // a store waits for all writes of the command to reach the cache
+		s.expiry.Store(next)
 	}
 }
 
 // soonest returns the n rows of a map that expire next. The result is valid until the next call.
-func (m *Machine) soonest(c script.Companion, n int) []state.Pair {
+func (s *sweeper) soonest(c script.Companion, n int) []state.Pair {
 	order := state.Order{Number: c.At, By: state.ByValue}
-	m.page = m.live.Slice(m.page[:0], order, 0, n, false)
-	return m.page
+	s.page = s.live.Slice(s.page[:0], order, 0, n, false)
+	return s.page
 }
 
 // timeOf decodes the time at which a row expires.
@@ -59,23 +59,23 @@ func timeOf(val string) int64 {
 }
 
 // removeExpired deletes the rows that have expired, and commits.
-func (m *Machine) removeExpired(e *core.Entry, now int64) {
-	m.executing.set(e.Index, expiryName, "")
-	m.expired.Store(uint64(e.Index))
-	for _, c := range m.writer.Companions {
+func (s *sweeper) removeExpired(e *core.Entry, now int64) {
+	s.executing.set(e.Index, expiryName, "")
+	s.expired.Store(uint64(e.Index))
+	for _, c := range s.writer.Companions {
 		for more := c.What == script.ExpiryTimes; more; {
-			page := m.soonest(c, script.PageSize)
+			page := s.soonest(c, script.PageSize)
 			more = len(page) == script.PageSize
 			for _, p := range page {
 				if timeOf(p.Val) > now {
 					more = false
 					break
 				}
-				m.writer.RemoveRow(m.space, m.live, c.Of, script.Raw(p.Key))
+				s.writer.RemoveRow(s.space, s.live, c.Of, script.Raw(p.Key))
 			}
-			m.observers.observe(e)
-			m.space.Commit()
+			s.observers.observe(e)
+			s.space.Commit()
 		}
 	}
-	m.findExpiry()
+	s.findExpiry()
 }

@@ -40,19 +40,17 @@ type Config struct {
 type Machine struct {
 	active
 	observers observers
+	sweeper   sweeper
 
 	config    Config
 	local     Source
 	localAs   Identity                   // the identity of local, without an index
 	earlier   func() [][sha256.Size]byte // earlier hashes of local, if it is built in
 	installed atomic.Pointer[installedScript]
-	last      core.Entry    // the newest entry applied, without its data
-	time      atomic.Int64  // the time of last, for other goroutines; see LastTime
-	expiry    atomic.Int64  // when the next row expires, in milliseconds, or effects.Never
-	expired   atomic.Uint64 // see LastExpiry
-	working   atomic.Bool   // rows wait for @fire to free, sort or convert them
-	mayFree   int           // rows that the current entry may still free; see freePaced
-	spent     script.Usage  // used by the last command or query
+	last      core.Entry   // the newest entry applied, without its data
+	time      atomic.Int64 // the time of last, for other goroutines; see LastTime
+	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
+	spent     script.Usage // used by the last command or query
 	ahead     lookahead
 	items     []item // the command's items; see storeAll
 	key       []byte
@@ -147,6 +145,7 @@ func withoutScript(local Source, c Config) *Machine {
 	m := &Machine{config: c, local: local, nextTold: effects.Never}
 	m.effects = effects.New()
 	m.observers = observers{active: &m.active}
+	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -165,7 +164,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	m.writer, m.space, m.live = s, space, space.Live()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
-	m.findExpiry()
+	m.sweeper.findExpiry()
 	m.findOutbox()
 	m.builds, _ = buildsIn(m.live) // Restore has checked them
 }
@@ -278,8 +277,8 @@ func (m *Machine) LargeReplies() {}
 // apply executes an entry; m.ahead has decoded its call as number n.
 func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.last.Position, m.last.Kind, m.last.Time = e.Position, e.Kind, e.Time
-	if len(m.writer.Owned) > 0 || m.expiry.Load() <= e.Time/1e6 {
-		m.beforeEntry(e)
+	if len(m.writer.Owned) > 0 || m.sweeper.expiry.Load() <= e.Time/1e6 {
+		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
 	if p.Store != nil {
@@ -312,7 +311,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Group, s.Caller, s.IsTimer = m.group, m.caller(), salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
-	owned, mark := m.ownedRows(), m.space.Mark()
+	owned, mark := m.sweeper.ownedRows(), m.space.Mark()
 	result, done := m.storeAll(o)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
@@ -332,8 +331,8 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.commit(e)
 	}
 	s.Effects, s.Caller = nil, script.Caller{}
-	if result.Failure == nil && m.isPaced() && !m.inTransaction {
-		m.freePaced(m.ownedRows() - owned)
+	if result.Failure == nil && m.sweeper.isPaced() && !m.inTransaction {
+		m.sweeper.freePaced(m.sweeper.ownedRows() - owned)
 	}
 	return result
 }
@@ -342,7 +341,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 func (m *Machine) commit(e *core.Entry) {
 	m.observers.observe(e)
 	m.space.Commit()
-	m.findExpiry()
+	m.sweeper.findExpiry()
 	m.effects.Commit()
 	m.writer.Release()
 }

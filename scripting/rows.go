@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -28,6 +29,18 @@ const (
 	rowsFired = 4096
 )
 
+// sweeper deletes the rows that have expired, and those whose owner is gone.
+type sweeper struct {
+	*active
+	observers *observers
+	executing *executing
+
+	expiry  atomic.Int64  // when the next row expires, in milliseconds, or effects.Never
+	expired atomic.Uint64 // see LastExpiry
+	mayFree int           // rows that the current entry may still free; see freePaced
+	page    []state.Pair
+}
+
 // IsFreeing reports whether rows whose owner is gone are left. The next entry may then change the
 // digest even if its command fails.
 func (m *Machine) IsFreeing() bool {
@@ -37,76 +50,76 @@ func (m *Machine) IsFreeing() bool {
 }
 
 // isPaced reports whether rows are freed after commands.
-func (m *Machine) isPaced() bool { return m.writer.Rules.PacedFreeing && len(m.writer.Owned) > 0 }
+func (s *sweeper) isPaced() bool { return s.writer.Rules.PacedFreeing && len(s.writer.Owned) > 0 }
 
 // freeUnpaced deletes rowsFreed rows of each owning map, unless rows are freed after commands.
-func (m *Machine) freeUnpaced() {
-	if m.writer.Rules.PacedFreeing {
+func (s *sweeper) freeUnpaced() {
+	if s.writer.Rules.PacedFreeing {
 		return
 	}
-	for _, c := range m.writer.Companions {
+	for _, c := range s.writer.Companions {
 		if c.What == script.DeletedRows {
-			m.freeRows(c, rowsFreed)
+			s.freeRows(c, rowsFreed)
 		}
 	}
 }
 
 // ownedRows returns the number of owned rows and of their owners, deleted ones included.
-func (m *Machine) ownedRows() (n int) {
-	for _, number := range m.writer.Owned {
-		n += m.live.Len(number)
+func (s *sweeper) ownedRows() (n int) {
+	for _, number := range s.writer.Owned {
+		n += s.live.Len(number)
 	}
 	return n
 }
 
 // freePaced adds n rows to those that the entry may still delete, and deletes them.
-func (m *Machine) freePaced(n int) {
-	m.mayFree += max(0, n)
-	for _, c := range m.writer.Companions {
-		for c.What == script.DeletedRows && m.mayFree > 0 && m.live.Len(c.At) > 0 {
-			m.mayFree -= m.freeRows(c, min(m.mayFree, rowsFreed))
+func (s *sweeper) freePaced(n int) {
+	s.mayFree += max(0, n)
+	for _, c := range s.writer.Companions {
+		for c.What == script.DeletedRows && s.mayFree > 0 && s.live.Len(c.At) > 0 {
+			s.mayFree -= s.freeRows(c, min(s.mayFree, rowsFreed))
 		}
 	}
 }
 
 // freeRows deletes up to most rows of the deleted owners in c, commits, and returns their number.
-func (m *Machine) freeRows(c script.Companion, most int) int {
-	if m.live.Len(c.At) == 0 {
+func (s *sweeper) freeRows(c script.Companion, most int) int {
+	if s.live.Len(c.At) == 0 {
 		return 0
 	}
 	left := most
-	for left > 0 && m.live.Len(c.At) > 0 {
-		left = m.freeRowsOfOne(c, left)
+	for left > 0 && s.live.Len(c.At) > 0 {
+		left = s.freeRowsOfOne(c, left)
 	}
-	m.space.Commit()
+	s.space.Commit()
 	return most - left
 }
 
 // freeRowsOfOne deletes up to left rows of the first deleted owner, and returns the remainder.
-func (m *Machine) freeRowsOfOne(c script.Companion, left int) int {
-	gone := m.live.Page(nil, c.At, "", "", 1)[0].Key
+func (s *sweeper) freeRowsOfOne(c script.Companion, left int) int {
+	gone := s.live.Page(nil, c.At, "", "", 1)[0].Key
 	row, _, _ := state.SplitKey(gone)
-	for i := range m.writer.Collections {
-		if m.writer.Collections[i].Of != c.Of+1 {
+	for i := range s.writer.Collections {
+		if s.writer.Collections[i].Of != c.Of+1 {
 			continue
 		}
-		for _, p := range m.live.Page(nil, i, row, row+state.BehindRank, left) {
-			m.space.Set(i, script.Raw(p.Key), nil)
+		for _, p := range s.live.Page(nil, i, row, row+state.BehindRank, left) {
+			s.space.Set(i, script.Raw(p.Key), nil)
 			left--
 		}
 	}
 	if left > 0 {
-		m.space.Set(c.At, script.Raw(gone), nil)
+		s.space.Set(c.At, script.Raw(gone), nil)
 		left--
 	}
 	return left
 }
 
 // beforeEntry deletes expired rows, and rows without an owner.
-func (m *Machine) beforeEntry(e *core.Entry) {
-	if now := e.Time / 1e6; m.expiry.Load() <= now {
-		m.removeExpired(e, now)
+func (s *sweeper) beforeEntry(e *core.Entry) {
+	if now := e.Time / 1e6; s.expiry.Load() <= now {
+		s.removeExpired(e, now)
 	}
-	m.mayFree = rowsFreed
-	m.freeUnpaced()
+	s.mayFree = rowsFreed
+	s.freeUnpaced()
 }

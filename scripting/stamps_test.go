@@ -57,7 +57,7 @@ func TestStoresStampAsTheInterpreter(t *testing.T) {
 					m.Observe(func(_ *core.Entry, w []Write) { got[j] = append(got[j], w) })
 				}
 				result := apply(t, m, []core.Entry{e})
-				got[j] = append(got[j], result, m.spent, m.Digest(), m.expiry.Load())
+				got[j] = append(got[j], result, m.spent, m.Digest(), m.sweeper.expiry.Load())
 			}
 			if !reflect.DeepEqual(got[0], got[1]) {
 				t.Fatalf("%v, %q: got %v, want %v", c, e.Data, got[0], got[1])

@@ -92,9 +92,9 @@ func (m *Machine) write(st *script.Store, q *state.Sought, val []byte) {
 	index := int64(m.last.Index)
 	if m.observers.observed() || m.inTransaction {
 		m.space.SetStamped(q, val, st.Stamping, index)
-		m.findExpiry()
+		m.sweeper.findExpiry()
 	} else if m.space.PutStamped(q, val, st.Stamping, index) {
-		m.findExpiry()
+		m.sweeper.findExpiry()
 	}
 }
 

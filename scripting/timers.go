@@ -37,7 +37,7 @@ func (m *Machine) NextTimer() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
-	next := min(m.effects.NextTimer(), m.expiry.Load())
+	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load())
 	return next, next != effects.Never
 }
 
@@ -71,7 +71,8 @@ func (m *Machine) notify() {
 	m.effects.Notify()
 	m.publishOutbox()
 	converts := m.watchConversions()
-	if is := converts || m.isBuilding() || m.isPaced() && m.IsFreeing(); is != m.working.Load() {
+	frees := m.sweeper.isPaced() && m.IsFreeing()
+	if is := converts || m.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
 	if next, _ := m.NextTimer(); next != m.nextTold {
@@ -107,8 +108,8 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 			return core.Result{}, err
 		}
 	}
-	if m.isPaced() {
-		m.freePaced(rowsFired)
+	if m.sweeper.isPaced() {
+		m.sweeper.freePaced(rowsFired)
 	}
 	if !m.stepConversion(e) {
 		m.stepBuild()

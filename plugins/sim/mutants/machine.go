@@ -36,12 +36,12 @@ var machine = []Mutant{
 		Test: "TestSnapshotIsStable", Package: "scripting",
 	}, {
 		Name: "language 7 frees rows as slowly as 6", File: "scripting/rows.go",
-		Old:  "return m.writer.Rules.PacedFreeing && len",
+		Old:  "return s.writer.Rules.PacedFreeing && len",
 		New:  "return false && len",
 		Test: "TestFreeingKeepsUpWithWrites", Package: "scripting",
 	}, {
 		Name: "language 6 frees rows as 7 does", File: "scripting/rows.go",
-		Old:  "return m.writer.Rules.PacedFreeing && len",
+		Old:  "return s.writer.Rules.PacedFreeing && len",
 		New:  "return len",
 		Test: "TestWhatARowOwnedIsFreedLittleByLittle", Package: "scripting",
 	},
