@@ -41,6 +41,7 @@ type Machine struct {
 	active
 	observers observers
 	sweeper   sweeper
+	bulk      bulk
 
 	config    Config
 	local     Source
@@ -52,8 +53,6 @@ type Machine struct {
 	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
 	spent     script.Usage // used by the last command or query
 	ahead     lookahead
-	items     []item // the command's items; see storeAll
-	key       []byte
 	page      []state.Pair
 
 	outboxAt int // the number of script.OutboxName, or -1
@@ -146,6 +145,7 @@ func withoutScript(local Source, c Config) *Machine {
 	m.effects = effects.New()
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
+	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -312,7 +312,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
 	owned, mark := m.sweeper.ownedRows(), m.space.Mark()
-	result, done := m.storeAll(o)
+	result, done := m.bulk.storeAll(o, e.Index)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}

@@ -103,7 +103,7 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	if m.meter != nil {
 		m.meter.add(m.writer, p.Name, m.spent, false)
 	}
-	m.write(p.Store, at, p.val)
+	m.bulk.write(p.Store, at, p.val, e.Index)
 	if m.observers.observed() {
 		m.observers.observe(e)
 		m.space.Commit()

@@ -9,31 +9,41 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
+// bulk writes the items of stores, the commands that need no interpreter.
+type bulk struct {
+	*active
+	observers *observers
+	sweeper   *sweeper
+
+	items []item // those of the current command
+	key   []byte
+}
+
 // storeAll executes a store of many items without the interpreter. It decodes and checks all items
 // before it writes the first, so that nothing has to be undone. It returns false, having written
 // nothing, if the interpreter has to execute the command.
-func (m *Machine) storeAll(o *opened) (core.Result, bool) {
+func (b *bulk) storeAll(o *opened, index core.Index) (core.Result, bool) {
 	if o.all == nil {
 		return core.Result{}, false
 	}
-	defer m.forgetItems()
-	if !m.readItems(o) {
+	defer b.forgetItems()
+	if !b.readItems(o) {
 		return core.Result{}, false
 	}
-	for left := m.items; len(left) > 0; {
+	for left := b.items; len(left) > 0; {
 		n := min(len(left), state.MaxWarm)
-		m.storeSome(o.all, o.data, left[:n])
+		b.storeSome(o.all, o.data, left[:n], index)
 		left = left[n:]
 	}
 	return core.Result{Value: o.all.Result}, true
 }
 
-// maxIdleItems is the largest capacity of Machine.items that is kept for the next command.
+// maxIdleItems is the largest capacity of bulk.items that is kept for the next command.
 const maxIdleItems = 4 << 10
 
-func (m *Machine) forgetItems() {
-	if cap(m.items) > maxIdleItems {
-		m.items = nil
+func (b *bulk) forgetItems() {
+	if cap(b.items) > maxIdleItems {
+		b.items = nil
 	}
 }
 
@@ -43,8 +53,8 @@ type item struct{ key, val, end uint32 }
 // readItems decodes the items and charges for them. It returns false, for the interpreter to
 // execute the command, if the argument is not a map in canonical form, a key is not a short string,
 // a value is a table or nil, or a limit is exceeded.
-func (m *Machine) readItems(o *opened) bool {
-	s := m.writer
+func (b *bulk) readItems(o *opened) bool {
+	s := b.writer
 	all := items{r: o.R}
 	head, err := all.r.Next()
 	if err != nil || head.Kind != value.Map {
@@ -54,7 +64,7 @@ func (m *Machine) readItems(o *opened) bool {
 	if !s.Take(o.all.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
 		return false
 	}
-	m.items = m.items[:0]
+	b.items = b.items[:0]
 	steps, bytes := 0, 0
 	for range head.Len {
 		key, val, ok := all.next()
@@ -63,7 +73,7 @@ func (m *Machine) readItems(o *opened) bool {
 		}
 		end := uint32(all.r.Pos())
 		mid := end - uint32(len(val))
-		m.items = append(m.items, item{mid - uint32(len(key)), mid, end})
+		b.items = append(b.items, item{mid - uint32(len(key)), mid, end})
 		itemSteps, itemBytes := s.StorePrice(o.all, len(key), len(val))
 		steps, bytes = steps+itemSteps, bytes+itemBytes
 	}
@@ -71,30 +81,29 @@ func (m *Machine) readItems(o *opened) bool {
 }
 
 // storeSome fetches up to state.MaxWarm items from memory together, and writes them.
-func (m *Machine) storeSome(st *script.Store, data []byte, some []item) {
+func (b *bulk) storeSome(st *script.Store, data []byte, some []item, index core.Index) {
 	var sought [state.MaxWarm]state.Sought
-	keys := m.key[:0]
+	keys := b.key[:0]
 	for i, it := range some {
 		from := len(keys)
 		keys = state.StringKey(keys, data[it.key:it.val])
 		sought[i].Number, sought[i].Key = st.Number, keys[from:]
 	}
-	m.key = keys
-	m.space.Warm(sought[:len(some)])
+	b.key = keys
+	b.space.Warm(sought[:len(some)])
 	for i, it := range some {
-		m.write(st, &sought[i], data[it.val:it.end])
+		b.write(st, &sought[i], data[it.val:it.end], index)
 	}
 }
 
 // write writes a value of a command that cannot fail. It commits, unless there is an observer or a
 // transaction.
-func (m *Machine) write(st *script.Store, q *state.Sought, val []byte) {
-	index := int64(m.last.Index)
-	if m.observers.observed() || m.inTransaction {
-		m.space.SetStamped(q, val, st.Stamping, index)
-		m.sweeper.findExpiry()
-	} else if m.space.PutStamped(q, val, st.Stamping, index) {
-		m.sweeper.findExpiry()
+func (b *bulk) write(st *script.Store, q *state.Sought, val []byte, index core.Index) {
+	if b.observers.observed() || b.inTransaction {
+		b.space.SetStamped(q, val, st.Stamping, int64(index))
+		b.sweeper.findExpiry()
+	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {
+		b.sweeper.findExpiry()
 	}
 }
 
@@ -109,10 +118,10 @@ type items struct {
 
 // next reads a pair. It returns false unless the key is a short string after the one before, and
 // the value a boolean, number or string in its canonical form.
-func (m *items) next() (key, val []byte, ok bool) {
-	if key, ok = m.r.Text(); ok && bytes.Compare(m.last, key) < 0 {
-		m.last = key
-		val, ok = m.r.Canonical()
+func (it *items) next() (key, val []byte, ok bool) {
+	if key, ok = it.r.Text(); ok && bytes.Compare(it.last, key) < 0 {
+		it.last = key
+		val, ok = it.r.Canonical()
 		return key, val, ok
 	}
 	return nil, nil, false

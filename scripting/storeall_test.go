@@ -114,7 +114,7 @@ func (w *twins) apply(t *testing.T, call []byte) core.Result {
 // direct reports whether a call needs no interpreter.
 func (w *twins) direct(call []byte) bool {
 	o := open(w.fast.writer, call)
-	return o.all != nil && w.fast.readItems(o)
+	return o.all != nil && w.fast.bulk.readItems(o)
 }
 
 // oddities are values of every kind and size and in every encoding, and bytes that are none.
