@@ -62,7 +62,7 @@ func TestOutboxIsPublishedOnlyWhenItChanges(t *testing.T) {
 	l.call("pay", 7)
 	l.OnOutbox(func() { told++ })
 	l.call("regret")
-	if n := testing.AllocsPerRun(10, l.publishOutbox); n != 0 || told != 0 {
+	if n := testing.AllocsPerRun(10, l.outside.publishOutbox); n != 0 || told != 0 {
 		t.Errorf("got %v allocations and %d notifications without a change", n, told)
 	}
 	if l.call("pay", 8); told != 1 {

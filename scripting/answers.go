@@ -26,45 +26,51 @@ func (a *arguments) answer() (id string, status int, body *string) {
 }
 
 // answer executes answerCommand.
-func (m *Machine) answer(e *core.Entry, a *arguments) (core.Result, error) {
+func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 	id, status, body := a.answer()
 	if failure := a.end(); failure != nil {
-		return core.Result{Failure: failure}, nil
+		return core.Result{Failure: failure}
 	}
-	c, ok := m.box().Find(script.PendingCalls, id)
+	c, ok := o.box().Find(script.PendingCalls, id)
 	if !ok { // a late answer reveals the outcome of a call that was held for its age
-		c, ok = m.box().Find(script.HeldCalls, id)
+		c, ok = o.box().Find(script.HeldCalls, id)
 		ok = ok && c.Status == 0
 	}
 	if ok {
-		m.deliver(e, c, status, body)
+		o.deliver(e, c, status, body)
 	}
-	return reply(ok), m.reloadBroken(e.Index)
+	return reply(ok)
 }
 
 // deliver ends a call with an answer, and commits. If its command fails, or it has none and the
 // status is not 2xx, the call is held with the answer.
-func (m *Machine) deliver(e *core.Entry, c OutsideCall, status int, body *string) *core.Failure {
-	m.box().Remove(&c)
-	m.space.Commit()
+func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string) *core.Failure {
+	o.box().Remove(&c)
+	o.space.Commit()
 	c.Status, c.Answer = status, body
 	var failure *core.Failure
-	if _, ok := m.writer.Internal[c.Command]; !ok && c.Command != "" {
+	if _, ok := o.writer.Internal[c.Command]; !ok && c.Command != "" {
 		failure = script.Failed(UnknownCommand, "internal has no function '"+c.Command+"'").Failure
 	} else if ok {
-		nobody := *e // as for a timer
-		nobody.Client, m.user = 0, ""
-		failure = m.execute(&nobody, open(m.writer, callbackOf(&c)), 1).Failure
+		failure = o.execute(e, callbackOf(&c))
 	} else if status/100 != 2 {
 		failure = &core.Failure{Code: Refused, Message: fmt.Sprintf("the answer has the status %d, "+
 			"and the call has no command for it", status)}
 	}
 	if failure != nil {
 		c.Held = failure.Error()
-		m.box().Add(&c)
-		m.space.Commit()
+		o.box().Add(&c)
+		o.space.Commit()
 	}
 	return failure
+}
+
+// executeCallback runs the command that gets an answer. Like that of a timer, it has no client and
+// no user.
+func (m *Machine) executeCallback(e *core.Entry, call []byte) *core.Failure {
+	nobody := *e
+	nobody.Client, m.user = 0, ""
+	return m.execute(&nobody, open(m.writer, call), 1).Failure
 }
 
 // callbackOf returns the call of the command that gets the answer.
@@ -82,7 +88,7 @@ func callbackOf(c *OutsideCall) []byte {
 }
 
 // operateCalls executes callsCommand.
-func (m *Machine) operateCalls(e *core.Entry, a *arguments) (core.Result, error) {
+func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	var id string
 	var status int
 	var body *string
@@ -93,62 +99,62 @@ func (m *Machine) operateCalls(e *core.Entry, a *arguments) (core.Result, error)
 		id = a.text(maxCallID)
 	}
 	if failure := a.end(); failure != nil {
-		return core.Result{Failure: failure}, nil
+		return core.Result{Failure: failure}
 	}
-	defer m.space.Commit()
+	defer o.space.Commit()
 	if verb == "resume" {
-		return m.resumeCalls(id), nil
+		return o.resumeCalls(id)
 	}
-	c, ok := m.box().Find(script.PendingCalls, id)
+	c, ok := o.box().Find(script.PendingCalls, id)
 	if !ok {
-		c, ok = m.box().Find(script.HeldCalls, id)
+		c, ok = o.box().Find(script.HeldCalls, id)
 	}
 	var failure *core.Failure
 	switch {
 	case !slices.Contains([]string{"hold", "drop", "retry", "answer"}, verb):
-		return script.Failed(BadArguments, fmt.Sprintf("%s cannot %q", callsCommand, verb)), nil
+		return script.Failed(BadArguments, fmt.Sprintf("%s cannot %q", callsCommand, verb))
 	case !ok:
-		return script.Failed(NoCall, fmt.Sprintf("there is no call %q; it may have ended", id)), nil
+		return script.Failed(NoCall, fmt.Sprintf("there is no call %q; it may have ended", id))
 	case verb == "drop":
-		m.box().Remove(&c)
+		o.box().Remove(&c)
 	case verb == "hold" && c.Held == "":
-		m.box().Remove(&c)
+		o.box().Remove(&c)
 		c.Held = "no final answer in time; the outcome is unknown"
-		m.box().Add(&c)
+		o.box().Add(&c)
 	case verb == "hold":
 	case c.Held == "":
-		return script.Failed(NoCall, fmt.Sprintf("the call %s is not held; it is still sent", id)), nil
+		return script.Failed(NoCall, fmt.Sprintf("the call %s is not held; it is still sent", id))
 	case verb == "answer":
-		if failure = m.deliver(e, c, status, body); failure != nil { // the service's answer stays
-			held, _ := m.box().Find(script.HeldCalls, id)
-			m.box().Remove(&held)
-			m.box().Add(&c)
+		if failure = o.deliver(e, c, status, body); failure != nil { // the service's answer stays
+			held, _ := o.box().Find(script.HeldCalls, id)
+			o.box().Remove(&held)
+			o.box().Add(&c)
 		}
 	case c.Status != 0 && c.Command != "":
-		failure = m.deliver(e, c, c.Status, c.Answer)
+		failure = o.deliver(e, c, c.Status, c.Answer)
 	default:
-		m.box().Remove(&c)
-		c.ID, c.Queued = script.CallID(c.Service, m.effects.NewID()), e.Time/1e6
+		o.box().Remove(&c)
+		c.ID, c.Queued = script.CallID(c.Service, o.effects.NewID()), e.Time/1e6
 		c.Held, c.Status, c.Answer = "", 0, nil
-		m.box().Add(&c)
-		return reply(c.ID), nil
+		o.box().Add(&c)
+		return reply(c.ID)
 	}
 	if failure != nil {
 		if failure.Code == UnknownCommand { // that would say that there is no outbox
 			failure = &core.Failure{Code: Refused, Message: failure.Message}
 		}
-		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
+		return core.Result{Failure: failure}
 	}
-	return core.Result{Value: m.writer.Nothing}, nil
+	return core.Result{Value: o.writer.Nothing}
 }
 
 // resumeCalls records the history in which calls are sent.
-func (m *Machine) resumeCalls(text string) core.Result {
+func (o *outside) resumeCalls(text string) core.Result {
 	var history core.HistoryID
 	if err := history.UnmarshalText([]byte(text)); err != nil {
 		return script.Failed(BadArguments, err.Error())
 	}
-	made, _, _ := m.box().Origin()
-	m.box().SetOrigin(made, history)
-	return core.Result{Value: m.writer.Nothing}
+	made, _, _ := o.box().Origin()
+	o.box().SetOrigin(made, history)
+	return core.Result{Value: o.writer.Nothing}
 }

@@ -198,7 +198,7 @@ func (m *Machine) setBuilds(builds []build) error {
 	m.space.DropOrders(orders)
 	m.space.Commit()
 	m.live, m.builds = m.space.Live(), builds
-	m.findOutbox()
+	m.outside.findOutbox()
 	return nil
 }
 

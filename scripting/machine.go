@@ -42,6 +42,7 @@ type Machine struct {
 	observers observers
 	sweeper   sweeper
 	bulk      bulk
+	outside   outside
 
 	config    Config
 	local     Source
@@ -55,12 +56,7 @@ type Machine struct {
 	ahead     lookahead
 	page      []state.Pair
 
-	outboxAt int // the number of script.OutboxName, or -1
-	outbox   atomic.Pointer[Outbox]
-	onOutbox func() // may be nil
-
-	group     core.GroupID // see UseGroup; zero: core.DefaultGroup
-	outboxSum uint64       // the digest of that collection when outbox was made
+	group core.GroupID // see UseGroup; zero: core.DefaultGroup
 
 	builds  []build // decoded from buildsName
 	stopped atomic.Pointer[[]string]
@@ -114,7 +110,7 @@ func New(src Source, c Config) (*Machine, error) {
 	beginOutbox(s, space, 0)
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
-	m.publishOutbox()
+	m.outside.publishOutbox()
 	return m, nil
 }
 
@@ -146,6 +142,7 @@ func withoutScript(local Source, c Config) *Machine {
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
+	m.outside = outside{active: &m.active, execute: m.executeCallback}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -165,7 +162,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	m.writer, m.space, m.live = s, space, space.Live()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.sweeper.findExpiry()
-	m.findOutbox()
+	m.outside.findOutbox()
 	m.builds, _ = buildsIn(m.live) // Restore has checked them
 }
 

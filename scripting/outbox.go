@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -52,7 +53,7 @@ type Outbox struct {
 // Outbox returns the outbox as of the last batch, or false if no script has had a service. The
 // result must not be modified. It may be called from any goroutine.
 func (m *Machine) Outbox() (Outbox, bool) {
-	if o := m.outbox.Load(); o != nil {
+	if o := m.outside.outbox.Load(); o != nil {
 		return *o, true
 	}
 	return Outbox{}, false
@@ -97,7 +98,7 @@ func (m *Machine) UseGroup(g core.GroupID) {
 
 // OnOutbox has f called after each batch that may have changed the outbox, on the goroutine that
 // applies. f must not block. OnOutbox is called before the machine is used.
-func (m *Machine) OnOutbox(f func()) { m.onOutbox = f }
+func (m *Machine) OnOutbox(f func()) { m.outside.onOutbox = f }
 
 // EncodeAnswer makes the command that ends a pending call and runs its command. A body longer than
 // MaxAnswer is left out. The result is whether the call was pending.
@@ -250,13 +251,24 @@ func (v *view) knowsService(name string, at int) bool {
 		slices.Contains(v.installed.services, name)
 }
 
+// outside ends the calls to outside services, and publishes their summary.
+type outside struct {
+	*active
+	execute func(e *core.Entry, call []byte) *core.Failure // runs the command that gets an answer
+
+	outboxAt  int // the number of script.OutboxName, or -1
+	outbox    atomic.Pointer[Outbox]
+	outboxSum uint64 // the digest of that collection when outbox was made
+	onOutbox  func() // may be nil
+}
+
 // box returns the outbox, which must exist.
-func (m *Machine) box() script.Outbox {
-	return script.Outbox{View: m.live, Space: m.space, At: m.outboxAt}
+func (o *outside) box() script.Outbox {
+	return script.Outbox{View: o.live, Space: o.space, At: o.outboxAt}
 }
 
 // findOutbox finds the outbox after the collections were arranged.
-func (m *Machine) findOutbox() { m.outboxAt = slices.Index(m.space.Names(), script.OutboxName) }
+func (o *outside) findOutbox() { o.outboxAt = slices.Index(o.space.Names(), script.OutboxName) }
 
 // beginOutbox records the entry that first installs a script with a service.
 func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
@@ -270,22 +282,22 @@ func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
 }
 
 // publishOutbox updates the result of Outbox, if the calls or the services have changed.
-func (m *Machine) publishOutbox() {
-	if m.outboxAt < 0 {
-		if m.outbox.Load() != nil {
-			m.outbox.Store(nil)
+func (o *outside) publishOutbox() {
+	if o.outboxAt < 0 {
+		if o.outbox.Load() != nil {
+			o.outbox.Store(nil)
 		}
 		return
 	}
-	was, sum := m.outbox.Load(), m.live.DigestOf(state.Reads(1)<<(m.outboxAt%64))
-	if was != nil && sum == m.outboxSum && slices.Equal(was.Services, m.writer.Services) {
+	was, sum := o.outbox.Load(), o.live.DigestOf(state.Reads(1)<<(o.outboxAt%64))
+	if was != nil && sum == o.outboxSum && slices.Equal(was.Services, o.writer.Services) {
 		return
 	}
-	o := Outbox{Services: m.writer.Services, Loads: m.box().Loads()}
-	o.Made, o.History, _ = m.box().Origin()
-	m.outboxSum = sum
-	m.outbox.Store(&o)
-	if m.onOutbox != nil && (was == nil || len(o.Loads)+len(was.Loads) > 0) {
-		m.onOutbox()
+	now := Outbox{Services: o.writer.Services, Loads: o.box().Loads()}
+	now.Made, now.History, _ = o.box().Origin()
+	o.outboxSum = sum
+	o.outbox.Store(&now)
+	if o.onOutbox != nil && (was == nil || len(now.Loads)+len(was.Loads) > 0) {
+		o.onOutbox()
 	}
 }

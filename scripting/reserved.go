@@ -32,12 +32,12 @@ func (m *Machine) applyReserved(
 			return m.observers.announce(e, a), nil
 		}
 	}
-	if m.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
+	if m.outside.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
 		switch name {
 		case answerCommand:
-			return m.answer(e, a)
+			return m.outside.answer(e, a), m.reloadBroken(e.Index)
 		case callsCommand:
-			return m.operateCalls(e, a)
+			return m.outside.operateCalls(e, a), m.reloadBroken(e.Index)
 		}
 	}
 	switch name {

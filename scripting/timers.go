@@ -69,7 +69,7 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.effects.Notify()
-	m.publishOutbox()
+	m.outside.publishOutbox()
 	converts := m.watchConversions()
 	frees := m.sweeper.isPaced() && m.IsFreeing()
 	if is := converts || m.isBuilding() || frees; is != m.working.Load() {

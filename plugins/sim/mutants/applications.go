@@ -13,7 +13,7 @@ var applications = []Mutant{
 		Violates: "a script sees converted rows",
 	}, {
 		Name: "an answer leaves its call pending", File: "scripting/answers.go",
-		Old: "\tm.box().Remove(&c)\n\tm.space.Commit()\n", New: "",
+		Old: "\to.box().Remove(&c)\n\to.space.Commit()\n", New: "",
 		Violates: "a call has one answer",
 	}, {
 		Name: "a restored cluster sends calls", File: "plugins/internal/outbox/caller.go",
