@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -135,70 +136,85 @@ func (i *installedScript) loadTarget(
 	return next, s, nil
 }
 
+// builder does the work on rows that a new script needs, one step with each @fire: builds before
+// the script is pushed, and conversions after.
+type builder struct {
+	*active
+	observers *observers
+	executing *executing
+	arranged  func() // called when the numbers of collections may have changed
+
+	builds  []build                  // decoded from buildsName
+	stopped atomic.Pointer[[]string] // see StoppedConversions
+	page    []state.Pair
+}
+
+// findBuilds reads the builds after the state or the script was replaced.
+func (b *builder) findBuilds() { b.builds, _ = buildsIn(b.live) } // Restore has checked them
+
 // prepare executes @prepare. Builds that exist already keep their cursors.
-func (m *Machine) prepare(_ *core.Entry, a *arguments) (core.Result, error) {
+func (b *builder) prepare(running *installedScript, a *arguments) core.Result {
 	src, from := a.file(), a.hash()
-	running := m.installed.Load()
 	failure := a.end()
 	if failure == nil {
 		failure = running.checkRunning(from)
 	}
 	if failure != nil {
-		return core.Result{Failure: failure}, nil
+		return core.Result{Failure: failure}
 	}
 	next, s, failure := running.loadTarget(src, running.Language)
 	if failure != nil {
-		return core.Result{Failure: failure}, nil
+		return core.Result{Failure: failure}
 	}
-	builds := neededBuilds(m.live, m.writer, s)
+	builds := neededBuilds(b.live, b.writer, s)
 	for i := range builds {
-		b := &builds[i]
-		b.target = hex.EncodeToString(next.Hash[:])
-		for _, old := range m.builds {
-			if old.collection == b.collection && old.by == b.by {
-				b.next = old.next
+		one := &builds[i]
+		one.target = hex.EncodeToString(next.Hash[:])
+		for _, old := range b.builds {
+			if old.collection == one.collection && old.by == one.by {
+				one.next = old.next
 			}
 		}
 	}
-	if err := m.setBuilds(builds); err != nil {
-		return script.Failed(Refused, err.Error()), nil
+	if err := b.setBuilds(builds); err != nil {
+		return script.Failed(Refused, err.Error())
 	}
-	return (&view{v: m.live}).progress(&arguments{}), nil
+	return (&view{v: b.live}).progress(&arguments{})
 }
 
 // cancel executes @cancel.
-func (m *Machine) cancel(_ *core.Entry, a *arguments) (core.Result, error) {
+func (b *builder) cancel(a *arguments) (core.Result, error) {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	dropped := reply(map[string]any{"builds": len(m.builds)})
-	return dropped, m.setBuilds(nil)
+	dropped := reply(map[string]any{"builds": len(b.builds)})
+	return dropped, b.setBuilds(nil)
 }
 
 // setBuilds replaces the builds, and commits. It fails, and changes nothing, only if there is no
 // room for their collection.
-func (m *Machine) setBuilds(builds []build) error {
-	forgetBuilds(m.space)
-	names := m.writer.Names()
+func (b *builder) setBuilds(builds []build) error {
+	forgetBuilds(b.space)
+	names := b.writer.Names()
 	if len(builds) > 0 {
 		isBuilds := func(name string) bool { return name == buildsName }
-		names = append(slices.DeleteFunc(m.space.Names(), isBuilds), buildsName)
+		names = append(slices.DeleteFunc(b.space.Names(), isBuilds), buildsName)
 	}
-	if _, err := m.space.Arrange(names); err != nil {
-		m.space.Rollback(0)
+	if _, err := b.space.Arrange(names); err != nil {
+		b.space.Rollback(0)
 		return err
 	}
-	orders := m.writer.Orders()
+	orders := b.writer.Orders()
 	orders = append(orders, make([][]string, len(names)-len(orders))...)
 	for i := range builds {
-		m.space.Set(len(names)-1, state.IntegerKey(nil, int64(i)), builds[i].encode())
+		b.space.Set(len(names)-1, state.IntegerKey(nil, int64(i)), builds[i].encode())
 		o := builds[i].order(names)
 		orders[o.Number] = append(orders[o.Number], o.By)
 	}
-	m.space.DropOrders(orders)
-	m.space.Commit()
-	m.live, m.builds = m.space.Live(), builds
-	m.outside.findOutbox()
+	b.space.DropOrders(orders)
+	b.space.Commit()
+	b.live, b.builds = b.space.Live(), builds
+	b.arranged()
 	return nil
 }
 
@@ -210,23 +226,23 @@ func forgetBuilds(space *state.Space) {
 }
 
 // nextBuild returns the number of the first build that is not complete, or -1.
-func (m *Machine) nextBuild() int {
-	return slices.IndexFunc(m.builds, func(b build) bool { return b.next != state.BehindRank })
+func (b *builder) nextBuild() int {
+	return slices.IndexFunc(b.builds, func(one build) bool { return one.next != state.BehindRank })
 }
 
-func (m *Machine) isBuilding() bool { return m.nextBuild() >= 0 }
+func (b *builder) isBuilding() bool { return b.nextBuild() >= 0 }
 
 // stepBuild sorts the next rows, and commits.
-func (m *Machine) stepBuild() {
-	i := m.nextBuild()
+func (b *builder) stepBuild() {
+	i := b.nextBuild()
 	if i < 0 {
 		return
 	}
-	b, names := &m.builds[i], m.space.Names()
-	o := b.order(names)
-	m.page, b.next = rowsOfStep(m.page[:0], m.live, o.Number, b.next)
-	m.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), b.encode())
-	m.space.Sort(o, b.next)
+	one, names := &b.builds[i], b.space.Names()
+	o := one.order(names)
+	b.page, one.next = rowsOfStep(b.page[:0], b.live, o.Number, one.next)
+	b.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), one.encode())
+	b.space.Sort(o, one.next)
 }
 
 // rowsOfStep appends to dst the rows of one step from a key on. It returns the key at which the

@@ -21,7 +21,7 @@ const stepSteps = 250_000
 // StoppedConversions returns the maps whose next row cannot be converted. It may be called
 // from any goroutine.
 func (m *Machine) StoppedConversions() []string {
-	if all := m.stopped.Load(); all != nil {
+	if all := m.builder.stopped.Load(); all != nil {
 		return slices.Clone(*all)
 	}
 	return nil
@@ -83,15 +83,15 @@ func isStopped(v *state.View, number int, c script.Conversion) bool {
 }
 
 // conversions calls f for each conversion that has not ended, until it returns false.
-func (m *Machine) conversions(f func(script.Companion, script.Conversion) bool) {
-	if m.writer.Convert == nil {
+func (b *builder) conversions(f func(script.Companion, script.Conversion) bool) {
+	if b.writer.Convert == nil {
 		return
 	}
-	for _, c := range m.writer.Companions {
+	for _, c := range b.writer.Companions {
 		if c.What != script.Converting {
 			continue
 		}
-		if now, ok := m.writer.ConversionIn(m.live, c.At); ok && !f(c, now) {
+		if now, ok := b.writer.ConversionIn(b.live, c.At); ok && !f(c, now) {
 			return
 		}
 	}
@@ -99,50 +99,50 @@ func (m *Machine) conversions(f func(script.Companion, script.Conversion) bool) 
 
 // watchConversions publishes the conversions that have stopped, and reports whether others
 // continue.
-func (m *Machine) watchConversions() (goOn bool) {
+func (b *builder) watchConversions() (goOn bool) {
 	var stopped []string
-	for c, now := range m.conversions {
-		if isStopped(m.live, c.Of, now) {
-			stopped = append(stopped, m.writer.Collections[c.Of].Name)
+	for c, now := range b.conversions {
+		if isStopped(b.live, c.Of, now) {
+			stopped = append(stopped, b.writer.Collections[c.Of].Name)
 		} else {
 			goOn = true
 		}
 	}
 	if stopped != nil {
-		m.stopped.Store(new(stopped))
-	} else if m.stopped.Load() != nil {
-		m.stopped.Store(nil)
+		b.stopped.Store(new(stopped))
+	} else if b.stopped.Load() != nil {
+		b.stopped.Store(nil)
 	}
 	return goOn
 }
 
 // stepConversion converts the next rows of a map and commits. It returns false if there are none.
-func (m *Machine) stepConversion(e *core.Entry) bool {
-	for c, now := range m.conversions {
-		if isStopped(m.live, c.Of, now) {
+func (b *builder) stepConversion(e *core.Entry) bool {
+	for c, now := range b.conversions {
+		if isStopped(b.live, c.Of, now) {
 			continue
 		}
-		m.executing.set(e.Index, script.Converting, "")
-		now = m.convertRows(c.Of, now)
+		b.executing.set(e.Index, script.Converting, "")
+		now = b.convertRows(c.Of, now)
 		if now.Next == state.BehindRank {
-			m.space.Set(c.At, m.writer.Single, nil)
+			b.space.Set(c.At, b.writer.Single, nil)
 		} else {
-			m.space.Set(c.At, m.writer.Single, now.Encode())
+			b.space.Set(c.At, b.writer.Single, now.Encode())
 		}
-		m.observers.observe(e)
-		m.space.Commit()
+		b.observers.observe(e)
+		b.space.Commit()
 		return true
 	}
 	return false
 }
 
 // convertRows rewrites the rows of one step, and returns the state of the conversion after it.
-func (m *Machine) convertRows(number int, was script.Conversion) script.Conversion {
-	s, now := m.writer, script.Conversion{Earlier: was.Earlier}
-	s.Entry, s.Space, s.View = nil, nil, m.live
-	m.page, now.Next = rowsOfStep(m.page[:0], m.live, number, was.Next)
+func (b *builder) convertRows(number int, was script.Conversion) script.Conversion {
+	s, now := b.writer, script.Conversion{Earlier: was.Earlier}
+	s.Entry, s.Space, s.View = nil, nil, b.live
+	b.page, now.Next = rowsOfStep(b.page[:0], b.live, number, was.Next)
 	var steps int64
-	for _, p := range m.page {
+	for _, p := range b.page {
 		if steps >= stepSteps {
 			now.Next = p.Key
 			break
@@ -153,7 +153,7 @@ func (m *Machine) convertRows(number int, was script.Conversion) script.Conversi
 			break
 		}
 		if steps += s.Used().Steps; val != p.Val {
-			m.space.Set(number, script.Raw(p.Key), script.Raw(val))
+			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
 		}
 	}
 	return now

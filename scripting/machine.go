@@ -43,6 +43,7 @@ type Machine struct {
 	sweeper   sweeper
 	bulk      bulk
 	outside   outside
+	builder   builder
 
 	config    Config
 	local     Source
@@ -54,12 +55,8 @@ type Machine struct {
 	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
 	spent     script.Usage // used by the last command or query
 	ahead     lookahead
-	page      []state.Pair
 
 	group core.GroupID // see UseGroup; zero: core.DefaultGroup
-
-	builds  []build // decoded from buildsName
-	stopped atomic.Pointer[[]string]
 
 	batches batchRun
 	batched opened       // the current call of the batch
@@ -143,6 +140,10 @@ func withoutScript(local Source, c Config) *Machine {
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
 	m.outside = outside{active: &m.active, execute: m.executeCallback}
+	m.builder = builder{
+		active: &m.active, observers: &m.observers, executing: &m.executing,
+		arranged: m.outside.findOutbox,
+	}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -163,7 +164,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.sweeper.findExpiry()
 	m.outside.findOutbox()
-	m.builds, _ = buildsIn(m.live) // Restore has checked them
+	m.builder.findBuilds()
 }
 
 // Ready reports whether a script is installed. It may be called from any goroutine, as Running may,

@@ -23,11 +23,11 @@ func (m *Machine) applyReserved(
 	if m.writer.Rules.Additions { // older logs may have these names as unknown commands
 		switch name {
 		case prepareCommand:
-			return m.prepare(e, a)
+			return m.builder.prepare(m.installed.Load(), a), nil
 		case waitCommand:
 			return m.wait(e, a)
 		case cancelCommand:
-			return m.cancel(e, a)
+			return m.builder.cancel(a)
 		case names.Announce:
 			return m.observers.announce(e, a), nil
 		}

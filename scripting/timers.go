@@ -70,9 +70,9 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 func (m *Machine) notify() {
 	m.effects.Notify()
 	m.outside.publishOutbox()
-	converts := m.watchConversions()
+	converts := m.builder.watchConversions()
 	frees := m.sweeper.isPaced() && m.IsFreeing()
-	if is := converts || m.isBuilding() || frees; is != m.working.Load() {
+	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
 	if next, _ := m.NextTimer(); next != m.nextTold {
@@ -111,8 +111,8 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if m.sweeper.isPaced() {
 		m.sweeper.freePaced(rowsFired)
 	}
-	if !m.stepConversion(e) {
-		m.stepBuild()
+	if !m.builder.stepConversion(e) {
+		m.builder.stepBuild()
 	}
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
