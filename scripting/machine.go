@@ -39,6 +39,9 @@ type Config struct {
 // Machine is a core.StateMachine, a core.Reader and a core.Itemizer that runs a script.
 type Machine struct {
 	active
+
+	// Each part owns the state of one concern, and has no pointer to the Machine. Apply is the only
+	// writer of all. withoutScript connects them.
 	observers observers
 	sweeper   sweeper
 	bulk      bulk
