@@ -23,10 +23,12 @@ import (
 // maxDays bounds the validity of a certificate.
 const maxDays = 36500
 
-var (
-	userName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.@+-]{0,63}$`)
-	hostName = regexp.MustCompile(`^(\*\.)?[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63}){0,15}$`)
-	nodeName = regexp.MustCompile(`^node-[0-9]+$`)
+// The patterns of names. They are compiled where they are used, because that takes milliseconds,
+// which every command would pay at its start.
+const (
+	userPattern = `^[\pL\pN_][\pL\pN_.@+-]{0,63}$`
+	hostPattern = `^(\*\.)?[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63}){0,15}$`
+	nodePattern = `^node-[0-9]+$`
 )
 
 // options are the options of all subcommands.
@@ -142,6 +144,7 @@ func (o options) gateway() ([]issued, error) {
 
 func (o options) clients() ([]issued, error) {
 	var requests []request
+	userName := regexp.MustCompile(userPattern)
 	for _, name := range o.args {
 		if !userName.MatchString(name) {
 			return nil, exit.Usagef("certs client: a name has 1 to 64 letters, digits and _.@+-, got %q",
@@ -168,6 +171,7 @@ func (o options) server(name string) (request, error) {
 		Subject:     pkix.Name{CommonName: name},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
+	hostName, nodeName := regexp.MustCompile(hostPattern), regexp.MustCompile(nodePattern)
 	for _, host := range slices.Compact(hosts) {
 		switch ip := net.ParseIP(strings.Trim(host, "[]")); {
 		case ip != nil:
