@@ -1,10 +1,60 @@
 // Tidelock runs replicated Lua scripts on a cluster. It has the commands of all programs; package
-// cli lists them.
+// cli lists them. Under the name raft-node or raft-client it is that program, so releases contain
+// these as links.
 package main
 
 import (
-	"github.com/tidelock-raft/tidelock/cli"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	tidelock "github.com/tidelock-raft/tidelock/cli"
+	"github.com/tidelock-raft/tidelock/cli/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/node"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 )
 
-func main() { cli.Main() }
+// The name is examined here and not in package cli, because users' programs may have these names.
+func main() {
+	switch name := programOf(os.Args[0]); name {
+	case "raft-node":
+		program.Main(func(s program.Streams) *cli.Command { return node.New(name, s) })
+	case "raft-client":
+		program.Main(func(s program.Streams) *cli.Command { return client.New(name, s) })
+	default:
+		tidelock.Main()
+	}
+}
+
+// maxLinks is the number of symbolic links that programOf follows; Linux follows no more.
+const maxLinks = 40
+
+// programOf returns the program that a command stands for: the one that its file name begins with,
+// as in raft-node.exe or raft-node-0.4. A symbolic link of any other name stands for its target,
+// and everything else for tidelock.
+func programOf(command string) string {
+	for i := range maxLinks {
+		for _, name := range []string{"raft-node", "raft-client", "tidelock"} {
+			if strings.HasPrefix(strings.ToLower(filepath.Base(command)), name) {
+				return name
+			}
+		}
+		if i == 0 {
+			command, _ = exec.LookPath(command) // Readlink fails if it is not found
+		}
+		target, err := os.Readlink(command)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(target) {
+			dir, _ := filepath.Split(command)
+			target = dir + target // Join would remove .., which is wrong after a link to a directory
+		}
+		command = target
+	}
+	return "tidelock"
+}
