@@ -64,8 +64,9 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
 
-test-package: ## install and run the .deb in a new Debian root with systemd; needs root
-	cli/packaging/test.sh
+# b96e3fc is 0.3, whose package has three separate programs.
+test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
+	cli/packaging/test.sh b96e3fc
 
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }

@@ -13,7 +13,8 @@ description: |-
 
 contents:
   - {expand: true, src: "${FILES}/tidelock", dst: /usr/bin/tidelock}
-  - {expand: true, src: "${FILES}/raft-*", dst: /usr/bin/}
+  - {type: symlink, src: ./tidelock, dst: /usr/bin/raft-node}
+  - {type: symlink, src: ./tidelock, dst: /usr/bin/raft-client}
   - {expand: true, src: "${FILES}/tidelock.service", dst: /usr/lib/systemd/system/}
   - {expand: true, src: "${FILES}/tidelock.ini", dst: /etc/tidelock/, type: config|noreplace}
   - {expand: true, src: "${FILES}/man/*", dst: /usr/share/man/man1/}

@@ -44,11 +44,18 @@ for target in "${@:2}"; do
 	name=tidelock_${PACKAGE_VERSION}_${os}_$arch
 	echo "$name"
 	cp -R "$common" "$work/$name"
-	GOOS=$os GOARCH=$arch build "$work/$name" ./cli/{tidelock,raft-node,raft-client}
-	if [ "$os" = windows ]; then
+	if [ "$os" = windows ]; then # a zip file has no links
+		GOOS=$os GOARCH=$arch build "$work/$name" ./cli/{tidelock,raft-node,raft-client}
 		(cd "$work" && zip -qr "out/$name.zip" "$name")
 	else
-		tar -C "$work" -czf "$work/out/$name.tar.gz" "$name"
+		GOOS=$os GOARCH=$arch build "$work/$name" ./cli/tidelock
+		# Unlike a symbolic link, a hard link still works after it is moved to another directory.
+		# The links come last in the archive, so that tidelock can be unpacked without them.
+		mkdir -p "$work/links/$name"
+		ln "$work/$name/tidelock" "$work/links/$name/raft-node"
+		ln "$work/$name/tidelock" "$work/links/$name/raft-client"
+		tar -czf "$work/out/$name.tar.gz" -C "$work" "$name" \
+			-C "$work/links" "$name"/{raft-node,raft-client}
 	fi
 	if [ "$os" = linux ]; then
 		for format in deb rpm; do
@@ -56,7 +63,7 @@ for target in "${@:2}"; do
 				--packager $format --target "$work/out" >/dev/null
 		done
 	fi
-	rm -r "${work:?}/$name"
+	rm -rf "${work:?}/$name" "$work/links"
 done
 
 (cd "$work/out" && sha256sum -- * >"$dist/SHA256SUMS")

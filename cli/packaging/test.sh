@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the release for this machine, boots a new Debian root without a network, and runs
-# testdata/installed.sh in it. Needs root, debootstrap and systemd-nspawn.
+# test.sh COMMIT: builds the release for this machine and the one of an earlier commit, boots a new
+# Debian root without a network, and runs testdata/installed.sh in it. Needs root, debootstrap and
+# systemd-nspawn.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
@@ -20,8 +21,13 @@ bootstrap() {
 	return 1
 }
 
+mkdir "$work/released"
+.ci/released "$1" "$work/released"
+target=linux/$(go env GOHOSTARCH)
+
 quietly bootstrap &
-quietly make release TARGETS="linux/$(go env GOHOSTARCH)" DIST="$work/test"
+quietly make release TARGETS="$target" DIST="$work/test"
+quietly make -C "$work/released" release TARGETS="$target" DIST="$work/test/released" COMMIT="$1"
 wait $!
 
 cp .ci/checks cli/packaging/testdata/installed.sh "$work/test"

@@ -19,21 +19,47 @@ links() {
 	((count > 100)) || fail "only $count links below $1"
 }
 
+# programs DIR: checks that the three programs in DIR are one file, and answer by their names.
+programs() {
+	local name
+	for name in tidelock raft-node raft-client; do
+		[ "$1/$name" -ef "$1/tidelock" ] || fail "$1/$name is not a link to tidelock"
+		prints "^$name $version$" "$1/$name" --version
+	done
+}
+
+# completed PROGRAM WORD: prints what bash offers for the first word after a program.
+completed() (
+	set +eu
+	# shellcheck disable=SC1090
+	. "/usr/share/bash-completion/completions/$1"
+	COMP_WORDS=("$1" "$2") COMP_CWORD=1
+	_tidelock "$1" "$2" "$1"
+	echo "${COMPREPLY[*]}"
+)
+
 prints '\.rpm: OK' sha256sum --check SHA256SUMS
-tar -xzf ./*.tar.gz
+tar -xzf ./*.tar.gz --wildcards --no-wildcards-match-slash '*/tidelock' # it needs no other file
 prints 'commit +[0-9a-f]{40}.formats .*wal=' tidelock_*/tidelock version
+tar -xzf ./*.tar.gz
 version=$(tidelock_*/tidelock version | awk 'NR == 1 { print $2 }')
 [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || fail "the version is $version"
 links "tidelock_${version}_linux_$(dpkg --print-architecture)"
 prints 'passed' tidelock_*/tidelock test tidelock_*/examples/bank
-pass "the archive of $version: checksums, program, links and an example"
+programs tidelock_*/
+mv tidelock_*/raft-client .
+prints "^raft-client $version$" ./raft-client --version
+pass "the archive of $version: checksums, programs, links and an example"
 
 quietly dpkg --install ./*.deb
 prints "^$version$" dpkg-query --show --showformat '${Version}' tidelock
+programs /usr/bin
 links /usr/share/doc/tidelock
 prints '^inactive$' unit ActiveState
 prints 'RAFT_PEERS' zcat /usr/share/man/man1/raft-node.1.gz
 prints '_tidelock' bash -c '. /usr/share/bash-completion/completions/raft-node; complete -p raft-node'
+prints '^--peers$' completed raft-node --peers
+prints '^cluster$' completed raft-client clu
 pass "installed with manual pages and completion, and not started"
 
 quietly systemctl enable --now tidelock
@@ -77,8 +103,24 @@ pass "the watchdog restarts a node that hangs, and its data are there"
 
 quietly dpkg --purge tidelock
 prints '^0$' unit MainPID
-test ! -e /usr/bin/tidelock
+prints '^$' find /usr/bin -name tidelock -o -name 'raft-*'
 test -s /var/lib/tidelock/node1/identity.json
 pass "a purge stops the node, and keeps its data"
+
+rm -r /var/lib/tidelock/node1 /etc/systemd/system/tidelock.service.d
+quietly dpkg --install released/*.deb
+[ ! /usr/bin/raft-node -ef /usr/bin/tidelock ] || fail "the earlier release has links already"
+quietly systemctl enable --now tidelock
+eventually tidelock ready --config $config
+prints '^OK' raft-client put greeting earlier
+pid=$(unit MainPID)
+quietly dpkg --install ./*.deb
+programs /usr/bin
+prints '^$' dpkg --verify tidelock
+prints '^earlier$' raft-client get greeting
+prints "^$pid$" unit MainPID
+systemctl restart tidelock
+eventually prints '^earlier$' raft-client get greeting
+pass "links replace the programs of an earlier release, whose node keeps running and its data"
 
 echo "package: $passed passed, 0 failed"
