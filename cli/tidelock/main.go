@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -24,9 +26,20 @@ func main() {
 	case "raft-node":
 		program.Main(func(s program.Streams) *cli.Command { return node.New(name, s) })
 	case "raft-client":
+		delayFirstCollection()
 		program.Main(func(s program.Streams) *cli.Command { return client.New(name, s) })
 	default:
 		tidelock.Main()
+	}
+}
+
+// delayFirstCollection lets the heap grow twice as far before the first collection, unless GOGC is
+// set. The packages of the other commands allocate 1 MB before main, so a single request would
+// otherwise pay for a collection that the separate raft-client never starts.
+func delayFirstCollection() {
+	if os.Getenv("GOGC") == "" {
+		restore := func(percent int) { debug.SetGCPercent(percent) }
+		runtime.AddCleanup(new(*int), restore, debug.SetGCPercent(200))
 	}
 }
 
