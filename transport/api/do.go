@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 // The defaults of Retry.FirstPause and Retry.LastPause.
@@ -132,7 +133,9 @@ func (s *Sender) Do(
 		if err == nil {
 			return reply, nil
 		}
-		s.wasUnknown = s.wasUnknown || errors.Is(err, core.ErrUnknownOutcome)
+		if errors.Is(err, core.ErrUnknownOutcome) { // the service may notice the deadline first
+			s.wasUnknown, err = true, ctxerr.Mark(err, ctxerr.Of(ctx))
+		}
 		if s.counted != nil && err == s.counted.budget.Refusal() {
 			return reply, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 // lastCallTime is how long before the deadline of its context a wait ends at most, so that the last
@@ -201,7 +202,7 @@ func (w *waiter) do(ctx context.Context, kind core.RequestKind, data []byte) (co
 		select {
 		case <-time.After(stallPause):
 		case <-ctx.Done():
-			return reply, err
+			return reply, ctxerr.Mark(err, ctx.Err())
 		}
 	}
 }

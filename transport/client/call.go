@@ -29,7 +29,7 @@ func (a *call) begin() bool {
 	}
 	endpoint, conn, err := c.pick(&a.task)
 	if errors.Is(err, ErrRestored) { // reported once, by this call
-		a.end(c.finish(&a.task, Reply{}, err))
+		a.end(c.finish(a.ctx, &a.task, Reply{}, err))
 		return true
 	}
 	if err != nil || conn == nil {
@@ -44,7 +44,7 @@ func (a *call) begin() bool {
 func (a *call) answered(r *wire.Reply) {
 	reply, final, err := a.client.handleReply(&a.task, a.endpoint, &a.first, r)
 	if final {
-		a.end(a.client.finish(&a.task, reply, err))
+		a.end(a.client.finish(a.ctx, &a.task, reply, err))
 		return
 	}
 	a.task.fail(err)
@@ -54,7 +54,7 @@ func (a *call) answered(r *wire.Reply) {
 // retry makes further attempts, on a goroutine.
 func (a *call) retry() {
 	if !a.client.spawn(func() { a.end(a.client.retry(a.ctx, &a.task)) }) {
-		a.end(a.client.finish(&a.task, Reply{}, core.ErrClosed))
+		a.end(a.client.finish(a.ctx, &a.task, Reply{}, core.ErrClosed))
 	}
 }
 

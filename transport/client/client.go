@@ -9,6 +9,9 @@
 // they were certainly not carried out: the node is not the leader, is too busy or is shutting down.
 // If one was sent and not answered, it fails with *UnknownOutcome at once.
 //
+// An error that a context has caused also matches context.Canceled or context.DeadlineExceeded. It
+// may come shortly before the deadline, if there is no time for another attempt.
+//
 // The first command opens a session, which is left to expire: closing it would cost another entry
 // in the log.
 //
@@ -26,6 +29,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 // Client talks to a cluster. Its methods may be called from several goroutines.
@@ -141,7 +145,7 @@ func (c *Client) Status(ctx context.Context, endpoint string) (core.NodeStatus, 
 			return status, err
 		}
 	}
-	return status, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	return status, ctxerr.Mark(fmt.Errorf("%w: %w", ErrUnavailable, err), ctxerr.Of(ctx))
 }
 
 // Endpoints lists the known endpoints: first those of Config, then those of leaders that replies

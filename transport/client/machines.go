@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 const (
@@ -176,9 +177,11 @@ func (c *Client) drop(ctx context.Context, name string) (core.GroupID, error) {
 	_, err = c.ask(ctx, "", directory.Request{Verb: directory.Drop, Name: name}, &dropped)
 	if errors.Is(err, core.ErrUnknownOutcome) && before != nil {
 		// It is not repeated: a late first request could then drop the next machine of this name.
-		if d, failed := c.Machines(ctx); failed == nil && live(d, name) == nil {
+		d, failed := c.Machines(ctx)
+		if failed == nil && live(d, name) == nil {
 			return before.ID, nil
 		}
+		err = interrupted(err, contextErrorIn(failed))
 	}
 	return dropped.ID, err
 }
@@ -194,8 +197,9 @@ func (c *Client) create(
 		switch _, err = c.ask(ctx, target, r, g); {
 		case err == nil, live(before, r.Name) != nil && isFailure(err):
 		default:
-			err = &UnknownOutcome{unknown.Endpoint, fmt.Errorf("%w; a second attempt, which may have "+
-				"conflicted with the first: %v", unknown.Err, err)}
+			both := fmt.Errorf("%w; a second attempt, which may have conflicted with the first: %v",
+				unknown.Err, err)
+			err = &UnknownOutcome{unknown.Endpoint, ctxerr.Mark(both, contextErrorIn(err))}
 		}
 	}
 	if err != nil {
@@ -333,6 +337,16 @@ func (c *Client) poll(ctx context.Context, check func(*directory.Directory) (boo
 			return stoppedError{end}
 		}
 	}
+}
+
+// contextErrorIn returns the error of a context that err matches, or nil.
+func contextErrorIn(err error) error {
+	for _, end := range []error{context.Canceled, context.DeadlineExceeded} {
+		if errors.Is(err, end) {
+			return end
+		}
+	}
+	return nil
 }
 
 // stoppedError says why poll has stopped before the outcome.

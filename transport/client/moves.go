@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 // CodeNotAsPlanned is the code of the *core.Failure for moves that have ended with another
@@ -80,8 +81,9 @@ func (c *Client) move(
 			return nil, err
 		}
 		if last.IsMoving() && c.poll(ctx, isSettled) != nil {
-			return nil, failure(directory.CodePending, "earlier moves are still under way, so no new ones "+
+			pending := failure(directory.CodePending, "earlier moves are still under way, so no new ones "+
 				"were started: %s", describeMoves(last))
+			return nil, ctxerr.Mark(pending, ctxerr.Of(ctx))
 		}
 	}
 	if _, err := c.ask(ctx, "", r, &moves); err != nil || r.Plan {

@@ -1,11 +1,15 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
 // maxReasons bounds the endpoints whose errors a message repeats.
@@ -110,4 +114,25 @@ func (t *task) unknownOutcome(end error) error {
 	return &UnknownOutcome{
 		Endpoint: t.unknown.Endpoint, Err: fmt.Errorf("%v; before that: %w", end, t.unknown.Err),
 	}
+}
+
+// end returns the error of ctx if that has ended the task, or nil. A task gives up shortly before
+// the deadline if there is no time for another attempt.
+func (t *task) end(ctx context.Context) error {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline && t.isOutOfTime {
+		return cmp.Or(ctx.Err(), context.DeadlineExceeded)
+	}
+	return ctxerr.Of(ctx)
+}
+
+// interrupted makes an error that reports the lack of an answer also match end, which is the error
+// of a context or nil. An answer stays as it is, even if it has come at the last moment.
+func interrupted(err, end error) error {
+	if unknown, ok := err.(*UnknownOutcome); ok && end != nil { // callers may assert the type
+		return &UnknownOutcome{Endpoint: unknown.Endpoint, Err: ctxerr.Mark(unknown.Err, end)}
+	}
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, core.ErrUnknownOutcome) {
+		return ctxerr.Mark(err, end)
+	}
+	return err
 }

@@ -221,6 +221,7 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 	}
 	reply, err := c.retry(ctx, &opening)
 	if err != nil {
+		t.isOutOfTime = opening.isOutOfTime
 		return 0, err
 	}
 	return session.DecodeID(reply.Value)
@@ -260,19 +261,20 @@ func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error
 // finish ends a task and returns its result. If an earlier attempt may have been carried out, only
 // an answer of the machine is certain, as it holds for all attempts; other errors become unknown
 // outcomes.
-func (c *Client) finish(t *task, r Reply, err error) (Reply, error) {
+func (c *Client) finish(ctx context.Context, t *task, r Reply, err error) (Reply, error) {
 	if t.window != nil {
 		c.sessions.settle(t)
 	}
 	switch {
-	case err == nil || isFailure(err) || errors.Is(err, core.ErrUnknownOutcome):
+	case err == nil || isFailure(err):
 		return r, err
+	case errors.Is(err, core.ErrUnknownOutcome):
 	case t.unknown != nil:
-		return Reply{}, t.unknownOutcome(err)
+		r, err = Reply{}, t.unknownOutcome(err)
 	case t.unanswered && errors.Is(err, ErrUnavailable):
 		err = fmt.Errorf("%w (%w)", err, ErrNoAnswer)
 	}
-	return r, err
+	return r, interrupted(err, t.end(ctx))
 }
 
 func isFailure(err error) bool {

@@ -45,6 +45,8 @@ type task struct {
 	busy    bool  // the last node was busy: pause before the next attempt
 	cause   error // the last error more specific than a timeout
 
+	isOutOfTime bool // too little time was left for another attempt
+
 	at             *endpoint       // the endpoint of the latest attempt
 	endpointErrors []endpointError // one for each endpoint that has failed
 
@@ -116,22 +118,22 @@ func (t *task) fail(cause error) {
 // retry makes attempts until one is final or the deadline has passed.
 func (c *Client) retry(ctx context.Context, t *task) (Reply, error) {
 	if err := ctx.Err(); err != nil { // the caller has given up already
-		return c.finish(t, Reply{}, fmt.Errorf("%w: %w", ErrUnavailable, err))
+		return c.finish(ctx, t, Reply{}, fmt.Errorf("%w: %w", ErrUnavailable, err))
 	}
 	for {
 		if t.cause != nil {
 			if err := c.pause(ctx, t); err != nil {
-				return c.finish(t, Reply{}, err)
+				return c.finish(ctx, t, Reply{}, err)
 			}
 		}
 		if t.needsNumber() {
 			if err := c.assignSequence(ctx, t); err != nil {
-				return c.finish(t, Reply{}, err)
+				return c.finish(ctx, t, Reply{}, err)
 			}
 		}
 		reply, final, err := c.attempt(ctx, t)
 		if final {
-			return c.finish(t, reply, err)
+			return c.finish(ctx, t, reply, err)
 		}
 		t.fail(err)
 	}
@@ -154,8 +156,10 @@ func (c *Client) pause(ctx context.Context, t *task) error {
 	case wait > 0 && errors.Is(t.cause, core.ErrNoGroup) &&
 		(c.config.Machine == "" || t.request.Group != core.DefaultGroup): // else it has just moved
 		return t.cause // all nodes agree
-	case !t.patience.IsZero() && time.Now().After(t.patience),
-		left <= wait, t.rounds > 1 && t.isCertain() && left <= wait+attemptTime:
+	case left <= wait, t.rounds > 1 && t.isCertain() && left <= wait+attemptTime:
+		t.isOutOfTime = true
+		return c.unavailable(t, nil)
+	case !t.patience.IsZero() && time.Now().After(t.patience):
 		return c.unavailable(t, nil)
 	case wait == 0:
 		return nil

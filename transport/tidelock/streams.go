@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -41,7 +42,7 @@ func Watch[T any](ctx context.Context, c Conn, topic string) iter.Seq2[Event[T],
 			})
 		})
 	}, func(err error) error {
-		if stall = err; hasDeadline {
+		if stall = err; hasDeadline || ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return err
@@ -200,7 +201,7 @@ func (l *loop[T]) yield(v T, err error) error {
 func (l *loop[T]) run(ctx context.Context, c Conn, read reader) {
 	err := stream(ctx, c, func(ctx context.Context, s *api.Streams) error {
 		return api.Resume(ctx, func() error { return read(ctx, s) }, func(err error) error {
-			if l.isStalled {
+			if l.isStalled || isEnding(ctx) {
 				return nil
 			}
 			l.isStalled = true
@@ -209,6 +210,16 @@ func (l *loop[T]) run(ctx context.Context, c Conn, read reader) {
 		})
 	})
 	_ = l.yield(*new(T), err) // the last element
+}
+
+// lastMoments is how long before its deadline a stream may give up a query for lack of time.
+const lastMoments = 500 * time.Millisecond
+
+// isEnding reports whether ctx has ended or is about to. It may then be the cause of a stall, so
+// the stream ends with the error of ctx instead.
+func isEnding(ctx context.Context) bool {
+	end, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || hasDeadline && time.Until(end) < lastMoments
 }
 
 // reader reads from streams until there is an error.

@@ -31,7 +31,8 @@ import (
 type Failure = core.Failure
 
 // The errors of this package, for errors.Is. After any error but ErrResult and ErrUnknownOutcome, a
-// command was certainly not carried out.
+// command was certainly not carried out. An error that a context has caused also matches
+// context.Canceled or context.DeadlineExceeded.
 var (
 	// ErrArgument: an argument cannot be encoded. Nothing was sent.
 	ErrArgument = errors.New("tidelock: invalid argument")
