@@ -31,6 +31,10 @@ type fitter struct {
 	triesDecoders bool // run custom decoders, to learn which one fails
 	hasTime       bool // a time.Time was seen
 
+	// For the struct types that have received a table with keys: whether a key has named a field.
+	isFilled     map[reflect.Type]bool
+	refusesEmpty bool // refuse the first table of a type that an earlier run has not filled
+
 	src        []byte
 	r          value.Reader
 	dst        []byte

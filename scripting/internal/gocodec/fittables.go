@@ -1,14 +1,9 @@
 package gocodec
 
 import (
-	"encoding/binary"
 	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
-
-	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -84,63 +79,4 @@ func (f *fitter) record(head value.Token, t reflect.Type, depth int) error {
 		}
 	}
 	return nil
-}
-
-// fields writes those of n pairs that are fields of t, and not nil.
-func (f *fitter) fields(n int, t reflect.Type, depth int) error {
-	l, first := layoutOf(t), f.r
-	f.dst = append(f.dst, msgpcode.Map32, 0, 0, 0, 0)
-	head, written := len(f.dst)-4, uint32(0)
-	var present []string // fields that were looked for, and found
-	for range n {
-		key := f.next()
-		if err := value.CheckKey(key); err != nil {
-			return err
-		}
-		field, isKnown := l.byName[string(key.Bytes)]
-		if isKnown && f.src[f.r.Pos()] != msgpack.CodeNil {
-			f.dst, written = value.AppendString(f.dst, key.Bytes), written+1
-			if err := f.value(field.typ, depth+1); err != nil {
-				return within(stepTo(key), err)
-			}
-			continue
-		}
-		_ = f.r.Skip() // run has checked it
-		if isKnown {
-			continue
-		}
-		if name := l.similar(key.Bytes); name != "" && !slices.Contains(present, name) {
-			if !hasKey(first, n, name) {
-				return refuse("%v has no field %q, but %q; mind the case, or add the tag `msgpack:%q`",
-					t, key.Bytes, name, key.Bytes)
-			}
-			present = append(present, name)
-		}
-		if f.isStrict {
-			return refuse("%v has no field %s", t, show(key))
-		}
-	}
-	binary.BigEndian.PutUint32(f.dst[head:], written)
-	return nil
-}
-
-// similar returns the name of a field that differs from key only in case, or "".
-func (l *layout) similar(key []byte) string {
-	for _, f := range l.fields {
-		if strings.EqualFold(f.name, string(key)) {
-			return f.name
-		}
-	}
-	return ""
-}
-
-// hasKey reports whether one of the n pairs that r reads next has a key.
-func hasKey(r value.Reader, n int, name string) bool {
-	for range n {
-		if key, _ := r.Next(); string(key.Bytes) == name {
-			return true
-		}
-		_ = r.Skip() // run has checked it
-	}
-	return false
 }

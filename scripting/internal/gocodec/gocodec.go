@@ -50,13 +50,14 @@ func encode(dst []byte, v reflect.Value, n normalizer) ([]byte, error) {
 }
 
 // DecodeResult decodes the value that fills src as a t. It skips fields that t lacks, and takes nil
-// for the zero value of any type.
+// for the zero value of any type. The name in a json tag is a second name of a field. It is an error
+// if tables with keys are decoded into a struct type, and none of them names a field.
 func DecodeResult(src []byte, t reflect.Type) (reflect.Value, error) {
 	return decodeValue(src, t, false)
 }
 
-// DecodeArgument is DecodeResult that refuses unknown fields, and nil for a type without nil. The
-// error depends only on src and t.
+// DecodeArgument is DecodeResult that ignores json tags, and refuses unknown fields and nil for a
+// type without nil. The outcome depends only on src and t, and must be the same in all releases.
 func DecodeArgument(src []byte, t reflect.Type) (reflect.Value, error) {
 	return decodeValue(src, t, true)
 }
@@ -64,6 +65,10 @@ func DecodeArgument(src []byte, t reflect.Type) (reflect.Value, error) {
 func decodeValue(src []byte, t reflect.Type, isStrict bool) (reflect.Value, error) {
 	f := fitter{isStrict: isStrict}
 	fitted, err := f.run(src, t)
+	if err == nil && f.hasUnfilled() { // find its path
+		f.refusesEmpty = true
+		_, err = f.run(src, t)
+	}
 	if err != nil {
 		return reflect.Value{}, err
 	}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"encoding"
 	"encoding/json"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,7 +40,8 @@ type layout struct {
 
 	fields  []field // a struct's fields, including inlined ones, in array order
 	byName  map[string]field
-	isArray bool // the struct has the option as_array
+	byJSON  map[string]field // by the names in json tags, except those that byName has
+	isArray bool             // the struct has the option as_array
 }
 
 type field struct {
@@ -46,6 +49,7 @@ type field struct {
 	index      []int
 	typ        reflect.Type
 	omitsEmpty bool
+	jsonName   string // empty: none
 }
 
 // layoutsRegistry has the *layout of each reflect.Type that was asked for.
@@ -60,6 +64,7 @@ func layoutOf(t reflect.Type) *layout {
 	l.hasDecoder = slices.ContainsFunc(decoders, implements)
 	if t.Kind() == reflect.Struct {
 		l.addFields(t)
+		l.addJSONNames()
 		l.losesData = losesData(t, l)
 	}
 	layoutsRegistry.Store(t, l)
@@ -133,7 +138,10 @@ func (l *layout) addFields(t reflect.Type) {
 		if tag.Name == "-" || !s.IsExported() && !s.Anonymous {
 			continue
 		}
-		f := field{cmp.Or(tag.Name, s.Name), s.Index, s.Type, omitsAll || tag.HasOption("omitempty")}
+		f := field{
+			name: cmp.Or(tag.Name, s.Name), index: s.Index, typ: s.Type,
+			omitsEmpty: omitsAll || tag.HasOption("omitempty"), jsonName: jsonNameOf(s),
+		}
 		if !s.Anonymous || tag.HasOption("noinline") || !l.inline(f, tag.HasOption("inline")) {
 			l.fields = append(l.fields, f)
 		}
@@ -161,6 +169,27 @@ func (l *layout) inline(embedded field, isForced bool) bool {
 		}
 	}
 	return true
+}
+
+// addJSONNames fills byJSON. Of fields with the same name, the first of the least nested gets it.
+func (l *layout) addJSONNames() {
+	l.byJSON = map[string]field{}
+	for _, f := range slices.SortedFunc(maps.Values(l.byName), func(a, b field) int {
+		return cmp.Or(len(a.index)-len(b.index), slices.Compare(a.index, b.index))
+	}) {
+		if f.jsonName != "" && l.byName[f.jsonName].typ == nil && l.byJSON[f.jsonName].typ == nil {
+			l.byJSON[f.jsonName] = f
+		}
+	}
+}
+
+func jsonNameOf(f reflect.StructField) string {
+	tag := f.Tag.Get("json")
+	if tag == "-" {
+		return ""
+	}
+	name, _, _ := strings.Cut(tag, ",")
+	return name
 }
 
 func tagOf(f reflect.StructField) *tagparser.Tag { return tagparser.Parse(f.Tag.Get("msgpack")) }

@@ -11,7 +11,8 @@
 //	interface values  decoded as by value.ToAny
 //
 // A struct is decoded from a table by the names of its fields, or from a list by their order. Keys
-// without a field are skipped, unless one differs from a missing field only in case.
+// without a field are skipped, unless one differs from a missing field only in case, or no table of
+// the value names any field of the type. In decoding, the name in a json tag is a second name.
 //
 // A custom decoder reads the canonical form, without these conversions. Extension types other than
 // time are refused.

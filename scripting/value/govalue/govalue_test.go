@@ -244,3 +244,65 @@ func TestInheritedEncoderDropsNoField(t *testing.T) {
 		}
 	}
 }
+
+type account struct {
+	ID      int    `json:"account_id,omitempty"`
+	Balance int    `json:"cents" msgpack:"balance"`
+	Secret  string `json:"-"`
+}
+
+func TestJSONTagIsASecondName(t *testing.T) {
+	type m = map[string]any
+	type swapped struct {
+		A int `json:"B"`
+		B int `json:"A"`
+	}
+	type outer struct {
+		account
+		Own int `json:"cents"`
+	}
+	for _, c := range [][2]string{
+		{decode[account](m{"account_id": 7, "cents": 5, "-": "x"}), "{7 5 } <nil>"},
+		{decode[account](m{"ID": 7, "balance": 5}), "{7 5 } <nil>"},
+		{decode[account](m{"ID": 7, "account_id": "other"}), "{7 0 } <nil>"},
+		{decode[account](m{"account_id": 7, "id": 1}), "{7 0 } <nil>"},
+		{decode[map[string][]account](m{"a": []m{{"cents": 5}}}), "map[a:[{0 5 }]] <nil>"},
+		{decode[swapped](m{"A": 1, "B": 2}), "{1 2} <nil>"},
+		{decode[outer](m{"account_id": 7, "cents": 5}), "{{7 0 } 5} <nil>"},
+		{decode[account](m{"cents": "x"}), `cents: "x" does not fit into int`},
+		{decode[account](m{"ID": 7, "Cents": 5}), "govalue_test.account has no field \"Cents\", but " +
+			"\"cents\"; mind the case, or add the tag `msgpack:\"Cents\"`"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+	comesBack(t, account{7, 5, "s"}, `{"ID":7,"Secret":"s","balance":5}`)
+}
+
+func TestTableThatFillsNoFieldIsAnError(t *testing.T) {
+	type m = map[string]any
+	type lower struct{ cents int }
+	type nested struct {
+		N    int
+		Rows []account
+	}
+	for _, c := range [][2]string{
+		{decode[lower](m{"cents": lower{5}.cents}), `none of the keys "cents" fills a field of ` +
+			"govalue_test.lower: its field cents is not exported; capitalize it, and add a msgpack or " +
+			"json tag"},
+		{decode[*lower](m{"a": 1}), `none of the keys "a" fills a field of govalue_test.lower: it ` +
+			`has no exported field without the tag msgpack:"-"`},
+		{decode[nested](m{"N": 1, "Rows": []m{{}, {"a": 1}}}), `Rows[1]: none of the keys "a" fills a ` +
+			"field of govalue_test.account: its fields are named ID, balance, Secret; add msgpack or " +
+			"json tags"},
+		{decode[[]account]([]m{{"a": 1}, {"cents": 5}, {"a": 1}}), "[{0 0 } {0 5 } {0 0 }] <nil>"},
+		{decode[account](m{"cents": nil, "a": 1}), "{0 0 } <nil>"},
+		{decode[account](m{}), "{0 0 } <nil>"},
+		{decode[struct{}](m{"a": 1}), "{} <nil>"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package gocodec
+
+import (
+	"encoding/binary"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+
+	"github.com/tidelock-raft/tidelock/core/msgpack"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// maxListed is the number of keys, and of fields, that an error lists.
+const maxListed = 4
+
+// fields writes those of n pairs that are fields of t, and not nil.
+func (f *fitter) fields(n int, t reflect.Type, depth int) error {
+	l, first := layoutOf(t), f.r
+	f.dst = append(f.dst, msgpcode.Map32, 0, 0, 0, 0)
+	head, written, isFilled := len(f.dst)-4, uint32(0), false
+	var present []string // fields that were looked for, and found
+	for range n {
+		key := f.next()
+		if err := value.CheckKey(key); err != nil {
+			return err
+		}
+		field, isKnown := l.byName[string(key.Bytes)]
+		name := key.Bytes
+		if !isKnown && !f.isStrict {
+			field, isKnown = l.byJSON[string(key.Bytes)]
+			name = []byte(field.name)
+			if isKnown && (slices.Contains(present, field.name) || hasKey(first, n, field.name)) {
+				present = append(present, field.name)
+				_ = f.r.Skip() // the field's own name counts
+				continue
+			}
+		}
+		if isFilled = isFilled || isKnown; isKnown && f.src[f.r.Pos()] != msgpack.CodeNil {
+			f.dst, written = value.AppendString(f.dst, name), written+1
+			if err := f.value(field.typ, depth+1); err != nil {
+				return within(stepTo(key), err)
+			}
+			continue
+		}
+		_ = f.r.Skip() // run has checked it
+		if isKnown {
+			continue
+		}
+		if field, name := f.similar(l, key.Bytes); name != "" && !slices.Contains(present, field.name) {
+			if !f.hasField(first, n, l, field) {
+				return refuse("%v has no field %q, but %q; mind the case, or add the tag `msgpack:%q`",
+					t, key.Bytes, name, key.Bytes)
+			}
+			present = append(present, field.name)
+		}
+		if f.isStrict {
+			return refuse("%v has no field %s", t, show(key))
+		}
+	}
+	binary.BigEndian.PutUint32(f.dst[head:], written)
+	return f.noteFilled(t, isFilled, first, n)
+}
+
+// similar returns a field with a name that differs from key only in case, and that name, or "".
+func (f *fitter) similar(l *layout, key []byte) (field, string) {
+	for _, field := range l.fields {
+		if strings.EqualFold(field.name, string(key)) {
+			return field, field.name
+		}
+	}
+	for _, field := range l.fields {
+		if f.hasJSONName(l, field) && strings.EqualFold(field.jsonName, string(key)) {
+			return field, field.jsonName
+		}
+	}
+	return field{}, ""
+}
+
+// hasJSONName reports whether the json tag of a field counts.
+func (f *fitter) hasJSONName(l *layout, of field) bool {
+	return !f.isStrict && of.jsonName != "" && l.byJSON[of.jsonName].name == of.name
+}
+
+// hasField reports whether one of the n pairs that r reads next names a field.
+func (f *fitter) hasField(r value.Reader, n int, l *layout, of field) bool {
+	return hasKey(r, n, of.name) || f.hasJSONName(l, of) && hasKey(r, n, of.jsonName)
+}
+
+// hasKey reports whether one of the n pairs that r reads next has a key.
+func hasKey(r value.Reader, n int, name string) bool {
+	for range n {
+		if key, _ := r.Next(); string(key.Bytes) == name {
+			return true
+		}
+		_ = r.Skip() // run has checked it
+	}
+	return false
+}
+
+// noteFilled records whether the n pairs that r reads next have named a field of t. One table that
+// does is enough for a type, because the rows of a list may have different keys. A type without
+// size, such as struct{}, is meant to take nothing.
+func (f *fitter) noteFilled(t reflect.Type, isFilled bool, r value.Reader, n int) error {
+	switch {
+	case f.isStrict || n == 0 || t.Size() == 0 || f.isFilled[t]:
+		return nil
+	case f.refusesEmpty:
+		return errUnfilled(t, r, n)
+	case f.isFilled == nil:
+		f.isFilled = map[reflect.Type]bool{}
+	}
+	f.isFilled[t] = isFilled
+	return nil
+}
+
+// hasUnfilled reports whether no table has named a field of some struct type.
+func (f *fitter) hasUnfilled() bool {
+	for _, isFilled := range f.isFilled {
+		if !isFilled {
+			return true
+		}
+	}
+	return false
+}
+
+// errUnfilled says why none of the n pairs that r reads next names a field of t.
+func errUnfilled(t reflect.Type, r value.Reader, n int) error {
+	var keys, names []string
+	hidden := ""
+	for i := range n {
+		key, _ := r.Next()
+		_ = r.Skip() // run has checked it
+		if i <= maxListed {
+			keys = append(keys, show(key))
+		}
+		if s, ok := t.FieldByName(string(key.Bytes)); ok && !s.IsExported() && hidden == "" {
+			hidden = s.Name
+		}
+	}
+	for _, field := range layoutOf(t).fields {
+		names = append(names, field.name)
+	}
+	cause := "its fields are named " + listed(names) + "; add msgpack or json tags"
+	if hidden != "" {
+		cause = "its field " + hidden + " is not exported; capitalize it, and add a msgpack or json tag"
+	} else if len(names) == 0 {
+		cause = `it has no exported field without the tag msgpack:"-"`
+	}
+	return refuse("none of the keys %s fills a field of %v: %s", listed(keys), t, cause)
+}
+
+func listed(words []string) string {
+	if len(words) > maxListed {
+		words = append(words[:maxListed:maxListed], "…")
+	}
+	return strings.Join(words, ", ")
+}
