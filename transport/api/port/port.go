@@ -9,6 +9,9 @@
 // Each protocol takes its connections from a net.Listener of its own, which Share returns. A
 // connection that begins with other bytes receives a list of the protocols, and is closed.
 //
+// A connection that has sent nothing stays open, because pools connect ahead of use. After 5 s it
+// gives its slot to a new connection that finds the port full.
+//
 // With Config.TLS the port does the handshake. Then the names that the client has offered in it
 // (ALPN) select the protocol, or else the first decrypted bytes. Such a connection has the method
 // ConnectionState of tls.Conn.
@@ -16,6 +19,7 @@ package port
 
 import (
 	"cmp"
+	"container/list"
 	"errors"
 	"log/slog"
 	"net"
@@ -31,7 +35,8 @@ import (
 const (
 	// DefaultMaxConns is the default of Config.MaxConns.
 	DefaultMaxConns = 1024
-	// firstTime is the time for the first bytes of a connection, a TLS handshake included.
+	// firstTime is the time from the first byte of a connection until its protocol is known, a TLS
+	// handshake included. While slots are short, it is also the time for the first byte.
 	firstTime = 5 * time.Second
 	// maxRefused bounds the connections beyond MaxConns that are told why they are refused.
 	maxRefused = 64
@@ -62,6 +67,7 @@ type Port struct {
 	conns  map[*conn]bool // open connections; true: the protocol is not known yet
 	remote map[string]int // the number of conns from each address
 	excess []*conn        // the conns beyond MaxConns, oldest first; they use no slot
+	silent list.List      // the conns with a slot that have sent nothing, oldest first
 	closed bool
 }
 
@@ -154,7 +160,7 @@ func (p *Port) Route(link net.Conn) {
 		_ = link.Close()
 		return
 	}
-	if c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns; c.isExcess {
+	if c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.evict(); c.isExcess {
 		if len(p.excess) == maxRefused { // silent ones must not keep a probe out
 			oldest := p.excess[0]
 			p.forget(oldest)
@@ -164,12 +170,11 @@ func (p *Port) Route(link net.Conn) {
 	}
 	p.conns[c] = true
 	p.remote[c.from]++
-	p.running.Go(func() { p.route(c) }) // ends within firstTime and linger, or with Close
+	p.running.Go(func() { p.route(c) }) // ends after the first bytes, or with evict or Close
 }
 
 // route reads the first bytes of a connection.
 func (p *Port) route(c *conn) {
-	_ = c.SetDeadline(time.Now().Add(firstTime))
 	link, s, err := p.open(c)
 	switch {
 	case err != nil: // it has said nothing, or its handshake has failed
@@ -195,7 +200,7 @@ func (p *Port) route(c *conn) {
 // open reads the first bytes of a connection. It returns the connection to use, which is c without
 // TLS, and its share, which is nil if no protocol fits.
 func (p *Port) open(c *conn) (link net.Conn, s *share, err error) {
-	if c.head, err = readHead(c.Conn); err != nil {
+	if c.head, err = p.readHead(c, c.Conn); err != nil {
 		return nil, nil, err
 	}
 	if p.config.TLS != nil && string(c.head[:2]) == firstOfTLS {
@@ -221,6 +226,7 @@ func (p *Port) forget(c *conn) {
 		return
 	}
 	delete(p.conns, c)
+	p.endSilence(c)
 	if c.isExcess {
 		p.excess = slices.DeleteFunc(p.excess, func(o *conn) bool { return o == c })
 	}

@@ -1,6 +1,7 @@
 package port
 
 import (
+	"container/list"
 	"io"
 	"net"
 	"slices"
@@ -67,13 +68,6 @@ func (p *Port) recognize(h head) *share {
 // head is the first bytes of a connection, as far as Read has not returned them.
 type head []byte
 
-// readHead reads at least two bytes.
-func readHead(r io.Reader) (head, error) {
-	h := make(head, headBytes)
-	n, err := io.ReadAtLeast(r, h, 2)
-	return h[:n], err
-}
-
 // read reads from h, and from rest once h is empty.
 func (h *head) read(rest io.Reader, b []byte) (int, error) {
 	if len(*h) == 0 {
@@ -94,6 +88,9 @@ type conn struct {
 
 	from     string // the remote address
 	isExcess bool   // accepted while the port was full
+
+	silence     *list.Element // in Port.silent; nil: not there; guarded by Port.mu, as is the next
+	silentSince time.Time
 }
 
 // Read implements net.Conn.

@@ -39,7 +39,7 @@ func (p *Port) handshake(c *conn) (net.Conn, *share, error) {
 	if named != nil {
 		return encrypted, named, nil // net/http speaks HTTP/2 only on a *tls.Conn
 	}
-	head, err := readHead(encrypted)
+	head, err := p.readHead(c, encrypted)
 	if err != nil {
 		return nil, nil, err
 	}
