@@ -41,6 +41,9 @@ func init() {
 		s, err := wal.Open(hasty{e.FS}, e.Dir, wal.Config{SegmentBytes: 4 << 10, Inline: true, Salt: 1})
 		return modest{s}, err
 	})
+	plugins.RegisterStore("cramped", func(plugins.Env, struct{}) (core.Store, error) {
+		return cramped{modest{stored.New()}}, nil
+	})
 	plugins.RegisterMachine("dice", func(plugins.Env, struct{}) (core.StateMachine, error) {
 		m, err := scripting.New(scripting.Default(), scripting.Config{})
 		return &dice{m}, err
@@ -55,6 +58,18 @@ func (m modest) Write(batch []core.Update) error {
 		return core.ErrTooLarge
 	}
 	return m.Store.Write(batch)
+}
+
+// cramped has room for about 8 groups.
+type cramped struct{ core.Store }
+
+func (cramped) Volatile() bool { return true }
+
+func (c cramped) Write(batch []core.Update) error {
+	if groups, _ := c.Groups(); len(groups) > 8 {
+		return core.ErrTooLarge
+	}
+	return c.Store.Write(batch)
 }
 
 // endless accepts any number of calls of Close.
@@ -95,6 +110,7 @@ func TestVerifyNamesTheRuleThatABrokenPluginBreaks(t *testing.T) {
 	for name, want := range map[string]string{
 		"endless":   "FAIL    CloseTwice            A second Close returns ErrClosed.",
 		"forgetful": "FAIL    Reopen                A store that is opened after Close has all that",
+		"cramped":   "FAIL    ManyGroups            Store keeps the hard state, the log and the",
 		"hasty":     "FAIL    PowerCutAfterWrite    When Write returns nil, everything is synced.",
 		"dice": "FAIL    Deterministic         A StateMachine is a deterministic automaton over " +
 			"commands.",

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,33 +19,6 @@ var diskRules = []rule{
 	{"SlowDisk", "When Write returns nil, everything is synced.", checkSlowDisk},
 	{"Rot", "State returns the state of a group. Errors: ErrNoGroup, ErrCorrupt, ErrClosed.",
 		checkRot},
-}
-
-// checkFullDisk fills the disk before each operation of a history, until the store is reopened.
-func checkFullDisk(b *bench) error {
-	return b.everyOperation(func(h *history, seed uint64, at int) error {
-		full := &countdown{at: at, fault: syscall.ENOSPC, more: true}
-		hook := func(op vfs.Op) error {
-			err := full.hook(op)
-			switch op.Kind {
-			case vfs.OpCreate, vfs.OpMkdir, vfs.OpWrite, vfs.OpPreallocate:
-				return err
-			}
-			return nil
-		}
-		fresh := &bench{Subject: b.Subject, disk: vfs.NewMemory(seed), hook: hook, dir: b.dir}
-		acknowledged := 0
-		if err := fresh.open(); err == nil {
-			if acknowledged, err = h.play(fresh.store); err != nil {
-				err = poisoned(fresh.store, err, h)
-			}
-			fresh.store.Close() // may fail, too
-			if err != nil {
-				return fmt.Errorf("disk full at %v: %w", full.failedOp(), err)
-			}
-		}
-		return fresh.survives(h, acknowledged, full.failedOp())
-	})
 }
 
 // patience bounds operations that do not wait for the disk.

@@ -14,7 +14,8 @@ import (
 const descriptors = "/proc/self/fd"
 
 // withFault calls do while the descriptors by which the process writes to files below dir lead to
-// something else: to the same file for reading only, or to /dev/null, which cannot be synced.
+// something else: to the same file for reading only, to /dev/null, which cannot be synced, or to
+// /dev/full.
 func withFault(dir string, fault fileFault, do func() error) (err error) {
 	list, err := os.ReadDir(descriptors)
 	if err != nil {
@@ -31,8 +32,11 @@ func withFault(dir string, fault fileFault, do func() error) (err error) {
 			continue
 		}
 		other, mode := path, os.O_RDONLY
-		if fault == syncsFail && flags&syscall.O_DSYNC == 0 { // else a write is its own sync
+		switch {
+		case fault == syncsFail && flags&syscall.O_DSYNC == 0: // else a write is its own sync
 			other, mode = os.DevNull, os.O_RDWR
+		case fault == diskIsFull:
+			other, mode = "/dev/full", os.O_WRONLY // a read fails, instead of returning zeros
 		}
 		restore, err := replace(fd, path, other, mode)
 		if err != nil {

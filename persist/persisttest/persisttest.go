@@ -11,7 +11,7 @@
 // If a store does all I/O on the given vfs.FS, the suite also simulates disk errors and power cuts
 // at every operation. A store with other I/O uses the directory, which exists on the host's file
 // system. On Linux the suite still sees which of its pages are synced, and makes its open files
-// fail; the other checks with faults return ErrNotApplicable.
+// fail or fill up; the other checks with faults return ErrNotApplicable.
 //
 // The package checks behaviour, not speed.
 package persisttest
@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -35,8 +36,8 @@ type Subject struct {
 	Volatile bool
 	// Background is set for a store with background work, whose operations vary in number and order.
 	Background bool
-	// Small skips the check RealSizes, which takes seconds. Use it for further runs on a store that
-	// has already passed that check.
+	// Small skips the check RealSizes and the long log of Drops, which take seconds. Use it for
+	// further runs on a store that has already passed them.
 	Small bool
 }
 
@@ -89,12 +90,11 @@ func runChecks(t *testing.T, checks []Check, s Subject) {
 // Checks returns all checks of a core.Store.
 func Checks() []Check {
 	var list []Check
-	for _, group := range [][]rule{readRules, writeRules, crashRules, diskRules, useRules} {
-		for _, r := range group {
-			list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(s Subject) error {
-				return withBench(s, r.check)
-			}})
-		}
+	all := slices.Concat(readRules, writeRules, crashRules, diskRules, useRules, groupRules)
+	for _, r := range all {
+		list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(s Subject) error {
+			return withBench(s, r.check)
+		}})
 	}
 	return list
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/persisttest"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
@@ -261,6 +262,18 @@ var brokenStores = map[string]struct {
 	}},
 	"hides damage from readers": {"Rot", wrapped(func(s store) store { return hidesDamage{s} })},
 	"begins anew when damaged":  {"Rot", persisttest.Subject{Open: shrugs}},
+
+	"lacks a table for one group":       {"ManyGroups", withTables(directory.MaxNodeReplicas, false)},
+	"limits the groups of a batch":      {"ManyGroups", refusing(isWide)},
+	"frees no table":                    {"Drops", withTables(4096, true)},
+	"cannot drop a long log":            {"Drops", refusing(dropsLongLog)},
+	"keeps the vote of a dropped group": {"Drops", inMemory(keepsVotes)},
+	"does not sync a drop":              {"Drops", persisttest.Subject{Open: openLazyDropper, Small: true}},
+
+	"stays full":                {"FullDisk", onceFull("stays full")},
+	"stays short of space":      {"FullDisk", onceFull("stays short")},
+	"changes with ErrFull":      {"FullDisk", onceFull("changes")},
+	"calls every error ErrFull": {"FullDisk", wrapped(func(s store) store { return callsAllFull{s} })},
 }
 
 // TestBrokenStoresAreFound runs in virtual time, where no timer expires while a goroutine can run.

@@ -95,6 +95,7 @@ type fileFault string
 const (
 	writesFail fileFault = "every write to its files fails"
 	syncsFail  fileFault = "every sync of its files fails"
+	diskIsFull fileFault = "the disk of its files is full"
 )
 
 // checkRealErrors makes the open files of a store fail during one Write.
@@ -122,6 +123,7 @@ func (b *bench) suffer(fault fileFault) error {
 	next := core.Update{Group: 1, Entries: entries(3, 11, 13)}
 	after := before.clone()
 	after.apply(next)
+	hadRoom := !isShort(b.store)
 	var failed error
 	var left image
 	err = withFault(b.dir, fault, func() (err error) {
@@ -131,6 +133,15 @@ func (b *bench) suffer(fault fileFault) error {
 	})
 	if err != nil {
 		return err
+	}
+	if errors.Is(failed, core.ErrFull) && fault == diskIsFull {
+		if err = b.isUnchanged(before.describe()); err == nil {
+			err = b.repeat([]core.Update{next}, hadRoom)
+		}
+		if err != nil {
+			return fmt.Errorf("the disk is full, and Write has returned ErrFull: %w", err)
+		}
+		return b.keeps(after)
 	}
 	if failed != nil {
 		return errors.Join(poisoned(b.store, failed, newHistory(1)),

@@ -72,6 +72,17 @@ func (recordLocks) Lock(path string) (io.Closer, error) {
 	return f, syscall.FcntlFlock(f.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK})
 }
 
+// callsFirstFull returns ErrFull for the error that makes it unusable.
+type callsFirstFull struct{ core.Store }
+
+func (s callsFirstFull) Write(batch []core.Update) error {
+	err := s.Store.Write(batch)
+	if err != nil && !errors.Is(err, core.ErrPoisoned) {
+		return core.ErrFull
+	}
+	return err
+}
+
 func TestStoresWithTheirOwnSystemCallsAreWatched(t *testing.T) {
 	sound := onMachine(func(fs vfs.FS) vfs.FS { return fs })
 	neverSyncs := onMachine(func(fs vfs.FS) vfs.FS {
@@ -95,6 +106,15 @@ func TestStoresWithTheirOwnSystemCallsAreWatched(t *testing.T) {
 			"every write to its files fails: Write returned nil"},
 		{"Poisoned", onMachine(func(fs vfs.FS) vfs.FS { return careless{fs, false} }),
 			"every sync of its files fails: Write returned nil"},
+		{"FullDisk", sound, ""},
+		{"FullDisk", persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
+			s, err := sound.Open(fs, dir)
+			return goesOn{s}, err
+		}}, "write after a failed write"},
+		{"FullDisk", persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
+			s, err := sound.Open(fs, dir)
+			return callsFirstFull{s}, err
+		}}, "write the batch again once there is room"},
 		{"Lock", onMachine(func(fs vfs.FS) vfs.FS { return recordLocks{fs} }), ""},
 		{"PowerCut", sound, "does not use Env.FS"},
 	} {

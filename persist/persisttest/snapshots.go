@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -60,6 +61,9 @@ var snapshotRules = []struct {
 	{"CommitPowerCut", "Commit makes the body durable (content, then name, then directory) " +
 		"and returns its size in bytes and its checksum (CRC-64/ECMA of the body).",
 		checkCommitPowerCut},
+	{"BodiesOfManyGroups", "A body is identified by group and position.", checkManyBodies},
+	{"BodyOnFullDisk", "After ErrSync the node stops; after any other error, the call may be " +
+		"repeated.", checkBodyOnFullDisk},
 }
 
 // snapshotBench is the environment of a check of snapshots.
@@ -310,4 +314,81 @@ func (s *snapshotBench) survived(committed map[core.Index]bool) error {
 		}
 	}
 	return nil
+}
+
+// checkManyBodies keeps a body for as many groups as a node may hold. Then it drops groups as a node
+// does, by a Retain without positions, and replaces them.
+func checkManyBodies(s *snapshotBench) error {
+	k, err := s.open()
+	if err != nil {
+		return err
+	}
+	ids := groupIDs(0, nodeGroups+groupsBatch)
+	bodyOf := func(g core.GroupID) []byte { return fmt.Append(nil, "body of ", g) }
+	for i, g := range ids {
+		if i >= nodeGroups {
+			old := ids[i-nodeGroups]
+			if err := errors.Join(k.Retain(old), listed(k, old), k.Retain(old)); err != nil {
+				return fmt.Errorf("drop group %d: %w", old, err)
+			}
+		}
+		if err := keep(k, g, at(7), bodyOf(g)); err != nil {
+			return fmt.Errorf("a node may hold %d groups: body number %d: %w", nodeGroups, i+1, err)
+		}
+	}
+	for _, g := range ids[groupsBatch:] {
+		r, err := k.Open(g, at(7))
+		if err != nil {
+			return fmt.Errorf("open the body of group %d: %w", g, err)
+		}
+		got, err := io.ReadAll(io.NewSectionReader(r, 0, r.Size()))
+		if err = errors.Join(err, r.Close()); err != nil || !bytes.Equal(got, bodyOf(g)) {
+			return mismatch(err, "got %.40q, want %q", got, bodyOf(g))
+		}
+	}
+	return nil
+}
+
+// checkBodyOnFullDisk fills the disk before every operation for a body. That must be reported and
+// leave the older body intact. Once there is room, the body is written again.
+func checkBodyOnFullDisk(s *snapshotBench) error {
+	if s.Volatile {
+		return errVolatile
+	}
+	older, body := randomBody(10), randomBody(140_000)
+	for n := 1; n < maxOps; n++ {
+		full, isArmed := fullAt(n), new(atomic.Bool)
+		fresh := &snapshotBench{Keeper: s.Keeper, bench: &bench{disk: vfs.NewMemory(1), dir: s.bench.dir}}
+		fresh.bench.hook = func(op vfs.Op) error {
+			if !isArmed.Load() {
+				return nil
+			}
+			return full.hook(op)
+		}
+		k, err := fresh.open()
+		if err == nil {
+			err = keep(k, 1, at(1), older)
+		}
+		if err != nil {
+			return err
+		}
+		isArmed.Store(true)
+		err = keep(k, 1, at(2), body)
+		if isArmed.Store(false); full.left() == n {
+			return errOwnFiles
+		}
+		if err != nil && !errors.Is(err, core.ErrSync) {
+			err = keep(k, 1, at(2), body)
+		}
+		if err == nil {
+			err = errors.Join(checkBody(k, 1, at(1), older), checkBody(k, 1, at(2), body))
+		}
+		if err != nil && !errors.Is(err, core.ErrSync) {
+			return fmt.Errorf("disk full at %v, then room again: %w", full.failedOp(), err)
+		}
+		if full.left() > 0 {
+			return nil
+		}
+	}
+	return fmt.Errorf("more than %d operations", maxOps)
 }
