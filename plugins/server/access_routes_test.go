@@ -113,6 +113,7 @@ var routeRoles = []struct {
 	{"redis connection", users, redisLines("ping")},
 	{"redis pubsub", readers, redisLines("pubsub numpat")},
 	{"redis server", operators, redisLines("client list")},
+	{"redis traffic", operators, redisLines("slowlog len")},
 	{"redis call", users, redisLines("unknown")},
 	{"redis call", readers, redisLines("get x")},
 	{"redis call", writers, redisLines("put x 1")},

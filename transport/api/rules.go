@@ -91,6 +91,7 @@ var Rules = map[string]Rule{
 	"redis connection": operation(access.Describe),
 	"redis pubsub":     operation("status"),
 	"redis server":     operation("debug"),
+	"redis traffic":    operation("log"),
 	"redis call":       deferred(access.Command, ""),
 	"redis subscribe":  deferred(access.Topic, ""),
 

@@ -1,10 +1,8 @@
 package redisapi
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // maxNameBytes limits the name of a connection.
@@ -35,53 +33,75 @@ func (c *conn) setName(name string) error {
 	if len(name) > maxNameBytes {
 		return errorf("ERR a client name has %d bytes, at most %d", len(name), maxNameBytes)
 	}
-	if strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' }) {
+	if strings.ContainsFunc(name, isSpecial) {
 		return errorf("ERR Client names cannot contain spaces, newlines or special characters.")
 	}
 	c.label.Store(&name)
 	return nil
 }
 
-// summary returns the line of CLIENT LIST. It may be called from any goroutine.
-func (c *conn) summary() string {
-	flags, version := "N", 2
-	if c.waiter.Load() != nil {
-		flags = "b"
+// isSpecial reports whether a character could break a line of CLIENT LIST.
+func isSpecial(r rune) bool { return r < '!' || r > '~' }
+
+func (c *conn) clientSetInfo(args []string) error {
+	field := map[string]*string{"lib-name": &c.shown.library, "lib-ver": &c.shown.version}
+	to := field[strings.ToLower(args[0])]
+	switch {
+	case to == nil:
+		return errorf("ERR Unrecognized option '%.*s'", maxShown, args[0])
+	case len(args[1]) > maxNameBytes:
+		return errorf("ERR %s has %d bytes, at most %d", args[0], len(args[1]), maxNameBytes)
 	}
-	if c.isRESP3.Load() {
-		version = 3
-	}
-	c.server.hub.mu.Lock()
-	defer c.server.hub.mu.Unlock()
-	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d flags=%s db=%d sub=%d psub=%d resp=%d\n",
-		c.id, c.link.RemoteAddr(), c.link.LocalAddr(), *c.label.Load(), time.Since(c.opened)/time.Second,
-		flags, c.db.Load(), len(c.channels[byName]), len(c.channels[byPattern]), version)
+	c.shown.mu.Lock()
+	defer c.shown.mu.Unlock()
+	*to = args[1]
+	return c.ok()
 }
 
-func (c *conn) clientInfo([]string) error {
-	c.w.verbatim(c.summary())
+// redirect returns the id of the connection that gets the invalidations: 0 for c itself, and -1 if
+// tracking is off.
+func (c *conn) redirect() int64 {
+	switch {
+	case c.tracker == nil:
+		return -1
+	case c.tracker.to == c:
+		return 0
+	}
+	return c.tracker.to.id
+}
+
+func (c *conn) clientGetRedir([]string) error {
+	c.w.integer(c.redirect())
 	return nil
 }
 
-func (c *conn) clientList([]string) error {
-	var b strings.Builder
-	for _, other := range c.server.connections() {
-		b.WriteString(other.summary())
+func (c *conn) clientTrackingInfo([]string) error {
+	flags, prefixes := []string{"off"}, []string(nil)
+	if t := c.tracker; t != nil {
+		flags, prefixes = []string{"on"}, t.prefixes
+		for _, f := range []struct {
+			isSet bool
+			name  string
+		}{
+			{t.isBroadcast, "bcast"},
+			{t.isOptIn, "optin"}, {t.isOptIn && t.isException, "caching-yes"},
+			{t.isOptOut, "optout"}, {t.isOptOut && t.isException, "caching-no"},
+			{t.to.out.hasEnded(), "broken_redirect"},
+		} {
+			if f.isSet {
+				flags = append(flags, f.name)
+			}
+		}
 	}
-	c.w.verbatim(b.String())
-	return nil
-}
-
-func (c *conn) clientKill(args []string) error {
-	if !strings.EqualFold(args[0], "id") {
-		return errorf("ERR syntax error, want CLIENT KILL ID id")
-	}
-	other := c.server.connection(args[1])
-	found := other != nil && other != c
-	if found {
-		other.out.close(0)
-	}
-	c.w.boolean(found)
+	c.w.pairs(3)
+	c.w.text("flags")
+	c.w.set(len(flags))
+	c.w.text(flags...)
+	c.w.text("redirect")
+	c.w.integer(c.redirect())
+	c.w.text("prefixes")
+	c.w.array(len(prefixes))
+	c.w.text(prefixes...)
 	return nil
 }
 

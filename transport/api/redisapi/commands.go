@@ -23,6 +23,7 @@ const (
 	user     = "redis connection"
 	reader   = "redis pubsub"
 	operator = "redis server"
+	auditor  = "redis traffic"
 	checked  = "redis call"
 	watcher  = "redis subscribe"
 )
@@ -32,6 +33,8 @@ const (
 	whileSubscribed = 1 << iota // a subscriber in RESP 2 may send it
 	unqueued                    // it runs at once after MULTI
 	noTransaction               // it is refused after MULTI
+	yields                      // a function of the machine with its name takes precedence
+	alias                       // it is carried out by a function of the machine redis; see aliases
 
 	subscribing = whileSubscribed | noTransaction
 )
@@ -59,6 +62,30 @@ var commands = map[string]command{
 	"readonly":     {(*conn).noCluster, 0, 0, user, 0},
 	"readwrite":    {(*conn).noCluster, 0, 0, user, 0},
 
+	// These are newer than the machines that may have functions of the same names.
+	"ssubscribe":   {(*conn).ssubscribe, 1, many, watcher, subscribing | yields},
+	"sunsubscribe": {(*conn).sunsubscribe, 0, many, watcher, subscribing | yields},
+	"spublish":     {nil, 2, 2, checked, alias | yields},
+	"substr":       {nil, 3, 3, checked, alias | yields},
+	"monitor":      {(*conn).monitor, 0, 0, auditor, noTransaction | yields},
+	"role":         {(*conn).role, 0, 0, user, yields},
+	"wait":         {(*conn).waitForReplicas, 2, 2, user, yields},
+	"lastsave":     {(*conn).lastSave, 0, 0, user, yields},
+	"slowlog": yielding(group("slowlog", map[string]command{
+		"get":   {(*conn).slowlogGet, 0, 1, auditor, 0},
+		"len":   {(*conn).slowlogLen, 0, 0, auditor, 0},
+		"reset": {(*conn).slowlogReset, 0, 0, operator, 0},
+	})),
+	"latency": yielding(group("latency", map[string]command{
+		"latest":    {(*conn).emptyList, 0, 0, user, 0},
+		"history":   {(*conn).emptyList, 1, 1, user, 0},
+		"histogram": {(*conn).emptyMap, 0, many, user, 0},
+	})),
+	"acl": yielding(group("acl", map[string]command{"whoami": {(*conn).whoAmI, 0, 0, user, 0}})),
+	"module": yielding(group("module", map[string]command{
+		"list": {(*conn).emptyList, 0, 0, user, 0},
+	})),
+
 	// A web page can make a browser send HTTP here, with commands in the body.
 	"host:": {(*conn).quit, 0, many, public, whileSubscribed | unqueued},
 
@@ -66,16 +93,19 @@ var commands = map[string]command{
 		"id":       {(*conn).clientID, 0, 0, user, 0},
 		"getname":  {(*conn).clientGetName, 0, 0, user, 0},
 		"setname":  {(*conn).clientSetName, 1, 1, user, 0},
-		"setinfo":  {(*conn).accept, 2, 2, user, 0},
+		"setinfo":  {(*conn).clientSetInfo, 2, 2, user, 0},
 		"no-evict": {(*conn).accept, 1, 1, user, 0},
 		"no-touch": {(*conn).accept, 1, 1, user, 0},
 		"info":     {(*conn).clientInfo, 0, 0, user, 0},
 		"reply":    {(*conn).clientReply, 1, 1, user, 0},
 		"tracking": {(*conn).clientTracking, 1, many, user, 0},
 		"caching":  {(*conn).clientCaching, 1, 1, checked, 0},
-		"list":     {(*conn).clientList, 0, 0, operator, 0},
-		"kill":     {(*conn).clientKill, 2, 2, operator, 0},
+		"list":     {(*conn).clientList, 0, many, operator, 0},
+		"kill":     {(*conn).clientKill, 1, many, operator, 0},
 		"unblock":  {(*conn).clientUnblock, 1, 2, operator, 0},
+
+		"getredir":     {(*conn).clientGetRedir, 0, 0, user, 0},
+		"trackinginfo": {(*conn).clientTrackingInfo, 0, 0, user, 0},
 	}),
 	"config": group("config", map[string]command{
 		"get":       {(*conn).configGet, 1, many, user, 0},
@@ -86,8 +116,14 @@ var commands = map[string]command{
 		"channels": {(*conn).pubsubChannels, 0, 1, reader, 0},
 		"numsub":   {(*conn).pubsubNumsub, 0, many, reader, 0},
 		"numpat":   {(*conn).pubsubNumpat, 0, 0, reader, 0},
+
+		"shardchannels": {(*conn).pubsubShardChannels, 0, 1, reader, 0},
+		"shardnumsub":   {(*conn).pubsubShardNumsub, 0, many, reader, 0},
 	}),
-	"function": group("function", map[string]command{"flush": {(*conn).accept, 0, 1, user, 0}}),
+	"function": group("function", map[string]command{
+		"flush": {(*conn).accept, 0, 1, user, 0},
+		"list":  {(*conn).emptyList, 0, 3, user, 0},
+	}),
 }
 
 // group returns a command whose subcommands have routes of their own.
@@ -101,6 +137,7 @@ func group(name string, subcommands map[string]command) command {
 		case !sub.takes(len(args) - 1):
 			return wrongCount(name + "|" + word)
 		}
+		c.subcommand = word
 		return sub.call(c, args[1:])
 	}}
 }

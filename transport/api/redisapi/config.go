@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -45,6 +46,9 @@ func (c *conn) configGet(patterns []string) error {
 		all[name], all[strings.Replace(name, "listpack", "ziplist", 1)] = v, v
 	}
 	c.server.mu.Unlock()
+	all[slowMicrosSetting] = strconv.FormatInt(c.server.slow.threshold.Load(), 10)
+	all[slowEntriesSetting] = strconv.FormatInt(c.server.slow.most.Load(), 10)
+	all["maxclients"] = strconv.Itoa(c.server.maxConns)
 	maps.DeleteFunc(all, func(name, _ string) bool {
 		return !slices.ContainsFunc(patterns, func(p string) bool {
 			return reserved.Matches(strings.ToLower(p), name)
@@ -108,13 +112,20 @@ func (c *conn) configSet(args []string) error {
 	if len(args)%2 != 0 {
 		return wrongCount("config|set")
 	}
-	changed := map[string]string{}
+	changed, numbers := map[string]string{}, map[*atomic.Int64]int64{}
 	for pair := range slices.Chunk(args, 2) {
 		name := strings.Replace(strings.ToLower(pair[0]), "ziplist", "listpack", 1)
 		_, isIgnored := ignoredSettings[name]
+		number, least, most := c.server.slow.setting(name)
 		switch fixed, isFixed := fixedSettings[name]; {
 		case len(pair[1]) > maxSettingBytes:
 			return errorf("ERR CONFIG SET failed - a value has at most %d bytes", maxSettingBytes)
+		case number != nil:
+			n, err := parseSetting(name, pair[1], least, most)
+			if err != nil {
+				return err
+			}
+			numbers[number] = n
 		case isIgnored || name == eventsSetting:
 			changed[name] = pair[1]
 		case !isFixed:
@@ -130,6 +141,10 @@ func (c *conn) configSet(args []string) error {
 		}
 		delete(changed, eventsSetting)
 	}
+	for number, n := range numbers {
+		number.Store(n)
+	}
+	c.server.slow.trim()
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()
 	maps.Copy(c.server.settings, changed)

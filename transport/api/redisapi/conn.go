@@ -26,6 +26,9 @@ type conn struct {
 	name   []byte // the current command's name, in lower case
 	isDone bool   // no further command is read
 
+	subcommand string // of the current command, in lower case; empty: none
+	monitoring func() // ends MONITOR; nil: it is off
+
 	arrived   time.Time  // when input was last read
 	hasLeft   bool       // the client disconnected during the last command that may pop
 	lastIndex core.Index // the index of the last batch
@@ -42,7 +45,7 @@ type conn struct {
 	tx        transaction
 	tracker   *tracker // nil: tracking is off
 	feeds     map[feedKey]*feed
-	channels  [2]map[string]bool // subscribed channels and patterns
+	channels  [kinds]map[string]bool // subscribed channels, patterns and topics of shards
 
 	work       core.Hold // counts the commands that are being answered, and their results
 	queued     lasting   // counts tx
@@ -50,6 +53,8 @@ type conn struct {
 	tracked    lasting   // counts tracker; guarded by hub.mu
 
 	// Safe for any goroutine:
+	address string // of the client
+	shown   shown
 	isRESP3 atomic.Bool
 	db      atomic.Uint32                    // set by SELECT
 	label   atomic.Pointer[string]           // set by CLIENT SETNAME
@@ -62,13 +67,15 @@ func newConn(s *Server, link net.Conn, id int64) *conn {
 		server: s, id: id, link: link, opened: time.Now(),
 		in:    input{link: link, buf: make([]byte, inputBytes)},
 		out:   output{link: link, budget: s.budget, ready: make(chan struct{}, 1)},
-		feeds: map[feedKey]*feed{}, channels: [2]map[string]bool{{}, {}},
+		feeds: map[feedKey]*feed{}, channels: [kinds]map[string]bool{{}, {}, {}},
 	}
 	c.in.hold.Budget, c.w.hold.Budget, c.work.Budget = s.budget, s.budget, s.budget
 	c.out.counted.Budget, c.out.wrote = s.budget, make(chan struct{}, 1)
 	c.queued, c.subscribed, c.tracked = s.newLasting(), s.newLasting(), s.newLasting()
 	c.in.earlyHold = s.newLasting()
 	c.hangUp.in, c.hangUp.draining = &c.in, s.draining
+	c.arrived = c.opened
+	c.show()
 	c.label.Store(new(""))
 	c.logIn(c.certificate())
 	return c
@@ -101,6 +108,7 @@ func (c *conn) serve() {
 		c.flush()
 	}
 	c.leaveFeeds()
+	c.stopMonitor()
 	c.session.close()
 	c.in.close()
 	c.endTransaction()
@@ -149,6 +157,7 @@ func (c *conn) refuse(why error) error {
 
 // flush sends the replies so far, and reports whether the output has taken them.
 func (c *conn) flush() (isOpen bool) {
+	c.show()
 	c.w.end()
 	c.dropMuted()
 	c.muting.audible = 0
@@ -165,13 +174,17 @@ func (c *conn) flush() (isOpen bool) {
 func (c *conn) dispatch(args [][]byte) {
 	c.name = appendLower(c.name[:0], args[0][:min(len(args[0]), maxShown)])
 	own, isOwn := commands[string(c.name)]
+	c.subcommand = ""
+	db := c.selected()
 	var err error
 	switch {
 	case c.isSubscribed() && own.flags&whileSubscribed == 0:
-		err = errorf("ERR Can't execute '%s': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / "+
-			"RESET are allowed in this context", c.name)
+		err = errorf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / "+
+			"QUIT / RESET are allowed in this context", c.name)
+	case own.flags&yields != 0:
+		err = c.dispatchYielding(own, args)
 	case isOwn:
-		err = c.dispatchOwn(own, args[1:])
+		err = c.dispatchOwn(own, args)
 	default:
 		err = c.dispatchCall(args)
 	}
@@ -180,6 +193,8 @@ func (c *conn) dispatch(args [][]byte) {
 			c.w.error(errorText(err))
 		}
 		c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen
+	} else if c.server.monitors.count.Load() > 0 {
+		c.showToMonitors(db, args)
 	}
 	if c.tracker != nil && !c.tx.isOpen && string(c.name) != "client" {
 		c.tracker.isException = false
@@ -187,9 +202,9 @@ func (c *conn) dispatch(args [][]byte) {
 	c.endCommand()
 }
 
-// dispatchOwn is dispatch for a command of the API.
+// dispatchOwn is dispatch for a command of the API. raw begins with its name.
 func (c *conn) dispatchOwn(own command, raw [][]byte) error {
-	if !own.takes(len(raw)) {
+	if !own.takes(len(raw) - 1) {
 		return wrongCount(string(c.name))
 	}
 	isQueued := c.tx.isOpen && own.flags&unqueued == 0
@@ -203,18 +218,22 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 		c.tx.hasFailed = c.tx.hasFailed || string(c.name) == "watch"
 		return err
 	}
-	args := make([]string, len(raw))
-	for i, arg := range raw {
-		args[i] = string(arg)
+	words := make([]string, len(raw))
+	for i, word := range raw {
+		words[i] = string(word)
 	}
+	args := words[1:]
 	run := func() {
+		began := time.Now()
 		if err := own.call(c, args); err != nil {
 			c.w.error(errorText(err))
+		} else {
+			c.logSlowCommand(words, began)
 		}
 	}
 	switch {
 	case !isQueued:
-		if m := c.muting; m.isOn && own.flags == subscribing {
+		if m := c.muting; m.isOn && own.flags&subscribing == subscribing {
 			c.unmute()
 			defer c.mute(m.left)
 		}
@@ -234,6 +253,7 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 
 // dispatchCall is dispatch for a command or query of the machine.
 func (c *conn) dispatchCall(args [][]byte) error {
+	isUpper := endsInCapital(args[0])
 	f, args, err := c.find(args)
 	if err == nil && c.tx.isOpen && !c.wasUser {
 		err = c.checkUser(c.login.Load())
@@ -245,7 +265,7 @@ func (c *conn) dispatchCall(args [][]byte) error {
 	if err := c.takeForCall(callBytes+c.tracker.cost(args)+f.cost(args, limit), size); err != nil {
 		return err
 	}
-	next := call{function: f, db: c.selected(), keys: c.tracker.keysOf(f, args)}
+	next := call{function: f, db: c.selected(), keys: c.tracker.keysOf(f, args), isUpper: isUpper}
 	if c.tx.isOpen {
 		if next.data, err = f.appendCall(nil, args, limit); err != nil {
 			return c.recheck(f, err)

@@ -38,6 +38,9 @@ type changedCounts map[*feed][]channel
 
 // count changes the number of subscriptions of a channel. The caller holds hub.mu.
 func (f *feed) count(ch channel, by int, changed changedCounts) {
+	if ch.kind == byShard { // the machine counts topics
+		ch.kind = byName
+	}
 	if f.counts[ch] += by; f.counts[ch] == 0 {
 		delete(f.counts, ch)
 	}
@@ -113,6 +116,15 @@ func receiversCall(topic string, index core.Index) []byte {
 	return value.AppendNumber(value.AppendString(data, topic), float64(index))
 }
 
+func subscribersCall(topics []string) []byte {
+	data := value.AppendString(value.AppendArray(nil, 2), reserved.Subscribers)
+	data = value.AppendArray(data, len(topics))
+	for _, topic := range topics {
+		data = value.AppendString(data, topic)
+	}
+	return data
+}
+
 // ask sends a request about counts, by default a query, and repeats it until ctx ends.
 func (h *hub) ask(ctx context.Context, r core.Request) (value.Reader, error) {
 	if r.Group, r.Credentials = core.DefaultGroup, core.CredentialsOf(ctx); r.Kind == 0 {
@@ -163,7 +175,7 @@ type published struct {
 func (c *conn) writeReceivers(name string) {
 	p := &c.published
 	if p.index != c.lastIndex || p.channel != name && p.err == nil {
-		r, err := c.askCounts(receiversCall(name, c.lastIndex), c.lastIndex)
+		r, err := c.askReceivers(name)
 		n, _ := r.Next()
 		*p = published{c.lastIndex, name, int64(n.Number), err}
 	}
@@ -221,12 +233,21 @@ func (c *conn) subscribedChannels(kind int, pattern string) (names []string, err
 }
 
 func (c *conn) pubsubChannels(args []string) error {
-	names, err := c.subscribedChannels(byName, append(args, "*")[0])
-	if err == nil {
-		c.w.array(len(names))
-		c.w.text(names...)
+	return c.listChannels(byName, append(args, "*")[0])
+}
+
+// listChannels writes the channels, or the sharded ones, whose topics match a pattern.
+func (c *conn) listChannels(kind int, pattern string) error {
+	topics, err := c.subscribedChannels(kind, pattern)
+	if err != nil {
+		return err
 	}
-	return err
+	topics = slices.DeleteFunc(topics, func(t string) bool { return isShard(t) != (kind == byShard) })
+	c.w.array(len(topics))
+	for _, topic := range topics {
+		c.w.text(nameOf(kind, topic))
+	}
+	return nil
 }
 
 func (c *conn) pubsubNumpat([]string) error {
@@ -237,13 +258,11 @@ func (c *conn) pubsubNumpat([]string) error {
 	return err
 }
 
-func (c *conn) pubsubNumsub(names []string) error {
-	data := value.AppendString(value.AppendArray(nil, 2), reserved.Subscribers)
-	data = value.AppendArray(data, len(names))
-	for _, name := range names {
-		data = value.AppendString(data, name)
-	}
-	r, err := c.askCounts(data, 0)
+func (c *conn) pubsubNumsub(names []string) error { return c.countSubscribers(byName, names) }
+
+// countSubscribers writes the number of subscriptions of each topic.
+func (c *conn) countSubscribers(kind int, names []string) error {
+	r, err := c.askCounts(subscribersCall(names), 0)
 	if err != nil && err != errOwnCounts {
 		return err
 	}
@@ -255,9 +274,9 @@ func (c *conn) pubsubNumsub(names []string) error {
 	for _, name := range names {
 		n, _ := r.Next()
 		if err != nil {
-			n.Number = float64(len(h.subscribers[byName][name]))
+			n.Number = float64(len(h.subscribers[kind][name]))
 		}
-		c.w.text(name)
+		c.w.text(nameOf(kind, name))
 		c.w.integer(int64(n.Number))
 	}
 	return nil

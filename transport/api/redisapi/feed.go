@@ -36,9 +36,9 @@ type hub struct {
 
 	mu          sync.Mutex // guards the rest, and the fields of feeds, waiters and trackers
 	feeds       map[feedKey]*feed
-	subscribers [2]map[string]map[*conn]subscription // by name, and by pattern
-	waiters     map[string][]*waiter                 // by topic, oldest first
-	emitted     [4096]core.Index                     // index of the newest event, by topic hash
+	subscribers [kinds]map[string]map[*conn]subscription // by kind, and by name or pattern
+	waiters     map[string][]*waiter                     // by topic, oldest first
+	emitted     [4096]core.Index                         // index of the newest event, by topic hash
 }
 
 // feedKey says what a feed reads. The service checks the credentials for each page.
@@ -72,8 +72,9 @@ func (k feedKey) withUser(ctx context.Context) context.Context {
 func newHub(s core.Service, timeout time.Duration) *hub {
 	return &hub{
 		service: s, streams: api.NewStreams(s), feeds: map[feedKey]*feed{},
-		subscribers: [2]map[string]map[*conn]subscription{{}, {}}, waiters: map[string][]*waiter{},
-		patience: timeout - defaultTimeout,
+		subscribers: [kinds]map[string]map[*conn]subscription{{}, {}, {}},
+		waiters:     map[string][]*waiter{},
+		patience:    timeout - defaultTimeout,
 	}
 }
 

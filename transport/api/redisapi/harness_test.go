@@ -61,7 +61,8 @@ func withConfig(t *testing.T, c Config, src scripting.Source, language uint32, t
 			t.Error(err)
 		}
 		h := n.server.hub
-		if left := len(h.feeds) + len(h.waiters) + len(h.subscribers[byName]); left != 0 ||
+		if left := len(h.feeds) + len(h.waiters) + len(h.subscribers[byName]) +
+			len(h.subscribers[byShard]) + len(n.server.monitors.conns); left != 0 ||
 			n.server.budget.Used() != 0 {
 			t.Errorf("%d items and %d bytes are left", left, n.server.budget.Used())
 		}

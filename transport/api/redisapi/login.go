@@ -138,6 +138,7 @@ func (c *conn) setVersion(isRESP3 bool) {
 
 func (c *conn) reset([]string) error {
 	c.leaveFeeds()
+	c.stopMonitor()
 	c.setVersion(false)
 	c.endTransaction()
 	c.db.Store(0)

@@ -188,6 +188,20 @@ func (o *output) close(within time.Duration) {
 	o.closeLocked(within)
 }
 
+// hasEnded reports whether the output is closed.
+func (o *output) hasEnded() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.isClosed
+}
+
+// backlog returns the number of queued buffers, and the bytes that are not sent yet.
+func (o *output) backlog() (buffers, bytes int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.queued), o.unsent
+}
+
 func (o *output) closeLocked(within time.Duration) {
 	if !o.isClosed {
 		_ = o.link.SetWriteDeadline(time.Now().Add(within))

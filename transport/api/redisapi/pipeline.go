@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -30,6 +31,8 @@ type call struct {
 	data []byte
 	keys []string // keys to track
 	db   uint8
+
+	isUpper bool // the client has written the name in capitals
 }
 
 // item returns the call as an item of a batch. A command gets the given kind.
@@ -118,7 +121,9 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 	} else if mayTake {
 		stop = c.watchWhileTaking(hangUpGrace)
 	}
+	began := time.Now()
 	outcomes, index, err := c.submit(batch.Batch{Items: p.items}, n)
+	c.logSlowCalls(calls[:min(len(outcomes), n)], began)
 	if stop(); err != nil {
 		c.giveUp(&calls[0], err)
 		return n, err
@@ -135,8 +140,10 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 
 // runPlain answers a call of a machine that has no batches.
 func (c *conn) runPlain(one *call) error {
+	began := time.Now()
 	reply, err := c.send(one.data, !one.IsQuery)
 	if err == nil {
+		c.logSlowCalls([]call{*one}, began)
 		c.lastIndex = reply.Index
 		c.answer(one.function, reply.Result)
 	}

@@ -12,12 +12,14 @@ import (
 
 // The kinds of subscriptions.
 const (
-	byName    = 0
-	byPattern = 1
+	byName = iota
+	byPattern
+	byShard // by the topic of a sharded channel
+	kinds
 )
 
 // kindPrefixes begin the names of commands and messages of each kind.
-var kindPrefixes = [...]string{byName: "", byPattern: "p"}
+var kindPrefixes = [...]string{byName: "", byPattern: "p", byShard: "s"}
 
 const (
 	maxSubscriptions = 16 << 10 // of a connection
@@ -36,7 +38,15 @@ type subscription struct {
 	after core.Index
 }
 
-func (c *conn) subscriptions() int { return len(c.channels[byName]) + len(c.channels[byPattern]) }
+func (c *conn) subscriptions() int { return c.confirmed(byName) + c.confirmed(byShard) }
+
+// confirmed returns the number in the confirmations of a kind. Sharded channels have their own.
+func (c *conn) confirmed(kind int) int {
+	if kind == byShard {
+		return len(c.channels[byShard])
+	}
+	return len(c.channels[byName]) + len(c.channels[byPattern])
+}
 
 // isSubscribed reports whether the client expects nothing but messages.
 func (c *conn) isSubscribed() bool { return !c.w.isRESP3 && c.subscriptions() > 0 }
@@ -60,8 +70,8 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 	defer c.subscribed.free(size) // addSubscription counts those that are new
 	feeds := make([]*feed, len(names))
 	for i, topic := range names {
-		if len(topic) > maxChannelBytes {
-			return errorf("ERR a channel has %d bytes, at most %d", len(topic), maxChannelBytes)
+		if n := len(nameOf(kind, topic)); len(topic) > maxChannelBytes {
+			return errorf("ERR a channel has %d bytes, at most %d", n, maxChannelBytes-len(topic)+n)
 		}
 		if kind == byPattern {
 			topic = ""
@@ -80,7 +90,7 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 		if !c.channels[kind][name] {
 			c.addSubscription(channel{kind, name}, subscription{feeds[i], now.Index}, changed)
 		}
-		c.confirm(kindPrefixes[kind]+"subscribe", &name, c.subscriptions())
+		c.confirm(kindPrefixes[kind]+"subscribe", new(nameOf(kind, name)), c.confirmed(kind))
 	}
 	if err = c.announce(changed, c.server.config.Timeout); err != nil {
 		c.w.buf, c.w.start = c.w.buf[:start], start
@@ -94,17 +104,17 @@ func (c *conn) unsubscribeFrom(kind int, names []string) error {
 		names = slices.Sorted(maps.Keys(c.channels[kind]))
 	}
 	if len(names) == 0 {
-		c.confirm(kindPrefixes[kind]+"unsubscribe", nil, c.subscriptions())
+		c.confirm(kindPrefixes[kind]+"unsubscribe", nil, c.confirmed(kind))
 	}
 	changed, left := changedCounts{}, make([]int, len(names))
 	for i, name := range names {
 		c.removeSubscription(channel{kind, name}, changed)
-		left[i] = c.subscriptions()
+		left[i] = c.confirmed(kind)
 	}
 	c.flush() // no message may follow the confirmation
 	_ = c.announce(changed, leaveTime)
 	for i, name := range names {
-		c.confirm(kindPrefixes[kind]+"unsubscribe", &name, left[i])
+		c.confirm(kindPrefixes[kind]+"unsubscribe", new(nameOf(kind, name)), left[i])
 	}
 	return nil
 }
@@ -159,7 +169,10 @@ func (h *hub) eachReceiver(channel string, do func(*conn, subscription, ...strin
 	for c, s := range h.subscribers[byName][channel] {
 		do(c, s, "message", channel)
 	}
-	if strings.HasPrefix(channel, readyPrefix) {
+	for c, s := range h.subscribers[byShard][channel] {
+		do(c, s, "smessage", nameOf(byShard, channel))
+	}
+	if strings.HasPrefix(channel, readyPrefix) || isShard(channel) {
 		return
 	}
 	for pattern, conns := range h.subscribers[byPattern] {

@@ -74,6 +74,9 @@ type Server struct {
 
 	popsPutBack, popsLost atomic.Int64 // see putBack
 
+	slow     slowLog
+	monitors monitors
+
 	draining context.Context // ends when Drain begins
 	drain    context.CancelFunc
 	ctx      context.Context // ends when Drain stops waiting
@@ -98,6 +101,8 @@ func New(c Config, n Node) *Server {
 	}
 	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)
 	s.machine.Store(new(machine))
+	s.slow.threshold.Store(defaultSlowMicros)
+	s.slow.most.Store(defaultSlowEntries)
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -155,7 +160,7 @@ func (s *Server) start(link net.Conn) {
 	}
 	s.lastID++
 	c := newConn(s, link, s.lastID)
-	s.conns[c.id] = c
+	c.address, s.conns[c.id] = link.RemoteAddr().String(), c
 	s.running.Go(func() { // ends with the connection, and with Drain
 		c.serve()
 		s.mu.Lock()

@@ -25,6 +25,7 @@ type clientSession struct {
 	sender      api.Sender
 	left        <-chan struct{} // closed when the client disconnects; nil: ignore disconnects
 	timeout     time.Duration   // zero: Config.Timeout
+	lacksStatus bool            // the user was refused a query that needs the right to read the status
 }
 
 // unheard is the core.Caller of a request whose reply does not matter.

@@ -35,6 +35,7 @@ func TestBesideRedis(t *testing.T) {
 	t.Run("transactions fail alike", s.testWatch)
 	t.Run("streams are equal", s.testStreams)
 	t.Run("libraries are equal", s.testLibraries)
+	t.Run("connections are served alike", s.testConnections)
 	t.Run("keys are copied", s.testCopy)
 	t.Run("clients outlive the leader", s.testClients)
 }
