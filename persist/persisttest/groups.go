@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // groupRules are the rules for a node whose machines come and go.
@@ -18,18 +17,19 @@ var groupRules = []rule{
 }
 
 const (
-	nodeGroups  = directory.MaxNodeReplicas + 1 // with core.DefaultGroup
-	groupsBatch = 64                            // groups that one Write creates or drops
-	dropRounds  = 80                            // times that groupsBatch groups are replaced
+	nodeGroups  = 1024 + 1  // directory.MaxNodeReplicas, and core.DefaultGroup
+	maxGroupID  = 1<<53 - 1 // directory.MaxGroupID
+	groupsBatch = 64        // groups that one Write creates or drops
+	dropRounds  = 80        // times that groupsBatch groups are replaced
 )
 
 // groupIDs returns n distinct ids, from number lo on. Half are small, so that some are prefixes of
-// others. The rest are spread up to directory.MaxGroupID, like those of machines.
+// others. The rest are spread up to maxGroupID, like those of machines.
 func groupIDs(lo, n int) []core.GroupID {
 	ids := make([]core.GroupID, n)
 	for i := range ids {
 		if ids[i] = core.GroupID((lo+i)/2 + 1); (lo+i)%2 == 1 {
-			ids[i] = ids[i] * 0x9e3779b97f4a7c15 & directory.MaxGroupID
+			ids[i] = ids[i] * 0x9e3779b97f4a7c15 & maxGroupID
 		}
 	}
 	return ids
@@ -163,8 +163,8 @@ func (b *bench) lacks(g core.GroupID) error {
 		want("term of a dropped group", term, core.ErrNoGroup))
 }
 
-// dropAndReturn drops groups and creates them again, as for a replica that moves away and back. They
-// must not inherit a vote, an entry or a snapshot.
+// dropAndReturn drops groups and creates them again, as for a replica that moves away and back.
+// They must not inherit a vote, an entry or a snapshot.
 func dropAndReturn(b *bench) error {
 	type steps = []func(core.GroupID) core.Update
 	m, all := model{}, groupIDs(0, groupsBatch)

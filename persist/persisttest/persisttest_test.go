@@ -268,12 +268,14 @@ var brokenStores = map[string]struct {
 	"frees no table":                    {"Drops", withTables(4096, true)},
 	"cannot drop a long log":            {"Drops", refusing(dropsLongLog)},
 	"keeps the vote of a dropped group": {"Drops", inMemory(keepsVotes)},
-	"does not sync a drop":              {"Drops", persisttest.Subject{Open: openLazyDropper, Small: true}},
+	"does not sync a drop": {"Drops",
+		persisttest.Subject{Open: openLazyDropper, Small: true}},
 
-	"stays full":                {"FullDisk", onceFull("stays full")},
-	"stays short of space":      {"FullDisk", onceFull("stays short")},
-	"changes with ErrFull":      {"FullDisk", onceFull("changes")},
-	"calls every error ErrFull": {"FullDisk", wrapped(func(s store) store { return callsAllFull{s} })},
+	"stays full":           {"FullDisk", onceFull("stays full")},
+	"stays short of space": {"FullDisk", onceFull("stays short")},
+	"changes with ErrFull": {"FullDisk", onceFull("changes")},
+	"calls every error ErrFull": {"FullDisk",
+		wrapped(func(s store) store { return callsAllFull{s} })},
 }
 
 // TestBrokenStoresAreFound runs in virtual time, where no timer expires while a goroutine can run.

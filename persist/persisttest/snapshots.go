@@ -316,8 +316,8 @@ func (s *snapshotBench) survived(committed map[core.Index]bool) error {
 	return nil
 }
 
-// checkManyBodies keeps a body for as many groups as a node may hold. Then it drops groups as a node
-// does, by a Retain without positions, and replaces them.
+// checkManyBodies keeps a body for as many groups as a node may hold. Then it drops groups as a
+// node does, by a Retain without positions, and replaces them.
 func checkManyBodies(s *snapshotBench) error {
 	k, err := s.open()
 	if err != nil {
