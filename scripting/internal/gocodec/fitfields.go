@@ -20,7 +20,8 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 	l, first := layoutOf(t), f.r
 	f.dst = append(f.dst, msgpcode.Map32, 0, 0, 0, 0)
 	head, written, isFilled := len(f.dst)-4, uint32(0), false
-	var present []string // fields that were looked for, and found
+	var present []string      // fields that were looked for, and found
+	var named map[string]bool // see namedIn; nil: no json name has come
 	for range n {
 		key := f.next()
 		if err := value.CheckKey(key); err != nil {
@@ -29,10 +30,10 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 		field, isKnown := l.byName[string(key.Bytes)]
 		name := key.Bytes
 		if !isKnown && !f.isStrict {
-			field, isKnown = l.byJSON[string(key.Bytes)]
-			name = []byte(field.name)
-			if isKnown && (slices.Contains(present, field.name) || hasKey(first, n, field.name)) {
-				present = append(present, field.name)
+			if field, isKnown = l.byJSON[string(key.Bytes)]; isKnown && named == nil {
+				named = l.namedIn(first, n)
+			}
+			if name = []byte(field.name); isKnown && named[field.name] {
 				_ = f.r.Skip() // the field's own name counts
 				continue
 			}
@@ -61,6 +62,19 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 	}
 	binary.BigEndian.PutUint32(f.dst[head:], written)
 	return f.noteFilled(t, isFilled, first, n)
+}
+
+// namedIn returns the fields that the n pairs which r reads next call by their own names.
+func (l *layout) namedIn(r value.Reader, n int) map[string]bool {
+	named := map[string]bool{}
+	for range n {
+		key, _ := r.Next()
+		if field, ok := l.byName[string(key.Bytes)]; ok {
+			named[field.name] = true
+		}
+		_ = r.Skip() // run has checked it
+	}
+	return named
 }
 
 // similar returns a field with a name that differs from key only in case, and that name, or "".
