@@ -5,16 +5,18 @@ import (
 	"errors"
 	"iter"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/servertest"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// stuck is a node that gives all requests one error: at once, or at their deadline if isLate is set.
+// stuck is a node that gives all requests one error: at once, or with isLate at their deadline.
 type stuck struct {
 	err    error
 	isLate bool
@@ -69,25 +71,32 @@ func firstError[T any](s iter.Seq2[T, error]) (err error) {
 	return err
 }
 
+// entryPoints returns the calls that take a context. pick selects an error of a stream.
+func entryPoints(
+	c tidelock.Conn, pick func(iter.Seq2[tidelock.Event[int], error]) error,
+) map[string]func(context.Context) error {
+	return map[string]func(context.Context) error{
+		"Call":  func(ctx context.Context) error { return errorOf(tidelock.Call[int](ctx, c, "a")) },
+		"Query": func(ctx context.Context) error { return errorOf(tidelock.Query[int](ctx, c, "a")) },
+		"Wait": func(ctx context.Context) error {
+			return errorOf(tidelock.Wait[int](ctx, c, time.Hour, "a"))
+		},
+		"Watch": func(ctx context.Context) error { return pick(tidelock.Watch[int](ctx, c, "a")) },
+		"WatchFrom": func(ctx context.Context) error {
+			return pick(tidelock.WatchFrom[int](ctx, c, "a", "1"))
+		},
+		"Follow": func(ctx context.Context) error {
+			return pick(tidelock.Follow[tidelock.Event[int]](ctx, c, "a"))
+		},
+	}
+}
+
 func TestErrorMatchesTheContextThatCausedIt(t *testing.T) {
 	for _, c := range []stuck{
 		{core.ErrUnknownOutcome, true}, {core.ErrBusy, true}, {core.ErrBusy, false},
 		{&core.NotLeaderError{}, false},
 	} {
-		for name, call := range map[string]func(context.Context) error{
-			"Call":  func(ctx context.Context) error { return errorOf(tidelock.Call[int](ctx, c, "a")) },
-			"Query": func(ctx context.Context) error { return errorOf(tidelock.Query[int](ctx, c, "a")) },
-			"Wait": func(ctx context.Context) error {
-				return errorOf(tidelock.Wait[int](ctx, c, time.Hour, "a"))
-			},
-			"Watch": func(ctx context.Context) error { return firstError(tidelock.Watch[int](ctx, c, "a")) },
-			"WatchFrom": func(ctx context.Context) error {
-				return firstError(tidelock.WatchFrom[int](ctx, c, "a", "1"))
-			},
-			"Follow": func(ctx context.Context) error {
-				return firstError(tidelock.Follow[int](ctx, c, "a"))
-			},
-		} {
+		for name, call := range entryPoints(c, firstError) {
 			synctest.Test(t, func(t *testing.T) { eachEnd(t, name+" after "+c.err.Error(), call) })
 		}
 	}
@@ -101,4 +110,34 @@ func TestErrorOfDialMatchesItsContext(t *testing.T) {
 			return errorOf(tidelock.DialConfig(ctx, config))
 		})
 	})
+}
+
+func lastError[T any](s iter.Seq2[T, error]) (err error) {
+	for _, err = range s {
+	}
+	return err
+}
+
+func TestErrorOfAClientWithoutNodesMatchesItsContext(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, script)
+	for id := range core.NodeID(3) {
+		_ = c.Node(id + 1).Close()
+	}
+	var calls sync.WaitGroup
+	for name, call := range entryPoints(c, lastError) {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+			defer cancel()
+			if err := call(ctx); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("%s: got %v, want DeadlineExceeded", name, err)
+			}
+			ctx, cancel = context.WithTimeout(t.Context(), time.Hour)
+			time.AfterFunc(100*time.Millisecond, cancel)
+			if err := call(ctx); !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: got %v, want Canceled", name, err)
+			}
+		})
+	}
+	calls.Wait()
 }
