@@ -45,10 +45,13 @@ var infoSections = []struct {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return fmt.Sprintf("total_connections_received:%d total_commands_processed:%d evicted_keys:0 "+
-			"pubsub_channels:%d pubsub_patterns:%d pubsubshard_channels:%d pops_put_back:%d pops_lost:%d",
-			s.lastID, s.processed.Load(), names, patterns, shards, s.popsPutBack.Load(), s.popsLost.Load())
+			"pubsub_channels:%d pubsub_patterns:%d pubsubshard_channels:%d pops_put_back:%d "+
+			"pops_lost:%d", s.lastID, s.processed.Load(), names, patterns, shards,
+			s.popsPutBack.Load(), s.popsLost.Load())
 	}},
-	{"Replication", func(*conn) string { return "role:master connected_slaves:0 master_repl_offset:0" }},
+	{"Replication", func(*conn) string {
+		return "role:master connected_slaves:0 master_repl_offset:0"
+	}},
 	{"Cluster", func(*conn) string { return "cluster_enabled:0" }},
 	{"Keyspace", (*conn).keyspace},
 }

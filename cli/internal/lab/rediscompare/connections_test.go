@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// varying matches what differs between two servers in a reply: times, ids, addresses and sizes.
-var varying = regexp.MustCompile(`\d+`)
+// numerals matches what differs between two servers in a reply: times, ids, addresses and sizes.
+var numerals = regexp.MustCompile(`\d+`)
 
 // testConnections plays testdata/connections.txt on both servers, in both versions of the protocol.
 func (s *servers) testConnections(t *testing.T) {
@@ -63,7 +63,7 @@ func (d *dialogue) play(line string) string {
 	}
 	reply := s.ask(command)
 	if strings.HasSuffix(name, "~") {
-		return varying.ReplaceAllString(reply, "N")
+		return numerals.ReplaceAllString(reply, "N")
 	}
 	return reply
 }

@@ -13,6 +13,22 @@
 //	go test -tags redis -v -run Queues -control pause    # Redis under CLIENT PAUSE: all jobs run
 //	go test -tags redis -v -run Queues -control restart  # Redis is restarted: some jobs are lost
 //
+// # The tests of redis-py
+//
+// In the source tree of redis-py 4.3.4, against one node with --api.redis.listen 127.0.0.1:6379:
+//
+//	python3 -m pytest -m 'not onlycluster and not redismod' \
+//		tests/test_{commands,pipeline,pubsub,scripting,lock,encoding,monitor,function}.py
+//
+// Of 547 tests, 470 pass and 5 skip themselves. The others need:
+//
+//   - 36: geospatial indexes (26), functions (7) or HyperLogLogs (3).
+//   - 15: users that are managed by ACL or requirepass.
+//   - 9: modules, replication by Redis's protocol, CLIENT PAUSE or BGSAVE.
+//   - 7: OBJECT, MEMORY STATS or MALLOC-STATS, LOLWUT, or the filters and key lists of COMMAND.
+//   - 2: CONFIG SET of timeout or maxmemory.
+//   - 3: a value of over 4 MiB, the calls of a script in MONITOR, or XAUTOCLAIM as in Redis 6.
+//
 // # The test suite of Redis
 //
 // To run one unit against a node, in the source tree of Redis 7.0.15:
