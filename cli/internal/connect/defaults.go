@@ -21,13 +21,20 @@ import (
 // useDefaults sets the flags that neither the command line nor the environment sets, from the first
 // of these that applies:
 //
-//  1. the context that --context names;
-//  2. nothing, if there are --endpoints: the secrets of a context are not for another cluster;
-//  3. the current context;
-//  4. the configuration file of a node on this host.
+//  1. the connection of the lock that this process runs under, unless it was sent elsewhere;
+//  2. the context that --context names;
+//  3. nothing, if there are --endpoints: the secrets of a context are not for another cluster;
+//  4. the current context;
+//  5. the configuration file of a node on this host.
 //
 // It returns the secrets of the context, and a name for the source, which is empty without one.
-func (o Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
+func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
+	if in, err := readInherited(); err != nil {
+		return secrets, "", err
+	} else if in != nil && in.appliesTo(c) {
+		secrets, err = o.useInherited(c, *in)
+		return secrets, "the connection of lock", err
+	}
 	name, hasEndpoints := c.String("context"), isGiven(c, "endpoints")
 	if name == NoContext {
 		return secrets, "", nil
@@ -54,13 +61,22 @@ func (o Options) useDefaults(c *cli.Context) (secrets core.Credentials, source s
 	if program.Said(c, "context") && !program.Said(c, "endpoints") && from.Endpoints != "" {
 		err = c.Set("endpoints", from.Endpoints) // RAFT_ENDPOINTS may be those of another cluster
 	}
+	secrets, setErr := o.useContext(c, name, from)
+	return secrets, source, errors.Join(err, setErr)
+}
+
+// useContext sets the flags that are not given, and returns the secrets that go with them.
+func (o *Options) useContext(
+	c *cli.Context, name string, from Context,
+) (secrets core.Credentials, err error) {
 	from = from.without(c)
 	for flag, value := range from.Flags() {
 		if value != "" && !isGiven(c, flag) {
 			err = errors.Join(err, c.Set(flag, value))
 		}
 	}
-	return core.Credentials{Password: from.Password, Token: from.Token}, source, err
+	o.origin = origin{name, from.Password != "" || from.Token != ""}
+	return core.Credentials{Password: from.Password, Token: from.Token}, err
 }
 
 // isGiven reports whether the command line or the environment gives a flag a value.

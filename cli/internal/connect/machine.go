@@ -1,7 +1,6 @@
 package connect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,14 +108,6 @@ func (o Options) warnOfSkippedContext(c *cli.Context) {
 			"with --endpoints or RAFT_ENDPOINTS; choose one by --%s\n", core.DefaultMachine, name,
 			all.Current, args.OnMachine)
 	}
-}
-
-// MachineEnvironment returns the variables with which another process acts on the same machine.
-func (o Options) MachineEnvironment() []string {
-	if o.OnMachine == "" && !o.isChosen {
-		return nil
-	}
-	return []string{machineVariable + "=" + cmp.Or(o.OnMachine, core.DefaultMachine)}
 }
 
 // OfCluster returns the options without the machine, for a request about the whole cluster.

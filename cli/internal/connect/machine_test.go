@@ -3,6 +3,7 @@ package connect
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,8 +38,11 @@ func TestNothingLeadsToDefaultSilently(t *testing.T) {
 			var out strings.Builder
 			env := Env{Streams: program.Streams{Out: &out, Err: &out, Files: files}}
 			probe := &cli.Command{Name: "probe", Flags: MachineFlags()}
-			probe.Action = Action(env, 0, 0, func(_ *cli.Context, o Options) error {
-				_, err := fmt.Fprint(&out, o.MachineEnvironment())
+			probe.Action = Action(env, 0, 0, func(c *cli.Context, o Options) error {
+				all, err := o.Environment(c)
+				fmt.Fprint(&out, slices.DeleteFunc(all, func(entry string) bool {
+					return !strings.HasPrefix(entry, machineVariable+"=")
+				}))
 				return err
 			})
 			program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+c.flags))

@@ -54,6 +54,7 @@ type Options struct {
 	Credentials *core.Credentials // nil: none; Connect uses them
 
 	command   string // see commandOf
+	origin    origin // of the values that no flag or variable gives
 	isGuessed bool   // Endpoints are defaultEndpoints, because the user named none
 	isChosen  bool   // the machine was named, even if it is the default one
 	// unbound is Connect without OnMachine; nil: the same.
@@ -160,6 +161,9 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 	if !ok {
 		return o, exit.Usagef("--read must be linearizable, lease, bounded or stale, got %q",
 			c.String("read"))
+	}
+	if level != core.Bounded && program.Said(c, "max-stale") {
+		fmt.Fprintln(o.Err, "warning: --max-stale has no effect without --read bounded")
 	}
 	o.Level, o.AtLeast = level, core.Index(c.Uint64("at-least"))
 	if o.MaxStale = c.Duration("max-stale"); o.MaxStale < 0 {

@@ -2,21 +2,41 @@ package lock
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"sync"
 	"syscall"
 	"time"
 	"unsafe"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/windows"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 )
 
-// passedOn returns the signals that are passed on to the command.
-func passedOn() []os.Signal { return []os.Signal{os.Interrupt, syscall.SIGTERM} }
+// action returns the action, which holds the lock in this process.
+func action(env connect.Env) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		signals := make(chan os.Signal, maxSignals)
+		signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+		defer signal.Stop(signals)
+		h := host{pid: os.Getpid(), signals: signals}
+		h.start = func(command *exec.Cmd, latest time.Time) (job, error) {
+			if time.Now().After(latest) {
+				return nil, errStale
+			}
+			g, err := start(command)
+			if err != nil {
+				return nil, startError(err)
+			}
+			return g, nil
+		}
+		return h.action(env)(c)
+	}
+}
 
 // group is a job: a job object, whose processes end when its handle is closed, also by the end of
 // this process.
@@ -26,7 +46,7 @@ type group struct {
 }
 
 // start starts a command in a new job object.
-func start(command *exec.Cmd, _ io.Writer) (*group, error) {
+func start(command *exec.Cmd) (*group, error) {
 	object, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("create a job object: %w", err)
@@ -97,6 +117,3 @@ func (g *group) signal(os.Signal) {}
 func (g *group) stop() { g.close() }
 
 func (g *group) kill() { g.close() }
-
-// killAfter does nothing: a job object has no limit on the time that passes.
-func (g *group) killAfter(time.Duration) {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -32,7 +33,7 @@ type lease struct {
 	session keyvalue.Session
 	owner   string
 
-	token string
+	token string    // empty: the lock was never taken
 	sent  time.Time // when the last command that took or renewed the lock was sent
 }
 
@@ -64,6 +65,10 @@ func (l *lease) acquire(ctx context.Context) error {
 			return exit.WithCode(err, exit.NoLock)
 		case isHeld && !isWaiting:
 			l.warnf("waiting: %v", err)
+			if os.Getenv(nameVariable) == l.Name {
+				l.warnf("warning: this command already runs under a lock %s, and locks are not "+
+					"reentrant: it may be waiting for itself", l.Name)
+			}
 		case isHeld:
 		case isOver, exit.Of(err) != exit.Unavailable,
 			!isWaiting && !errors.Is(err, core.ErrUnknownOutcome):
@@ -99,8 +104,11 @@ func (l *lease) try(ctx context.Context, looks bool) error {
 	for range maxSlow {
 		l.sent = time.Now()
 		token, _, err := l.session.Do(ctx, connect.Command("lock", l.Name, l.owner, l.TTL.Milliseconds()))
-		if l.token = connect.Text(token); err != nil || l.until(renewAt) > 0 {
+		if err != nil {
 			return err
+		}
+		if l.token = connect.Text(token); l.until(renewAt) > 0 {
+			return nil
 		}
 	}
 	return exit.WithCode(errors.New("the cluster takes more than a fifth of --ttl to answer"),

@@ -1,12 +1,3 @@
-// Package lock is the command that runs a program while it holds a lock of the default machine.
-//
-// The lock expires no earlier than its time to live after the last successful renewal was sent.
-// All times count from then, on the clock of this process:
-//
-//	0        1/5          3/5         4/5        1  × the time to live
-//	├─ sent ──┼─ renewing ──┼─ SIGTERM ─┼─ SIGKILL ─┤ the lock may be given to another
-//
-// The last fifth is for the clock of a new leader, which may be ahead of that of the old one.
 package lock
 
 import (
@@ -18,7 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"os/signal"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -44,15 +36,28 @@ const (
 	notFound  exit.Code = 127
 )
 
+const (
+	commandName  = "lock"
+	nameVariable = "RAFT_LOCK_NAME"
+)
+
+// maxSignals bounds the signals that wait to be passed on.
+const maxSignals = 32
+
 // New returns the command.
-func New(env connect.Env) *cli.Command {
+func New(env connect.Env) *cli.Command { return newCommand(action(env)) }
+
+func newCommand(action cli.ActionFunc) *cli.Command {
 	return &cli.Command{
-		Name: "lock", Usage: "run a command while holding a lock", ArgsUsage: "NAME -- COMMAND [ARGS…]",
-		Description: "Waits for the lock, renews it while the command runs, and releases it.\n" +
-			"RAFT_LOCK_TOKEN holds the fencing token, which increases with each new holder. If the\n" +
-			"lock cannot be renewed, the command's process group gets SIGTERM and then SIGKILL\n" +
-			"before the lock expires. Signals are forwarded. The exit code is that of the command,\n" +
-			"or 75 if the lock was not free in time or was lost. Errors go to standard error.\n\n" +
+		Name: commandName, Usage: "run a command while holding a lock",
+		ArgsUsage: "NAME -- COMMAND [ARGS…]",
+		Description: "Waits for the lock, renews it while the command runs or is suspended, and\n" +
+			"releases it. The command gets the terminal and signals as it would without a lock,\n" +
+			"and a raft-client within it uses the same cluster, user and machine. RAFT_LOCK_TOKEN\n" +
+			"holds the fencing token, which increases with each new holder. If the lock cannot be\n" +
+			"renewed, the command and its descendants get SIGTERM and then SIGKILL before the lock\n" +
+			"expires. The exit code is that of the command, or 75 if the lock was not free in time\n" +
+			"or was lost. Errors go to standard error.\n\n" +
 			"  raft-client lock migration -- ./migrate.sh\n" +
 			"  raft-client lock nightly --wait 0s -- ./report.sh   # unless it runs elsewhere",
 		Flags: append(connect.MachineFlags(), &cli.DurationFlag{
@@ -62,25 +67,42 @@ func New(env connect.Env) *cli.Command {
 			Name: "wait", DefaultText: "no limit",
 			Usage: "maximum `TIME` to wait for the lock",
 		}),
-		Action: connect.Action(env, 2, connect.Any, func(c *cli.Context, common connect.Options) error {
-			ttl, err := keyvalue.TTL(c, time.Second)
-			o := Options{common, c.Args().First(), c.Args().Tail(), ttl, c.Duration("wait")}
-			switch {
-			case err != nil:
-				return err
-			case o.Name == "":
-				return exit.Usagef("lock: the name is empty")
-			case o.Wait < 0:
-				return exit.Usagef("--wait must not be negative, got %v", o.Wait)
-			case !c.IsSet("wait"):
-				o.Wait = -1
-			}
-			return run(c.Context, o)
-		}),
+		Action: action,
 	}
 }
 
-func run(ctx context.Context, o Options) error {
+// host has what the operating system provides to the holder of a lock.
+type host struct {
+	pid     int              // the process that the user has started
+	signals <-chan os.Signal // end the wait for the lock, and then go to the command
+	// start starts a command. It returns errStale if it could not do so by the latest time.
+	start func(command *exec.Cmd, latest time.Time) (job, error)
+}
+
+// action returns the action that holds the lock in this process.
+func (h host) action(env connect.Env) cli.ActionFunc {
+	return connect.Action(env, 2, connect.Any, func(c *cli.Context, common connect.Options) error {
+		ttl, err := keyvalue.TTL(c, time.Second)
+		o := Options{common, c.Args().First(), c.Args().Tail(), ttl, c.Duration("wait")}
+		switch {
+		case err != nil:
+			return err
+		case o.Name == "":
+			return exit.Usagef("lock: the name is empty")
+		case o.Wait < 0:
+			return exit.Usagef("--wait must not be negative, got %v", o.Wait)
+		case !c.IsSet("wait"):
+			o.Wait = -1
+		}
+		environment, err := o.Environment(c)
+		if err != nil {
+			return err
+		}
+		return h.run(c.Context, o, environment)
+	})
+}
+
+func (h host) run(ctx context.Context, o Options, environment []string) error {
 	if _, err := exec.LookPath(o.Command[0]); err != nil { // before waiting for the lock
 		return startError(err)
 	}
@@ -89,44 +111,61 @@ func run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer s.Close()
-	l := &lease{Options: o, session: keyvalue.Session{Session: s}, owner: newOwner()}
-	if err := l.acquire(ctx); err != nil {
-		return err
-	}
-	signals := make(chan os.Signal, 8)
-	for _, s := range passedOn() {
-		if !signal.Ignored(s) { // as by nohup; the command inherits that
-			signal.Notify(signals, s)
+	l := &lease{Options: o, session: keyvalue.Session{Session: s}, owner: newOwner(h.pid)}
+	var j job
+	for err = errStale; err == errStale; {
+		if err = h.await(ctx, l); err == nil {
+			j, err = h.start(l.command(environment), l.sent.Add(l.TTL/5*stopAt))
+		} else if l.token == "" {
+			return err
 		}
 	}
-	defer signal.Stop(signals)
 	code := exit.OK
-	if err = ctx.Err(); err == nil {
-		var g *group
-		if g, err = start(l.command(), o.Err); err != nil {
-			err = startError(err)
-		} else {
-			code, err = l.supervise(g, signals)
-		}
+	if err == nil {
+		code, err = l.supervise(j, h.signals)
 	}
-	if err = cmp.Or(err, l.release(context.WithoutCancel(ctx))); err != nil || code == exit.OK {
+	return cmp.Or(err, l.release(context.WithoutCancel(ctx)), codeError(code))
+}
+
+// await takes the lock, unless a signal comes first.
+func (h host) await(ctx context.Context, l *lease) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	acquired := make(chan error)
+	go func() { acquired <- l.acquire(ctx) }() // ended by cancel
+	select {
+	case err := <-acquired:
 		return err
+	case s := <-h.signals:
+		cancel()
+		<-acquired
+		number, _ := s.(syscall.Signal)
+		return codeError(signalCode(number))
+	}
+}
+
+// signalCode returns the exit code by which a shell reports a signal.
+func signalCode(s syscall.Signal) exit.Code { return 128 + exit.Code(s) }
+
+// codeError returns an error that sets the exit code and prints nothing, or nil for exit.OK.
+func codeError(code exit.Code) error {
+	if code == exit.OK {
+		return nil
 	}
 	return exit.Reported(exit.WithCode(fmt.Errorf("exit code %d", code), code))
 }
 
 // newOwner returns a name that no other process has, and by which a person finds this one.
-func newOwner() string {
+func newOwner(pid int) string {
 	host, _ := os.Hostname() // the random part alone is unique
-	return fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:12])
+	return fmt.Sprintf("%s:%d:%s", host, pid, rand.Text()[:12])
 }
 
 // command returns the command to run.
-func (l *lease) command() *exec.Cmd {
+func (l *lease) command(environment []string) *exec.Cmd {
 	c := exec.Command(l.Command[0], l.Command[1:]...)
 	c.Stdin, c.Stdout, c.Stderr = l.In, l.Out, l.Err
-	c.Env = append(os.Environ(), "RAFT_LOCK_NAME="+l.Name, "RAFT_LOCK_TOKEN="+l.token)
-	c.Env = append(c.Env, l.MachineEnvironment()...) // the token is not valid on another machine
+	c.Env = append(slices.Clip(environment), nameVariable+"="+l.Name, "RAFT_LOCK_TOKEN="+l.token)
 	return c
 }
 
@@ -139,7 +178,7 @@ func startError(err error) error {
 
 // job is a running command with the processes that it has started.
 type job interface {
-	// wait returns the exit code of the command. The other processes are killed before it returns.
+	// wait returns the exit code of the command. The other processes are ended before it returns.
 	wait() exit.Code
 	// signal passes a signal on.
 	signal(os.Signal)
@@ -147,16 +186,12 @@ type job interface {
 	stop()
 	// kill ends them.
 	kill()
-	// killAfter has them ended after a time, also if this process is suspended. It replaces the
-	// time of the call before.
-	killAfter(time.Duration)
 }
 
 // supervise renews the lock until the job has ended. The error says why it had to be stopped.
 func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	j.killAfter(l.until(killAt))
 	ended, renewals := make(chan exit.Code), make(chan renewal)
 	go func() { ended <- j.wait() }() // ends with the job
 	go l.keep(ctx, l.sent, renewals)  // ended by cancel
@@ -180,7 +215,6 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 				why = r.err
 			case lost == nil && l.until(stopAt) > 0:
 				l.sent, why = r.sent, errNoAnswer
-				j.killAfter(l.until(killAt))
 				timer.Reset(l.until(stopAt))
 			}
 		case <-timer.C:
@@ -200,6 +234,7 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 
 var (
 	errNoAnswer = errors.New("no answer in time")
+	errStale    = errors.New("this process was suspended after it took the lock")
 	errLate     = errors.New("this process was suspended for too long; the command was killed, " +
 		"unless it had already ended")
 )

@@ -27,7 +27,6 @@ type world struct {
 	answer func(call string, at time.Duration) (time.Duration, error) // how long it takes
 	began  time.Time
 	killed chan struct{}
-	limit  time.Duration // of the last killAfter
 
 	mu     sync.Mutex
 	events []string
@@ -60,8 +59,6 @@ func (w *world) wait() exit.Code {
 func (w *world) signal(os.Signal) {}
 func (w *world) stop()            { w.note("stop") }
 func (w *world) kill()            { w.note("kill"); close(w.killed) }
-
-func (w *world) killAfter(d time.Duration) { w.limit = time.Since(w.began) + d }
 
 // run runs the job under a lock of 10 s, and returns the exit code.
 func (w *world) run(t *testing.T, wait time.Duration) exit.Code {
@@ -123,9 +120,6 @@ func TestJobEndsBeforeTheLock(t *testing.T) {
 			}}
 			if code := w.run(t, c.wait); code != c.code || !slices.Equal(w.events, c.events) {
 				t.Errorf("%s: got %d and %q, want %d and %q", c.name, code, w.events, c.code, c.events)
-			}
-			if slices.Contains(c.events, "kill 10s") && w.limit != 10*s {
-				t.Errorf("%s: the watchdog would kill at %v, want 10s", c.name, w.limit)
 			}
 		})
 	}

@@ -32,10 +32,16 @@ var variables = []string{
 }
 
 // flagless are the variables that have no flag: secrets, and those that lock sets for its command.
-var flagless = []string{"RAFT_PASSWORD", "RAFT_TOKEN", "RAFT_LOCK_NAME", "RAFT_LOCK_TOKEN"}
+var flagless = []string{
+	"RAFT_PASSWORD", "RAFT_TOKEN", "RAFT_LOCK_NAME", "RAFT_LOCK_TOKEN", LockConnection, LockKeeper,
+}
 
-// LockMark begins the name of the variable by which lock finds the processes of its command.
-const LockMark = "RAFT_LOCK_JOB_"
+// The variables that lock sets for the programs themselves.
+const (
+	LockMark       = "RAFT_LOCK_JOB_"       // begins a name that marks the processes of a command
+	LockConnection = "RAFT_LOCK_CONNECTION" // tells a client within the command where the lock is
+	LockKeeper     = "RAFT_LOCK_KEEPER"     // starts the process that holds the lock
+)
 
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
 var foreign = regexp.MustCompile(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)

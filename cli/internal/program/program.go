@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -28,6 +29,9 @@ type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Files    Files
+	// IgnoresInterrupt says that the process was started with SIGINT ignored, as by & in a script.
+	// Main handles the signal all the same, and so signal.Ignored does not tell.
+	IgnoresInterrupt bool
 }
 
 // Files are the paths of files that commands read by default. Only Main sets them, so a
@@ -59,6 +63,18 @@ func IsTerminal(stream any) bool {
 	return false
 }
 
+// Input returns s.In for a command that reads it to its end. At a terminal, it says so.
+func (s Streams) Input() io.Reader {
+	if IsTerminal(s.In) {
+		end := "Ctrl-D"
+		if runtime.GOOS == "windows" {
+			end = "Ctrl-Z and Enter"
+		}
+		fmt.Fprintln(s.Err, "reading from the terminal; end the input with", end)
+	}
+	return s.In
+}
+
 // Data returns stored text as it is printed to w: unchanged for a program, and by quote.Lines for a
 // terminal.
 func Data(w io.Writer, text string) string {
@@ -71,9 +87,10 @@ func Data(w io.Writer, text string) string {
 // Main runs the command that commands returns with the streams and arguments of the process, and
 // exits. The first SIGINT or SIGTERM cancels the context, the second ends the process.
 func Main(commands func(Streams) *cli.Command) {
+	s := Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Files: hostFiles()}
+	s.IgnoresInterrupt = signal.Ignored(os.Interrupt)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
-	s := Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Files: hostFiles()}
 	root := commands(s)
 	warn(s.Err, root, os.Environ())
 	os.Exit(int(Run(ctx, s, root, os.Args)))
@@ -124,10 +141,17 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 // lineKey is the key of the sorted command line in the metadata of an app.
 const lineKey = "line"
 
+// Line returns the sorted command line: the program, the subcommands, the flags, and the arguments
+// after a double hyphen.
+func Line(c *cli.Context) []string {
+	line, _ := c.App.Metadata[lineKey].([]string)
+	return line
+}
+
 // Said reports whether a flag is on the command line. cli.Context.IsSet also reports flags that the
 // environment sets, which is for all commands and not for this one.
 func Said(c *cli.Context, flag string) bool {
-	line, _ := c.App.Metadata[lineKey].([]string)
+	line := Line(c)
 	if end := slices.Index(line, "--"); end >= 0 {
 		line = line[:end]
 	}
@@ -169,7 +193,7 @@ func usage(_ *cli.Context, err error, _ bool) error { return exit.Mark(err, exit
 
 // Report prints an error to w as Run does. The caller marks the error by exit.Reported.
 func Report(w io.Writer, c *cli.Context, err error) {
-	words, _ := c.App.Metadata[lineKey].([]string)
+	words := Line(c)
 	if len(words) == 0 {
 		words = []string{c.App.Name}
 	}

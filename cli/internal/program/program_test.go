@@ -111,3 +111,18 @@ func TestEnvironmentIsReadAsPeopleWriteIt(t *testing.T) {
 		}
 	}
 }
+
+// keyboard is an input that is a terminal.
+type keyboard struct{ *strings.Reader }
+
+func (keyboard) IsTerminal() bool { return true }
+
+func TestReadingFromATerminalIsAnnounced(t *testing.T) {
+	var log strings.Builder
+	if (Streams{In: strings.NewReader(""), Err: &log}).Input(); log.Len() > 0 {
+		t.Errorf("got %q for a pipe", &log)
+	}
+	if (Streams{In: keyboard{}, Err: &log}).Input(); !strings.Contains(log.String(), "end the input") {
+		t.Errorf("got %q for a terminal", &log)
+	}
+}

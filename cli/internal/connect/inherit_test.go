@@ -1,0 +1,99 @@
+package connect
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+)
+
+// connection parses flags in an environment. It returns how a client would connect, and the
+// environment for its children.
+func connection(
+	t *testing.T, files program.Files, environment []string, flags string,
+) (how string, next []string) {
+	t.Helper()
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "RAFT_") {
+			t.Setenv(name, "")
+			os.Unsetenv(name)
+		}
+	}
+	for _, entry := range environment {
+		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "RAFT_") {
+			t.Setenv(name, value)
+		}
+	}
+	env := Env{Streams: program.Streams{Out: t.Output(), Err: t.Output(), Files: files}}
+	probe := &cli.Command{Name: "probe", Flags: MachineFlags()}
+	probe.Action = Action(env, 0, 0, func(c *cli.Context, o Options) (err error) {
+		how = fmt.Sprint(o.Endpoints, o.Cluster, o.TLS != nil, " ", c.String("tls.name"), "/",
+			o.OnMachine)
+		if who := o.Credentials; who != nil {
+			how += fmt.Sprintf(" %s:%s:%s", who.User, who.Password, who.Token)
+		}
+		next, err = o.Environment(c)
+		return err
+	})
+	code := program.Run(t.Context(), env.Streams, probe, strings.Fields("p "+flags))
+	if code != exit.OK {
+		t.Fatalf("%q with %q: got exit code %d", flags, environment, code)
+	}
+	return how, next
+}
+
+func TestChildInheritsTheConnection(t *testing.T) {
+	dir := t.TempDir()
+	files := program.Files{Contexts: filepath.Join(dir, "contexts.json")}
+	all := Contexts{ByName: map[string]Context{
+		"prod":    {Endpoints: "p:1", TLS: true, Token: "s3cret", Machine: "m"},
+		"staging": {Endpoints: "s:1", User: "ada", Password: "s3cret", ServerName: "s"},
+		"other":   {Endpoints: "o:1"},
+	}}
+	if err := os.WriteFile(filepath.Join(dir, "file"), []byte("s3cret2"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	use := func(name string) {
+		if all.Current = name; all.Write(files.Contexts) != nil {
+			t.Fatal("cannot write the contexts")
+		}
+	}
+	for _, variables := range []string{
+		"", "RAFT_CONTEXT=prod", "RAFT_ENDPOINTS=e:1", "RAFT_TOKEN=t", "RAFT_USER=u RAFT_PASSWORD=p",
+		"RAFT_TLS=false", "RAFT_TLS_NAME=n", "RAFT_ON_MACHINE=v", "RAFT_TOKEN_FILE=file",
+	} {
+		for _, flags := range []string{
+			"", "--context staging", "--context none", "--endpoints x:1 --cluster c --tls.name x",
+			"--user bob --password-file file", "--token-file file", "--on-machine default",
+			"--context staging --endpoints x:1", "--tls=false",
+		} {
+			use("prod")
+			t.Chdir(dir)
+			want, child := connection(t, files, strings.Fields(variables), flags)
+			if strings.Contains(strings.Join(child, " "), "s3cret") {
+				t.Errorf("%s %s: the environment has a secret from a file", variables, flags)
+			}
+			use("other")
+			t.Chdir(os.TempDir())
+			got, grandchild := connection(t, files, child, "")
+			if again, _ := connection(t, files, grandchild, ""); got != want || again != want {
+				t.Errorf("%s %s: got %s and then %s, want %s", variables, flags, got, again, want)
+			}
+			if variables != "" {
+				continue
+			}
+			for _, elsewhere := range []string{"--context other", "--endpoints o:1"} {
+				got, _ := connection(t, files, child, elsewhere+" --on-machine default")
+				if want, _ := connection(t, files, nil, elsewhere); got != want {
+					t.Errorf("%s, then %s: got %s, want %s", flags, elsewhere, got, want)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,103 @@
+//go:build unix
+
+package lock
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// pollTime is the pause between two searches for processes, and maxKillRounds their number.
+const (
+	pollTime      = 10 * time.Millisecond
+	maxKillRounds = 500
+)
+
+// process is an entry in the system's list of processes.
+type process struct {
+	pid, parent int
+	isZombie    bool
+	isMarked    bool // its environment has the mark; only set where orphans cannot be adopted
+}
+
+// family is the descendants of this process, whatever their group, session or environment.
+type family struct {
+	hasOrphans bool   // a descendant whose parent ends becomes a child of this process
+	mark       string // NAME=VALUE in the environment, by which orphans are found otherwise
+	strangers  []int  // children that this process had before, such as those of >(tee log)
+}
+
+// adopt returns the family of the children that this process starts from now on.
+func adopt(mark string) family {
+	f := family{hasOrphans: adoptOrphans(), mark: mark}
+	if mark != "" { // the keeper has no earlier children
+		return f
+	}
+	for _, p := range listProcesses("") {
+		if p.parent == os.Getpid() {
+			f.strangers = append(f.strangers, p.pid)
+		}
+	}
+	return f
+}
+
+// members returns the processes that have not ended, parents first.
+func (f family) members() []process {
+	return slices.DeleteFunc(f.search(), func(p process) bool { return p.isZombie })
+}
+
+// search returns the members and the zombies, which may still have threads.
+func (f family) search() (found []process) {
+	self, byParent := os.Getpid(), map[int][]process{}
+	for _, p := range listProcesses(f.mark) {
+		if p.isMarked || p.parent == self && !slices.Contains(f.strangers, p.pid) {
+			found = append(found, p)
+		} else {
+			byParent[p.parent] = append(byParent[p.parent], p)
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		found = append(found, byParent[found[i].pid]...)
+		delete(byParent, found[i].pid) // the list is not atomic, so it may have a cycle
+	}
+	return found
+}
+
+// send signals all members. It returns how many it has reached, and how many it may not signal.
+func (f family) send(s syscall.Signal) (reached, refused int) {
+	for _, p := range f.search() {
+		switch err := syscall.Kill(p.pid, s); {
+		case p.isZombie:
+		case err == nil:
+			reached++
+		case err == syscall.EPERM:
+			refused++
+		}
+	}
+	return reached, refused
+}
+
+// kill sends SIGKILL until isEmpty, since processes may be started while others are killed. It
+// warns of those that remain.
+func (f family) kill(log io.Writer, isEmpty func() bool) {
+	for range maxKillRounds {
+		reached, refused := f.send(syscall.SIGKILL)
+		if isEmpty() {
+			return
+		}
+		if reached == 0 && refused > 0 {
+			break
+		}
+		time.Sleep(pollTime)
+	}
+	var pids []int
+	for _, p := range f.members() {
+		pids = append(pids, p.pid)
+	}
+	fmt.Fprintf(log, "warning: processes of the command cannot be killed, and run on without the "+
+		"lock: %v\n", pids)
+}

@@ -1,0 +1,33 @@
+//go:build unix && !linux && !darwin
+
+package lock
+
+import (
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+func executable() (string, error) { return os.Executable() }
+
+func commandAttributes() *syscall.SysProcAttr { return nil }
+
+func adoptOrphans() bool { return false }
+
+// listProcesses asks ps, which has no portable way to show a mark.
+func listProcesses(string) (list []process) {
+	ps := exec.Command("ps", "-A", "-o", "pid=", "-o", "ppid=")
+	out, _ := ps.Output() // without it, only the command is known
+	for fields := strings.Fields(string(out)); len(fields) >= 2; fields = fields[2:] {
+		pid, _ := strconv.Atoi(fields[0])
+		parent, _ := strconv.Atoi(fields[1])
+		if pid > 0 && pid != ps.Process.Pid {
+			list = append(list, process{pid: pid, parent: parent})
+		}
+	}
+	return list
+}
+
+func isIgnored(syscall.Signal) bool { return false }
