@@ -33,6 +33,7 @@ type cluster struct {
 	*servertest.Cluster
 	t     testing.TB
 	input string
+	log   string // standard error of the last command
 	// around, if set, is called for each batch, with a function that sends it.
 	around      func(send func() error) error
 	lostBackups int // so many fail next, as if their node had stopped
@@ -82,7 +83,7 @@ func (c *cluster) run(want exit.Code, words ...string) string {
 	if got := program.Run(c.t.Context(), s, root, line); got != want {
 		c.t.Fatalf("%v: got exit code %d, want %d\n%s%s", words, got, want, &out, &log)
 	}
-	if want == exit.OK {
+	if c.log = log.String(); want == exit.OK {
 		return out.String() // a busy machine may log progress
 	}
 	return out.String() + log.String()
@@ -129,6 +130,17 @@ func write(t testing.TB, path, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+func TestSummaryRowIsPointedOut(t *testing.T) {
+	t.Parallel()
+	c := start(t, "")
+	c.input = "key,value\na,\"1\r\n2\"\nTotal,3\n"
+	c.run(exit.OK, "import", "-")
+	if want := `warning: the last row, "Total" on line 4, looks`; !strings.Contains(c.log, want) {
+		t.Errorf("got %q, want it to have %q", c.log, want)
+	}
+	c.exports("kv", `{"key":"Total","value":"3"}`+"\n"+`{"key":"a","value":"1\r\n2"}`+"\n")
 }
 
 func TestEmptyInputFailsUnlessItIsAllowed(t *testing.T) {

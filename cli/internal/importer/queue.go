@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/rowfile"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // call is the call for a row.
@@ -44,8 +45,10 @@ type queue struct {
 func (o options) prepare(
 	ctx context.Context, b *binder, at *checkpoint, scratch *os.File,
 ) (*queue, error) {
-	in := o.In
-	if o.file != "-" {
+	var in io.Reader
+	if o.file == "-" {
+		in = o.Input()
+	} else {
 		file, err := os.Open(o.file)
 		if err != nil {
 			return nil, exit.Mark(err, exit.ErrUsage)
@@ -76,6 +79,11 @@ func (o options) prepare(
 	}
 	if rows.IsEmpty() && !o.allowEmpty {
 		return nil, o.errEmpty()
+	}
+	if line, label := rows.Summary(); line > 0 {
+		o.meter.Clear()
+		quote.Fprintf(o.Err, "warning: the last row, %q on line %d, looks like a summary, and is "+
+			"imported like the others; remove it if it is not data\n", label, line)
 	}
 	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
 	return q, nil

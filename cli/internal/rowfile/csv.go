@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -29,6 +30,8 @@ type sheet struct {
 	columns    []column
 	cells      []byte // of the current row, one after the other
 	ends       []int  // the end of each cell in cells
+	label      []byte // the first cell with text of the last row, cut to maxLabel+1 bytes
+	labelLine  int
 }
 
 type column struct {
@@ -47,8 +50,12 @@ func (r *Reader) record(line []byte) error {
 	if len(r.ends) < len(r.columns) {
 		return fmt.Errorf("the row has too few cells: %d, want %d", len(r.ends), len(r.columns))
 	}
+	r.label, r.labelLine = r.label[:0], r.row.Line
 	for i := range r.ends {
 		cell := r.cell(i)
+		if text := bytes.TrimSpace(cell); len(r.label) == 0 {
+			r.label = append(r.label, text[:min(len(text), maxLabel+1)]...)
+		}
 		if i < len(r.columns) && r.columns[i].name != "" {
 			if err := r.field(r.columns[i], cell); err != nil {
 				return err
@@ -60,6 +67,23 @@ func (r *Reader) record(line []byte) error {
 		}
 	}
 	return nil
+}
+
+// maxLabel bounds the text that may label a summary, in bytes.
+const maxLabel = 64
+
+// summary matches what spreadsheets and database shells write below a table.
+var summary = regexp.MustCompile(`(?i)^((grand |sub-?|overall )?(totals?|sum)|average|` +
+	`(gesamt|zwischen)?summe|gesamt(ergebnis)?|ergebnis|total g[eé]n[eé]ral|totale|totaal|somme|` +
+	`suma|soma|summa|razem|итого|всего|合计|合計|总计|総計|\(\d+ rows?\))\s*(:|\(.*\))?$`)
+
+// Summary returns the line and the label of the last row of CSV so far if it looks like a total,
+// and else zero.
+func (r *Reader) Summary() (line int, label string) {
+	if len(r.label) > maxLabel || !summary.Match(r.label) {
+		return 0, ""
+	}
+	return r.labelLine, string(r.label)
 }
 
 // field adds a cell to the row. An empty cell is no field, but for text in the column Value.
@@ -212,7 +236,7 @@ func (r *Reader) quoted(line []byte) (rest []byte, err error) {
 		text, after, found := bytes.Cut(line, []byte(`"`))
 		switch r.cells = append(r.cells, text...); {
 		case !found:
-			r.cells = append(r.cells, '\n')
+			r.cells = append(r.cells, r.end...)
 			if line, err = r.scan(); err == io.EOF {
 				return nil, errors.New("a quote is not closed; is the file complete?")
 			} else if err != nil {

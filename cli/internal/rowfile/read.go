@@ -35,6 +35,7 @@ type Row struct {
 type Reader struct {
 	lines  *bufio.Scanner
 	line   int
+	end    string // that of the last line: \n, \r\n, \r or nothing
 	format Format
 	row    Row
 	buf    []byte // holds the values of row
@@ -45,7 +46,27 @@ type Reader struct {
 
 // NewReader returns a reader. Without a format, the text is JSON lines if it begins with { or [.
 func NewReader(r io.Reader, f Format) *Reader {
-	return &Reader{lines: plain.Lines(r, maxRow), format: f}
+	reader := &Reader{lines: plain.Lines(r, maxRow), format: f}
+	reader.lines.Split(reader.splitLine)
+	return reader
+}
+
+// splitLine splits as plain.Lines does, and notes the end of the line: within quotes, it is data.
+func (r *Reader) splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	i := bytes.IndexAny(data, "\r\n")
+	switch {
+	case i < 0 && atEOF && len(data) > 0:
+		i, r.end = len(data), ""
+	case i < 0, data[i] == '\r' && i+1 == len(data) && !atEOF: // a line feed may follow
+		return 0, nil, nil
+	case data[i] == '\n':
+		r.end = "\n"
+	case bytes.HasPrefix(data[i:], []byte("\r\n")):
+		r.end = "\r\n"
+	default:
+		r.end = "\r"
+	}
+	return i + len(r.end), data[:i], nil
 }
 
 // Next returns the next row, or io.EOF. Other errors are a *LineError.

@@ -2,14 +2,17 @@
 //
 // A line of JSON is an object, with values as in package jsonvalue. A CSV file has a header. Its
 // cells are text, or JSON if the name of the column ends in ":json". Text that a spreadsheet would
-// take for a formula is written after an apostrophe, which reading removes.
+// take for a formula is written after an apostrophe, which reading removes. Text with a formula
+// after a semicolon, a tab or a line end is written as JSON, with an escape for that character.
 package rowfile
 
 import (
+	"bytes"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -96,11 +99,29 @@ func appendTime(dst, encoded []byte) (_ []byte, ok bool) {
 	return time.UnixMilli(ms).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z"), true
 }
 
+// formulaStarts are the characters with which a formula may begin.
+const formulaStarts = "=+-@＝＋－＠"
+
+// hiddenFormula returns the index of the first separator that a formula follows, or -1. Quotes do
+// not protect it: a spreadsheet that does not split at commas does not see them begin a cell.
+func hiddenFormula(text []byte) int {
+	for i, c := range text {
+		if c != ';' && c != '\t' && c != '\n' {
+			continue
+		}
+		next, _ := utf8.DecodeRune(bytes.TrimLeft(text[i+1:], " \u00a0\""))
+		if strings.ContainsRune(formulaStarts, next) {
+			return i
+		}
+	}
+	return -1
+}
+
 // looksLikeFormula reports whether a spreadsheet may compute a cell, if apostrophes and spaces at
 // its beginning are ignored. Counting the apostrophes makes it possible to remove the added one.
 func looksLikeFormula(cell string) bool {
 	for _, c := range cell {
-		if strings.ContainsRune("=+-@\t\n＝＋－＠", c) {
+		if strings.ContainsRune(formulaStarts+"\t\n", c) {
 			return true
 		}
 		if c != '\'' && c != ' ' && c != '\u00a0' {

@@ -43,11 +43,11 @@ func TestFilesOfAllProgramsReadAlike(t *testing.T) {
 	const want = `key="a" value="é, \"b\"\nc" |key="d" value="" |`
 	for name, text := range map[string]string{
 		"plain":      "key,value\na,\"é, \"\"b\"\"\nc\"\nd,\n",
-		"windows":    "\ufeffkey,value\r\na,\"é, \"\"b\"\"\r\nc\"\r\nd,\r\n\x1a",
-		"macintosh":  "key,value\ra,\"é, \"\"b\"\"\rc\"\rd,",
+		"windows":    "\ufeffkey,value\r\na,\"é, \"\"b\"\"\nc\"\r\nd,\r\n\x1a",
+		"macintosh":  "key,value\ra,\"é, \"\"b\"\"\nc\"\rd,",
 		"semicolons": "key;value;;\n;;;\na;\"é, \"\"b\"\"\nc\";;\n\nd;;;\n",
 		"sep":        "sep=|\n\"key\"|\"value\"\n\"a\"|\"é, \"\"b\"\"\nc\"\n\"d\"|\"\"\n",
-		"unicode":    inUTF16("key\tvalue\r\na\t\"é, \"\"b\"\"\r\nc\"\r\nd\t\r\n"),
+		"unicode":    inUTF16("key\tvalue\r\na\t\"é, \"\"b\"\"\nc\"\r\nd\t\r\n"),
 		"padded":     ",\nkey , value\na   , \"é, \"\"b\"\"\nc\" \nd   , \n",
 		"jsonl": inUTF16(`{"key":"a","value":"é, \"b\"\nc"}` + "\r\n\r\n" +
 			` {"value":"","key":"d","expires":null}`),
@@ -55,6 +55,44 @@ func TestFilesOfAllProgramsReadAlike(t *testing.T) {
 		if got := read(text, ""); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
+	}
+}
+
+func TestLineEndsWithinQuotesAreData(t *testing.T) {
+	const want = `a="1\r\n2\r3\n\n\r\r\n" |a="4" |`
+	for _, end := range []string{"\n", "\r\n", "\r"} {
+		text := "a" + end + "\"1\r\n2\r3\n\n\r\r\n\"" + end + "4" + end
+		for _, text := range []string{text, inUTF16(text)} {
+			if got := read(text, ""); got != want {
+				t.Errorf("%q: got %s, want %s", text, got, want)
+			}
+		}
+	}
+}
+
+func TestOnlyTheLastRowMayBeASummary(t *testing.T) {
+	for rows, want := range map[string]int{
+		"Total,3\n\n,\n": 3, ", GRAND TOTAL: \n": 3, "Summe,3": 3, "Total (2 items),3": 3,
+		"Total,3\nb,2\n": 0, "totally,3": 0, "b,total": 0, "total/eu,3": 0,
+	} {
+		r := NewReader(strings.NewReader("key,value\na,1\n"+rows), CSV)
+		for _, err := r.Next(); err == nil; _, err = r.Next() {
+		}
+		if got, _ := r.Summary(); got != want {
+			t.Errorf("%q: got line %d, want %d", rows, got, want)
+		}
+	}
+}
+
+func TestRowAfterANegativeKeyIsNoFormula(t *testing.T) {
+	row := scripting.SnapshotRow{
+		Key: value.AppendNumber(nil, -1), Value: value.AppendString(nil, "2+3"),
+	}
+	var file strings.Builder
+	rows := func(yield func(scripting.SnapshotRow, error) bool) { yield(row, nil) }
+	err := Write(&file, CSV, rows, func() error { return nil })
+	if want := "key:json,value\n-1,\"2+3\"\n"; err != nil || file.String() != want {
+		t.Errorf("got %q, %v, want %q", &file, err, want)
 	}
 }
 
@@ -104,6 +142,7 @@ func FuzzTextGoesRoundAndIsNoFormula(f *testing.F) {
 	for _, text := range []string{
 		"", "a", "=1+1", "+1", "-1", "@x", "'=x", "''-x", "'x", " =x", "\t=x", "\r=x", "\n=x", " ",
 		"＝x", "a\r\nb", "a\n\nb", "\"", "a;b", "\xff", "\x1a", "\ufeff", "null", "{", "sep=;",
+		"x;=1+1;", "x; @a", "x;\"=1", "x\t-1", "x\n+1", "x;'=1", "\r;=1", "x;;＝1", "\\;=1",
 	} {
 		f.Add(text, "x")
 		f.Add("x", text)
@@ -120,6 +159,12 @@ func FuzzTextGoesRoundAndIsNoFormula(f *testing.F) {
 			}
 			if got, want := read(file.String(), ""), fmt.Sprintf("key=%s value=%s |", k, v); got != want {
 				t.Errorf("%q: got %s, want %s", &file, got, want)
+			}
+		}
+		isSeparator := func(c rune) bool { return strings.ContainsRune(";\t\r\n", c) }
+		for _, cell := range strings.FieldsFunc(file.String(), isSeparator)[1:] {
+			if strings.IndexAny(strings.TrimPrefix(strings.TrimLeft(cell, " "), `""`), "=+-@＝") == 0 {
+				t.Errorf("%q is a formula in %q, unless commas separate the cells", cell, &file)
 			}
 		}
 		records, err := csv.NewReader(&file).ReadAll()

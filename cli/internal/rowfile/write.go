@@ -89,7 +89,7 @@ type table struct {
 	cell           []byte
 }
 
-// tableOf chooses the columns. One is text if all its fields would be read again as they are.
+// tableOf chooses the columns. One is text if all its fields are safe and read back unchanged.
 func tableOf(rows Rows) (*table, error) {
 	t, isEmpty := new(table), true
 	for row, err := range rows {
@@ -106,7 +106,8 @@ func tableOf(rows Rows) (*table, error) {
 			}
 			text, isString := TextOf(field)
 			mayBeEmpty := i == valueAt && len(row.Key) > 0 // other empty cells are missing fields
-			t.isJSON[i] = !isString || !isPlain(text) || len(text) == 0 && !mayBeEmpty
+			t.isJSON[i] = !isString || !isPlain(text) || len(text) == 0 && !mayBeEmpty ||
+				hiddenFormula(text) >= 0
 		}
 	}
 	if isEmpty {
@@ -135,6 +136,7 @@ func (t *table) header() (line []byte) {
 }
 
 func (t *table) appendRow(dst []byte, row scripting.SnapshotRow) (_ []byte, err error) {
+	from := len(dst)
 	for i, field := range fieldsOf(row) {
 		if !t.isUsed[i] {
 			continue
@@ -142,7 +144,9 @@ func (t *table) appendRow(dst []byte, row scripting.SnapshotRow) (_ []byte, err 
 		if err := t.format(i, field); err != nil {
 			return dst, err
 		}
-		dst = append(appendCell(dst, t.cell), ',')
+		// Without a split at commas, -1,2+3 is one cell and a formula; -1,"2+3" is none.
+		followsMinus := len(dst) > from && dst[from] == '-' && len(t.cell) > 0
+		dst = append(appendCell(dst, t.cell, followsMinus), ',')
 	}
 	return append(dst[:len(dst)-1], '\n'), nil
 }
@@ -157,7 +161,9 @@ func (t *table) format(column int, field []byte) (err error) {
 			t.cell, err = jsonvalue.Append(t.cell, field)
 		}
 	case t.isJSON[column]:
-		t.cell, err = jsonvalue.Append(t.cell, field)
+		if t.cell, err = jsonvalue.Append(t.cell, field); hiddenFormula(t.cell) >= 0 {
+			t.cell = bytes.ReplaceAll(t.cell, []byte(";"), []byte(`\u003b`)) // only strings have them
+		}
 	default:
 		text, _ := TextOf(field)
 		if looksLikeFormula(string(text)) {
@@ -169,8 +175,9 @@ func (t *table) format(column int, field []byte) (err error) {
 }
 
 // appendCell appends a cell, in quotes if a reader with any of the delimiters could alter it.
-func appendCell(dst, cell []byte) []byte {
-	if !bytes.ContainsAny(cell, delimiters+"\"\n") && len(bytes.TrimSpace(cell)) == len(cell) {
+func appendCell(dst, cell []byte, needsQuotes bool) []byte {
+	if !needsQuotes && !bytes.ContainsAny(cell, delimiters+"\"\n") &&
+		len(bytes.TrimSpace(cell)) == len(cell) {
 		return append(dst, cell...)
 	}
 	dst = append(dst, '"')
