@@ -96,7 +96,7 @@ func parts() []part {
 	client := root.Command("client")
 	ofNode := describeAll(root.Command("node").Flags)
 	shared := slices.DeleteFunc(describeAll(client.Command("get").Flags), func(r row) bool {
-		return r.flag == "prefix" || r.flag == "details"
+		return r.flag == "prefix" || r.flag == "details" || r.flag == "raw"
 	})
 	ofGateway := without(describeAll(root.Command("gateway").Flags), ofNode, shared)
 	// --read stays in a synopsis, where it stands for all flags of a read.

@@ -11,7 +11,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -28,8 +30,10 @@ func New(env connect.Env) *cli.Command {
 		Description: "Prints the value of a key. If there is no such key, it prints (nil), or null\n" +
 			"with --output json, and the exit code is still 0. With --prefix, it prints the key, a\n" +
 			"tab and the value for each matching key. With --prefix or --details, the JSON has the\n" +
-			"fields key, value, revision and ttl_ms.\n\n" +
+			"fields key, value, revision and ttl_ms. With --raw, a missing key is an error, and\n" +
+			"errors go to standard error.\n\n" +
 			"  raft-client get x\n" +
+			"  raft-client get logo --raw > logo.png\n" +
 			"  raft-client get x --details\n" +
 			"  raft-client get --prefix app/\n" +
 			"  raft-client get x --read stale --target 3   # from the state of node 3",
@@ -37,15 +41,42 @@ func New(env connect.Env) *cli.Command {
 			Name: "prefix", Usage: "print all keys that begin with KEY",
 		}, &cli.BoolFlag{
 			Name: "details", Usage: "also print the revision and the remaining time to live",
+		}, &cli.BoolFlag{
+			Name: "raw", Usage: "print only the bytes of the value, without a newline",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := Options{common, c.Args().First()}
+			if c.Bool("raw") {
+				return o.raw(c)
+			}
 			if !c.Bool("prefix") && !c.Bool("details") {
 				return o.Run(c.Context, connect.Query("get", o.Key))
 			}
 			return entries{o, c.Bool("prefix"), c.Bool("details")}.run(c.Context)
 		}),
 	}
+}
+
+// raw is get with --raw. It does not report errors as JSON, which would be taken for the value.
+func (o Options) raw(c *cli.Context) error {
+	if c.Bool("prefix") || c.Bool("details") || o.Applied && program.Said(c, "applied") ||
+		o.JSON && program.Said(c, "output") {
+		return exit.Usagef("--raw excludes --prefix, --details, --applied and --output json")
+	}
+	s, err := o.Open()
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	value, _, err := keyvalue.Session{Session: s}.Do(c.Context, connect.Query("get", o.Key))
+	if err != nil {
+		return err
+	}
+	if value == nil {
+		return fmt.Errorf("there is no key %.200q", o.Key)
+	}
+	_, err = io.WriteString(o.Out, program.Data(o.Out, connect.Text(value)))
+	return err
 }
 
 // entries is get with --prefix or --details.

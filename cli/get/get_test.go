@@ -30,6 +30,18 @@ func TestGet(t *testing.T) {
 		{"applied as json", []string{"get", "x", "--applied", "--output=json"}, nil,
 			`query get ["x"]`,
 			connecttest.Outcome{Out: `{"value":null,"leader":"node1","index":1}` + "\n"}},
+		{"raw", []string{"get", "x", "--raw"}, "a\x00\xff\r\n", `query get ["x"]`,
+			connecttest.Outcome{Out: "a\x00\xff\r\n"}},
+		{"raw, empty", []string{"get", "x", "--raw"}, "", "", connecttest.Outcome{}},
+		{"raw, no string", []string{"get", "x", "--raw"}, []any{true}, "",
+			connecttest.Outcome{Out: "[true]"}},
+		{"raw, absent", []string{"get", "x", "--raw"}, nil, "",
+			connecttest.Outcome{Code: exit.Failed, Err: "prog: there is no key \"x\"\n"}},
+		{"raw prefix", []string{"get", "x", "--raw", "--prefix"}, nil, "", connecttest.Outcome{
+			Code: exit.Usage, Err: "prog: --raw excludes --prefix, --details, --applied and --output " +
+				"json\nTry: prog --help\n"}},
+		{"unused limit", []string{"get", "x", "--max-stale", "5s"}, "1", "", connecttest.Outcome{
+			Out: "1\n", Err: "warning: --max-stale has no effect without --read bounded\n"}},
 		{"key help", []string{"get", "help"}, "1", `query get ["help"]`,
 			connecttest.Outcome{Out: "1\n"}},
 		{"no key", []string{"get"}, nil, "", connecttest.Outcome{Code: exit.Usage,
