@@ -95,6 +95,8 @@ func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 	if c.NArg() > 0 {
 		return o, exit.Usagef("gateway: unexpected argument %q", c.Args().First())
 	}
+	tail := new(monitor.Tail)
+	c.App.ErrWriter = io.MultiWriter(tail, s.Err)
 	if o.APIs, err = node.ConfigureGateway(c); err != nil {
 		return o, err
 	}
@@ -106,8 +108,7 @@ func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 	if o.DrainDelay < 0 {
 		return o, exit.Usagef("--drain-delay must not be negative, got %v", o.DrainDelay)
 	}
-	tail := new(monitor.Tail)
-	log := newLogger(io.MultiWriter(tail, s.Err))
+	log := newLogger(c.App.ErrWriter)
 	o.log = log
 	o.newMonitor = func() (*monitor.Monitor, error) { return monitored.New(c, 0, log, tail) }
 	o.security, err = loadSecurity(c, log)

@@ -70,6 +70,9 @@ func (o Options) check(s *settings) error {
 		}
 		config, err := o.config(s)
 		if err == nil {
+			if id == ids[0] { // the others have the same options
+				s.warnOfUnused(config)
+			}
 			_, err = config.Complete()
 			err = ExitError(err)
 		}

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -74,6 +77,46 @@ func TestNewNodeJoinsTheNodesOfTheFile(t *testing.T) {
 	got, code, text := run(t, "--config c.ini --id 3 --join 1,2")
 	if code != exit.OK || !got.Join || fmt.Sprint(got.Peers) != "[{1 a:9001 } {2 b:9002 }]" {
 		t.Errorf("got %+v, %s", got, text)
+	}
+}
+
+func TestUnusedOptionsGetAWarning(t *testing.T) {
+	for text, want := range map[string]string{
+		"[store.wal]\nsegment = 2MiB":                 "",
+		"[api.http]\nhosts = a":                       "",
+		"store = memory\n[store.wal]\nsegment = 2MiB": "option=store.wal.segment store=memory",
+		"api = native\n[api.http]\nhosts = a":         "option=api.http.hosts api=native",
+		"trace-ratio = 0.5":                           "option=trace-ratio",
+		"script = kv\n[machine.lua]\nscript = redis":  "option=machine.lua.script",
+	} {
+		_, code, log := run(t, "--id 1 --config "+saved(t, text))
+		if code != exit.OK || !strings.Contains(log, want) || (log == "") != (want == "") {
+			t.Errorf("%q: got %d and %q, want %q", text, code, log, want)
+		}
+	}
+}
+
+func TestGatewaySharesTheOptionsOfAPIs(t *testing.T) {
+	const nodes = "[api.http]\nhosts = a\nlisten = :81\n[api.tls]\ncert = node.pem\n"
+	const own = "[gateway]\napi.http.hosts = b\n"
+	for _, c := range []struct{ text, flags, want string }{
+		{nodes, "", "a"}, {nodes + own, "", "b"}, {own + nodes, "", "b"},
+		{nodes + own, "--api.http.hosts c", "c"},
+	} {
+		var log strings.Builder
+		var got string
+		gateway := &cli.Command{Flags: GatewayFlags(), Action: func(c *cli.Context) error {
+			_, err := ConfigureGateway(c)
+			got = c.String("api.http.hosts") + c.String("api.http.listen") + c.String("api.tls.cert")
+			return err
+		}}
+		words := strings.Fields("gateway --config " + saved(t, c.text) + " " + c.flags)
+		program.Run(t.Context(), program.Streams{Out: &log, Err: &log}, gateway, words)
+		if text := log.String(); got != c.want || strings.Count(text, "\n") != 2 ||
+			!strings.Contains(text, "option=api.http.listen at=c.ini:") ||
+			!strings.Contains(text, "option=api.tls.cert") {
+			t.Errorf("%+v: got %q and\n%s", c, got, text)
+		}
 	}
 }
 

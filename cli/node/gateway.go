@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
@@ -47,31 +49,50 @@ func GatewayFlags() []cli.Flag {
 }
 
 // ConfigureGateway sets the flags of a gateway that are not set yet from its configuration file,
-// and returns the APIs that it serves.
+// and returns the APIs that it serves. It logs the options that it does not use to c.App.ErrWriter.
 func ConfigureGateway(c *cli.Context) (chosen []clients.API, err error) {
+	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, nil))
 	if path := c.String("config"); path != "" {
 		file, err := configfile.Read(path, fileKeys())
 		if err == nil {
-			err = applyGateway(c, file)
+			err = applyGateway(c, file, log)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
+	warnOfIdlePlugins(c, log, plugins.API, apis(c))
+	warnOfIdleTracing(c, log)
 	for _, api := range apis(c) {
 		chosen = append(chosen, clients.API(api))
 	}
 	return chosen, nil
 }
 
-func applyGateway(c *cli.Context, file *configfile.File) error {
+func applyGateway(c *cli.Context, file *configfile.File, log *slog.Logger) error {
 	values, err := gatewayValues(file)
 	for name, value := range values {
 		if err == nil && !c.IsSet(name) {
 			err = c.Set(name, value)
 		}
 	}
+	flags := GatewayFlags()
+	for _, s := range file.Settings {
+		isIt := func(f cli.Flag) bool { return f.Names()[0] == s.Name }
+		if s.Name != "listen" && slices.ContainsFunc(flags, isIt) && !c.IsSet(s.Name) {
+			log.Warn("an option is used only by nodes; the gateway takes its own from [gateway]",
+				"option", s.Name, "at", fmt.Sprintf("%s:%d", file.Path, s.Line))
+		}
+	}
 	return err
+}
+
+// isSharedWithGateway reports whether a gateway takes a flag from the sections of the nodes: an
+// option of an API, so that both serve alike, but not an address or a certificate.
+func isSharedWithGateway(flag string) bool {
+	parts := strings.Split(flag, ".")
+	return len(parts) > 2 && parts[0] == string(plugins.API) && parts[1] != "tls" &&
+		parts[2] != "listen" && parts[2] != "tls"
 }
 
 // gatewayValues returns the checked values that a file has for the flags of a gateway.
@@ -81,8 +102,10 @@ func gatewayValues(file *configfile.File) (values map[string]string, err error) 
 		values["nodes"] = list
 	}
 	for _, f := range GatewayFlags() {
+		name := f.Names()[0]
 		for _, s := range file.Settings {
-			if name := f.Names()[0]; s.Name == gatewayPrefix+name {
+			_, hasOwn := values[name]
+			if s.Name == gatewayPrefix+name || s.Name == name && !hasOwn && isSharedWithGateway(name) {
 				location := fmt.Sprintf("%s:%d: %s", file.Path, s.Line, name)
 				if values[name], err = args.Value(f, location, s.Value); err != nil {
 					return nil, err

@@ -33,6 +33,7 @@ func (o Options) run(c *cli.Context) error {
 	config, err := o.config(s)
 	if err == nil {
 		s.warnIfAlone(config)
+		s.warnOfUnused(config)
 		setProcs(c.Int("procs"), config)
 		err = o.runMonitored(c, config, tail)
 	}
