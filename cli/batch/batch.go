@@ -55,8 +55,10 @@ func New(env connect.Env) *cli.Command {
 }
 
 func run(ctx context.Context, o Options) error {
-	input := o.In
-	if o.File != "-" {
+	var input io.Reader
+	if o.File == "-" {
+		input = o.Input()
+	} else {
 		file, err := os.Open(o.File)
 		if err != nil {
 			return o.Report(exit.Mark(err, exit.ErrUsage), 0)

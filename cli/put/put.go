@@ -57,7 +57,7 @@ func New(env connect.Env) *cli.Command {
 				if c.NArg() == 2 {
 					return exit.Usagef("put: use either VALUE or --file")
 				}
-				if value, err = keyvalue.ReadFile(env.In, c.String("file")); err != nil {
+				if value, err = keyvalue.ReadFile(env.Streams, c.String("file")); err != nil {
 					return common.Report(err, 0)
 				}
 			}

@@ -73,7 +73,7 @@ func run(ctx context.Context, o Options) error {
 	l.use(machine)
 	defer func() { l.machine.Close() }()
 	out := bufio.NewWriter(o.Out)
-	in := plain.Lines(o.In, maxLine)
+	in := plain.Lines(o.Input(), maxLine)
 	for in.Scan() && ctx.Err() == nil {
 		l.number++
 		if line := bytes.TrimSpace(in.Bytes()); len(line) == 0 || line[0] == '#' {

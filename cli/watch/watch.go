@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -42,7 +43,7 @@ func New(env connect.Env) *cli.Command {
 			"the indexes of their entries: {\"lost\":{\"from\":12,\"to\":90}}.\n\n" +
 			"With --keys it prints the changes, put or del, of keys with a prefix. Nodes keep the\n" +
 			"newest changes from the time when keys were first watched. Older changes are printed as\n" +
-			"lost, too.\n\n" +
+			"lost, too. The key-value machine emits no events, so it needs --keys.\n\n" +
 			"  raft-client watch paid\n" +
 			"  raft-client watch --from 120           # all topics, from entry 120 on\n" +
 			"  raft-client watch --from 130.1         # from event 1 of entry 130 on\n" +
@@ -101,7 +102,7 @@ func run(ctx context.Context, o Options) error {
 		remote := o.Remote(c)
 		defer remote.Close()
 		err = remote.Run(ctx, func(ctx context.Context, s *api.Streams) error {
-			return follow(ctx, o, s)
+			return follow(ctx, o, c, s)
 		})
 	}
 	if errors.Is(err, errEnough) || ctx.Err() != nil {
@@ -121,18 +122,24 @@ func greet(ctx context.Context, o Options, c connect.Client) error {
 	if r.Target = o.Target; r.Target != "" {
 		r.Level = core.Stale // it may have what --from asks for, even without a leader
 	}
-	_, err = c.Do(ctx, r)
+	reply, err := c.Do(ctx, r)
+	if err == nil {
+		o.warnOfFlags(reply.Index)
+	}
 	return err
 }
 
 // follow prints events until there is an error. While no node can tell whether there are any, it
 // says so and tries again. With a target, there is no other node to try.
-func follow(ctx context.Context, o Options, streams *api.Streams) error {
+func follow(ctx context.Context, o Options, c connect.Client, streams *api.Streams) error {
 	p, t := printer{options: o}, api.Topic{Keys: o.Query == reserved.Changes, From: o.From}
 	t.Name, _ = o.Topic.(string)
+	explain := sync.OnceFunc(func() { o.warnIfMute(ctx, c) })
 	return api.Resume(ctx, func() error {
 		return streams.Watch(ctx, t, func(e api.Event) error {
-			t.From = e.Next
+			if t.From = e.Next; e.Kind == api.Alive {
+				explain() // not earlier, so that the stream begins without delay
+			}
 			return p.print(e)
 		})
 	}, func(err error) error {

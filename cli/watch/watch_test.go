@@ -96,6 +96,9 @@ func (r *replicas) Do(_ context.Context, q client.Request) (client.Reply, error)
 	if isWait(q) {
 		return client.Reply{}, client.ErrUnavailable
 	}
+	if strings.HasPrefix(connecttest.Call(q), "stale query @script") {
+		return client.Reply{Value: r.nodes[0].Query(q.Data).Value}, nil
+	}
 	if err := r.happen(r); err != nil {
 		return client.Reply{}, err
 	}

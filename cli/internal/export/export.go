@@ -180,6 +180,9 @@ func (t *terminal) Write(p []byte) (int, error) {
 // load reads the collection from the file of --snapshot.
 func (o options) load(c *collection) error {
 	in, name := o.In, "standard input"
+	if o.snapshot == "-" && program.IsTerminal(in) {
+		return exit.Usagef("--snapshot: standard input is a terminal; redirect it from a backup")
+	}
 	if o.snapshot != "-" {
 		file, err := os.Open(o.snapshot)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -131,10 +132,13 @@ func TTL(c *cli.Context, least time.Duration) (time.Duration, error) {
 	return ttl.Truncate(time.Millisecond), nil
 }
 
-// ReadFile returns the content of a file, or of input if the path is a hyphen. The error is
-// exit.ErrUsage.
-func ReadFile(input io.Reader, path string) ([]byte, error) {
-	if path != "-" {
+// ReadFile returns the content of a file, or of standard input if the path is a hyphen. The error
+// is exit.ErrUsage.
+func ReadFile(s program.Streams, path string) ([]byte, error) {
+	var input io.Reader
+	if path == "-" {
+		input = s.Input()
+	} else {
 		file, err := os.Open(path)
 		if err != nil {
 			return nil, exit.Mark(err, exit.ErrUsage)

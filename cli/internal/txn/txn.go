@@ -43,7 +43,7 @@ func New(env connect.Env) *cli.Command {
 				return exit.Usagef("txn: use either JSON or --file")
 			}
 			if path != "" {
-				text, err = keyvalue.ReadFile(env.In, path)
+				text, err = keyvalue.ReadFile(env.Streams, path)
 			}
 			o := Options{Options: common}
 			if err == nil {

@@ -1,0 +1,74 @@
+package watch
+
+import (
+	"context"
+	"encoding/json"
+	"regexp"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// The functions of this file say why a watch may print nothing. It goes on all the same: the log
+// grows, and a script that emits may be pushed.
+
+// warnOfFlags warns of a start beyond the last entry, and of a name that looks like a pattern.
+func (o Options) warnOfFlags(last core.Index) {
+	if o.From.Index > last+1 && o.From.History == 0 {
+		quote.Fprintf(o.Err, "watch: --from is %d, but the log ends at entry %d\n", o.From.Index, last)
+	}
+	if name, _ := o.Topic.(string); strings.HasSuffix(name, "*") {
+		quote.Fprintf(o.Err, "watch: the * in %q is not a wildcard; --keys takes a prefix, and "+
+			"without a topic all events are printed\n", name)
+	}
+}
+
+// warnIfMute says what to type instead if events are watched, and the script emits none.
+func (o Options) warnIfMute(ctx context.Context, c connect.Client) {
+	if o.Query != reserved.Events || !o.isMute(ctx, c) {
+		return
+	}
+	prefix, _ := o.Topic.(string)
+	if !shellWord.MatchString(prefix) {
+		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
+	}
+	quote.Fprintf(o.Err, "watch: this machine emits no events; to follow changes of keys, use: "+
+		"watch --keys %s\n", prefix)
+}
+
+var (
+	shellWord = regexp.MustCompile(`^[\w./:@-]+$`)
+	emitWord  = regexp.MustCompile(`\bemit\b`)
+)
+
+// isMute reports whether the script never names emit. For a user who may not read the source, it
+// reports whether it is the key-value machine.
+func (o Options) isMute(ctx context.Context, c connect.Client) bool {
+	ask := func(query []byte) (any, error) {
+		reply, err := c.Do(ctx, client.Request{
+			Kind: core.RequestQuery, Level: core.Stale, Data: query, Target: o.Target,
+		})
+		if err != nil {
+			return nil, err
+		}
+		return govalue.Decode[any](reply.Value)
+	}
+	query, _ := scripting.EncodeScript() // it has no arguments that could be invalid
+	answer, err := ask(query)
+	if !core.IsDenied(err) {
+		fields, _ := answer.(map[string]any)
+		source, ok := fields["source"].(string)
+		return ok && !emitWord.MatchString(source)
+	}
+	answer, _ = ask(api.DescribeQuery()) // without an answer, nothing is known
+	text, _ := answer.(string)
+	var d core.Description
+	return json.Unmarshal([]byte(text), &d) == nil && d.Name == "kv"
+}
