@@ -22,7 +22,11 @@ import (
 
 // The name is examined here and not in package cli, because users' programs may have these names.
 func main() {
-	switch name := programOf(os.Args[0]); name {
+	name := programOf(os.Args[0])
+	if os.Getenv(program.LockKeeper) != "" && len(os.Args) > 1 && os.Args[1] != "client" {
+		name = "raft-client" // its command lock has started this file again, under another name
+	}
+	switch name {
 	case "raft-node":
 		program.Main(func(s program.Streams) *cli.Command { return node.New(name, s) })
 	case "raft-client":

@@ -70,6 +70,9 @@ func TestLinksAnswerAsTheSeparatePrograms(t *testing.T) {
 		}
 		got.Want(t, code, "RAFT_MISSPELT")
 	}
+	for _, client := range []string{"raft-client", "tidelock client"} { // lock starts its file again
+		links.typed(t, client+" lock l -- raft-client get x", environment...).Want(t, exit.OK, "1\n")
+	}
 	if code := c.Node(1).Stop(t); code != exit.OK {
 		t.Errorf("the node ended with code %d", code)
 	}
