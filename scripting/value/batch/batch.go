@@ -188,9 +188,10 @@ func readOutcome(r *value.Reader) (o Outcome, ok bool) {
 	for i := range head.Len - 1 {
 		t, _ := r.Next()
 		if t.Kind == value.Array && t.Len == 1 && i > 0 && i == head.Len-2 {
-			if call, ok = r.Text(); !ok || first.Kind != value.Number {
+			if t, _ = r.Next(); t.Kind != value.String || first.Kind != value.Number {
 				return o, false
 			}
+			call = t.Bytes
 			break
 		}
 		if t.Kind != value.String {

@@ -36,6 +36,14 @@ func TestEncodingNeverChanges(t *testing.T) {
 	}
 }
 
+func TestWaitKeepsALongCall(t *testing.T) {
+	want := Outcome{Wait: &Wait{Topics: []string{"t"}, Call: make([]byte, 256)}}
+	got, _, err := DecodeOutcomes(nil, want.Append(value.AppendArray(nil, 1)))
+	if !reflect.DeepEqual(got, []Outcome{want}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func TestInvalidItemsAreRefused(t *testing.T) {
 	for _, kinds := range [][]Kind{
 		{0}, {6}, {Check}, {Want}, {Command, Check, Want}, {Blocking},
