@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	_ "embed" // for the default machine
+	"encoding/hex"
 	"os"
 	"slices"
 )
@@ -37,12 +38,13 @@ type builtIn struct {
 	newest   func() Source
 	language uint32          // the language version that newest needs
 	earlier  []func() Source // earlier released sources, newest first
+	retired  []string        // the hashes of released sources that are never installed any more
 }
 
 func builtIns() []builtIn {
 	return []builtIn{
-		{"kv", NewestKV, 7, []func() Source{KV, Default}},
-		{"redis", NewestRedis, 7, []func() Source{Redis}},
+		{"kv", NewestKV, 7, []func() Source{KV, Default}, nil},
+		{"redis", NewestRedis, 7, []func() Source{Redis}, []string{secondRedis}},
 	}
 }
 
@@ -73,6 +75,10 @@ func builtInOf(name string, src Source) builtIn {
 func (b builtIn) earlierHashes() (hashes [][sha256.Size]byte) {
 	for _, source := range b.earlier {
 		hashes = append(hashes, sha256.Sum256(source().Text))
+	}
+	for _, text := range b.retired {
+		hash, _ := hex.DecodeString(text) // it is a constant
+		hashes = append(hashes, [sha256.Size]byte(hash))
 	}
 	return hashes
 }

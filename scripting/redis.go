@@ -8,6 +8,9 @@ import (
 //go:embed machines/redis/*.lua machines/first/redis/*.lua
 var redisFiles embed.FS
 
+// secondRedis is the SHA-256 of version 2 of NewestRedis, which release 0.3 installs.
+const secondRedis = "d52402ed04134bfb1a0500a2da00ad9710177bffe8c16b4bed958506de8b2e42"
+
 // NewestRedis is the machine that has the commands of Redis. It needs version 7 of the language.
 // Replicas take its text from the log, so it may change from version to version.
 func NewestRedis() Source { return redisIn("machines/redis") }

@@ -72,3 +72,27 @@ func TestEachRedisCommandIsChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockedRedisClientNeedsOnlyItsCommandAndTopic(t *testing.T) {
+	var c Config
+	c.Machine.Options = map[string]string{"script": "redis"}
+	n := startGuardedWith(t, c)
+	n.add("worker", access.Grant{Role: access.Write, On: "command:blpop"},
+		access.Grant{Role: access.Read, On: "topic:__ready__:list:q"})
+	n.add("producer", access.Grant{Role: access.Write, On: "command:rpush"},
+		access.Grant{Role: access.Read, On: "query:llen"})
+	for _, address := range []string{n.Addr(), n.gateway("front")} {
+		worker, popped := n.visitor(t, address, "worker", "token"), make(chan string, 1)
+		go func() { popped <- worker.redis("blpop q 0") }()
+		admin := n.visitor(t, address, "admin", "token")
+		for len(popped) == 0 && !strings.Contains(admin.redis("info clients"), "blocked_clients:1") {
+		}
+		got := n.visitor(t, address, "producer", "token").redis("multi\nrpush q job\nllen q\nexec")
+		if !strings.Contains(got, "*2\r\n:1\r\n:1\r\n") {
+			t.Fatalf("the producer: got %q", got)
+		}
+		if got := <-popped; !strings.Contains(got, "job") {
+			t.Errorf("the worker: got %q", got)
+		}
+	}
+}

@@ -11,6 +11,8 @@
 
 local names, parse, watch = require "names", require "parse", require "watch"
 local notify, long, packed = require("notify").event, require "long", require "packed"
+local waiters = require "waiters"
+local places, topic_of = waiters.places, waiters.topic
 local rows, scope, name_of, label, MAX = names.rows, names.scope, names.of, names.label, names.MAX
 
 local STRING, HASH, LIST, SET, ZSET, STREAM, LONG = 0, 1, 2, 3, 4, 5, 16
@@ -89,15 +91,23 @@ function db.exists(key, kind)
   return found ~= nil
 end
 
--- topic returns the topic that blocking commands wait for. A topic has at most 256 bytes.
-function db.topic(key, kind)
-  local database = scope() == 0 and "" or "@" .. scope()
-  return "__ready__:" .. TYPES[kind] .. database .. ":" .. (#key > 200 and sha1(key) or key)
+-- signal notes that a key may have something for blocked clients, or has lost their groups.
+function db.signal(key, kind)
+  if places:len() > 0 then waiters.mark(waiters.queue(key, TYPES[kind])) end
 end
 
--- announce wakes the clients that wait for a key.
+-- announce is signal, and wakes the clients that wait at their nodes.
 function db.announce(key, kind)
-  if kind == LIST or kind == ZSET or kind == STREAM then emit(db.topic(key, kind)) end
+  if kind ~= LIST and kind ~= ZSET and kind ~= STREAM then return end
+  emit(topic_of(key, TYPES[kind]))
+  if places:len() > 0 then db.signal(key, kind) end
+end
+
+-- note_expiry has the blocked readers of a stream served when it expires, since no script runs then.
+-- The caller arms the timer.
+function db.note_expiry(key)
+  local at, queue = rows:expires(name_of(key)), waiters.queue(key, "stream")
+  waiters.mortal:set(queue, at and waiters.is_awaited(queue) and { due = at, database = scope(), key = key } or nil)
 end
 
 function keys:get(key) return rows:get(name_of(key)) end
@@ -140,6 +150,10 @@ function db.expire(key, at)
   if at <= ctx.time() then return db.delete(key) end
   local found = keys:expire(key, at)
   if found then notify("g", "expire", key) end
+  if places:len() > 0 and waiters.is_awaited(waiters.queue(key, "stream")) then
+    db.note_expiry(key)
+    waiters.arm()
+  end
   return found
 end
 

@@ -2,7 +2,7 @@
 -- of its maps. Redis has another format.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local names, sequence = require "names", require "sequence"
+local names, packed, sequence = require "names", require "packed", require "sequence"
 local keys, LIST, STREAM = db.keys, db.LIST, db.STREAM
 
 local function rows_of(key, kind)
@@ -41,6 +41,8 @@ local function load_dump(key, dump)
     assert(type(row[1]) .. " " .. type(row[2]) == ROWS[value] and row[2] and row[2] == row[2])
   end
   if value == LIST then return sequence.push(key, true, reply.column(rows, 2)) end
+  local text = value == db.HASH and packed.of(rows)
+  if text then return db.create(key, value, { value, text }) end
   db.store(key, value, rows)
   db.notify(nil, nil, key, true)
 end

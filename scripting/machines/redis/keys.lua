@@ -2,6 +2,7 @@
 
 local db, parse, reply = require "db", require "parse", require "reply"
 local names, watch, notify = require "names", require "watch", require "notify"
+local waiters = require "waiters"
 local commands, queries, keys, rows, scope = db.commands, db.queries, db.keys, names.rows, names.scope
 
 -- For one key, del returns a boolean as in the key-value machine. To Redis clients that is 1 or 0.
@@ -46,8 +47,20 @@ local function wake_readers(range)
   end
 end
 
-local function flush(range, ...)
+-- signal_streams is signal for the streams that have blocked readers, in one database or in all.
+local function signal_streams(database)
+  for _, row in ipairs(waiters.tickets:range()) do
+    local t = row[2]
+    if t.need.type == "stream" and t.database == (database or t.database) then
+      for _, key in ipairs(t.need.keys) do within(t.database, db.signal, key, db.STREAM) end
+    end
+  end
+end
+
+local function flush(database, ...)
+  local range = database and names.range(database) or {}
   parse.choice(parse.optional(...) or "sync", { sync = true, async = true })
+  signal_streams(database)
   wake_readers(range)
   watch.note_all(range)
   notify.forget(range)
@@ -55,8 +68,8 @@ local function flush(range, ...)
   return reply.OK
 end
 
-function commands.flushall(...) return flush({}, ...) end
-function commands.flushdb(...) return flush(names.range(scope()), ...) end
+function commands.flushall(...) return flush(nil, ...) end
+function commands.flushdb(...) return flush(scope(), ...) end
 
 function queries.type(key) return { ok = db.type_name(keys:get(key)) } end
 function queries.dbsize() return rows:count(names.range(scope())) end

@@ -1,7 +1,9 @@
 -- Small hashes, as one text: "\255field\254value\255field\254value\255". UTF-8 has neither byte; a
 -- hash with one of them is not packed.
 
-local MAX_BYTES = 1024
+-- A text grows to MAX_BYTES by any fields, and to MAX_SHORT_BYTES by short ones, for which Redis too
+-- keeps the order. Each write copies it.
+local MAX_BYTES, MAX_SHORT_BYTES, SHORT = 1024, 8192, 64
 
 local packed = { EMPTY = "\255" }
 
@@ -22,7 +24,9 @@ end
 -- set returns the new text, and 1 if the field is new or else 0. It returns nil if the field does
 -- not fit.
 function packed.set(text, field, value)
-  if #text + #field + #value > MAX_BYTES or not is_plain(field .. value) then return nil end
+  local size = #text + #field + #value
+  if size > MAX_BYTES and (size > MAX_SHORT_BYTES or #field > SHORT or #value > SHORT) then return nil end
+  if not is_plain(field .. value) then return nil end
   local first, last, behind = locate(text, field)
   if first then return text:sub(1, last) .. value .. text:sub(behind), 0 end
   return text .. field .. "\254" .. value .. "\255", 1
@@ -44,6 +48,13 @@ function packed.rows(text)
     at = behind
   end
   return rows
+end
+
+-- of returns the text for rows of {field, value}, or nil if they do not fit.
+function packed.of(rows)
+  local text = packed.EMPTY
+  for _, row in ipairs(rows) do text = text and packed.set(text, row[1], row[2]) end
+  return text
 end
 
 local methods = {}

@@ -9,7 +9,7 @@ if not state.scopes then
 end
 
 local db, names, notify = require "db", require "names", require "notify"
-local versions, watch = require "versions", require "watch"
+local blocking, versions, watch = require "blocking", require "versions", require "watch"
 
 require "strings"
 require "bits"
@@ -51,6 +51,7 @@ for _, functions in ipairs { db.commands, db.queries } do
 end
 
 db.queries.watch = watch.query
+for name, f in pairs(blocking.commands) do db.commands[name] = f end
 
 -- put is that of the key-value machine: it takes any value, and get returns it as it was.
 function db.commands.put(key, value)
@@ -61,7 +62,7 @@ end
 
 return {
   name = "redis",
-  version = 2,
+  version = 3,
   limits = { steps = 50000000, bytes = 512 * 1024 * 1024 },
   commands = db.commands,
   queries = db.queries,
@@ -70,6 +71,7 @@ return {
   rollback = versions.rollback,
 
   invariant = function()
+    blocking.check()
     for name, value in names.rows:pairs() do
       local elements = type(value) == "number" and db.elements[db.kind_of(value)]
       assert(not elements or elements:of(name):first(), name .. " is empty")

@@ -39,6 +39,42 @@ function selected:scan(cursor, count)
   return found, after
 end
 
+-- Redis keeps a collection in one piece while it has at most so many elements, of SHORT bytes each.
+local FEW, SHORT = { [db.HASH] = 512, [db.SET] = 512, [db.ZSET] = 128 }, 64
+
+local function is_integer(text)
+  return text == "0" or text:find("^%-?[1-9]%d*$") and (#text < 19 or pcall(parse.integer, text))
+end
+
+local function is_less(a, b)
+  local is_negative = a[1]:byte() == 45
+  if is_negative ~= (b[1]:byte() == 45) then return is_negative end
+  if is_negative then a, b = b, a end
+  return #a[1] < #b[1] or #a[1] == #b[1] and a[1] < b[1]
+end
+
+-- whole returns all rows of a small collection in the order of Redis, or nil for another.
+local function whole(map, kind)
+  if not map.pairs or map:len() > FEW[kind] then return nil end -- a packed hash has one page anyway
+  local list, are_integers = {}, kind == db.SET
+  for name, value in map:pairs() do
+    if #name > SHORT or kind == db.HASH and #value > SHORT then return nil end
+    list[#list + 1], are_integers = { name, value }, are_integers and is_integer(name)
+  end
+  if are_integers then table.sort(list, is_less) end
+  return kind == db.ZSET and map:range { by = "value" } or list
+end
+
+-- collection returns an object that scans a key.
+local function collection(key, kind)
+  local map = db.read(key, kind)
+  return { scan = function(_, cursor, count)
+    local list = cursor == 0 and whole(map, kind)
+    if list then return list, 0 end
+    return map:scan(cursor, count)
+  end }
+end
+
 -- scan returns the next cursor and the names of rows, each followed by show(value) if there is show.
 local function scan(map, cursor, args, show)
   if not cursor:find("^%d+$") or #cursor > 20 then fail("err", "invalid cursor") end
@@ -56,12 +92,12 @@ local function scan(map, cursor, args, show)
 end
 
 function queries.scan(cursor, ...) return scan(selected, cursor, { ... }) end
-function queries.sscan(key, cursor, ...) return scan(db.read(key, db.SET), cursor, { ... }) end
+function queries.sscan(key, cursor, ...) return scan(collection(key, db.SET), cursor, { ... }) end
 
 function queries.hscan(key, cursor, ...)
-  return scan(db.read(key, db.HASH), cursor, { ... }, tostring)
+  return scan(collection(key, db.HASH), cursor, { ... }, tostring)
 end
 
 function queries.zscan(key, cursor, ...)
-  return scan(db.read(key, db.ZSET), cursor, { ... }, reply.score)
+  return scan(collection(key, db.ZSET), cursor, { ... }, reply.score)
 end

@@ -7,7 +7,7 @@ local db, parse, reply = require "db", require "parse", require "reply"
 local ids, streams = require "stream_ids", require "streams"
 local commands, queries, STREAM = db.commands, db.queries, db.STREAM
 
-local rows = db.owned("stream_groups", {}, STREAM)         -- name -> {number, last, read}
+local rows = db.owned("stream_groups", {}, STREAM)         -- name -> {number, last, read, returned}
 local consumers = db.owned("stream_consumers", {}, STREAM) -- tag .. name -> when it was last seen
 local pending = db.owned("stream_pending", {               -- tag .. id -> {consumer, time, count}
   indexes = { consumer = { "consumer" } },
@@ -128,6 +128,7 @@ local function set_id(key, name, id, ...)
   local read = parse_options("setid", { ... }, { entriesread = 1 })
   local g = groups.need_in(need_stream(key), name)
   g.row.last, g.row.read = id == "$" and g.stream.head.last or ids.parse_any(id), read
+  g.row.returned = nil
   groups.save(g)
   db.notify("t", "xgroup-setid", key)
   return reply.OK

@@ -124,6 +124,7 @@ local function check_group(g, numbers)
   assert(type(g.name) == "string" and ids.is_valid(row.last) and is_count(row.read or 0))
   assert(is_count(row.number) and row.number <= g.stream.head.groups and not numbers[row.number])
   numbers[row.number] = true
+  for _, returned in ipairs(row.returned or {}) do assert(ids.is_valid(returned[1])) end
   for _, seen in g.consumers:pairs(g.tag, g.stop) do assert(is_count(seen)) end
   for key, p in g.pending:pairs(g.tag, g.stop) do
     assert(ids.is_valid(groups.untag(g, key)) and is_count(p.time) and is_count(p.count))

@@ -2,6 +2,7 @@
 
 local db, parse, reply = require "db", require "parse", require "reply"
 local ids, streams, groups = require "stream_ids", require "streams", require "stream_groups"
+local blocking = require "blocking"
 local commands, STREAM = db.commands, db.STREAM
 
 -- A read that waits is called again with this before each id, and with the id that `$` stood for.
@@ -9,6 +10,9 @@ local AGAIN = "again:"
 
 -- A read without COUNT that has waited returns at most so many entries of a stream.
 local MOST_AFTER_WAIT = 1000
+
+-- A group remembers at most so many entries that were served to consumers who had left.
+local MOST_RETURNED = 10000
 
 local function parse_timeout(text)
   local ms = parse.integer(text, "timeout is not an integer or out of range")
@@ -65,10 +69,33 @@ local function read_plain(key, id, options)
   return rows and rows[1] and rows, id
 end
 
+-- take_returned returns entries that were served to a consumer who had left, unless they have been
+-- read, claimed or acknowledged since. Each of row.returned is {id, that consumer if it is pending}.
+local function take_returned(g, options)
+  local rows, rest = {}, {}
+  for _, returned in ipairs(g.row.returned) do
+    local id, consumer = unpack(returned)
+    local p = g.pending:get(g.tag .. id)
+    if #rows == options.count then
+      rest[#rest + 1] = returned
+    elseif g.stream.entries:has(id) and (p and p.count == 1 and p.consumer) == consumer then
+      if #rows == 0 then groups.see(g, options.consumer) end
+      g.pending:delete(g.tag .. id)
+      if not options.noack then groups.assign(g, id, options.consumer, ctx.time(), 1) end
+      rows[#rows + 1] = { ids.text(id), g.stream.entries:get(id) }
+    end
+  end
+  g.row.returned = rest[1] and rest
+  groups.save(g)
+  return rows[1] and rows
+end
+
 -- deliver returns the entries that are new to a group, if there are any.
 local function deliver(g, options)
   local s, row = g.stream, g.row
-  local rows = s.entries:range { from = row.last, open = "from", limit = options.count }
+  local rows = row.returned and take_returned(g, options)
+  if rows then return rows end
+  rows = s.entries:range { from = row.last, open = "from", limit = options.count }
   if #rows == 0 then return nil end
   groups.see(g, options.consumer)
   local first = streams.first(s)
@@ -98,13 +125,16 @@ local function redeliver(g, after, options)
   return rows
 end
 
+-- waited_group returns the group of a read that has waited.
+local function waited_group(key, name)
+  if db.kind(key) ~= STREAM then fail("unblocked", "the stream key no longer exists") end
+  return groups.open(streams.open(key), name)
+    or fail("nogroup", "the consumer group this client was blocked on no longer exists")
+end
+
 -- read_group is read_plain for XREADGROUP.
 local function read_group(key, id, options)
-  if options.has_waited and db.kind(key) ~= STREAM then
-    fail("unblocked", "the stream key no longer exists")
-  end
-  local g = options.has_waited and (groups.open(streams.open(key), options.group)
-    or fail("nogroup", "the consumer group this client was blocked on no longer exists"))
+  local g = options.has_waited and waited_group(key, options.group)
     or groups.need(key, options.group, " in XREADGROUP with GROUP option")
   if id == "$" then
     fail("err", "The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
@@ -115,29 +145,121 @@ local function read_group(key, id, options)
   return redeliver(g, ids.parse(id), options)
 end
 
+-- read returns the reply of a read, or nil and its need.
 local function read(args, is_group)
-  local options, found, topics = parse_read(args, is_group), {}, {}
+  local options, found, keys, from = parse_read(args, is_group), {}, {}, {}
   options.has_waited = args[#args]:sub(1, #AGAIN) == AGAIN
   if options.has_waited then options.count = options.count or MOST_AFTER_WAIT end
-  for i = options.at + 1, options.at + options.n do
-    local key, id = args[i], args[i + options.n]
-    local rows, again = (is_group and read_group or read_plain)(
+  for n = 1, options.n do
+    local key, id = args[options.at + n], args[options.at + options.n + n]
+    local rows
+    rows, from[n] = (is_group and read_group or read_plain)(
       key, options.has_waited and id:sub(#AGAIN + 1) or id, options)
-    if rows then
-      found[#found + 1] = { key, rows }
-    else
-      topics[#topics + 1], args[i + options.n] = db.topic(key, STREAM), AGAIN .. again
-    end
+    keys[n], found[#found + 1] = key, rows and { key, rows } or nil
   end
   if #found > 0 then return { keyed = found } end
-  if options.block then wait(topics, options.block > 0 and options.block or nil, args) end
-  return reply.NO_ARRAY
+  if not options.block then return reply.NO_ARRAY end
+  local again = parse.head(args, #args - options.n)
+  for _, id in ipairs(from) do again[#again + 1] = AGAIN .. id end
+  return nil, {
+    way = is_group and "group" or "read", type = "stream", keys = keys, again = again, from = from,
+    ms = options.block > 0 and options.block or nil, count = options.count or MOST_AFTER_WAIT,
+    group = options.group, consumer = options.consumer, noack = options.noack,
+  }
 end
 
-function commands.xread(option1, key1, id1, ...) return read({ option1, key1, id1, ... }, false) end
+-- As in Redis 7.0, a blocked reader gets no entries if those that woke it are gone by its turn.
+blocking.ways.read = {
+  same = function(need, i) return need.from[i] .. " " .. need.count end,
+  try = function(need, i)
+    local key, from = need.keys[i], ids.parse(need.from[i])
+    local s = db.kind(key) == STREAM and streams.open(key)
+    if not s or s.head.last <= from then return nil end
+    return { keyed = { { key, streams.range(s, { from = from, open = "from", limit = need.count }) } } }
+  end,
+}
+
+-- rewind takes a group back to before a delivery, if it has delivered nothing since. Otherwise it
+-- returns the group and the ids that are still as they were delivered.
+local function rewind(note, served)
+  local key, rows = unpack(served.keyed[1])
+  local g, untouched = db.kind(key) == STREAM and groups.open(streams.open(key), note.group), {}
+  if not g or g.row.number ~= note.number then return nil end
+  for _, row in ipairs(rows) do
+    local id = ids.parse(row[1])
+    local p = g.pending:get(g.tag .. id)
+    if (p and p.count == 1 and p.consumer) == note.owner then untouched[#untouched + 1] = id end
+  end
+  if #untouched == 0 then return nil end
+  db.announce(key, STREAM)
+  if #untouched < #rows or untouched[#rows] ~= g.row.last or untouched[1] <= note.before then
+    return g, untouched
+  end
+  for _, id in ipairs(untouched) do g.pending:delete(g.tag .. id) end
+  g.row.last, g.row.read = note.before, note.read
+  groups.save(g)
+end
+
+blocking.ways.group = {
+  try = function(need, i)
+    local key = need.keys[i]
+    local g = waited_group(key, need.group)
+    local note = {
+      group = need.group, number = g.row.number, before = g.row.last, read = g.row.read,
+      consumer = need.consumer, owner = not need.noack and g.tag .. need.consumer or nil,
+    }
+    local rows = deliver(g, need)
+    if rows then return { keyed = { { key, rows } } }, note end
+    if g.stream.head.last <= g.row.last then return nil end
+    groups.see(g, need.consumer)
+    return { keyed = { { key, {} } } }
+  end,
+
+  -- The entries stay pending, and are the next that the group delivers.
+  undo = function(note, served)
+    local g, untouched = rewind(note, served)
+    if not g then return end
+    local returned = g.row.returned or {}
+    for i = 1, math.min(#untouched, MOST_RETURNED - #returned) do
+      returned[#returned + 1] = { untouched[i], note.owner }
+    end
+    table.sort(returned, function(a, b) return a[1] < b[1] end)
+    g.row.returned = returned
+    groups.save(g)
+  end,
+
+  -- Version 2 cannot deliver them again, so the consumer reads them as its pending entries.
+  keep = function(note, served)
+    local g, untouched = rewind(note, served)
+    if not g then return nil end
+    groups.see(g, note.consumer)
+    for _, id in ipairs(untouched) do groups.assign(g, id, note.consumer, ctx.time(), 1) end
+    local earlier = groups.select(g, note.consumer, { from = ids.MIN, to = untouched[1], open = "to" })
+    earlier.reverse, earlier.limit = true, 1
+    local after = g.pending:keys(earlier)[1]
+    return {
+      "group", note.group, note.consumer, "count", tostring(#untouched),
+      "streams", g.stream.key, after and ids.text(groups.untag(g, after)) or "0",
+    }
+  end,
+}
+
+local function xread(args) return read(args, false) end
+local function xreadgroup(args) return read(args, true) end
+
+-- Scripts call these two, without BLOCK.
+function commands.xread(option1, key1, id1, ...) return xread { option1, key1, id1, ... } end
 
 function commands.xreadgroup(option1, group, consumer, option2, key1, id1, ...)
-  return read({ option1, group, consumer, option2, key1, id1, ... }, true)
+  return xreadgroup { option1, group, consumer, option2, key1, id1, ... }
+end
+
+function blocking.commands.xread(option1, key1, id1, ...)
+  return blocking.call(xread, option1, key1, id1, ...)
+end
+
+function blocking.commands.xreadgroup(option1, group, consumer, option2, key1, id1, ...)
+  return blocking.call(xreadgroup, option1, group, consumer, option2, key1, id1, ...)
 end
 
 -- claim gives a pending entry to options.consumer, unless it was delivered too recently. It returns

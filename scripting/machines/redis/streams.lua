@@ -151,7 +151,8 @@ function commands.xadd(key, id_or_option, field1, value1, ...)
   local head = s.head
   head.last, head.added = new_id(head.last, id, is_open), head.added + 1
   head.block = math.min(BLOCK_ENTRIES, math.ceil(BLOCK_BYTES / bytes))
-  if head.announced ~= ctx.index() then db.announce(key, STREAM) end -- a script has few events
+  local tell = head.announced == ctx.index() and db.signal or db.announce -- a script has few events
+  tell(key, STREAM)
   head.announced = ctx.index()
   s.entries:set(head.last, fields)
   streams.save(s)

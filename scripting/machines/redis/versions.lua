@@ -1,12 +1,14 @@
 -- Changes between versions. Version 1 had database 0 alone, and a row for each element. Those forms
--- are still in use, so only the keys that begin with names.MARK have to move.
+-- are still in use, so only the keys that begin with names.MARK have to move. Version 2 had the same
+-- keys as this one, and no tickets for blocked clients.
 
-local names = require "names"
+local blocking, names = require "blocking", require "names"
 local rows = names.rows
 
 local versions = {}
 
 function versions.migrate(from)
+  if from < 3 then blocking.clear() end -- a rollback may have skipped its function
   if from > 1 then return end
   local marked = rows:keys(names.MARK)
   for i, key in ipairs(marked) do rows:rename(key, i) end -- a new name may be an old one
@@ -18,6 +20,7 @@ function versions.migrate(from)
 end
 
 function versions.rollback(to)
+  if to < 3 then blocking.clear(true) end
   if to > 1 then return end
   for name, value in rows:pairs() do
     if name >= names.MARK or type(value) == "number" or type(value) == "table" and value[2] then

@@ -20,10 +20,12 @@ const errUnblocked = replyError("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 // would try the same server again. An attempt in progress is completed first.
 var errStranded = errors.New("redisapi: the server cannot follow the cluster")
 
-// waiter is a command that waits for an event. The waiters of a topic are called again one after
-// the other, the oldest first.
+// waiter is a command that waits for an event. If it has a ticket, its desk then looks whether it
+// is served; see ticket.go. The other waiters of a topic are called again one after the other,
+// the oldest first.
 type waiter struct {
 	call    waitingCall
+	ticket  *ticket       // nil: none
 	turn    chan struct{} // signals that the command should be retried
 	unblock chan error    // see conn.unblock
 
@@ -42,35 +44,59 @@ type waitingCall struct {
 
 // block answers a command that has asked to wait. Its reply has this index.
 func (c *conn) block(one *call, wait *batch.Wait, index core.Index) {
+	await := func(w *waiter) error { return c.await(w, one, wait.MS) }
+	_ = c.whileBlocked(one, wait, index, nil, await) // the client has got the error
+}
+
+// whileBlocked lists a command as a waiter while await runs. It returns an error after it has
+// answered the command with it; errDropped is no answer.
+func (c *conn) whileBlocked(
+	one *call, wait *batch.Wait, index core.Index, t *ticket, await func(*waiter) error,
+) error {
 	if wait.Call != nil {
 		one.data = slices.Clone(wait.Call)
 	}
 	c.flush()
 	held := c.server.newLasting() // also for what the connection keeps meanwhile
 	size := len(one.data) + len(wait.Topics)*subscriptionBytes + c.work.Bytes() + c.in.hold.Bytes()
-	if err := held.take(size); err != nil { // the command was undone
+	if err := held.take(size); err != nil { // the command has taken nothing
 		c.w.error(errorText(err))
-		return
+		return err
 	}
 	defer held.release()
 	w := &waiter{
-		call: waitingCall{c.login.Load().Key(), string(one.data), one.db},
+		call: waitingCall{c.login.Load().Key(), string(one.data), one.db}, ticket: t,
 		turn: make(chan struct{}, 1), unblock: make(chan error, 1),
 	}
 	defer c.server.hub.remove(w)
 	err := c.enlist(w, wait.Topics, index)
 	if err == nil {
 		c.waiter.Store(w)
+		c.isBlocked = true
 		c.server.blocked.Add(1)
-		err = c.await(w, one, wait.MS)
-		c.server.blocked.Add(-1)
-		c.waiter.Store(nil)
+		err = await(w)
+		c.endBlocked()
 	}
 	if err == errStranded {
 		c.isDone = true
-	} else if err != nil {
+	} else if err != nil && err != errDropped {
 		c.w.error(errorText(err))
 	}
+	return err
+}
+
+// endBlocked ends what other clients see of a blocked command, if there is one.
+func (c *conn) endBlocked() {
+	if c.isBlocked {
+		c.isBlocked = false
+		c.server.blocked.Add(-1)
+		c.waiter.Store(nil)
+	}
+}
+
+// waitTime converts the limit of a batch.Wait.
+func waitTime(ms int64) time.Duration {
+	return time.Duration(min(cmp.Or(ms, maxBlockMS), maxBlockMS)) * time.Millisecond
 }
 
 // unblock ends a blocked command with an error, and reports whether there was one. Nil acts as a
@@ -87,7 +113,7 @@ func (c *conn) unblock(reason error) bool {
 func (c *conn) await(w *waiter, one *call, ms int64) (err error) {
 	gone, stop := c.in.watch()
 	defer stop()
-	timeout := time.After(time.Duration(min(cmp.Or(ms, maxBlockMS), maxBlockMS)) * time.Millisecond)
+	timeout := time.After(waitTime(ms))
 	for held := c.work.Bytes(); err == nil; c.work.Set(held) {
 		kind := batch.Command
 		select {
@@ -141,7 +167,8 @@ func (c *conn) enlist(w *waiter, topics []string, index core.Index) (err error) 
 		w.emitted = max(w.emitted, *h.lastEmitted(topics[i]), feeds[i].from-1) // it may come late
 	}
 	for _, other := range h.waiters[topics[0]] {
-		if other.call == w.call { // so a push costs two entries, however many workers wait
+		if other.call == w.call && other.ticket == nil && w.ticket == nil {
+			// So a push costs two entries, however many workers wait.
 			other.tried = max(other.tried, w.tried)
 		}
 	}
@@ -186,17 +213,21 @@ func (h *hub) wake(topic string, index core.Index) {
 }
 
 // advance gives the turn to the first waiter of each topic that has a new event, unless one before
-// it is running. The caller holds mu.
+// it is running. It signals the desks of those that have a ticket. The caller holds mu.
 func (h *hub) advance(topics ...string) {
 	for _, topic := range topics {
+		isTaken := false // a waiter has the turn
 		for _, w := range h.waiters[topic] {
-			if !w.isRunning && w.emitted > w.tried {
+			switch {
+			case w.emitted <= w.tried:
+			case w.ticket != nil:
+				w.tried = w.emitted
+				signal(w.ticket.desk.look)
+			case !w.isRunning && !isTaken:
 				w.isRunning = true
 				signal(w.turn)
 			}
-			if w.isRunning {
-				break
-			}
+			isTaken = isTaken || w.isRunning
 		}
 	}
 }

@@ -37,6 +37,7 @@ type conn struct {
 	ranAfter  core.Index
 	published published // what that batch published
 
+	isBlocked bool // it is counted in Server.blocked
 	wasUser   bool // checkUser has passed, so replies may name functions
 	hasLooked bool // a newer script was checked for since input was last read
 	session   clientSession
@@ -266,6 +267,7 @@ func (c *conn) dispatchCall(args [][]byte) error {
 		return err
 	}
 	next := call{function: f, db: c.selected(), keys: c.tracker.keysOf(f, args), isUpper: isUpper}
+	next.isTicketed = f.isServed && f.mayBlock(args)
 	if c.tx.isOpen {
 		if next.data, err = f.appendCall(nil, args, limit); err != nil {
 			return c.recheck(f, err)

@@ -9,6 +9,7 @@
 // Start with conn.go, then read pipeline.go and session.go. commands.go lists what the API answers
 // by itself. Subscriptions, blocked commands and tracking share the streams of feed.go.
 // count.go counts the subscribers of all nodes, and pop.go keeps pops from losing elements.
+// Blocked commands wait in the machine (ticket.go) or, if it cannot serve them, here (block.go).
 // docs/redis.md is the manual.
 package redisapi
 
@@ -22,7 +23,8 @@ package redisapi
 //   - The script cache is replicated, so that EVALSHA survives an election. EVAL_RO cannot add to
 //     it, because queries are not in the log.
 //   - XREAD is a command, because only commands can wait.
-//   - Blocked clients wait at their node, not in the log, so only that node can order them.
+//   - What a blocked client is served is returned unless its server claims it, because the machine
+//     cannot see that a client has left.
 //   - Messages are events. Each server announces its subscriber counts through the log, when they
 //     change and every 5 s. A subscriber that would miss messages is disconnected.
 //   - WATCH records deletions in 65,536 slots, so keys can collide: about once in 10,000 if 1000

@@ -29,7 +29,7 @@ const stallPause = 100 * time.Millisecond
 type hub struct {
 	service  core.Service
 	streams  *api.Streams
-	running  sync.WaitGroup // the goroutines of feeds
+	running  sync.WaitGroup // the goroutines of feeds and desks
 	patience time.Duration  // how long a feed may be stalled and keep its clients
 
 	sharesCounts atomic.Bool // the machine is known to keep counts of subscribers
@@ -39,6 +39,7 @@ type hub struct {
 	subscribers [kinds]map[string]map[*conn]subscription // by kind, and by name or pattern
 	waiters     map[string][]*waiter                     // by topic, oldest first
 	emitted     [4096]core.Index                         // index of the newest event, by topic hash
+	desks       map[deskKey]*desk
 }
 
 // feedKey says what a feed reads. The service checks the credentials for each page.
@@ -75,6 +76,7 @@ func newHub(s core.Service, timeout time.Duration) *hub {
 		subscribers: [kinds]map[string]map[*conn]subscription{{}, {}, {}},
 		waiters:     map[string][]*waiter{},
 		patience:    timeout - defaultTimeout,
+		desks:       map[deskKey]*desk{},
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-func TestBlockedClientsAreServedInOrder(t *testing.T) {
-	withRedis(t, func(n *node) {
+func TestClientsThatWaitAtTheirNodeAreServedInOrder(t *testing.T) {
+	withSecondRedis(t, func(n *node) {
 		c := n.dial()
 		c.say("del l", ":0")
 		var workers []peer
@@ -70,7 +70,7 @@ func TestEventBeforeTheWaiterIsListedWakesIt(t *testing.T) {
 // A session answers a repeated command with the first result, at the index of the repetition.
 func TestPushBetweenTwoAttemptsWakesTheWaiter(t *testing.T) {
 	for _, isFirstCall := range []bool{true, false} {
-		withRedis(t, func(n *node) {
+		withSecondRedis(t, func(n *node) {
 			c, other := n.dial(), n.dial()
 			c.say("del l", ":0")
 			other.say("del l", ":0")

@@ -81,6 +81,17 @@ func (c *conn) stopAt(left <-chan struct{}) {
 	c.hangUp.left = left
 }
 
+// watchCalls is watchWhileTaking as far as some calls need it.
+func (c *conn) watchCalls(isBlockingPop, mayTake bool) (stop func()) {
+	switch {
+	case isBlockingPop:
+		return c.watchWhileTaking(0)
+	case mayTake:
+		return c.watchWhileTaking(hangUpGrace)
+	}
+	return func() {}
+}
+
 // watchWhileTaking watches the connection while a command is under way that may take something.
 // It begins a grace after the command has arrived. The function stop sets hasLeft.
 func (c *conn) watchWhileTaking(grace time.Duration) (stop func()) {

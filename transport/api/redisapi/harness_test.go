@@ -1,9 +1,12 @@
 package redisapi
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
 	"io"
 	"net"
+	"os"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -53,7 +56,8 @@ func withConfig(t *testing.T, c Config, src scripting.Source, language uint32, t
 		defer m.Close()
 		n := &node{t: t, server: New(c, Node{}), machine: session.Wrap(m)}
 		n.links = make(chan net.Conn)
-		n.Node = apitest.NewNode(n.machine)
+		n.Node = apitest.NewNode(clocked{n.machine})
+		go n.fireTimers(m)
 		served := make(chan error)
 		go func() { served <- n.server.Serve(n, n) }()
 		test(n)
@@ -67,6 +71,54 @@ func withConfig(t *testing.T, c Config, src scripting.Source, language uint32, t
 			t.Errorf("%d items and %d bytes are left", left, n.server.budget.Used())
 		}
 	})
+}
+
+// clocked gives entries the time.
+type clocked struct{ *session.Machine }
+
+func (c clocked) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	for i := range entries {
+		entries[i].Time = time.Now().UnixNano()
+	}
+	return c.Machine.Apply(dst, entries)
+}
+
+// fireTimers does the work of a timekeeper until the server has stopped.
+func (n *node) fireTimers(m *scripting.Machine) {
+	for ticker := time.Tick(50 * time.Millisecond); ; {
+		select {
+		case <-ticker:
+		case <-n.server.ctx.Done():
+			return
+		}
+		if at, ok := m.NextTimer(); ok && at <= time.Now().UnixMilli() {
+			n.Node.Submit([]core.Request{{
+				Kind: core.RequestCommand, Data: scripting.Fire(), Caller: unheard{},
+			}})
+		}
+	}
+}
+
+// secondRedis returns version 2 of the machine redis, as release 0.3 has it.
+func secondRedis(t *testing.T) scripting.Source {
+	packed, err := os.ReadFile("testdata/redis2.lua.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return scripting.Source{Name: "redis.lua", Text: text}
+}
+
+// withSecondRedis runs a test against the version of the machine whose clients wait at their node.
+func withSecondRedis(t *testing.T, test func(n *node)) {
+	with(t, secondRedis(t), scripting.NewestLanguage, test)
 }
 
 // push replaces the script.

@@ -33,13 +33,18 @@ type function struct {
 
 	mayTake       bool // it may remove data that is lost if the reply is not delivered
 	isBlockingPop bool
+	isBlocker     bool // see blockers
+	isWaker       bool // see wakers
+	isServed      bool // its machine has serveCommand
 }
 
 func newMachine(d core.Description, hasBatch bool) *machine {
 	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch, d.Installed}
+	isServed := m.isRedis &&
+		slices.ContainsFunc(d.Functions, func(f core.Function) bool { return f.Name == serveCommand })
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
-			one := &function{Function: f, isRedis: m.isRedis, installed: m.installed}
+			one := &function{Function: f, isRedis: m.isRedis, installed: m.installed, isServed: isServed}
 			one.classify()
 			m.functions[name(f.Name)] = one
 		}
@@ -68,9 +73,10 @@ func (c *conn) describe() (*machine, error) {
 }
 
 // isOutdated reports whether the script was replaced by one whose parameters may have other
-// types. It looks once for all commands that have arrived together. The machine redis has no types.
-func (c *conn) isOutdated(m *machine) bool {
-	if m.isRedis || c.hasLooked {
+// types. It looks once for all commands that have arrived together. The machine redis has no types,
+// but its next version may serve blocked clients.
+func (c *conn) isOutdated(m *machine, f *function) bool {
+	if m.isRedis && (f.isServed || !f.isWaker && !f.isBlocker) || c.hasLooked {
 		return false
 	}
 	c.hasLooked = true
@@ -122,7 +128,7 @@ func (c *conn) find(args [][]byte) (f *function, rest [][]byte, err error) {
 		}
 		return f != nil && f.takes(len(args)-1)
 	}
-	if m := c.server.machine.Load(); fits(m) && !c.isOutdated(m) {
+	if m := c.server.machine.Load(); fits(m) && !c.isOutdated(m, f) {
 		return f, args[1:], nil
 	}
 	m, err := c.describe()

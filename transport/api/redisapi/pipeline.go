@@ -32,7 +32,8 @@ type call struct {
 	keys []string // keys to track
 	db   uint8
 
-	isUpper bool // the client has written the name in capitals
+	isUpper    bool // the client has written the name in capitals
+	isTicketed bool // it may block, and its machine serves blocked clients
 }
 
 // item returns the call as an item of a batch. A command gets the given kind.
@@ -104,25 +105,28 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 	if !c.server.machine.Load().hasBatch {
 		return 1, c.runPlain(&calls[0])
 	}
+	if calls[0].isTicketed {
+		return 1, c.runBlocking(&calls[0])
+	}
 	p, size, mayTake := &c.pipeline, 0, false
+	most := min(c.server.maxBatchBytes, maxJoinedBytes)
 	for p.items = p.items[:0]; n < len(calls); n++ {
 		size += itemBytes + len(calls[n].data)
-		if n > 0 && (size > min(c.server.maxBatchBytes, maxJoinedBytes) ||
-			calls[0].isBlockingPop || calls[n].isBlockingPop) {
+		if n > 0 && (size+serveBytes > most ||
+			calls[0].isBlockingPop || calls[n].isBlockingPop || calls[n].isTicketed) {
 			break
 		}
 		mayTake = mayTake || calls[n].mayTake
 		c.track(calls[n].keys)
 		p.items = append(p.items, calls[n].item(batch.Blocking))
+		if c.servesAfter(calls[n:]) && size+serveBytes <= c.server.maxBatchBytes {
+			p.items, size = append(p.items, serveItem()), size+serveBytes
+		}
 	}
-	stop := func() {}
-	if calls[0].isBlockingPop {
-		stop = c.watchWhileTaking(0)
-	} else if mayTake {
-		stop = c.watchWhileTaking(hangUpGrace)
-	}
+	stop := c.watchCalls(calls[0].isBlockingPop, mayTake)
 	began := time.Now()
-	outcomes, index, err := c.submit(batch.Batch{Items: p.items}, n)
+	outcomes, index, err := c.submitServing(batch.Batch{Items: p.items}, n,
+		func(i int) bool { return p.items[i].Kind == batch.Command })
 	c.logSlowCalls(calls[:min(len(outcomes), n)], began)
 	if stop(); err != nil {
 		c.giveUp(&calls[0], err)

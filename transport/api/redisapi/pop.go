@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strconv"
@@ -42,16 +43,19 @@ var undoneBy = map[string]string{
 	"bzpopmin": "zadd", "bzpopmax": "zadd", "bzmpop": "zadd",
 }
 
-// classify sets the fields of a function that concern pops. Any command of another machine may be
-// one.
+// classify sets the fields of a function that concern pops and blocking. Any command of another
+// machine may be a pop.
 func (f *function) classify() {
 	f.mayTake = !f.IsQuery &&
 		(!f.isRedis || strings.Contains(f.Name, "pop") || slices.Contains(takers, f.Name))
 	f.isBlockingPop = f.isRedis && undoneBy[f.Name] != ""
+	f.isBlocker = f.isRedis && slices.Contains(blockers, f.Name)
+	f.isWaker = f.isRedis && slices.Contains(wakers, f.Name)
 }
 
 // deliver writes the result of a call as a reply of its own.
 func (c *conn) deliver(one *call, result core.Result) {
+	c.endBlocked()
 	if !one.isBlockingPop || result.Failure != nil {
 		c.answer(one.function, result)
 		return
@@ -69,14 +73,14 @@ func (c *conn) deliver(one *call, result core.Result) {
 			return
 		}
 	}
-	c.startPutBack(one, result.Value)
+	c.startPutBack(one, result.Value, nil)
 }
 
 // giveUp is called when a call gets an error in place of its outcome.
 func (c *conn) giveUp(one *call, err error) {
 	if one.isBlockingPop &&
 		(errors.Is(err, core.ErrUnknownOutcome) || codeOf(err) == session.CodeReply) {
-		c.startPutBack(one, nil)
+		c.startPutBack(one, nil, nil)
 	}
 }
 
@@ -84,13 +88,14 @@ func (c *conn) giveUp(one *call, err error) {
 type putBack struct {
 	session clientSession // the session that sent the pop
 	call    call
+	claim   <-chan verdict // says whether the pop stands; nil: it does
 }
 
 // startPutBack undoes a pop in the background. A nil result is not known yet. The putBack takes the
 // session, and the connection opens another one if it continues.
-func (c *conn) startPutBack(one *call, result []byte) {
+func (c *conn) startPutBack(one *call, result []byte, claim <-chan verdict) {
 	s := c.server
-	p := &putBack{call: *one, session: clientSession{
+	p := &putBack{call: *one, claim: claim, session: clientSession{
 		server: s, credentials: c.login.Load(), id: c.session.id, sequence: c.session.sequence,
 		timeout: putBackTime,
 	}}
@@ -113,6 +118,16 @@ func (c *conn) startPutBack(one *call, result []byte) {
 }
 
 func (p *putBack) run(result []byte) (err error) {
+	if p.claim != nil {
+		select {
+		case v := <-p.claim:
+			if !v.hasReply {
+				return v.err
+			}
+		case <-p.session.server.ctx.Done():
+			return p.session.server.ctx.Err()
+		}
+	}
 	if result == nil {
 		if result, err = p.settle(); err != nil {
 			return err
@@ -195,7 +210,7 @@ func (p *putBack) push(args []string) error {
 // were taken, each as the arguments that add it: an item, or a score and a member.
 func poppedBy(result []byte, isSorted bool) (key string, elements [][]string) {
 	texts := textsIn(result)
-	if len(texts) < 2 {
+	if len(texts) < 2 || bytes.HasPrefix(result, []byte(grantPrefix)) {
 		return "", nil
 	}
 	if !isSorted {

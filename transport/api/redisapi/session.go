@@ -26,6 +26,8 @@ type clientSession struct {
 	left        <-chan struct{} // closed when the client disconnects; nil: ignore disconnects
 	timeout     time.Duration   // zero: Config.Timeout
 	lacksStatus bool            // the user was refused a query that needs the right to read the status
+	atLeast     core.Index      // see queryAt
+	mayNotServe bool            // the user may not call serveCommand
 }
 
 // unheard is the core.Caller of a request whose reply does not matter.
@@ -38,6 +40,13 @@ func (unheard) Replied(uint64, core.Reply) {}
 func (s *clientSession) query(data []byte) (core.Reply, error) {
 	reply, _, err := s.repeat(core.RequestQuery, data)
 	return reply, notCarriedOut(err)
+}
+
+// queryAt is query on any state that includes an entry.
+func (s *clientSession) queryAt(data []byte, index core.Index) (core.Reply, error) {
+	s.atLeast = index
+	defer func() { s.atLeast = 0 }()
+	return s.query(data)
 }
 
 // command carries out a command. It does not keep data.
@@ -130,10 +139,14 @@ func (s *clientSession) send(
 	kind core.RequestKind, data []byte, retry api.Retry,
 ) (core.Reply, error) {
 	retry.Timeout, retry.Closed = cmp.Or(s.timeout, s.server.config.Timeout), s.left
-	reply, err := s.sender.Do(s.server.ctx, s.server.batched, core.Request{
+	r := core.Request{
 		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data,
 		Credentials: s.credentials,
-	}, retry)
+	}
+	if s.atLeast != 0 {
+		r.Level, r.AtLeast = core.Stale, s.atLeast
+	}
+	reply, err := s.sender.Do(s.server.ctx, s.server.batched, r, retry)
 	if err == core.ErrClosed && isClosed(s.left) {
 		err = errHungUp
 	}

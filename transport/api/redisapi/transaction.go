@@ -208,11 +208,15 @@ func (c *conn) submitTransaction(t *transaction) ([]batch.Outcome, error) {
 			b.Items = append(b.Items, s.item(batch.Command))
 		}
 	}
-	stop := func() {}
-	if slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() }) {
-		stop = c.watchWhileTaking(hangUpGrace) // it may read, and then delete
+	writes := slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() })
+	end := len(b.Items)
+	wakes := func(s step) bool { return s.run == nil && c.servesAfter([]call{s.call}) }
+	if slices.ContainsFunc(t.steps, wakes) && end < batch.MaxItems &&
+		t.bytes+serveBytes <= c.server.maxBatchBytes {
+		b.Items = append(b.Items, serveItem())
 	}
-	outcomes, _, err := c.submit(b, len(b.Items)-len(t.checks))
+	stop := c.watchCalls(false, writes) // it may read, and then delete
+	outcomes, _, err := c.submitServing(b, end-len(t.checks), func(i int) bool { return i == end })
 	stop()
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "limit" {
 		return nil, errorf("EXECABORT Transaction discarded because of: ERR %s", f.Message)

@@ -153,3 +153,23 @@ func TestRedisPopsNothingForWorkersThatHaveLeft(t *testing.T) {
 		c.redis(GatewayAddr).want("a b c d", "lrange", "jobs", "0", "-1")
 	})
 }
+
+func TestRedisServesBlockedClientsThatOutliveOthers(t *testing.T) {
+	withRedis(t, func(t *testing.T, c *Cluster) {
+		var workers []redisClient
+		for _, address := range []string{c.Host(1).API, GatewayAddr, c.Host(2).API, c.Host(3).API} {
+			workers = append(workers, c.redis(address))
+			workers[len(workers)-1].send("blpop", "jobs", "0")
+			c.Pass(time.Second)
+		}
+		c.Host(1).Kill() // the leader
+		c.KillGateway()
+		_ = workers[2].Close()
+		c.Pass(5 * time.Second)
+		producer := c.redis(c.Host(2).API)
+		producer.want("3", "rpush", "jobs", "a", "b", "c")
+		workers[3].want("jobs c")
+		c.Pass(5 * time.Second)
+		producer.want("a b", "lrange", "jobs", "0", "-1")
+	})
+}
