@@ -34,6 +34,7 @@ func TestBesideRedis(t *testing.T) {
 	t.Run("notifications are equal", s.testNotifications)
 	t.Run("transactions fail alike", s.testWatch)
 	t.Run("streams are equal", s.testStreams)
+	t.Run("scans are equal", s.testScans)
 	t.Run("libraries are equal", s.testLibraries)
 	t.Run("connections are served alike", s.testConnections)
 	t.Run("keys are copied", s.testCopy)

@@ -4,6 +4,14 @@
 // Its tests compare the replies of the two, and run client libraries and job queues. They need
 // outside programs, so they have the build tag redis: `make test-redis`.
 //
+// # Schedules of blocked clients
+//
+// Run these in this directory.
+//
+//	go test -tags redis -v -run Schedules -schedules 1000        # more of them
+//	go test -tags redis -v -run Schedules -schedules 1 -seed 34  # one that has failed
+//	go test -tags redis -v -run Schedules -node PATH -reply 2s   # with another raft-node
+//
 // # Job queues under other conditions
 //
 // Run these in this directory. With default timeouts, Sidekiq may lose a job that it is scheduling
@@ -41,9 +49,9 @@
 // The skipped tests would leave clients blocked, and count as failures below. Two more tests of
 // blocked clients depend on timing. The tests that pass, and what the others need:
 //
-//   - Strings, counters, expiry, hashes, lists, sets and sorted sets: 851 of 862. Nine need blocked
-//     clients to be served within the push or in order across connections, and two need fields in
-//     insertion order.
+//   - type/list: 215 of 219; an order between the commands of two connections.
+//   - Strings, counters, expiry, hashes, sets and sorted sets: all but a few, which need such an
+//     order, or long fields in insertion order.
 //   - type/stream: 61 of 63; stream-node-max-entries.
 //   - type/stream-cgroups: 42 or 43 of 48; error statistics, RDB files, or an order between the
 //     commands of two connections. A test of the last kind may hang.

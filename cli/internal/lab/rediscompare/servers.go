@@ -17,13 +17,17 @@ type servers struct {
 	*testcluster.Cluster
 	redis        *testcluster.Process
 	redisAddress string
+	program      string // the raft-node to run; empty: start builds one
 }
 
 // start starts the servers, with their files in dir and additional flags for the nodes. After an
 // error, some may run until stop.
 func (s *servers) start(dir string, flags ...string) error {
-	if err := testcluster.Build(dir, "raft-node"); err != nil {
-		return err
+	if s.program == "" {
+		s.program = filepath.Join(dir, "raft-node")
+		if err := testcluster.Build(dir, "raft-node"); err != nil {
+			return err
+		}
 	}
 	places, err := testcluster.Ports(dir, 4)
 	if err != nil {
@@ -37,7 +41,7 @@ func (s *servers) start(dir string, flags ...string) error {
 		return err
 	}
 	flags = append([]string{"--script", "redis", "--api.redis.timeout", "1m"}, flags...)
-	if err = s.Launch(context.Background(), filepath.Join(dir, "raft-node"), 3, flags...); err != nil {
+	if err = s.Launch(context.Background(), s.program, 3, flags...); err != nil {
 		return err
 	}
 	return testcluster.Await(context.Background(), "answers of all servers", func() bool {
