@@ -155,9 +155,10 @@ func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
 	working, stopClients := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopClients()
 	var clients sync.WaitGroup
-	client := w.client
+	client, queues := w.client, &jobs{workload: w}
 	if o.redis {
 		client = w.redisClient
+		queues.start(working, &clients)
 	}
 	for i := range o.clients {
 		clients.Go(func() { client(working, i) }) // ended by stopClients
@@ -180,7 +181,9 @@ func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
 	if r.settle(ctx) {
 		finals, err := w.readAll(ctx, r.history)
 		r.finals = finals
-		r.verdicts.Fail("last reads", err)
+		if r.verdicts.Fail("last reads", err); o.redis {
+			queues.judge(ctx, &r.verdicts)
+		}
 	}
 	c.finding(c.Stop(syscall.SIGTERM))
 	return r, ctx.Err()

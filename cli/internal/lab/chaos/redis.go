@@ -97,6 +97,11 @@ func (w *workload) doRedis(ctx context.Context, c *redis.Client, o *operation) {
 	o.Call = w.now()
 	result, err := sendRedis(ctx, c, o)
 	o.Return = w.now()
+	o.end(result, err)
+}
+
+// end sets the fate and the result of an operation from the reply of go-redis.
+func (o *operation) end(result any, err error) {
 	network, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil || err == redis.Nil:
