@@ -3,7 +3,6 @@ package redisapi
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
@@ -62,10 +61,11 @@ func (c *conn) submitServing(
 	if all == n {
 		return outcomes, index, err
 	}
-	if codeOf(err) == core.CodeForbidden && strings.Contains(err.Error(), " "+serveCommand) {
-		c.session.mayNotServe = true
+	if codeOf(err) == core.CodeForbidden { // nothing has run; perhaps only serveCommand is forbidden
 		b.Items = without(slices.Clone(b.Items), isServe)
-		return c.submit(b, n)
+		outcomes, index, err = c.submit(b, n)
+		c.session.mayNotServe = err == nil
+		return outcomes, index, err
 	}
 	isOutdated := false
 	outcomes = without(outcomes, func(i int) bool {
