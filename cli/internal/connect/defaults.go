@@ -29,15 +29,17 @@ import (
 //
 // It returns the secrets of the context, and a name for the source, which is empty without one.
 func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
-	if in, err := readInherited(); err != nil {
+	in, err := readInherited()
+	if err != nil {
 		return secrets, "", err
-	} else if in != nil && in.appliesTo(c) {
+	}
+	if o.machineFrom = machineSourceOf(c, in); in != nil && in.appliesTo(c) {
 		secrets, err = o.useInherited(c, *in)
 		return secrets, "the connection of lock", err
 	}
 	name, hasEndpoints := c.String("context"), isGiven(c, "endpoints")
 	if name == NoContext {
-		return secrets, "", nil
+		return secrets, "", o.replaceMachine(c, Context{})
 	}
 	if name == "" && hasEndpoints {
 		o.warnOfSkippedContext(c)
@@ -54,6 +56,11 @@ func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source 
 		return secrets, "", err
 	} else {
 		source = "context " + name
+	}
+	if in != nil && name != in.Name {
+		if err := o.replaceMachine(c, from); err != nil {
+			return secrets, "", err
+		}
 	}
 	if from == (Context{}) {
 		return secrets, "", nil

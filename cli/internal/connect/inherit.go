@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -28,6 +29,42 @@ type inherited struct {
 	Context
 	origin
 	Chosen string `json:"chosen,omitempty"` // the value of --context
+
+	MachineFrom machineSource `json:"machine_from,omitempty"`
+}
+
+// machineSource says what has chosen the machine. The command of lock gets the machine in
+// machineVariable in every case, and that variable must not override more than its source did.
+type machineSource string
+
+const (
+	fromContext  machineSource = ""
+	fromFlag     machineSource = "flag"
+	fromVariable machineSource = "variable"
+)
+
+// machineSourceOf returns the source of a command's machine. in is nil outside of lock.
+func machineSourceOf(c *cli.Context, in *inherited) machineSource {
+	switch name := os.Getenv(machineVariable); {
+	case program.Said(c, args.OnMachine):
+		return fromFlag
+	case name == "":
+		return fromContext
+	case in != nil && name == cmp.Or(in.Machine, core.DefaultMachine):
+		return in.MachineFrom
+	}
+	return fromVariable
+}
+
+// replaceMachine selects the machine of a context other than that of lock. A machine that lock got
+// by its flag stays if the context names none.
+func (o *Options) replaceMachine(c *cli.Context, to Context) error {
+	if !hasMachineFlag(c) || program.Said(c, args.OnMachine) || !isGiven(c, args.OnMachine) ||
+		o.machineFrom == fromVariable || o.machineFrom == fromFlag && to.Machine == "" {
+		return nil
+	}
+	o.machineFrom = fromContext
+	return c.Set(args.OnMachine, cmp.Or(to.Machine, core.DefaultMachine))
 }
 
 // readInherited returns nil if this process does not run under lock.
@@ -110,6 +147,7 @@ func (o Options) bequest(c *cli.Context) (in inherited, err error) {
 		Cluster: c.String("cluster"), Machine: o.OnMachine, TLS: o.TLS != nil, CA: c.String("tls.ca"),
 		Cert: c.String("tls.cert"), Key: c.String("tls.key"), ServerName: c.String("tls.name"),
 	}}
+	in.MachineFrom = o.machineFrom
 	if !o.isGuessed {
 		in.Endpoints = c.String("endpoints")
 	}

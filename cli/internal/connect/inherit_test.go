@@ -97,3 +97,34 @@ func TestChildInheritsTheConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherContextBringsItsMachine(t *testing.T) {
+	files := program.Files{Contexts: filepath.Join(t.TempDir(), "contexts.json")}
+	all := Contexts{ByName: map[string]Context{
+		"a": {Endpoints: "e:1", Machine: "a"}, "b": {Endpoints: "e:1", Machine: "b"},
+		"plain": {Endpoints: "e:1"},
+	}}
+	if err := all.Write(files.Contexts); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ variables, lock, child, want string }{
+		{"", "--context a", "--context b", "b"},
+		{"", "--context a", "--context plain", ""},
+		{"", "--context a", "--context none", ""},
+		{"", "--context a", "--context b --on-machine m", "m"},
+		{"", "--context a", "--endpoints e:1", "a"},
+		{"", "--context a --on-machine m", "--context a", "m"},
+		{"", "--context a --on-machine m", "--context b", "b"},
+		{"", "--context a --on-machine m", "--context plain", "m"},
+		{"", "--on-machine default", "--context b", "b"},
+		{"RAFT_ON_MACHINE=v", "--context a", "--context b", "v"}, // as outside of lock
+	} {
+		_, child := connection(t, files, strings.Fields(c.variables), c.lock)
+		_, grandchild := connection(t, files, child, "")
+		for _, environment := range [][]string{child, grandchild} {
+			if got, _ := connection(t, files, environment, c.child); !strings.HasSuffix(got, "/"+c.want) {
+				t.Errorf("%+v: got %s", c, got)
+			}
+		}
+	}
+}

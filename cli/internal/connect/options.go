@@ -57,6 +57,8 @@ type Options struct {
 	origin    origin // of the values that no flag or variable gives
 	isGuessed bool   // Endpoints are defaultEndpoints, because the user named none
 	isChosen  bool   // the machine was named, even if it is the default one
+
+	machineFrom machineSource
 	// unbound is Connect without OnMachine; nil: the same.
 	unbound func(client.Config) (Client, error)
 }
