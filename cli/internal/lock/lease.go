@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // The times of a lease, in fifths of its time to live; see the package comment.
@@ -135,8 +136,12 @@ func (l *lease) keep(ctx context.Context, sent time.Time, outcomes chan<- renewa
 func (l *lease) release(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, min(l.Timeout, l.until(expiresAt)))
 	defer cancel()
-	_, _, err := l.session.Do(ctx, connect.Command("unlock", l.Name, l.owner))
-	if hasCode(err, "not_held") {
+	unlock := connect.Command("unlock", l.Name, l.owner)
+	_, _, err := l.session.Do(ctx, unlock)
+	if errors.Is(err, client.ErrRestored) { // reported once; the new state may have the lock
+		_, _, err = l.session.Do(ctx, unlock)
+	}
+	if isGone(err) {
 		return l.lost(err)
 	}
 	if err != nil && l.until(expiresAt) > 0 {
@@ -144,6 +149,9 @@ func (l *lease) release(ctx context.Context) error {
 	}
 	return nil
 }
+
+// isGone reports whether the error of a command says that its owner does not hold the lock.
+func isGone(err error) bool { return hasCode(err, "not_held") || errors.Is(err, core.ErrNoMachine) }
 
 func hasCode(err error, code string) bool {
 	f, ok := errors.AsType[*core.Failure](err)

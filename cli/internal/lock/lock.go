@@ -208,7 +208,7 @@ func (l *lease) supervise(j job, signals <-chan os.Signal) (code exit.Code, lost
 			j.signal(s)
 		case r := <-renewals:
 			switch {
-			case hasCode(r.err, "not_held"):
+			case isGone(r.err):
 				j.kill()
 				lost = l.lost(r.err)
 			case r.err != nil:

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -75,7 +76,7 @@ func (w *world) run(t *testing.T, wait time.Duration) exit.Code {
 		return exit.Of(err)
 	}
 	code, err := l.supervise(w, nil)
-	if err != nil {
+	if err = cmp.Or(err, l.release(t.Context())); err != nil {
 		return exit.Of(err)
 	}
 	return code
@@ -104,6 +105,8 @@ func TestJobEndsBeforeTheLock(t *testing.T) {
 			code: exit.NoLock, events: []string{"stop 8s", "kill 10s"}},
 		{name: "taken away", call: "renew", lo: 3 * s, hi: 99 * s, err: notHeld,
 			code: exit.NoLock, events: []string{"kill 4s"}},
+		{name: "machine dropped", call: "renew", lo: 3 * s, hi: 99 * s, err: core.ErrNoMachine,
+			code: exit.NoLock, events: []string{"kill 4s"}},
 		{name: "taken too slowly to rely on", call: "lock", hi: s, takes: 9 * s, code: 3},
 		{name: "held too long", call: "lock", hi: 9 * s, err: held, wait: 5 * s, code: exit.NoLock},
 		{name: "held for a while", call: "lock", hi: 9 * s, err: held, wait: -1, code: 3},
@@ -120,6 +123,30 @@ func TestJobEndsBeforeTheLock(t *testing.T) {
 			}}
 			if code := w.run(t, c.wait); code != c.code || !slices.Equal(w.events, c.events) {
 				t.Errorf("%s: got %d and %q, want %d and %q", c.name, code, w.events, c.code, c.events)
+			}
+		})
+	}
+}
+
+func TestReleaseReportsALockThatWasLostWithItsMachine(t *testing.T) {
+	for _, c := range []struct {
+		answers []error // to unlock
+		code    exit.Code
+	}{
+		{[]error{client.ErrRestored, &core.Failure{Code: "not_held"}}, exit.NoLock},
+		{[]error{client.ErrRestored, nil}, 3},
+		{[]error{core.ErrNoMachine}, exit.NoLock},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			left := c.answers
+			w := &world{answer: func(call string, _ time.Duration) (_ time.Duration, err error) {
+				if call == "unlock" {
+					err, left = left[0], left[1:]
+				}
+				return 0, err
+			}}
+			if code := w.run(t, 0); code != c.code || len(left) > 0 {
+				t.Errorf("%v: got %d, want %d; not asked for %v", c.answers, code, c.code, left)
 			}
 		})
 	}
