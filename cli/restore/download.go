@@ -56,7 +56,7 @@ func runInput(o Options) error {
 		return node.ExitError(err)
 	}
 	return runCopy(o, "reading "+name, func(w io.Writer) error {
-		body, err := backup.NewReader(io.TeeReader(o.In, w), name)
+		body, err := backup.NewReader(io.TeeReader(o.Input(), w), name)
 		if err == nil {
 			_, err = io.Copy(io.Discard, body)
 		}

@@ -179,11 +179,14 @@ func (t *terminal) Write(p []byte) (int, error) {
 
 // load reads the collection from the file of --snapshot.
 func (o options) load(c *collection) error {
-	in, name := o.In, "standard input"
-	if o.snapshot == "-" && program.IsTerminal(in) {
+	var in io.Reader
+	name := "standard input"
+	switch {
+	case o.snapshot == "-" && program.IsTerminal(o.In):
 		return exit.Usagef("--snapshot: standard input is a terminal; redirect it from a backup")
-	}
-	if o.snapshot != "-" {
+	case o.snapshot == "-":
+		in = o.Input()
+	default:
 		file, err := os.Open(o.snapshot)
 		if err != nil {
 			return fmt.Errorf("--snapshot: %w", err)

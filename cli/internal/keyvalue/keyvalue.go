@@ -150,5 +150,8 @@ func ReadFile(s program.Streams, path string) ([]byte, error) {
 	if err == nil && len(content) > scripting.MaxCall {
 		err = fmt.Errorf("%s is larger than %d MiB, the limit of a command", path, scripting.MaxCall>>20)
 	}
+	if errors.Is(err, context.Canceled) {
+		return nil, err
+	}
 	return content, exit.Mark(err, exit.ErrUsage)
 }

@@ -87,7 +87,7 @@ func openBackup(
 	case path == "-" && program.IsTerminal(s.In):
 		return nil, exit.Usagef("restore: standard input is a terminal; redirect it")
 	case path == "-":
-		return io.NopCloser(s.In), nil
+		return io.NopCloser(s.Input()), nil
 	case strings.Contains(path, "://"):
 		return download(ctx, s, path)
 	}

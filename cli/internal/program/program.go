@@ -32,6 +32,8 @@ type Streams struct {
 	// IgnoresInterrupt says that the process was started with SIGINT ignored, as by & in a script.
 	// Main handles the signal all the same, and so signal.Ignored does not tell.
 	IgnoresInterrupt bool
+
+	interrupt context.Context // ends with the first signal; nil: there is none
 }
 
 // Files are the paths of files that commands read by default. Only Main sets them, so a
@@ -63,7 +65,8 @@ func IsTerminal(stream any) bool {
 	return false
 }
 
-// Input returns s.In for a command that reads it to its end. At a terminal, it says so.
+// Input returns s.In for a command that reads it to its end. At a terminal, it says so. After
+// SIGINT or SIGTERM, a read that would wait fails with context.Canceled.
 func (s Streams) Input() io.Reader {
 	if IsTerminal(s.In) {
 		end := "Ctrl-D"
@@ -72,7 +75,26 @@ func (s Streams) Input() io.Reader {
 		}
 		fmt.Fprintln(s.Err, "reading from the terminal; end the input with", end)
 	}
-	return s.In
+	if s.interrupt == nil || isRegular(s.In) {
+		return s.In
+	}
+	r, w := io.Pipe()
+	context.AfterFunc(s.interrupt, func() { w.CloseWithError(s.interrupt.Err()) })
+	go func() { // ends with the input, or with the process
+		_, err := io.Copy(w, s.In)
+		w.CloseWithError(cmp.Or(s.interrupt.Err(), err)) // the signal may have ended the writer
+	}()
+	return r
+}
+
+// isRegular reports whether a stream is a regular file.
+func isRegular(stream any) bool {
+	file, ok := stream.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular()
 }
 
 // Data returns stored text as it is printed to w: unchanged for a program, and by quote.Lines for a
@@ -91,6 +113,7 @@ func Main(commands func(Streams) *cli.Command) {
 	s.IgnoresInterrupt = signal.Ignored(os.Interrupt)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
+	s.interrupt = ctx
 	root := commands(s)
 	warn(s.Err, root, os.Environ())
 	os.Exit(int(Run(ctx, s, root, os.Args)))

@@ -126,3 +126,22 @@ func TestReadingFromATerminalIsAnnounced(t *testing.T) {
 		t.Errorf("got %q for a terminal", &log)
 	}
 }
+
+func TestSignalEndsTheWaitForInput(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	in, typed := io.Pipe()
+	defer typed.Close()
+	input := Streams{In: in, interrupt: ctx}.Input()
+	go io.WriteString(typed, "a")
+	if _, err := io.ReadFull(input, make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	interrupt()
+	if _, err := io.ReadAll(input); err != context.Canceled {
+		t.Errorf("got %v, want context.Canceled", err)
+	}
+	whole := Streams{In: strings.NewReader("all"), interrupt: t.Context()}.Input()
+	if got, err := io.ReadAll(whole); string(got) != "all" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
