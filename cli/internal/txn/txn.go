@@ -3,6 +3,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,6 +47,9 @@ func New(env connect.Env) *cli.Command {
 				text, err = keyvalue.ReadFile(env.Streams, path)
 			}
 			o := Options{Options: common}
+			if errors.Is(err, context.Canceled) {
+				return common.Report(err, 0)
+			}
 			if err == nil {
 				err = o.parse(text)
 			}
