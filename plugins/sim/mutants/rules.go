@@ -20,7 +20,7 @@ var rules = []Mutant{
 	}, {
 		Name: "whole: a scheduled backup does not catch up", Rule: "2 backups",
 		File: "plugins/server/backups.go",
-		Old:  "w, err := (&Node{service: s.replica.service}).catchUp(ctx, s.replica.id, w)",
+		Old:  "w, err := (&Node{service: s.replica.Service()}).catchUp(ctx, s.replica.ID(), w)",
 		New:  "var err error",
 	}, {
 		Name: "whole: a stream says alive without a leader", Rule: "3 streams",
