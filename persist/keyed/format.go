@@ -53,6 +53,7 @@ var (
 	errSum     = errors.New("checksum mismatch")
 	errShort   = errors.New("value is cut short")
 	errMissing = errors.New("is missing")
+	errOutside = errors.New("is outside of the log")
 )
 
 var (

@@ -76,13 +76,18 @@ type Store struct {
 	// mu is held for reading during uses of the tree, and for writing by Close.
 	mu     sync.RWMutex
 	closed bool
+
+	// flaws has the damage that Open found in the entries of each group but core.DefaultGroup. Reads
+	// of the group return it until the group is removed or installed anew.
+	flaws sync.Map
 }
 
 var _ core.Store = (*Store)(nil)
 
 // Open opens the Store in a Tree. It reads and checks all keys, and initializes an empty Tree. The
 // Store closes the Tree; after an error the caller must. The path is used in errors. Errors:
-// core.ErrCorrupt, ErrVersion, and those of the Tree.
+// core.ErrCorrupt, ErrVersion, and those of the Tree. Damaged or missing entries of a group other
+// than core.DefaultGroup are returned by the reads of that group instead.
 func Open(tree Tree, path string, maxRecordBytes int) (*Store, error) {
 	if maxRecordBytes == 0 {
 		maxRecordBytes = DefaultRecordBytes
@@ -105,7 +110,9 @@ func Open(tree Tree, path string, maxRecordBytes int) (*Store, error) {
 // verify reads the whole tree. It checks that every group has exactly the entries in the range of
 // its state, and that there are no other keys but strays.
 func (s *Store) verify() (empty bool, err error) {
-	v := verification{states: map[core.GroupID]core.State{}, last: map[core.GroupID]core.Position{}}
+	v := verification{
+		states: map[core.GroupID]core.State{}, last: map[core.GroupID]core.Position{}, flaws: &s.flaws,
+	}
 	err = s.tree.View(func(view View) error {
 		list, err := view.Get(straysKey)
 		if err != nil {
@@ -127,6 +134,7 @@ func (s *Store) verify() (empty bool, err error) {
 
 type verification struct {
 	keys   int
+	flaws  *sync.Map // see Store
 	strays []span
 	listed error // damage found in the list of strays
 	states map[core.GroupID]core.State
@@ -163,14 +171,29 @@ func (v *verification) visit(key, value []byte) (bool, error) {
 	if want := v.last[g].Index + 1; err == nil && i != want {
 		err = fmt.Errorf("entry %d %w", want, errMissing)
 	}
-	v.last[g] = e.Position
-	return true, damaged(entryOf(g, i), err)
+	v.last[g] = core.Position{Term: e.Term, Index: i}
+	if st, known := v.states[g]; !known || !spanOf(g, &st).has(g, i) {
+		return true, damaged(entryOf(g, i), cmp.Or(err, errOutside)) // the key may be of any group
+	}
+	return true, v.blame(g, damaged(entryOf(g, i), err))
+}
+
+// blame keeps the first damage in the entries of a group. It returns that of core.DefaultGroup.
+func (v *verification) blame(g core.GroupID, damage error) error {
+	if damage == nil || g == core.DefaultGroup {
+		return damage
+	}
+	v.flaws.LoadOrStore(g, damage)
+	return nil
 }
 
 func (v *verification) complete() error {
 	for g, st := range v.states {
 		if got := v.last[g]; got != st.Last {
-			return damaged(stateOf(g), fmt.Errorf("the log ends at %v, want %v", got, st.Last))
+			short := damaged(stateOf(g), fmt.Errorf("the log ends at %v, want %v", got, st.Last))
+			if err := v.blame(g, short); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -48,6 +48,16 @@ func (s *Store) view(do func(View) error) error {
 	return s.corrupt(s.tree.View(do))
 }
 
+// viewGroup is view for a read of one group, unless Open has found damage in it.
+func (s *Store) viewGroup(g core.GroupID, do func(View) error) error {
+	return s.view(func(v View) error {
+		if damage, ok := s.flaws.Load(g); ok {
+			return damage.(error)
+		}
+		return do(v)
+	})
+}
+
 // Groups implements core.Store.
 func (s *Store) Groups() ([]core.GroupID, error) {
 	var groups []core.GroupID
@@ -66,7 +76,7 @@ func (s *Store) Groups() ([]core.GroupID, error) {
 
 // State implements core.Store.
 func (s *Store) State(g core.GroupID) (st core.State, err error) {
-	err = s.view(func(v View) error {
+	err = s.viewGroup(g, func(v View) error {
 		st, err = state(v, g)
 		return err
 	})
@@ -88,7 +98,7 @@ func state(v View, g core.GroupID) (core.State, error) {
 
 // Term implements core.Store.
 func (s *Store) Term(g core.GroupID, i core.Index) (t core.Term, err error) {
-	err = s.view(func(v View) error {
+	err = s.viewGroup(g, func(v View) error {
 		t, err = term(v, g, i)
 		return err
 	})
@@ -124,7 +134,7 @@ func term(v View, g core.GroupID, i core.Index) (core.Term, error) {
 func (s *Store) Entries(dst []core.Entry, g core.GroupID, lo, hi core.Index, maxBytes int,
 ) ([]core.Entry, error) {
 	entries := dst
-	err := s.view(func(v View) error {
+	err := s.viewGroup(g, func(v View) error {
 		st, err := state(v, g)
 		if err != nil {
 			return err

@@ -38,6 +38,11 @@ func (s *Store) Write(batch []core.Update) error {
 	if err := s.apply(batch, h.logs); err != nil {
 		return err
 	}
+	for i := range batch {
+		if batch[i].Remove || batch[i].Install != nil {
+			s.flaws.Delete(batch[i].Group)
+		}
+	}
 	return unlessFull(s.sweep())
 }
 
@@ -49,8 +54,11 @@ type holder struct {
 	failed error
 }
 
-func (h *holder) State(g core.GroupID) (core.State, error) {
-	st, err := h.s.State(g)
+func (h *holder) State(g core.GroupID) (st core.State, err error) {
+	err = h.s.view(func(v View) error { // also of a group with a flaw, which can be removed
+		st, err = state(v, g)
+		return err
+	})
 	h.logs = append(h.logs, spanOf(g, &st))
 	return st, h.record(err)
 }

@@ -41,6 +41,8 @@ func (w Written) compare(store core.Store) (found string, err error) {
 	switch {
 	case errors.Is(err, core.ErrNoGroup):
 		return "is gone", nil
+	case errors.Is(err, core.ErrCorrupt): // it is there, and the node will not open it
+		return "", nil
 	case err != nil, state.Hard.Term > w.Term, w.Index < state.Start.Index:
 		return "", err
 	case state.Last.Index < w.Index:

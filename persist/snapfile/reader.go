@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"sync"
+	"syscall"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -31,7 +32,7 @@ func (r *reader) corrupt(off int64, err error) error {
 	return &core.CorruptError{Path: r.path, Offset: off, Err: err}
 }
 
-// read fills buf. It returns a *core.CorruptError if the file is too short.
+// read fills buf. It returns a *core.CorruptError if the file is too short or unreadable.
 func (r *reader) read(buf []byte, off int64) error {
 	n, err := r.file.ReadAt(buf, off)
 	switch {
@@ -39,6 +40,8 @@ func (r *reader) read(buf []byte, off int64) error {
 		return nil
 	case errors.Is(err, io.EOF):
 		return r.corrupt(off, fmt.Errorf("%w: unexpected end of file", errLength))
+	case errors.Is(err, syscall.EIO): // as from a bad sector
+		return r.corrupt(off, err)
 	}
 	return fmt.Errorf("read snapshot: %w", err)
 }

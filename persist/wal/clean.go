@@ -18,7 +18,7 @@ type cleaner struct {
 	body  []byte // the unprocessed records of the current frame
 	at    int64  // offset of body
 	need  int64  // length of the next record to move if there was no room for it, else 0
-	stuck uint64 // number of a segment that cannot be read
+	stuck uint64 // number of a segment that cannot be read; tried again once a group is removed
 }
 
 // dirty reports whether more than half of the log is dead.
@@ -55,7 +55,7 @@ func (l *Log) clean(room, length int64) {
 	for seen := int64(0); seen < 4*budget && victim.live > 0; {
 		if len(c.body) == 0 {
 			c.at = c.scan.at + frameHeader
-			f, body, err := c.scan.next(c.end)
+			f, body, err := l.nextToClean()
 			if err != nil {
 				l.stuck(victim, err)
 				return

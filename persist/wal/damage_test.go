@@ -45,13 +45,18 @@ func oneSegment(t testing.TB) (all map[string]string, name string, states []stri
 	return all, segments(all)[0], states
 }
 
-// opened opens a log that consists of these files, and returns its content or the error. After an
-// error, no file may have changed.
+// opened opens a log that consists of these files, and returns its content, or the error of the log
+// or of a group. After an error of Open, no file may have changed.
 func opened(t testing.TB, all map[string]string) (*Log, *vfs.Memory, string, error) {
 	t.Helper()
 	m := disk(t, all)
 	l, err := Open(m, testDir, small())
 	if err == nil {
+		for _, g := range l.index.ids() {
+			if _, err := l.State(g); err != nil {
+				return nil, m, "", errors.Join(err, l.Close())
+			}
+		}
 		return l, m, text(t, l), nil
 	}
 	got := files(t, m)

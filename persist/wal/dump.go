@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,8 @@ type Report struct {
 	States []core.State
 }
 
-// Verify reads a log and checks every record. It changes nothing. Errors are those of Open. The log
+// Verify reads a log and checks every record. It changes nothing. Errors are those of Open, and
+// damage that Open ties to a group: only with such an error does the report have Groups. The log
 // must not be open for writing.
 func Verify(fsys vfs.FS, dir string) (Report, error) {
 	return inspect(fsys, dir, nil)
@@ -58,6 +60,7 @@ func inspect(fsys vfs.FS, dir string, visit func(*segment, int64, frame, []byte)
 		}
 		return visit(s, off, f, body)
 	}}
+	r.tolerates = visit == nil
 	if err = r.run(fsys.Open, dir, list); err == nil {
 		report.Segments = len(r.segments)
 		report.Groups = r.ids()
@@ -68,7 +71,7 @@ func inspect(fsys vfs.FS, dir string, visit func(*segment, int64, frame, []byte)
 			report.States = append(report.States, r.groups[id].State)
 		}
 		report.Closed = r.proved > 0
-		report.Unfinished = r.cause
+		report.Unfinished, err = r.cause, cmp.Or(r.found...)
 	}
 	closeFiles(append(r.segments, r.next))
 	return report, err

@@ -21,6 +21,7 @@ type index struct {
 type group struct {
 	core.State
 	table table
+	flaws []flaw
 }
 
 func (x *index) segment(number uint32) *segment {
@@ -120,7 +121,7 @@ func (x *index) applyInstall(g *group, r *record) error {
 		x.groups[r.group] = g
 	}
 	g.table.forget(0, g.Last.Index+1, x.released)
-	g.table = table{}
+	g.table, g.flaws = table{}, nil
 	g.Start, g.Last, g.Snapshot = meta.Position, meta.Position, meta
 	return nil
 }

@@ -57,7 +57,7 @@ var _ core.RoomStore = (*Log)(nil)
 // processes until Close.
 //
 // Errors: vfs.ErrLocked; *core.CorruptError for damage, after which no file is changed; ErrVersion;
-// and those of the file system.
+// and those of the file system. Damage that is tied to one group is returned by its reads instead.
 func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
@@ -84,9 +84,12 @@ func (l *Log) open() error {
 	if err != nil {
 		return err
 	}
-	var r recovery
+	r := recovery{tolerates: true}
 	if err = r.run(l.fs.OpenReadWrite, l.dir, list); err == nil {
 		l.index, l.end, l.next, l.proved = r.index, r.end, r.next, r.proved
+		for _, damage := range r.found {
+			l.config.Logger.Error("the log has a damaged entry; other groups are intact", "cause", damage)
+		}
 		err = l.begin()
 	}
 	if err != nil {
@@ -196,6 +199,9 @@ func (l *Log) State(g core.GroupID) (core.State, error) {
 	if l.closed {
 		return core.State{}, core.ErrClosed
 	}
+	if err := l.index.damage(g); err != nil {
+		return core.State{}, err
+	}
 	return l.index.State(g)
 }
 
@@ -205,6 +211,9 @@ func (l *Log) Term(g core.GroupID, i core.Index) (core.Term, error) {
 	defer l.mu.RUnlock()
 	if l.closed {
 		return 0, core.ErrClosed
+	}
+	if err := l.index.damage(g); err != nil {
+		return 0, err
 	}
 	return l.index.Term(g, i)
 }

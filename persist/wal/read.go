@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -43,7 +44,7 @@ func (l *Log) locate(id core.GroupID, lo, hi core.Index, maxBytes int) ([]run, e
 		return nil, core.ErrClosed
 	}
 	g, err := l.index.find(id)
-	if err != nil {
+	if err = cmp.Or(err, l.index.damage(id)); err != nil {
 		return nil, err
 	}
 	if err := change.Range(&g.State, lo, hi); err != nil {

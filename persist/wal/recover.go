@@ -16,7 +16,7 @@ import (
 // A frame is written only after the previous one is durable. So a crash can damage one frame only:
 // the last one, which was not acknowledged. The log ends at the first frame that does not verify,
 // if both conditions hold. Otherwise the log is damaged: Open returns a *core.CorruptError and
-// changes no file.
+// changes no file, unless the damage is tied to a group (damage.go).
 //
 //  1. No later frame was written: the rest of the segment has no header of a later frame, and the
 //     next segment does not begin with a frame. If there is a header at the end itself, it belongs
@@ -66,6 +66,9 @@ type recovery struct {
 	next   *segment // created, but not yet active
 	proved uint64   // the next sequence if there is a proof of the last batch, else 0
 	visit  func(s *segment, off int64, f frame, body []byte) error
+
+	tolerates bool    // damage that is tied to a group: see damage.go
+	found     []error // such damage
 }
 
 // numbers returns the numbers of the segments in a directory, ascending.
@@ -134,7 +137,7 @@ func (r *recovery) run(open func(string) (vfs.File, error), dir string, list []u
 	if err := r.complete(); err != nil {
 		return missing(dir, all[0].number-1, err)
 	}
-	return nil
+	return r.settleFlaws()
 }
 
 // closeFiles closes the files of segments, which may be listed twice.
@@ -159,7 +162,11 @@ func (r *recovery) segment(s *segment, after []*segment) (done bool, err error) 
 		off := c.at
 		f, body, err := c.next(r.end)
 		if errors.Is(err, errBroken) {
-			return true, r.stop(c, f, err, after)
+			err = r.stop(c, f, err, after)
+			if r.tolerates && errors.Is(err, core.ErrCorrupt) && r.tolerate(c) {
+				continue
+			}
+			return true, err
 		}
 		if err == nil {
 			err = r.frame(s, off, f, body)

@@ -83,7 +83,9 @@ func (l *Log) write(batch []core.Update, length int64) error {
 	b.reset(l.end.chain)
 	l.clean(l.room()-frameRoom(length), length)
 	for i := range batch {
-		b.update(&batch[i], l.plan.Start(i))
+		if b.update(&batch[i], l.plan.Start(i)); batch[i].Remove {
+			l.cleaner.stuck = 0
+		}
 	}
 	if err := l.append(frameBatch); err != nil {
 		return err

@@ -143,6 +143,9 @@ func removeGroup(store, src core.Store, g core.GroupID) error {
 		return nil
 	}
 	was, srcErr := src.State(g)
+	if errors.Is(err, core.ErrCorrupt) && errors.Is(srcErr, core.ErrCorrupt) {
+		err, srcErr = nil, nil // no node can have opened it
+	}
 	if err := errors.Join(err, srcErr); err != nil {
 		return err
 	}
