@@ -279,8 +279,8 @@ func (e *Engine) collect(out *Effects) {
 			g.raft.DelayCommit(len(e.writes) > 0 && g.id != core.DefaultGroup)
 		}
 		e.advance(g, batch, out)
-		if err := cmp.Or(g.raft.Err(), g.err); err != nil && e.err == nil {
-			e.err = fmt.Errorf("group %d: %w", g.id, err)
+		if err := cmp.Or(g.raft.Err(), g.err); err != nil {
+			e.fail(g, err, out)
 		}
 		if e.budget.isShared() {
 			g.account()

@@ -98,6 +98,7 @@ type Effects struct {
 	Answers    []Answer
 	Roles      []RoleChange
 	Findings   []Finding
+	Broken     []Broken
 }
 
 func (e *Effects) reset(batch uint64) {
@@ -109,7 +110,7 @@ func (e *Effects) reset(batch uint64) {
 	e.Batch, e.History = batch, core.History{}
 	e.Write, e.Work, e.Transfers = e.Write[:0], e.Work[:0], e.Transfers[:0]
 	e.Installed, e.Answers, e.Roles = e.Installed[:0], e.Answers[:0], e.Roles[:0]
-	e.Findings, e.Hurry = e.Findings[:0], e.Hurry[:0]
+	e.Findings, e.Hurry, e.Broken = e.Findings[:0], e.Hurry[:0], nil
 }
 
 // Work is a task of a group's machine. At most one of Restore, Entries and Queries is set. Note and

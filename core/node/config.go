@@ -30,6 +30,11 @@ type Config struct {
 	// without a Replica stays closed. Default: all groups are opened like core.DefaultGroup.
 	Replica func(core.GroupID) (engine.Replica, bool)
 
+	// OnDamage is called if the log or the snapshot of a group with a Replica is damaged or missing,
+	// at startup or later. That group is then closed, and keeps its data until Delete; the others
+	// continue. It must not block. Default: damage stops the node, as that of core.DefaultGroup does.
+	OnDamage func(core.GroupID, error)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 

@@ -60,7 +60,7 @@ func (h *Handler) Freeze(g core.GroupID, done func(Frozen)) {
 			f.Err = fmt.Errorf("freeze group %d at %v: %w", g, m.at, err)
 		}
 		return func() {
-			if m.deleted == nil {
+			if m.drained == nil {
 				f.Meta.Membership = h.engine.MembershipAt(g, f.Meta.Index)
 			} else if err == nil {
 				snapshot.Release()

@@ -23,11 +23,12 @@ type Handler struct {
 	out       engine.Effects
 	completed engine.Events // results of jobs since the last Handle
 	disk      disk
-	machines  []*machine     // ascending by group
-	states    sync.Map       // *session.Machine by core.GroupID, for other goroutines
-	due       []*machine     // those with gathered tasks
-	draining  []*machine     // of groups that are being deleted, with tasks left
-	changing  []core.GroupID // the groups for which Open or Delete is in progress
+	machines  []*machine      // ascending by group
+	states    sync.Map        // *session.Machine by core.GroupID, for other goroutines
+	due       []*machine      // those with gathered tasks
+	draining  []*machine      // of groups that are being closed, with tasks left
+	changing  []core.GroupID  // the groups for which Open or Delete is in progress
+	broken    []engine.Broken // for closeBroken
 	sending   []*sending
 	receiving []*receiving
 	received  bool // a transfer in receiving may have bytes to write
@@ -124,6 +125,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 		return
 	}
 	h.carryOut(&h.out)
+	h.closeBroken()
 }
 
 // keepHistory persists a history before any message names it. It blocks the handler, but a history

@@ -30,7 +30,7 @@ type machine struct {
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
 	leadership  leadership
 	queries     queryLoad
-	deleted     func(error) // the caller of Delete; nil: the group is open
+	drained     func() // see closeGroup; nil: the group is open
 
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
@@ -111,6 +111,10 @@ func (m *machine) start() {
 	if m.busy || len(m.gathering) == 0 {
 		return
 	}
+	if m.failed { // its group is closed as damaged
+		m.failGathered()
+		return
+	}
 	brief := m.freezing == 0 && m.onlyViews()
 	m.since = m.handler.now
 	m.gathering, m.running = m.running[:0], m.gathering
@@ -143,7 +147,8 @@ func (m *machine) done(err error) {
 	m.busy = false
 	m.count()
 	clear(m.running)
-	if m.check(err); h.err != nil {
+	if m.check(err); h.err != nil || m.failed {
+		m.failGathered()
 		return
 	}
 	for _, t := range m.frozenStates {
@@ -157,10 +162,10 @@ func (m *machine) done(err error) {
 	m.publish()
 }
 
-// check stops the node after an error of the machine.
+// check stops the node, or closes the group, after an error of the machine.
 func (m *machine) check(err error) {
 	if err != nil {
-		m.handler.fail(fmt.Errorf("group %d: %w", m.group, err))
+		m.handler.failGroup(m.group, err)
 	}
 }
 
@@ -202,7 +207,7 @@ func (m *machine) run() error {
 	for i := range m.running {
 		if err := m.do(&m.running[i]); err != nil {
 			m.failed = true
-			failWork(m.running[i:])
+			m.failTasks(m.running[i:])
 			return err
 		}
 	}
@@ -358,7 +363,7 @@ func failWork(tasks []engine.Work) {
 
 // failGathered answers the callers of tasks that were not started, and releases frozen states.
 func (m *machine) failGathered() {
-	failWork(m.gathering)
+	m.failTasks(m.gathering)
 	m.gathering = nil
 	for _, t := range m.frozenStates {
 		t.snapshot.Release()

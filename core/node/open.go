@@ -29,7 +29,9 @@ func (h *Handler) open() error {
 		if err == nil {
 			err = h.attach(m, state, replica)
 		}
-		if err != nil {
+		if replica != nil && h.isDamage(g, err) {
+			h.config.OnDamage(g, err)
+		} else if err != nil {
 			return fmt.Errorf("open group %d: %w", g, err)
 		}
 	}

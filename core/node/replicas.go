@@ -56,11 +56,14 @@ func (h *Handler) Open(
 				if err == nil {
 					err = h.attach(m, state, &r)
 				}
+				if h.isDamage(g, err) {
+					h.config.OnDamage(g, err)
+				}
 				done(err)
 			}
 		})
 	}
-	_, isOpen := h.machineAt(g)
+	_, isOpen := h.machineAt(g) // or it was closed as damaged
 	switch _, err := h.config.Store.State(g); {
 	case isOpen:
 		done(fmt.Errorf("group %d is already open", g))
@@ -89,13 +92,18 @@ func (h *Handler) Delete(g core.GroupID, done func(error)) {
 		h.erase(g, done)
 		return
 	}
+	h.closeGroup(g, func() { h.erase(g, done) })
+}
+
+// closeGroup closes an open group, and calls drained once no job uses its machine or snapshots.
+func (h *Handler) closeGroup(g core.GroupID, drained func()) {
 	h.engine.Close(g, &h.out)
 	h.send(&h.out.Send)
 	h.answer()
 	h.endTransfers(g)
 	h.states.Delete(g)
 	m := h.machine(g)
-	m.deleted, h.draining = done, append(h.draining, m)
+	m.drained, h.draining = drained, append(h.draining, m)
 }
 
 // beginChange begins to open or delete a group, and returns the function that ends it and calls
@@ -133,7 +141,7 @@ func (h *Handler) endTransfers(g core.GroupID) {
 	})
 }
 
-// drain continues the deletion of groups whose machines have run their last task. It waits for the
+// drain continues to close the groups whose machines have run their last task. It waits for the
 // jobs that may still use the machine or write a snapshot.
 func (h *Handler) drain() {
 	h.draining = slices.DeleteFunc(h.draining, func(m *machine) bool {
@@ -150,7 +158,7 @@ func (h *Handler) drain() {
 		left := len(workers)
 		passed := func() {
 			if left--; left == 0 && h.err == nil {
-				h.erase(m.group, m.deleted)
+				m.drained()
 			}
 		}
 		for _, w := range workers {

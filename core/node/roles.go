@@ -124,7 +124,7 @@ func (h *Handler) warnLeaderless() {
 	h.roleCheck = h.now + 1e9
 	for _, m := range h.machines {
 		s := &m.leadership
-		if m.deleted != nil || s.since == 0 || s.warned || h.now-s.since < leaderlessTime {
+		if m.drained != nil || s.since == 0 || s.warned || h.now-s.since < leaderlessTime {
 			continue
 		}
 		switch status := h.engine.StatusOf(s.group); {
