@@ -96,6 +96,9 @@ type Replica struct {
 	Services           []core.ServiceStatus `json:"services,omitempty"`
 	StoppedConversions []string             `json:"stopped_conversions,omitempty"`
 	Backup             *core.BackupStatus   `json:"backup,omitempty"`
+
+	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
+	Replaced string `json:"replaced,omitempty"`
 }
 
 // Recovery is the reply to Recover. Its JSON form is stable.

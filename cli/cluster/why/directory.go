@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -16,7 +17,11 @@ import (
 func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 	f := diagnose.Finding{Cause: "unreadable", Severity: diagnose.Error, Nodes: []core.NodeID{id},
 		Evidence: []string{err.Error()}}
-	switch {
+	switch _, isOfReplica := errors.AsType[datadir.ReplicaError](err); {
+	case isOfReplica:
+		f.Cause = "damaged"
+		f.Text = fmt.Sprintf("the data of one machine on node %d are damaged: the others are intact", id)
+		f.Next = []string{"start the node as before: it fetches the replica again if a majority has it"}
 	case errors.Is(err, plugins.ErrUnknown):
 		f.Severity = diagnose.Warning
 		f.Text = fmt.Sprintf("this program cannot inspect the data directory %s of node %d", dir, id)

@@ -19,9 +19,25 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
-// Examine reads all data of a stopped node, and returns its id and the damage that would keep it
-// from starting. It changes nothing. Of a running node, it reads only the identity. Errors:
-// core.ErrCorrupt, fs.ErrNotExist.
+// ReplicaError is damage in the data of a machine other than the default one. The node starts
+// despite it.
+type ReplicaError struct{ error }
+
+// Unwrap returns the damage.
+func (e ReplicaError) Unwrap() error { return e.error }
+
+// ofReplica returns an error about the data of another machine, as a ReplicaError if it is damage.
+func ofReplica(err error, dir string) error {
+	if err = nodedir.Damaged(err, dir); errors.Is(err, core.ErrCorrupt) &&
+		!errors.Is(err, nodedir.ErrDirectory) {
+		return ReplicaError{err}
+	}
+	return err
+}
+
+// Examine reads all data of a stopped node, and returns its id and its damage. It changes nothing.
+// Of a running node, it reads only the identity. Errors: core.ErrCorrupt, which may be a
+// ReplicaError, and fs.ErrNotExist.
 func Examine(dir string) (core.NodeID, error) {
 	fsys := vfs.OS()
 	owner, err := nodedir.ReadIdentity(fsys, dir)
@@ -38,7 +54,11 @@ func Examine(dir string) (core.NodeID, error) {
 	if err != nil {
 		return owner.Node, unlessLocked(err)
 	}
-	return owner.Node, closeAll(nodedir.Damaged(data.checkSnapshots(), dir), data)
+	if err = nodedir.Damaged(data.checkSnapshot(core.DefaultGroup), dir); err == nil ||
+		errors.Is(err, core.ErrNoGroup) {
+		err = ofReplica(data.checkSnapshots(), dir)
+	}
+	return owner.Node, closeAll(err, data)
 }
 
 // unlessLocked returns nil for the error that a node uses the directory.
@@ -61,24 +81,25 @@ func verifyLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 	if err := findDirectories(log, bodies); err != nil {
 		return err
 	}
-	report, err := wal.Verify(fsys, log)
-	if err == nil && len(report.Groups) == 0 {
-		err = checkLost(fsys, dir, owner)
-	}
-	if err != nil {
-		return err
+	report, damage := wal.Verify(fsys, log)
+	if len(report.Groups) == 0 {
+		if err := cmp.Or(damage, checkLost(fsys, dir, owner)); err != nil {
+			return err
+		}
 	}
 	d := Data{}
 	if d.Snapshots, err = snapfile.Open(readOnly{fsys}, bodies); err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
-	err = d.readSnapshots(core.DefaultGroup, report.Snapshot)
+	if err := d.readSnapshots(core.DefaultGroup, report.Snapshot); err != nil {
+		return nodedir.Damaged(err, dir)
+	}
 	for i, g := range report.Groups {
-		if g != core.DefaultGroup && err == nil {
-			err = d.readSnapshots(g, report.States[i].Snapshot)
+		if g != core.DefaultGroup && damage == nil {
+			damage = d.readSnapshots(g, report.States[i].Snapshot)
 		}
 	}
-	return nodedir.Damaged(err, dir)
+	return ofReplica(damage, dir)
 }
 
 // readSnapshots reads all snapshots of a group, of which the log refers to newest.

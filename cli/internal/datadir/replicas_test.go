@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/persist/wal"
 )
 
 var replicasForTest = []nodedir.Replica{
@@ -121,7 +122,7 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)) // its votes belong to nodes
 	lost, err := filepath.Glob(filepath.Join(nodedir.Snapshots(dir), "snapshot-*8-*"))
 	noError(t, errors.Join(err, os.Remove(lost[0])))
-	if _, err := Examine(dir); !errors.Is(err, core.ErrCorrupt) {
+	if _, err := Examine(dir); !errors.Is(err, core.ErrCorrupt) || !errors.As(err, &ReplicaError{}) {
 		t.Errorf("got %v without the snapshot of a machine, want damage", err)
 	}
 	done, err := Rejoin(dir)
@@ -132,6 +133,32 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	if wantGroups(t, dir, 7) {
 		t.Error("the replicas have kept their votes")
 	}
+}
+
+func TestRejoinSetsAsideAMachineWithADamagedEntry(t *testing.T) {
+	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
+	var last wal.Item
+	_, err := wal.Walk(vfs.OS(), filepath.Join(dir, "wal"), func(i wal.Item) error {
+		if i.Group == 8 && i.Entry != nil {
+			last = i
+		}
+		return nil
+	})
+	noError(t, err)
+	path := filepath.Join(dir, "wal", last.Segment)
+	content, err := os.ReadFile(path)
+	noError(t, err)
+	const timeOffset = 32
+	content[last.Offset+timeOffset] ^= 1
+	write(t, path, string(content))
+	if _, err := Examine(dir); !errors.As(err, &ReplicaError{}) {
+		t.Errorf("got %v, want the damage of a replica", err)
+	}
+	done, err := Rejoin(dir)
+	if noError(t, err); !slices.Equal(done.Emptied, []string{"locks"}) {
+		t.Errorf("got %+v", done)
+	}
+	wantGroups(t, dir, 7)
 }
 
 func TestMigrationKeepsOtherMachines(t *testing.T) {

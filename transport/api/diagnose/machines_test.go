@@ -165,6 +165,8 @@ var machineCases = map[string]struct {
 	}, "machine_no_leader", -1, []string{"machine m1 that answer are empty", "machine restore"}},
 	"the directory was set back": {func(h *hosting) { h.Directory.Groups = h.Directory.Groups[1:] },
 		"unknown_replica", 1, []string{"m0: node 3 has group 10"}},
+	"a damaged replica was replaced": {func(h *hosting) { h.replica(0, 3).Replaced = "a wrong sum" },
+		"replica_replaced", 1, []string{"m0: node 3: a wrong sum"}},
 	"a leader lacks --backup":   {func(h *hosting) { h.schedule(2, 3) }, "", 1, nil},
 	"a follower lacks --backup": {func(h *hosting) { h.schedule(1, 2) }, "", 1, nil},
 	"all have --backup":         {func(h *hosting) { h.schedule(1, 2, 3) }, "", 1, nil},

@@ -1,0 +1,17 @@
+package diagnose
+
+import "github.com/tidelock-raft/tidelock/core"
+
+// replacedReplicas detects damaged replicas that their nodes have replaced recently.
+func (v *View) replacedReplicas() []Finding {
+	f := newMerged(Warning, "replica_replaced")
+	for _, h := range v.census.Nodes {
+		for _, r := range h.Replicas {
+			if r.Replaced != "" {
+				f.add(r.Name, []core.NodeID{h.Node}, "node %d: %s", h.Node, r.Replaced)
+			}
+		}
+	}
+	return f.end("damaged replicas of %s were deleted and fetched again",
+		"no write is lost; check the disks of these nodes, because damage may recur")
+}
