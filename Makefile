@@ -104,6 +104,11 @@ whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEE
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log) \
 		$(if $(NAMED),-whole.named)
 
+.PHONY: rot
+rot: ## run whole nodes whose disks get flipped bits, lose files and are set back: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDamagedDisks -args \
+		-rot.first $(or $(SEED),1) -rot.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp
 	go test -run '^$$' -bench Prices -benchtime 1x ./scripting/internal/language -args -entries '$(RUN)'
 

@@ -64,6 +64,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	follower := machines.Follow(machines.FollowerConfig{
 		Node: c.ID, Zone: c.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
+		Relay: p.relay,
 	}, n)
 	started(layers.program, api.Addr())
 	select {
@@ -129,8 +130,8 @@ func (p *parts) nodeConfig() node.Config {
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
-		OnHistory: p.records.Learn,
-		Cluster:   core.ClusterIDOf(c.Cluster), Version: c.Version,
+		OnHistory: p.records.Learn, OnDamage: p.replicas.Damaged,
+		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,

@@ -52,7 +52,8 @@ type Host interface {
 	// Seed returns the state that was prepared for a group without Seed.Install. Its body is durable
 	// among the snapshots of the group; the membership is ignored.
 	Seed(g core.GroupID) (core.SnapshotMeta, error)
-	// Open and Delete are those of node.Node. The disk of the replica is Record.Disk.
+	// Open and Delete are those of node.Node. The disk of the replica is Record.Disk. Open
+	// may instead remove the data of a damaged replica, if a majority has them.
 	Open(r Record, first *core.SnapshotMeta, done func(error))
 	Delete(g core.GroupID, done func(error))
 

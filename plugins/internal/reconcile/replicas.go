@@ -110,7 +110,11 @@ func (r *Reconciler) joining(g *directory.Group) *core.SnapshotMeta {
 
 func (r *Reconciler) open(t task, record Record, first *core.SnapshotMeta) {
 	r.tasks[t] = never
-	r.host.Open(record, first, func(err error) { r.ended(t, "open a replica", err) })
+	r.host.Open(record, first, func(err error) {
+		if r.ended(t, "open a replica", err) && !r.hasData(record.Group) {
+			r.sweepAt = r.now // it was damaged, and is created again
+		}
+	})
 }
 
 func (r *Reconciler) delete(t task, g *directory.Group) {

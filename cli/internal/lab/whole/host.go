@@ -95,8 +95,12 @@ func openTransport(e plugins.Env, o linkOptions) (core.Transport, error) {
 
 // Start starts the node on the data that it had before, if any.
 func (h *Host) Start() {
+	h.cluster.t.Helper()
+	h.cluster.check(h.tryStart())
+}
+
+func (h *Host) tryStart() error {
 	c := h.cluster
-	c.t.Helper()
 	m, err := monitor.New(monitor.Config{Node: h.ID})
 	c.check(err)
 	h.process = c.Network.Start(h.IP)
@@ -115,8 +119,10 @@ func (h *Host) Start() {
 		c.options.Adjust(&config)
 	}
 	if h.Node, err = server.Start(context.Background(), config); err != nil {
-		c.check(fmt.Errorf("start node %d: %w", h.ID, err))
+		h.process.Kill()
+		return fmt.Errorf("start node %d: %w", h.ID, err)
 	}
+	return nil
 }
 
 // Stop stops the node in order.

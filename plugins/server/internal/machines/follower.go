@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
@@ -36,6 +37,7 @@ type FollowerConfig struct {
 	Cluster  *cluster.State
 	Replicas *replicas.Set
 	Seeds    *seeds.Keeper
+	Relay    *relay.Relay
 
 	Changed func()             // called after the directory has changed
 	End     func(reason error) // stops the node
@@ -228,8 +230,12 @@ func (f *Follower) Seed(g core.GroupID) (core.SnapshotMeta, error) {
 	return first, nil
 }
 
-// Open implements reconcile.Host.
+// Open implements reconcile.Host. It repairs a damaged replica instead.
 func (f *Follower) Open(record reconcile.Record, first *core.SnapshotMeta, done func(error)) {
+	if damaged := f.config.Replicas.StopDamaged(record.Group); damaged != nil && first == nil {
+		f.repair(damaged, done)
+		return
+	}
 	r := f.config.Replicas.Add(nodedir.Replica(record), first != nil &&
 		len(first.Membership.Members) > 1)
 	f.onDisk.Go(func() { // ended by the node

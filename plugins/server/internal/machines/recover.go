@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -113,7 +114,7 @@ func (o *Operations) report(g core.GroupID) seeds.Report {
 	state, err := o.config.Store.State(g)
 	r, status := o.config.Replicas.Get(g), o.config.Cluster.Group(g)
 	if err != nil || r == nil || status.Group == 0 {
-		return seeds.Report{Node: o.config.Node, Closed: err == nil}
+		return seeds.Report{Node: o.config.Node, Closed: !errors.Is(err, core.ErrNoGroup)}
 	}
 	return seeds.Report{
 		Node: o.config.Node, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(),

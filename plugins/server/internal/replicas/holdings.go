@@ -9,6 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
+const notOpenYet = "it is not open yet"
+
 // Holding returns the status of all replicas but that of core.DefaultGroup.
 func (s *Set) Holding() directory.Holding {
 	h := directory.Holding{Node: s.config.Node}
@@ -39,10 +41,10 @@ func (s *Set) Holding() directory.Holding {
 func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Replica {
 	r := s.others.get(record.Group)
 	if r == nil || !r.isOpen.Load() || g.Group == 0 {
-		closed := directory.Replica{Error: "it is not open yet"}
+		closed := directory.Replica{Error: notOpenYet}
 		closed.Group, closed.Name = record.Group, record.Name
-		if r != nil && r.trouble.Load() != nil {
-			closed.Error = *r.trouble.Load()
+		if r != nil {
+			closed.Error = r.whyClosed()
 		}
 		return closed
 	}
@@ -51,5 +53,6 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	return directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
+		Replaced: s.replaced.damage(r.id),
 	}
 }

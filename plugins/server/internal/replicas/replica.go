@@ -44,6 +44,7 @@ type Replica struct {
 	isBehind atomic.Bool            // created by this incarnation, and not caught up yet
 	leads    atomic.Bool            // as the follower saw last; up to date only during a move
 	trouble  atomic.Pointer[string] // why it is not open; nil: it is being opened
+	damage   atomic.Pointer[string] // why the node has closed it; nil: none was found
 }
 
 // ID returns the id of the group.

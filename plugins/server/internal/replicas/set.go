@@ -58,6 +58,8 @@ type Set struct {
 	output chan outputLine // of all scripts
 	pools  pools
 
+	replaced replacements
+
 	// Set by Attach.
 	node    *node.Node
 	logs    *requests.Logs
@@ -105,7 +107,7 @@ func (s *Set) Attach(n *node.Node) {
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.connect(s.first)
 	for r := range s.others.all {
-		if r.made != nil {
+		if s.StopDamaged(r.id) == nil && r.made != nil {
 			s.connect(r)
 		}
 	}
@@ -127,9 +129,10 @@ func (s *Set) Start(trusted core.Service) (stop func()) {
 		s.start(r)
 	}
 	return func() {
-		for _, r := range append(s.Others(), s.first) {
+		for r := range s.others.all { // also those that were closed as damaged
 			r.stop()
 		}
+		s.first.stop()
 	}
 }
 

@@ -35,9 +35,9 @@ func (s *Set) Opened(r *Replica, err error) {
 	s.start(r)
 }
 
-// BeginDelete stops the replica of a group, if it is open, before node.Node.Delete.
+// BeginDelete stops the replica of a group, if there is one, before node.Node.Delete.
 func (s *Set) BeginDelete(g core.GroupID) {
-	if r := s.Get(g); r != nil {
+	if r := s.others.get(g); r != nil {
 		r.trouble.Store(new("it is being deleted"))
 		r.isOpen.Store(false)
 		r.stop()
@@ -111,11 +111,15 @@ func (s *Set) connect(r *Replica) {
 	if _, knowsReserved := r.made.(guard.Namer); !knowsReserved {
 		d.node = described{d.node, r.made}
 	}
-	r.access, r.service = s.node.Access(r.id), d
+	if r.access, r.service = s.node.Access(r.id), d; r.access == nil {
+		return // the node has closed it as damaged
+	}
 	if r.id != core.DefaultGroup {
 		r.service = deletable{guard.Floored(d, r.access), r, &s.pools}
 	}
-	r.isOpen.Store(true)
+	if r.isOpen.Store(true); r.damage.Load() != nil { // Damaged may run at any time
+		r.isOpen.Store(false)
+	}
 }
 
 // start fires the timers of a replica and sends its calls, until stop is called.

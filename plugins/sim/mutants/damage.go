@@ -1,0 +1,28 @@
+package main
+
+// damage breaks the rule that damage to one replica costs that replica only.
+var damage = []Mutant{
+	{
+		Name: "damage: one replica keeps the node from starting",
+		File: "core/node/open.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		Old: "if replica != nil && h.isDamage(g, err) {",
+		New: "if replica == nil && h.isDamage(g, err) {",
+	}, {
+		Name: "damage: a replica is deleted without a majority",
+		File: "plugins/server/internal/machines/repair.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		Old: "\tif reply.Err != nil {",
+		New: "\tif false {",
+	}, {
+		Name: "damage: a replica is fetched again under its old disk id",
+		File: "plugins/internal/reconcile/replicas.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		Old: "\tvar first *core.SnapshotMeta\n",
+		New: "\tvar first *core.SnapshotMeta\n" +
+			"if at, ok := r.recordAt(g.ID); ok { record.Disk = r.records[at].Disk }\n",
+	}, {
+		Name: "damage: the cleaner gives a damaged entry a valid sum",
+		File: "persist/wal/damage.go", Package: "persist/wal",
+		Test: "TestDamagedEntryIsKeptUntilItsGroupIsRemoved",
+		Old:  "return r.check() != nil || l.alive(",
+		New:  "return r.check() != nil && l.alive(",
+	},
+}
