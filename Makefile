@@ -64,8 +64,9 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
 
-test-package: ## install and run the .deb in a new Debian root with systemd; needs root
-	cli/packaging/test.sh
+# b96e3fc is 0.3, whose package has three separate programs.
+test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
+	cli/packaging/test.sh b96e3fc
 
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
@@ -102,6 +103,11 @@ whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEE
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSeeds -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log) \
 		$(if $(NAMED),-whole.named)
+
+.PHONY: rot
+rot: ## run whole nodes whose disks get flipped bits, lose files and are set back: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDamagedDisks -args \
+		-rot.first $(or $(SEED),1) -rot.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1

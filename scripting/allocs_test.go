@@ -62,7 +62,7 @@ func TestOutboxIsPublishedOnlyWhenItChanges(t *testing.T) {
 	l.call("pay", 7)
 	l.OnOutbox(func() { told++ })
 	l.call("regret")
-	if n := testing.AllocsPerRun(10, l.publishOutbox); n != 0 || told != 0 {
+	if n := testing.AllocsPerRun(10, l.outside.publishOutbox); n != 0 || told != 0 {
 		t.Errorf("got %v allocations and %d notifications without a change", n, told)
 	}
 	if l.call("pay", 8); told != 1 {
@@ -76,7 +76,7 @@ func TestNobodyWatchingCostsNothing(t *testing.T) {
 	r.Observe(nil)
 	e := core.Entry{Position: core.Position{Index: 1}}
 	r.space.Set(0, []byte("\x02k"), []byte{1})
-	if n := testing.AllocsPerRun(100, func() { r.observe(&e) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { r.observers.observe(&e) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -38,42 +38,32 @@ type Config struct {
 
 // Machine is a core.StateMachine, a core.Reader and a core.Itemizer that runs a script.
 type Machine struct {
+	active
+
+	// Each part owns the state of one concern, and has no pointer to the Machine. Apply is the only
+	// writer of all. withoutScript connects them.
+	observers observers
+	sweeper   sweeper
+	bulk      bulk
+	outside   outside
+	builder   builder
+
 	config    Config
 	local     Source
 	localAs   Identity                   // the identity of local, without an index
 	earlier   func() [][sha256.Size]byte // earlier hashes of local, if it is built in
 	installed atomic.Pointer[installedScript]
-	last      core.Entry     // the newest entry applied, without its data
-	time      atomic.Int64   // the time of last, for other goroutines; see LastTime
-	writer    *script.Script // carries out commands, and queries between them
-	space     *state.Space
-	live      *state.View // the current view of space
-	effects   *effects.Store
-	expiry    atomic.Int64  // when the next row expires, in milliseconds, or effects.Never
-	expired   atomic.Uint64 // see LastExpiry
-	working   atomic.Bool   // rows wait for @fire to free, sort or convert them
-	mayFree   int           // rows that the current entry may still free; see freePaced
-	spent     script.Usage  // used by the last command or query
+	last      core.Entry   // the newest entry applied, without its data
+	time      atomic.Int64 // the time of last, for other goroutines; see LastTime
+	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
+	spent     script.Usage // used by the last command or query
 	ahead     lookahead
-	items     []item // the command's items; see storeAll
-	key       []byte
-	page      []state.Pair
 
-	outboxAt int // the number of script.OutboxName, or -1
-	outbox   atomic.Pointer[Outbox]
-	onOutbox func() // may be nil
-
-	group     core.GroupID // see UseGroup; zero: core.DefaultGroup
-	outboxSum uint64       // the digest of that collection when outbox was made
-
-	builds  []build // decoded from buildsName
-	stopped atomic.Pointer[[]string]
+	group core.GroupID // see UseGroup; zero: core.DefaultGroup
 
 	batches batchRun
 	batched opened       // the current call of the batch
 	wall    func() int64 // see UseClock
-
-	inTransaction bool // commands are not committed, because a later one may undo them
 
 	users []string // the users of the entries in ApplyAs; else nil
 	user  string   // the user of the current call
@@ -84,14 +74,19 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	onTimer  func() // may be nil
 
-	observer     func(*core.Entry, []Write) // nil: none
-	meter        *Meter                     // nil: none
-	recent       recent
-	owners       ownerIndex
-	ownerChanges ownerChanges // empty between commands
-	subscribers  subscribers
-	executing    executing
-	restored     bool // last is unknown if it is zero
+	meter     *Meter // nil: none
+	executing executing
+}
+
+// active is the running script with its state. The parts of a Machine share it by a pointer, as
+// its fields change when a script is replaced. Only the goroutine that applies uses it.
+type active struct {
+	writer  *script.Script // carries out commands, and queries between them
+	space   *state.Space
+	live    *state.View // the current view of space
+	effects *effects.Store
+
+	inTransaction bool // commands are not committed, because a later one may undo them
 }
 
 var (
@@ -115,7 +110,7 @@ func New(src Source, c Config) (*Machine, error) {
 	beginOutbox(s, space, 0)
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
-	m.publishOutbox()
+	m.outside.publishOutbox()
 	return m, nil
 }
 
@@ -142,7 +137,16 @@ func withoutScript(local Source, c Config) *Machine {
 		c.Readers = runtime.GOMAXPROCS(0)
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
-	m := &Machine{config: c, local: local, effects: effects.New(), nextTold: effects.Never}
+	m := &Machine{config: c, local: local, nextTold: effects.Never}
+	m.effects = effects.New()
+	m.observers = observers{active: &m.active}
+	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
+	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
+	m.outside = outside{active: &m.active, execute: m.executeCallback}
+	m.builder = builder{
+		active: &m.active, observers: &m.observers, executing: &m.executing,
+		arranged: m.outside.findOutbox,
+	}
 	m.earlier = sync.OnceValue(func() [][sha256.Size]byte {
 		return builtInOf(m.localAs.Name, local).earlierHashes()
 	})
@@ -161,9 +165,9 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	m.writer, m.space, m.live = s, space, space.Live()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
-	m.findExpiry()
-	m.findOutbox()
-	m.builds, _ = buildsIn(m.live) // Restore has checked them
+	m.sweeper.findExpiry()
+	m.outside.findOutbox()
+	m.builder.findBuilds()
 }
 
 // Ready reports whether a script is installed. It may be called from any goroutine, as Running may,
@@ -274,8 +278,8 @@ func (m *Machine) LargeReplies() {}
 // apply executes an entry; m.ahead has decoded its call as number n.
 func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.last.Position, m.last.Kind, m.last.Time = e.Position, e.Kind, e.Time
-	if len(m.writer.Owned) > 0 || m.expiry.Load() <= e.Time/1e6 {
-		m.beforeEntry(e)
+	if len(m.writer.Owned) > 0 || m.sweeper.expiry.Load() <= e.Time/1e6 {
+		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
 	if p.Store != nil {
@@ -289,10 +293,13 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}
-		if do := m.commandOf(name); do != nil {
-			return do(m, e, a)
-		}
+		return m.applyReserved(e, o, name, a)
 	}
+	return m.applyCall(e, o)
+}
+
+// applyCall executes an entry that calls a command of the script.
+func (m *Machine) applyCall(e *core.Entry, o *opened) (core.Result, error) {
 	result := m.execute(e, o, 0)
 	return result, m.reloadBroken(e.Index)
 }
@@ -305,8 +312,8 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Group, s.Caller, s.IsTimer = m.group, m.caller(), salt > 0 && salt <= MaxFired
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
-	owned, mark := m.ownedRows(), m.space.Mark()
-	result, done := m.storeAll(o)
+	owned, mark := m.sweeper.ownedRows(), m.space.Mark()
+	result, done := m.bulk.storeAll(o, e.Index)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}
@@ -325,17 +332,17 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.commit(e)
 	}
 	s.Effects, s.Caller = nil, script.Caller{}
-	if result.Failure == nil && m.isPaced() && !m.inTransaction {
-		m.freePaced(m.ownedRows() - owned)
+	if result.Failure == nil && m.sweeper.isPaced() && !m.inTransaction {
+		m.sweeper.freePaced(m.sweeper.ownedRows() - owned)
 	}
 	return result
 }
 
 // commit commits a command or a transaction.
 func (m *Machine) commit(e *core.Entry) {
-	m.observe(e)
+	m.observers.observe(e)
 	m.space.Commit()
-	m.findExpiry()
+	m.sweeper.findExpiry()
 	m.effects.Commit()
 	m.writer.Release()
 }

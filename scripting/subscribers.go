@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -70,7 +71,7 @@ func kindOf(isPattern bool) int {
 }
 
 // announce executes reserved.Announce. Its result depends on the arguments alone.
-func (m *Machine) announce(e *core.Entry, a *arguments) (core.Result, error) {
+func (o *observers) announce(e *core.Entry, a *arguments) core.Result {
 	topic := a.text(effects.MaxTopic)
 	holder, sequence := a.next(value.Number).Number, a.next(value.Number).Number
 	a.openArray()
@@ -86,16 +87,16 @@ func (m *Machine) announce(e *core.Entry, a *arguments) (core.Result, error) {
 		a.problem = "the holder is not an integer"
 	}
 	if f := a.end(); f != nil {
-		return core.Result{Failure: f}, nil
+		return core.Result{Failure: f}
 	}
-	s := &m.subscribers
+	s := &o.subscribers
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sweep(e.Time)
 	for _, one := range all {
 		s.set(e, holder, sequence, one)
 	}
-	return core.Result{Value: m.writer.Nothing}, nil
+	return core.Result{Value: o.writer.Nothing}
 }
 
 // openArray reads the head of an array. Its elements are the next arguments.
@@ -164,9 +165,9 @@ func (s *subscribers) all(kind int, index core.Index, now int64) map[string]int6
 }
 
 // counting returns the time for a query of subscribers whose arguments have been read, or why it
-// fails. Before version 7 of the language, nothing is announced.
+// fails. Without lua.Rules.Additions, nothing is announced.
 func (v *view) counting(a *arguments) (now int64, f *core.Failure) {
-	if v.installed.Language < 7 {
+	if !lua.RulesOf(v.installed.Language).Additions {
 		return 0, script.Failed(UnknownQuery,
 			fmt.Sprintf("%s needs version 7 of the language", a.c.Name)).Failure
 	}

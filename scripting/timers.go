@@ -37,7 +37,7 @@ func (m *Machine) NextTimer() (ms int64, ok bool) {
 	if m.working.Load() {
 		return 0, true
 	}
-	next := min(m.effects.NextTimer(), m.expiry.Load())
+	next := min(m.effects.NextTimer(), m.sweeper.expiry.Load())
 	return next, next != effects.Never
 }
 
@@ -69,9 +69,10 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.effects.Notify()
-	m.publishOutbox()
-	converts := m.watchConversions()
-	if is := converts || m.isBuilding() || m.isPaced() && m.IsFreeing(); is != m.working.Load() {
+	m.outside.publishOutbox()
+	converts := m.builder.watchConversions()
+	frees := m.sweeper.isPaced() && m.IsFreeing()
+	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
 	if next, _ := m.NextTimer(); next != m.nextTold {
@@ -107,11 +108,11 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 			return core.Result{}, err
 		}
 	}
-	if m.isPaced() {
-		m.freePaced(rowsFired)
+	if m.sweeper.isPaced() {
+		m.sweeper.freePaced(rowsFired)
 	}
-	if !m.stepConversion(e) {
-		m.stepBuild()
+	if !m.builder.stepConversion(e) {
+		m.builder.stepBuild()
 	}
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil

@@ -59,7 +59,7 @@ func runInput(ctx context.Context, o Options) error {
 		return node.ExitError(err)
 	}
 	return withCopy(o, "reading "+name, func(w io.Writer) error {
-		in := bufio.NewReader(o.In)
+		in := bufio.NewReader(o.Input())
 		if head, _ := in.Peek(backupset.HeadBytes); backupset.Begins(head) { // a later read fails too
 			_, err := io.Copy(w, in)
 			return err

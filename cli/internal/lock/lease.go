@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // The times of a lease, in fifths of its time to live; see the package comment.
@@ -32,7 +34,7 @@ type lease struct {
 	session keyvalue.Session
 	owner   string
 
-	token string
+	token string    // empty: the lock was never taken
 	sent  time.Time // when the last command that took or renewed the lock was sent
 }
 
@@ -64,6 +66,10 @@ func (l *lease) acquire(ctx context.Context) error {
 			return exit.WithCode(err, exit.NoLock)
 		case isHeld && !isWaiting:
 			l.warnf("waiting: %v", err)
+			if os.Getenv(nameVariable) == l.Name {
+				l.warnf("warning: this command already runs under a lock %s, and locks are not "+
+					"reentrant: it may be waiting for itself", l.Name)
+			}
 		case isHeld:
 		case isOver, exit.Of(err) != exit.Unavailable,
 			!isWaiting && !errors.Is(err, core.ErrUnknownOutcome):
@@ -99,8 +105,11 @@ func (l *lease) try(ctx context.Context, looks bool) error {
 	for range maxSlow {
 		l.sent = time.Now()
 		token, _, err := l.session.Do(ctx, connect.Command("lock", l.Name, l.owner, l.TTL.Milliseconds()))
-		if l.token = connect.Text(token); err != nil || l.until(renewAt) > 0 {
+		if err != nil {
 			return err
+		}
+		if l.token = connect.Text(token); l.until(renewAt) > 0 {
+			return nil
 		}
 	}
 	return exit.WithCode(errors.New("the cluster takes more than a fifth of --ttl to answer"),
@@ -127,8 +136,12 @@ func (l *lease) keep(ctx context.Context, sent time.Time, outcomes chan<- renewa
 func (l *lease) release(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, min(l.Timeout, l.until(expiresAt)))
 	defer cancel()
-	_, _, err := l.session.Do(ctx, connect.Command("unlock", l.Name, l.owner))
-	if hasCode(err, "not_held") {
+	unlock := connect.Command("unlock", l.Name, l.owner)
+	_, _, err := l.session.Do(ctx, unlock)
+	if errors.Is(err, client.ErrRestored) { // reported once; the new state may have the lock
+		_, _, err = l.session.Do(ctx, unlock)
+	}
+	if isGone(err) {
 		return l.lost(err)
 	}
 	if err != nil && l.until(expiresAt) > 0 {
@@ -136,6 +149,9 @@ func (l *lease) release(ctx context.Context) error {
 	}
 	return nil
 }
+
+// isGone reports whether the error of a command says that its owner does not hold the lock.
+func isGone(err error) bool { return hasCode(err, "not_held") || errors.Is(err, core.ErrNoMachine) }
 
 func hasCode(err error, code string) bool {
 	f, ok := errors.AsType[*core.Failure](err)

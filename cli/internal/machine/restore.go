@@ -118,7 +118,7 @@ func openBackup(
 	case path == "-" && program.IsTerminal(s.In):
 		return nil, errTerminal()
 	case path == "-":
-		return io.NopCloser(s.In), nil
+		return io.NopCloser(s.Input()), nil
 	case strings.Contains(path, "://"):
 		schedule, name, err := locate(ctx, s, path)
 		if err != nil {

@@ -58,11 +58,13 @@ func openCluster(ctx context.Context, s program.Streams, path string) (clusterBa
 
 // openSeekable opens a file. It copies standard input and other pipes to a temporary one.
 func openSeekable(s program.Streams, path string) (_ *os.File, closeFile func(), _ error) {
-	in := s.In
-	if path == "-" && program.IsTerminal(in) {
+	var in io.Reader
+	switch {
+	case path == "-" && program.IsTerminal(s.In):
 		return nil, nil, errTerminal()
-	}
-	if path != "-" {
+	case path == "-":
+		in = s.Input()
+	default:
 		file, err := os.Open(path)
 		if err != nil {
 			return nil, nil, exit.Usagef("restore: %w", err)

@@ -3,6 +3,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,9 +44,12 @@ func New(env connect.Env) *cli.Command {
 				return exit.Usagef("txn: use either JSON or --file")
 			}
 			if path != "" {
-				text, err = keyvalue.ReadFile(env.In, path)
+				text, err = keyvalue.ReadFile(env.Streams, path)
 			}
 			o := Options{Options: common}
+			if errors.Is(err, context.Canceled) {
+				return common.Report(err, 0)
+			}
 			if err == nil {
 				err = o.parse(text)
 			}

@@ -4,6 +4,14 @@
 // Its tests compare the replies of the two, and run client libraries and job queues. They need
 // outside programs, so they have the build tag redis: `make test-redis`.
 //
+// # Schedules of blocked clients
+//
+// Run these in this directory.
+//
+//	go test -tags redis -v -run Schedules -schedules 1000        # more of them
+//	go test -tags redis -v -run Schedules -schedules 1 -seed 34  # one that has failed
+//	go test -tags redis -v -run Schedules -node PATH -reply 2s   # with another raft-node
+//
 // # Job queues under other conditions
 //
 // Run these in this directory. With default timeouts, Sidekiq may lose a job that it is scheduling
@@ -12,6 +20,22 @@
 //	go test -tags redis -v -run Queues -impatient        # default timeouts; names the lost jobs
 //	go test -tags redis -v -run Queues -control pause    # Redis under CLIENT PAUSE: all jobs run
 //	go test -tags redis -v -run Queues -control restart  # Redis is restarted: some jobs are lost
+//
+// # The tests of redis-py
+//
+// In the source tree of redis-py 4.3.4, against one node with --api.redis.listen 127.0.0.1:6379:
+//
+//	python3 -m pytest -m 'not onlycluster and not redismod' \
+//		tests/test_{commands,pipeline,pubsub,scripting,lock,encoding,monitor,function}.py
+//
+// Of 547 tests, 470 pass and 5 skip themselves. The others need:
+//
+//   - 36: geospatial indexes (26), functions (7) or HyperLogLogs (3).
+//   - 15: users that are managed by ACL or requirepass.
+//   - 9: modules, replication by Redis's protocol, CLIENT PAUSE or BGSAVE.
+//   - 7: OBJECT, MEMORY STATS or MALLOC-STATS, LOLWUT, or the filters and key lists of COMMAND.
+//   - 2: CONFIG SET of timeout or maxmemory.
+//   - 3: a value of over 4 MiB, the calls of a script in MONITOR, or XAUTOCLAIM as in Redis 6.
 //
 // # The test suite of Redis
 //
@@ -25,9 +49,9 @@
 // The skipped tests would leave clients blocked, and count as failures below. Two more tests of
 // blocked clients depend on timing. The tests that pass, and what the others need:
 //
-//   - Strings, counters, expiry, hashes, lists, sets and sorted sets: 851 of 862. Nine need blocked
-//     clients to be served within the push or in order across connections, and two need fields in
-//     insertion order.
+//   - type/list: 215 of 219; an order between the commands of two connections.
+//   - Strings, counters, expiry, hashes, sets and sorted sets: all but a few, which need such an
+//     order, or long fields in insertion order.
 //   - type/stream: 61 of 63; stream-node-max-entries.
 //   - type/stream-cgroups: 42 or 43 of 48; error statistics, RDB files, or an order between the
 //     commands of two connections. A test of the last kind may hang.
