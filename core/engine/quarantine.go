@@ -76,6 +76,7 @@ func (g *group) refuseReads(err error, out *Effects) {
 // restored resets the audit when the machine's state is replaced.
 func (g *group) restored() {
 	g.restores++
+	g.raft.Rebuild(false) // tickResync may have asked again in the step that brought the snapshot
 	a := &g.audit
 	a.checkpoints, a.lastReport, a.lastVerdict, a.requested, a.idle = nil, 0, 0, g.lastHandedOut, 0
 	a.tail = tail{}

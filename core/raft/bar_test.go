@@ -342,3 +342,21 @@ func TestNodeThatMayNotLeadIsNotAsked(t *testing.T) {
 		}
 	}
 }
+
+// The machine may report an entry between the arrival of a snapshot and the next Take.
+func TestReportOfTheOldStateIsIgnoredAfterARewind(t *testing.T) {
+	f := newFollower(t, raft.Config{})
+	f.done = false
+	f.grow(100)
+	f.Rebuild(true)
+	f.Step(core.Message{
+		Kind: core.MsgSnapshot, Group: f.sent[0].Group, From: f.sent[0].To, To: f.sent[0].From,
+		Term: f.Status().Term, Snapshot: &core.SnapshotMeta{
+			Position: core.Position{Term: 1, Index: 60}, Membership: voters(1, 2, 3),
+		},
+	})
+	f.Applied(100)
+	if f.take(); f.restored() != 60 || f.Status().Applied >= 60 {
+		t.Errorf("restored %d, applied %d, want 60 and less", f.restored(), f.Status().Applied)
+	}
+}

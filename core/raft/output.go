@@ -221,9 +221,12 @@ func (r *Raft) Wrote(seq uint64) {
 }
 
 // Applied reports that the machine has applied the entry at i, or restored the snapshot at i.
-// Reports about the state before an installed snapshot are ignored. After Rebuild has restored a
-// snapshot, the caller must not report entries that were returned before it.
+// Reports about the state before an installed snapshot are ignored. Once Take has returned a
+// snapshot to restore, the caller must not report entries that were returned before it.
 func (r *Raft) Applied(i core.Index) {
+	if r.staged.restore != nil {
+		return // the caller does not know yet that the state is replaced
+	}
 	if r.err != nil || i < r.restoring || i <= r.applied {
 		return
 	}
