@@ -28,6 +28,7 @@ type waiter struct {
 	ticket  *ticket       // nil: none
 	turn    chan struct{} // signals that the command should be retried
 	unblock chan error    // see conn.unblock
+	served  chan bool     // with a ticket: whether the wait has ended with a reply
 
 	topics    []string
 	tried     core.Index // the command is known to block at this index
@@ -66,7 +67,7 @@ func (c *conn) whileBlocked(
 	defer held.release()
 	w := &waiter{
 		call: waitingCall{c.login.Load().Key(), string(one.data), one.db}, ticket: t,
-		turn: make(chan struct{}, 1), unblock: make(chan error, 1),
+		turn: make(chan struct{}, 1), unblock: make(chan error, 1), served: make(chan bool, 1),
 	}
 	defer c.server.hub.remove(w)
 	err := c.enlist(w, wait.Topics, index)
@@ -99,15 +100,19 @@ func waitTime(ms int64) time.Duration {
 	return time.Duration(min(cmp.Or(ms, maxBlockMS), maxBlockMS)) * time.Millisecond
 }
 
-// unblock ends a blocked command with an error, and reports whether there was one. Nil acts as a
-// timeout. It may be called from any goroutine.
-func (c *conn) unblock(reason error) bool {
+// unblock ends a blocked command with an error, and returns its waiter, or nil if there was none. A
+// nil reason acts as a timeout. It may be called from any goroutine.
+func (c *conn) unblock(reason error) *waiter {
 	w := c.waiter.Swap(nil)
 	if w != nil {
 		w.unblock <- reason // it has room, and only one caller gets w
 	}
-	return w != nil
+	return w
 }
+
+// hasLeftQueue waits until the machine can no longer serve a waiter that was unblocked. It reports
+// false if the machine has served it first.
+func (w *waiter) hasLeftQueue() bool { return w.ticket == nil || !<-w.served }
 
 // await calls the command again in its turns, and a last time when the time is up.
 func (c *conn) await(w *waiter, one *call, ms int64) (err error) {

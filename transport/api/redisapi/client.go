@@ -117,7 +117,10 @@ func (c *conn) clientUnblock(args []string) error {
 	if _, err := strconv.ParseInt(args[0], 10, 64); err != nil {
 		return errInteger
 	}
-	other := c.server.connection(args[0])
-	c.w.boolean(other != nil && other.unblock(reason))
+	var w *waiter
+	if other := c.server.connection(args[0]); other != nil {
+		w = other.unblock(reason)
+	}
+	c.w.boolean(w != nil && w.hasLeftQueue())
 	return nil
 }

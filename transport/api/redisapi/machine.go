@@ -23,6 +23,7 @@ type machine struct {
 	isRedis   bool
 	hasBatch  bool
 	installed core.Index
+	version   int
 }
 
 // function is a command or a query.
@@ -39,7 +40,10 @@ type function struct {
 }
 
 func newMachine(d core.Description, hasBatch bool) *machine {
-	m := &machine{map[string]*function{}, d.Name == redisMachine, hasBatch, d.Installed}
+	m := &machine{
+		functions: map[string]*function{}, isRedis: d.Name == redisMachine, hasBatch: hasBatch,
+		installed: d.Installed, version: d.Version,
+	}
 	isServed := m.isRedis &&
 		slices.ContainsFunc(d.Functions, func(f core.Function) bool { return f.Name == serveCommand })
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
@@ -83,11 +87,12 @@ func (c *conn) isOutdated(m *machine, f *function) bool {
 	return c.isReplaced(m)
 }
 
-// isReplaced reports whether the service knows of a newer script.
+// isReplaced reports whether the service knows of a newer script. A service may keep the
+// description of a script that was rolled back and pushed again, so the version counts too.
 func (c *conn) isReplaced(m *machine) bool {
 	ctx := core.WithCredentials(c.server.ctx, c.login.Load())
 	d, _ := api.Describe(ctx, c.server.service) // the command itself gets the error
-	return d.Installed > m.installed
+	return d.Installed > m.installed || d.Installed != 0 && d.Version != m.version
 }
 
 // recheck returns the error to report for a call of f. One that may come from an outdated

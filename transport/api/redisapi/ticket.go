@@ -184,6 +184,7 @@ func (c *conn) hold(
 		default:
 			t.leave(0)
 		}
+		w.served <- h.isServed
 		return err
 	})
 	if !isAwaited {
@@ -199,6 +200,8 @@ type holding struct {
 	ticket  *ticket
 	gone    <-chan struct{} // see input.watch
 	isEnded bool            // the machine no longer has the ticket, or will not after a claim
+
+	isServed bool // the reply of the machine was written
 }
 
 // await waits until the ticket is served or the wait ends, and writes the reply.
@@ -274,6 +277,7 @@ func (h *holding) collect(index core.Index) error {
 	}
 	h.hasLeft = isClosed(h.gone) && h.isHangUp()
 	h.deliver(h.one, core.Result{Value: result})
+	h.isServed = true
 	return nil
 }
 

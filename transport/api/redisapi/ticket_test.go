@@ -3,6 +3,7 @@ package redisapi
 import (
 	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // blocked returns a client whose command has blocked.
@@ -299,5 +301,48 @@ func TestOnlyWritesThatMayWakeCallTheMachineTwice(t *testing.T) {
 				t.Errorf("%s: want %d calls of %s", commands, want, serveCommand)
 			}
 		}
+	})
+}
+
+func TestUnblockedClientTakesNoLaterJob(t *testing.T) {
+	withSecondRedis(t, func(n *node) {
+		n.push(scripting.NewestRedis())
+		c := n.dial()
+		for id := 2; id < 30; id++ {
+			p := n.blocked("blpop q 0")
+			c.say(fmt.Sprintf("client unblock %d; rpush q j; lpop q", id), ":1 :1 $1 j")
+			p.hear(time.Second, "*-1")
+		}
+	})
+}
+
+// describedOnce is a node that keeps the description of a script, as one does by its name and hash.
+type describedOnce struct {
+	*remote
+	description core.Description
+}
+
+func (d describedOnce) Describe() core.Description { return d.description }
+
+func TestScriptThatIsPushedAgainServesBlockedClients(t *testing.T) {
+	withSecondRedis(t, func(n *node) {
+		n.push(scripting.NewestRedis())
+		kept, err := api.Describe(n.t.Context(), n)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		n.replace(scripting.EncodeRollback)
+		other := &remote{node: &node{
+			Node: n.Node, t: n.t, machine: n.machine, links: make(chan net.Conn),
+			server: New(Config{Timeout: time.Minute}, Node{}),
+		}}
+		go func() { _ = other.server.Serve(other, describedOnce{other, kept}) }()
+		defer other.server.Drain(n.t.Context())
+		c := other.dial()
+		c.say("rpush l a", ":1")
+		n.push(scripting.NewestRedis())
+		reader := other.blocked("xread block 0 streams s $")
+		c.say("xadd s 1 f v; xdel s 1", "$3 1-0 :1")
+		reader.hear(time.Second, firstEntry)
 	})
 }
