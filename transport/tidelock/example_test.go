@@ -155,3 +155,30 @@ func ExampleFollow() {
 	// 1 <nil>
 	// 2 <nil>
 }
+
+func ExampleCall_deadline() {
+	ctx, c, stop := startShop()
+	defer stop()
+
+	ctx, cancel := context.WithTimeout(ctx, 0)
+	defer cancel()
+	switch _, err := tidelock.Call[Order](ctx, c, "place", Order{Item: "tea", Count: 2}); {
+	case errors.Is(err, tidelock.ErrUnknownOutcome):
+		fmt.Println("perhaps placed")
+	case errors.Is(err, context.DeadlineExceeded):
+		fmt.Println("not placed")
+	}
+	// Output: not placed
+}
+
+func ExampleCall_jsonTags() {
+	ctx, c, stop := startShop()
+	defer stop()
+
+	type receipt struct {
+		Number int    `json:"id"`      // read from id or Number; sent as Number
+		Item   string `msgpack:"item"` // read from and sent as item
+	}
+	fmt.Println(tidelock.Call[receipt](ctx, c, "place", Order{Item: "tea", Count: 2}))
+	// Output: {1 tea} <nil>
+}
