@@ -116,8 +116,9 @@ func (o Options) Environment(c *cli.Context) ([]string, error) {
 		return nil, err
 	}
 	changes := map[string]string{program.LockConnection: string(text)}
-	if o.isChosen {
-		changes[machineVariable] = cmp.Or(o.OnMachine, core.DefaultMachine)
+	for _, variable := range o.MachineEnvironment() {
+		name, value, _ := strings.Cut(variable, "=")
+		changes[name] = value
 	}
 	// Variables would override the connection, so each group that has one gets the values in use.
 	values := in.Flags()
@@ -139,6 +140,14 @@ func (o Options) Environment(c *cli.Context) ([]string, error) {
 		}
 	}
 	return changed(os.Environ(), changes), nil
+}
+
+// MachineEnvironment returns the variables with which another process acts on the same machine.
+func (o Options) MachineEnvironment() []string {
+	if o.OnMachine == "" && !o.isChosen {
+		return nil
+	}
+	return []string{machineVariable + "=" + cmp.Or(o.OnMachine, core.DefaultMachine)}
 }
 
 // bequest returns the connection in use. Its paths are absolute: a command may change directory.
