@@ -12,8 +12,9 @@ const (
 	FeatureLevel1 FeatureLevel = 1 // version 0.1: votes belong to nodes; language 5
 	FeatureLevel2 FeatureLevel = 2 // version 0.2: votes belong to disks; language 6
 	FeatureLevel3 FeatureLevel = 3 // version 0.3: language 7
+	FeatureLevel4 FeatureLevel = 4 // version 0.4
 
-	newestLevel = FeatureLevel3
+	newestLevel = FeatureLevel4
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -31,6 +32,8 @@ const (
 	LevelLargeResults   = FeatureLevel3 // a follower takes a large result from its own replica
 	LevelNamedArguments = FeatureLevel3 // every replica binds the named arguments of a query
 	LevelLanguage7      = FeatureLevel3 // scripts may run in version 7 of the language
+
+	LevelBackup5 = FeatureLevel4 // a backup has version 5: readers of version 4 refuse the level
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -18,6 +18,7 @@ func TestLevelIsEncodedOnlyAboveTwo(t *testing.T) {
 		{one, "01" + "010100"},
 		{two.AtLevel(core.FeatureLevel2), "8102" + "0101000700000000000000"},
 		{two.AtLevel(core.FeatureLevel3), "810603" + "0101000700000000000000"},
+		{two.AtLevel(core.FeatureLevel4), "810604" + "0101000700000000000000"},
 	} {
 		data, _ := c.m.AppendBinary(nil)
 		got, _, err := core.DecodeMembership(data)
@@ -31,7 +32,7 @@ func TestLevelIsEncodedOnlyAboveTwo(t *testing.T) {
 func TestInvalidLevelsAreRefused(t *testing.T) {
 	const member = "0101000700000000000000"
 	for _, text := range []string{
-		"8106", "810600" + member, "810602" + member, "810604" + member, "810403" + "010100",
+		"8106", "810600" + member, "810602" + member, "810605" + member, "810403" + "010100",
 	} {
 		data, _ := hex.DecodeString(text)
 		if m, _, err := core.DecodeMembership(data); !errors.Is(err, core.ErrMembership) {

@@ -97,12 +97,16 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-func TestOnlyANamedMachineHasTheNewestFormat(t *testing.T) {
+func TestAFileHasTheEarliestFormatThatFits(t *testing.T) {
 	m := later()
 	m.Snapshot.Membership = m.Snapshot.Membership.Place(func(core.Member) core.DiskID { return 9 })
-	m.Snapshot.Membership.Level = core.FeatureLevel3
-	for name, format := range map[string]byte{"": 3, "orders": 4} {
-		m.Name = name
+	for _, c := range []struct {
+		level  core.FeatureLevel
+		name   string
+		format byte
+	}{{3, "", 3}, {3, "orders", 4}, {4, "", 5}, {4, "orders", 5}} {
+		name, format := c.name, c.format
+		m.Name, m.Snapshot.Membership.Level = name, c.level
 		file := written(t, m, []byte("body"))
 		r, err := NewReader(bytes.NewReader(file), "file")
 		if err != nil || r.Meta().Name != name || file[len(magic)] != format {

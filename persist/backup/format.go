@@ -19,7 +19,8 @@ const (
 	version     = 1 // of a file without a history, which earlier versions can read, too
 	withHistory = 2
 	withLevel   = 3 // as 2, with a feature level in the membership
-	latest      = 4 // as 3, with the name of a machine of the directory
+	withName    = 4 // as 3, with the name of a machine of the directory
+	latest      = 5 // as 4, with a level of at least core.LevelBackup5; the name may be empty
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -94,8 +95,11 @@ func (m Meta) head() ([]byte, error) {
 		fields = little.AppendUint64(fields, uint64(h.From))
 	}
 	texts := []string{m.Machine, m.Version}
-	if m.Name != "" {
+	switch {
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup5:
 		format, texts = latest, append(texts, m.Name)
+	case m.Name != "":
+		format, texts = withName, append(texts, m.Name)
 	}
 	for _, s := range texts {
 		fields = append(little.AppendUint16(fields, uint16(len(s))), s...)
@@ -136,7 +140,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 	}
 	src = src[8*words:]
 	texts := []*string{&m.Machine, &m.Version}
-	if format == latest {
+	if format >= withName {
 		texts = append(texts, &m.Name)
 	}
 	for _, into := range texts {
@@ -149,7 +153,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 		}
 		*into, src = string(src[:n]), src[n:]
 	}
-	if format == latest && !isName(m.Name) {
+	if (format == withName || m.Name != "") && !isName(m.Name) {
 		return m, errFields
 	}
 	m.Snapshot, src, err = core.DecodeSnapshotMeta(src)

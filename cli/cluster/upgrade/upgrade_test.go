@@ -36,18 +36,18 @@ func TestUpgrade(t *testing.T) {
 		out, call string
 	}{
 		{"", 2, nil, exit.OK, "OK leader=1 index=1\n" +
-			"the feature level is 3, and votes are counted by disk from now on\n" + table,
-			`change {"steps":null,"level":3}`},
+			"the feature level is 4, and votes are counted by disk from now on\n" + table,
+			`change {"steps":null,"level":4}`},
 		{"--plan", 2, nil, exit.OK,
-			"nothing was changed; the plan, which cannot be undone, is feature level 3:\n" + table,
-			`change {"steps":null,"plan":true,"level":3}`},
-		{"", 3, nil, exit.OK,
-			"nothing to do: the feature level is 3, and votes are already counted by disk\n" + table, ""},
-		{"--output json", 3, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
+			"nothing was changed; the plan, which cannot be undone, is feature level 4:\n" + table,
+			`change {"steps":null,"plan":true,"level":4}`},
+		{"", 4, nil, exit.OK,
+			"nothing to do: the feature level is 4, and votes are already counted by disk\n" + table, ""},
+		{"--output json", 4, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
 			`"role":"voter","disk":"00000000000000ab"},{"id":2,"addr":"","role":"learner"}],` +
-			`"feature_level":3}` + "\n", ""},
+			`"feature_level":4}` + "\n", ""},
 		{"", 2, old, exit.Failed, `{"error":"invalid","message":"node 1, the leader, runs an ` +
-			`earlier version"}` + "\n", `change {"steps":null,"level":3}`},
+			`earlier version"}` + "\n", `change {"steps":null,"level":4}`},
 	} {
 		cluster := clusterForTest(c.level, c.err)
 		line := append([]string{"upgrade", "--endpoints", "h:1"}, strings.Fields(c.words)...)

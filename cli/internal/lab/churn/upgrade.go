@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -62,9 +63,24 @@ func upgrade(released, today string) []step {
 	}
 }
 
-// upgradeAtLevel is upgrade for released programs that support the newest feature level. Nothing is
-// refused then: nodes of both versions hold further machines, and read each other's data.
-func upgradeAtLevel(released, today string) []step {
+// upgradeWithMachines is upgrade for released programs whose level has named machines. Nodes of
+// both versions hold such machines, and read each other's data. If that level is not the newest,
+// the cluster is raised at the end.
+func upgradeWithMachines(released, today string, level core.FeatureLevel) []step {
+	steps := mixMachines(released, today)
+	if level >= core.NewestFeatureLevel() {
+		return steps
+	}
+	last := len(steps) - 2 // before the last released node is upgraded
+	return append(slices.Insert(steps, last, step{"cluster upgrade is refused", refuseLevel, false}),
+		step{"cluster upgrade", upgradeCluster, false},
+		step{"commands of both", commands(released, today), false},
+		step{"machines of both", useMachines(released, today), false},
+	)
+}
+
+// mixMachines returns the steps of upgradeWithMachines that leave the feature level as it is.
+func mixMachines(released, today string) []step {
 	return []step{
 		{"today's commands", commands(today), false},
 		{"a second machine", addMachine, false},
@@ -188,10 +204,23 @@ func commands(versions ...string) func(context.Context, *cluster) error {
 // refuseUpgrades tries upgrades that released nodes do not support. The errors must name such a
 // node.
 func refuseUpgrades(ctx context.Context, c *cluster) error {
+	if err := refuses(ctx, c, "cluster upgrade", "script upgrade"); err != nil {
+		return err
+	}
+	return refuseMachine(ctx, c)
+}
+
+// refuseLevel is refuseUpgrades for released nodes that have machines and the newest language.
+func refuseLevel(ctx context.Context, c *cluster) error {
+	return refuses(ctx, c, "cluster upgrade")
+}
+
+// refuses runs commands that must fail with an error that names a released node.
+func refuses(ctx context.Context, c *cluster, commands ...string) error {
 	if err := c.healthy(ctx, c.dir); err != nil {
 		return err
 	}
-	for _, words := range []string{"cluster upgrade", "script upgrade"} {
+	for _, words := range commands {
 		output, err := c.command(ctx, strings.Fields(words)...)
 		if err == nil {
 			return fmt.Errorf("raft-client %s with released nodes: %s", words, output)
@@ -203,7 +232,7 @@ func refuseUpgrades(ctx context.Context, c *cluster) error {
 			return fmt.Errorf("no released node is named: %w", err)
 		}
 	}
-	return refuseMachine(ctx, c)
+	return nil
 }
 
 // createMachine creates a second machine, with a script that commands has written.

@@ -20,9 +20,10 @@ const (
 	backupPatience = 30 * time.Second
 	// maxWhole is the number of complete backups whose last piece can be requested again.
 	maxWhole = 16
-	// BackupFormat is the newest version of the file that this node writes for core.DefaultGroup.
-	// Other groups use a later one, which every client that can name them supports.
-	BackupFormat = 3
+	// BackupFormat is the newest version of the file that this node writes.
+	BackupFormat = backup.FormatVersion
+	// namedFormat is the version that every client supports that can name a machine.
+	namedFormat = 4
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -197,7 +198,7 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	defer snapshot.Release()
 	status, isHere := b.status(g)
 	if g != core.DefaultGroup {
-		if format = BackupFormat; !isHere { // it was deleted meanwhile
+		if format = max(format, namedFormat); !isHere { // it was deleted meanwhile
 			return core.ErrNoGroup
 		}
 	}
@@ -221,9 +222,12 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	return w.Close()
 }
 
-// readableIn returns m without what the readers of a version of the file cannot decode: before 3
-// the feature level and the client addresses, before 2 the disks too.
+// readableIn returns m without what the readers of a version of the file cannot decode: before 5
+// a level that they do not know, before 3 any level and the client addresses, before 2 the disks.
 func readableIn(format int, m core.Membership) core.Membership {
+	if format < 5 {
+		m.Level = min(m.Level, core.LevelBackup5-1)
+	}
 	if format < 3 {
 		m.Level = 0
 		m = m.WithAPIs(func(core.Member) string { return "" })

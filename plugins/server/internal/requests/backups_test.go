@@ -106,8 +106,10 @@ func TestEarlierClientsGetNoDisks(t *testing.T) {
 	placed.Membership = disks.AtLevel(core.FeatureLevel3).WithAPIs(func(core.Member) string {
 		return "clients:1"
 	})
+	three := placed.Membership
+	placed.Membership = three.AtLevel(core.FeatureLevel4)
 	for format, want := range map[int]core.Membership{
-		0: frozenMeta.Membership, 2: disks, 3: placed.Membership,
+		0: frozenMeta.Membership, 2: disks, 3: three, 4: three, 5: placed.Membership,
 	} {
 		b := NewBackups(statusOf, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 			return placed, &frozen{content: []byte("body")}, nil
