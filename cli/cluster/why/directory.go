@@ -3,10 +3,10 @@ package why
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -21,35 +21,60 @@ func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 	case isOfReplica:
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of one machine on node %d are damaged: the others are intact", id)
-		f.Next = []string{"start the node as before: it fetches the replica again if a majority has it"}
+		advise(&f, start(id, "start it as before: it fetches the replica again if a majority has it"))
 	case errors.Is(err, plugins.ErrUnknown):
 		f.Severity = diagnose.Warning
 		f.Text = fmt.Sprintf("this program cannot inspect the data directory %s of node %d", dir, id)
-		f.Next = []string{fmt.Sprintf("use the program that runs the node, or: tidelock client cluster "+
-			"why --data %s", quote.Path(dir))}
+		advise(&f, diagnose.Step{Act: "ask_there", Text: "use the program that runs the node, or",
+			Command: []string{"tidelock", "client", "cluster", "why", "--data", operand(dir)}})
 	case errors.Is(err, core.ErrCorrupt):
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of node %d are damaged: it refuses to start", id)
-		f.Next = repairs(id, dir)
+		repair(&f, id, dir)
 	default:
 		f.Text = fmt.Sprintf("the data directory %s of node %d cannot be read", dir, id)
-		f.Next = []string{"check its path and its owner; nothing was changed"}
+		advise(&f, diagnose.Step{Act: "fix_host", Nodes: f.Nodes,
+			Text: "check its path and its owner; nothing was changed"})
 	}
 	return f
 }
 
-// repairs returns the next steps for a damaged directory.
-func repairs(id core.NodeID, dir string) []string {
+// repair adds the remedies for a damaged directory.
+func repair(f *diagnose.Finding, id core.NodeID, dir string) {
 	if runs, err := nodedir.ReadRuns(vfs.OS(), dir); err == nil && runs.Last != 0 &&
 		len(runs.Heard) == 0 {
-		return []string{"it has never heard from another node: put its files back, or start again from " +
-			"a backup: tidelock restore"}
+		advise(f, diagnose.Step{Act: "put_back", Nodes: f.Nodes,
+			Text: "it has never heard from another node: put its files back"})
+		f.Advise(diagnose.Remedy{
+			If:    &diagnose.Condition{Name: "disks_lost", Nodes: f.Nodes, Text: "there is no copy of them"},
+			Loses: &diagnose.Loss{},
+			Steps: []diagnose.Step{{Act: "restore", Text: "start again from a backup: tidelock restore"}},
+		})
+		return
 	}
-	return []string{
-		"fetch the missing data from the other nodes; nothing is deleted: tidelock rejoin " +
-			quote.Path(dir),
-		"then start it as before",
-		fmt.Sprintf("or replace it by a node with a new id: raft-client cluster add ID HOST:PORT, start "+
-			"it, and then raft-client cluster remove %d", id),
+	advise(f, diagnose.Step{
+		Act: "run", Text: "fetch the missing data from the other nodes; nothing is deleted",
+		Command: []string{"tidelock", "rejoin", operand(dir)},
+	}, start(id, "start it as before"))
+	advise(f, diagnose.Step{
+		Act: "run", Text: "or add a node with a new id, and start it as this prints",
+		Command: strings.Fields("raft-client cluster add ID HOST:PORT"),
+		Fill:    []string{"ID", "HOST:PORT"},
+	}, diagnose.Step{
+		Act: "run", Command: []string{"raft-client", "cluster", "remove", fmt.Sprint(id)},
+	})
+}
+
+func advise(f *diagnose.Finding, steps ...diagnose.Step) { f.Advise(diagnose.Remedy{Steps: steps}) }
+
+func start(id core.NodeID, text string) diagnose.Step {
+	return diagnose.Step{Act: "start_node", Nodes: []core.NodeID{id}, Text: text}
+}
+
+// operand returns a path that no program takes for a flag.
+func operand(path string) string {
+	if strings.HasPrefix(path, "-") {
+		return "./" + path
 	}
+	return path
 }

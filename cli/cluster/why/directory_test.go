@@ -28,7 +28,7 @@ func TestOnlyNodeIsToldToRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := badDirectory(1, dir, core.ErrCorrupt).Next
-	if len(got) != 1 || !strings.HasSuffix(got[0], "tidelock restore") {
+	if len(got) != 3 || !strings.HasSuffix(got[2], "tidelock restore") {
 		t.Errorf("got %q", got)
 	}
 }

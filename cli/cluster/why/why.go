@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -38,12 +39,25 @@ func New(env connect.Env) *cli.Command {
 			Name: "data", Usage: "also check the data directory `DIR` of a node on this host",
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			return run(c.Context, Options{common, c.StringSlice("data")})
+			o := Options{common, c.StringSlice("data")}
+			return run(c.Context, o, connectionFlags(c))
 		}),
 	}
 }
 
-func run(ctx context.Context, o Options) error {
+// connectionFlags returns the flags on the command line by which the cluster is reached. The advised
+// commands need them too. None has a secret.
+func connectionFlags(c *cli.Context) (flags []string) {
+	for _, f := range connect.Flags() {
+		name := f.Names()[0]
+		if program.Said(c, name) && name != "target" && name != "output" && name != "timeout" {
+			flags = append(flags, fmt.Sprintf("--%s=%v", name, c.Value(name)))
+		}
+	}
+	return flags
+}
+
+func run(ctx context.Context, o Options, flags []string) error {
 	nodes, err := o.AskForHealth(ctx)
 	if err != nil {
 		return o.Report(err, 0)
@@ -55,6 +69,7 @@ func run(ctx context.Context, o Options) error {
 			r.Findings = append([]diagnose.Finding{badDirectory(found, dir, err)}, r.Findings...)
 		}
 	}
+	r.Connect(flags)
 	r.Healthy = diagnose.Healthy(r.Findings)
 	if o.JSON {
 		err = connect.PrintJSON(o.Out, r)

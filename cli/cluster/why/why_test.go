@@ -39,7 +39,7 @@ func TestNoQuorum(t *testing.T) {
 	s.stopNode(2)
 	s.stopNode(3)
 	s.found("no_quorum", "tidelock recover DIR --survivors 1 --plan", 2, 3)
-	s.found("down", "raft-node --id 3", 3)
+	s.found("down", "start node 3 as before", 3)
 }
 
 // TestLateVoterIsAdmitted starts node 3 for the first time after the first leader was lost.
@@ -183,7 +183,7 @@ func TestLearnerIsNotPromoted(t *testing.T) {
 		return err == nil
 	})
 	e2e.Eventually(t, "why it does not come", func() bool {
-		f := s.found("not_promoted", "raft-node --id 4 --join 1=127.0.0.1:", 4)
+		f := s.found("not_promoted", "--id 4 --join 1=127.0.0.1:", 4)
 		return strings.Contains(strings.Join(f.Evidence, "\n"), "refused")
 	})
 }

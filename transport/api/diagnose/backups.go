@@ -56,9 +56,11 @@ func failedBackups(about []*Replica) Finding {
 		f.saw("the last good backup is from %s", time.Unix(0, last).UTC().Format(time.RFC3339))
 	}
 	if about[0].isAway() {
-		f.next("see the other findings: a node makes backups only while it is in touch with a leader")
+		f.advise(do(actSeeOthers, "see the other findings: a node makes backups only while it is in "+
+			"touch with a leader"))
 	} else {
-		f.next("check the destination and the credentials on each host; the nodes try again")
+		f.advise(do(actFixService, "check the destination and the credentials on each host; the nodes "+
+			"try again").at(f.Nodes...))
 	}
 	return f
 }
@@ -119,6 +121,7 @@ func (v *View) missingBackups() []Finding {
 		return nil
 	}
 	f.Text = lack(lacking) + " --backup, and no other node that answers can save their machines"
-	f.next("restart these nodes with the --backup of node %d", members[at].ID)
+	f.advise(do(actReconfigure, "restart these nodes with the --backup of node %d",
+		members[at].ID).at(f.Nodes...))
 	return []Finding{f}
 }

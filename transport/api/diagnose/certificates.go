@@ -67,7 +67,7 @@ func ownCertificates(v *View) (list []Finding) {
 			default:
 				continue
 			}
-			f.next("on its host: put a new certificate into %s; it is read without a restart", c.File)
+			f.advise(renew(r.ID, c.File))
 		}
 		for _, f := range []Finding{wrong, soon} {
 			if len(f.Evidence) > 0 {
@@ -95,16 +95,16 @@ func (v *View) adviseOnAuthority(f *Finding, r *Replica, c core.CertificateStatu
 	if refuses {
 		f.Text = fmt.Sprintf("node %d does not trust the authority of the others: new connections "+
 			"with it fail", r.ID)
-		f.next("on its host: put the authority of the others into %s; it is read without a restart",
-			authorities)
+		f.advise(trust(r.ID, authorities))
 	}
 	if isRefused {
-		f.next("on its host: put a certificate that the authority of the others has signed into %s; it "+
-			"is read without a restart", c.File)
+		f.advise(renew(r.ID, c.File).saying("on the host of node %d: put a certificate that the "+
+			"authority of the others has signed into %s; it is read without a restart", r.ID, c.File))
 	}
 	if !refuses && !isRefused {
-		f.next("on its host: if %s lacks the authority of the others, put that into it; otherwise put a "+
-			"new certificate into %s; both are read without a restart", authorities, c.File)
+		f.adviseIf(when(ifChosen, nil, "%s lacks the authority of the others", authorities),
+			trust(r.ID, authorities))
+		f.advise(renew(r.ID, c.File))
 	}
 	return true
 }
@@ -150,16 +150,18 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 		}
 	}
 	for _, r := range about {
-		where := "the file that its tls.cert flag names"
+		where, file := "the file that its tls.cert flag names", ""
 		if r.reportsCertificates() && r.hasCertificates() {
-			where = r.peerCertificates()[0].File
+			file = r.peerCertificates()[0].File
+			where = file
 			f.saw("node %d has %s", r.ID, where)
 		}
-		f.next("on the host of node %d: put a certificate for the name node-%d, signed by the authority "+
-			"of the others, into %s", r.ID, r.ID, where)
+		steps := []Step{renew(r.ID, file).saying("on the host of node %d: put a certificate for the "+
+			"name node-%d, signed by the authority of the others, into %s", r.ID, r.ID, where)}
 		if r.reportsCertificates() && len(r.peerCertificates()) > 1 {
-			f.next("on the same host: put the authority of the others into %s", r.peerCertificates()[1].File)
+			steps = append(steps, trust(r.ID, r.peerCertificates()[1].File))
 		}
+		f.advise(steps...)
 	}
 	return f
 }

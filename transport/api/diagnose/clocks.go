@@ -42,7 +42,8 @@ func clockSkew(v *View) (list []Finding) {
 		if ahead := time.Duration(r.Group.AppliedTime - n.Status.Time); ahead > clockDiffer {
 			f.saw("its newest entry is stamped %v later", ahead.Round(time.Second))
 		}
-		f.next("on its host: timedatectl; chronyc tracking")
+		f.advise(look("timedatectl").at(r.ID),
+			do(actFixClock, "correct the clock of node %d", r.ID).at(r.ID))
 		list = append(list, f)
 	}
 	return list
@@ -77,10 +78,12 @@ func logAhead(v *View) []Finding {
 		ahead.Round(time.Second))
 	f.saw("the log says %s, node %d says %s", time.Unix(0, stamp).UTC().Format(time.RFC3339),
 		clock.ID, time.Unix(0, clock.Status.Time).UTC().Format(time.RFC3339))
-	f.next("on all hosts: timedatectl; a clock was ahead, or the clocks are behind now")
-	f.next("wait: the log runs 10%% slower, and will be correct in %s", catchUpTime(ahead))
-	f.next("or begin a new history, once the clocks are right and clients are stopped: raft-client " +
-		"cluster snapshot save FILE; for each node: tidelock restore FILE --reset-time --cluster NAME …")
+	f.advise(look("timedatectl").saying("on all hosts"),
+		do(actFixClock, "correct each clock that is wrong: one was ahead, or they are behind now"),
+		do(actWait, "wait: the log runs 10%% slower, and will be correct in %s", catchUpTime(ahead)))
+	f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
+		do(actFixClients, "stop all clients"), run("raft-client cluster snapshot save FILE --all"),
+		do(actRestore, "restore each node into a new cluster, by tidelock restore with --reset-time"))
 	return []Finding{f}
 }
 

@@ -49,7 +49,7 @@ func (o *culprit) finding() Finding {
 	f := finding(Warning, "long_command", o.replicas, "%s has blocked all others", what)
 	if slices.ContainsFunc(o.newest, func(c core.LongCommand) bool { return c.Running }) {
 		f = finding(Error, "long_command", o.replicas, "%s is slow and blocks all others", what)
-		f.next("wait until it ends; a node that is restarted runs it again")
+		f.advise(do(actWait, "wait until it ends; a node that is restarted runs it again"))
 	}
 	for i, c := range o.newest {
 		took := time.Duration(c.MS) * time.Millisecond
@@ -62,16 +62,17 @@ func (o *culprit) finding() Finding {
 	}
 	switch language := o.newest[0].Language; {
 	case o.function == reserved.Expiry:
-		f.next("many rows have expired at once: spread their times")
+		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
 	case o.function == reserved.Push || o.function == reserved.Rollback:
-		f.next("migrate a large state in parts, by commands of the new version; building a new order " +
-			"of a large map is also slow")
+		f.advise(do(actFixScript, "migrate a large state in parts, by commands of the new version; "+
+			"building a new order of a large map is also slow"))
 	case language < pricedLanguage:
-		f.next("raft-client script upgrade; in version %d of the language, steps do not bound time",
-			language)
+		f.advise(run("raft-client script upgrade").saying("in version %d of the language, steps do not "+
+			"bound time", language))
 		fallthrough
 	default:
-		f.next("lower limits.steps in the script, or let the command do less at a time")
+		f.advise(do(actFixScript, "lower limits.steps in the script, or let the command do less at a "+
+			"time"))
 	}
 	return f
 }

@@ -9,9 +9,9 @@ func stoppedConversions(v *View) (list []Finding) {
 	for _, name := range v.Leader.Node.Status.StoppedConversions {
 		f := finding(Warning, "conversion_stopped", v.answered(),
 			"the conversion of %s has stopped, and calls that read its next row fail", name)
-		f.next("raft-client script show prints the row and the error")
-		f.next("set or delete the row by a command, or push a version whose convert.%s accepts it",
-			name)
+		f.advise(look("raft-client script show").saying("print the row and the error"),
+			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+
+				"accepts it", name))
 		list = append(list, f)
 	}
 	return list

@@ -166,7 +166,7 @@ var problems = []struct {
 		"--plan"},
 	{func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) }, "nobody_answers", "[1 2 " +
 		"3]", Error,
-		"raft-node --id N"},
+		"start the nodes as before"},
 	{func(w []Node) {
 		for i := range w {
 			groupOf(&w[i]).Role, groupOf(&w[i]).Leader = "pre-candidate", 0
@@ -183,12 +183,12 @@ var problems = []struct {
 		groupOf(&w[0]).Members[1].Addr = "b://h:2"
 		w[2].Status.Peers[0].HeardMS, w[0].Status.Peers[1].HeardMS = 9000, 9000
 		groupOf(&w[0]).Members[0].Addr = "b://h:1"
-	}, "wrong_transport", "[3]", Error, "raft-node --id 3 --transport a,b "},
+	}, "wrong_transport", "[3]", Error, "node 3 as before, but with: --transport a,b"},
 	{func(w []Node) { // addresses without a transport
 		w[0].Status.Transport, w[1].Status.Transport, w[2].Status.Transport = "a", "a,b", "b,a"
-	}, "wrong_transport", "[1]", Error, "raft-node --id 1 --transport a,b "},
+	}, "wrong_transport", "[1]", Error, "node 1 as before, but with: --transport a,b"},
 	{func(w []Node) { w[1].Status.Transport, w[2].Status.Transport = "a", "b,a" }, "wrong_transport",
-		"[2]", Error, "raft-node --id 2 --transport a,b "},
+		"[2]", Error, "node 2 as before, but with: --transport a,b"},
 	{func(w []Node) { w[0].Status.Transport, w[1].Status.Transport = "a,b", "a" }, "", "", "", ""},
 	{func(w []Node) { w[2].Status.Cluster = 8 }, "wrong_cluster", "[3]", Error, "--cluster NAME"},
 	{func(w []Node) {
@@ -269,7 +269,7 @@ var problems = []struct {
 	}, "removed", "[3]", Warning, "stop it"},
 	{func(w []Node) {
 		w[1].Status, w[1].Err = nil, errors.New("x")
-	}, "api_unreachable", "[2]", Warning, "raft-client status --endpoints 2="},
+	}, "api_unreachable", "[2]", Warning, "why --endpoints 2="},
 }
 
 // TestFindings applies one of problems at a time.

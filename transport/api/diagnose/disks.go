@@ -16,17 +16,17 @@ func badDisks(v *View, r *Replica) *Finding {
 	case d.State == core.DiskFull:
 		f = r.finding(Error, "disk_full", "the disk of node %d is full: it cannot store entries and "+
 			"does not lead", r.ID)
-		f.next("on its host: df -h, and free some space; the node resumes automatically")
+		f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it resumes automatically"))
 	case d.State == core.DiskHung:
 		f = r.finding(Error, "disk_hung", "the disk of node %d hangs: a write has not returned, and it "+
 			"does not lead", r.ID)
-		f.next("on its host: dmesg | tail; iostat -x 1")
+		f.advise(look("dmesg").at(r.ID), look("iostat -x 1 5").at(r.ID), repairDisk(r.ID))
 	case d.MeanMS >= slowWrite:
 		f = r.finding(Error, "disk_slow", "the disk of node %d is slow", r.ID)
 		if r == v.Leader {
-			f.next("raft-client cluster transfer --plan")
+			f.advise(look("raft-client cluster transfer --plan"), run("raft-client cluster transfer"))
 		}
-		f.next("on its host: iostat -x 1")
+		f.advise(look("iostat -x 1 5").at(r.ID), repairDisk(r.ID))
 	default:
 		return nil
 	}
@@ -37,6 +37,11 @@ func badDisks(v *View, r *Replica) *Finding {
 	return &f
 }
 
+// repairDisk returns the act of making the disk of a node fast again.
+func repairDisk(id core.NodeID) Step {
+	return do(actFixHost, "repair the disk of node %d, or relieve it of other load", id).at(id)
+}
+
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
 	if d == nil || d.SizeBytes == 0 || d.FreeBytes >= littleSpace || d.State == core.DiskFull {
@@ -44,7 +49,7 @@ func diskLow(v *View, r *Replica) *Finding {
 	}
 	f := r.finding(Warning, "disk_low", "the disk of node %d is almost full", r.ID)
 	f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
-	f.next("on its host: df -h, and free some space")
+	f.advise(look("df -h").at(r.ID), freeSpace(r.ID))
 	return &f
 }
 
@@ -62,8 +67,8 @@ func noSnapshots(v *View, r *Replica) *Finding {
 	if d := r.Node.Status.Disk; d != nil && d.SizeBytes > 0 {
 		f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
 	}
-	f.next("on its host: df -h; df -i; quota; and free some space, or fix the cause that the error " +
-		"names")
-	f.next("the node retries automatically after the next snapshot interval")
+	f.advise(look("df -h").at(r.ID), look("df -i").at(r.ID),
+		freeSpace(r.ID).saying("free some space, or fix the cause that the error names"),
+		do(actWait, "the node retries automatically after the next snapshot interval"))
 	return &f
 }

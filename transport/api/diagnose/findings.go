@@ -16,9 +16,10 @@ type Finding struct {
 	Nodes    []core.NodeID `json:"nodes"`    // affected nodes, ascending
 	Text     string        `json:"text"`
 	Evidence []string      `json:"evidence"`
-	Next     []string      `json:"next"` // commands or instructions
+	Next     []string      `json:"next"` // the text of Remedies
 
 	Machines []string `json:"machines,omitempty"` // affected machines but the default, ascending
+	Remedies []Remedy `json:"remedies"`           // the best first
 }
 
 // The severities. A cluster without an Error is healthy.
@@ -91,10 +92,10 @@ func Healthy(findings []Finding) bool {
 	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity == Error })
 }
 
-// finding returns a finding without evidence and instructions.
+// finding returns a finding without evidence and remedies.
 func finding(severity, cause string, about []*Replica, text string, args ...any) Finding {
 	f := Finding{Cause: cause, Severity: severity, Text: quote.Sprintf(text, args...),
-		Nodes: []core.NodeID{}, Evidence: []string{}, Next: []string{}}
+		Nodes: []core.NodeID{}, Evidence: []string{}, Next: []string{}, Remedies: []Remedy{}}
 	for _, r := range about {
 		f.Nodes = append(f.Nodes, r.ID)
 	}
@@ -109,9 +110,4 @@ func (r *Replica) finding(severity, cause, text string, args ...any) Finding {
 // saw adds evidence.
 func (f *Finding) saw(format string, args ...any) {
 	f.Evidence = append(f.Evidence, quote.Sprintf(format, args...))
-}
-
-// next adds an instruction. The caller applies quote.Shell to the words of commands.
-func (f *Finding) next(format string, args ...any) {
-	f.Next = append(f.Next, quote.Sprintf(format, args...))
 }

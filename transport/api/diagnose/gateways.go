@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // IsGateway reports whether a gateway has answered. Its status is that of a node without the id: of
@@ -52,8 +51,10 @@ func onlyGateway(v *View) []Finding {
 		f.Severity = Error
 		f.saw("%s", n.Status.Unreached)
 	}
-	f.next("check all nodes through the gateway: curl %s", quote.Shell(n.Endpoint+"/v1/cluster/why"))
-	f.next("or, on a host that can reach the nodes: raft-client cluster why --endpoints LIST")
+	f.advise(run("curl %s", n.Endpoint+"/v1/cluster/why").as(actAskThere).saying("check all nodes " +
+		"through the gateway"))
+	f.advise(run("raft-client cluster why --endpoints LIST").as(actAskThere).saying("on a host that " +
+		"can reach the nodes"))
 	return []Finding{f}
 }
 

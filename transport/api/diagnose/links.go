@@ -2,11 +2,11 @@ package diagnose
 
 import (
 	"iter"
+	"net"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
@@ -174,10 +174,25 @@ func wrongPort(v *View) (list []Finding) {
 		f := r.finding(Error, "wrong_address", "node %d is expected at %s, and listens at %s", r.ID,
 			r.Member.Addr, r.Node.Status.PeerPorts[0].Addr)
 		f.saw("node %d cannot send to it: %s", links[at].from.ID, links[at].text)
-		f.next("raft-client cluster address %d HOST:PORT, or give it that port in --listen", r.ID)
+		f.advise(readdress(r))
+		f.advise(reconfigure(r.ID, "--listen %s", r.Member.Addr))
 		list = append(list, f)
 	}
 	return list
+}
+
+// readdress returns the command that gives a member its address. If the member says that it listens
+// at one which others can dial, the command has that.
+func readdress(r *Replica) Step {
+	if r.Group != nil && len(r.Node.Status.PeerPorts) == 1 {
+		own := r.Node.Status.PeerPorts[0].Addr
+		host, _, _ := splitAddress(string(own))
+		if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() && (r.Member == nil ||
+			own != r.Member.Addr) {
+			return run("raft-client cluster address %d %s", r.ID, own)
+		}
+	}
+	return run("raft-client cluster address %d HOST:PORT", r.ID)
 }
 
 // explained reports whether another finding explains the broken links to a, or, if b is not nil,
@@ -229,7 +244,7 @@ func starting(v *View, r *Replica) *Finding {
 	f := r.finding(Error, "starting", "node %d has just started, and is not yet in contact with %s",
 		r.ID, names(others))
 	f.saw("it has run for %d ms", r.Node.Status.UptimeMS)
-	f.next("raft-client cluster why again in %v", silence)
+	f.advise(askAgain("in " + silence.String()))
 	return &f
 }
 
@@ -252,6 +267,7 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 	if v.areFollowers(a, b) {
 		f.saw("neither leads; they need each other to elect the next leader")
 	}
+	var steps []Step
 	for i, r := range both {
 		other := both[1-i]
 		if ago, ever := r.Heard(other.ID); ever {
@@ -266,18 +282,20 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 			f.saw("node %d cannot send to node %d: %s", r.ID, other.ID, peer.Error)
 		}
 		if host, port, ok := splitAddress(string(other.Member.Addr)); ok {
-			f.next("on the host of node %d: nc -vz %s %d", r.ID, operand(host), port)
+			steps = append(steps, look("nc -vz "+operand(host)+" %d", host, port).at(r.ID))
 		}
 	}
+	f.advise(append(steps, do(actFixNetwork, "repair the network between nodes %d and %d", a.ID,
+		b.ID).at(a.ID, b.ID))...)
 	return f
 }
 
-// operand quotes a host for a command, which must not take it for an option.
+// operand returns the format of a host in a command, which must not take it for an option.
 func operand(host string) string {
 	if strings.HasPrefix(host, "-") {
-		return "-- " + quote.Shell(host)
+		return "-- %s"
 	}
-	return quote.Shell(host)
+	return "%s"
 }
 
 // unresolvedName detects nodes with a host name that others cannot resolve.
@@ -306,15 +324,14 @@ func (v *View) nameFinding(o brokenLink) Finding {
 	to, name := o.to, o.unresolved
 	f := to.finding(Error, "unresolved_name", "node %d is expected at %s, and the name %s does not "+
 		"resolve", to.ID, to.Member.Addr, name)
-	lead := ""
 	if to.Group == nil {
 		f.Text += "; it does not answer here either, and a container that is stopped has no name"
-		f.next("start node %d as before; under Compose: docker compose start %s", to.ID, operand(name))
-		lead = "if it runs, "
+		f.advise(start(to.ID))
 	}
-	f.next("%son the host of node %d: getent hosts %s", lead, o.from.ID, operand(name))
+	f.advise(look("getent hosts "+operand(name), name).at(o.from.ID),
+		do(actFixNetwork, "make the name resolve there").at(o.from.ID, to.ID))
 	if v.Leader != nil {
-		f.next("or set its address: raft-client cluster address %d HOST:PORT", to.ID)
+		f.advise(run("raft-client cluster address %d HOST:PORT", to.ID).saying("or set its address"))
 	}
 	return f
 }

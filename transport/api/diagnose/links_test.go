@@ -91,7 +91,7 @@ func TestWhyTellsStatesOfTLSApart(t *testing.T) {
 		"the others have no TLS": {func(w []Node) {
 			withCertificates(w, year, 3)
 			cut(w, 1, 3, "handshake: EOF", notTLS)
-		}, "tls_mismatch[3]", "raft-node --id 3 --transport.tls.mode optional"},
+		}, "tls_mismatch[3]", "restart node 3 with: --transport.tls.mode optional"},
 		"the others have no TLS, and no leader": {func(w []Node) {
 			electing(w)
 			withCertificates(w, year, 3)
@@ -189,10 +189,10 @@ func TestWhyNamesTheWrongFileOfTLS(t *testing.T) {
 		}
 	}
 	const (
-		authority = "on its host: put the authority of the others into /c/ca.pem; it is read " +
-			"without a restart"
-		certificate = "on its host: put a certificate that the authority of the others has signed " +
-			"into /c/node-3.pem; it is read without a restart"
+		authority = "on the host of node 3: put the authority of the others into /c/ca.pem; it is " +
+			"read without a restart"
+		certificate = "on the host of node 3: put a certificate that the authority of the others has " +
+			"signed into /c/node-3.pem; it is read without a restart"
 		found = "wrong_certificate[3]"
 	)
 	checkLinks(t, map[string]linkCase{
@@ -200,7 +200,7 @@ func TestWhyNamesTheWrongFileOfTLS(t *testing.T) {
 		"certificate": {unsigned(foreign, required), found, "[" + certificate + "]"},
 		"both":        {unsigned(foreign, foreign), found, "[" + authority + " " + certificate + "]"},
 		"still connected": {unsigned("", ""), found, "if /c/ca.pem lacks the authority of the others, " +
-			"put that into it; otherwise put a new certificate into /c/node-3.pem"},
+			authority + " on the host of node 3: put a new certificate into /c/node-3.pem"},
 	})
 }
 

@@ -30,12 +30,14 @@ func lostKeys(v *View) []Finding {
 			}
 		}
 	}
+	var steps []Step
 	if v.Leader == nil || v.Leader.Group.FeatureLevel < core.LevelLanguage7 {
-		f.next("raft-client cluster upgrade, once all nodes run this version")
+		steps = []Step{run("raft-client cluster upgrade").saying("once all nodes run this version")}
 	}
-	f.next("raft-client script upgrade: version 7 keeps all keys")
-	f.next("raft-client script suspects lists the rows that may have lost keys")
-	f.next("tidelock log replay DIR prints the lost keys, as far as the log of a node reaches")
+	f.advise(append(steps, run("raft-client script upgrade").saying("version 7 keeps all keys"),
+		look("raft-client script suspects").saying("list the rows that may have lost keys"),
+		look("tidelock log replay DIR").saying("print the lost keys, as far as the log of a node "+
+			"reaches"))...)
 	return []Finding{f}
 }
 

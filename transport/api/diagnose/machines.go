@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ func (v *View) withMachines(own []Finding) []Finding {
 	if v.surveyErr != nil {
 		f := finding(Error, "survey_failed", nil, "no machine but %s was checked", core.DefaultMachine)
 		f.saw("%v", v.surveyErr)
-		f.next("raft-client cluster why again; if this persists, see the other findings")
+		f.adviseToAskAgain("in a few seconds")
 		return append(own, f)
 	}
 	if v.census == nil {
@@ -107,14 +106,13 @@ func (f *Finding) include(name string, nodes []core.NodeID) {
 }
 
 // end returns the finding, if it is about any machine. The last verb of text stands for the
-// machines, and NAME in next for the first of them.
-func (f *merged) end(text string, next ...string) []Finding {
+// machines. advise adds the remedies, for the first of them; it may be nil.
+func (f *merged) end(text string, advise func(name string)) []Finding {
 	if len(f.Machines) == 0 {
 		return nil
 	}
-	f.Text = quote.Sprintf(text, machineNames(f.Machines))
-	for _, line := range next {
-		f.next("%s", strings.ReplaceAll(line, "NAME", quote.Shell(f.Machines[0])))
+	if f.Text = quote.Sprintf(text, machineNames(f.Machines)); advise != nil {
+		advise(f.Machines[0])
 	}
 	return []Finding{f.Finding}
 }
@@ -154,7 +152,7 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 func (v *View) withoutQuorum() []Finding {
 	f := newMerged(Error, "machine_no_quorum")
 	var stopped, empty []*Replica
-	var recoverable, lost []string
+	var recoverable, lost []*machine
 	for _, m := range v.machines {
 		away, text := m.lacksQuorum()
 		if away == nil {
@@ -173,33 +171,48 @@ func (v *View) withoutQuorum() []Finding {
 		}
 		f.add(m.group.Name, ids(away), "%s", text)
 		if len(m.answered()) > 0 {
-			recoverable = append(recoverable, m.group.Name)
+			recoverable = append(recoverable, m)
 		} else {
-			lost = append(lost, m.group.Name)
+			lost = append(lost, m)
 		}
 	}
 	if stopped != nil {
-		f.next("start %s again, or fix the problems that the other findings report", v.named(stopped))
+		f.advise(start(v.ascending(stopped)...))
+		f.advise(seeOthers())
 	}
-	if empty != nil {
-		f.next("restart %s with the data directory that had the replica", v.named(empty))
+	for _, id := range v.ascending(empty) {
+		f.advise(putBack(id))
 	}
 	if recoverable != nil {
-		f.next("only if the missing replicas are lost permanently: raft-client cluster recover "+
-			"--on-machine %s --plan", quote.Shell(recoverable[0]))
+		away, _ := recoverable[0].lacksQuorum()
+		name := recoverable[0].group.Name
+		f.adviseLoss(disksLost(ids(away)...), Loss{[]string{name}, ids(away)}, recoverMachine(name))
 	}
 	if lost != nil {
-		f.next("only if all replicas are lost permanently: raft-client machine drop %s --confirm %[1]s, "+
-			"then machine restore with a backup", quote.Shell(lost[0]))
+		f.adviseToDrop(lost[0])
 	}
-	return f.end("no quorum: too few replicas of %s answer here")
+	return f.end("no quorum: too few replicas of %s answer here", nil)
 }
 
-// named is names for replicas of the view in any order, and with duplicates.
-func (v *View) named(list []*Replica) string {
-	return names(slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+// adviseToDrop adds the remedy for a machine of which no replica is left.
+func (f *Finding) adviseToDrop(m *machine) {
+	name := m.group.Name
+	f.adviseLoss(disksLost(m.group.Replicas...), Loss{Machines: []string{name}}, dropMachine(name),
+		restoreMachine(name))
+}
+
+// ascending returns the ids of replicas of the view, which may be in any order, and repeated.
+func (v *View) ascending(list []*Replica) []core.NodeID {
+	return ids(slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		return !slices.Contains(list, r)
 	}))
+}
+
+// machine returns the machine with a name.
+func (v *View) machine(name string) *machine {
+	return v.machines[slices.IndexFunc(v.machines, func(m *machine) bool {
+		return m.group.Name == name
+	})]
 }
 
 // withoutLeader detects machines that have a majority, and no leader.
@@ -223,14 +236,25 @@ func (v *View) withoutLeader() []Finding {
 		}
 		to.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
 	}
-	return slices.Concat(f.end("no leader for %s, although a majority answers",
-		"raft-client cluster why again in a second; if this persists, see the other findings",
-		"start its replicas that do not answer: one on a new disk only counts after an election",
-		"if none is left to start: raft-client cluster recover --on-machine NAME --plan",
-		"raft-client status --on-machine NAME"),
-		empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
-			"start its other nodes, or put back the data directory of one that was started empty",
-			"if no replica is left: raft-client machine drop, then machine restore with a backup"))
+	return slices.Concat(f.end("no leader for %s, although a majority answers", func(name string) {
+		m := v.machine(name)
+		f.adviseToAskAgain("in a second")
+		if silent := ids(m.silent()); silent != nil {
+			f.advise(start(silent...))
+		}
+		lost := ids(slices.Concat(m.silent(), m.votersOnOtherDisks(m.Voters)))
+		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, recoverMachine(name))
+	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
+		func(name string) {
+			m := v.machine(name)
+			if silent := ids(m.silent()); silent != nil {
+				empty.advise(start(silent...))
+			}
+			for _, r := range m.answered() {
+				empty.advise(putBack(r.ID))
+			}
+			empty.adviseToDrop(m)
+		}))
 }
 
 // aboutState are the errors about a node that do not keep its other replicas from taking part.
@@ -277,13 +301,18 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(fails)) {
-		next := fmt.Sprintf("move its replicas away: raft-client cluster drain %d --plan", id)
-		if !v.isMember(id) {
-			next = "see the other findings: a machine replaces a replica only while it has a majority"
-		}
-		list = append(list, fails[id].end(fmt.Sprintf("node %d does not participate in %%s", id),
-			"raft-client machine describe NAME; the log of the node has the errors of its replicas",
-			"if this persists, "+next)...)
+		f := fails[id]
+		list = append(list, f.end(fmt.Sprintf("node %d does not participate in %%s", id),
+			func(name string) {
+				f.advise(describe(name), askAgain("later; the log of the node has its replicas' errors"))
+				if v.isMember(id) {
+					f.adviseIf(persists(), run("raft-client cluster drain %d", id).
+						saying("move its replicas away"))
+				} else {
+					f.adviseIf(persists(), do(actSeeOthers, "see the other findings: a machine replaces a "+
+						"replica only while it has a majority"))
+				}
+			})...)
 	}
 	return list
 }
@@ -333,13 +362,9 @@ func (v *View) notSurveyed() []Finding {
 	if len(f.Machines) > 0 {
 		f.Text += quote.Sprintf(", and no leader of %s has answered", machineNames(f.Machines))
 	}
-	f.next("raft-client cluster why again; if this persists, see the other findings")
+	f.adviseToAskAgain("in a few seconds")
 	return []Finding{f}
 }
-
-// machineCommand matches the commands in instructions that need the name of the machine.
-var machineCommand = regexp.MustCompile(
-	`^raft-client (status|cluster resync \d+|(script|calls) \w+)`)
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
 func (v *View) byMachine() (list []Finding) {
@@ -362,12 +387,7 @@ func (v *View) byMachine() (list []Finding) {
 			about += ", and likewise " + machineNames(f.Machines[1:])
 		}
 		f.Text = quote.Sprintf("%s: %s", about, f.Text)
-		for k, line := range f.Next {
-			line = strings.Replace(line, "raft-client cluster status", "raft-client status", 1)
-			f.Next[k] = machineCommand.ReplaceAllStringFunc(line, func(command string) string {
-				return command + " --on-machine " + quote.Shell(f.Machines[0])
-			})
-		}
+		f.onMachine(f.Machines[0])
 	}
 	return list
 }

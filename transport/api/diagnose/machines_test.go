@@ -103,7 +103,7 @@ var machineCases = map[string]struct {
 		h.Directory.Groups[2].Removed = []directory.Removal{{Node: 1}, {Node: 2}}
 		h.kill(3)
 	}, "down machine_no_quorum", -1, []string{
-		"machine m2 cannot commit", "m2: 0 of 1 voter", "start node 3 again",
+		"machine m2 cannot commit", "m2: 0 of 1 voter", "start node 3 as before",
 		"machine drop m2 --confirm m2", "!cluster recover"}},
 	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
 		"machine_no_leader", -1, []string{"no leader for machine m1", "node 1 is candidate in term 4"}},
@@ -191,7 +191,7 @@ var machineCases = map[string]struct {
 		h.only(6, 2)
 		h.Nodes[1].Replicas = h.Nodes[1].Replicas[:6]
 	}, "machine_no_quorum replica_fails", -1, []string{"node 2 runs, but has no replica",
-		"restart node 2 with the data directory", "!start node 2 again"}},
+		"stop node 2, put back the newest copy", "!start node 2 as"}},
 	"default has no majority": {func(h *hosting) {
 		h.Directory.Nodes = []directory.Node{
 			{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "b"}, {ID: 4, Zone: "c"},
@@ -199,7 +199,7 @@ var machineCases = map[string]struct {
 		h.kill(1)
 		h.kill(2)
 	}, "no_quorum down down machine_no_quorum", -1, []string{
-		"; 7 machines (m0, m1, m2, m3, m4, …) cannot commit", "start node 1, node 2 again",
+		"; 7 machines (m0, m1, m2, m3, m4, …) cannot commit", "start node 1, node 2 as",
 		"recover --on-machine m0 --plan"}},
 	"the backup directory is gone": {func(h *hosting) {
 		h.schedule(1, 2, 3)

@@ -64,8 +64,10 @@ func wrongCluster(v *View) (list []Finding) {
 				f.saw("node %d cannot send to it: %s", r.ID, peer.Error)
 			}
 		}
-		f.next("raft-node --id %d --cluster NAME --data EMPTY_DIR …: with the NAME that the others "+
-			"were started with; or take %s out of --endpoints", n.ID, n.Endpoint)
+		f.advise(do(actAskThere, "take %s out of --endpoints, unless it is meant to be a member",
+			n.Endpoint))
+		f.adviseLoss(when(ifChosen, f.Nodes, "it is meant to be a member, and its cluster is not needed"),
+			Loss{Nodes: f.Nodes}, v.startEmpty(n.ID), reconfigure(n.ID, "--cluster NAME"))
 		list = append(list, f)
 	}
 	return list
@@ -81,7 +83,9 @@ func (v *View) abandoned() Finding {
 			n.history())
 	}
 	slices.Sort(f.Nodes)
-	f.next("start the nodes of its cluster; or, to serve the other one, restart the gateway")
+	f.advise(do(actStart, "start the nodes of its cluster"))
+	f.adviseIf(when(ifChosen, nil, "it is to serve the other one"),
+		do(actReconfigure, "restart the gateway"))
 	return f
 }
 
@@ -95,39 +99,60 @@ func (v *View) otherHistory(n *Node) Finding {
 		if h := r.Node.Status.History; h != nil && h.After == n.history() {
 			f.saw("theirs continues it from entry %d on: they were restored or recovered without this node",
 				h.From)
-			f.next("stop it permanently; raft-client cluster add ID HOST:PORT, with an id that was never " +
-				"used, adds a replacement")
+			f.advise(do(actRetire, "stop it permanently").at(n.ID))
+			f.advise(run("raft-client cluster add ID HOST:PORT").saying("add a replacement, with an id " +
+				"that was never used"))
 			return f
 		}
 	}
-	f.next("if the data that only it holds is not needed: stop it, move its data directory away, " +
-		"and start it as before")
-	f.next("to see what it holds, on its host, with the node stopped: tidelock log show DIR")
+	v.adviseOnHistory(&f, n.ID)
 	return f
 }
 
+// adviseOnHistory adds the remedy for a member whose log has an unrelated history.
+func (v *View) adviseOnHistory(f *Finding, id core.NodeID) {
+	only := []core.NodeID{id}
+	f.adviseLoss(when(ifChosen, only, "its data is not needed, which tidelock log show prints"),
+		Loss{Nodes: only}, v.startEmpty(id))
+}
+
 // refusals has the finding for each trouble that is a refusal.
-var refusals = []struct{ trouble, text, cause, next string }{
-	{trouble.WrongCluster, "another cluster", "wrong_cluster",
-		"raft-node --id %d --cluster NAME …: with the NAME of the others"},
-	{trouble.WrongVersion, "another protocol version", "version_skew",
-		"update the program of node %d"},
-	{trouble.WrongNode, "another node has this address", "wrong_address",
-		"raft-client cluster address %d HOST:PORT"},
-	{trouble.SameNode, "both have the same node id", "wrong_address",
-		"start node %d with an --id of its own"},
-	{trouble.OtherHistory, "the logs have different histories", "other_history",
-		"if the data that only node %d holds is not needed: stop it, move its data directory away, " +
-			"and start it as before"},
-	{trouble.SetBack, "the disk was set back", "set_back",
-		"on the host of node %d: put back the newest copy of its data directory, or: " +
-			"tidelock rejoin DIR"},
-	{trouble.RunsTwice, "another process runs", "runs_twice",
-		"stop one of the two processes that run as node %d"},
-	{trouble.OtherMachine, "the nodes run different machines", "other_machine",
-		"raft-node --id %d --machine NAME …: with the NAME of the others"},
-	{trouble.NotVerified, "identity not verified", "wrong_certificate",
-		"give node %d a certificate that names it"},
+var refusals = []struct{ trouble, text, cause string }{
+	{trouble.WrongCluster, "another cluster", "wrong_cluster"},
+	{trouble.WrongVersion, "another protocol version", "version_skew"},
+	{trouble.WrongNode, "another node has this address", "wrong_address"},
+	{trouble.SameNode, "both have the same node id", "wrong_address"},
+	{trouble.OtherHistory, "the logs have different histories", "other_history"},
+	{trouble.SetBack, "the disk was set back", "set_back"},
+	{trouble.RunsTwice, "another process runs", "runs_twice"},
+	{trouble.OtherMachine, "the nodes run different machines", "other_machine"},
+	{trouble.NotVerified, "identity not verified", "wrong_certificate"},
+}
+
+// adviseOnRefusal adds the remedies for one of the refusals.
+func (v *View) adviseOnRefusal(f *Finding, cause string, r *Replica) {
+	switch id := r.ID; cause {
+	case trouble.WrongCluster:
+		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the name of the others",
+			id))
+	case trouble.WrongVersion:
+		f.advise(update(id))
+	case trouble.WrongNode, trouble.SameNode:
+		f.advise(readdress(r))
+	case trouble.OtherHistory:
+		v.adviseOnHistory(f, id)
+	case trouble.SetBack:
+		f.advise(putBack(id))
+		f.adviseIf(disksLost(id), do(actStop, "stop node %d", id).at(id),
+			run("tidelock rejoin DIR").at(id), start(id))
+	case trouble.RunsTwice:
+		f.advise(do(actRetire, "stop one of the two processes that run as node %d", id).at(id))
+	case trouble.OtherMachine:
+		f.advise(reconfigure(id, "--machine NAME").saying("restart node %d with the name of the others",
+			id))
+	case trouble.NotVerified:
+		f.advise(do(actRenew, "give node %d a certificate that names it", id).at(id))
+	}
 }
 
 // refusedLinks detects nodes that refuse connections with a known reason.
@@ -143,7 +168,7 @@ func refusedLinks(v *View) (list []Finding) {
 				if failed.has(refusal.trouble) {
 					f := o.finding(Error, refusal.cause, "node %d is refused: %s", o.ID, refusal.text)
 					f.saw("node %d cannot send to it: %s", r.ID, failed.text)
-					f.next(refusal.next, o.ID)
+					v.adviseOnRefusal(&f, refusal.trouble, o)
 					list = append(list, f)
 				}
 			}

@@ -3,12 +3,13 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // tlsFlags are the flags that turn on TLS between nodes.
-const tlsFlags = "--transport.tls.cert FILE --transport.tls.key FILE --transport.tls.ca FILE"
+const tlsFlags = "--transport.tls.cert CERT --transport.tls.key KEY --transport.tls.ca CA"
 
 // tlsMode returns the mode of TLS of the replica for a transport, or "" if that is unknown.
 func (r *Replica) tlsMode(transport string) secure.Mode {
@@ -66,14 +67,14 @@ func tlsMismatch(v *View) []Finding {
 		f = finding(Error, "tls_mismatch", strict, "TLS is required by %s, and the others have no TLS",
 			names(strict))
 		for _, r := range strict {
-			f.next("raft-node --id %d --transport.tls.mode optional …: as it was started before, until "+
-				"all nodes have certificates", r.ID)
+			f.advise(reconfigure(r.ID, "--transport.tls.mode optional").saying("until all nodes have "+
+				"certificates, restart node %d with", r.ID))
 		}
 	} else {
 		f = finding(Error, "tls_mismatch", plain, "there is no TLS on %s, and the others require it",
 			names(plain))
 		for _, r := range plain {
-			f.next("raft-node --id %d %s …: otherwise as it was started before", r.ID, tlsFlags)
+			f.advise(reconfigure(r.ID, tlsFlags))
 		}
 	}
 	f.saw("with TLS: %s; without: %s", names(strict), names(plain))
@@ -94,9 +95,10 @@ func openPeerPorts(v *View) []Finding {
 	f := finding(Warning, "open_peer_port", about, "the peer port of %s has no TLS: anyone who "+
 		"reaches it can read and change all data, even with access control", names(about))
 	f.Evidence = seen
-	f.next("restart the nodes one by one with %s --transport.tls.mode optional, and then again "+
-		"without the mode; tidelock certs makes the files", tlsFlags)
-	f.next("or, if a firewall admits only the nodes: silence this with --insecure")
+	f.advise(do(actReconfigure, "restart the nodes one by one, with files that tidelock certs "+
+		"makes").at(f.Nodes...).with(tlsFlags+" --transport.tls.mode optional"), requireTLS(f.Nodes))
+	f.adviseIf(when(ifChosen, nil, "a firewall admits only the nodes"),
+		do(actReconfigure, "silence this").at(f.Nodes...).with("--insecure"))
 	return []Finding{f}
 }
 
@@ -110,11 +112,19 @@ func optionalTLS(v *View) []Finding {
 		"reaches the peer port can read and change all data", names(about))
 	f.Evidence = seen
 	lacking := slices.DeleteFunc(slices.Clone(v.answered()), (*Replica).hasCertificates)
+	var steps []Step
 	if len(lacking) > 0 {
-		f.next("first give certificates to %s, in mode optional", names(lacking))
+		steps = []Step{do(actReconfigure, "first give certificates to %s", names(lacking)).
+			at(ids(lacking)...).with(tlsFlags + " --transport.tls.mode optional")}
 	}
-	f.next("when all nodes have certificates: restart them one by one without --transport.tls.mode")
+	f.advise(append(steps, requireTLS(f.Nodes))...)
 	return []Finding{f}
+}
+
+// requireTLS returns the act that ends the mode optional.
+func requireTLS(nodes []core.NodeID) Step {
+	return do(actReconfigure, "when all nodes have certificates, restart them one by one").
+		at(nodes...).with("--transport.tls.mode required")
 }
 
 // withPorts returns the replicas that have a port in a mode, and a description of each port. It

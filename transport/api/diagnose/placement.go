@@ -88,13 +88,19 @@ func (v *View) stuckMoves() []Finding {
 			f.add(d.Group(m.Group).Name, []core.NodeID{m.To}, "waits for node %d, which %s", m.To, why)
 		}
 	}
-	next := "fix the problems that the other findings report for these nodes"
-	if len(d.Plan) > 0 || slices.ContainsFunc(v.machines, func(m *machine) bool {
+	mayCancel := len(d.Plan) > 0 || slices.ContainsFunc(v.machines, func(m *machine) bool {
 		return m.group.IsMoving() && !m.group.Cancelled && m.Leader != nil
-	}) {
-		next += ", or: raft-client cluster rebalance --cancel"
-	}
-	return f.end("the move of %s is not finishing", "raft-client machine describe NAME", next)
+	})
+	return f.end("the move of %s is not finishing", func(name string) {
+		if f.advise(describe(name), fixTheseNodes()); mayCancel {
+			f.adviseIf(persists(), run("raft-client cluster rebalance --cancel"))
+		}
+	})
+}
+
+// fixTheseNodes returns the act of curing the other findings about the nodes of a finding.
+func fixTheseNodes() Step {
+	return do(actSeeOthers, "fix the problems that the other findings report for these nodes")
 }
 
 // stuckCreations detects machines that do not become ready.
@@ -107,9 +113,10 @@ func (v *View) stuckCreations() []Finding {
 			v.addIfStuck(f, g, fmt.Sprintf("being created on the nodes %v", g.Replicas), g.Replicas)
 		}
 	}
-	return f.end("the creation of %s is not finishing", "raft-client machine describe NAME",
-		"fix the problems that the other findings report for these nodes, or delete the machine and its "+
-			"data: raft-client machine drop NAME --confirm NAME")
+	return f.end("the creation of %s is not finishing", func(name string) {
+		f.advise(describe(name), fixTheseNodes())
+		f.adviseLoss(persists(), Loss{Machines: []string{name}}, dropMachine(name))
+	})
 }
 
 // stuckDrops detects replicas of dropped machines that are not deleted.
@@ -122,8 +129,12 @@ func (v *View) stuckDrops() []Finding {
 		}
 		v.addIfStuck(f, g, fmt.Sprintf("dropped, and not deleted on the nodes %v", left), left)
 	}
-	return f.end("old replicas of %s are not deleted", "start these nodes, which then delete them",
-		"for a node that is permanently gone: raft-client cluster remove NODE --force")
+	return f.end("old replicas of %s are not deleted", func(string) {
+		f.advise(start(f.Nodes...))
+		for _, id := range f.Nodes {
+			f.adviseIf(hostsGone(id), run("raft-client cluster remove %d --force", id))
+		}
+	})
 }
 
 // unknownReplicas detects replicas that the directory neither wants nor tells a node to delete.
@@ -149,14 +160,27 @@ func (v *View) unknownReplicas() []Finding {
 				r.Group, r.LastIndex)
 		}
 	}
-	const free = "to free the space: raft-client cluster drain NODE, and replace the node by a new one"
 	return slices.Concat(
 		moved.end("old replicas of %s remain after a move; they are kept, and serve no client",
-			"no action is needed: this follows when an earlier data directory is put back", free),
+			func(string) {
+				moved.saw("this follows when an earlier data directory is put back")
+				moved.adviseToReplace()
+			}),
 		f.end("the machine directory does not list replicas of %s; they are kept, and serve no client",
-			"an earlier data directory may have been put back, or a restore or a recovery of the cluster "+
-				"may have rolled the machine directory back; to keep the data, copy the data directory of "+
-				"such a node", free))
+			func(string) {
+				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
+					"cluster may have rolled the machine directory back")
+				f.adviseToReplace()
+			}))
+}
+
+// adviseToReplace adds the remedy for replicas that no command deletes.
+func (f *Finding) adviseToReplace() {
+	id := f.Nodes[0]
+	f.adviseIf(when(ifChosen, nil, "the space is needed"),
+		run("raft-client cluster add ID HOST:PORT").saying("add a new node, and start it as this prints"),
+		run("raft-client cluster drain %d", id), run("raft-client cluster remove %d", id),
+		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id))
 }
 
 // movedFrom returns the machine of a group if its leader confirms that a node is not a member, and
@@ -201,5 +225,7 @@ func (v *View) sharedZones() []Finding {
 				zones[fullest], fullest, d.Nodes[i].ID)
 		}
 	}
-	return f.end("replicas of %s share a zone needlessly", "raft-client cluster rebalance --plan")
+	return f.end("replicas of %s share a zone needlessly", func(string) {
+		f.advise(rebalance()...)
+	})
 }

@@ -121,13 +121,15 @@ func nobodyAnswers(v *View) []Finding {
 	for _, n := range v.Nodes {
 		f.saw("%s: %s", n.Endpoint, n.Error)
 	}
-	f.next("raft-client status --endpoints LIST, with the addresses of their --api-listen")
-	f.next("on their hosts: raft-node --id N, as they were started before")
+	f.advise(run("raft-client cluster why --endpoints LIST").as(actAskThere).saying("with the " +
+		"addresses of the nodes' --api-listen"))
+	f.advise(do(actStart, "start the nodes as before, on the same data directories"))
 	return []Finding{f}
 }
 
 func noQuorum(v *View) []Finding {
-	var lacks, next []string
+	var lacks []string
+	var next []Step
 	away, survivors := map[*Replica]bool{}, map[*Replica]bool{}
 	for what, h := range v.voterSets() {
 		there, missing := v.partition(h)
@@ -143,9 +145,8 @@ func noQuorum(v *View) []Finding {
 			return r.Member.Alive || v.foreign(r.ID) != nil
 		})
 		if lack := h.Majority() - len(there); len(lost) >= lack {
-			next = append(next, fmt.Sprintf("restart any %d of %s: raft-node --id %d, as it was started "+
-				"before",
-				lack, names(lost), lost[0].ID))
+			next = append(next, start(ids(lost)...).saying("start any %d of %s as before, on the same "+
+				"data directory", lack, names(lost)))
 		}
 		for _, r := range missing {
 			away[r] = true
@@ -164,16 +165,15 @@ func noQuorum(v *View) []Finding {
 	for _, r := range v.sorted(away) {
 		f.saw("%s", v.describeAbsence(r))
 	}
-	f.Next = append(f.Next, next...)
-	var ids []string
-	for _, r := range v.sorted(survivors) {
-		ids = append(ids, fmt.Sprint(r.ID))
+	for _, step := range next {
+		f.advise(step)
 	}
 	if slices.ContainsFunc(v.sorted(away), func(r *Replica) bool { return v.foreign(r.ID) != nil }) {
+		f.advise(seeOthers())
 		return []Finding{f} // the disk of a missing voter exists
 	}
-	f.next("only if their disks are destroyed, on the host of a survivor, with the node stopped: "+
-		"tidelock recover DIR --survivors %s --plan", strings.Join(ids, ","))
+	f.adviseLoss(disksLost(f.Nodes...), Loss{Nodes: f.Nodes},
+		recoverFrom(ids(v.sorted(survivors))...)...)
 	return []Finding{f}
 }
 
@@ -222,12 +222,13 @@ func noLeader(v *View) []Finding {
 				r.Group.LastIndex)
 		}
 	}
-	f.next("raft-client cluster why again in a second; if this persists, see the other findings")
+	f.adviseToAskAgain("in a second")
 	if !slices.ContainsFunc(voters, func(r *Replica) bool {
 		return r.Group != nil && r.Group.LastIndex > 0
 	}) {
-		f.next("nodes whose logs were lost wait for one that has the data: start the others; if none " +
-			"has them: tidelock restore, with a backup")
+		f.advise(do(actStart, "nodes whose logs were lost wait for one that has the data: start the "+
+			"others").at(ids(v.silent())...))
+		f.adviseLoss(disksLost(f.Nodes...), Loss{}, restoreCluster())
 	}
 	return []Finding{f}
 }

@@ -22,8 +22,9 @@ func notReady(v *View, others []Finding) (list []Finding) {
 		}
 		f := r.finding(Warning, "not_ready", "requests at node %d would fail now", r.ID)
 		f.saw("%s", reason)
-		f.next("raft-client cluster why again in a few seconds; if this persists, check the load of " +
-			"its host and its network path to the leader")
+		f.advise(askAgain("in a few seconds"))
+		f.adviseIf(persists(), do(actFixHost, "check the load of its host and its network path to the "+
+			"leader").at(r.ID))
 		list = append(list, f)
 	}
 	return list

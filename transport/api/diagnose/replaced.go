@@ -12,6 +12,8 @@ func (v *View) replacedReplicas() []Finding {
 			}
 		}
 	}
-	return f.end("damaged replicas of %s were deleted and fetched again",
-		"no write is lost; check the disks of these nodes, because damage may recur")
+	return f.end("damaged replicas of %s were deleted and fetched again", func(string) {
+		f.advise(do(actFixHost, "no write is lost; check the disks of these nodes, because damage may "+
+			"recur").at(f.Nodes...), do(actWait, "this warning ends 10 minutes after the repair"))
+	})
 }

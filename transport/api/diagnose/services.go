@@ -19,8 +19,9 @@ func services(v *View) (list []Finding) {
 	if slices.ContainsFunc(all, func(s core.ServiceStatus) bool { return s.IsPaused && isUsed(s) }) {
 		f := finding(Warning, "calls_paused", leader, "the cluster was restored or recovered, and sends "+
 			"no calls to outside services")
-		f.next("raft-client calls list: the earlier cluster may have sent these, and later ones")
-		f.next("raft-client calls resume, once no other cluster runs with the same data")
+		f.adviseIf(when(ifChosen, nil, "no other cluster runs with the same data"),
+			look("raft-client calls list").saying("see which the earlier cluster may have sent"),
+			run("raft-client calls resume"))
 		list = append(list, f)
 	}
 	for _, s := range all {
@@ -30,13 +31,15 @@ func services(v *View) (list []Finding) {
 		if failing := time.Duration(s.FailingMS) * time.Millisecond; failing >= failingFor {
 			f := finding(Warning, "calls_fail", leader, "calls to the service %s fail", s.Name)
 			f.saw("%s; for %v, %d pending", s.Error, failing.Round(time.Second), s.Pending)
-			f.next("check the service, and [service.%s] on node %d; calls are repeated", s.Name, v.Leader.ID)
+			f.advise(do(actFixService, "check the service, and [service.%s] on node %d; calls are repeated",
+				s.Name, v.Leader.ID))
 			list = append(list, f)
 		}
 		if s.Held > 0 {
 			f := finding(Warning, "calls_held", leader, "the service %s has %s", s.Name,
 				count(s.Held, "held call"))
-			f.next("raft-client calls list, then calls retry, answer or drop")
+			f.advise(look("raft-client calls list"),
+				do(actDecideCalls, "use calls retry, answer or drop for each"))
 			list = append(list, f)
 		}
 	}
@@ -62,6 +65,7 @@ func missingService(v *View, s core.ServiceStatus) *Finding {
 	for _, r := range about {
 		f.saw("node %d sends no such calls while it leads", r.ID)
 	}
-	f.next("add [service.%s] to the configuration file, and restart these nodes", s.Name)
+	f.advise(do(actReconfigure, "add [service.%s] to the configuration file, and restart these nodes",
+		s.Name).at(f.Nodes...))
 	return &f
 }

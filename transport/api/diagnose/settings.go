@@ -41,7 +41,8 @@ func differentIssuers(v *View) (list []Finding) {
 		for _, settings := range slices.Sorted(maps.Keys(seen)) {
 			f.saw("%s: %s", names(seen[settings]), settings)
 		}
-		f.next("give all nodes a --config with the same [issuer.%s]; restart those that change", name)
+		f.advise(do(actReconfigure, "give all nodes a --config with the same [issuer.%s]; restart those "+
+			"that change", name).at(f.Nodes...))
 		list = append(list, f)
 	}
 	return list
@@ -72,6 +73,8 @@ func missingZones(v *View) []Finding {
 	f := finding(Warning, "zone_missing", lacking, "%s a zone, but other nodes have one",
 		lack(lacking))
 	f.saw("placement treats a node without a zone as a zone of its own, wherever its host is")
-	f.next("restart these nodes with --zone NAME, then: raft-client cluster rebalance --plan")
+	f.advise(append([]Step{
+		do(actReconfigure, "restart these nodes with").at(f.Nodes...).with("--zone NAME"),
+	}, rebalance()...)...)
 	return []Finding{f}
 }

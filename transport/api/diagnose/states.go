@@ -2,14 +2,12 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 func quarantined(v *View, r *Replica) *Finding {
@@ -21,9 +19,9 @@ func quarantined(v *View, r *Replica) *Finding {
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
-	f.next("raft-client cluster resync %d", r.ID)
-	f.next("if it happens again, test the memory of its host")
-	f.next("if the cluster runs a machine in Go, check that with plugins verify --calls")
+	f.advise(run("raft-client cluster resync %d", r.ID))
+	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
+		"machine in Go, check that with plugins verify --calls").at(r.ID))
 	return &f
 }
 
@@ -43,8 +41,10 @@ func diverged(v *View) []Finding {
 		f := finding(Error, "diverged", []*Replica{other, r}, "the states of nodes %d and %d differ",
 			other.ID, r.ID)
 		f.saw("at index %d the digests are %d and %d", g.AppliedIndex, other.Group.Digest, g.Digest)
-		f.next("raft-client cluster resync %d, once it is clear from the other nodes or from a backup "+
-			"which is right", r.ID)
+		for _, wrong := range []*Replica{r, other} {
+			f.adviseIf(when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a backup show that "+
+				"node %d is wrong", wrong.ID), run("raft-client cluster resync %d", wrong.ID))
+		}
 		return []Finding{f}
 	}
 	return nil
@@ -78,7 +78,7 @@ func outdated(v *View, r *Replica) *Finding {
 	f := r.finding(Error, "version_skew", "the program of node %d is an earlier version, which "+
 		"cannot participate in this cluster", r.ID)
 	f.saw("it answers the leader, but does not support the feature level of the cluster")
-	f.next("update the program of node %d", r.ID)
+	f.advise(update(r.ID))
 	return &f
 }
 
@@ -102,8 +102,9 @@ func lagging(v *View, r *Replica) *Finding {
 	if d := r.Node.Status.Disk; d != nil {
 		f.saw("its recent writes take %d ms each", d.MeanMS)
 	}
-	f.next("raft-client cluster status again later: the lag should shrink")
-	f.next("raft-client cluster resync %d --plan, if it does not", r.ID)
+	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("see the lag shrink"))
+	f.adviseIf(persists(), look("raft-client cluster resync %d --plan", r.ID),
+		run("raft-client cluster resync %d", r.ID))
 	return &f
 }
 
@@ -114,24 +115,15 @@ func notPromoted(v *View, r *Replica) *Finding {
 	f := r.finding(Warning, "not_promoted", "node %d is not a voter yet: it must catch up first", r.ID)
 	f.saw("it is known to hold entries up to %d of %d", r.Member.Match, v.Commit)
 	if r.Member.Alive {
-		f.next("wait, or without waiting: raft-client cluster promote %d --force", r.ID)
+		f.advise(askAgain("later"))
+		f.adviseIf(persists(), run("raft-client cluster promote %d --force", r.ID))
 	} else {
 		f.saw("%s", v.describeAbsence(r))
-		f.next("start it: raft-node --id %d --join %s", r.ID, quote.Shell(v.join(r)))
-		f.next("or remove it: raft-client cluster remove %d", r.ID)
+		f.advise(start(r.ID).saying("start it with the flags of the others, and").
+			with("--id %d --join %s", r.ID, v.join(r.ID)))
+		f.adviseIf(hostsGone(r.ID), run("raft-client cluster remove %d", r.ID))
 	}
 	return &f
-}
-
-// join returns the value of --join for a node.
-func (v *View) join(joins *Replica) string {
-	var others []string
-	for _, r := range v.Voters {
-		if r != joins {
-			others = append(others, fmt.Sprintf("%d=%s", r.ID, r.Member.Addr))
-		}
-	}
-	return strings.Join(others, ",")
 }
 
 // changePending detects a joint membership. The affected nodes are in one of the two voter sets.
@@ -153,7 +145,7 @@ func changePending(v *View) []Finding {
 		f.saw("of %s (%s) a majority of %d is needed; %d answer", count(len(h), what), names(h),
 			h.Majority(), len(there))
 	}
-	f.next("raft-client cluster members")
+	f.advise(look("raft-client cluster members"), askAgain("later"))
 	return []Finding{f}
 }
 
@@ -176,8 +168,8 @@ func versionSkew(v *View) []Finding {
 	for _, version := range slices.Sorted(maps.Keys(seen)) {
 		f.saw("%s: %s", version, names(seen[version]))
 	}
-	f.next("finish the upgrade, one node at a time: raft-client cluster transfer, stop, replace, " +
-		"start")
+	f.advise(do(actUpdate, "finish the upgrade, one node at a time: stop it, replace its program, and "+
+		"start it").at(f.Nodes...))
 	return []Finding{f}
 }
 
@@ -204,8 +196,10 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 	f := r.finding(Warning, "script_mismatch", "node %d was started with a script that is not the "+
 		"one in the log", r.ID)
 	f.saw("runs %s, the file is %s", s.Runs, s.Local)
-	f.next("raft-client script check FILE, then raft-client script push FILE, if the file is the " +
-		"newer one")
+	f.adviseIf(when(ifChosen, nil, "the file is the newer one"),
+		look("raft-client script check FILE"),
+		run("raft-client script push FILE"))
+	f.advise(do(actReconfigure, "restart node %d without --script", r.ID).at(r.ID))
 	return &f
 }
 
@@ -221,11 +215,12 @@ func removed(v *View, r *Replica) *Finding {
 		return nil
 	}
 	if names := v.dependentOn(r.ID); len(names) > 0 {
-		f.next("keep its data directory, which may have the only copy of %s; for machine restore, "+
-			"save each by raft-client cluster snapshot save FILE --on-machine NAME --from %d",
-			machineNames(names), r.ID)
+		f.advise(run("raft-client cluster snapshot save FILE --on-machine %s --from %d", names[0], r.ID).
+			saying("keep its data directory, which may have the only copy of %s; save each for machine "+
+				"restore", machineNames(names)))
 		return &f
 	}
-	f.next("stop it, and keep or delete its data directory")
+	f.advise(do(actRetire, "stop it").at(r.ID),
+		do(actDelete, "keep or delete its data directory").at(r.ID))
 	return &f
 }

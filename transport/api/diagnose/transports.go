@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // TransportTo returns the transport by which a node sends to an address, or an empty string if its
@@ -58,8 +57,7 @@ func wrongTransport(v *View) (list []Finding) {
 					f = r.finding(Error, "wrong_transport", "node %d runs transport %s, but not %s, which "+
 						"members' addresses require",
 						r.ID, r.Node.Status.Transport, transport)
-					f.next("raft-node --id %d --transport %s …: as it was started before, with both", r.ID,
-						quote.Shell(r.Node.Status.Transport+","+transport))
+					f.advise(reconfigure(r.ID, "--transport %s", r.Node.Status.Transport+","+transport))
 				}
 				f.saw("node %d sends to node %d, at %s, by %s", from.ID, to.ID, to.Member.Addr, transport)
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
@@ -14,8 +15,10 @@ func down(v *View, r *Replica) *Finding {
 	}
 	f := r.finding(Error, "down", "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
-	f.next("on its host: raft-node --id %d, as it was started before", r.ID)
-	f.next("if it refuses to start: raft-client cluster why --data DIR, with its data directory")
+	f.advise(start(r.ID))
+	f.adviseIf(when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start"),
+		run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))
+	f.adviseIf(disksLost(r.ID), v.startEmpty(r.ID))
 	return &f
 }
 
@@ -41,9 +44,11 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.Error)
 	}
 	if r.Node != nil && errors.Is(r.Node.Err, trouble.ErrFull) {
-		f.next("close some of its clients, or start it with a higher --api-connections")
+		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
+			"--api-connections").at(r.ID))
 		return &f
 	}
-	f.next("raft-client status --endpoints %d=HOST:PORT, with the address of its --api-listen", r.ID)
+	f.advise(run("raft-client cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
+		saying("with the address of its --api-listen"))
 	return &f
 }

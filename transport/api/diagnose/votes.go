@@ -1,9 +1,7 @@
 package diagnose
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -64,7 +62,7 @@ func (v *View) catchingUp(r *Replica) Finding {
 		r.ID)
 	f.saw("it has disk %v, and is known to hold entries up to %d of %d", r.Member.Disk,
 		r.Member.Match, v.Commit)
-	f.next("raft-client cluster members again later")
+	f.advise(askAgain("later"))
 	return f
 }
 
@@ -84,23 +82,25 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 	}
 	for _, r := range h {
 		if r.Group == nil && r.Member.Place != core.PlaceEmpty {
-			f.next("start node %d again: raft-node --id %d, as it was started before", r.ID, r.ID)
+			f.advise(start(r.ID))
 		}
 	}
 	if lack > len(first) {
 		for _, r := range h {
 			if r.Group != nil && v.diskProblem(r) == "" {
 				there, _ := v.partition(h)
-				f.next("only if the disks that the other votes belong to are destroyed, all nodes stopped, on "+
-					"the host of node %d: tidelock recover DIR --survivors %s --plan", r.ID, idsOf(there))
+				lost := ids(slices.DeleteFunc(slices.Clone(h), func(r *Replica) bool {
+					return r.Group != nil && v.diskProblem(r) == ""
+				}))
+				f.adviseLoss(disksLost(lost...), Loss{Nodes: lost}, recoverFrom(ids(there)...)...)
 				return
 			}
 		}
 		return
 	}
 	for _, r := range first[:lack] {
-		f.next("or, if node %d has never had another disk than this one: raft-client cluster admit %d",
-			r.ID, r.ID)
+		f.adviseIf(when(ifFirstDisk, []core.NodeID{r.ID}, "node %d has never had another disk than this "+
+			"one", r.ID), run("raft-client cluster admit %d", r.ID))
 	}
 }
 
@@ -118,17 +118,9 @@ func notUpgraded(v *View) []Finding {
 	f := finding(Warning, "not_upgraded", nil, "votes are counted by node, not by disk: a node that "+
 		"has lost its disk may count before it has caught up")
 	f.saw("all members run a version that supports voting by disk")
-	f.next("raft-client cluster upgrade --plan, if no node needs to return to an earlier version")
+	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
+		run("raft-client cluster upgrade"))
 	return []Finding{f}
-}
-
-// idsOf formats the ids of replicas as 1,2.
-func idsOf(list VoterSet) string {
-	var ids []string
-	for _, r := range list {
-		ids = append(ids, fmt.Sprint(r.ID))
-	}
-	return strings.Join(ids, ",")
 }
 
 // differs reports whether the leader or the member itself has found that their committed entries
@@ -147,10 +139,11 @@ func otherEntries(v *View) (list []Finding) {
 			continue
 		}
 		cause := "the data directory of a node was replaced by an older copy"
-		remedy := "stop all nodes, put back the newest copy of that directory, and start them"
+		remedy := do(actPutBack, "stop all nodes, put back the newest copy of that directory, and start "+
+			"them")
 		if r.holdsOnlyABackup() {
 			cause = "the nodes were not all restored from the same backup"
-			remedy = "stop all nodes, and restore each from the same file: tidelock restore FILE"
+			remedy = restoreCluster()
 		}
 		f := r.finding(Error, "other_entries", "node %d does not count, because its committed entries "+
 			"differ from those of node %d, the leader: %s",
@@ -159,14 +152,17 @@ func otherEntries(v *View) (list []Finding) {
 			f.saw("node %d knows entries up to %d to be committed, node %d up to %d",
 				r.ID, r.Group.CommitIndex, v.Leader.ID, v.Leader.Group.CommitIndex)
 		}
-		f.next("%s", remedy)
+		f.advise(remedy)
 		if len(noQuorum(v)) == 0 {
-			f.next("or discard the data that only node %d holds: stop it, move its data directory away, "+
-				"and start it as before", r.ID)
+			f.adviseLoss(when(ifChosen, f.Nodes, "there is no such copy"), Loss{Nodes: f.Nodes},
+				v.startEmpty(r.ID))
 		} else {
-			for _, keeps := range []*Replica{v.Leader, r} {
-				f.next("or, to keep the data that only node %d holds, on its host, with all nodes stopped: "+
-					"tidelock recover DIR --survivors %d --plan", keeps.ID, keeps.ID)
+			for _, sides := range [][2]*Replica{{v.Leader, r}, {r, v.Leader}} {
+				keeps, loses := sides[0].ID, sides[1].ID
+				f.adviseLoss(when(ifChosen, []core.NodeID{keeps}, "the data of node %d are to be kept", keeps),
+					Loss{Nodes: []core.NodeID{loses}},
+					append([]Step{do(actRetire, "stop node %d permanently", loses).at(loses)},
+						recoverFrom(keeps)...)...)
 			}
 		}
 		list = append(list, f)

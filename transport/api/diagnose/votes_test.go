@@ -50,23 +50,24 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 			"3 voters, 2 answer, no leader: nothing can be committed here",
 			"error [3] no leader can be elected: of 3 voters, 2 answer, and the votes of 1 count; a " +
 				"majority of 2 is needed",
-			[]string{"start node 1 again: raft-node --id 1, as it was started before",
-				"or, if node 3 has never had another disk than this one: raft-client cluster admit 3"},
+			[]string{"start node 1 as before, on the same data directory",
+				"if node 3 has never had another disk than this one: raft-client cluster admit 3"},
 		},
 		"one has lost its disk": {
 			func(w []Node) { withoutLeader(w); w[2].Status.DiskID = 9 },
 			"3 voters, 2 answer, no leader: nothing can be committed here",
 			"error [3] no leader can be elected: of 3 voters, 2 answer, and the votes of 1 count; a " +
 				"majority of 2 is needed",
-			[]string{"start node 1 again: raft-node --id 1, as it was started before",
-				"only if the disks that the other votes belong to are destroyed, all nodes stopped, on the " +
-					"host of node 2: tidelock recover DIR --survivors 2,3 --plan"},
+			[]string{"start node 1 as before, on the same data directory",
+				"only if the data of node 1, node 3 are lost permanently; this gives up the writes to any " +
+					"machine that only node 1, node 3 have:", "  stop node 2, node 3",
+				"  then on the host of node 2, node 3: tidelock recover DIR --survivors 2,3 --plan"},
 		},
 		"one is being filled": {
 			func(w []Node) { m := &groupOf(&w[0]).Members[2]; m.Disk, m.Place = 9, core.PlaceTaken },
 			"3 voters, 2 answer, tolerates 0 failures",
 			"warning [3] node 3 has a new disk, and counts once it has caught up",
-			[]string{"raft-client cluster members again later"},
+			[]string{"ask why again later"},
 		},
 	} {
 		w := healthyNodes()

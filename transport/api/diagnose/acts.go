@@ -1,0 +1,115 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// This file has the steps that several rules advise.
+
+// start returns the act of starting nodes on their data. It is no command, because raft-node --id N
+// without the other flags would begin a cluster of its own.
+func start(nodes ...core.NodeID) Step {
+	return do(actStart, "start %s as before, on the same data directory",
+		nodeNames(nodes)).at(nodes...)
+}
+
+// startEmpty returns the act of starting a member without its data. The flag keeps it from
+// beginning a cluster of its own.
+func (v *View) startEmpty(id core.NodeID) Step {
+	s := do(actStartEmpty, "stop node %d, move its data directory away, and start it with this flag "+
+		"instead of --peers", id).at(id)
+	if others := v.join(id); others != "" {
+		return s.with("--join %s", others)
+	}
+	return s.with("--join MEMBERS")
+}
+
+// join returns the value of --join for a node.
+func (v *View) join(id core.NodeID) string {
+	var others []string
+	for _, r := range v.Voters {
+		if r.ID != id {
+			others = append(others, fmt.Sprintf("%d=%s", r.ID, r.Member.Addr))
+		}
+	}
+	return strings.Join(others, ",")
+}
+
+// adviseToAskAgain adds the remedies of a finding that passes, or has its cause in another.
+func (f *Finding) adviseToAskAgain(after string) {
+	f.advise(askAgain(after))
+	f.adviseIf(persists(), seeOthers())
+}
+
+// reconfigure returns the act of restarting a node with other flags.
+func reconfigure(id core.NodeID, format string, args ...any) Step {
+	return do(actReconfigure, "restart node %d as before, but with", id).at(id).with(format, args...)
+}
+
+// update returns the act of replacing the program of a node.
+func update(id core.NodeID) Step {
+	return do(actUpdate, "update the program of node %d", id).at(id)
+}
+
+// putBack returns the act of giving a node the newest copy of its data.
+func putBack(id core.NodeID) Step {
+	return do(actPutBack, "stop node %d, put back the newest copy of its data directory, and start it",
+		id).at(id)
+}
+
+// freeSpace returns the act of making room on the disk of a node.
+func freeSpace(id core.NodeID) Step {
+	return do(actFreeSpace, "free some space on the disk of node %d", id).at(id)
+}
+
+// renew returns the act of replacing a certificate of a node.
+func renew(id core.NodeID, file string) Step {
+	return do(actRenew, "on the host of node %d: put a new certificate into %s; it is read without a "+
+		"restart", id, file).at(id).into(file)
+}
+
+// trust returns the act of replacing the authorities of a node.
+func trust(id core.NodeID, file string) Step {
+	return do(actTrust, "on the host of node %d: put the authority of the others into %s; it is read "+
+		"without a restart", id, file).at(id).into(file)
+}
+
+// recoverFrom returns the steps that recover the cluster from some nodes.
+func recoverFrom(survivors ...core.NodeID) []Step {
+	list := strings.Trim(strings.ReplaceAll(fmt.Sprint(survivors), " ", ","), "[]")
+	return []Step{
+		do(actStop, "stop %s", nodeNames(survivors)).at(survivors...),
+		run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...),
+	}
+}
+
+// recoverMachine returns the step that recovers a machine from its remaining replicas.
+func recoverMachine(name string) Step {
+	return run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
+}
+
+// dropMachine returns the step that deletes a machine.
+func dropMachine(name string) Step {
+	return run("raft-client machine drop %s --confirm %s", name, name)
+}
+
+// restoreMachine returns the act of creating a dropped machine from a backup.
+func restoreMachine(name string) Step {
+	return run("raft-client machine restore %s FILE", name).as(actRestore).saying("from a backup")
+}
+
+// restoreCluster returns the act of beginning a new cluster from a backup.
+func restoreCluster() Step {
+	return do(actRestore, "stop all nodes, and restore each from the same backup by tidelock restore")
+}
+
+// describe returns the command that shows the replicas of a machine.
+func describe(name string) Step { return look("raft-client machine describe %s", name) }
+
+// rebalance returns the steps that spread the replicas.
+func rebalance() []Step {
+	return []Step{look("raft-client cluster rebalance --plan"), run("raft-client cluster rebalance")}
+}

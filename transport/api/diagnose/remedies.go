@@ -1,0 +1,293 @@
+package diagnose
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Remedy is one way to cure a finding. An operator carries out the first whose condition holds and
+// whose steps are possible, and asks again. Its JSON form is stable.
+type Remedy struct {
+	If    *Condition `json:"if,omitempty"`    // nil: it always applies
+	Loses *Loss      `json:"loses,omitempty"` // nil: it gives up no data
+	Steps []Step     `json:"steps"`           // in order; at least one
+}
+
+// Condition is a fact that only the operator can know.
+type Condition struct {
+	Name  string        `json:"name"` // docs/remedies.md lists them
+	Nodes []core.NodeID `json:"nodes,omitempty"`
+	Text  string        `json:"text"` // continues "if"
+}
+
+// Loss is the data that a remedy gives up.
+type Loss struct {
+	// Machines lose the data; core.DefaultMachine may be among them. Empty: any machine may.
+	Machines []string `json:"machines,omitempty"`
+	// Nodes limit the loss to the writes that only they have. Empty: all data is lost.
+	Nodes []core.NodeID `json:"nodes,omitempty"`
+}
+
+// Step is a command, or an act of a person.
+type Step struct {
+	Act     string        `json:"act"`               // docs/remedies.md lists them
+	Nodes   []core.NodeID `json:"nodes,omitempty"`   // whose hosts or processes it is about
+	Text    string        `json:"text,omitempty"`    // the act in words, or a command's purpose
+	Command []string      `json:"command,omitempty"` // the program and its arguments, unquoted
+	Flags   []string      `json:"flags,omitempty"`   // to add to those of a node, or to replace them
+	Fill    []string      `json:"fill,omitempty"`    // placeholders in Command and Flags
+	File    string        `json:"file,omitempty"`    // to change, on the host of the node
+}
+
+// The acts that have a command.
+const (
+	actRun  = "run"  // changes something
+	actLook = "look" // changes nothing, and cures nothing
+	actPlan = "plan" // prints a plan, and the flags that carry it out
+)
+
+// The acts of a person.
+const (
+	actWait        = "wait"         // ask again later
+	actSeeOthers   = "see_others"   // cure the other findings first
+	actStart       = "start_node"   // on its data, with the flags that it had
+	actStartEmpty  = "start_empty"  // on an empty directory, with Flags; an old one is moved away
+	actStop        = "stop_node"    // until a later step or remedy starts it
+	actRetire      = "retire_node"  // stop it, and never start it again
+	actReconfigure = "reconfigure"  // restart it with Flags, or the settings that Text names
+	actUpdate      = "update_node"  // replace its program
+	actPutBack     = "put_back"     // stop it, put back the newest copy of its data, start it
+	actDelete      = "delete_data"  // the data directory of a stopped node
+	actRestore     = "restore"      // from a backup
+	actRenew       = "renew_cert"   // put a valid certificate into File
+	actTrust       = "trust_ca"     // put the authority of the cluster into File
+	actLogIn       = "log_in"       // ask again with credentials that may read the status
+	actAskThere    = "ask_there"    // ask again at other endpoints, or from another host
+	actFreeSpace   = "free_space"   // on its disk
+	actFixHost     = "fix_host"     // its disk, memory or load
+	actFixNetwork  = "fix_network"  // between the nodes, or from the client to one
+	actFixClock    = "fix_clock"    // of its host
+	actFixService  = "fix_service"  // an outside service, an issuer, or a destination of backups
+	actFixScript   = "fix_script"   // change the script or its data
+	actFixClients  = "fix_clients"  // change what clients do
+	actDecideCalls = "decide_calls" // retry, answer or drop outside calls
+)
+
+// The names of conditions.
+const (
+	ifPersists  = "persists"   // the earlier remedies were carried out, and have not helped
+	ifRefuses   = "refuses"    // the nodes exit when they are started
+	ifDisksLost = "disks_lost" // no copy of the data that the nodes had is left
+	ifFirstDisk = "first_disk" // the node has never had another data directory
+	ifHostsGone = "hosts_gone" // the nodes will never run again
+	ifChosen    = "chosen"     // a decision that the text describes
+)
+
+// when returns a condition.
+func when(name string, nodes []core.NodeID, format string, args ...any) *Condition {
+	return &Condition{name, nodes, quote.Sprintf(format, args...)}
+}
+
+// persists returns the condition that the earlier remedies have not helped.
+func persists() *Condition { return when(ifPersists, nil, "this persists") }
+
+// disksLost returns the condition that the data of some nodes no longer exist.
+func disksLost(nodes ...core.NodeID) *Condition {
+	return when(ifDisksLost, nodes, "the data of %s are lost permanently", nodeNames(nodes))
+}
+
+// hostsGone returns the condition that a node will never run again.
+func hostsGone(id core.NodeID) *Condition {
+	return when(ifHostsGone, []core.NodeID{id}, "node %d is permanently gone", id)
+}
+
+// do returns an act of a person.
+func do(act, format string, args ...any) Step {
+	return Step{Act: act, Text: quote.Sprintf(format, args...)}
+}
+
+// askAgain returns the act of waiting, for a time such as "in a second".
+func askAgain(after string) Step { return do(actWait, "ask why again %s", after) }
+
+// seeOthers returns the act of curing the other findings.
+func seeOthers() Step { return do(actSeeOthers, "see the other findings") }
+
+// run returns a command. Each word of format becomes one argument, whatever the values of its verbs
+// contain. Words in capitals, such as DIR, are placeholders.
+func run(format string, args ...any) Step {
+	s := Step{Act: actRun}
+	s.Command, s.Fill = words(format, args)
+	return s
+}
+
+// look is run for a command that changes nothing.
+func look(format string, args ...any) Step { return run(format, args...).as(actLook) }
+
+// placeholder matches the placeholder in a word of a format.
+var placeholder = regexp.MustCompile(`[A-Z][A-Z_:]+$`)
+
+// words formats each word of a format by itself, and returns the placeholders among them.
+func words(format string, args []any) (list, fill []string) {
+	for word := range strings.FieldsSeq(format) {
+		n := strings.Count(word, "%")
+		list, args = append(list, fmt.Sprintf(word, args[:n]...)), args[n:]
+		if name := placeholder.FindString(word); name != "" && !slices.Contains(fill, name) {
+			fill = append(fill, name)
+		}
+	}
+	return list, fill
+}
+
+func (s Step) as(act string) Step { s.Act = act; return s }
+
+// at sets the nodes of a step. A command runs on their hosts.
+func (s Step) at(nodes ...core.NodeID) Step { s.Nodes = nodes; return s }
+
+// saying sets the words before a command.
+func (s Step) saying(format string, args ...any) Step {
+	s.Text = quote.Sprintf(format, args...)
+	return s
+}
+
+// with sets the flags of a node, which are formatted like the command of run.
+func (s Step) with(format string, args ...any) Step {
+	s.Flags, s.Fill = words(format, args)
+	return s
+}
+
+// into sets the file of a step.
+func (s Step) into(file string) Step { s.File = file; return s }
+
+// advise adds a remedy that always applies and gives up no data.
+func (f *Finding) advise(steps ...Step) { f.Advise(Remedy{Steps: steps}) }
+
+// adviseIf adds a remedy that gives up no data.
+func (f *Finding) adviseIf(c *Condition, steps ...Step) { f.Advise(Remedy{If: c, Steps: steps}) }
+
+// adviseLoss adds a remedy that gives up data.
+func (f *Finding) adviseLoss(c *Condition, loses Loss, steps ...Step) {
+	f.Advise(Remedy{c, &loses, steps})
+}
+
+// Advise adds a remedy, and its text to Next.
+func (f *Finding) Advise(r Remedy) {
+	f.Remedies, f.Next = append(f.Remedies, r), append(f.Next, r.lines()...)
+}
+
+// lines returns the text of a remedy, with a line for each step. A command ends its line.
+func (r Remedy) lines() (list []string) {
+	lead := ""
+	switch {
+	case r.Loses != nil && r.If != nil:
+		list, lead = []string{"only if " + r.If.Text + "; this gives up " + r.Loses.text() + ":"}, "  "
+	case r.Loses != nil:
+		list, lead = []string{"this gives up " + r.Loses.text() + ":"}, "  "
+	}
+	for i, s := range r.Steps {
+		var before []string
+		if i == 0 && r.If != nil && r.Loses == nil {
+			before = append(before, "if "+r.If.Text)
+		} else if i > 0 {
+			before = append(before, "then")
+		}
+		list = append(list, lead+s.line(before))
+	}
+	return list
+}
+
+// line returns the text of a step after some introductory phrases.
+func (s Step) line(before []string) string {
+	if s.Command != nil && s.Nodes != nil {
+		before = append(before, "on the host of "+nodeNames(s.Nodes))
+	}
+	if s.Text != "" {
+		before = append(before, s.Text)
+	}
+	text := strings.Replace(strings.Join(before, ", "), "then, ", "then ", 1)
+	var quoted []string
+	for _, word := range slices.Concat(s.Command, s.Flags) {
+		quoted = append(quoted, quote.Shell(word))
+	}
+	if text != "" && quoted != nil {
+		text += ": "
+	}
+	return text + strings.Join(quoted, " ")
+}
+
+func (l *Loss) text() string {
+	machines := "any machine"
+	if len(l.Machines) > 0 {
+		machines = quote.Terminal(machineNames(l.Machines))
+	}
+	switch len(l.Nodes) {
+	case 0:
+		return "all data of " + machines
+	case 1:
+		return fmt.Sprintf("the writes to %s that only %s has", machines, nodeNames(l.Nodes))
+	}
+	return fmt.Sprintf("the writes to %s that only %s have", machines, nodeNames(l.Nodes))
+}
+
+// nodeNames is names for ids.
+func nodeNames(nodes []core.NodeID) string {
+	list := make([]*Replica, len(nodes))
+	for i, id := range nodes {
+		list[i] = &Replica{ID: id}
+	}
+	return names(list)
+}
+
+// rewrite changes copies of the commands that ask the cluster, and makes the text again.
+func (f *Finding) rewrite(change func(command []string) []string) {
+	remedies := f.Remedies
+	f.Remedies, f.Next = []Remedy{}, []string{}
+	for _, r := range remedies {
+		r.Steps = slices.Clone(r.Steps)
+		for i, s := range r.Steps {
+			if s.asksCluster() {
+				r.Steps[i].Command = change(slices.Clone(s.Command))
+			}
+		}
+		f.Advise(r)
+	}
+}
+
+// asksCluster reports whether a step has a command with the flags of a client.
+func (s Step) asksCluster() bool {
+	return len(s.Command) > 2 && s.Command[0] == "tidelock" && s.Command[1] == "recover" ||
+		len(s.Command) > 1 && s.Command[0] == "raft-client"
+}
+
+// onMachine makes the commands of a finding about the default machine act on another.
+func (f *Finding) onMachine(name string) {
+	f.rewrite(func(c []string) []string {
+		switch line := strings.Join(c[1:], " "); {
+		case line == "cluster status":
+			c = []string{c[0], "status"}
+		case c[1] != "status" && c[1] != "script" && c[1] != "calls" &&
+			!strings.HasPrefix(line, "cluster resync "):
+			return c
+		}
+		return append(c, "--on-machine", name)
+	})
+}
+
+// Connect gives the commands of a report the flags by which its reader reaches the cluster, each as
+// --name=value. A flag that a command has already is left out.
+func (r Report) Connect(flags []string) {
+	for i := range r.Findings {
+		r.Findings[i].rewrite(func(c []string) []string {
+			for _, flag := range flags {
+				if name, _, _ := strings.Cut(flag, "="); !slices.Contains(c, name) {
+					c = append(c, flag)
+				}
+			}
+			return c
+		})
+	}
+}

@@ -1,0 +1,84 @@
+package diagnose
+
+import (
+	"encoding/json"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestTextIsMadeFromTheRemedy(t *testing.T) {
+	r := Report{Findings: []Finding{finding(Error, "x", nil, "")}}
+	f := &r.Findings[0]
+	f.advise(run("raft-client cluster resync %d", 2), look("df -h").at(2), freeSpace(2))
+	f.adviseIf(persists(), run("raft-client script push FILE --endpoints %s", "a b"))
+	f.adviseLoss(disksLost(2), Loss{[]string{"it's"}, []core.NodeID{2}}, recoverMachine("it's"))
+	f.onMachine("it's")
+	r.Connect([]string{"--endpoints=h:1"})
+	want := `raft-client cluster resync 2 --on-machine 'it'\''s' --endpoints=h:1
+then on the host of node 2: df -h
+then free some space on the disk of node 2
+if this persists: raft-client script push FILE --endpoints 'a b' --on-machine 'it'\''s'
+only if the data of node 2 are lost permanently; this gives up the writes to machine it's that ` +
+		`only node 2 has:
+  raft-client cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
+	if got := strings.Join(f.Next, "\n"); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	got, err := json.Marshal(f.Remedies[1])
+	want = `{"if":{"name":"persists","text":"this persists"},"steps":[{"act":"run","command":` +
+		`["raft-client","script","push","FILE","--endpoints","a b","--on-machine","it's"],` +
+		`"fill":["FILE"]}]}`
+	if string(got) != want || err != nil {
+		t.Errorf("got %s, %v\nwant %s", got, err, want)
+	}
+}
+
+func TestEveryFindingHasARemedyThatStartsNoNodeAlone(t *testing.T) {
+	var all []Finding
+	for _, c := range problems {
+		w := healthyNodes()
+		c.wrong(w)
+		all = append(all, NewView(w).Findings()...)
+	}
+	for _, c := range machineCases {
+		h := newHosting()
+		c.change(h)
+		v := NewView(h.nodes)
+		v.setCensus(&h.Census)
+		all = append(all, v.Findings()...)
+	}
+	for _, f := range all {
+		if len(f.Remedies) == 0 {
+			t.Errorf("%s has no remedy", f.Cause)
+		}
+		for _, r := range f.Remedies {
+			if len(r.Steps) == 0 || slices.ContainsFunc(r.Steps, func(s Step) bool {
+				return slices.Contains(s.Command, "raft-node") ||
+					s.Act == actStartEmpty && !slices.Contains(s.Flags, "--join")
+			}) {
+				t.Errorf("%s: got %+v", f.Cause, r)
+			}
+		}
+	}
+}
+
+func TestManualListsActsAndConditions(t *testing.T) {
+	source, err := os.ReadFile("remedies.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile("../../../docs/remedies.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`\t(?:act|if)\w+ += "(\w+)"`).FindAllSubmatch(source, -1) {
+		if !strings.Contains(string(page), "`"+string(m[1])+"`") {
+			t.Errorf("docs/remedies.md lacks %s", m[1])
+		}
+	}
+}
