@@ -45,8 +45,8 @@ func New(env connect.Env) *cli.Command {
 	}
 }
 
-// connectionFlags returns the flags on the command line by which the cluster is reached. The advised
-// commands need them too. None has a secret.
+// connectionFlags returns the flags on the command line by which the cluster is reached. The
+// advised commands need them too. None has a secret.
 func connectionFlags(c *cli.Context) (flags []string) {
 	for _, f := range connect.Flags() {
 		name := f.Names()[0]

@@ -168,8 +168,8 @@ func versionSkew(v *View) []Finding {
 	for _, version := range slices.Sorted(maps.Keys(seen)) {
 		f.saw("%s: %s", version, names(seen[version]))
 	}
-	f.advise(do(actUpdate, "finish the upgrade, one node at a time: stop it, replace its program, and "+
-		"start it").at(f.Nodes...))
+	f.advise(do(actUpdate, "finish the upgrade, one node at a time: stop it, replace its program, "+
+		"and start it").at(f.Nodes...))
 	return []Finding{f}
 }
 
