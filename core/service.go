@@ -185,6 +185,13 @@ type GroupStatus struct {
 	// FeatureLevel is the level of the newest membership. Earlier versions report none; Placed
 	// distinguishes their two levels.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
+	// Upgrading says that FeatureLevel is not known to be committed.
+	Upgrading bool `json:"upgrading,omitempty"`
+
+	// Size is the size of the state of a Lua machine in bytes, as it counts toward MaxSize. Zero
+	// MaxSize is no limit. Earlier versions report neither.
+	Size    int64 `json:"size,omitempty"`
+	MaxSize int64 `json:"max_size,omitempty"`
 
 	// Name is the machine's name in the machine directory. It is empty for DefaultMachine.
 	Name string `json:"name,omitempty"`

@@ -8,13 +8,15 @@ import (
 )
 
 // raiseLevel returns the membership at a higher feature level, placed if it was not. It returns an
-// error unless every member answers and has announced that level.
+// error unless every member answers and has announced that level. In a group with an epoch,
+// members need not answer: they have announced the level to core.DefaultGroup, which it follows.
 func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, err error) {
 	if next = s.Membership; level <= next.FeatureLevel() {
 		return next, fmt.Errorf("%w: the feature level is already %d", errStep, next.FeatureLevel())
 	}
 	for _, p := range s.Peers {
 		switch {
+		case !p.Active && p.ID != s.ID && next.Epoch != 0:
 		case !p.Active && p.ID != s.ID:
 			return next, fmt.Errorf("%w: node %d does not answer", errStep, p.ID)
 		case p.Level < level:

@@ -77,3 +77,20 @@ func TestEarlierVersionReceivesNoEntries(t *testing.T) {
 	p.desk(id).restart(atLevel(9, core.FeatureLevel3), false)
 	p.until("the updated node counts", func() bool { return member().Place == "" })
 }
+
+// A node of an earlier version may join a group of the directory later, and a member that is down
+// must not hold up its upgrade.
+func TestGroupOfTheDirectoryBeginsLowAndRisesWithAMajority(t *testing.T) {
+	p := newReplicas(t, Config{Raft: raft.Config{FeatureLevel: core.FeatureLevel4}}, 2)
+	level := func() core.FeatureLevel { return p.leaderOf(2).engine.StatusOf(2).FeatureLevel }
+	if level() != core.LevelDirectory {
+		t.Fatalf("got level %d, want 3", level())
+	}
+	p.cut[p.followerOf(2).engine.config.Node] = true
+	p.sleep(1000)
+	raise := asking(t, core.Change{Level: core.FeatureLevel4, Epoch: 1})
+	raise.Group = 2
+	if got := said(p.do(p.leaderOf(2), raise)); got != "ok" || level() != core.FeatureLevel4 {
+		t.Errorf("got %s and level %d, want ok and 4", got, level())
+	}
+}

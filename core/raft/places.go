@@ -126,6 +126,8 @@ func (r *Raft) firstDisks() (core.Membership, bool) {
 		level = min(level, r.config.RestoredLevel)
 	case r.config.Disk == 0 || r.log.last != core.Position{}:
 		return m, false
+	case r.config.Epoch != 0: // its first voters say nothing about the nodes that will join it
+		level = min(level, core.LevelDirectory)
 	}
 	next := m.Place(func(member core.Member) core.DiskID {
 		p := r.peer(member.ID)
