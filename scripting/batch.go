@@ -143,9 +143,12 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	if !m.batches.IsTransaction || !s.Rules.LargeValues {
 		return m.runBatch(e), nil
 	}
-	owned := m.sweeper.ownedRows()
+	owned, room := m.sweeper.ownedRows(), m.room()
 	m.inTransaction = true
 	result := m.runBatch(e)
+	if f := m.exceeds(room); f != nil && result.Failure == nil {
+		result = core.Result{Failure: f}
+	}
 	if m.inTransaction = false; result.Failure != nil {
 		m.space.Rollback(0)
 		m.effects.Abort()

@@ -123,7 +123,13 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 			continue
 		}
 		b.executing.set(e.Index, script.Converting, "")
+		room := b.room()
 		now = b.convertRows(c.Of, now)
+		if f := b.exceeds(room); f != nil {
+			b.space.Rollback(0)
+			first := b.page[0] // only rows have changed
+			now.Next, now.Failure, now.Failed = first.Key, f.Error(), script.RowSum(first.Val)
+		}
 		if now.Next == state.BehindRank {
 			b.space.Set(c.At, b.writer.Single, nil)
 		} else {
@@ -134,6 +140,17 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 		return true
 	}
 	return false
+}
+
+// resumeConversions makes the conversions that have stopped try their next row again, and commits.
+func (b *builder) resumeConversions() {
+	for c, now := range b.conversions {
+		if now.Failure != "" {
+			b.space.Set(c.At, b.writer.Single,
+				script.Conversion{Next: now.Next, Earlier: now.Earlier}.Encode())
+		}
+	}
+	b.space.Commit()
 }
 
 // convertRows rewrites the rows of one step, and returns the state of the conversion after it.

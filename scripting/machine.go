@@ -76,6 +76,7 @@ type Machine struct {
 
 	meter     *Meter // nil: none
 	executing executing
+	sizes     sizes
 }
 
 // active is the running script with its state. The parts of a Machine share it by a pointer, as
@@ -85,6 +86,10 @@ type active struct {
 	space   *state.Space
 	live    *state.View // the current view of space
 	effects *effects.Store
+	orders  [][]string // those of writer
+
+	limit     sizeLimit
+	timerRoom int64 // while a timer fires, the result of room from before it was removed
 
 	inTransaction bool // commands are not committed, because a later one may undo them
 }
@@ -111,6 +116,7 @@ func New(src Source, c Config) (*Machine, error) {
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
 	m.outside.publishOutbox()
+	m.publishSize()
 	return m, nil
 }
 
@@ -163,7 +169,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	if was := m.installed.Swap(next); was != nil {
 		was.close()
 	}
-	m.writer, m.space, m.live = s, space, space.Live()
+	m.writer, m.space, m.live, m.orders = s, space, space.Live(), s.Orders()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
 	m.sweeper.findExpiry()
 	m.outside.findOutbox()
@@ -216,7 +222,7 @@ func (m *Machine) Parameters(name string) int {
 
 // Digest returns a digest of the state that does not depend on how the state came about.
 func (m *Machine) Digest() uint64 {
-	return max(1, m.space.Digest()+m.effects.Digest()+m.installed.Load().digest)
+	return max(1, m.space.Digest()+m.effects.Digest()+m.installed.Load().digest+m.limit.digest())
 }
 
 // Digests returns digests of the script, each collection, the events and the timers; see
@@ -226,6 +232,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 		dst = append(dst, core.NamedDigest{Name: name, Digest: digest})
 	}
 	part("@script", m.installed.Load().digest)
+	if m.limit.bytes != 0 {
+		part("@max-size", m.limit.digest())
+	}
 	m.space.Parts(part)
 	m.effects.Space().Parts(part)
 	return dst
@@ -313,9 +322,18 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	s.Seed(seedOf(e, salt), true)
 	m.executing.set(e.Index, script.Text(o.Name), m.user)
 	owned, mark := m.sweeper.ownedRows(), m.space.Mark()
+	var room int64
+	if !m.inTransaction { // which is checked as a whole
+		room = max(m.room(), m.timerRoom)
+	}
 	result, done := m.bulk.storeAll(o, e.Index)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
+	}
+	if room != 0 && result.Failure == nil {
+		if f := m.exceeds(room); f != nil {
+			result, s.Wait = core.Result{Failure: f}, nil
+		}
 	}
 	m.spent = s.Used()
 	if m.meter != nil {

@@ -82,7 +82,8 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	t := trial{running: running, next: next, old: m.writer, s: s}
+	t, room := trial{running: running, next: next, old: m.writer, s: s}, m.room()
+	t.check = func() *core.Failure { return m.exceedsUnder(s, room) }
 	result := t.run(e, m.space, m.effects)
 	m.space.Commit() // of nothing; it frees the memory of what was rolled back
 	return result
@@ -97,6 +98,8 @@ func isReported(name string) bool {
 type trial struct {
 	running, next *installedScript
 	old, s        *script.Script // their interpreters
+
+	check func() *core.Failure // if set, it may refuse the migrated state
 }
 
 // run migrates a state to the next script, rolls back, and returns the report that EncodeRehearse
@@ -115,6 +118,11 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 		return core.Result{Failure: failure}
 	}
 	defer undo()
+	if t.check != nil {
+		if failure := t.check(); failure != nil {
+			return core.Result{Failure: failure}
+		}
+	}
 	declared := t.s.Names()
 	for name, n := range space.Live().Sizes() {
 		if !isReported(name) {

@@ -18,7 +18,14 @@ func (m *Machine) replaceScript(
 	e *core.Entry, next *installedScript, s *script.Script, past []scriptVersion,
 ) (core.Result, error) {
 	s.Printer, s.Group = m.writer.Printer, m.group // for migrate
-	if _, failure := takeState(s, e, m.writer, m.space, m.effects); failure != nil {
+	room := m.room()
+	undo, failure := takeState(s, e, m.writer, m.space, m.effects)
+	if failure == nil {
+		if failure = m.exceedsUnder(s, room); failure != nil {
+			undo()
+		}
+	}
+	if failure != nil {
 		m.space.Rollback(0)
 		m.effects.Rollback(0)
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)

@@ -56,13 +56,14 @@ func (i *installedScript) appendHead(dst []byte) []byte {
 
 // Snapshot freezes the state in constant time; see core.StateMachine.
 func (m *Machine) Snapshot() (core.Snapshot, error) {
-	return &snapshot{m.installed.Load().head, m.space.View(), m.effects.Space().View()}, nil
+	return &snapshot{m.installed.Load().head, m.space.View(), m.effects.Space().View(), m.limit}, nil
 }
 
 type snapshot struct {
 	head []byte
 	*state.View
 	effects *state.View
+	limit   sizeLimit
 }
 
 // Release lets go of the state.
@@ -71,7 +72,7 @@ func (s *snapshot) Release() {
 	s.effects.Release()
 }
 
-// WriteTo writes head, collections, and effects.
+// WriteTo writes head, collections, effects, and the size limit.
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write(s.head)
 	if err != nil {
@@ -82,7 +83,11 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		return int64(n) + rest, err
 	}
 	last, err := s.effects.WriteTo(w)
-	return int64(n) + rest + last, err
+	if rest += int64(n) + last; err != nil || s.limit.bytes == 0 {
+		return rest, err
+	}
+	n, err = w.Write(s.limit.append(nil))
+	return rest + int64(n), err
 }
 
 // Restore replaces script and state by what a snapshot holds; see core.StateMachine. Everything is
@@ -107,9 +112,11 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err != nil {
 		return refused(err)
 	}
-	if _, err := in.ReadByte(); err != io.EOF {
-		return fmt.Errorf("restore: %w: bytes behind the snapshot", core.ErrCorrupt)
+	limit, err := readSizeLimit(in)
+	if err != nil {
+		return err
 	}
+	m.limit = limit
 	m.activate(next, s, space)
 	m.last = core.Entry{}
 	m.time.Store(0)

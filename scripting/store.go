@@ -100,13 +100,20 @@ func (a *lookahead) clear() {
 func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	steps, bytes := m.writer.StorePrice(p.Store, len(p.key), len(p.val))
 	m.spent = script.Usage{Steps: int64(p.Steps + steps), Bytes: int64(bytes)}
-	if m.meter != nil {
-		m.meter.add(m.writer, p.Name, m.spent, false)
-	}
+	result := core.Result{Value: p.Result}
+	room := m.room()
 	m.bulk.write(p.Store, at, p.val, e.Index)
-	if m.observers.observed() {
+	if f := m.exceeds(room); f != nil {
+		result = core.Result{Failure: f}
+		m.space.Rollback(0)
+		m.sweeper.findExpiry()
+	}
+	if m.meter != nil {
+		m.meter.add(m.writer, p.Name, m.spent, result.Failure != nil)
+	}
+	if room != 0 || m.observers.observed() {
 		m.observers.observe(e)
 		m.space.Commit()
 	}
-	return core.Result{Value: p.Result}
+	return result
 }

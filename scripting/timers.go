@@ -68,6 +68,7 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
+	m.publishSize()
 	m.effects.Notify()
 	m.outside.publishOutbox()
 	converts := m.builder.watchConversions()
@@ -94,12 +95,15 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	now, fired := e.Time/1e6, 0
 	most, spent := m.writer.Limits().Steps, script.Usage{}
 	for ; fired < MaxFired && spent.Steps < most; fired++ {
+		room := m.room() // with the timer, so that one which sets itself again fits
 		timer, data, ok := m.effects.TakeDue(now)
 		if !ok {
 			break
 		}
 		o := open(m.writer, data)
+		m.timerRoom = room
 		result := m.execute(&nobody, o, uint64(fired+1))
+		m.timerRoom = 0
 		spent.Steps, spent.Bytes = spent.Steps+m.spent.Steps, spent.Bytes+m.spent.Bytes
 		if result.Failure != nil {
 			m.reportFailure(timer, o.Name, result.Failure)

@@ -85,10 +85,12 @@ func (w *twins) applyEntry(data []byte) {
 			w.succeeded++
 		}
 		steps, bytes := m.Spent()
+		size, _ := m.Size()
+		text := fmt.Sprintf("%q %v, %x, size %d", r.Value, r.Failure, m.Digest(), size)
 		if data[2] != '@' { // Spent is not defined for reserved commands
-			return fmt.Sprintf("%q %v, %d steps, %d B, %x", r.Value, r.Failure, steps, bytes, m.Digest())
+			text += fmt.Sprintf(", %d steps, %d B", steps, bytes)
 		}
-		return fmt.Sprintf("%q %v, %x", r.Value, r.Failure, m.Digest())
+		return text
 	}
 	if got, want := outcome(w.old), outcome(w.restored); got != want {
 		w.t.Fatalf("index %d, %.200q:\nwent on:  %.600s\nrestored: %.600s\n%s", w.index, data, got, want,
@@ -160,6 +162,39 @@ func TestRestartChangesNothingInExamples(t *testing.T) {
 				t.Errorf("only %d commands have succeeded", w.succeeded)
 			}
 		})
+	}
+}
+
+// TestRandomProgramsStayWithinTheirSizeLimit also expects both twins to refuse the same commands.
+func TestRandomProgramsStayWithinTheirSizeLimit(t *testing.T) {
+	reached := 0
+	for seed := range uint64(*twinPrograms) / 2 {
+		rng := rand.New(rand.NewPCG(seed, 45))
+		w := newTwins(t, randomMachine(rng, scripting.NewestLanguage), scripting.NewestLanguage)
+		call := func() []byte {
+			return must(scripting.EncodeCall(fmt.Sprint("c", rng.IntN(functions)), rng.IntN(6)))
+		}
+		first, _ := w.old.Size()
+		limit := first + 1 + rng.Int64N(600)
+		w.old.SetMaxSize("m", limit)
+		w.restored.SetMaxSize("m", limit)
+		for range 20 {
+			data := call()
+			if rng.IntN(5) == 0 {
+				data = batch.Batch{IsTransaction: true, Items: []batch.Item{
+					{Kind: batch.Command, Data: data}, {Kind: batch.Command, Data: call()},
+				}}.Append(nil)
+			}
+			w.apply(data)
+			if size, _ := w.old.Size(); size > limit {
+				t.Fatalf("seed %d, index %d: size %d, limit %d\n%s", seed, w.index, size, limit, w.src.Text)
+			} else if size > first {
+				reached++
+			}
+		}
+	}
+	if reached == 0 {
+		t.Error("no state has grown")
 	}
 }
 

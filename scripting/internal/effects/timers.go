@@ -87,6 +87,9 @@ func (s *Store) TakeDue(now int64) (id TimerID, call []byte, ok bool) {
 	return id, call, true
 }
 
+// TimerBytes returns the size of the timers; see state.Space.Size.
+func (s *Store) TimerBytes() int64 { return s.space.SizeOf(timersAt) }
+
 // NextTimer returns when the next timer is due, or Never.
 func (s *Store) NextTimer() int64 { return s.due.Load() }
 

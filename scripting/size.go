@@ -1,0 +1,139 @@
+package scripting
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+)
+
+// Full is the code of the failure of a command that would grow the state beyond its size limit. No
+// script can use it.
+const Full = "machine-full"
+
+// sizeLimit is the size limit of a machine. It is replicated state.
+type sizeLimit struct {
+	bytes   int64  // zero: none
+	machine string // the name in failures; empty without a limit
+}
+
+// sizes publishes the size and its limit to other goroutines.
+type sizes struct{ bytes, limit atomic.Int64 }
+
+// Size returns the size of the state and its limit, in bytes; a limit of zero is none. The size is
+// that of the rows, the indexes and the timers, and is equal on all replicas. It may be called from
+// any goroutine.
+func (m *Machine) Size() (bytes, limit int64) { return m.sizes.bytes.Load(), m.sizes.limit.Load() }
+
+// SetMaxSize limits the size of the state; zero removes the limit. A command then fails with Full
+// if it leaves the state larger than the limit, and larger than before. The failure has the name of
+// the machine, of at most 255 bytes. Conversions that have stopped are tried again.
+//
+// The limit is part of the state: all replicas must call SetMaxSize between the same two entries.
+func (m *Machine) SetMaxSize(machine string, bytes int64) {
+	if m.limit = (sizeLimit{}); bytes > 0 {
+		m.limit = sizeLimit{bytes, machine[:min(len(machine), 255)]}
+	}
+	m.builder.resumeConversions()
+	m.notify()
+}
+
+func (m *Machine) publishSize() {
+	if size := m.size(); size != m.sizes.bytes.Load() {
+		m.sizes.bytes.Store(size)
+	}
+	if m.limit.bytes != m.sizes.limit.Load() {
+		m.sizes.limit.Store(m.limit.bytes)
+	}
+}
+
+// size returns the size of the state, with the writes that are not committed.
+func (a *active) size() int64 { return a.sizeWith(a.orders) }
+
+// sizeWith is size under a script with these orders.
+func (a *active) sizeWith(orders [][]string) int64 {
+	return a.space.Size(orders) + a.effects.TimerBytes()
+}
+
+// room returns the size that the next writes may lead to, or zero if there is no limit.
+func (a *active) room() int64 {
+	if a.limit.bytes == 0 {
+		return 0
+	}
+	return max(a.limit.bytes, a.size())
+}
+
+// exceeds returns a failure if the state is larger than an earlier result of room.
+func (a *active) exceeds(room int64) *core.Failure {
+	if room == 0 {
+		return nil
+	}
+	return a.limit.check(a.size(), room)
+}
+
+// exceedsUnder is exceeds for a space that is arranged for another script. A rollback always fits.
+func (a *active) exceedsUnder(s *script.Script, room int64) *core.Failure {
+	if room == 0 || isRollback(s, a.writer) {
+		return nil
+	}
+	return a.limit.check(a.sizeWith(s.Orders()), room)
+}
+
+// check returns a failure if a size is more than room. Sessions record its text, so that must not
+// change.
+func (l sizeLimit) check(size, room int64) *core.Failure {
+	if size <= room {
+		return nil
+	}
+	return &core.Failure{Code: Full, Message: fmt.Sprintf("machine %s would grow to %d bytes, and "+
+		"its limit is %d; delete data, or raise the limit: raft-client machine set %[1]s "+
+		"--max-size SIZE", l.machine, size, l.bytes)}
+}
+
+// limitMagic begins the size limit in a snapshot.
+const limitMagic = "TLOCKMAX"
+
+// append appends what follows the effects in a snapshot. Without a limit that is nothing.
+//
+//	0   "TLOCKMAX"
+//	8   bytes                8 bytes, little endian; positive
+//	16  length of the name   1
+//	17  the name of the machine
+func (l sizeLimit) append(dst []byte) []byte {
+	if l.bytes == 0 {
+		return dst
+	}
+	dst = binary.LittleEndian.AppendUint64(append(dst, limitMagic...), uint64(l.bytes))
+	return append(append(dst, byte(len(l.machine))), l.machine...)
+}
+
+// readSizeLimit reads what sizeLimit.append wrote, and checks that nothing follows.
+func readSizeLimit(in *bufio.Reader) (l sizeLimit, err error) {
+	const fixed = len(limitMagic) + 8 + 1
+	rest, err := io.ReadAll(io.LimitReader(in, int64(fixed+256)))
+	if err != nil {
+		return l, fmt.Errorf("restore: %w", err)
+	}
+	if len(rest) >= fixed {
+		l = sizeLimit{int64(binary.LittleEndian.Uint64(rest[len(limitMagic):])), string(rest[fixed:])}
+	}
+	if l.bytes < 0 || len(l.machine) > 255 || string(l.append(nil)) != string(rest) {
+		return l, fmt.Errorf("restore: %w: bytes behind the snapshot", core.ErrCorrupt)
+	}
+	return l, nil
+}
+
+// digest returns a digest of the limit, which is zero if there is none.
+func (l sizeLimit) digest() uint64 {
+	if l.bytes == 0 {
+		return 0
+	}
+	h := fnv.New64a()
+	_, _ = h.Write(l.append(nil)) // it never fails
+	return h.Sum64()
+}

@@ -1,0 +1,165 @@
+package scripting
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+)
+
+const isFull = Full + ": machine shop would grow to "
+
+// limitTo sets a limit of so many bytes more than the state has.
+func (l *living) limitTo(more int64) {
+	size, _ := l.Size()
+	l.SetMaxSize("shop", size+more)
+}
+
+func transaction(calls ...[]byte) []byte {
+	b := batch.Batch{IsTransaction: true}
+	for _, call := range calls {
+		b.Items = append(b.Items, batch.Item{Kind: batch.Command, Data: call})
+	}
+	return b.Append(nil)
+}
+
+// The size decides which commands fail, so its formula is part of the format of the log.
+func TestSizeAndFailureNeverChange(t *testing.T) {
+	l := installedIn(t, Default(), NewestLanguage)
+	l.call("put", "key", "value")
+	if size, limit := l.Size(); size != 96+4+6 || limit != 0 {
+		t.Errorf("got size %d and limit %d, want 106 and none", size, limit)
+	}
+	l.SetMaxSize("shop", 200)
+	l.wantNoTrace(encode(t, "put", "two", "value"), "machine-full: machine shop would grow to 212 "+
+		"bytes, and its limit is 200; delete data, or raise the limit: raft-client machine set shop "+
+		"--max-size SIZE")
+	const end = "544c4f434b4d4158" + "c800000000000000" + "04" + "73686f70"
+	if got := hex.EncodeToString(snapshotOf(t, l.Machine)); !strings.HasSuffix(got, end) {
+		t.Errorf("the snapshot ends with %s, want %s", got[len(got)-len(end):], end)
+	}
+}
+
+func TestOnlyGrowthBeyondTheLimitFails(t *testing.T) {
+	long := strings.Repeat("x", 500)
+	for _, src := range []Source{Default(), KV()} {
+		l := installedIn(t, src, NewestLanguage)
+		for _, key := range []string{"a", "b", "c", "d"} {
+			l.call("put", key, long)
+		}
+		l.limitTo(-1200)
+		l.restart()
+		l.wantNoTrace(encode(t, "put", "e", "1"), isFull)
+		l.wantNoTrace(encode(t, "put", "a", long+"y"), isFull)
+		l.wantNoTrace(encode(t, "put", "e", []any{1}), isFull)
+		l.wantNoTrace(encode(t, "put_all", map[string]any{"a": "1", "e": long}), isFull)
+		l.wantNoTrace(transaction(encode(t, "del", "a"), encode(t, "put", "e", long+"y")), isFull)
+		for _, fits := range [][]byte{
+			encode(t, "put", "a", strings.Repeat("y", 500)), encode(t, "put", "a", "short"),
+			transaction(encode(t, "put", "e", long), encode(t, "del", "b")), encode(t, "del", "c"),
+		} {
+			if got := l.do(fits); strings.Contains(got, Full) {
+				t.Errorf("%s, index %d: got %s", src.Name, l.index, got)
+			}
+		}
+		l.wantAnswer(long, "get", "e")
+		l.SetMaxSize("shop", 0)
+		l.want(encode(t, "put", "f", long), `"OK"`)
+	}
+}
+
+func TestRemovedLimitLeavesNoTrace(t *testing.T) {
+	l := installedIn(t, Default(), NewestLanguage)
+	before, digest := snapshotOf(t, l.Machine), l.Digest()
+	if l.SetMaxSize("shop", 1000); l.Digest() == digest {
+		t.Error("the digest lacks the limit")
+	}
+	limited := snapshotOf(t, l.Machine)
+	l.SetMaxSize("shop", 0)
+	if l.Digest() != digest || !bytes.Equal(snapshotOf(t, l.Machine), before) {
+		t.Error("the state differs from one that never had a limit")
+	}
+	damaged := [][]byte{append(bytes.Clone(limited), 0)}
+	for n := len(before) + 1; n < len(limited); n++ {
+		damaged = append(damaged, limited[:n])
+	}
+	for _, body := range damaged {
+		if err := l.Restore(bytes.NewReader(body)); !errors.Is(err, core.ErrCorrupt) {
+			t.Errorf("%d of %d bytes: got %v, want damage", len(body), len(limited), err)
+		}
+	}
+}
+
+func TestTimersCountAndMaySetThemselvesAgain(t *testing.T) {
+	l := installedIn(t, Source{Name: "t.lua", Text: []byte(`local runs = state.value("runs", 0)
+		return { name = "t", version = 1, commands = {
+			tick = function() runs:set(runs:get() + 1) timer.at(runs:get() < 3 and 0 or 1e15, "tick") end,
+		}, queries = { runs = function() return runs:get() end } }`)}, NewestLanguage)
+	l.call("tick")
+	l.limitTo(-10)
+	l.wantNoTrace(encode(t, "tick"), isFull)
+	l.do(Fire())
+	l.do(Fire())
+	l.wantAnswer("3", "runs")
+}
+
+func TestPushMustFitAndRollbackAlwaysDoes(t *testing.T) {
+	l := installedIn(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 100)
+	l.limitTo(1000)
+	indexed := ledger(2, ledgerIndexes, "")
+	plan, err := EncodePlan(indexed, NewestLanguage)
+	l.wantNoTrace(must(t, plan, err), isFull)
+	l.wantNoTrace(pushOver(t, l.Machine, indexed), isFull)
+	l.wantNoTrace(pushOver(t, l.Machine, ledger(2, "",
+		`migrate = function() for k = 101, 200 do rows:set(k, { a = 1 }) end end`)), isFull)
+	l.SetMaxSize("shop", 0)
+	l.want(pushOver(t, l.Machine, indexed), `{"hash"`)
+	l.want(pushOver(t, l.Machine, ledger(3, "", "")), `{"hash"`)
+	l.limitTo(1000)
+	l.want(rollbackOf(t, l.Machine), `{"hash"`)
+}
+
+func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
+	l := convertingLedger(t, 2500)
+	l.limitTo(7000)
+	l.finish()
+	size, limit := l.Size()
+	if n := l.stored("c"); n == 0 || n == 2500 || size > limit+500 || l.StoppedConversions() == nil {
+		t.Fatalf("got %d converted rows, size %d of %d, stopped %v", n, size, limit,
+			l.StoppedConversions())
+	}
+	l.wantAnswer(`"c":2500}`, "get", 2500)
+	l.restart()
+	l.limitTo(1 << 20)
+	if l.finish(); l.stored("c") != 2500 || l.StoppedConversions() != nil {
+		t.Errorf("got %d converted rows, stopped %v", l.stored("c"), l.StoppedConversions())
+	}
+}
+
+func TestLimitBoundsTheMemory(t *testing.T) {
+	const limit = 4 << 20
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	for _, options := range []string{"", ledgerIndexes} {
+		l := installedIn(t, ledger(1, options, ""), NewestLanguage)
+		l.SetMaxSize("shop", limit)
+		before, got := heap(), ""
+		for lo := 0; !strings.HasPrefix(got, isFull) && lo < limit/50; lo += 500 {
+			got = l.call("fill", lo, lo+499)
+		}
+		if used := heap() - before; used > limit*3/2 || used < limit/2 {
+			t.Errorf("indexes %q: %d bytes in use under a limit of %d", options, used, limit)
+		}
+		runtime.KeepAlive(l)
+	}
+}
