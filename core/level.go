@@ -34,6 +34,8 @@ const (
 	LevelLanguage7      = FeatureLevel3 // scripts may run in version 7 of the language
 
 	LevelBackup5 = FeatureLevel4 // a backup has version 5: readers of version 4 refuse the level
+	LevelMaxSize = FeatureLevel4 // a machine may have a size limit
+	LevelResize  = FeatureLevel4 // the directory may change the number of a machine's replicas
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

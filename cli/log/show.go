@@ -83,6 +83,9 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		case access.OfDirectory:
 			r.Command = describeChange(content)
 			return r
+		case access.OfSizeLimit:
+			r.Command = "(set the size limit) " + quote.Terminal(string(content))
+			return r
 		case access.OfFloor:
 			r.Command = "(follow a change of access)"
 			return r

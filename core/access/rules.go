@@ -69,7 +69,7 @@ var operations = map[string]rule{
 	"debug":    {operators, "read the profiles, messages or configuration of a node"},
 	"script":   {admins, "change the script"},
 	"access":   {admins, "manage users and access"},
-	"machines": {admins, "create, drop, restore or recover machines"},
+	"machines": {admins, "create, change, drop, restore or recover machines"},
 	"forward":  {[]Role{Gateway}, "forward the certificates of other users"},
 }
 

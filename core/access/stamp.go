@@ -19,6 +19,8 @@ const (
 	// OfDirectory and OfFloor need core.LevelDirectory.
 	OfDirectory Content = 5 // a directory.Change in JSON, in core.DefaultGroup
 	OfFloor     Content = 6 // a Floor in JSON, in another group
+
+	OfSizeLimit Content = 7 // a session.SizeLimit in JSON; needs core.LevelMaxSize
 )
 
 // Stamp names the user of an entry of kind core.EntrySession, whose data it begins.
@@ -106,7 +108,7 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 	kind := src[len(stampMark)]
 	s.Content, src = Content(kind&^(hasClaims|hasBorn)), src[len(stampMark)+1:]
 	checked, n := binary.Uvarint(src)
-	if n <= 0 || s.Content < OfCommand || s.Content > OfFloor {
+	if n <= 0 || s.Content < OfCommand || s.Content > OfSizeLimit {
 		return Stamp{}, nil, false
 	}
 	if kind&hasBorn != 0 {

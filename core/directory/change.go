@@ -25,6 +25,7 @@ const (
 	OpPlan   Op = "plan"   // Moves; Node, if that is drained
 	OpCancel Op = "cancel" // Node, if that gets replicas again
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
+	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs core.LevelResize
 
 	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
 	OpAdopt   Op = "adopt"   // Group, Epoch, Replicas: the group is ahead of a recovered directory
@@ -72,6 +73,7 @@ var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
 	OpCreate: (*Directory).create, OpFail: (*Directory).fail, OpDrop: (*Directory).drop,
 	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
 	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
+	OpResize: (*Directory).resize,
 }
 
 // Apply returns the directory after an entry whose data is a Change. On failure it returns d.

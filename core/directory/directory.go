@@ -113,6 +113,8 @@ type Seed struct {
 	// Install is the command that installs the script. If it is empty, the node holds an initial
 	// state from a backup.
 	Install []byte `json:"install,omitempty"`
+	// MaxSize is the size limit that follows Install; zero: none. It needs core.LevelMaxSize.
+	MaxSize int64 `json:"max_size,omitempty"`
 }
 
 // Move replaces one replica of a group, and names the leader. Without From and To it only names

@@ -61,10 +61,15 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 	if g.IsMoving() && !isRepair || d.IsBusy(g.ID, g.Replicas, c.Replicas) {
 		return refusal(CodePending, "machine %s, or one of the nodes, is in another move", g.Name)
 	}
+	d.begin(g, c, e)
+	return nil
+}
+
+// begin gives a group the placement of a change.
+func (d *Directory) begin(g Group, c *Change, e *core.Entry) {
 	g.Epoch, g.Changed, g.From, g.Cancelled = g.Epoch+1, e.Time, g.Replicas, false
 	g.Replicas, g.Leader, g.Holders = c.Replicas, c.Leader, union(g.Holders, c.Replicas...)
 	d.set(g)
-	return nil
 }
 
 // HasLost reports whether one of the nodes was removed from the cluster.

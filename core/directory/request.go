@@ -18,7 +18,14 @@ const (
 	// Survey returns a Census. It needs no leader. With Stale, it covers only the node that is asked.
 	Survey Verb = "survey"
 
-	// Create (Name, Replicas, Script, File) creates a machine, and returns its Group.
+	// Lagging returns a Lag for each machine below the feature level of the cluster, by name. The
+	// node waits a moment for the list to become empty.
+	Lagging Verb = "lagging"
+
+	// Set (Name; MaxSize, Replicas or both) commits the size limit of a machine, and begins a move
+	// to that number of replicas. It returns the Group, or nothing for core.DefaultMachine.
+	Set Verb = "set"
+	// Create (Name, Replicas, MaxSize, Script, File) creates a machine, and returns its Group.
 	Create Verb = "create"
 	// Drop (Name) returns the Group that was dropped.
 	Drop Verb = "drop"
@@ -47,6 +54,8 @@ type Request struct {
 	Plan     bool        `json:"plan,omitempty"`  // only report what would happen
 	Stale    bool        `json:"stale,omitempty"` // answer from this node's copy
 
+	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
+
 	Script []byte `json:"script,omitempty"`
 	File   string `json:"file,omitempty"` // the name of the script in messages
 
@@ -63,13 +72,30 @@ func DecodeRequest(src []byte) (r Request, err error) {
 	if err := decode(src, &r); err != nil {
 		return Request{}, err
 	}
+	if r.MaxSize != nil {
+		if r.Verb != Create && r.Verb != Set {
+			return Request{}, fmt.Errorf("the verb %.64q takes no max_size", r.Verb)
+		}
+		if err := CheckMaxSize(*r.MaxSize); err != nil {
+			return Request{}, err
+		}
+	}
 	switch r.Verb {
+	case Set:
+		return r, r.checkSet()
 	case Create, Drop, Restore, Recover:
 		return r, CheckName(r.Name)
-	case List, Survey, Upload, Rebalance, Drain, Cancel:
+	case List, Survey, Lagging, Upload, Rebalance, Drain, Cancel:
 		return r, nil
 	}
 	return Request{}, fmt.Errorf("unknown verb %.64q", r.Verb)
+}
+
+// Lag is a machine that is below the feature level of the cluster. Its JSON form is stable.
+type Lag struct {
+	Machine      string            `json:"machine"`
+	FeatureLevel core.FeatureLevel `json:"feature_level,omitempty"` // zero: no replica has answered
+	Reason       string            `json:"reason"`
 }
 
 // Census is the reply to Survey: the copy of the directory at the node that was asked, without the

@@ -72,6 +72,11 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 		return append(dst, m.applyDirectory(stamp, &e)), nil
 	case access.OfFloor:
 		return append(dst, m.applyFloor(&e)), nil
+	case access.OfSizeLimit:
+		if err := m.flush(dst); err != nil { // earlier commands have the earlier limit
+			return dst, err
+		}
+		return append(dst, m.applySizeLimit(content)), nil
 	case access.OfNothing:
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil

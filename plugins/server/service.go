@@ -44,12 +44,13 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	p.cluster.Attach(n)
 	p.replicas.Attach(n)
 	p.relay = relay.New(p.relayConfig())
+	var below *route.Router
 	p.machines = machines.New(machines.Config{
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
-		Seeds: p.seeds,
+		Seeds: p.seeds, Router: func() core.Service { return below },
 	}, n)
-	below := route.NewRouter(route.Config{
+	below = route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer,

@@ -31,8 +31,9 @@ type Cluster struct {
 	Guard    core.Guard // nil: any client may read the status
 }
 
-// Do carries out an operation: status, members, machines, nodes, why, health, change, transfer or
-// resync. The answer is JSON, as raft-client prints it. Only the last three have arguments.
+// Do carries out an operation: status, members, machines, nodes, why, health, change, transfer,
+// resync, upgrade or set-machine. The answer is JSON, as raft-client prints it. Only the last five
+// have arguments.
 func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]byte, error) {
 	switch operation {
 	case "status":
@@ -53,9 +54,13 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 		return c.transfer(ctx, arguments)
 	case "resync":
 		return c.resync(ctx, arguments)
+	case "upgrade":
+		return c.upgrade(ctx, arguments)
+	case "set-machine":
+		return c.setMachine(arguments)
 	}
 	return nil, Malformed("unknown operation %q; operations: status, members, nodes, why, health, "+
-		"change, transfer, resync, machines", operation)
+		"change, transfer, resync, machines, upgrade, set-machine", operation)
 }
 
 // status answers with a document that is made from the status.

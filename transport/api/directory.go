@@ -25,7 +25,13 @@ type listedMachine struct {
 	Moving   bool            `json:"moving,omitempty"` // Replicas are those after the move
 	Silent   []core.NodeID   `json:"silent,omitempty"` // the Replicas that are silent or not open
 
-	term core.Term // the term of Leader
+	// The newest that a replica has reported.
+	FeatureLevel core.FeatureLevel `json:"feature_level,omitempty"`
+	Size         int64             `json:"size,omitempty"`
+	MaxSize      int64             `json:"max_size,omitempty"`
+
+	applied core.Index // of Size
+	term    core.Term  // the term of Leader
 }
 
 // Machines lists the machines of the cluster in JSON. The list has all changes that were
@@ -36,6 +42,7 @@ func (c Cluster) Machines(ctx context.Context, isStale bool) ([]byte, error) {
 		first := listedMachine{
 			Name: core.DefaultMachine, State: directory.Ready, Replicas: []core.NodeID{}, Leader: g.Leader,
 		}
+		first.measure(g)
 		for _, m := range g.Members {
 			first.Replicas = append(first.Replicas, m.ID)
 		}
@@ -91,6 +98,14 @@ func (m *listedMachine) add(node core.NodeID, g core.GroupStatus) {
 	m.Silent = slices.DeleteFunc(m.Silent, func(id core.NodeID) bool { return id == node })
 	if g.Leader == node && g.Term > m.term {
 		m.Leader, m.term = node, g.Term
+	}
+	m.measure(g)
+}
+
+// measure takes the level and the size from a replica, unless another is further.
+func (m *listedMachine) measure(g core.GroupStatus) {
+	if g.AppliedIndex > m.applied {
+		m.applied, m.FeatureLevel, m.Size, m.MaxSize = g.AppliedIndex, g.FeatureLevel, g.Size, g.MaxSize
 	}
 }
 

@@ -48,6 +48,8 @@ var Rules = map[string]Rule{
 	"POST /v1/cluster/change":        deferred(access.Cluster, "change"),
 	"POST /v1/cluster/transfer":      deferred(access.Cluster, "transfer"),
 	"POST /v1/cluster/resync":        operation("resync"),
+	"POST /v1/cluster/upgrade":       deferred(access.Cluster, "change"),
+	"POST /v1/cluster/set-machine":   deferred(access.Cluster, "machines"),
 	"POST /set":                      deferred(access.Command, "put"),
 	"GET /get":                       deferred(access.Query, "get"),
 	"GET /del":                       deferred(access.Command, "del"),

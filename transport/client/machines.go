@@ -39,6 +39,7 @@ type NewMachine struct {
 	Replicas int    // odd; default 3, or 1 in a cluster of fewer than 3 nodes
 	Script   []byte // the Lua source
 	File     string // the name of the script in messages
+	MaxSize  int64  // the size limit in bytes; default none
 }
 
 // Machines returns the directory, with all changes that were acknowledged before.
@@ -80,9 +81,16 @@ func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Gr
 	if err != nil {
 		return nil, err
 	}
-	return c.create(ctx, "", before, directory.Request{
+	r := directory.Request{
 		Verb: directory.Create, Name: m.Name, Replicas: m.Replicas, Script: m.Script, File: m.File,
-	})
+	}
+	if m.MaxSize != 0 {
+		if err := c.needLevel(ctx, core.LevelMaxSize); err != nil {
+			return nil, err
+		}
+		r.MaxSize = &m.MaxSize
+	}
+	return c.create(ctx, "", before, r)
 }
 
 // RestoreMachine is CreateMachine with the script and the state of a backup, as Backup writes it.
@@ -401,7 +409,7 @@ func (t *task) classify() {
 	_ = json.Unmarshal(t.request.Data, &r) // the node reports the error
 	switch {
 	case r.Verb == directory.List, r.Verb == directory.Upload:
-	case r.Verb == directory.Survey, r.Plan:
+	case r.Verb == directory.Survey, r.Verb == directory.Lagging, r.Plan:
 		t.expired = 2 // the node waits for others: an attempt takes four times AttemptTimeout
 	default:
 		t.isChange = true

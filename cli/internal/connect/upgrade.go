@@ -2,11 +2,13 @@ package connect
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -23,4 +25,17 @@ func (s *Session) Upgrade(ctx context.Context, plan bool) (core.ChangeReport, cl
 		err = &core.Failure{Code: f.Code, Message: leader + " runs an earlier version"}
 	}
 	return report, reply, err
+}
+
+// Lagging returns the machines that are below the feature level of the cluster. The node waits a
+// moment for them to follow.
+func (s *Session) Lagging(ctx context.Context) (lags []directory.Lag, err error) {
+	reply, err := s.administer(ctx, core.RequestDirectory, directory.Request{Verb: directory.Lagging})
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(reply.Value, &lags); err != nil {
+		return nil, fmt.Errorf("decode answer of %s: %w", reply.Endpoint, err)
+	}
+	return lags, nil
 }

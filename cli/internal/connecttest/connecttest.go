@@ -77,6 +77,8 @@ func Call(r client.Request) string {
 		return "transfer " + string(r.Data)
 	case core.RequestAdmit:
 		return "admit " + string(r.Data) + " at " + r.Target
+	case core.RequestDirectory:
+		return "directory " + string(r.Data)
 	case core.RequestProbe:
 		return "probe"
 	}

@@ -70,7 +70,13 @@ type machine struct {
 	Cancelled  bool           `json:"cancelled,omitempty"` // the move returns to MovingFrom
 	Nodes      []replica      `json:"nodes"`
 
-	term core.Term // the term of Leader
+	// From the replica that has applied the most.
+	FeatureLevel core.FeatureLevel `json:"feature_level,omitempty"`
+	Size         int64             `json:"size,omitempty"`
+	MaxSize      int64             `json:"max_size,omitempty"`
+
+	applied core.Index // of Size
+	term    core.Term  // the term of Leader
 }
 
 // replica is what a node has of a machine.
@@ -285,6 +291,9 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 		if s.AppliedIndex > 0 { // a new replica does not know the script
 			m.Script = cmp.Or(m.Script, s.Machine)
 		}
+		if s.AppliedIndex > m.applied {
+			m.applied, m.FeatureLevel, m.Size, m.MaxSize = s.AppliedIndex, s.FeatureLevel, s.Size, s.MaxSize
+		}
 	}
 	m.Nodes = append(m.Nodes, row)
 }
@@ -292,10 +301,17 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 // Text implements connect.Result.
 func (l list) Text(w io.Writer) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT")
+	fmt.Fprintln(table, "NAME\tSTATE\tLEADER\tREPLICAS\tSCRIPT\tSIZE")
 	for _, m := range l {
-		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
-			cmp.Or(m.Script, "-"))
+		quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.State, m.leader(), m.placement(),
+			cmp.Or(m.Script, "-"), m.size())
+	}
+	for _, m := range l {
+		if m.State != "creating" && m.State != "dropping" && m.FeatureLevel != 0 &&
+			m.FeatureLevel < l[0].FeatureLevel {
+			quote.Fprintf(table, "machine %s is still at feature level %d; it follows the cluster once "+
+				"it has a leader\n", m.Name, m.FeatureLevel)
+		}
 	}
 	if len(l) > 0 {
 		l[0].printNodes(table) // the default machine is on every node
@@ -323,8 +339,9 @@ func (m machine) printNodes(w io.Writer) {
 func (m machine) Text(w io.Writer) error {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	quote.Fprintf(table, "name\t%s\nstate\t%s\nscript\t%s\nleader\t%s\nreplicas\t%s\ngroup\t%d\n\n",
+	quote.Fprintf(table, "name\t%s\nstate\t%s\nscript\t%s\nleader\t%s\nreplicas\t%s\ngroup\t%d\n",
 		m.Name, m.State, cmp.Or(m.Script, "-"), m.leader(), m.placement(), m.Group)
+	fmt.Fprintf(table, "size\t%s\n\n", m.size())
 	fmt.Fprintln(table, "NODE\tZONE\tROLE\tTERM\tCOMMIT\tAPPLIED\tNOTE")
 	for _, r := range m.Nodes {
 		quote.Fprintf(table, "%d\t%s\t%s\t", r.Node, cmp.Or(r.Zone, "-"), r.Role)
@@ -346,6 +363,18 @@ func (m machine) leader() string {
 		return "-"
 	}
 	return fmt.Sprint(m.Leader)
+}
+
+// size returns the size, and the limit if there is one. Machines in Go report neither, and nor do
+// earlier versions.
+func (m machine) size() string {
+	switch {
+	case m.MaxSize != 0:
+		return sizeText(m.Size) + " of " + maxSizeText(m.MaxSize)
+	case m.Size != 0:
+		return sizeText(m.Size)
+	}
+	return "-"
 }
 
 func (m machine) placement() string {

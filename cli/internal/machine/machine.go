@@ -1,4 +1,4 @@
-// Package machine is the group of commands that create, list and drop the machines of a cluster.
+// Package machine is the group of commands that create, change and drop the machines of a cluster.
 // Other commands choose a machine with --on-machine; package moves changes their placement.
 package machine
 
@@ -27,7 +27,7 @@ const defaultWait = time.Minute
 // New returns the group.
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "machine", Usage: "create, list and drop the machines of a cluster",
+		Name: "machine", Usage: "create, change and drop the machines of a cluster",
 		Description: "A cluster starts with one machine, named default. Each additional machine has\n" +
 			"its own script, state and log, on some of the nodes. Other commands choose it with\n" +
 			"--on-machine.\n\n" +
@@ -35,7 +35,7 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client call restock apple 5 --on-machine shop\n" +
 			"  raft-client machine list",
 		Subcommands: []*cli.Command{
-			newCreate(env), newList(env), newDescribe(env), newDrop(env), newRestore(env),
+			newCreate(env), newList(env), newDescribe(env), newSet(env), newDrop(env), newRestore(env),
 		},
 	}
 }
@@ -47,12 +47,15 @@ func newCreate(env connect.Env) *cli.Command {
 			"accepts clients. A name consists of lower-case letters, digits, - and _, and begins\n" +
 			"with a letter.\n\n" +
 			"  raft-client machine create shop --script shop.lua\n" +
-			"  raft-client machine create locks --script kv --replicas 5",
+			"  raft-client machine create locks --script kv --replicas 5 --max-size 1GiB",
 		Flags: append(connect.DirectoryFlags(defaultWait), replicasFlag(), &cli.StringFlag{
 			Name: "script", DefaultText: "required", Usage: "Lua `FILE` of the machine, or kv or redis",
-		}),
+		}, maxSizeFlag("none")),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			m, err := parseNew(c)
+			if err == nil && c.IsSet("max-size") {
+				m.MaxSize, err = parseMaxSize(c)
+			}
 			if err == nil {
 				err = readScript(&m, c.String("script"), o.Err)
 			}

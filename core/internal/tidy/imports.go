@@ -99,7 +99,7 @@ var arrows = []arrow{
 	{"core/raftscript", []string{"core"}, false},
 	{"core/access", []string{"core!", "core/internal"}, false},
 	{"core/directory", []string{"core!", "core/internal"}, false},
-	{"core/session", []string{"core!", "core/access", "core/directory"}, false},
+	{"core/session", []string{"core!", "core/access", "core/directory", "core/internal"}, false},
 	{"core/machinetest", []string{"core!"}, false},
 	{"core/node", []string{"core!", "core/engine", "core/raft", "core/session", "core/internal",
 		"core/directory",

@@ -107,17 +107,28 @@ func DefaultReplicas(nodes int) int {
 
 // New returns the nodes and the leader of a new machine.
 func New(d *directory.Directory, replicas int) ([]core.NodeID, core.NodeID, error) {
-	if replicas < 0 || replicas > directory.MaxReplicas || replicas%2 == 0 {
-		return nil, 0, fmt.Errorf("a machine has an odd number of replicas from 1 to %d, got %d",
-			directory.MaxReplicas, replicas)
+	if err := checkReplicas(replicas); err != nil {
+		return nil, 0, err
 	}
 	return newLayout(d).fill(nil, replicas, 0)
+}
+
+func checkReplicas(n int) error {
+	if n < 0 || n > directory.MaxReplicas || n%2 == 0 {
+		return fmt.Errorf("a machine has an odd number of replicas from 1 to %d, got %d",
+			directory.MaxReplicas, n)
+	}
+	return nil
 }
 
 // Repair returns the nodes and the leader for a group with replicas on nodes that were removed.
 func Repair(d *directory.Directory, g *directory.Group) ([]core.NodeID, core.NodeID, error) {
 	l := newLayout(d)
-	var stay []*node
+	return l.fill(l.keep(g), len(g.Replicas), g.Leader)
+}
+
+// keep returns the nodes of a group that are members, and excludes those that cannot join it.
+func (l *layout) keep(g *directory.Group) (stay []*node) {
 	for _, id := range g.Replicas {
 		if n := l.node(id); n != nil {
 			stay = append(stay, n)
@@ -128,7 +139,7 @@ func Repair(d *directory.Directory, g *directory.Group) ([]core.NodeID, core.Nod
 			n.Draining = true // until it has deleted its replica
 		}
 	}
-	return l.fill(stay, len(g.Replicas), g.Leader)
+	return stay
 }
 
 // fill adds nodes until there are enough. It keeps the leader if that is among them.

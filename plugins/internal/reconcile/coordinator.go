@@ -82,7 +82,7 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 		r.fail(t, g, reason+", and "+err.Error())
 		return
 	}
-	next.Seed.Install = g.Seed.Install
+	next.Seed.Install, next.Seed.MaxSize = g.Seed.Install, g.Seed.MaxSize
 	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
 }
 

@@ -29,8 +29,13 @@ func (r *Reconciler) lead(g *directory.Group) {
 		r.change(t, directory.Change{
 			Op: directory.OpAdopt, Group: g.ID, Epoch: s.Epoch, Replicas: voters(&s),
 		})
+	case g.State == directory.Creating && r.level == 0:
+	case s.FeatureLevel < r.level:
+		r.raise(t, g)
 	case g.Seed != nil && g.Seed.Install != nil && !r.installed[g.ID]:
 		r.install(t, g)
+	case g.Seed != nil && g.Seed.MaxSize != 0 && !r.limited[g.ID]:
+		r.limit(t, g)
 	case g.Settled == g.Epoch:
 		r.prefer(t, g, &s)
 	default:
@@ -91,8 +96,9 @@ func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 		}
 	case len(extra) > 0:
 		// A recovery can leave an even number of replicas, which survives fewer failures than one more.
+		// So do the fewer replicas that an operator has asked for.
 		isWeak := func(id core.NodeID) bool { return id != r.config.Node && !canLead(s, id) }
-		force := len(target)%2 == 0 && !slices.ContainsFunc(target, isWeak)
+		force := (len(target)%2 == 0 || len(extra) > 1) && !slices.ContainsFunc(target, isWeak)
 		r.changeMembers(t, g, core.ChangeRemove, extra, force)
 	default:
 		r.change(t, directory.Change{

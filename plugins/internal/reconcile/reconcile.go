@@ -2,7 +2,7 @@
 // directory (core/directory). Every node runs one Reconciler, which has three parts:
 //
 //	replicas.go     creates and deletes the replicas of this node
-//	leader.go       for each group that it leads: script, floor, members, leadership, report
+//	leader.go       for each group that it leads: level, script, floor, members, leadership, report
 //	coordinator.go  while it leads core.DefaultGroup: nodes that are down, moves, failed creations
 //
 // A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the
@@ -81,10 +81,13 @@ type Reconciler struct {
 	directory *directory.Directory // the newest copy
 	active    []*directory.Group   // in it, those with something to do for this node
 	unfloored []*directory.Group   // in it, those whose replica on this node lacks the floor
+	lagging   []core.GroupID       // those whose replica on this node is below level
 	sweepAt   core.Instant
+	level     core.FeatureLevel // of the cluster, committed; zero: not known yet
 
 	tasks     map[task]core.Instant // when each may run again; never, while it runs
 	installed map[core.GroupID]bool // groups that are Creating, and known to have their script
+	limited   map[core.GroupID]bool // likewise, their size limit
 	silent    map[core.NodeID]core.Instant
 	refusals  map[task]string // the last one that was logged
 }
@@ -115,7 +118,8 @@ func New(h Host, c Config) *Reconciler {
 	return &Reconciler{
 		host: h, config: c, records: slices.Clone(c.Records), directory: new(directory.Directory),
 		tasks: map[task]core.Instant{}, installed: map[core.GroupID]bool{},
-		silent: map[core.NodeID]core.Instant{}, refusals: map[task]string{},
+		limited: map[core.GroupID]bool{},
+		silent:  map[core.NodeID]core.Instant{}, refusals: map[task]string{},
 	}
 }
 
@@ -129,6 +133,7 @@ func (r *Reconciler) Step(now core.Instant) {
 	if d.Index < r.directory.Index || r.host.History() == 0 { // a resync has set the copy back
 		return
 	}
+	r.followLevel()
 	isSweep := now >= r.sweepAt || d.Floor != r.directory.Floor
 	if d != r.directory || isSweep {
 		r.directory = d
@@ -140,7 +145,7 @@ func (r *Reconciler) Step(now core.Instant) {
 		r.lead(g)
 	}
 	r.raiseFloors()
-	if isSweep {
+	if r.raiseLevels(); isSweep {
 		r.sweep()
 	}
 	r.coordinate()
@@ -175,11 +180,12 @@ func (r *Reconciler) findActive() {
 
 // sweep looks at the groups of all replicas, and forgets what has expired.
 func (r *Reconciler) sweep() {
-	r.sweepAt = r.now + sweepTime
+	r.sweepAt, r.lagging = r.now+sweepTime, nil
 	for _, record := range slices.Clone(r.records) {
 		if g := r.directory.Group(record.Group); g != nil {
 			r.tend(g)
 			r.lead(g)
+			r.noteLevel(g)
 		}
 	}
 	for t, at := range r.tasks {
@@ -195,6 +201,7 @@ func (r *Reconciler) sweep() {
 	for id := range r.installed {
 		if g := r.directory.Group(id); g == nil || g.State != directory.Creating {
 			delete(r.installed, id)
+			delete(r.limited, id)
 		}
 	}
 }

@@ -43,6 +43,7 @@ func (v *View) withMachines(own []Finding) []Finding {
 	return slices.Concat(own, v.withoutQuorum(), v.withoutLeader(), weakened, v.notSurveyed(),
 		byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(), v.unknownReplicas(),
 		v.replacedReplicas(),
+		v.fullMachines(), v.notUpgraded(),
 		v.sharedZones(), v.missingBackups())
 }
 

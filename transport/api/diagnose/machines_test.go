@@ -221,6 +221,22 @@ var machineCases = map[string]struct {
 			{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "b"}, {ID: 4, Zone: "c"},
 		}
 	}, "shared_zone", 1, []string{"the nodes [1 2] are in zone a, and node 4 is not"}},
+	"a machine is near its size limit": {func(h *hosting) {
+		for id := range core.NodeID(3) {
+			h.replica(0, id+1).Size, h.replica(0, id+1).MaxSize = 899, 1000
+			h.replica(1, id+1).Size, h.replica(1, id+1).MaxSize = 900, 1000
+		}
+	}, "machine_full", 1, []string{"m1: its state has 900 bytes", "machine set m1 --max-size SIZE"}},
+	"a machine has not followed the upgrade": {func(h *hosting) {
+		for id := range core.NodeID(3) {
+			h.replica(2, id+1).FeatureLevel = core.FeatureLevel3
+			g := &h.nodes[id].Status.Groups[0]
+			g.FeatureLevel = core.FeatureLevel4
+			for i := range g.Members {
+				g.Members[i].FeatureLevel = core.FeatureLevel4
+			}
+		}
+	}, "machine_not_upgraded", 1, []string{"m2: it is at feature level 3, and the cluster at 4"}},
 }
 
 func TestFindingsAboutMachines(t *testing.T) {

@@ -17,7 +17,9 @@ const surveyPause = 500 * time.Millisecond
 
 // passing are the causes that an election, a move or a creation may give for a moment, because the
 // nodes do not answer a survey at the same time.
-var passing = []string{"machine_no_leader", "replica_fails", "unknown_replica"}
+var passing = []string{
+	"machine_no_leader", "replica_fails", "unknown_replica", "machine_not_upgraded",
+}
 
 // AskFunc sends a core.RequestDirectory with this data to the node at an endpoint, and returns the
 // reply. Another node may answer instead. Calls do not overlap.

@@ -39,6 +39,8 @@ func table() []route {
 		{"POST /v1/cluster/change", cluster("change")},
 		{"POST /v1/cluster/transfer", cluster("transfer")},
 		{"POST /v1/cluster/resync", cluster("resync")},
+		{"POST /v1/cluster/upgrade", cluster("upgrade")},
+		{"POST /v1/cluster/set-machine", cluster("set-machine")},
 
 		{"POST /set", (*exchange).keyValue},
 		{"GET /get", (*exchange).keyValue},

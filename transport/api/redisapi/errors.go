@@ -54,7 +54,7 @@ func isUnknownCall(err error) bool {
 // errorCodes has the codes of failures that are not just written in capitals.
 var errorCodes = map[string]string{
 	"error": "ERR", "limit": "ERR", "bad_arguments": "ERR", "unknown_command": "ERR",
-	"unknown_query": "ERR", core.CodeForbidden: "NOPERM",
+	"unknown_query": "ERR", core.CodeForbidden: "NOPERM", "machine-full": "OOM",
 }
 
 // ownCodes are the codes on which clients act: they repeat the command, log in again, or go to

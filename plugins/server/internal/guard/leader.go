@@ -53,6 +53,8 @@ func (g *Guard) AdmitFor(
 	kind core.RequestKind, data []byte,
 ) *core.Failure {
 	switch p := state.Policy; {
+	case level < core.LevelMaxSize && kind == core.RequestStamped && isSizeLimit(p, data):
+		return NeedsUpgrade("a size limit")
 	case !isOther(group):
 		return g.AdmitAt(level, kind, data)
 	case kind != core.RequestCommand && access.IsStamped(data) != (kind == core.RequestStamped):
@@ -60,7 +62,7 @@ func (g *Guard) AdmitFor(
 	case kind == core.RequestStamped:
 		s, _, _ := p.DecodeStamp(data)
 		if s.Content != access.OfCommand && s.Content != access.OfSession &&
-			(s.Content != access.OfFloor || s.User != access.NodeUser) {
+			s.Content != access.OfSizeLimit && (s.Content != access.OfFloor || s.User != access.NodeUser) {
 			return misdirected()
 		}
 		return p.Refuses(s.User, s.Checked)
@@ -69,6 +71,14 @@ func (g *Guard) AdmitFor(
 	}
 	return nil
 }
+
+func isSizeLimit(p *access.Policy, data []byte) bool {
+	s, _, _ := p.DecodeStamp(data)
+	return s.Content == access.OfSizeLimit
+}
+
+// NeedsUpgrade returns the refusal of a feature that needs a higher level than a machine has.
+func NeedsUpgrade(feature string) *core.Failure { return machinesNeedUpgrade(feature + " is") }
 
 func misdirected() *core.Failure {
 	return &core.Failure{Code: access.CodeInvalid, Message: "the entry is not for this group"}

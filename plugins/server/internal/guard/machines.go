@@ -68,10 +68,10 @@ func (g *Guard) locate(r *core.Request, in *intent) {
 
 // verbs holds the operation of each verb of a directory.Request.
 var verbs = map[directory.Verb]string{
-	directory.List: "status", directory.Survey: "status",
+	directory.List: "status", directory.Survey: "status", directory.Lagging: "status",
 	directory.Rebalance: "change", directory.Drain: "change", directory.Cancel: "change",
 	directory.Create: "machines", directory.Drop: "machines", directory.Upload: "machines",
-	directory.Restore: "machines", directory.Recover: "machines",
+	directory.Restore: "machines", directory.Recover: "machines", directory.Set: "machines",
 }
 
 func intentOfDirectory(data []byte) (intent, error) {
@@ -85,7 +85,8 @@ func intentOfDirectory(data []byte) (intent, error) {
 			fmt.Errorf("the verb %s has no rule", r.Verb)
 	}
 	in := intent{action: access.Operation(name), note: noteOfDirectory(&r)}
-	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey
+	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey ||
+		r.Verb == directory.Lagging
 	return in, nil
 }
 
@@ -93,8 +94,15 @@ func intentOfDirectory(data []byte) (intent, error) {
 // for one that does not change the directory.
 func noteOfDirectory(r *directory.Request) string {
 	switch r.Verb {
-	case directory.Create, directory.Drop, directory.Restore:
-		return fmt.Sprintf("machine %s %s", r.Verb, r.Name)
+	case directory.Create, directory.Drop, directory.Restore, directory.Set:
+		note := fmt.Sprintf("machine %s %s", r.Verb, r.Name)
+		if r.MaxSize != nil {
+			note += fmt.Sprint(" --max-size ", *r.MaxSize)
+		}
+		if r.Verb == directory.Set && r.Replicas != 0 {
+			note += fmt.Sprint(" --replicas ", r.Replicas)
+		}
+		return note
 	case directory.Cancel:
 		if r.Node != 0 {
 			return fmt.Sprintf("cluster drain %d --cancel", r.Node)

@@ -24,6 +24,10 @@ const announceTime = 3 * time.Second
 // createMachine implements directory.Create.
 func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	install, err := o.installOf(scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script})
+	maxSize := *cmp.Or(a.MaxSize, new(int64))
+	if err == nil && maxSize != 0 {
+		err = o.needLevel(core.LevelMaxSize, "a size limit")
+	}
 	if err == nil {
 		err = o.enable(ctx, a)
 	}
@@ -40,7 +44,7 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.Seed.Install = install
+	g.Seed.Install, g.Seed.MaxSize = install, maxSize
 	if err := o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g}); err != nil {
 		return nil, err
 	}

@@ -37,6 +37,7 @@ type Config struct {
 	Replicas *replicas.Set
 	Relay    *relay.Relay
 	Seeds    *seeds.Keeper
+	Router   func() core.Service // reaches each group, on this node or another
 }
 
 // Operations answers the requests about machines and members that the guard has allowed. Its
@@ -67,6 +68,8 @@ type asked struct {
 var verbs = map[directory.Verb]func(*Operations, context.Context, *asked) (any, error){
 	directory.List:      (*Operations).listMachines,
 	directory.Survey:    (*Operations).survey,
+	directory.Lagging:   (*Operations).lagging,
+	directory.Set:       (*Operations).setMachine,
 	directory.Create:    (*Operations).createMachine,
 	directory.Drop:      (*Operations).dropMachine,
 	directory.Upload:    (*Operations).upload,
@@ -152,9 +155,13 @@ func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {
 	if a.Stale {
 		return o.config.Relay.Survey(ctx, []core.NodeID{o.config.Node}), nil
 	}
-	var members []core.NodeID
+	return o.config.Relay.Survey(ctx, o.members()), nil
+}
+
+// members returns the members of the cluster.
+func (o *Operations) members() (ids []core.NodeID) {
 	for _, m := range o.config.Cluster.Group(core.DefaultGroup).Members {
-		members = append(members, m.ID)
+		ids = append(ids, m.ID)
 	}
-	return o.config.Relay.Survey(ctx, members), nil
+	return ids
 }

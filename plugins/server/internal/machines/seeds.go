@@ -24,7 +24,10 @@ func (o *Operations) restoreMachine(ctx context.Context, a *asked) (any, error) 
 	key := fmt.Sprintf("restore %s from %d of %q", a.Name, a.Stream, a.user)
 	return o.config.Seeds.Once(ctx, key, func(ctx context.Context) (any, error) {
 		g, err := o.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
-			to := seeds.Target{Group: g.ID, Key: key}
+			to := seeds.Target{
+				Group: g.ID, Key: key, Name: a.Name,
+				Level: o.config.Cluster.Group(core.DefaultGroup).FeatureLevel,
+			}
 			cluster := session.Destination{
 				History: o.config.Records.History(), IsGuarded: o.config.Cluster.Directory().Access,
 				Now: time.Now().UnixNano(),

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/timekeeper"
@@ -114,6 +115,9 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	}
 	for i := range s.Groups {
 		g := &s.Groups[i]
+		if m, ok := r.made.(session.Sized); ok {
+			g.Size, g.MaxSize = m.Size()
+		}
 		if g.Name = r.name; !r.IsReady() && g.Leader != 0 && g.Unready == "" {
 			g.Unready = "no script is installed yet"
 		}

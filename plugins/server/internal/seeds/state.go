@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -21,6 +22,10 @@ const pageBytes = 1 << 20
 type Target struct {
 	Group core.GroupID
 	Key   string
+
+	// For FromUpload.
+	Name  string            // of the machine
+	Level core.FeatureLevel // of the cluster
 }
 
 // FromUpload verifies an upload, and makes its state, without users and directory, the first of a
@@ -37,10 +42,27 @@ func (k *Keeper) FromUpload(
 		defer release()
 		if meta, err = readBackup(ctx, m, file); err == nil {
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
+			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
 		}
 		return meta.Snapshot, err
 	})
 	return meta, lostKeys, err
+}
+
+// adopt gives the size limit of a backup the name of the new machine. It refuses a state that nodes
+// of the cluster may be unable to read.
+func (to Target) adopt(m *session.Machine, level core.FeatureLevel) error {
+	if inner, ok := m.Inner().(session.Sized); ok {
+		if _, limit := inner.Size(); limit != 0 {
+			inner.SetMaxSize(to.Name, limit)
+			level = max(level, core.LevelMaxSize) // the backups of earlier clients state a lower one
+		}
+	}
+	if level > max(to.Level, core.LevelDirectory) {
+		return answer.Refusal(access.CodeNotUpgraded, "the backup needs feature level %d, and the "+
+			"cluster is at %d; run raft-client cluster upgrade", level, to.Level)
+	}
+	return nil
 }
 
 // readBackup restores a machine from a whole file.

@@ -1,0 +1,49 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// Resize returns the nodes and the leader for a group with more or fewer replicas. All its nodes
+// must be in the directory. It only adds nodes, or only removes some.
+func Resize(
+	d *directory.Directory, g *directory.Group, replicas int,
+) ([]core.NodeID, core.NodeID, error) {
+	if err := checkReplicas(replicas); err != nil {
+		return nil, 0, err
+	}
+	l := newLayout(d)
+	stay := l.keep(g)
+	for len(stay) > replicas {
+		stay = slices.DeleteFunc(stay, is(leastWanted(stay, g.Leader)))
+	}
+	if len(g.Replicas) > replicas && slices.ContainsFunc(stay, func(n *node) bool { return n.Down }) {
+		return nil, 0, fmt.Errorf("fewer than %d of the nodes %v answer; start the others first",
+			replicas, g.Replicas)
+	}
+	return l.fill(stay, replicas, g.Leader)
+}
+
+// leastWanted returns the replica to give up first: one that is down, is drained, shares its zone,
+// does not lead, or is on a node with many replicas.
+func leastWanted(on []*node, leader core.NodeID) *node {
+	return slices.MaxFunc(on, func(a, b *node) int {
+		return cmp.Or(rank(a.Down)-rank(b.Down), rank(a.Draining)-rank(b.Draining),
+			neighbours(a, on, nil)-neighbours(b, on, nil), rank(b.ID == leader)-rank(a.ID == leader),
+			a.replicas-b.replicas, cmp.Compare(a.ID, b.ID))
+	})
+}
+
+func rank(holds bool) int {
+	if holds {
+		return 1
+	}
+	return 0
+}
+
+func is(n *node) func(*node) bool { return func(other *node) bool { return other == n } }

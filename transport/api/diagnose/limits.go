@@ -1,0 +1,53 @@
+package diagnose
+
+import "github.com/tidelock-raft/tidelock/core"
+
+// fullPercent is the part of its size limit from which a machine is reported.
+const fullPercent = 90
+
+// furthest returns the status of the replica that has applied the most, or the zero value.
+func (v *View) furthest() (g core.GroupStatus) {
+	for _, r := range v.answered() {
+		if r.Group.AppliedIndex > g.AppliedIndex {
+			g = *r.Group
+		}
+	}
+	return g
+}
+
+// fullMachines detects machines that are near their size limit, or beyond it.
+func (v *View) fullMachines() []Finding {
+	f := newMerged(Warning, "machine_full")
+	check := func(name string, g core.GroupStatus) {
+		if g.MaxSize != 0 && g.Size*100 >= g.MaxSize*fullPercent {
+			f.add(name, nil, "its state has %d bytes, and its limit is %d", g.Size, g.MaxSize)
+		}
+	}
+	check(core.DefaultMachine, v.furthest())
+	for _, m := range v.machines {
+		check(m.group.Name, m.furthest())
+	}
+	return f.end("little or no room is left under the size limit of %s", func(name string) {
+		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("raise the limit"))
+		f.adviseIf(when(ifChosen, nil, "the limit is to stay"), do(actFixScript, "delete data"))
+	})
+}
+
+// notUpgraded detects machines below the feature level of the cluster.
+func (v *View) notUpgraded() []Finding {
+	f, cluster := newMerged(Warning, "machine_not_upgraded"), v.furthest()
+	for _, m := range v.machines {
+		var level core.FeatureLevel
+		for _, r := range m.answered() {
+			level = max(level, r.Group.FeatureLevel)
+		}
+		if !cluster.Upgrading && level >= core.LevelDirectory && level < cluster.FeatureLevel {
+			f.add(m.group.Name, nil, "it is at feature level %d, and the cluster at %d", level,
+				cluster.FeatureLevel)
+		}
+	}
+	return f.end("the upgrade has yet to reach %s", func(string) {
+		f.advise(do(actSeeOthers, "a machine follows as soon as it has a leader: see the other findings"),
+			run("raft-client cluster upgrade"))
+	})
+}
