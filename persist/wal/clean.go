@@ -51,8 +51,10 @@ func (l *Log) clean(room, length int64) {
 		*c = cleaner{scan: scan}
 	}
 	budget := max(length, cleanBytes)
-	room += int64(len(l.builder.buf))
-	for seen := int64(0); seen < 4*budget && victim.live > 0; {
+	start := int64(len(l.builder.buf))
+	room += start
+	// The moved entries count as live until the frame is written. Nothing follows the last frame.
+	for seen := int64(0); seen < 4*budget && int64(len(l.builder.buf))-start < victim.live; {
 		if len(c.body) == 0 {
 			c.at = c.scan.at + frameHeader
 			f, body, err := l.nextToClean()

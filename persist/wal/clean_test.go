@@ -1,6 +1,9 @@
 package wal
 
 import (
+	"log/slog"
+	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -52,6 +55,33 @@ func TestEntryOfAnyLengthIsMoved(t *testing.T) {
 			}
 			write(t, l, core.Update{Group: 2, Entries: entries(1, i, i+1, 100), Snapshot: meta(1, i),
 				Compact: i})
+		}
+		must(t, l.Close())
+	}
+}
+
+// TestCleaningAnIntactLogReportsNothing writes to a busy group and to some that are nearly idle, so
+// that live entries lie anywhere in the oldest segment, also in its last batch.
+func TestCleaningAnIntactLogReportsNothing(t *testing.T) {
+	for seed := range uint64(20) {
+		var logged strings.Builder
+		c, draw := small(), rand.New(rand.NewPCG(seed, 0))
+		c.SegmentBytes = 8192
+		c.Logger = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		l := open(t, vfs.NewMemory(1), c)
+		write(t, l, install(1), install(2), install(3))
+		next := [...]core.Index{2: 1, 3: 1}
+		for i := core.Index(1); i < 400; i++ {
+			batch := []core.Update{{Group: 1, Entries: entries(1, i, i+1, draw.IntN(2000)),
+				Snapshot: meta(1, i), Compact: i}}
+			if g := core.GroupID(2 + draw.IntN(10)); g <= 3 {
+				batch = append(batch, core.Update{Group: g, Entries: entries(1, next[g], next[g]+1, 8)})
+				next[g]++
+			}
+			write(t, l, batch...)
+		}
+		if n := len(l.index.segments); logged.Len() > 0 || n > 4*cleanSlack {
+			t.Fatalf("seed %d: %d segments are kept; logged: %s", seed, n, &logged)
 		}
 		must(t, l.Close())
 	}
