@@ -22,9 +22,8 @@ type machine struct {
 	since       core.Instant // when the batch in running began
 	gathering   []engine.Work
 	running     []engine.Work
-	digest      uint64                // after the newest finished batch
-	stamp       int64                 // log time after the same batch
-	sessions    int                   // after the same batch
+	published   [2]published          // after the newest finished batch, and the one before
+	sessions    int                   // after the newest finished batch
 	commandKeys int                   // after the same batch
 	pace        *pace                 // of the newest snapshot; nil: there was none
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
@@ -62,9 +61,24 @@ func (m *machine) close() {
 	}
 }
 
-// describe adds what the engine does not know to the status of the group.
+// published is what the status says of the state at an index.
+type published struct {
+	index  core.Index
+	digest uint64
+	time   int64 // of the log
+}
+
+// describe adds what the engine does not know to the status of the group. The engine learns of a
+// finished batch only in its next step, so the digest is that of the engine's applied index. There
+// is none while a snapshot replaces the state.
 func (m *machine) describe(s *core.GroupStatus) {
-	s.Machine, s.Digest, s.AppliedTime, s.SnapshotFailure = m.name, m.digest, m.stamp, m.failure
+	s.Machine, s.AppliedTime, s.SnapshotFailure = m.name, m.published[0].time, m.failure
+	for _, p := range m.published {
+		if p.index == s.AppliedIndex {
+			s.Digest, s.AppliedTime = p.digest, p.time
+			return
+		}
+	}
 }
 
 // refreshName asks the machine for its name, which entries can change.
@@ -193,10 +207,11 @@ type costlyDigester interface{ IsDigestCostly() bool }
 // publish reports the applied index to the engine, and updates the digest for the status.
 func (m *machine) publish() {
 	m.refreshName()
-	m.digest, m.stamp = 0, m.time
+	newest := published{index: m.at.Index, time: m.time}
 	if d, ok := m.sm.Inner().(costlyDigester); !ok || !d.IsDigestCostly() {
-		m.digest = m.sm.Digest()
+		newest.digest = m.sm.Digest()
 	}
+	m.published = [...]published{newest, m.published[0]}
 	m.sessions, m.commandKeys = m.sm.Len(), m.sm.Keys()
 	applied := engine.Applied{Group: m.group, Restores: m.restores, Index: m.at.Index}
 	m.handler.completed.Applied = append(m.handler.completed.Applied, applied)
