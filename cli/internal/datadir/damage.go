@@ -35,28 +35,27 @@ func ofReplica(err error, dir string) error {
 	return err
 }
 
-// Examine reads all data of a stopped node, and returns its id and its damage. It changes nothing.
-// Of a running node, it reads only the identity. Errors: core.ErrCorrupt, which may be a
-// ReplicaError, and fs.ErrNotExist.
+// Examine runs the checks of a node's start on its data directory, reads all entries and the
+// snapshots in use, and returns the node's id and its damage. It changes nothing. Of a running
+// node, it reads only the small files. Errors: core.ErrCorrupt, which may be a ReplicaError, and
+// fs.ErrNotExist.
 func Examine(dir string) (core.NodeID, error) {
 	fsys := vfs.OS()
 	owner, err := nodedir.ReadIdentity(fsys, dir)
 	if err != nil {
-		return 0, err
+		return 0, nodedir.Damaged(err, dir)
 	}
-	if _, err := readReplicas(dir); err != nil {
-		return owner.Node, err
+	_, unlisted := readReplicas(dir)
+	_, unread := nodedir.ReadAudit(fsys, dir)
+	if err := cmp.Or(unlisted, unread); err != nil {
+		return owner.Node, nodedir.Damaged(err, dir)
 	}
-	if owner.Store == defaults.Store {
-		return owner.Node, unlessLocked(verifyLog(fsys, dir, owner))
-	}
-	data, err := Open(dir)
+	data, err := openInPlace(fsys, dir, owner)
 	if err != nil {
 		return owner.Node, unlessLocked(err)
 	}
-	if err = nodedir.Damaged(data.checkSnapshot(core.DefaultGroup), dir); err == nil ||
-		errors.Is(err, core.ErrNoGroup) {
-		err = ofReplica(data.checkSnapshots(), dir)
+	if err = nodedir.Damaged(data.checkNode(fsys, dir, owner), dir); err == nil {
+		err = ofReplica(data.checkReplicas(), dir)
 	}
 	return owner.Node, closeAll(err, data)
 }
@@ -69,47 +68,78 @@ func unlessLocked(err error) error {
 	return err
 }
 
-// verifyLog reads a log of the default store, and the snapshots, in place: they may be too large
-// for a copy.
-func verifyLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
-	lock, err := Lock(dir)
+// openInPlace is Open, but reads a log of the default store in place: it may be too large for a
+// copy.
+func openInPlace(fsys vfs.FS, dir string, owner nodedir.Identity) (d *Data, err error) {
+	if owner.Store != defaults.Store {
+		return Open(dir)
+	}
+	d = &Data{Node: owner.Node}
+	if d.lock, err = Lock(dir); err != nil {
+		return nil, err
+	}
+	if err := d.openLog(fsys, dir, owner); err != nil {
+		return nil, closeAll(nodedir.Damaged(err, dir), d)
+	}
+	return d, nil
+}
+
+func (d *Data) openLog(fsys vfs.FS, dir string, owner nodedir.Identity) error {
+	path, bodies := filepath.Join(dir, defaults.Store), nodedir.Snapshots(dir)
+	if err := findDirectories(path, bodies); err != nil {
+		return err
+	}
+	log, err := wal.OpenReadOnly(readOnly{fsys}, path)
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
-	log, bodies := filepath.Join(dir, defaults.Store), nodedir.Snapshots(dir)
-	if err := findDirectories(log, bodies); err != nil {
-		return err
-	}
-	report, damage := wal.Verify(fsys, log)
-	if len(report.Groups) == 0 {
-		if err := cmp.Or(damage, checkLost(fsys, dir, owner)); err != nil {
-			return err
-		}
-	}
-	d := Data{}
+	d.Store = log
 	if d.Snapshots, err = snapfile.Open(readOnly{fsys}, bodies); err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
-	if err := d.readSnapshots(core.DefaultGroup, report.Snapshot); err != nil {
-		return nodedir.Damaged(err, dir)
-	}
-	for i, g := range report.Groups {
-		if g != core.DefaultGroup && damage == nil {
-			damage = d.readSnapshots(g, report.States[i].Snapshot)
-		}
-	}
-	return ofReplica(damage, dir)
+	return d.checkPresent(dir, owner)
 }
 
-// readSnapshots reads all snapshots of a group, of which the log refers to newest.
-func (d *Data) readSnapshots(g core.GroupID, newest core.SnapshotMeta) error {
-	list, err := d.Snapshots.List(g)
-	if newest.Size > 0 && !slices.Contains(list, newest.Position) {
-		list = append(list, newest.Position)
+// checkNode returns the damage that keeps the node from running.
+func (d *Data) checkNode(fsys vfs.FS, dir string, owner nodedir.Identity) error {
+	groups, err := d.Store.Groups()
+	if err != nil {
+		return fmt.Errorf("list groups: %w", err)
 	}
-	for _, at := range list {
-		err = errors.Join(err, d.readSnapshot(g, at))
+	if _, err := nodedir.ReplicasOf(fsys, dir, groups); err != nil {
+		return err
+	}
+	runs, err := nodedir.ReadRuns(fsys, dir)
+	if err == nil {
+		err = runs.Check(d.Store, dir, owner)
+	}
+	if err == nil && slices.Contains(groups, core.DefaultGroup) {
+		err = d.checkGroup(core.DefaultGroup)
+	}
+	return err
+}
+
+// checkReplicas returns the first damage of another machine than the default one.
+func (d *Data) checkReplicas() error {
+	groups, err := d.Store.Groups()
+	for _, g := range groups {
+		if err == nil && g != core.DefaultGroup {
+			err = d.checkGroup(g)
+		}
+	}
+	return err
+}
+
+// checkGroup reads the snapshot and the entries of a group.
+func (d *Data) checkGroup(g core.GroupID) error {
+	const maxBytes = 4 << 20
+	state, err := d.Store.State(g)
+	if err == nil {
+		err = d.checkSnapshot(g)
+	}
+	var entries []core.Entry
+	for i := state.Start.Index + 1; err == nil && i <= state.Last.Index; i += core.Index(len(entries)) {
+		entries, err = d.Store.Entries(entries[:0], g, i, state.Last.Index+1, maxBytes)
 	}
 	return err
 }
@@ -162,34 +192,22 @@ func (d *Data) checkPresent(dir string, owner nodedir.Identity) error {
 	return err
 }
 
-// checkSnapshots reads the snapshots from which the node would start.
-func (d *Data) checkSnapshots() error {
-	groups, err := d.Store.Groups()
-	if len(groups) == 0 && err == nil {
-		return d.checkSnapshot(core.DefaultGroup)
-	}
-	for _, g := range groups {
-		err = cmp.Or(err, d.checkSnapshot(g))
-	}
-	return err
-}
-
 // checkSnapshot reads the snapshot from which a group would start.
 func (d *Data) checkSnapshot(g core.GroupID) error {
 	state, err := d.Store.State(g)
 	if err != nil || state.Snapshot.Size == 0 {
 		return err
 	}
-	return d.readSnapshot(g, state.Snapshot.Position)
-}
-
-// readSnapshot reads the whole body of a snapshot, which finds damage.
-func (d *Data) readSnapshot(g core.GroupID, at core.Position) error {
-	body, err := d.Snapshots.Open(g, at)
+	want := state.Snapshot
+	body, err := d.Snapshots.Open(g, want.Position)
 	if err != nil {
-		return fmt.Errorf("open snapshot %v: %w", at, err)
+		return fmt.Errorf("open snapshot %v: %w", want.Position, err)
 	}
 	_, err = io.Copy(io.Discard, io.NewSectionReader(body, 0, body.Size()))
+	if err == nil && (body.Size() != want.Size || body.Checksum() != want.Checksum) {
+		err = fmt.Errorf("%w: snapshot %v of group %d has size %d and checksum %x, want %d and %x",
+			core.ErrCorrupt, want.Position, g, body.Size(), body.Checksum(), want.Size, want.Checksum)
+	}
 	return closeAll(err, body)
 }
 

@@ -44,9 +44,9 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		{snapshot, audit, true, true},
 		{"lock", "directory", true, true},
 		{"wal/lock", "directory", true, false},
-		{nodedir.AuditName, "directory", true, false},
-		{nodedir.AuditName, "\x00\x00\x00", true, false},
-		{nodedir.AuditName, audit[:9], true, false},
+		{nodedir.AuditName, "directory", true, true},
+		{nodedir.AuditName, "\x00\x00\x00", true, true},
+		{nodedir.AuditName, audit[:9], true, true},
 	} {
 		d := whole
 		d.Dir = filepath.Join(t.TempDir(), "co[py") // which is no valid pattern

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -82,15 +81,13 @@ func (r *Records) StoreFS() vfs.FS { return tracker{r.fs, r.files} }
 // begin is one attempt of Begin. It also records the machine. The number of the incarnation is
 // durable before any peer learns it.
 func (r *Records) begin(store core.Store, now time.Time) error {
-	next, err := r.next(now)
+	err := r.runs.Check(store, r.dir, r.owner)
 	if err != nil {
 		return err
 	}
-	if err := r.runs.CheckWritten(store, r.dir, r.owner); err != nil {
-		return err
-	}
+	next := r.next(now)
 	// A leader may replace entries that are not committed, so only the committed ones are kept.
-	if next.Reach, err = r.check(store); err != nil {
+	if next.Reach, err = r.committed(store); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -101,7 +98,7 @@ func (r *Records) begin(store core.Store, now time.Time) error {
 			return err
 		}
 	}
-	next.Disk = r.owner.Disk // check may have renewed it
+	next.Disk = r.owner.Disk // committed may have renewed it
 	r.written.last = slices.Clone(next.Written)
 	return r.save(next)
 }
@@ -111,25 +108,16 @@ const maxFirstOffset = 1 << 24
 
 // next returns the record with a new incarnation. Its number is above all earlier ones, even if the
 // clock was set back; and it depends on the clock, so that a node with a new disk does not repeat
-// its old numbers. Errors: core.ErrCorrupt for a file of another data directory.
-func (r *Records) next(now time.Time) (nodedir.Runs, error) {
-	next, disk := r.runs, r.owner.Disk
-	path := filepath.Join(r.dir, nodedir.RunsName)
-	switch {
-	case next.Last == math.MaxUint32:
-		return next, fmt.Errorf("%s: no incarnation number is left after %d", path, next.Last)
-	case next.Disk != 0 && next.Disk != disk:
-		return next, &core.CorruptError{Path: path, Offset: -1, Err: fmt.Errorf("it belongs to disk "+
-			"%v, but %s belongs to disk %v: the files come from different data directories", next.Disk,
-			nodedir.IdentityName, disk)}
-	}
-	next.Before, next.Disk = next.Last, disk
+// its old numbers.
+func (r *Records) next(now time.Time) nodedir.Runs {
+	next := r.runs
+	next.Before, next.Disk = next.Last, r.owner.Disk
 	byClock := node.Incarnation(now)
 	if next.Last == 0 && byClock == node.Incarnation(now.Add(time.Second)) {
 		byClock += rand.Uint32N(maxFirstOffset) // the clock is out of range: all disks get its bound
 	}
 	next.Last = max(next.Last+1, byClock)
-	return next, nil
+	return next
 }
 
 // save writes the incarnations. The caller holds mu.
@@ -281,36 +269,20 @@ func (r *Records) extend(to nodedir.Reach) error {
 	return r.save(next)
 }
 
-// check checks that the log is the one that the directory has held. It returns the last committed
-// entry; nil for a store without files in the directory. Errors: core.ErrCorrupt.
-func (r *Records) check(store core.Store) (*nodedir.Reach, error) {
+// committed returns the last entry that is known to be committed; nil for a store without files in
+// the directory, and for an empty log, after which it renews the disk id.
+func (r *Records) committed(store core.Store) (*nodedir.Reach, error) {
 	state, err := store.State(core.DefaultGroup)
 	if errors.Is(err, core.ErrNoGroup) {
-		if r.runs.Reach != nil {
-			return nil, r.runs.Missing(r.dir, r.owner, "the log is empty", true)
-		}
 		return nil, r.renew()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
-	found, err := r.runs.Compare(store, state)
-	if err != nil {
-		return nil, err
-	}
-	if found != "" {
-		return nil, r.runs.Missing(r.dir, r.owner, found, false)
-	}
-	return r.committed(store, state)
-}
-
-// committed returns the last entry that is known to be committed.
-func (r *Records) committed(store core.Store, state core.State) (*nodedir.Reach, error) {
 	if found, err := nodedir.HasFiles(r.fs, r.store); err != nil || !found {
 		return nil, err
 	}
 	at := nodedir.Reach{Index: max(min(state.Hard.Commit, state.Last.Index), state.Start.Index)}
-	var err error
 	if at.Term, err = store.Term(core.DefaultGroup, at.Index); err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}

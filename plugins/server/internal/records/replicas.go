@@ -1,10 +1,7 @@
 package records
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -18,18 +15,14 @@ func (r *Records) ReadReplicas(store core.Store) (unlisted []core.GroupID, err e
 	if err != nil {
 		return nil, fmt.Errorf("list groups: %w", err)
 	}
-	stored = slices.DeleteFunc(stored, func(g core.GroupID) bool { return g == core.DefaultGroup })
-	found, err := nodedir.ReadReplicas(r.fs, r.dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && len(stored) > 0:
-		return nil, &core.CorruptError{Path: filepath.Join(r.dir, nodedir.ReplicasName), Offset: -1,
-			Err: errors.New("the file is missing, but the store has logs of other machines")}
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	listed, err := nodedir.ReplicasOf(r.fs, r.dir, stored)
+	if err != nil {
 		return nil, err
 	}
-	r.replicas.Store(&found.Replicas)
+	r.replicas.Store(&listed)
 	return slices.DeleteFunc(stored, func(g core.GroupID) bool {
-		return slices.ContainsFunc(found.Replicas, func(o nodedir.Replica) bool { return o.Group == g })
+		return g == core.DefaultGroup ||
+			slices.ContainsFunc(listed, func(o nodedir.Replica) bool { return o.Group == g })
 	}), nil
 }
 
