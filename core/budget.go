@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 )
 
@@ -21,6 +22,10 @@ type Budget struct {
 	refusal  error
 	used     atomic.Int64
 	refusals atomic.Uint64
+
+	overShare error // wraps refusal
+	mu        sync.Mutex
+	held      map[Credentials]int64 // by the Key of those that Hold.ChargeTo has named
 }
 
 // NewBudget returns a budget with a limit. The default, for zero, is a quarter of the memory limit
@@ -31,8 +36,26 @@ func NewBudget(limitBytes int) *Budget {
 		memory := debug.SetMemoryLimit(-1) // returns the limit without changing it
 		limit = min(max(memory/4, minBudgetBytes), maxBudgetBytes)
 	}
-	return &Budget{limit: limit, refusal: fmt.Errorf("%w: the requests and unread replies of all "+
-		"clients would hold more than %d bytes", ErrBusy, limit)}
+	refusal := fmt.Errorf("%w: the requests and unread replies of all clients would hold more than "+
+		"%d bytes", ErrBusy, limit)
+	return &Budget{
+		limit: limit, refusal: refusal, held: map[Credentials]int64{},
+		overShare: fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
+	}
+}
+
+// charge counts n more bytes for a user, or fewer, and returns what the user holds then.
+func (b *Budget) charge(user *Credentials, n int) int64 {
+	key := user.Key()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	own := b.held[key] + int64(n)
+	if own == 0 {
+		delete(b.held, key)
+	} else {
+		b.held[key] = own
+	}
+	return own
 }
 
 // Add counts n more bytes, or fewer if n is negative, and returns the bytes in use.
@@ -53,7 +76,7 @@ func (b *Budget) tryAdd(n int, most int64) bool {
 }
 
 // Refusal returns the ErrBusy for a client that is refused memory. It returns the same value each
-// time.
+// time. The refusal of a user who exceeds a share wraps it.
 func (b *Budget) Refusal() error { return b.refusal }
 
 // Refusals returns how often a Hold was refused for lack of room.

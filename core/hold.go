@@ -17,10 +17,41 @@ const holdStep = 4 << 10
 //
 // A Hold may exceed these while all others have at most 1/4·limit. Otherwise a request that needs
 // more than the limit would be refused forever.
+//
+// Users share 6/8·limit as ExceedsShare says, and 7/8·limit for Overdraw. One user can thus neither
+// keep large requests from beginning, nor make the budget short.
 type Hold struct {
 	Budget *Budget
 	bytes  int
+	user   *Credentials // nil: anonymous
 }
+
+// maxCopies is how often a request may be in memory at once, in all its forms.
+const maxCopies = 8
+
+// ChargeTo counts what is held, now and later, in the share of the user with these credentials. Nil
+// stands for an anonymous client, which has no share. The error is that of Take if the user then
+// exceeds the share; the bytes count in any case.
+func (h *Hold) ChargeTo(user *Credentials) error {
+	n, former := counted(h.bytes), h.user
+	if h.user = user; n == 0 || h.Budget == nil {
+		return nil
+	}
+	if former != nil {
+		h.Budget.charge(former, -n)
+	}
+	if user == nil {
+		return nil
+	}
+	b := h.Budget
+	if own := b.charge(user, n); own > int64(n) && ExceedsShare(own, b.Used(), b.limit/8*6) {
+		return b.overShare
+	}
+	return nil
+}
+
+// Sibling returns an empty Hold with the same budget and user.
+func (h *Hold) Sibling() Hold { return Hold{Budget: h.Budget, user: h.user} }
 
 // Take counts n more bytes for a request or reply of the given size. If there is no room, it counts
 // nothing and returns an ErrBusy that names the limit.
@@ -45,11 +76,17 @@ func (h *Hold) Overdraw(n, size int) error { return h.take(n, size, 10) }
 
 func (h *Hold) take(n, size int, eighths int64) error {
 	if own := counted(h.bytes + n); own > counted(h.bytes) && h.Budget != nil {
+		more, limit := own-counted(h.bytes), h.Budget.limit
+		if h.user != nil && !h.takeShare(more, max(n, size), eighths) {
+			return h.Budget.overShare
+		}
 		if size <= SmallBytes {
 			eighths += 2
 		}
-		limit := h.Budget.limit
-		if !h.Budget.tryAdd(own-counted(h.bytes), max(limit/8*eighths, limit/4+int64(own))) {
+		if !h.Budget.tryAdd(more, max(limit/8*eighths, limit/4+int64(own))) {
+			if h.user != nil {
+				h.Budget.charge(h.user, -more)
+			}
 			return h.Budget.Refusal()
 		}
 	}
@@ -57,11 +94,30 @@ func (h *Hold) take(n, size int, eighths int64) error {
 	return nil
 }
 
+// takeShare counts n more bytes for the user, if they fit the share or are for the user's only
+// request.
+func (h *Hold) takeShare(n, size int, eighths int64) bool {
+	b, shared := h.Budget, h.Budget.limit/8*6
+	if eighths > 8 {
+		shared = b.limit / 8 * 7
+	}
+	own := b.charge(h.user, n)
+	isOnly := own == int64(counted(h.bytes)+n) && h.bytes/maxCopies <= size
+	if !isOnly && ExceedsShare(own, b.Used()+int64(n), shared) {
+		b.charge(h.user, -n)
+		b.refusals.Add(1)
+		return false
+	}
+	return true
+}
+
 // Set counts n bytes from now on, whether there is room or not. It is for memory that was freed,
 // and for small amounts that exist already.
 func (h *Hold) Set(n int) {
 	if more := counted(n) - counted(h.bytes); more != 0 && h.Budget != nil {
-		h.Budget.Add(more)
+		if h.Budget.Add(more); h.user != nil {
+			h.Budget.charge(h.user, more)
+		}
 	}
 	h.bytes = n
 }
