@@ -12,6 +12,10 @@ import (
 // default queue of a transport, which would drop one silently: its caller would wait ForwardTicks.
 const maxLargeForwards = 24 << 20
 
+// minSharedForward is the size from which a request counts in its user's share of maxLargeForwards.
+// Config.MaxForwards smaller ones fit the queue of a transport.
+const minSharedForward = 1 << 10
+
 // forwards holds the requests that were forwarded to a leader and are not answered yet.
 //
 // Invariants:
@@ -28,6 +32,9 @@ type forwards struct {
 
 	groups int // number of groups that share the limits
 	parts  map[core.GroupID]*forwardsPart
+
+	users  map[string]int64 // the sum of forwarded.shared by user
+	shared int64            // and of all users
 }
 
 // forwardsPart is what one group has in forwards.waiting.
@@ -49,6 +56,8 @@ type forwarded struct {
 	caller core.Caller
 	large  int // see largeBytes
 	part   *forwardsPart
+	user   string
+	shared int64 // see sharedBytes
 }
 
 type deadline struct {
@@ -59,6 +68,7 @@ type deadline struct {
 func newForwards(limit int) forwards {
 	return forwards{
 		limit: limit, waiting: make(map[uint64]forwarded), parts: make(map[core.GroupID]*forwardsPart),
+		users: make(map[string]int64),
 	}
 }
 
@@ -72,11 +82,23 @@ func (f *forwards) part(g core.GroupID) *forwardsPart {
 
 // full reports whether there is no room for a request.
 func (f *forwards) full(q *core.Request) bool {
+	if n := sharedBytes(q); n > 0 && f.users[q.User] > 0 &&
+		core.ExceedsShare(f.users[q.User]+n, f.shared+n, maxLargeForwards) {
+		return true
+	}
 	own, size := f.part(q.Group), largeBytes(q)
 	large := fair.Share(maxLargeForwards, f.large-own.large, f.groups)
 	return own.requests >= fair.Share(f.limit, len(f.waiting)-own.requests, f.groups) ||
 		f.large > 0 && size > max(0, maxLargeForwards-f.large) ||
 		own.large > 0 && size > max(0, large-own.large)
+}
+
+// sharedBytes returns what a request counts in the share of its user.
+func sharedBytes(q *core.Request) int64 {
+	if q.User == "" || len(q.Data) < minSharedForward {
+		return 0
+	}
+	return int64(len(q.Data))
 }
 
 // largeBytes returns what a request counts towards maxLargeForwards.
@@ -92,7 +114,11 @@ func (f *forwards) add(token uint64, g core.GroupID, to core.NodeID, q *core.Req
 		f.sweep()
 	}
 	own := f.part(g)
-	f.waiting[token] = forwarded{g, to, q.Token, q.Caller, largeBytes(q), own}
+	f.waiting[token] = forwarded{g, to, q.Token, q.Caller, largeBytes(q), own, q.User, sharedBytes(q)}
+	if n := sharedBytes(q); n > 0 {
+		f.users[q.User] += n
+		f.shared += n
+	}
 	own.requests, own.large = own.requests+1, own.large+largeBytes(q)
 	f.large += largeBytes(q)
 	f.order.Push(deadline{token, f.clock})
@@ -125,6 +151,12 @@ func (f *forwards) take(token uint64, g core.GroupID) (forwarded, bool) {
 
 func (f *forwards) remove(token uint64, w *forwarded) {
 	delete(f.waiting, token)
+	if w.shared > 0 {
+		f.shared -= w.shared
+		if f.users[w.user] -= w.shared; f.users[w.user] == 0 {
+			delete(f.users, w.user)
+		}
+	}
 	f.large -= w.large
 	w.part.requests, w.part.large = w.part.requests-1, w.part.large-w.large
 }

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"fmt"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/internal/ring"
 )
@@ -98,19 +100,55 @@ func (g *group) fresherThan(now moment, maxStale int64) (core.Index, bool) {
 
 // waitForIndex makes a read wait until the machine has been given its index.
 func (g *group) waitForIndex(r read, out *Effects) {
-	if len(g.ready) >= maxParked {
-		for i := range r.requests {
-			g.answer(r.requests[i].Caller, r.requests[i].Token, core.ErrBusy, out)
-		}
+	var err error
+	switch {
+	case len(g.ready) >= maxParked:
+		err = core.ErrBusy
+	case len(g.ready) >= maxParked/2 && g.exceedsParked(r.waiter()):
+		err = errParked
+	default:
+		g.ready = append(g.ready, r)
 		return
 	}
-	g.ready = append(g.ready, r)
+	for i := range r.requests {
+		g.answer(r.requests[i].Caller, r.requests[i].Token, err, out)
+	}
+}
+
+var errParked = fmt.Errorf("%w: the user has more than a share of the queries that wait for an "+
+	"index", core.ErrBusy)
+
+// waiter returns the user who has asked for the index of a read, or an empty string.
+func (r *read) waiter() string {
+	if len(r.requests) != 1 || r.requests[0].AtLeast != r.index {
+		return ""
+	}
+	return r.requests[0].User
+}
+
+// exceedsParked reports whether a user has no room for another read that waits for the machine.
+// Otherwise it counts the read.
+func (g *group) exceedsParked(user string) bool {
+	if user == "" {
+		return false
+	}
+	if g.parked == nil {
+		g.parked = map[string]int64{}
+		for i := range g.ready {
+			g.parked[g.ready[i].waiter()]++
+		}
+	}
+	if core.ExceedsShare(g.parked[user]+1, int64(len(g.ready)+1), maxParked) {
+		return true
+	}
+	g.parked[user]++
+	return false
 }
 
 // tickReads fails reads whose index has not been reached for limit ticks, and marks gathered
 // queries as overdue.
 func (g *group) tickReads(limit int, out *Effects) {
-	g.overdue = len(g.gathered) > 0
+	g.overdue, g.parked = len(g.gathered) > 0, nil
 	kept := g.ready[:0]
 	for _, r := range g.ready {
 		if r.age++; r.age <= limit {

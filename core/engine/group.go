@@ -68,6 +68,7 @@ type group struct {
 	serving       int            // linearizable queries that the machine is answering
 	asked         ring.Ring[read]
 	ready         []read
+	parked        map[string]int64 // the reads in ready by user, during one tick; nil: not counted
 
 	fresh     freshness
 	readiness readiness

@@ -29,6 +29,7 @@ type machine struct {
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
 	leadership  leadership
 	queries     queryLoad
+	slow        slowUsers
 	drained     func() // see closeGroup; nil: the group is open
 
 	failed       bool             // an error occurred within a task: the state is undefined

@@ -57,6 +57,9 @@ func (m *machine) query(t *engine.Work) error {
 		m.answered += engine.Waited(t.Queries)
 		return nil
 	}
+	if err := m.divertSlow(t); err != nil {
+		return fmt.Errorf("take view at index %d: %w", m.at.Index, err)
+	}
 	index, leader, workers := m.at.Index, t.Leader, m.handler.config.QueryWorkers
 	share := max(minShare, (len(t.Queries)+workers-1)/workers)
 	all, open := t.Queries, (len(t.Queries)+share-1)/share
@@ -69,9 +72,8 @@ func (m *machine) query(t *engine.Work) error {
 		t.Queries = t.Queries[len(queries):]
 		m.queryWorker = (m.queryWorker + 1) % uint64(workers)
 		m.handler.workers.Go(Worker{WorkerQuery, m.group, m.queryWorker}, func() func() {
-			m.answer(queries, view, leader, index)
-			view.Release()
 			waited := engine.Waited(queries)
+			m.answerTimed(queries, view, leader, index)
 			clear(queries)
 			return func() {
 				var room []core.Request

@@ -155,17 +155,28 @@ func (h *Handler) drain() {
 		for i := range h.config.QueryWorkers {
 			workers = append(workers, Worker{WorkerQuery, m.group, uint64(i)})
 		}
-		left := len(workers)
-		passed := func() {
-			if left--; left == 0 && h.err == nil {
-				m.drained()
-			}
-		}
-		for _, w := range workers {
-			h.workers.Go(w, func() func() { return passed })
-		}
+		h.afterJobs(workers, func() { // which may have given jobs to the workers of slow users
+			h.afterJobs(m.slow.workers(m.group, h.config.QueryWorkers), m.drained)
+		})
 		return true
 	})
+}
+
+// afterJobs calls then once the workers have ended the jobs that they have now, unless the handler
+// has failed by then.
+func (h *Handler) afterJobs(workers []Worker, then func()) {
+	left := len(workers)
+	if left == 0 {
+		then()
+	}
+	passed := func() {
+		if left--; left == 0 && h.err == nil {
+			then()
+		}
+	}
+	for _, w := range workers {
+		h.workers.Go(w, func() func() { return passed })
+	}
 }
 
 // erase removes the log of a closed group, then its machine and its snapshots. The other order
