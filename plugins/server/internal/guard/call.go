@@ -17,6 +17,9 @@ type call struct {
 	claims    string         // of an end user
 	note      string         // for the audit trail
 	usage     *usage         // the usage that it is charged to; nil: none
+	holder    *holder        // the share that it counts in; nil: none
+	isShared  bool           // it counts in shares.total
+	isPoll    bool           // it is charged to usage as a poll
 	isTrusted bool
 	isCurrent bool  // the node has applied all that was acknowledged when the call arrived
 	retried   uint8 // how often the node has tried to catch up for it
@@ -115,7 +118,10 @@ func (c *call) fail(err error) {
 // finish answers the client.
 func (c *call) finish(r core.Reply) {
 	if c.usage != nil {
-		c.usage.bytes.Add(-int64(len(c.request.Data)))
+		c.guard.settle(c, &r)
+	}
+	if c.isShared {
+		c.guard.shares.release(c)
 	}
 	c.request.Caller.Replied(c.request.Token, r)
 }

@@ -24,6 +24,9 @@ type batch struct {
 	// The calls of a connection share their credentials, which are checked once.
 	credentials *core.Credentials
 	who         identity
+
+	holder    *holder // of the last call that was counted by user
+	poolBytes int64   // the limit of its pool
 }
 
 func (g *Guard) newBatch() batch {
@@ -92,6 +95,9 @@ func (b *batch) authorize(c *call, in *intent) error {
 		b.credentials, b.who = from, who
 	}
 	c.user, c.claims = b.who.name, b.who.claims
+	if err := b.share(c); err != nil {
+		return err
+	}
 	if err := b.guard.charge(c, b.who.account.Quota, b.now, max(1, len(in.parts))); err != nil {
 		return err
 	}

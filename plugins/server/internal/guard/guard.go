@@ -1,6 +1,6 @@
 // Package guard checks the requests of a node's clients: who sends them, whether the user may, and
-// whether they fit the user's quota. It stamps commands with their user, and writes the audit
-// trail.
+// whether they fit the user's quota and share. It stamps commands with their user, and writes the
+// audit trail.
 //
 // The node's copy of the policy may be behind that of the leader. So before a request is refused,
 // the node catches up and checks it again; if it cannot catch up, the client is told to try again.
@@ -65,6 +65,7 @@ type Guard struct {
 	wasReady  atomic.Bool                   // the node has been up to date since its start
 	passwords *login.Queue[*call]
 	quotas    quotas
+	shares    shares
 	retries   retries
 	confirmed confirmed
 	buffers   sync.Pool // of *[]core.Request

@@ -5,27 +5,24 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// maxUsages bounds the usages, which outlast their users. Beyond it, all begin at zero again.
-const maxUsages = 2 * access.MaxUsers
-
 // quotas holds the usage of the users who have a quota.
 type quotas struct {
 	mu    sync.Mutex
 	users map[string]*usage
-	// endUsers are kept separately, because there can be enough of them to evict the other users'
-	// usage.
-	endUsers map[string]*usage
+	swept int // the number of users after the last sweep
 }
 
 // usage is a user's use of this node.
 type usage struct {
 	bytes       atomic.Int64 // size of unanswered calls
 	requests    bucket
+	polls       bucket          // counts only those that had news
 	connections map[string]bool // by remote address; some may already be closed
 }
 
@@ -47,25 +44,61 @@ func (b *bucket) fill(now core.Instant, rate, size float64) float64 {
 	return size - b.used
 }
 
+// wait returns the time until a bucket that was just filled has a token.
+func (b *bucket) wait(rate float64) time.Duration {
+	return time.Duration((b.used + 1 - b.size) / rate * float64(time.Second))
+}
+
+// isFull reports whether a bucket that refills within a second has all its tokens.
+func (b *bucket) isFull(now core.Instant) bool {
+	return b.size == 0 || b.fill(now, b.size, b.size) == b.size
+}
+
+// usageOf returns the usage of a user. Whenever their number has doubled, it forgets the users
+// whose usage is that of a new one. The caller holds quotas.mu.
+func (g *Guard) usageOf(user string, now core.Instant) *usage {
+	q := &g.quotas
+	if u := q.users[user]; u != nil {
+		return u
+	}
+	if q.users == nil {
+		q.users = map[string]*usage{}
+	}
+	if len(q.users) >= max(2*q.swept, firstSweep) {
+		maps.DeleteFunc(q.users, func(_ string, u *usage) bool {
+			maps.DeleteFunc(u.connections, func(a string, _ bool) bool { return !g.config.IsOpen(a) })
+			return len(u.connections) == 0 && u.bytes.Load() == 0 && u.requests.isFull(now) &&
+				u.polls.isFull(now)
+		})
+		q.swept = len(q.users)
+	}
+	q.users[user] = &usage{connections: map[string]bool{}}
+	return q.users[user]
+}
+
+// settle ends the charge of a call that is answered.
+func (g *Guard) settle(c *call, r *core.Reply) {
+	if c.usage.bytes.Add(-int64(len(c.request.Data))); c.isPoll && hasNews(r) {
+		g.quotas.mu.Lock()
+		defer g.quotas.mu.Unlock()
+		c.usage.polls.used++
+	}
+}
+
 // charge counts a call as n requests against the quota of its user, once. It may overdraw the
-// bucket, which then takes longer to fill. The error is an access.QuotaError.
+// bucket, which then takes longer to fill. A poll has a bucket of its own, and counts when it is
+// answered. The error is an access.QuotaError.
 func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 	if q == (access.Quota{}) || c.usage != nil {
 		return nil
 	}
+	c.isPoll = q.Requests > 0 && isPoll(&c.request)
 	g.quotas.mu.Lock()
 	defer g.quotas.mu.Unlock()
-	byUser := &g.quotas.users
-	if c.claims != "" {
-		byUser = &g.quotas.endUsers
-	}
-	u := (*byUser)[c.user]
-	if u == nil {
-		u = &usage{connections: map[string]bool{}}
-		if *byUser == nil || len(*byUser) >= maxUsages {
-			*byUser = map[string]*usage{}
-		}
-		(*byUser)[c.user] = u
+	u := g.usageOf(c.user, now)
+	b, rate, unit := &u.requests, float64(q.Requests), "requests a second"
+	if c.isPoll {
+		b, rate, unit, n = &u.polls, rate*pollsPerRequest, "updates of streams a second", 0
 	}
 	size, held := int64(len(c.request.Data)), u.bytes.Load()
 	switch {
@@ -73,10 +106,10 @@ func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 		return exceeded(c.user, q.Connections, "connections")
 	case q.Bytes > 0 && held > 0 && held+size > q.Bytes: // a single request always fits
 		return exceeded(c.user, q.Bytes, "bytes in flight")
-	case q.Requests > 0 && u.requests.fill(now, float64(q.Requests), float64(q.Requests)) < 1:
-		return exceeded(c.user, q.Requests, "requests a second")
+	case q.Requests > 0 && b.fill(now, rate, rate) < 1:
+		return core.WithRetryAfter(exceeded(c.user, int64(rate), unit), b.wait(rate))
 	case q.Requests > 0:
-		u.requests.used += float64(n)
+		b.used += float64(n)
 	}
 	u.bytes.Add(size)
 	c.usage = u

@@ -24,13 +24,28 @@ const (
 )
 
 // backlog counts the calls in a queue.
-type backlog struct{ calls, bytes int }
+type backlog struct {
+	calls, bytes int
+	weight       int64
+	held         map[core.Credentials]int64 // the weight by sender, who may not be known as a user
+}
 
 // add counts a call if there is room for it.
 func (b *backlog) add(c *call) bool {
 	if b.calls >= maxWaiting || b.bytes >= maxWaitingBytes {
 		return false
 	}
+	if from := c.request.Credentials; from != nil && b.weight >= uncountedBytes {
+		if b.held == nil {
+			b.held = map[core.Credentials]int64{}
+		}
+		own := b.held[from.Key()]
+		if own > 0 && core.ExceedsShare(own+c.weight(), b.weight+c.weight(), maxWaitingBytes) {
+			return false
+		}
+		b.held[from.Key()] = own + c.weight()
+	}
+	b.weight += c.weight()
 	b.calls, b.bytes = b.calls+1, b.bytes+len(c.request.Data)
 	return true
 }
