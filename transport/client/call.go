@@ -17,6 +17,8 @@ type call struct {
 	endpoint *endpoint
 	first    exchange // the exchange of the first attempt
 	done     func(Reply, error)
+
+	isCounted bool // in Client.shares
 }
 
 func newCall() any { return new(call) }
@@ -36,7 +38,7 @@ func (a *call) begin() bool {
 		return false
 	}
 	a.endpoint = endpoint
-	a.first.request, a.first.call = a.task.wire(), a
+	a.first.request, a.first.call, a.first.user = a.task.wire(), a, a.task.sharer()
 	return conn.start(&a.first, c.until(&a.task)) == nil
 }
 
@@ -60,7 +62,9 @@ func (a *call) retry() {
 
 func (a *call) end(r Reply, err error) {
 	c, done := a.client, a.done
-	c.pending.Add(-1)
+	if c.pending.Add(-1); a.isCounted {
+		c.shares.release(a.task.user)
+	}
 	*a = call{}
 	c.calls.Put(a)
 	done(r, err)

@@ -39,6 +39,7 @@ type Client struct {
 	calls     sync.Pool
 	sessions  sessions
 	pending   atomic.Int64 // unanswered requests sent by Go
+	shares    pendingShares
 
 	credentials []byte           // Config.Credentials, encoded
 	nobody      core.Credentials // always empty
@@ -72,6 +73,7 @@ func New(c Config) (*Client, error) {
 	}
 	client.exchanges.New, client.calls.New = newExchange, newCall
 	client.sessions.groups = make(map[sessionKey]*groupSessions)
+	client.shares.held = map[string]int64{}
 	client.life, client.cancel = context.WithCancel(context.Background())
 	client.endpoints.machine = c.Machine
 	client.endpoints.init(c.Endpoints, client.random)
@@ -107,8 +109,8 @@ func (c *Client) start(ctx context.Context, t task, done func(Reply, error)) {
 	a := c.calls.Get().(*call)
 	a.client, a.ctx, a.done, a.task = c, ctx, done, t
 	err := c.prepare(ctx, &a.task)
-	if c.pending.Add(1) > int64(c.config.MaxPending) && err == nil {
-		err = core.ErrBusy
+	if pending := c.pending.Add(1); err == nil {
+		err = a.admit(pending)
 	}
 	if err != nil {
 		a.end(Reply{}, err)

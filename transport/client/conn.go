@@ -47,7 +47,8 @@ var (
 // conn is a connection with many exchanges at once.
 //
 // Invariants, under mu:
-//  1. An exchange is in waiting[head:], without an id, or in flight, until it is settled.
+//  1. An exchange is deferred in its lane or in waiting[head:], without an id, or in flight, until
+//     it is settled.
 //  2. flight has at most welcome.Window exchanges. No id is used twice.
 //  3. out has the frames of the exchanges in flight whose ids are above taken, in order. The writer
 //     has not taken them, so they were certainly not sent. If stale is set, out also has frames of
@@ -72,6 +73,7 @@ type conn struct {
 	waiting      []*exchange
 	head         int
 	flight       flight
+	lanes        lanes
 	out          []byte
 	stale        bool
 	abandoned    []uint64 // ids of dropped queries that were sent; the writer cancels them
@@ -113,6 +115,7 @@ func dial(
 func newConn(link net.Conn, address string, welcome wire.Welcome) *conn {
 	c := &conn{link: link, address: address, welcome: welcome}
 	c.work.L = &c.mu
+	c.lanes.byUser, c.lanes.owed = map[string]*lane{}, map[uint64]*lane{}
 	c.timer = time.AfterFunc(time.Hour, c.expire) // expire returns at once
 	c.timer.Stop()
 	return c
@@ -180,10 +183,12 @@ func (c *conn) start(x *exchange, deadline time.Time) error {
 		return c.err
 	}
 	x.conn, x.deadline = c, deadline
-	if c.head == len(c.waiting) && c.room() {
+	switch {
+	case x.user != "" && c.defers(x):
+	case c.head == len(c.waiting) && c.room():
 		c.enqueue(x)
 		c.work.Signal()
-	} else {
+	default:
 		c.waiting = append(c.waiting, x)
 	}
 	if c.wake.IsZero() || deadline.Before(c.wake) {
@@ -211,6 +216,9 @@ func (c *conn) enqueue(x *exchange) {
 
 // fill puts waiting exchanges in flight, as far as there is room.
 func (c *conn) fill() {
+	if len(c.lanes.delayed) > 0 {
+		c.promote()
+	}
 	for c.head < len(c.waiting) && c.room() {
 		c.enqueue(c.waiting[c.head])
 		c.waiting[c.head] = nil
@@ -230,7 +238,13 @@ func (c *conn) drop(x *exchange, err error) {
 	c.flight.remove(x)
 	if x.request.ID > c.taken {
 		x.request.ID, c.stale = 0, true
-	} else if x.request.Op == wire.OpQuery {
+		c.lanes.leave(x.lane)
+		return
+	}
+	if x.user != "" {
+		c.lanes.owed[x.request.ID] = x.lane
+	}
+	if x.request.Op == wire.OpQuery {
 		c.abandoned = append(c.abandoned, x.request.ID)
 		c.work.Signal()
 	}
@@ -261,6 +275,9 @@ func (c *conn) cancel(x *exchange, err error) {
 		x.settled, x.err = true, err
 		if i := slices.Index(c.waiting[c.head:], x); i >= 0 {
 			c.waiting = slices.Delete(c.waiting, c.head+i, c.head+i+1)
+			c.lanes.leave(x.lane)
+		} else {
+			c.lanes.removeDeferred(func(other *exchange) bool { return other == x })
 		}
 	default:
 		c.drop(x, err)
@@ -293,6 +310,10 @@ func (c *conn) expire() {
 	}
 	left := slices.DeleteFunc(c.waiting[c.head:], overdue)
 	c.waiting = c.waiting[:c.head+len(left)]
+	for _, x := range late {
+		c.lanes.leave(x.lane)
+	}
+	c.lanes.removeDeferred(overdue)
 	for _, x := range c.flight.slots {
 		if x != nil && overdue(x) {
 			c.drop(x, errExpired)
@@ -458,11 +479,14 @@ func (c *conn) settle(replies []wire.Reply, settled []*exchange) {
 		if id := replies[i].ID; id <= c.taken { // there is no reply to what was not sent
 			if x := c.flight.find(id); x != nil {
 				c.flight.remove(x)
+				c.lanes.leave(x.lane)
 				x.settled, settled[i] = true, x
+			} else {
+				c.lanes.repay(id)
 			}
 		}
 	}
-	if c.head < len(c.waiting) {
+	if c.head < len(c.waiting) || len(c.lanes.delayed) > 0 {
 		c.fill()
 	}
 }
@@ -478,6 +502,10 @@ func (c *conn) fail(err error) {
 	c.err = fmt.Errorf("connection to %s: %w", c.address, err)
 	c.dead.Store(true)
 	lost := c.waiting[c.head:]
+	for _, l := range c.lanes.delayed {
+		lost = append(lost, l.deferred...)
+	}
+	c.lanes = lanes{}
 	for _, x := range c.flight.slots {
 		if x == nil {
 			continue

@@ -20,6 +20,9 @@ type exchange struct {
 	settled  bool
 	err      error // why there is no reply
 
+	user string // see task.sharer
+	lane *lane  // nil: it does not count in one
+
 	call  *call         // finish calls it, if it is not nil
 	reply *wire.Reply   // set by finish if call is nil
 	done  chan struct{} // finish sends to it if call is nil
