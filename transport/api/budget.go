@@ -29,7 +29,7 @@ func holdOf(ctx context.Context) *core.Hold {
 func withOwnHold(ctx, from context.Context) (context.Context, *core.Hold) {
 	own := new(core.Hold)
 	if h := holdOf(from); h != nil {
-		own.Budget = h.Budget
+		*own = h.Sibling()
 	}
 	return WithHold(ctx, own), own
 }
@@ -86,7 +86,6 @@ type countedAnswer struct {
 
 // Replied implements core.Caller.
 func (a *countedAnswer) Replied(_ uint64, r core.Reply) {
-	a.reply = core.Hold{Budget: a.budget}
 	n := len(r.Result.Value)
 	if err := TakeReply(&a.reply, a.kind, n, n); err != nil {
 		r.Result, r.Err = core.Result{}, err

@@ -136,14 +136,15 @@ func (s *Sender) Do(
 		if errors.Is(err, core.ErrUnknownOutcome) { // the service may notice the deadline first
 			s.wasUnknown, err = true, ctxerr.Mark(err, ctxerr.Of(ctx))
 		}
-		if s.counted != nil && err == s.counted.budget.Refusal() {
+		if s.counted != nil && errors.Is(err, s.counted.budget.Refusal()) {
 			return reply, err
 		}
-		if !retry.repeats(err) || retry.Reserve > 0 && !t.has(pause+retry.Reserve) {
+		wait := max(pause, core.RetryAfter(err))
+		if !retry.repeats(err) || retry.Reserve > 0 && !t.has(wait+retry.Reserve) {
 			return reply, err
 		}
 		select {
-		case <-time.After(min(pause, t.left())):
+		case <-time.After(min(wait, t.left())):
 		case <-ctx.Done():
 		case <-retry.Closed:
 			return reply, core.ErrClosed
@@ -167,7 +168,7 @@ func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, 
 		s.newCaller()
 	}
 	if s.counted != nil {
-		s.counted.kind = r.Kind
+		s.counted.kind, s.counted.reply = r.Kind, s.Hold.Sibling()
 	}
 	if r.Caller = s.caller; !t.end.IsZero() {
 		r.Deadline = t.end.UnixNano()

@@ -48,7 +48,7 @@ func isFinal(err error) bool {
 // isOverBudget reports whether the Hold of ctx had no room for a reply.
 func isOverBudget(ctx context.Context, err error) bool {
 	h := holdOf(ctx)
-	return h != nil && h.Budget != nil && err == h.Budget.Refusal()
+	return h != nil && h.Budget != nil && errors.Is(err, h.Budget.Refusal())
 }
 
 // linearizable returns a query whose answer proves that the node is in touch with a leader, and has

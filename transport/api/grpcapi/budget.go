@@ -16,6 +16,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 const (
@@ -23,6 +25,8 @@ const (
 	callBytes = 16 << 10
 	// queuedBytes is what gRPC keeps of a call until its reply is sent, without the metadata.
 	queuedBytes = 2 << 10
+	// refusedBytes is the least that a refused call counts for its pause.
+	refusedBytes = 256 << 10
 	// fieldBytes is the memory for a value of metadata, beside its text.
 	fieldBytes = 64
 )
@@ -30,13 +34,17 @@ const (
 // account counts the messages of a connection until they are sent. gRPC queues a message and
 // returns, so the end of a handler does not tell when that is.
 type account struct {
-	drop    func()       // closes the connection
-	calls   atomic.Int64 // in progress
-	written atomic.Int64 // bytes
+	link    net.Conn      // nil: the connection belongs to the HTTP API
+	drop    func()        // closes the connection
+	calls   atomic.Int64  // in progress
+	written atomic.Int64  // bytes
+	pause   atomic.Int64  // the time.Duration for which the next read waits
+	closed  chan struct{} // closed by close; nil without link
 
 	mu        sync.Mutex
 	unsent    core.Hold
 	isClosed  bool
+	hasUser   bool
 	isWatched bool // dropIfSlow is scheduled
 }
 
@@ -83,6 +91,9 @@ func (a *account) isIdle() bool {
 func (a *account) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if !a.isClosed && a.closed != nil {
+		close(a.closed)
+	}
 	a.isClosed = true
 	a.unsent.Release()
 }
@@ -123,6 +134,15 @@ func (q *queued) release() {
 type accountedConn struct {
 	net.Conn
 	account *account
+}
+
+// Read implements net.Conn.
+func (c accountedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.account.pause.Load() > 0 && err == nil {
+		pace.Sleep(c.account.closed, time.Duration(c.account.pause.Swap(0)))
+	}
+	return n, err
 }
 
 // Write implements net.Conn.
@@ -180,6 +200,31 @@ func (s *Server) admit(
 	a.calls.Add(1)
 	call.stop = context.AfterFunc(ctx, call.release)
 	return context.WithValue(ctx, admissionKey{}, call), nil
+}
+
+// rest delays the next request of a client that was refused memory, unless its connection has other
+// calls: see package pace.
+func (x *exchange) rest() {
+	if a := x.call.account; a.calls.Load() == 1 {
+		a.pause.Store(int64(x.server.pacer.Pause(max(x.hold.Bytes(), refusedBytes))))
+	}
+}
+
+// chargeTo counts a call in the shares of its user, and the connection too if that is its first.
+// isCounted is false if the admission of the call is being released.
+func (x *exchange) chargeTo(from *core.Credentials, isCounted bool) error {
+	a := x.call.account
+	a.mu.Lock()
+	if !a.hasUser {
+		a.hasUser = true
+		_ = a.unsent.ChargeTo(from) // messages that are queued cannot be refused
+	}
+	a.mu.Unlock()
+	socket.Claim(a.link, from)
+	if err := x.hold.ChargeTo(from); err != nil || !isCounted {
+		return err
+	}
+	return x.call.hold.ChargeTo(from)
 }
 
 func (c *admission) release() {

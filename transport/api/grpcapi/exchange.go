@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -69,18 +70,25 @@ func (s *Server) serve(
 		call: ctx.Value(admissionKey{}).(*admission), hold: core.Hold{Budget: s.node.Budget},
 		kind: core.RequestQuery,
 	}
-	if x.call.stop() {
+	isCounted := x.call.stop()
+	if isCounted {
 		defer x.call.release()
 	}
 	defer x.hold.Release()
 	x.ctx = api.WithHold(identify(ctx), &x.hold)
 	// gRPC would compress the answer to a compressed request, into a buffer that is not counted.
 	err := grpc.SetSendCompressor(ctx, encoding.Identity)
+	if from := core.CredentialsOf(x.ctx); err == nil && from != nil {
+		err = x.chargeTo(from, isCounted)
+	}
 	if err == nil {
 		err = x.guarded(handle)
 	}
 	if d.ServerStreams && s.ctx.Err() != nil && ctx.Err() == nil {
 		err = core.ErrClosed
+	}
+	if err != nil && errors.Is(err, s.node.Budget.Refusal()) {
+		x.rest()
 	}
 	return x.explain(err)
 }
@@ -104,6 +112,9 @@ func (x *exchange) explain(err error) error {
 		if text != "" {
 			trailer.Set(name, printable(shorten(text)))
 		}
+	}
+	if after := core.RetryAfter(err); after > 0 { // gRPC's own retries honour it
+		trailer.Set("grpc-retry-pushback-ms", fmt.Sprint(int64((after-1)/time.Millisecond+1)))
 	}
 	if err := grpc.SetTrailer(ctx, trailer); err != nil {
 		s.node.Log.Debug("set trailer", "err", err)

@@ -29,6 +29,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
@@ -70,6 +71,7 @@ type Server struct {
 	config Config
 	node   Node
 	grpc   *grpc.Server
+	pacer  pace.Pacer
 	ctx    context.Context // ended by Drain
 	drain  context.CancelFunc
 

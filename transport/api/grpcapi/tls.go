@@ -37,7 +37,7 @@ func (p portCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.Auth
 	if err != nil {
 		return nil, nil, err
 	}
-	a := &account{unsent: core.Hold{Budget: p.budget}}
+	a := &account{link: c, closed: make(chan struct{}), unsent: core.Hold{Budget: p.budget}}
 	accounted := accountedConn{link, a}
 	a.drop = func() { _ = accounted.Close() }
 	return accounted, connInfo{info, a}, nil

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
 const (
@@ -18,6 +20,9 @@ const (
 	// maxCookieToken is the longest token that browsers keep under that name.
 	maxCookieToken = 4096 - len(cookieName+"=")
 )
+
+// connKey is the key of the net.Conn in the context of a request.
+type connKey struct{}
 
 // guarded puts the credentials into the context of the request, and handles it by the rule of the
 // route.
@@ -30,6 +35,11 @@ func (r route) guarded(x *exchange) error {
 	if from != nil {
 		from.Address = x.request.RemoteAddr
 		x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
+		link, _ := x.request.Context().Value(connKey{}).(net.Conn)
+		socket.Claim(link, from)
+		if err := x.hold.ChargeTo(from); err != nil {
+			return err
+		}
 	}
 	x.path = r.path()
 	err := r.onMachine(x)

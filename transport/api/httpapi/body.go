@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 // firstBytes is the first size of the buffer for a body, unless the body is known to be shorter.
@@ -85,6 +86,10 @@ func (x *exchange) discardBody() {
 		return
 	}
 	_ = x.control.Flush()
+	pause := x.server.pacer.Pause(int(min(max(x.request.ContentLength, 0), api.MaxBodyBytes)))
+	if pace.Sleep(x.request.Context().Done(), pause); pause == pace.Longest {
+		return // more is refused than can be read
+	}
 	_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))
 	_, _ = io.CopyN(io.Discard, x.request.Body, 2*api.MaxBodyBytes)
 }

@@ -46,6 +46,7 @@ type excessKey struct{}
 
 // markExcess is http.Server.ConnContext: see core.Protocol.Probes.
 func markExcess(ctx context.Context, c net.Conn) context.Context {
+	ctx = context.WithValue(ctx, connKey{}, c)
 	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
 		c = encrypted.NetConn()
 	}

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
+	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -26,7 +29,8 @@ func problem(status int, name, format string, args ...any) error {
 func (x *exchange) fail(err error) {
 	status, body := explain(err)
 	if status == http.StatusServiceUnavailable {
-		x.w.Header().Set("Retry-After", "1")
+		seconds := max(1, (core.RetryAfter(err)+time.Second-1)/time.Second)
+		x.w.Header().Set("Retry-After", strconv.FormatInt(int64(seconds), 10))
 	}
 	if status == http.StatusUnauthorized { // with Basic, browsers would keep the password
 		x.w.Header().Set("WWW-Authenticate", `Bearer realm="tidelock"`)

@@ -23,8 +23,8 @@ type Limit struct {
 
 // Exceeded returns the error for a guess beyond the limit.
 func (l Limit) Exceeded() error {
-	return access.QuotaError(
-		fmt.Sprintf("too many wrong passwords: after %d, at most one in %v", l.Burst, l.Interval))
+	return core.WithRetryAfter(access.QuotaError(fmt.Sprintf(
+		"too many wrong passwords: after %d, at most one in %v", l.Burst, l.Interval)), l.Interval)
 }
 
 // Guesses counts the passwords that were tried for each name. The zero value has none. It is not

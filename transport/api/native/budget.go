@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 const (
@@ -88,10 +89,25 @@ func (c *conn) Grow(n, size int) error {
 	defer c.mu.Unlock()
 	if err := c.held.Buffer(max(c.counted(n-c.arriving)-c.held.Bytes(), 0), size); err != nil {
 		c.server.budget.wake()
+		if size > core.SmallBytes {
+			c.refused = size
+		}
 		return err
 	}
 	c.arriving, c.grewAt = n, time.Now()
 	return nil
+}
+
+// rest delays the next request of a client that was refused a large one: see package pace. A
+// connection that also carries other requests may be that of a gateway, and is read on.
+func (c *conn) rest() {
+	pause := c.server.pacer.Pause(c.refused)
+	c.mu.Lock()
+	isAlone := c.asked == 0 && c.users < severalUsers
+	c.mu.Unlock()
+	if c.refused = 0; isAlone {
+		pace.Sleep(c.server.life.Done(), pause)
+	}
 }
 
 // IsShort implements wire.Meter. Idle connections keep no buffers beyond half of the budget.

@@ -36,6 +36,7 @@ var (
 	errNoCluster = errors.New("the gateway reaches no node")
 	errGrace     = errors.New("grace period is over")
 	errBacklog   = errors.New("client does not read its replies")
+	errCrowded   = fmt.Errorf("%w: large replies fill the connection of the gateway", core.ErrBusy)
 )
 
 // phase is the state of a connection. It never decreases.
@@ -69,6 +70,7 @@ type conn struct {
 	// Used by the reader only.
 	frames  *wire.Reader
 	timed   bool // a deadline is set
+	refused int  // the size of the last large request of the batch that the budget had no room for
 	batch   []core.Request
 	answers []wire.Reply
 	guarded []statusRequest
@@ -103,6 +105,9 @@ type conn struct {
 	arriving    int       // capacity of the buffer for requests; the reader reads it without mu
 	grewAt      time.Time // when arriving last changed
 	isPartial   bool      // the reader waits for the rest of a request
+
+	users int               // how many have sent requests; the reader reads it without mu
+	first *core.Credentials // to whom held is charged
 }
 
 func newConn(s *Server, link net.Conn) *conn {
@@ -308,6 +313,9 @@ func (c *conn) read() error {
 		c.submit(err)
 		if err != nil {
 			return err
+		}
+		if c.refused > 0 {
+			c.rest()
 		}
 	}
 }

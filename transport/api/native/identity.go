@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -49,7 +50,29 @@ func (c *conn) setCredentials(from core.Credentials) {
 	if from != (core.Credentials{}) {
 		from.Address = c.link.RemoteAddr().String()
 		c.from.credentials = new(from)
+		if c.users < severalUsers {
+			c.chargeTo(c.from.credentials)
+		}
 	}
+}
+
+// severalUsers is the highest conn.users.
+const severalUsers = 2
+
+// chargeTo counts the connection in the shares of its user. One with several users is that of a
+// gateway, and has a share of its own.
+func (c *conn) chargeTo(from *core.Credentials) {
+	socket.Claim(c.link, from)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.users > 0 && c.first.Key() == from.Key() {
+		return
+	}
+	if c.users++; c.users == severalUsers {
+		from = &core.Credentials{Gateway: from.Address}
+	}
+	c.first = from
+	_ = c.held.ChargeTo(from) // only further bytes are refused
 }
 
 // guardedBytes is the memory for a call of guardedStatus, mostly its stack.

@@ -51,6 +51,8 @@ func (c *conn) reply(r *wire.Reply, kind core.RequestKind, asked int) {
 		r.Outcome, r.Code, r.Message, r.Value = wire.OutcomeBusy, "", err.Error(), nil
 		if kind != core.RequestQuery {
 			r.Outcome = wire.OutcomeReplyTooLarge
+		} else {
+			r.Index = 0 // of a refusal, it is a time
 		}
 	}
 	c.out = r.AppendFrame(c.out)
@@ -73,6 +75,10 @@ func (c *conn) makeRoom(r *wire.Reply, kind core.RequestKind) error {
 	n, used := size+len(r.API)+wire.MaxHeadBytes, len(c.out)
 	if size <= freeBytes && used < partBytes || used+n <= cap(c.out) {
 		return nil
+	}
+	if c.users == severalUsers && kind == core.RequestQuery && size > core.SmallBytes &&
+		c.pending+used > 0 && c.pending+used+size > c.server.config.MaxPendingBytes/2 {
+		return errCrowded // or one user could have the connection of all closed
 	}
 	isFull := used > 0 && used+size > partBytes
 	room := max(used+n, min(2*used, partBytes))

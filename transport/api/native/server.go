@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
@@ -37,6 +38,7 @@ type Server struct {
 	welcome  wire.Welcome
 	name     string // the cluster's name
 	budget   budget
+	pacer    pace.Pacer
 
 	life    context.Context // ends with Close
 	cancel  context.CancelFunc

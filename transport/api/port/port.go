@@ -10,7 +10,8 @@
 // connection that begins with other bytes receives a list of the protocols, and is closed.
 //
 // A connection that has sent nothing stays open, because pools connect ahead of use. After 5 s it
-// gives its slot to a new connection that finds the port full.
+// gives its slot to a new connection that finds the port full. Otherwise the user or host with the
+// most connections does: see holders.go.
 //
 // With Config.TLS the port does the handshake. Then the names that the client has offered in it
 // (ALPN) select the protocol, or else the first decrypted bytes. Such a connection has the method
@@ -69,6 +70,9 @@ type Port struct {
 	excess []*conn        // the conns beyond MaxConns, oldest first; they use no slot
 	silent list.List      // the conns with a slot that have sent nothing, oldest first
 	closed bool
+
+	holders map[core.Credentials]*holder // of the conns with a slot
+	large   map[*holder]bool             // those for which holdsMany is true
 }
 
 // New returns a port that owns a listener. It accepts connections from Start on.
@@ -77,7 +81,10 @@ func New(l net.Listener, c Config) *Port {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Port{config: c, listener: l, conns: make(map[*conn]bool), remote: map[string]int{}}
+	return &Port{
+		config: c, listener: l, conns: make(map[*conn]bool), remote: map[string]int{},
+		holders: map[core.Credentials]*holder{}, large: map[*holder]bool{},
+	}
 }
 
 // Share returns the listener of a protocol. Close of that listener ends this share only.
@@ -160,7 +167,10 @@ func (p *Port) Route(link net.Conn) {
 		_ = link.Close()
 		return
 	}
-	if c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.evict(); c.isExcess {
+	c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.evict() && !p.displace(c)
+	if !c.isExcess {
+		p.hold(c, hostOf(c))
+	} else {
 		if len(p.excess) == maxRefused { // silent ones must not keep a probe out
 			oldest := p.excess[0]
 			p.forget(oldest)
@@ -175,6 +185,9 @@ func (p *Port) Route(link net.Conn) {
 
 // route reads the first bytes of a connection.
 func (p *Port) route(c *conn) {
+	if err := endWhenDead(c.Conn); err != nil {
+		p.config.Logger.Debug("set the timeout of a client", "from", c.from, "err", err)
+	}
 	link, s, err := p.open(c)
 	switch {
 	case err != nil: // it has said nothing, or its handshake has failed
@@ -227,6 +240,7 @@ func (p *Port) forget(c *conn) {
 	}
 	delete(p.conns, c)
 	p.endSilence(c)
+	p.release(c)
 	if c.isExcess {
 		p.excess = slices.DeleteFunc(p.excess, func(o *conn) bool { return o == c })
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -91,6 +92,10 @@ type conn struct {
 
 	silence     *list.Element // in Port.silent; nil: not there; guarded by Port.mu, as is the next
 	silentSince time.Time
+
+	holder    *holder       // nil: it has no slot; guarded by Port.mu, as is the next
+	held      *list.Element // in holder.conns
+	isClaimed atomic.Bool
 }
 
 // Read implements net.Conn.

@@ -59,6 +59,7 @@ func (c *conn) whileBlocked(
 	}
 	c.flush()
 	held := c.server.newLasting() // also for what the connection keeps meanwhile
+	held.chargeTo(c.login.Load())
 	size := len(one.data) + len(wait.Topics)*subscriptionBytes + c.work.Bytes() + c.in.hold.Bytes()
 	if err := held.take(size); err != nil { // the command has taken nothing
 		c.w.error(errorText(err))

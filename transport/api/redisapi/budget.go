@@ -1,6 +1,9 @@
 package redisapi
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/socket"
+)
 
 const (
 	// argumentBytes is the memory for an argument beside its text: a slice, and a string or a key.
@@ -22,6 +25,28 @@ type lasting struct {
 
 func (s *Server) newLasting() lasting {
 	return lasting{core.Hold{Budget: s.budget}, core.Hold{Budget: s.lasting}}
+}
+
+// chargeTo counts what l holds in the shares of a user. Only further bytes are refused.
+func (l *lasting) chargeTo(who *core.Credentials) {
+	_, _ = l.all.ChargeTo(who), l.share.ChargeTo(who)
+}
+
+// chargeTo counts the connection and its memory in the shares of a user, who may be nil.
+func (c *conn) chargeTo(who *core.Credentials) {
+	socket.Claim(c.link, who)
+	c.server.hub.mu.Lock()
+	c.tracked.chargeTo(who)
+	c.server.hub.mu.Unlock()
+	for _, h := range [...]*core.Hold{&c.in.hold, &c.w.hold, &c.work} {
+		_ = h.ChargeTo(who) // only further bytes are refused
+	}
+	for _, l := range [...]*lasting{&c.queued, &c.subscribed, &c.in.earlyHold} {
+		l.chargeTo(who)
+	}
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	_ = c.out.counted.ChargeTo(who)
 }
 
 // take counts n more bytes, or returns a core.ErrBusy.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -88,5 +89,9 @@ func errorText(err error) string {
 	case errors.Is(err, core.ErrTooLarge):
 		return "ERR " + err.Error()
 	}
-	return "TRYAGAIN the command was not carried out: " + err.Error()
+	text := "TRYAGAIN the command was not carried out: " + err.Error()
+	if after := core.RetryAfter(err); after > 0 {
+		text += fmt.Sprintf("; retry after %d ms", int64((after-1)/time.Millisecond+1))
+	}
+	return text
 }

@@ -31,7 +31,9 @@ func (c *conn) logIn(who *core.Credentials) {
 	c.session = clientSession{server: c.server, credentials: who}
 	c.session.sender.HasLeft = c.hangUp.hasLeft
 	c.session.sender.Hold = &c.work
-	c.login.Store(who)
+	if former := c.login.Swap(who); former != who {
+		c.chargeTo(who)
+	}
 }
 
 // guarded calls handle if a client may use a route.

@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 const (
@@ -67,6 +68,7 @@ type Server struct {
 	hub           *hub
 	named         *named // replaces service and hub; it has an inner Server with both
 
+	pacer     pace.Pacer
 	budget    *core.Budget // shared by all clients
 	lasting   *core.Budget // the half of budget that lasting holds may use
 	processed atomic.Int64 // number of commands

@@ -75,7 +75,8 @@
 //	                it, an empty from is a missing one
 //
 // If access control refuses a status request, the failure has the public part of the status as its
-// value.
+// value. With OutcomeBusy, index is the time in ms before which the request would be refused again;
+// zero: unknown, as from servers before 0.4.
 //
 // A client may have as many requests in flight as the window allows; replies arrive in any order.
 // Encoders write the shortest form of each number and length; decoders accept every form.

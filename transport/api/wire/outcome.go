@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -96,6 +97,9 @@ func (r *Reply) setError(err error) {
 	}
 	if errors.Is(err, access.ErrQuota) {
 		r.Code = CodeQuota
+	}
+	if r.Outcome == OutcomeBusy {
+		r.Index = core.Index((core.RetryAfter(err) + time.Millisecond - 1) / time.Millisecond)
 	}
 	var notLeader *core.NotLeaderError
 	if errors.As(err, &notLeader) && notLeader.Leader != 0 {

@@ -1,0 +1,44 @@
+// Package pace slows down the clients whose large requests a server has refused for lack of memory.
+// The server has to read a request even to refuse it. If clients repeated them at once, that would
+// take all processor time from the requests that were admitted.
+package pace
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// bytesPerSecond is the rate at which a server refuses requests, after as many bytes at once.
+	bytesPerSecond = 64 << 20
+	// Longest is the longest pause. It is shorter than the time that clients have for a write.
+	Longest = 8 * time.Second
+)
+
+// Pacer belongs to one server. The zero value is ready for use, from several goroutines.
+type Pacer struct {
+	mu   sync.Mutex
+	next time.Time // when the bytes that were refused so far are paid for
+}
+
+// Pause counts a refused request, and returns how long its connection is not to be read.
+func (p *Pacer) Pause(bytes int) time.Duration {
+	now := time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	pause := p.next.Sub(now)
+	pause = min(max(pause, -time.Second)+time.Duration(bytes)*time.Second/bytesPerSecond, Longest)
+	p.next = now.Add(pause)
+	return max(pause, 0)
+}
+
+// Sleep waits for d, or until done is closed.
+func Sleep(done <-chan struct{}, d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	select {
+	case <-time.After(d):
+	case <-done:
+	}
+}

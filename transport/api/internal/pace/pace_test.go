@@ -1,0 +1,22 @@
+package pace
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPausesKeepToTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p Pacer
+		for range 2 {
+			for i := range 12 {
+				want := min(time.Duration(i)*time.Second, Longest)
+				if got := p.Pause(bytesPerSecond); got != want {
+					t.Errorf("refusal %d: got %v, want %v", i, got, want)
+				}
+			}
+			Sleep(nil, Longest+time.Second)
+		}
+	})
+}

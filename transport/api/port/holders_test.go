@@ -1,0 +1,77 @@
+package port
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// remote is a connection from an address.
+type remote struct {
+	net.Conn
+	from string
+}
+
+func (r remote) RemoteAddr() net.Addr {
+	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(r.from))
+}
+
+type noListener struct{ net.Listener }
+
+func (noListener) Close() error { return nil }
+
+func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
+	const limit = 16
+	for _, c := range []struct {
+		name, user, host string // the user of the first connections; the host of the last
+		want             bool
+	}{
+		{"a user", "bob", "10.0.0.1", true},
+		{"a host, to another", "", "10.0.0.2", true},
+		{"a host, to itself", "", "10.0.0.1", false},
+		{"many users", "user %d", "10.0.0.2", false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := New(noListener{}, Config{MaxConns: limit})
+			defer p.Close()
+			served := p.Share(core.Protocol{}).(*share).conns
+			connect := func(host string, n int) *conn {
+				ours, theirs := net.Pipe()
+				p.Route(remote{theirs, fmt.Sprint(host, ":", 1+n)})
+				_, _ = ours.Write([]byte("TLK"))
+				synctest.Wait()
+				select {
+				case link := <-served:
+					return link.(*conn)
+				default:
+					_ = ours.Close()
+					return nil
+				}
+			}
+			var links []*conn
+			for n := range limit {
+				if links = append(links, connect("10.0.0.1", n)); c.user == "bob" {
+					links[n].Claim(&core.Credentials{Token: c.user, Address: links[n].from})
+				} else if c.user != "" {
+					links[n].Claim(&core.Credentials{Token: fmt.Sprintf(c.user, n)})
+				}
+			}
+			last := connect(c.host, limit)
+			if got := last != nil; got != c.want || p.IsOpen(links[limit-1].from) == c.want {
+				t.Errorf("%s: the new connection is served: %v, want %v", c.name, got, c.want)
+			}
+			for _, link := range append(links, last) {
+				if link != nil {
+					_ = link.Close()
+				}
+			}
+			if n := len(p.holders) + len(p.large); n > 0 {
+				t.Errorf("%s: %d holders are left", c.name, n)
+			}
+		})
+	}
+}
