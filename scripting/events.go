@@ -2,11 +2,12 @@ package scripting
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -34,7 +35,25 @@ func (v *view) history(a *arguments) core.Result {
 	if err := q.read(&a.c); err != nil {
 		return script.Failed(BadArguments, eventsQuery+": "+err.Error())
 	}
-	return core.Result{Value: q.answer(v.effects)}
+	return core.Result{Value: q.answer(v)}
+}
+
+// events yields the events from a position on that the sender of the query may see, each with its
+// size. Queries read events only through it.
+func (v *view) events(index core.Index, number uint32) iter.Seq2[Event, int] {
+	return func(yield func(Event, int) bool) {
+		for event, size := range effects.Events(v.effects, index, number) {
+			if !v.hides(event.Topic) && !yield(event, size) {
+				return
+			}
+		}
+	}
+}
+
+// hides reports whether the sender of the query is an end user who may not see a topic.
+func (v *view) hides(topic string) bool {
+	watching := core.Action{Kind: access.Topic, Name: topic}
+	return v.request.Claims != "" && !access.IsForEndUsers(watching)
 }
 
 // listing has the arguments of eventsQuery or changesQuery.
@@ -81,8 +100,8 @@ func (q *listing) read(c *script.Call) error {
 }
 
 // answer lists events of a view up to the limits.
-func (q *listing) answer(v *state.View) []byte {
-	for event, size := range effects.Events(v, q.index, q.number) {
+func (q *listing) answer(v *view) []byte {
+	for event, size := range v.events(q.index, q.number) {
 		if full := q.size+size > maxListedSize && q.found > 0; full || q.found == q.limit {
 			break
 		}
@@ -91,7 +110,7 @@ func (q *listing) answer(v *state.View) []byte {
 			q.add(event)
 		}
 	}
-	return q.page(effects.First(v), true)
+	return q.page(effects.First(v.effects), true)
 }
 
 // page encodes the answer. It has no first if it is not known from which index on nothing was

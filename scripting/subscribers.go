@@ -183,6 +183,9 @@ func (v *view) receivers(a *arguments) core.Result {
 	if f != nil {
 		return core.Result{Failure: f}
 	}
+	if v.hides(topic) {
+		return core.Result{Value: value.AppendNumber(nil, 0)}
+	}
 	n := v.subscribers.of(topic, index, now)
 	for pattern, more := range v.subscribers.all(1, index, now) {
 		if names.Matches(pattern, topic) {

@@ -25,7 +25,7 @@ func (m *Machine) liveView() *view {
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.live, effects: m.effects.Live(),
 		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
-		request: &core.Request{},
+		request: &core.Request{User: m.user, Claims: m.claims},
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -76,7 +75,7 @@ func (v *view) poll(a *arguments) core.Result {
 		return v.run(v.v, value.AppendString(value.AppendArray(nil, 1), pollQuery)) // unknown
 	}
 	seen := core.Index(min(max(since, 0), 1<<53))
-	if seen > 0 && v.installed.Index <= seen && !mayHaveEmitted(v.effects, seen, marks) {
+	if seen > 0 && v.installed.Index <= seen && !v.mayHaveEmitted(seen, marks) {
 		return core.Result{Value: v.s.Nothing}
 	}
 	needsEntry := core.Result{Value: value.AppendBool(nil, true)}
@@ -99,12 +98,12 @@ func (v *view) poll(a *arguments) core.Result {
 
 // mayHaveEmitted reports whether an entry after an index has emitted an event with one of the
 // marks, or with any if there are none, or whether events of such an entry were dropped.
-func mayHaveEmitted(v *state.View, since core.Index, marks string) bool {
-	if effects.First(v) > since+1 {
+func (v *view) mayHaveEmitted(since core.Index, marks string) bool {
+	if effects.First(v.effects) > since+1 {
 		return true
 	}
 	all := strings.Split(marks, ",")
-	for event := range effects.Events(v, since+1, 0) {
+	for event := range v.events(since+1, 0) {
 		if marks == "" || slices.Contains(all, markOf(event.Topic)) {
 			return true
 		}

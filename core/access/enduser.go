@@ -22,9 +22,11 @@ func IsEndUser(name string) bool {
 	return subject != "" && len(subject) <= MaxSubject && IsName(issuer)
 }
 
-// IsForEndUsers reports whether a grant can allow an action to an end user.
+// IsForEndUsers reports whether a grant can allow an action to an end user. Topics that begin with
+// @ are the machine's own, and their events may have the data of any user.
 func IsForEndUsers(a core.Action) bool {
-	return a.Kind == Command || a.Kind == Query || a.Kind == Topic ||
+	return a.Kind == Command || a.Kind == Query ||
+		a.Kind == Topic && !strings.HasPrefix(a.Name, "@") ||
 		IsOperation(a, Describe) || IsOperation(a, Session)
 }
 

@@ -76,6 +76,11 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 		if kind == byPattern {
 			topic = ""
 		}
+		if strings.HasPrefix(topic, "@") { // an end user's feed of all topics lacks it
+			if _, err := c.session.query(feedKey{topic: topic}.probe()); err != nil {
+				return err
+			}
+		}
 		if feeds[i], err = c.topicFeed(topic, 0); err != nil {
 			return err
 		}
