@@ -23,6 +23,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/tidelock-raft/tidelock/plugins/internal/neterr"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/transport/secure"
@@ -54,6 +55,7 @@ const (
 type Service struct {
 	config Config
 	client *http.Client
+	redactor
 }
 
 // NewService checks a configuration and reads its files. Errors never include their contents or the
@@ -91,7 +93,7 @@ func NewService(c Config) (*Service, error) {
 	s := &Service{c, &http.Client{
 		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	}, newRedactor(u)}
 	if _, err := s.header(Request{}, nil, 0); err != nil {
 		return nil, err
 	}
@@ -101,31 +103,32 @@ func NewService(c Config) (*Service, error) {
 // Close closes idle connections.
 func (s *Service) Close() { s.client.CloseIdleConnections() }
 
-// Send makes one attempt.
+// Send makes one attempt. Only the body of a success can have the address of the service.
 func (s *Service) Send(ctx context.Context, r Request) Response {
 	body := []byte(r.Body)
 	if s.config.Encoding == "form" {
 		body = formOf(r.Body)
 	}
+	header, err := s.header(r, body, time.Now().Unix())
+	if err != nil {
+		return Response{Err: err}
+	}
 	request, err := http.NewRequestWithContext(ctx, s.config.Method, s.config.URL,
 		bytes.NewReader(body))
-	if err == nil {
-		request.Header, err = s.header(r, body, time.Now().Unix())
-	}
 	var response *http.Response
 	if err == nil {
-		request.Host = request.Header.Get("Host")
+		request.Header, request.Host = header, header.Get("Host")
 		response, err = s.client.Do(request)
 	}
 	if err == nil {
 		defer response.Body.Close()
 		body, err = io.ReadAll(io.LimitReader(response.Body, scripting.MaxAnswer+1))
 	}
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		err = u.Err // the path or the query may be a secret
-	}
 	if err != nil {
-		return Response{Err: err}
+		return Response{Err: errors.New(neterr.Reason(err))}
+	}
+	if response.StatusCode/100 != 2 && len(body) <= scripting.MaxAnswer { // a longer one is dropped
+		body = s.redact(body)
 	}
 	return Response{Status: response.StatusCode, Body: body}
 }

@@ -1,0 +1,42 @@
+package outbox
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+func TestErrorPagesLoseTheAddress(t *testing.T) {
+	const hook = "https://k.hooks.test:8443/v1/pay?a=1&key=0123456789"
+	for _, c := range [][3]string{
+		{hook, "no " + hook + ".", "no REDACTED."},
+		{hook, "Server at K.Hooks.Test Port 8443", "Server at REDACTED Port 8443"},
+		{hook, "Cannot POST /v1/pay", "Cannot POST REDACTED"},
+		{hook, `{"path":"\/v1\/pay","key":"0123456789"}`, `{"path":"REDACTED","key":"REDACTED"}`},
+		{hook, "<a>/v1/pay?a=1&amp;key=0123456789</a>", "<a>REDACTED</a>"},
+		{hook, "see /v1/payments, 1 time", "see /v1/payments, 1 time"},
+		{"http://bank", "the bank at http://bank says 1/2", "the bank at REDACTED says 1/2"},
+		{"http://[::1]:80/%ff", "at ::1", "at REDACTED"},
+	} {
+		u, _ := url.Parse(c[0])
+		if got := string(newRedactor(u).redact([]byte(c[1]))); got != c[2] {
+			t.Errorf("got %q, want %q", got, c[2])
+		}
+	}
+}
+
+func TestOnlyASuccessMayQuoteTheAddress(t *testing.T) {
+	for _, status := range []int{http.StatusCreated, http.StatusNotFound, http.StatusFound} {
+		r := send(t, Config{}, "{}", func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Location", "http://"+r.Host+"/%zz")
+			w.WriteHeader(status)
+			fmt.Fprint(w, r.Host, r.URL)
+		})
+		got := r.String() + string(r.Body)
+		if strings.Contains(got, "127.0.0.1") != (status == http.StatusCreated) {
+			t.Errorf("got %s for the status %d", got, status)
+		}
+	}
+}
