@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -52,11 +53,11 @@ func (r route) guarded(x *exchange) error {
 // isStream reports whether a request is for a stream. Such a request changes nothing.
 func (r route) isStream(x *exchange) bool {
 	return strings.HasPrefix(r.pattern, "GET /v1/watch") ||
-		r.pattern == "GET /v1/queries/{name}" && x.isFollowed()
+		r.pattern == "GET /v1/queries/{name}" && isFollowed(x.params)
 }
 
-// isFollowed reports whether the URL asks to follow a query.
-func (x *exchange) isFollowed() bool { return slices.Equal(x.params[followMark], []string{""}) }
+// isFollowed reports whether the parameters of a URL ask to follow a query.
+func isFollowed(params url.Values) bool { return slices.Equal(params[followMark], []string{""}) }
 
 // headerOfCookie returns the values of the header Authorization that the cookie stands for.
 func (x *exchange) headerOfCookie() (header []string) {

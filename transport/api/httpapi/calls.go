@@ -35,8 +35,8 @@ func (x *exchange) command() error {
 
 // query calls a query of the machine, once or as a stream.
 func (x *exchange) query() error {
-	isFollowed := x.isFollowed()
-	if isFollowed {
+	follows := isFollowed(x.params)
+	if follows {
 		delete(x.params, followMark)
 	}
 	name, a, err := x.call()
@@ -49,7 +49,7 @@ func (x *exchange) query() error {
 	} else if b, err = x.bind(byname.Call{Function: name, Arguments: a.named}, true); err != nil {
 		return err
 	}
-	if isFollowed {
+	if follows {
 		return x.follow(b.request())
 	}
 	return x.answer(core.RequestQuery, b.request())

@@ -122,7 +122,7 @@ func (x *exchange) readHeaders() error {
 	for _, name := range api.OptionNames {
 		given := x.params["@"+name]
 		if len(given) == 0 || given[0] == "" {
-			given = header.Values("Raft-" + name)
+			given = header.Values(optionPrefix + name)
 		}
 		if len(given) == 1 && given[0] == "" {
 			continue

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/internal/browser"
 )
 
@@ -31,11 +30,12 @@ var privateNames = []string{
 //     TLS the browser has compared the name with the certificate instead.
 type guard struct {
 	hosts, origins []string
+	exposed        string // the headers that pages may read
 	crossOrigin    *http.CrossOriginProtection
 }
 
 func newGuard(c Config, address string) (*guard, error) {
-	g := &guard{hosts: slices.Clone(c.Hosts), origins: c.Origins}
+	g := &guard{hosts: slices.Clone(c.Hosts), origins: c.Origins, exposed: headersFor(pageReads)}
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		g.hosts = append(g.hosts, host)
 	}
@@ -57,15 +57,7 @@ func (s *Server) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")         // or a cache would answer reads, and GET /del
 		w.Header().Set("X-Content-Type-Options", "nosniff") // no stored value is a script or a style
-		origin := r.Header.Get("Origin")
-		isAllowed := origin != "" && g.allows(origin)
-		if len(g.origins) > 0 {
-			w.Header().Set("Vary", "Origin")
-		}
-		if isAllowed {
-			w.Header().Set("Access-Control-Allow-Origin", origin)
-			w.Header().Set("Access-Control-Expose-Headers", "Raft-Index, Retry-After, X-Request-Id")
-		}
+		isAllowed := g.share(w, r)
 		err := g.check(r, isAllowed)
 		if err == nil {
 			r, err = keepPath(r)
@@ -74,23 +66,11 @@ func (s *Server) protect(next http.Handler) http.Handler {
 		case err != nil:
 			s.serve(w, r, func(*exchange) error { return err })
 		case r.Method == http.MethodOptions && isAllowed:
-			w.Header().Set("Access-Control-Allow-Methods", "GET, POST, DELETE")
-			w.Header().Set("Access-Control-Allow-Headers", allowedHeaders())
-			w.Header().Set("Access-Control-Max-Age", "600")
-			w.WriteHeader(http.StatusNoContent)
+			answerPreflight(w)
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
-}
-
-// allowedHeaders are those that a page of another origin may send.
-func allowedHeaders() string {
-	list := "Authorization, Content-Type, Last-Event-ID, X-Request-Id, " + api.KeyName
-	for _, name := range api.OptionNames {
-		list += ", Raft-" + name
-	}
-	return list
 }
 
 // check returns why a request is refused.

@@ -67,7 +67,8 @@ func (s *Server) limit(next http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Connection", "close")
-		if r.URL.Path == livePath {
+		if isShared := s.guard.share(w, r); r.URL.Path == livePath ||
+			isShared && r.Method == http.MethodOptions { // or the page could not read the refusal
 			next.ServeHTTP(w, r)
 			return
 		}

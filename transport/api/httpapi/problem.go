@@ -37,6 +37,10 @@ func (x *exchange) fail(err error) {
 	}
 	x.server.node.Log.Debug("request failed", "method", x.request.Method, "path", x.request.URL.Path,
 		"id", x.w.Header().Get("X-Request-Id"), "status", status, "err", err)
+	if x.isForEventSource() && x.mayPass(status, err) {
+		x.postpone(status, body)
+		return
+	}
 	x.send(status, body)
 }
 

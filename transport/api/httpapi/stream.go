@@ -73,7 +73,7 @@ func (s *stream) write(texts ...[]byte) error {
 func (s *stream) begin() {
 	s.hasBegun = true
 	header := s.w.Header()
-	header.Set("Content-Type", "text/event-stream")
+	header.Set("Content-Type", streamType)
 	header.Set("Cache-Control", "no-cache, no-transform")
 	header.Set("X-Accel-Buffering", "no") // or nginx keeps events back
 	s.w.WriteHeader(http.StatusOK)
@@ -86,21 +86,17 @@ func (s *stream) end(err error) error {
 		_, body := explain(err)
 		_ = s.event("refused", "", body[:len(body)-1]) // the stream ends in any case
 	}
-	mayResume := errors.Is(err, api.ErrStalled) || errors.Is(err, core.ErrBusy)
-	if mayResume && (s.hasBegun || s.isForEventSource()) {
+	if s.hasBegun && (errors.Is(err, api.ErrStalled) || errors.Is(err, core.ErrBusy)) {
 		_, body := explain(err)
 		_ = s.write(fmt.Appendf(nil, ": %s\n", body)) // a comment
 	}
-	if s.hasBegun || errors.Is(err, context.Canceled) {
+	if !s.hasBegun && errors.Is(err, context.Canceled) {
+		_ = s.write() // or the status 200 would have no type
+	}
+	if s.hasBegun {
 		return nil
 	}
 	return err
-}
-
-// isForEventSource reports whether the client may be the EventSource of a browser, which connects
-// again after a stream has ended, but never after a status other than 200.
-func (x *exchange) isForEventSource() bool {
-	return x.request.Header.Get("Accept") == "text/event-stream"
 }
 
 // from returns the id of the last event that the client has seen: a header of browsers, or the
@@ -162,7 +158,7 @@ func (x *exchange) follow(data []byte) (err error) {
 	return s.end(x.machine.Streams.Follow(x.counted(x.request.Context()), request, seen,
 		func(a api.Answer) error {
 			switch {
-			case a.Failure != nil && !s.hasBegun:
+			case a.Failure != nil && !s.hasBegun && !x.outlasts(a.Failure):
 				return a.Failure
 			case a.Failure != nil:
 				_, body := explain(a.Failure)

@@ -199,6 +199,8 @@ func (p *Port) route(c *conn) {
 	case c.isExcess && s.protocol.Probes && p.settle(c):
 		time.AfterFunc(probeTime, func() { _ = c.Close() })
 		s.take(link)
+	case c.isExcess && s.protocol.Probes: // the port is closing; a 503 would end an EventSource
+		_ = c.Close()
 	case c.isExcess && isHTTP2(link):
 		refuse(link, GoAway("too many connections: see --api-connections"))
 	case c.isExcess:
