@@ -109,6 +109,11 @@ rot: ## run whole nodes whose disks get flipped bits, lose files and are set bac
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDamagedDisks -args \
 		-rot.first $(or $(SEED),1) -rot.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-web
+whole-web: ## run whole nodes with browsers, and an issuer and a service that fail: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestWebSeeds -args \
+		-web.first $(or $(SEED),1) -web.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

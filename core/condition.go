@@ -103,12 +103,27 @@ type LostKeysStatus struct {
 	Index      Index  `json:"index,omitempty"` // the last such command; zero: only queries
 }
 
-// IssuerStatus has the settings of an issuer that must be the same on all nodes.
+// IssuerStatus has the settings of an issuer that must be the same on all nodes, and its keys.
 type IssuerStatus struct {
 	Name     string   `json:"name"`
 	URL      string   `json:"url"`
 	Audience string   `json:"audience"`
 	Claims   []string `json:"claims,omitempty"` // sorted
+
+	AcceptClientID bool        `json:"accept_client_id,omitempty"`
+	Keys           *IssuerKeys `json:"keys,omitempty"` // nil: a version up to 0.3
+}
+
+// IssuerKeys describes the keys that a node has of an issuer.
+type IssuerKeys struct {
+	Usable  int      `json:"usable"`
+	Ignored []string `json:"ignored,omitempty"`  // the id of each other key, and the reason
+	ValidMS int64    `json:"valid_ms,omitempty"` // how long they are used without another fetch
+
+	// FailingMS is the time since the first of the latest failed fetches, or since the node's start if
+	// none has succeeded yet; else 0. Error says why the last one failed, without an address.
+	FailingMS int64  `json:"failing_ms,omitempty"`
+	Error     string `json:"error,omitempty"`
 }
 
 // ServiceStatus describes an outside service, and the calls of the script to it.

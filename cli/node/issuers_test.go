@@ -12,6 +12,7 @@ func TestFileNamesIssuers(t *testing.T) {
 	saved(t, `[issuer.app]
 url = https://login.test/Shop
 audience = Shop
+accept_client_id = true
 claims = tenant, https://shop.test/Role
 
 [issuer.staff]
@@ -21,7 +22,7 @@ keys_url = https://staff.test/keys
 ca_file = ca.pem
 `)
 	want := map[string]server.Issuer{
-		"app": {URL: "https://login.test/Shop", Audience: "Shop",
+		"app": {URL: "https://login.test/Shop", Audience: "Shop", AcceptClientID: true,
 			Claims: []string{"tenant", "https://shop.test/Role"}},
 		"staff": {URL: "urn:staff", Audience: "b", KeysURL: "https://staff.test/keys", CAFile: "ca.pem"},
 	}

@@ -117,7 +117,9 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if config.Services, err = c.services(); err != nil {
 		return config, err
 	}
-	config.Issuers = c.issuers()
+	if config.Issuers, err = c.issuers(); err != nil {
+		return config, err
+	}
 	config.Backup, err = parseBackup(c.String("backup"))
 	return config, err
 }

@@ -158,6 +158,14 @@ groups:
           summary: "{{ $labels.file }} of {{ $labels.instance }} cannot be used"
           description: Run raft-client cluster why.
 
+      - alert: TidelockIssuerWithoutKeys
+        expr: tidelock_issuer_keys == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses the end users of {{ $labels.issuer }}"
+          description: Run raft-client cluster why.
+
       - alert: TidelockBackupOverdue
         expr: |
           time() - max by (job) (tidelock_backup_last_success_timestamp_seconds)

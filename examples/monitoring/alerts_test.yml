@@ -229,6 +229,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: tidelock_issuer_keys
+        values: 1x30 0x30 1x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockIssuerWithoutKeys"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: tidelock_backup_last_success_timestamp_seconds
         values: 0+60x30 1800x30 3720+60x30
       - series: tidelock_backup_interval_seconds

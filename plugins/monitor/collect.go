@@ -38,6 +38,12 @@ func (c *collector) collect(s scrape) {
 		s.disk(status.Disk)
 	}
 	s.certificates(status.Certificates)
+	for _, i := range status.Issuers {
+		if i.Keys != nil {
+			s.put("issuer_keys", float64(i.Keys.Usable), i.Name)
+			s.put("issuer_failing_seconds", float64(i.Keys.FailingMS)/1e3, i.Name)
+		}
+	}
 	if b := status.Backup; b != nil {
 		s.put("backup_last_success_timestamp_seconds", seconds(b.Last))
 		s.put("backup_interval_seconds", float64(b.EveryMS)/1e3)

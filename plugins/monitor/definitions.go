@@ -95,6 +95,8 @@ var definitions = []definition{
 		"When the first certificate of a file expires."},
 	{"certificate_valid", gauge, "file use",
 		"1 if the file can be used now, for peers or clients."},
+	{"issuer_keys", gauge, "issuer", "Keys with which this node checks the tokens of end users."},
+	{"issuer_failing_seconds", gauge, "issuer", "How long fetching them has been failing; else 0."},
 	{"backup_last_success_timestamp_seconds", gauge, "",
 		"Time of the newest verified backup; 0 if there is none."},
 	{"backup_interval_seconds", gauge, "", "Time between scheduled backups."},

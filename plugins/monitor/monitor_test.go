@@ -89,6 +89,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 	s.Backup, s.Disk.SizeBytes = &core.BackupStatus{Last: 5e9, EveryMS: 60e3}, 1
 	c := core.CertificateStatus{File: "\xff.pem", Ends: "1970-01-01T00:01:00Z"}
 	s.Certificates = []core.CertificateStatus{c, c, {File: c.File, Clients: true, Error: "gone"}}
+	s.Issuers = []core.IssuerStatus{{Name: "app", Keys: &core.IssuerKeys{Usable: 2, FailingMS: 3000}}}
 	m.node.status = func() core.NodeStatus { return s }
 	for _, d := range definitions {
 		wantMetrics(t, m, d.name+map[bool]string{true: "_count"}[d.kind == histogram]+
@@ -102,6 +103,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 		`sampled_requests_total{kind="command",outcome="ok"} 3`,
 		`certificate_expiry_timestamp_seconds{file="?.pem",use="peers"} 60`,
 		`certificate_valid{file="?.pem",use="clients"} 0`,
+		`issuer_keys{issuer="app"} 2`, `issuer_failing_seconds{issuer="app"} 3`,
 		"backup_last_success_timestamp_seconds 5\n", "backup_interval_seconds 60\n")
 
 	m.node.status = n.Status

@@ -287,3 +287,11 @@ func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
 	wantBody(t, n.request(n.Addr(), visit, bearer(ann)...),
 		"user app:ann may not call the command visit on machine who")
 }
+
+func TestEndUsersMayNotNameAReservedTopic(t *testing.T) {
+	n := startIssuing(t, endUserScript)
+	for _, address := range []string{n.Addr(), n.gateway("")} {
+		wantBody(t, n.request(address, "GET /v1/watch/@timer", bearer(n.token("sub", "ann"))...),
+			"403 ", "user app:ann may not watch the topic @timer")
+	}
+}

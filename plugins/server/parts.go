@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
@@ -47,6 +48,7 @@ type parts struct {
 	relay    *relay.Relay
 	machines *machines.Operations
 	guard    *guard.Guard
+	issuers  *issuer.Set // nil: there are none
 
 	tls    *secure.Server                  // for clients; nil: none
 	served atomic.Pointer[clients.Server]  // nil: not yet

@@ -8,7 +8,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
@@ -36,8 +35,7 @@ type layers struct {
 // openLayers builds the layers of a node that is not started yet.
 func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	c := &p.config
-	issuers, err := c.openIssuers(p.clock)
-	if err != nil {
+	if p.issuers, err = c.openIssuers(p.clock); err != nil {
 		return l, err
 	}
 	p.node = n
@@ -55,7 +53,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer,
 	})
-	if p.guard, err = guard.New(p.guardConfig(below, issuers)); err != nil {
+	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
 		return l, err
 	}
 	clients, program := core.Service(p.guard), p.guard.Trusted()
@@ -80,7 +78,7 @@ func (l layers) endDropped() {
 func (l layers) Close() error { return closeAll(nil, l.closers...) }
 
 // guardConfig returns what the guard needs to check requests before it passes them on.
-func (p *parts) guardConfig(below core.Service, issuers *issuer.Set) guard.Config {
+func (p *parts) guardConfig(below core.Service) guard.Config {
 	c, first := &p.config, p.replicas.Default()
 	return guard.Config{
 		Service: below, State: first.Access, Machine: first.Machine(), Store: p.store,
@@ -90,7 +88,7 @@ func (p *parts) guardConfig(below core.Service, issuers *issuer.Set) guard.Confi
 			}
 			return nil
 		},
-		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: issuers, UserOf: c.Development.UserOf,
+		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
 			return s == nil || s.IsOpen(address)

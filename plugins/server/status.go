@@ -25,7 +25,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	if r == p.replicas.Default() {
 		s.Script = p.scriptStatus()
 	}
-	s.Zone, s.Issuers = c.Zone, c.issuerStatus()
+	s.Zone, s.Issuers = c.Zone, p.issuers.Status()
 	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")
 	s.API, s.Flags = c.clientsAt(), c.sharedFlags()
 	s.Certificates = c.certificates(time.Now())

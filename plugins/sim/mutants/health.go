@@ -57,8 +57,8 @@ var health = []Mutant{
 	}, {
 		Name: "a full node refuses probes of liveness",
 		File: "transport/api/httpapi/health.go",
-		Old:  "if r.URL.Path == livePath {",
-		New:  "if r.URL.Path == \"\" {",
+		Old:  "r.URL.Path == livePath ||",
+		New:  "r.URL.Path == \"\" ||",
 		Test: "TestFullNodeIsAliveAndNotReady", Package: wholeNodes,
 	}, {
 		Name: "a leader stamps its own clock, whatever the majority's",

@@ -53,6 +53,7 @@ type Mutant struct {
 // lists holds all mutants, by the part of the system that they break.
 var lists = [][]Mutant{
 	damage, alarms,
+	web,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups,

@@ -53,7 +53,7 @@ var rules = []func(*View) []Finding{
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, services, openPeerPorts, optionalTLS,
-	differentIssuers, missingZones,
+	issuerKeys, differentIssuers, missingZones,
 }
 
 // each returns a rule that checks some replicas one by one.

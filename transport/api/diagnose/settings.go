@@ -55,7 +55,11 @@ const noIssuer = "not configured"
 func describeIssuer(all []core.IssuerStatus, name string) string {
 	for _, i := range all {
 		if i.Name == name {
-			return fmt.Sprintf("url %q, audience %q, claims %q", i.URL, i.Audience, i.Claims)
+			text := fmt.Sprintf("url %q, audience %q, claims %q", i.URL, i.Audience, i.Claims)
+			if i.AcceptClientID {
+				text += ", accept_client_id"
+			}
+			return text
 		}
 	}
 	return noIssuer

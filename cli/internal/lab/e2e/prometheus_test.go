@@ -119,6 +119,9 @@ func TestPrometheus(t *testing.T) {
 	}
 	t.Logf("all %d queries of the dashboard give data", len(queries))
 	for _, name := range inRules {
+		if name == "tidelock_issuer_keys" { // this cluster has no issuer; see rules.Web.AskWhy
+			continue
+		}
 		Eventually(t, name, func() bool { return p.has(name + " or " + name + "_count") })
 	}
 	_, metrics, err := c.Node(1).ask(t.Context(), "GET", "/metrics", "", header)

@@ -1,18 +1,21 @@
 // Package issuer checks the JSON Web Tokens of end users against the public keys of their issuers.
 // It knows nothing of roles or requests; package guard does.
 //
-// Set.Verify never waits for the network. One goroutine for each issuer fetches its keys, and
-// reports when tokens that named an unknown key can be checked again.
+// Set.Verify never waits for the network. Set.Run fetches the keys, and reports when tokens that
+// no known key has signed can be checked again.
 //
-// Read next: verify.go for the checks, keys.go for the cache, and docs/access.md.
+// Read next: verify.go for the checks, keys.go for the cache, fetch.go, and docs/access.md.
 package issuer
 
 import (
+	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -33,6 +36,13 @@ type Config struct {
 	Claims   []string // the claims passed to the script; default none
 	KeysURL  string   // URL of its JSON Web Key Set; default from OpenID Connect Discovery
 	CAFile   string   // root certificates for its certificate; default the system's
+
+	// AcceptClientID also admits tokens without an aud claim whose client_id claim is Audience, such
+	// as the access tokens of Amazon Cognito.
+	AcceptClientID bool
+
+	// Dial connects to host:port, for a program that has its own network; default TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Set holds the issuers of a node. It is safe for concurrent use.
@@ -52,12 +62,19 @@ type issuer struct {
 	name   string
 	client *http.Client
 	keys   atomic.Pointer[keySet] // never nil
-	wake   chan struct{}          // isWanted was set
+
+	wake, waiting chan struct{} // isWanted was set: for keepFresh, and for limitWaits
 
 	mu       sync.Mutex
 	isWanted bool         // a token waits for a fetch that has not ended
+	isLate   bool         // it has waited for waitTime
 	next     core.Instant // isWanted is not set again before this; zero: it was never set
-	err      error        // of the last fetch
+	begun    uint64       // the number of the newest fetch that has begun
+	err      *fetchError  // of the last fetch
+	failing  core.Instant // since when no fetch has succeeded, if the last has not
+
+	// doubted has the tokens whose signature has failed, with begun as of the first time.
+	doubted map[[sha256.Size]byte]uint64
 }
 
 // New checks the issuers, whose names are those of stored users, and reads their files. It sends
@@ -70,7 +87,7 @@ func New(configs map[string]Config, clock core.Clock, log *slog.Logger) (*Set, e
 		if err != nil {
 			return nil, fmt.Errorf("issuer %s: %w", name, err)
 		}
-		if other, _ := s.find(c.URL, []string{c.Audience}); other != nil {
+		if other, _ := s.find(c.URL, []string{c.Audience}, nil); other != nil {
 			return nil, fmt.Errorf("issuer %s: it has the same url and audience as %s", name, other.name)
 		}
 		s.issuers = append(s.issuers, i)
@@ -100,10 +117,16 @@ func newIssuer(name string, c Config) (*issuer, error) {
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxDocument,
 		TLSClientConfig: &tls.Config{RootCAs: authorities},
 	}
-	i := &issuer{Config: c, name: name, wake: make(chan struct{}, 1), client: &http.Client{
+	if c.Dial != nil {
+		transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+			return c.Dial(ctx, address)
+		}
+	}
+	i := &issuer{Config: c, name: name, doubted: map[[sha256.Size]byte]uint64{}, client: &http.Client{
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+	i.wake, i.waiting = make(chan struct{}, 1), make(chan struct{}, 1)
 	i.keys.Store(new(keySet))
 	return i, nil
 }
@@ -127,9 +150,11 @@ func checkURL(text string, mayBeLocal bool) error {
 }
 
 // find returns the first issuer with a URL and one of the audiences, and whether any has the URL.
-func (s *Set) find(url string, audiences []string) (_ *issuer, isKnown bool) {
+// client is the claim client_id, which counts only if there is no claim aud.
+func (s *Set) find(url string, audiences []string, client any) (_ *issuer, isKnown bool) {
 	for _, i := range s.issuers {
-		if i.URL == url && slices.Contains(audiences, i.Audience) {
+		isClient := audiences == nil && i.AcceptClientID && client == i.Audience
+		if i.URL == url && (isClient || slices.Contains(audiences, i.Audience)) {
 			return i, true
 		}
 		isKnown = isKnown || i.URL == url

@@ -139,7 +139,7 @@ func TestOnlySignaturesOfPublishedKeysCount(t *testing.T) {
 		w.want(w.Token(issuertest.NewKey("1"), nil), "signature of the token is wrong")
 		bob := strings.Split(w.Token(w.key, claims{"sub": "bob"}), ".")
 		w.want(parts[0]+"."+bob[1]+"."+parts[2], "signature of the token is wrong")
-		w.wantFetches(1)
+		w.wantFetches(2)
 	})
 }
 
@@ -225,7 +225,7 @@ func TestFetchRefusesBadAnswers(t *testing.T) {
 			strings.Repeat("{},", 100) + "{}]}"),
 		"more than 1048576 bytes": text(strings.Repeat(" ", maxDocument+1)),
 		"302 Found":               http.RedirectHandler("/other", http.StatusFound).ServeHTTP,
-		"deadline exceeded":       func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		"within the timeout":      func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			i := open(t, Config{URL: "https://[::1]"}).issuers[0]
@@ -251,7 +251,7 @@ func TestKeysURLAndCAFile(t *testing.T) {
 	i := open(t, Config{URL: "urn:shop", KeysURL: server.URL + "/keys", CAFile: file}).issuers[0]
 	var set jose.JSONWebKeySet
 	where, _ := i.discover(context.Background())
-	if err := i.get(t.Context(), where, &set); err != nil || len(set.Keys) != 1 {
+	if err := i.get(t.Context(), keysName, where, &set); err != nil || len(set.Keys) != 1 {
 		t.Errorf("got %d keys, %v", len(set.Keys), err)
 	}
 }

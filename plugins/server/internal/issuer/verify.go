@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/go-jose/go-jose/v4"
 	josejson "github.com/go-jose/go-jose/v4/json"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
 const (
@@ -28,6 +31,20 @@ const (
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
 	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// otherTypes are values of the header typ for tokens that an issuer signs with the same keys and
+// claims, and that prove no login (RFC 8725, section 3.12).
+var otherTypes = []string{"logout+jwt", "secevent+jwt", "token-introspection+jwt"}
+
+// logoutEvent is in the claim events of a logout token, which need not have a type.
+const logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
+
+// tokenClaims are the claims that are checked. Those that RFC 7519 lacks may have any type.
+type tokenClaims struct {
+	jwt.Claims
+	Client any `json:"client_id"`
+	Events any `json:"events"`
 }
 
 // ErrWaiting is returned by Verify for a token that can be checked after the next fetch.
@@ -82,31 +99,49 @@ func (s *Set) verify(token string) (*verified, error) {
 	if err != nil {
 		return nil, refuse("the token is malformed, or not signed with an asymmetric algorithm")
 	}
-	var claims jwt.Claims
-	payload := signed.UnsafePayloadWithoutVerification()
-	if josejson.Unmarshal(payload, &claims) != nil {
+	var claims tokenClaims
+	header, payload := &signed.Signatures[0].Protected, signed.UnsafePayloadWithoutVerification()
+	if !utf8.Valid(payload) || josejson.Unmarshal(payload, &claims) != nil {
 		return nil, refuse("the claims of the token are malformed")
 	}
-	i, isKnown := s.find(claims.Issuer, claims.Audience)
+	if err := checkKind(header, &claims); err != nil {
+		return nil, err
+	}
+	i, isKnown := s.find(claims.Issuer, claims.Audience, claims.Client)
 	switch {
 	case !isKnown:
 		return nil, refuse("the iss claim of the token is not the url of an issuer of this node")
+	case i == nil && claims.Audience == nil && claims.Client != nil:
+		return nil, refuse("the token is for another audience: it has no aud claim, and its client_id " +
+			"is not the audience of an issuer with accept_client_id")
 	case i == nil:
 		return nil, refuse("the token is for another audience")
 	}
-	if err := checkClaims(&claims, s.now()); err != nil {
+	if err := checkClaims(&claims.Claims, s.now()); err != nil {
 		return nil, err
 	}
 	v := &verified{issuer: i, keys: s.current(i), expires: claims.Expiry.Time()}
-	switch isSigned, hasKey := v.keys.verify(signed); {
-	case !hasKey:
-		return nil, s.lacksKey(i, v.keys)
-	case !isSigned:
-		return nil, refuse("the signature of the token is wrong")
+	if !v.keys.verify(signed) {
+		return nil, s.doubt(i, token, header.KeyID, v.keys)
 	}
 	v.Issuer, v.Name = i.name, i.name+":"+claims.Subject
 	v.Claims, err = i.keep(payload)
 	return v, err
+}
+
+// checkKind refuses what is signed like the token of a login, and is something else.
+func checkKind(header *jose.Header, c *tokenClaims) error {
+	kind, _ := header.ExtraHeaders[jose.HeaderType].(string)
+	events, _ := c.Events.(map[string]any)
+	critical, _ := header.ExtraHeaders["crit"].([]any)
+	switch kind = strings.TrimPrefix(strings.ToLower(kind), "application/"); {
+	case slices.Contains(otherTypes, kind) || events[logoutEvent] != nil:
+		return refuse("the token is of a kind that proves no login")
+	case header.ExtraHeaders["b64"] == false, // RFC 7797, section 7
+		slices.ContainsFunc(critical, func(name any) bool { return name != "b64" }):
+		return refuse("the header of the token has an extension that is not supported")
+	}
+	return nil
 }
 
 // checkClaims checks the subject and the times.
@@ -123,7 +158,7 @@ func checkClaims(c *jwt.Claims, now time.Time) error {
 	case !now.Before(c.Expiry.Time()):
 		return refuse("the token has expired")
 	case c.NotBefore != nil && now.Add(earlyTime).Before(c.NotBefore.Time()):
-		return refuse("the token is not valid yet")
+		return login.NotValidYet.Failure()
 	}
 	return nil
 }
@@ -132,25 +167,18 @@ func checkClaims(c *jwt.Claims, now time.Time) error {
 // UTF-8 into unicode.ReplacementChar, which would give several subjects one name.
 func isUnclear(r rune) bool { return unicode.IsControl(r) || r == unicode.ReplacementChar }
 
-// verify reports whether a token has the signature of a key, and whether the set, which may be nil,
-// has its key. A token that names no key is tried with all.
-func (k *keySet) verify(signed *jose.JSONWebSignature) (isSigned, hasKey bool) {
-	if k == nil {
-		return false, false
-	}
+// verify reports whether a token has the signature of a key of the set, which may be nil. An id
+// rules a key out only if both the token and the key have one.
+func (k *keySet) verify(signed *jose.JSONWebSignature) bool {
 	header := &signed.Signatures[0].Protected
-	for _, key := range k.keys {
-		if header.KeyID != "" && header.KeyID != key.KeyID {
-			continue
+	return k != nil && slices.ContainsFunc(k.keys, func(key jose.JSONWebKey) bool {
+		if header.KeyID != "" && key.KeyID != "" && header.KeyID != key.KeyID ||
+			key.Algorithm != "" && key.Algorithm != header.Algorithm {
+			return false
 		}
-		if hasKey = header.KeyID != ""; key.Algorithm != "" && key.Algorithm != header.Algorithm {
-			continue
-		}
-		if _, err := signed.Verify(key); err == nil {
-			return true, true
-		}
-	}
-	return false, hasKey
+		_, err := signed.Verify(key.Key)
+		return err == nil
+	})
 }
 
 // keep returns the claims of a payload that the script gets.

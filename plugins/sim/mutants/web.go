@@ -1,0 +1,66 @@
+package main
+
+const (
+	httpAPI    = "transport/api/httpapi"
+	issuerKeys = "plugins/server/internal/issuer"
+)
+
+// web breaks what browsers and issuers rely on, and what end users and readers must not see.
+var web = []Mutant{
+	{
+		Name: "end users see the events of @ topics", File: "scripting/events.go",
+		Old:  "if !v.hides(event.Topic) && !yield(event, size) {",
+		New:  "if !yield(event, size) {",
+		Test: "TestWebSeeds", Package: wholeNodes,
+	}, {
+		Name: "the status has the error of a service", File: "plugins/internal/outbox/service.go",
+		Old:  "errors.New(neterr.Reason(err))",
+		New:  "errors.New(neterr.Reason(err) + err.Error())",
+		Test: "TestWebSeeds", Package: wholeNodes,
+	}, {
+		Name: "a script gets the address in an error page", File: "plugins/internal/outbox/service.go",
+		Old:  "body = s.redact(body)",
+		New:  "_ = s.redact(body)",
+		Test: "TestOnlyASuccessMayQuoteTheAddress", Package: "plugins/internal/outbox",
+	}, {
+		Name: "an EventSource gets 503", File: httpAPI + "/eventsource.go",
+		Old:  "status >= http.StatusInternalServerError",
+		New:  "status == http.StatusInternalServerError",
+		Test: "TestWebSeeds", Package: wholeNodes,
+	}, {
+		Name: "an EventSource ends with a query that fails now", File: httpAPI + "/stream.go",
+		Old:  " && !x.outlasts(a.Failure):",
+		New:  ":",
+		Test: "TestWebSeeds", Package: wholeNodes,
+	}, {
+		Name: "a preflight refuses the header of a trace", File: httpAPI + "/headers.go",
+		Old:  "{api.TraceName, pageSends},",
+		New:  "",
+		Test: "TestPagesMayUseEveryHeaderOfTheAPI", Package: httpAPI,
+	}, {
+		Name: "an issuer has 3 s for its keys", File: issuerKeys + "/fetch.go",
+		Old:  "fetchTime = 30 * time.Second",
+		New:  "fetchTime = 3 * time.Second",
+		Test: "TestSlowIssuerHasTimeAndDelaysNoTokenForLong", Package: issuerKeys,
+	}, {
+		Name: "a wrong signature under a known key id causes no fetch", File: issuerKeys + "/keys.go",
+		Old:  "if !i.isWanted && (i.next == 0 ||",
+		New:  "if !i.isWanted && (among == nil || !among.has(keyID)) && (i.next == 0 ||",
+		Test: "TestKeyThatIsReplacedUnderItsIDIsFetched", Package: issuerKeys,
+	}, {
+		Name: "tokens cause a fetch of the keys each second", File: issuerKeys + "/keys.go",
+		Old:  "now+core.Instant(retryTime)",
+		New:  "now+core.Instant(firstRetry)",
+		Test: "TestUnknownKeysAreFetchedAtMostEvery30Seconds", Package: issuerKeys,
+	}, {
+		Name: "a token is refused finally by keys that are older", File: issuerKeys + "/keys.go",
+		Old:  "among.number > i.doubted[hash]",
+		New:  "among.number >= i.doubted[hash]",
+		Test: "TestRefusalIsFinalOnlyAfterAFetch", Package: issuerKeys,
+	}, {
+		Name: "why overlooks a node without keys", File: "transport/api/diagnose/issuers.go",
+		Old:  "if k.Usable == 0 && (",
+		New:  "if k.Usable < 0 && (",
+		Test: "TestNodeWithoutFreshKeysIsNamed", Package: "transport/api/diagnose",
+	},
+}
