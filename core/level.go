@@ -36,6 +36,8 @@ const (
 	LevelBackup5 = FeatureLevel4 // a backup has version 5: readers of version 4 refuse the level
 	LevelMaxSize = FeatureLevel4 // a machine may have a size limit
 	LevelResize  = FeatureLevel4 // the directory may change the number of a machine's replicas
+
+	LevelShares = FeatureLevel4 // each user has a share of the replicated tables
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

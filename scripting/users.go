@@ -34,6 +34,12 @@ func (m *Machine) ApplyWithClaims(
 	return m.Apply(dst, entries)
 }
 
+// SetLevel sets the feature level of the group for the following entries. From core.LevelShares on,
+// users have shares of the timers and of the outbox. It is not in a snapshot; nodes call it.
+func (m *Machine) SetLevel(level core.FeatureLevel) {
+	m.effects.UseShares(level >= core.LevelShares)
+}
+
 // QueryAs is Query with a result of ctx.user().
 func (m *Machine) QueryAs(request []byte, user string) core.Result {
 	return m.QueryWithClaims(request, user, "")

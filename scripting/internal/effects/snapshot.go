@@ -65,14 +65,15 @@ func checkEvent(p state.Pair) error {
 
 // checkTimer returns an error unless Schedule can have made the pair.
 func checkTimer(p state.Pair, checkCall func([]byte) error) error {
-	err := checkCall(raw(p.Val))
+	_, call := splitTimer(p.Val)
+	err := checkCall(call)
 	switch {
 	case len(p.Key) != len(firstString)+20 || p.Key[:1] != firstString:
 		return errors.New("not the key of a timer")
 	case err != nil:
 		return fmt.Errorf("timer %s: %w", timerOf(p.Key), err)
-	case len(p.Val) > MaxTimerCall:
-		return fmt.Errorf("timer %s: %d bytes, at most %d", timerOf(p.Key), len(p.Val), MaxTimerCall)
+	case len(call) > MaxTimerCall:
+		return fmt.Errorf("timer %s: %d bytes, at most %d", timerOf(p.Key), len(call), MaxTimerCall)
 	case timerOf(p.Key).Due == Never:
 		return fmt.Errorf("timer %s: beyond all time", timerOf(p.Key))
 	}

@@ -6,6 +6,7 @@
 //	@events   string key: index of the entry, number within it   ─> [topic, value]
 //	          integer key 0: index of the newest event that was dropped to make room
 //	@timers   string key: due time, index of the entry, number   ─> [command, arguments…]
+//	                                                               or see chargedMark
 //
 // Events are written with state.Space.Append, so only pages show them.
 //
@@ -64,6 +65,10 @@ type Store struct {
 	space *state.Space
 	live  *state.View
 	most  limits
+
+	hasShares bool
+	timersOf  map[string]int // the timers that are charged to each user
+	charges   []charge
 
 	// Derived from the space, or about the current entry.
 	index   core.Index // the index of the current entry
@@ -136,6 +141,7 @@ func (s *Store) Replace(space *state.Space) {
 			s.count(p, 1)
 		}
 	}
+	s.recountTimers()
 	s.findFirstTimer()
 }
 
@@ -204,6 +210,7 @@ func (s *Store) Rollback(mark int) {
 		s.made = s.made[:len(s.made)-1]
 	}
 	s.pending = s.pending[:s.lastMade().size]
+	s.undoCharges(mark - len(s.made))
 	s.space.Rollback(mark - len(s.made))
 }
 
@@ -226,6 +233,7 @@ func (s *Store) Commit() {
 	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+last.size
 	s.weight, s.held = s.weight+last.weight, made{}
 	s.space.Commit()
+	s.charges = s.charges[:0]
 	s.appendMade()
 	if s.excess() > pageSize || s.keptSize > s.most.keptSize {
 		s.Trim()

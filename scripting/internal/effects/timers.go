@@ -1,11 +1,13 @@
 package effects
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
@@ -43,14 +45,25 @@ func timerOf(key string) TimerID {
 
 // Schedule sets a timer that executes an encoded call.
 func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
-	id := TimerID{due, s.index, s.timers}
+	return s.ScheduleFor("", due, call)
+}
+
+// ScheduleFor is Schedule within the share of a user, unless that is empty.
+func (s *Store) ScheduleFor(user string, due int64, call []byte) (TimerID, error) {
+	id, all := TimerID{due, s.index, s.timers}, s.live.Len(timersAt)
 	switch {
 	case s.isFull():
 		return id, s.fullError()
 	case len(call) > MaxTimerCall:
 		return id, fmt.Errorf("a command of more than %d bytes", MaxTimerCall)
-	case s.live.Len(timersAt) >= MaxTimers:
+	case all >= MaxTimers:
 		return id, fmt.Errorf("more than %d timers", MaxTimers)
+	case user == "" || !s.IsCharged(all, MaxTimers):
+	case !access.IsWithinShare(s.timersOf[user], all, MaxTimers):
+		return id, fmt.Errorf("user %s has used its share of the %d timers", user, MaxTimers)
+	default:
+		call = appendCharged(nil, user, call)
+		s.chargeTimer(string(call), 1)
 	}
 	s.timers++
 	s.key = id.appendKey(s.key[:0])
@@ -62,13 +75,15 @@ func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
 // Cancel removes a timer and reports whether it was there.
 func (s *Store) Cancel(id TimerID) (bool, error) {
 	s.key = id.appendKey(s.key[:0])
-	if _, ok := s.live.Get(timersAt, s.key); !ok {
+	val, ok := s.live.Get(timersAt, s.key)
+	if !ok {
 		return false, nil
 	}
 	if s.isFull() {
 		return false, s.fullError()
 	}
 	s.changed = true
+	s.chargeTimer(val, -1)
 	s.space.Set(timersAt, s.key, nil)
 	return true, nil
 }
@@ -79,7 +94,9 @@ func (s *Store) TakeDue(now int64) (id TimerID, call []byte, ok bool) {
 		return id, nil, false
 	}
 	s.page = s.live.Page(s.page[:0], timersAt, "", "", 1)
-	id, call = timerOf(s.page[0].Key), []byte(s.page[0].Val)
+	_, call = splitTimer(s.page[0].Val)
+	id, call = timerOf(s.page[0].Key), bytes.Clone(call)
+	s.chargeTimer(s.page[0].Val, -1)
 	s.key = id.appendKey(s.key[:0])
 	s.space.Set(timersAt, s.key, nil)
 	s.changed = true
@@ -110,7 +127,7 @@ func Timers(v *state.View, limit int) iter.Seq2[TimerID, string] {
 			return
 		}
 		for _, p := range v.Page(nil, timersAt, "", "", limit) {
-			if !yield(timerOf(p.Key), p.Val) {
+			if _, call := splitTimer(p.Val); !yield(timerOf(p.Key), string(call)) {
 				return
 			}
 		}

@@ -20,6 +20,14 @@ func (s *interpreter) outside(f *lua.Frame, name string) *effects.Store {
 	return s.Effects
 }
 
+// chargedUser returns the user whose shares a call uses. Timers, answers and migrations have none.
+func (s *interpreter) chargedUser() string {
+	if s.IsTimer || s.kind != script.Command {
+		return ""
+	}
+	return s.Caller.User
+}
+
 // emit is the global function: emit(topic, value).
 func (s *interpreter) emit(f *lua.Frame, args []lua.Value) []lua.Value {
 	e, topic := s.outside(f, "emit"), lua.Arg(args, 0)
@@ -74,7 +82,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.Buf = call
 	s.noteLoss(f, "timer")
 	f.Charge(20+len(call)/16, script.TimerCost+len(call))
-	id, err := e.Schedule(due, call)
+	id, err := e.ScheduleFor(s.chargedUser(), due, call)
 	if err != nil {
 		f.Raisef("timer.at: %s", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -71,7 +72,13 @@ func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	f.Charge(callSteps+size/16, 512+2*size)
 	box := script.Outbox{View: s.View, Space: s.Space, At: len(s.Collections) + len(s.Companions)}
-	s.checkRoom(f, box.Load(c.Service), size)
+	load := box.Load(c.Service)
+	s.checkRoom(f, load, size)
+	if user := s.chargedUser(); user != "" && (effects.IsCharged(load.Bytes, script.MaxOutboxBytes) ||
+		effects.IsCharged(load.Pending+load.Held, script.MaxOutbox)) {
+		s.checkShare(f, load, box.LoadOf(c.Service, user), user)
+		c.User = user
+	}
 	number := effects.NewID()
 	c.ID, c.Number = script.CallID(c.Service, number), binary.BigEndian.Uint32(number[8:])
 	c.Queued, s.Wrote = c.Time, true
@@ -125,6 +132,15 @@ func (s *interpreter) callbackOf(
 	s.Buf = encoded
 	f.Charge(len(encoded)/16, len(encoded))
 	return name, string(encoded)
+}
+
+// checkShare raises an error if a user who holds own of the calls to a service may add none.
+func (s *interpreter) checkShare(f *lua.Frame, all, own script.ServiceLoad, user string) {
+	if !access.IsWithinShare(own.Pending+own.Held, all.Pending+all.Held, script.MaxOutbox) ||
+		!access.IsWithinShare(own.Bytes, all.Bytes, script.MaxOutboxBytes) {
+		s.raiseFailure(f, lua.String(script.OutboxFull), lua.String(fmt.Sprintf(
+			"user %s has used its share of the calls to %s that have not ended", user, all.Service)))
+	}
 }
 
 // checkRoom raises an error if the outbox has no room for a call. Commands that no client can

@@ -19,6 +19,7 @@ import (
 //
 //	""                       [index of the entry that made it, history that may send]
 //	"n" service              [pending calls, held calls, bytes of both]
+//	"u" service 00 user      the same for the calls that are charged to a user
 //	"p" service 00 number    a pending call; see OutsideCall.encode
 //	"h" service 00 number    a held call
 //
@@ -56,6 +57,7 @@ type OutsideCall struct {
 	Answer *string // the body of that answer; nil: none
 
 	Arguments string // passed to Command after the answer: an array of package value
+	User      string // the user to whose share it is charged; empty: none
 }
 
 // Key returns the idempotency key of the call. It depends only on the stored call, so it stays the
@@ -72,9 +74,14 @@ func (c *OutsideCall) Key() string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// encode returns the row of the call: an array of 11 fields, and Group unless that is zero.
+// encode returns the row of the call: an array of 11 fields, then Group and User up to the last
+// that is set.
 func (c *OutsideCall) encode() []byte {
-	b := value.AppendArray(nil, 11+int(min(c.Group, 1)))
+	fields := 11 + int(min(c.Group, 1))
+	if c.User != "" {
+		fields = 13
+	}
+	b := value.AppendArray(nil, fields)
 	for _, n := range []float64{float64(c.Made.Index), float64(c.Made.Term), float64(c.Number),
 		float64(c.Time), float64(c.Queued), float64(c.Status)} {
 		b = value.AppendNumber(b, n)
@@ -87,8 +94,11 @@ func (c *OutsideCall) encode() []byte {
 	} else {
 		b = value.AppendString(b, *c.Answer)
 	}
-	if c.Group != 0 {
+	if fields > 11 {
 		b = value.AppendNumber(b, float64(c.Group)) // exact up to directory.MaxGroupID
+	}
+	if fields > 12 {
+		b = value.AppendString(b, c.User)
 	}
 	return b
 }
@@ -112,6 +122,9 @@ func DecodeOutsideCall(p state.Pair) (c OutsideCall) {
 	if fields > 11 {
 		c.Group = core.GroupID(next().Number)
 	}
+	if fields > 12 {
+		c.User = Text(next().Bytes)
+	}
 	service, number, _ := strings.Cut(p.Key[min(2, len(p.Key)):], "\x00")
 	if c.Service = strings.Clone(service); len(number) == state.RowIDSize {
 		c.ID = CallID(service, Raw(number))
@@ -130,6 +143,7 @@ const (
 	PendingCalls = "p"
 	HeldCalls    = "h"
 	callCounts   = "n"
+	userCounts   = "u"
 )
 
 // CallsKey returns the prefix of the keys of pending or held calls, of all services if service is
@@ -192,8 +206,15 @@ func (o Outbox) SetOrigin(made core.Index, history core.HistoryID) {
 }
 
 // Load returns the load of a service.
-func (o Outbox) Load(service string) ServiceLoad {
-	val, _ := o.View.Get(o.At, state.StringKey(nil, callCounts+service))
+func (o Outbox) Load(service string) ServiceLoad { return o.loadIn(callCounts+service, service) }
+
+// LoadOf returns the part of the load of a service that is charged to a user.
+func (o Outbox) LoadOf(service, user string) ServiceLoad {
+	return o.loadIn(userCounts+service+"\x00"+user, service)
+}
+
+func (o Outbox) loadIn(row, service string) ServiceLoad {
+	val, _ := o.View.Get(o.At, state.StringKey(nil, row))
 	n, _ := numbers(val)
 	return ServiceLoad{service, n[0], n[1], n[2]}
 }
@@ -227,17 +248,28 @@ func (o Outbox) Add(c *OutsideCall) { o.write(c, 1) }
 func (o Outbox) Remove(c *OutsideCall) { o.write(c, -1) }
 
 func (o Outbox) write(c *OutsideCall, sign int) {
-	load, kind, val := o.Load(c.Service), PendingCalls, c.encode()
-	if load.Bytes += sign * len(val); c.Held == "" {
-		load.Pending += sign
+	kind, val := PendingCalls, c.encode()
+	change := ServiceLoad{Bytes: sign * len(val)}
+	if c.Held == "" {
+		change.Pending = sign
 	} else {
-		load.Held, kind = load.Held+sign, HeldCalls
+		change.Held, kind = sign, HeldCalls
 	}
 	if sign < 0 {
 		val = nil
 	}
 	key, _ := CallKey(kind, c.ID)
 	o.Space.Set(o.At, key, val)
+	if o.count(callCounts+c.Service, change); c.User != "" {
+		o.count(userCounts+c.Service+"\x00"+c.User, change)
+	}
+}
+
+// count adds to a row of counts.
+func (o Outbox) count(row string, change ServiceLoad) {
+	load := o.loadIn(row, "")
+	load.Pending, load.Held = load.Pending+change.Pending, load.Held+change.Held
+	load.Bytes += change.Bytes
 	var counts []byte
 	if load.Pending+load.Held > 0 {
 		counts = value.AppendArray(nil, 3)
@@ -245,5 +277,5 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 			counts = value.AppendNumber(counts, float64(n))
 		}
 	}
-	o.Space.Set(o.At, state.StringKey(nil, callCounts+c.Service), counts)
+	o.Space.Set(o.At, state.StringKey(nil, row), counts)
 }
