@@ -114,6 +114,11 @@ whole-web: ## run whole nodes with browsers, and an issuer and a service that fa
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestWebSeeds -args \
 		-web.first $(or $(SEED),1) -web.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-greedy
+whole-greedy: ## run whole nodes with a greedy user beside modest ones: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run 'TestGreedyUser$$' -args \
+		-greedy.first $(or $(SEED),1) -greedy.seeds $(or $(SEEDS),120) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

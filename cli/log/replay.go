@@ -70,6 +70,7 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 		lua.UseGroup(group)
 	}
 	p.machine = session.Wrap(inner)
+	p.machine.SetLevel(p.from.Membership.FeatureLevel())
 	if err := p.restore(); err != nil {
 		return nil, errors.Join(err, p.machine.Close())
 	}
@@ -119,6 +120,8 @@ func (p *player) play() error {
 		if e.Kind == core.EntryCommand || e.Kind == core.EntrySession {
 			clear(results)
 			results, err = p.machine.Apply(results[:0], []core.Entry{*e})
+		} else if e.Kind == core.EntryMembership {
+			err = p.machine.ApplyMembership(e)
 		}
 		if err != nil {
 			return fmt.Errorf("apply entry %v: %w", e.Position, err)

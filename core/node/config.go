@@ -67,6 +67,14 @@ type Config struct {
 	// MaxRequestBytes limits the data of these requests, and of these queries. Default 256 MiB.
 	MaxRequestBytes int
 
+	// MaxKeptBytes limits the idempotency keys of all groups together, and separately the replies of
+	// their sessions; see session.Keeper. The limit of keys needs Engine.AdmitFor. Default: none.
+	MaxKeptBytes int
+
+	// ShrinkTables divides the limits of the sessions and keys of each group, for tests. It must be
+	// the same on all nodes, and whenever the log is applied. Default 1.
+	ShrinkTables int
+
 	// MaxMessages and MaxMessageBytes limit the messages that wait for the handler; Deliver refuses
 	// others. Defaults: 65,536 and 256 MiB.
 	MaxMessages     int

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // Handler is a node without goroutines: it passes events to the engine and carries out the effects.
@@ -39,6 +41,8 @@ type Handler struct {
 	roleCheck core.Instant // when to check for groups without a leader next
 	queries   queryLoad    // of all groups
 	large     largeResults
+	keeper    *session.Keeper
+	relieveAt core.Instant // when to ask the keeper next
 	work      core.WorkStatus
 	stats     Stats // only the counters
 	now       core.Instant
@@ -63,9 +67,10 @@ func NewHandler(c Config, workers Workers) (*Handler, error) {
 // newHandler is NewHandler for a configuration with defaults filled in.
 func newHandler(c Config, workers Workers) (*Handler, error) {
 	h := &Handler{
-		config: c, workers: workers, engine: engine.New(c.Engine),
+		config: c, workers: workers, keeper: session.NewKeeper(cmp.Or(c.MaxKeptBytes, math.MaxInt>>8)),
 		closing: make(chan struct{}),
 	}
+	h.engine = engine.New(h.engineConfig())
 	h.disk.handler = h
 	h.disk.room, _ = c.Store.(core.RoomStore)
 	if err := h.open(); err != nil {
@@ -113,6 +118,8 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	events.Saved = append(events.Saved, h.completed.Saved...)
 	events.Lost = append(events.Lost, h.completed.Lost...)
 	events.Damaged = append(events.Damaged, h.completed.Damaged...)
+	events.Requests = append(events.Requests, h.completed.Requests...)
+	h.relieve(events)
 	wrote := h.completed.Wrote
 	h.completed.Reset()
 	h.completed.Wrote = wrote

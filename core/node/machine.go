@@ -30,7 +30,8 @@ type machine struct {
 	leadership  leadership
 	queries     queryLoad
 	slow        slowUsers
-	drained     func() // see closeGroup; nil: the group is open
+	drained     func()     // see closeGroup; nil: the group is open
+	relieving   unanswered // see relieve
 
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
@@ -50,6 +51,7 @@ type machine struct {
 
 func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m := &machine{handler: h, group: g, sm: session.Wrap(sm)}
+	m.sm.Shrink(max(1, h.config.ShrinkTables))
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
 	m.reader, _ = sm.(core.Reader)
 	m.refreshName()
@@ -174,7 +176,9 @@ func (m *machine) done(err error) {
 	m.noted = m.noted[:0]
 	m.reportServed(m.answered, nil)
 	m.answered = 0
-	m.publish()
+	if m.publish(); h.keeper.IsShort() {
+		m.relieve(h.config.Clock.Wall(), &h.completed.Requests)
+	}
 }
 
 // check stops the node, or closes the group, after an error of the machine.
@@ -214,6 +218,7 @@ func (m *machine) publish() {
 	}
 	m.published = [...]published{newest, m.published[0]}
 	m.sessions, m.commandKeys = m.sm.Len(), m.sm.Keys()
+	m.handler.keeper.Note(m.sm)
 	applied := engine.Applied{Group: m.group, Restores: m.restores, Index: m.at.Index}
 	m.handler.completed.Applied = append(m.handler.completed.Applied, applied)
 }
@@ -270,6 +275,7 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	if err := m.sm.Restore(body(r)); err != nil {
 		return fmt.Errorf("restore snapshot %v: %w", meta.Position, err)
 	}
+	m.sm.SetLevel(meta.Membership.FeatureLevel())
 	m.at, m.time = meta.Position, meta.Time
 	if p, ok := m.sm.Inner().(core.Placed); ok {
 		p.Place(m.at)
@@ -277,37 +283,6 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	if t, ok := m.sm.Inner().(core.Timed); ok {
 		t.Resume(m.time)
 	}
-	return nil
-}
-
-// apply applies the commands among the entries and sends the results to their callers.
-func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
-	commands := entries
-	for i := range entries {
-		if !isCommand(&entries[i]) {
-			commands = m.onlyCommands(entries)
-			break
-		}
-	}
-	if len(commands) > 0 {
-		results, err := m.sm.Apply(m.results[:0], commands)
-		if err == nil && len(results) != len(commands) {
-			err = fmt.Errorf("machine returned %d results for %d commands", len(results), len(commands))
-		}
-		if err != nil {
-			first, last := commands[0].Position, commands[len(commands)-1].Position
-			return fmt.Errorf("apply entries %v to %v: %w", first, last, err)
-		}
-		m.results = results
-		m.keepLarge(commands, calls)
-	}
-	m.reply(entries, calls)
-	clear(m.results)
-	clear(m.commands)
-	m.commands = m.commands[:0]
-	m.results = m.results[:0]
-	last := &entries[len(entries)-1]
-	m.at, m.time = last.Position, last.Time
 	return nil
 }
 

@@ -89,6 +89,7 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 		return nil, state, fmt.Errorf("create machine: %w", err)
 	}
 	m := newMachine(h, g, sm)
+	m.sm.SetLevel(state.Snapshot.Membership.FeatureLevel())
 	if state.Snapshot.Size > 0 {
 		if err := m.restore(&state.Snapshot); err != nil {
 			m.close()

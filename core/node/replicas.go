@@ -184,6 +184,7 @@ func (h *Handler) afterJobs(workers []Worker, then func()) {
 func (h *Handler) erase(g core.GroupID, done func(error)) {
 	removeSnapshots := func() {
 		if at, ok := h.machineAt(g); ok {
+			h.keeper.Forget(h.machines[at].sm)
 			h.machines[at].close()
 			h.machines = slices.Delete(h.machines, at, at+1)
 		}

@@ -13,6 +13,8 @@ type Stats struct {
 	Sessions    int
 	CommandKeys int // remembered with the results of their commands
 
+	KeyBytes, SessionBytes int // of the keys with their results, and of the replies of sessions
+
 	RefusedMessages uint64 // refused by Deliver because the queue was full
 	LeaderChanges   uint64 // terms whose leader became known
 
@@ -73,6 +75,7 @@ func (h *Handler) currentStats() Stats {
 		Name: "queries", Length: int(h.queries.n.Load()), MaxLength: h.config.MaxRequests,
 		Bytes: int(h.queries.bytes.Load()), MaxBytes: h.config.MaxRequestBytes,
 	})
+	s.KeyBytes, s.SessionBytes = h.keeper.Bytes()
 	for _, m := range h.machines {
 		s.Sessions += m.sessions
 		s.CommandKeys += m.commandKeys

@@ -16,9 +16,9 @@ const (
 	// MaxKeys is the maximum number of keys. No key is dropped early: a command with a new key gets
 	// CodeKeysFull.
 	MaxKeys = 1_000_000
-	// MaxKeysBytes limits the keys with their recorded results. It is compared with what was
-	// recorded before the log last passed a multiple of evictEvery, which does not depend on how
-	// entries are batched.
+	// MaxKeysBytes limits the keys with their recorded results. Below core.LevelShares, it is
+	// compared with what was recorded before the log last passed a multiple of evictEvery, which does
+	// not depend on how entries are batched.
 	MaxKeysBytes = 256 << 20
 )
 
@@ -26,7 +26,7 @@ const (
 const (
 	// CodeKeyReused: the key was used for another command.
 	CodeKeyReused = "key_reused"
-	// CodeKeysFull: MaxKeys or MaxKeysBytes is reached.
+	// CodeKeysFull: MaxKeys or MaxKeysBytes is reached, or the user's share; see core.RetryAfter.
 	CodeKeysFull = "keys_full"
 	// CodeNoKeys: the group can have nodes that do not support keys. Only leaders return it.
 	CodeNoKeys = "no_keys"
@@ -45,6 +45,7 @@ const codeWaits = "@wait"
 //  3. older is the part of bytes of the keys whose index is in an earlier block than that of the
 //     newest key. A block has evictEvery indexes.
 //  4. No element of queue is overwritten, as a snapshot may share it. Only pending keys change.
+//  5. all counts the keys that are not pending, and byUser those among them that have a user.
 type keyTable struct {
 	byName  map[core.CommandKey]*key
 	queue   []*key
@@ -53,6 +54,8 @@ type keyTable struct {
 	older   int
 	digest  uint64
 	large   largeResults
+	all     tally
+	byUser  map[string]*tally
 }
 
 // Keys returns the number of keys that are remembered.
@@ -78,7 +81,9 @@ func hashOf(command []byte) hash {
 	return hash(sum[:])
 }
 
-func newKeyTable() keyTable { return keyTable{byName: map[core.CommandKey]*key{}} }
+func newKeyTable() keyTable {
+	return keyTable{byName: map[core.CommandKey]*key{}, byUser: map[string]*tally{}}
+}
 
 // applyKeyed stages the command of a new key, and returns the recorded result for a known one.
 func (m *Machine) applyKeyed(
@@ -90,7 +95,8 @@ func (m *Machine) applyKeyed(
 	}
 	t, name, sum := &m.keys, h.Key, hashOf(command)
 	k, isNewBlock := t.byName[name], !t.inNewestBlock(e.Index)
-	if k != nil && k.pending || k == nil && isNewBlock {
+	needsSizes := isNewBlock || m.hasShares && len(t.large.staged) > 0
+	if k != nil && k.pending || k == nil && needsSizes {
 		if err := m.flush(dst); err != nil {
 			return dst, err
 		}
@@ -108,19 +114,49 @@ func (m *Machine) applyKeyed(
 	if k != nil {
 		return append(dst, escapeRecorded(k.result)), nil
 	}
-	settled := t.older
-	if isNewBlock {
-		settled = t.bytes
+	charged, held := user, usage{len(t.queue), t.bytes}
+	if !m.hasShares {
+		if charged = ""; !isNewBlock {
+			held.bytes = t.older
+		}
 	}
-	if len(t.queue) >= MaxKeys || settled >= MaxKeysBytes {
-		return append(dst, failure(CodeKeysFull, fmt.Sprintf("%d keys were used within an hour, with "+
-			"%d bytes; at most %d, with %d bytes", len(t.queue), settled, MaxKeys, MaxKeysBytes))), nil
+	if !m.most.hasRoom(charged, t.byUser[charged].held(), held) {
+		err := m.flush(dst) // for the sizes in the refusal
+		f := m.keysFull(charged, m.secondsUntilRoom(charged, e.Time))
+		return append(dst, core.Result{Failure: f}), err
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
-	k.staged = t.large.stage()
+	to := target{index: len(dst), key: k, staged: t.large.stage(), room: MaxValueBytes}
+	if k.staged = to.staged; charged != "" {
+		to.room = int32(max(smallResult, (m.most.keyBytes-t.bytes)/2))
+	}
+	m.keysMu.Lock()
 	t.add(k)
-	m.stage(e, command, user, target{index: len(dst), key: k, staged: k.staged})
+	m.keysMu.Unlock()
+	m.stage(e, command, user, to)
 	return append(dst, core.Result{}), nil
+}
+
+// setKeyResult records the result of a staged command with a key. One result must not take the
+// reserve of all other users.
+func (m *Machine) setKeyResult(to *target, r core.Result) {
+	if len(r.Value) > int(to.room) {
+		r = failure(CodeReply, fmt.Sprintf(replyTooLarge+"%d bytes and was not kept: the keys had "+
+			"room for %d", len(r.Value), to.room))
+	}
+	r = m.admit(&m.keys.large, to.staged, r)
+	m.keysMu.Lock()
+	defer m.keysMu.Unlock()
+	m.keys.setResult(to.key, r)
+}
+
+// expireKeys removes the keys that were first used more than KeyTime ago.
+func (m *Machine) expireKeys(now int64) {
+	if t := &m.keys; len(t.queue) > 0 && t.queue[0].time < now-KeyTime {
+		m.keysMu.Lock()
+		defer m.keysMu.Unlock()
+		t.expire(now)
+	}
 }
 
 // inNewestBlock reports whether an index is in the block of the newest key.
@@ -141,7 +177,9 @@ func (t *keyTable) add(k *key) {
 	t.byName[k.name] = k
 	t.large.count(&k.result, 1)
 	t.bytes += k.size()
-	t.digest ^= k.digest
+	if t.digest ^= k.digest; !k.pending {
+		t.charge(k)
+	}
 }
 
 // setResult records the result of a pending command.
@@ -156,10 +194,11 @@ func (t *keyTable) setResult(k *key, result core.Result) {
 		t.large.count(&k.result, 1)
 		t.bytes += k.size()
 		t.digest ^= k.digest
+		t.charge(k)
 	}
 }
 
-// expire removes the keys that were first used more than KeyTime ago.
+// expire is Machine.expireKeys.
 func (t *keyTable) expire(now int64) {
 	n := 0
 	for ; n < len(t.queue) && t.queue[n].time < now-KeyTime; n++ {
@@ -171,6 +210,8 @@ func (t *keyTable) expire(now int64) {
 		t.digest ^= k.digest
 		if t.large.count(&k.result, -1); k.pending {
 			t.large.drop(k.staged)
+		} else {
+			t.release(k)
 		}
 		if t.byName[k.name] == k {
 			delete(t.byName, k.name)

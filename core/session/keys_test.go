@@ -112,8 +112,8 @@ func TestKeysAreLimited(t *testing.T) {
 		w, m := &writer{}, Wrap(&nothing{})
 		at := func(e core.Entry) core.Entry { e.Time = 1; return e }
 		apply(t, m, at(w.open()), at(w.keyed("old", "a")))
-		m.keys.queue = slices.Repeat(m.keys.queue, MaxKeys) // quicker than so many keys
-		check(t, m, at(w.keyed("new", "a")), full)
+		m.most.keys = 1 // quicker than so many keys
+		check(t, m, at(w.keyed("new", "a")), "at most 1, with")
 		check(t, m, at(w.keyed("old", "a")), "")
 		check(t, m, at(w.call(1, 1, 0, "a")), "") // sessions are not affected
 		late := w.keyed("new", "a")

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -26,7 +27,7 @@ const (
 )
 
 // CodeReply replaces a result larger than MaxValueBytes, which would not fit in a snapshot, or one
-// of a LargeReplier that had no room. The command was applied.
+// that had no room. The command was applied.
 const CodeReply = "session_reply"
 
 // Machine adds sessions and keys to a state machine. It implements core.StateMachine and follows
@@ -46,6 +47,12 @@ type Machine struct {
 
 	lastFailure *core.Failure // of the last command of the last flush, before Escape
 	limitsLarge bool          // inner is a LargeReplier
+	most        limits
+	hasShares   bool // the feature level is at least core.LevelShares
+
+	keysMu    sync.Mutex // held to change keys, and by a Keeper to read them
+	lacksKeys bool       // owned by the Keeper; see load
+	pausedAt  int64      // likewise; see relievePause
 }
 
 // target is the destination of the result of a staged command.
@@ -55,12 +62,14 @@ type target struct {
 	sequence uint64
 	key      *key  // nil: no key
 	staged   int32 // the index in its table's largeResults
+	room     int32 // the largest value that key records
 }
 
 // Wrap returns a Machine that adds sessions and keys to inner.
 func Wrap(inner core.StateMachine) *Machine {
 	m := &Machine{inner: inner, table: newTable(), keys: newKeyTable()}
 	_, m.limitsLarge = inner.(LargeReplier)
+	m.Shrink(1)
 	m.access.Store(access.NewState())
 	m.directory.Store(new(directory.Directory))
 	return m
@@ -75,12 +84,13 @@ func (m *Machine) SetBack(now int64) {
 		s.time = min(s.time, now)
 		m.table.digest ^= s.digest()
 	}
+	keys := newKeyTable()
 	for _, k := range m.keys.queue {
-		m.keys.digest ^= k.digest
 		k.time = min(k.time, now)
 		k.digest = k.sum()
-		m.keys.digest ^= k.digest
+		keys.add(k)
 	}
+	m.keys = keys
 }
 
 // Inner returns the wrapped machine.
@@ -138,14 +148,14 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 		m.stage(e, e.Data, user, target{index: len(dst)})
 		return append(dst, core.Result{}), nil
 	}
-	if last := m.table.newest; last != nil && last.index/evictEvery != e.Index/evictEvery {
+	if last := m.table.newest; last != nil && m.isEvictionDue(last.index, e.Index) {
 		if err := m.flush(dst); err != nil {
 			return dst, err
 		}
-		m.table.evict()
+		m.evictReplies()
 	}
 	m.table.expire(e.Time)
-	m.keys.expire(e.Time)
+	m.expireKeys(e.Time)
 	var h Header
 	command, err := h.decode(e.Data)
 	if err != nil {
@@ -153,6 +163,7 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 	}
 	switch h.Op {
 	case OpOpen:
+		m.makeRoomForSession()
 		s := m.table.open(e)
 		m.table.claim(s, from.owner())
 		return append(dst, core.Result{Value: binary.BigEndian.AppendUint64(nil, s.id)}), nil
@@ -230,7 +241,7 @@ func (m *Machine) flush(dst []core.Result) error {
 			m.table.setResult(t.session, t.sequence, m.admit(&m.table.large, t.staged, results[i]))
 		case t.key != nil:
 			results[i] = limitResult(results[i])
-			m.keys.setResult(t.key, m.admit(&m.keys.large, t.staged, results[i]))
+			m.setKeyResult(&t, results[i])
 		}
 		dst[t.index] = escapeRecorded(results[i])
 	}

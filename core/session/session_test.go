@@ -294,7 +294,7 @@ func (m *Machine) freeze(t testing.TB) func() []byte {
 	}
 }
 
-func restored(t testing.TB, m *Machine, inner *tape) *Machine {
+func restored(t testing.TB, m *Machine, inner core.StateMachine) *Machine {
 	t.Helper()
 	fresh := Wrap(inner)
 	if err := fresh.Restore(bytes.NewReader(body(t, m))); err != nil {

@@ -204,7 +204,9 @@ func (m *Machine) Restore(r io.Reader) error {
 		return err
 	}
 	m.table = t
+	m.keysMu.Lock()
 	m.keys = keys
+	m.keysMu.Unlock()
 	m.access.Store(users)
 	m.directory.Store(machines)
 	return nil

@@ -10,15 +10,15 @@ import (
 
 // Limits of the table. All replicas must use the same values, so that they drop the same sessions.
 const (
-	// MaxSessions is the maximum number of sessions. Opening another one deletes the least recently
-	// used.
+	// MaxSessions is the maximum number of sessions. Opening another one deletes some: see
+	// Machine.makeRoomForSession.
 	MaxSessions = 65_536
 	// IdleTime is the time after which an unused session expires, in nanoseconds of log time: 1 h.
 	IdleTime = 3_600e9
 	// MaxWindow is how far a sequence number may be ahead of the last one that is done.
 	MaxWindow = 4096
 	// MaxReplyBytes limits the recorded results of all sessions. When the log passes a multiple of
-	// evictEvery, the least recently used sessions are deleted until the limit is met. This point
+	// evictEvery or evictSharedEvery, sessions are deleted until the limit is met. This point
 	// does not depend on how entries are batched.
 	MaxReplyBytes = 256 << 20
 	evictEvery    = 256
@@ -68,11 +68,8 @@ type reply struct {
 
 func newTable() table { return table{byID: map[uint64]*session{}} }
 
-// open adds a session.
+// open adds a session, for which there must be room.
 func (t *table) open(e *core.Entry) *session {
-	if len(t.byID) >= MaxSessions {
-		t.forget(t.oldest)
-	}
 	s := &session{id: uint64(e.Index), index: e.Index, time: e.Time}
 	t.byID[s.id] = s
 	t.link(s)
@@ -149,13 +146,6 @@ func (t *table) subtract(r *reply) {
 	t.digest ^= r.digest
 	if t.large.count(&r.result, -1); r.pending {
 		t.large.drop(r.staged)
-	}
-}
-
-// evict deletes the least recently used sessions until the replies are within MaxReplyBytes.
-func (t *table) evict() {
-	for t.bytes > MaxReplyBytes {
-		t.forget(t.oldest)
 	}
 }
 

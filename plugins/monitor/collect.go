@@ -74,6 +74,8 @@ func (s scrape) stats(n *node.Stats) {
 	s.put("sessions_limit", session.MaxSessions)
 	s.put("idempotency_keys", float64(n.MostCommandKeys))
 	s.put("idempotency_keys_limit", session.MaxKeys)
+	s.put("kept_bytes", float64(n.KeyBytes), "keys")
+	s.put("kept_bytes", float64(n.SessionBytes), "sessions")
 	s.put("snapshots_total", float64(n.Snapshots), "taken")
 	s.put("snapshots_total", float64(n.SnapshotFailures), "failed")
 	s.put("snapshots_total", float64(n.SnapshotsSent), "sent")

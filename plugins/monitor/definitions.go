@@ -76,9 +76,10 @@ var definitions = []definition{
 	{"snapshot_failing", gauge, "", "1 if the newest attempt to take a snapshot has failed."},
 
 	{"sessions", gauge, "", "Client sessions, of the machine with the most."},
-	{"sessions_limit", gauge, "", "Session limit; the least recently used is evicted."},
+	{"sessions_limit", gauge, "", "Session limit; beyond it, sessions are evicted."},
 	{"idempotency_keys", gauge, "", "Remembered command keys, of the machine with the most."},
 	{"idempotency_keys_limit", gauge, "", "Key limit, beyond which new keys are refused."},
+	{"kept_bytes", gauge, "table", "Size of the `keys` or `sessions` of all machines."},
 
 	{"script_commands_total", counter, "command", "Calls of a Lua command."},
 	{"script_command_failures_total", counter, "command",

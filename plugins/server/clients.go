@@ -23,7 +23,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	env.Clients = &plugins.Clients{
 		MaxConns: c.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
 		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: c.Monitor,
-		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
+		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt, Budget: c.Development.Budget,
 	}
 	apis := clients.Config{Listen: c.APIListen, Env: env, TLS: p.tls, Open: c.ListenAPI}
 	for _, choice := range c.APIs {

@@ -1,6 +1,9 @@
 package server
 
-import "github.com/tidelock-raft/tidelock/scripting"
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
 
 // Development has settings for a throwaway cluster, such as that of tidelock dev. The zero value
 // changes nothing.
@@ -14,4 +17,9 @@ type Development struct {
 	// access control is off, or empty strings. It is called from several goroutines; default no
 	// user.
 	UserOf func(token string) (user, claims string)
+	// ShrinkTables divides the limits of sessions and idempotency keys, so that tests reach them
+	// soon. It must be the same on all nodes, at every start; default 1.
+	ShrinkTables int
+	// Budget is the memory for clients, for tests that shrink or watch it; default core.NewBudget(0).
+	Budget *core.Budget
 }

@@ -137,6 +137,7 @@ func (p *parts) nodeConfig() node.Config {
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
 		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: c.Monitor,
+		MaxKeptBytes: keptBytes(c.Development.ShrinkTables), ShrinkTables: c.Development.ShrinkTables,
 	}
 }
 

@@ -231,8 +231,9 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 // has expired is retried once in another, unless an earlier attempt may have been carried out.
 func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error) {
 	failure := &core.Failure{Code: r.Code, Message: r.Message}
-	if t.unknown != nil && reply.Index == 0 && r.Code == "bad_arguments" {
-		// The leader kept this attempt out of the log. An earlier script may have admitted another.
+	isUnlogged := reply.Index == 0 && (r.Code == "bad_arguments" || r.Code == session.CodeKeysFull)
+	if t.unknown != nil && isUnlogged {
+		// The leader kept this attempt out of the log, but may have admitted an earlier one.
 		return Reply{}, true, t.unknown
 	}
 	if r.Code == core.CodeUnauthenticated || r.Code == core.CodeForbidden && reply.Index == 0 {

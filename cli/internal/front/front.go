@@ -32,6 +32,7 @@ type Config struct {
 	Nodes       []connect.Endpoint
 	APIs        []clients.API  // default: all
 	Connections int            // limit of client connections; default: as on a node
+	Budget      *core.Budget   // the memory for clients; default: as on a node
 	DrainDelay  time.Duration  // how long serving continues after the context ends
 	TLS         *secure.Server // for clients; default none
 	Client      client.Config  // for connections to nodes, without endpoints
@@ -114,7 +115,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 		Listen: o.Listen, APIs: o.APIs, TLS: o.TLS, Open: o.Open,
 		Env: plugins.Env{Log: o.Log, Listen: core.Addr(o.Listen), Clients: &plugins.Clients{
 			MaxConns: o.Connections, MaxRequestBytes: engine.MaxLargeCommandBytes, Monitor: monitor,
-			Guard: g, History: g.History, StatusAt: config.StatusAt, Endpoints: ids,
+			Guard: g, History: g.History, StatusAt: config.StatusAt, Endpoints: ids, Budget: o.Budget,
 		}},
 	}, served)
 	if err != nil {

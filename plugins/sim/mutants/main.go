@@ -57,6 +57,7 @@ var lists = [][]Mutant{
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups,
+	tables,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

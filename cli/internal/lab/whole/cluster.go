@@ -40,6 +40,8 @@ type Options struct {
 	Script  string               // the source of the machine; default kv
 	Adjust  func(*server.Config) // if set, changes the configuration of each node that starts
 	Log     slog.Handler         // the log of all processes; default none
+
+	AdjustGateway func(*front.Config) // if set, changes the configuration of each gateway
 }
 
 // Cluster is a cluster in virtual time. One goroutine uses it; only Dial is for all.
@@ -160,6 +162,9 @@ func (c *Cluster) StartGateway(ids ...core.NodeID) {
 		Listen: GatewayAddr, Open: g.process.Listen, Log: c.logger().With("node", "gateway"),
 		Client:     client.Config{Dial: g.process.Dial, Seed: c.options.Seed + 1},
 		NewMonitor: func() (*monitor.Monitor, error) { return monitor.New(monitor.Config{}) },
+	}
+	if c.options.AdjustGateway != nil {
+		c.options.AdjustGateway(&config)
 	}
 	for _, id := range ids {
 		config.Nodes = append(config.Nodes, connect.Endpoint{ID: id, Address: c.Host(id).API})

@@ -97,6 +97,7 @@ func (k *Keeper) FromLog(
 			err = k.restore(ctx, m, old, state.Snapshot)
 		}
 		at := state.Snapshot
+		m.SetLevel(at.Membership.FeatureLevel())
 		if err == nil {
 			err = k.replay(ctx, m, old, &at, state.Last.Index)
 		}
@@ -148,6 +149,8 @@ func (k *Keeper) replay(
 		}
 		if err == nil && (e.Kind == core.EntryCommand || e.Kind == core.EntrySession) {
 			results, err = m.Apply(results[:0], []core.Entry{*e})
+		} else if err == nil && e.Kind == core.EntryMembership {
+			err = m.ApplyMembership(e)
 		}
 		if err != nil {
 			return fmt.Errorf("apply entry %d: %w", at.Index+1, err)

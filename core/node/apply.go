@@ -1,0 +1,95 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
+)
+
+// Small entries may have large results. So a session.LargeReplier gets at most maxApplied commands
+// at a time, and their results are sent and dropped once they have maxResultBytes together.
+const (
+	maxApplied     = 32
+	maxResultBytes = 16 << 20
+)
+
+// apply applies the commands among the entries and sends the results to their callers.
+func (m *machine) apply(entries []core.Entry, calls []engine.Call) error {
+	for {
+		n, err := m.applyPart(entries, calls)
+		if err != nil {
+			return err
+		}
+		answered := len(calls)
+		for n < len(entries) && answered > 0 && calls[answered-1].Index >= entries[n].Index {
+			answered--
+		}
+		m.reply(entries[:n], calls[:answered])
+		clear(m.results)
+		clear(m.commands)
+		m.commands, m.results = m.commands[:0], m.results[:0]
+		m.at, m.time = entries[n-1].Position, entries[n-1].Time
+		if n == len(entries) {
+			return nil
+		}
+		for i := range answered {
+			calls[i].Caller = nil // so that an error does not answer it again
+		}
+		entries, calls = entries[n:], calls[answered:]
+	}
+}
+
+// applyPart applies the first entries, at least one, and returns their number. It stops after a
+// membership, which may change the feature level and with it the rules for later entries.
+func (m *machine) applyPart(entries []core.Entry, calls []engine.Call) (int, error) {
+	commands := entries
+	for i := range entries {
+		if !isCommand(&entries[i]) {
+			isMembership := func(e core.Entry) bool { return e.Kind == core.EntryMembership }
+			if at := slices.IndexFunc(entries, isMembership); at >= 0 {
+				entries = entries[:at+1]
+			}
+			commands = m.onlyCommands(entries)
+			break
+		}
+	}
+	if err := m.applyCommands(commands); err != nil {
+		return 0, err
+	}
+	m.keepLarge(commands, calls)
+	if n := len(m.results); n < len(commands) {
+		isNext := func(e core.Entry) bool { return e.Index == commands[n].Index }
+		return slices.IndexFunc(entries, isNext), nil
+	}
+	if last := &entries[len(entries)-1]; last.Kind == core.EntryMembership {
+		return len(entries), m.sm.ApplyMembership(last)
+	}
+	return len(entries), nil
+}
+
+// applyCommands applies commands until their results, which it leaves in m.results, are too large.
+func (m *machine) applyCommands(commands []core.Entry) error {
+	step := len(commands)
+	if _, ok := m.sm.Inner().(session.LargeReplier); ok {
+		step = maxApplied
+	}
+	for done, bytes := 0, 0; done < len(commands) && bytes < maxResultBytes; done = len(m.results) {
+		some := commands[done:min(done+step, len(commands))]
+		results, err := m.sm.Apply(m.results, some)
+		if n := len(results) - done; err == nil && n != len(some) {
+			err = fmt.Errorf("machine returned %d results for %d commands", n, len(some))
+		}
+		if err != nil {
+			first, last := some[0].Position, some[len(some)-1].Position
+			return fmt.Errorf("apply entries %v to %v: %w", first, last, err)
+		}
+		for i := done; i < len(results); i++ {
+			bytes += len(results[i].Value)
+		}
+		m.results = results
+	}
+	return nil
+}

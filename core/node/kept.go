@@ -1,0 +1,62 @@
+package node
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+// relieveEvery is the time between two searches of idle groups for sessions and keys to delete.
+const relieveEvery = 100 * time.Millisecond
+
+// engineConfig returns Config.Engine, with the check of session.Keeper after that of AdmitFor.
+func (h *Handler) engineConfig() engine.Config {
+	c := h.config.Engine
+	if admit := c.AdmitFor; admit != nil {
+		c.AdmitFor = func(
+			g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
+		) *core.Failure {
+			f := admit(g, level, kind, data)
+			if f != nil || kind != core.RequestKeyed && kind != core.RequestStamped {
+				return f
+			}
+			return h.keeper.Admit(h.machine(g).sm, level, kind, data, h.config.Clock)
+		}
+	}
+	return c
+}
+
+// relieve adds the requests that free the memory of sessions and keys in the groups that this node
+// leads.
+func (h *Handler) relieve(events *engine.Events) {
+	if !h.keeper.IsShort() || h.now < h.relieveAt {
+		return
+	}
+	h.relieveAt = h.now + core.Instant(relieveEvery)
+	for _, m := range h.machines {
+		m.relieve(events.Wall, &events.Requests)
+	}
+}
+
+// relieve appends the requests for one group, if its state can be read. That is also done after
+// each batch.
+func (m *machine) relieve(wall int64, requests *[]core.Request) {
+	h := m.handler
+	if m.busy || m.freezing > 0 || m.failed || m.drained != nil ||
+		m.leadership.last.Role != "leader" || m.relieving.Load() > 0 {
+		return
+	}
+	for _, r := range h.keeper.Relieve(m.sm, wall) {
+		r.Group, r.Local, r.Caller = m.group, true, &m.relieving
+		m.relieving.Add(1)
+		*requests = append(*requests, r)
+	}
+}
+
+// unanswered counts requests whose replies do not matter.
+type unanswered struct{ atomic.Int64 }
+
+// Replied implements core.Caller.
+func (u *unanswered) Replied(uint64, core.Reply) { u.Add(-1) }

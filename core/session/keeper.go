@@ -1,0 +1,237 @@
+package session
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+)
+
+// relievePause is the time after an attempt to free memory that may be in vain, in nanoseconds.
+const relievePause = 1e9
+
+// Keeper applies the rules that cannot be replicated, in the groups that a node leads: the limits
+// for all machines of the node together, and the shares of users below core.LevelShares. It refuses
+// new keys before they get into the log, and makes entries that close sessions. It sees only what
+// is applied, so commands that are on their way may exceed a limit.
+//
+// One goroutine uses a Keeper. That may be another than the one that applies entries.
+type Keeper struct {
+	maxBytes   int // of the keys of all machines, and separately of their replies
+	loads      map[*Machine]load
+	keyBytes   int // the sum of loads
+	replyBytes int // likewise
+	crowded    int // the number of loads that are crowded
+
+	// waits has the results of secondsUntilRoom that were not zero, for a second from waitsSince.
+	waits      map[claimant]int
+	waitsSince int64
+}
+
+// load is what a machine has held after a batch of entries.
+type load struct {
+	keyBytes, replyBytes int
+	lacksKeys            bool // a user may have used its share of the keys
+	isCrowded            bool // its sessions are short, and it would evict those of any user
+}
+
+// claimant has one share of the keys of a node: a user, or a machine without access control.
+type claimant struct {
+	user    string
+	machine *Machine
+}
+
+// NewKeeper returns a Keeper that allows the keys of all machines maxBytes, and their sessions too.
+func NewKeeper(maxBytes int) *Keeper {
+	return &Keeper{maxBytes: maxBytes, loads: map[*Machine]load{}, waits: map[claimant]int{}}
+}
+
+// Note records what a machine holds. No other method of the machine may run.
+func (k *Keeper) Note(m *Machine) {
+	t, most := &m.table, m.most
+	k.set(m, load{
+		keyBytes: m.keys.bytes, replyBytes: t.bytes,
+		lacksKeys: isShort(len(m.keys.queue), most.keys) || isShort(m.keys.bytes, most.keyBytes),
+		isCrowded: !m.hasShares && m.Access().Policy.Enabled &&
+			(isShort(len(t.byID), most.sessions) || isShort(t.bytes, most.replyBytes)),
+	})
+}
+
+// Forget removes a machine that is closed.
+func (k *Keeper) Forget(m *Machine) { k.set(m, load{}) }
+
+func (k *Keeper) set(m *Machine, l load) {
+	was := k.loads[m]
+	if was == l {
+		return
+	}
+	k.keyBytes += l.keyBytes - was.keyBytes
+	k.replyBytes += l.replyBytes - was.replyBytes
+	if was.isCrowded {
+		k.crowded--
+	}
+	if l.isCrowded {
+		k.crowded++
+	}
+	if l == (load{}) {
+		delete(k.loads, m)
+	} else {
+		k.loads[m] = l
+	}
+	m.lacksKeys = l.lacksKeys
+}
+
+// Bytes returns the size of the keys of all machines, and that of the replies of their sessions.
+func (k *Keeper) Bytes() (keys, replies int) { return k.keyBytes, k.replyBytes }
+
+// Admit returns why the leader of a machine at a feature level must keep a request out of the log,
+// or nil. It refuses only keys that the machine does not know.
+func (k *Keeper) Admit(
+	m *Machine, level core.FeatureLevel, kind core.RequestKind, data []byte, clock core.Clock,
+) *core.Failure {
+	inMachine, inNode := m.lacksKeys && level < core.LevelShares, isShort(k.keyBytes, k.maxBytes)
+	if !inMachine && !inNode {
+		return nil
+	}
+	name, user, ok := m.keyIn(kind, data)
+	if !ok {
+		return nil
+	}
+	now, nodeWait := clock.Wall(), 0
+	if inNode {
+		nodeWait = k.secondsUntilRoom(m, user, now)
+	}
+	m.keysMu.Lock()
+	defer m.keysMu.Unlock()
+	if known := m.keys.byName[name]; known != nil && !known.hasWaited() {
+		return nil
+	}
+	switch wait := m.secondsUntilRoom(user, now); {
+	case nodeWait > wait:
+		return comeBack(fmt.Sprintf("the keys of all machines on the leader's node have %d bytes, at "+
+			"most %d, and the share of this user or machine is used", k.keyBytes, k.maxBytes), nodeWait)
+	case wait > 0 && (inMachine || nodeWait > 0):
+		return m.keysFull(user, wait)
+	}
+	return nil
+}
+
+// keyIn returns the key of a request as the machine would record it, and its user.
+func (m *Machine) keyIn(
+	kind core.RequestKind, data []byte,
+) (name core.CommandKey, user string, ok bool) {
+	var stamp access.Stamp
+	if kind == core.RequestStamped {
+		stamp, data, _ = m.Access().Policy.DecodeStamp(data)
+	}
+	if kind != core.RequestKeyed && stamp.Content != access.OfSession {
+		return name, "", false
+	}
+	if name, _, ok = core.DecodeCommandKey(data); ok && stamp.User != "" {
+		name.User = sender{stamp.User, stamp.Born}.owner()
+	}
+	return name, stamp.User, ok
+}
+
+// secondsUntilRoom returns after how many seconds the node has room for another key of a user.
+func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
+	who := claimant{user: user}
+	if user == "" {
+		who.machine = in
+	}
+	if age := now - k.waitsSince; age < 0 || age >= 1e9 {
+		clear(k.waits)
+		k.waitsSince = now
+	}
+	hasRoom := func(then int64) bool { return k.hasRoom(who, then) }
+	if k.waits[who] == 0 && !hasRoom(now) {
+		k.waits[who] = secondsUntil(now, hasRoom)
+	}
+	return k.waits[who]
+}
+
+// hasRoom reports whether a claimant is within its share of the node at a time.
+func (k *Keeper) hasRoom(who claimant, then int64) bool {
+	own, all := 0, 0
+	for m := range k.loads {
+		m.keysMu.Lock()
+		held := m.keys.all.at(then).bytes
+		if all += held; m == who.machine {
+			own += held
+		} else {
+			own += m.keys.byUser[who.user].at(then).bytes
+		}
+		m.keysMu.Unlock()
+	}
+	return access.IsWithinShare(own, all, k.maxBytes)
+}
+
+// IsShort reports whether Relieve may return requests for some machine.
+func (k *Keeper) IsShort() bool {
+	return k.crowded > 0 || k.replyBytes > k.maxBytes || isShort(k.keyBytes, k.maxBytes)
+}
+
+// Relieve returns the requests by which the leader of a machine frees memory. They have only Kind
+// and Data. No other method of the machine may run.
+func (k *Keeper) Relieve(m *Machine, now int64) (requests []core.Request) {
+	if !k.IsShort() || now >= m.pausedAt && now < m.pausedAt+relievePause {
+		return nil
+	}
+	t, most := &m.table, m.most
+	var closed []*session
+	switch l := k.loads[m]; {
+	case l.isCrowded && isShort(len(t.byID), most.sessions):
+		closed = t.heaviest(countOne,
+			len(t.byID)-most.sessions+most.sessions/reserveShare+max(1, most.sessions/freedSessions))
+	case l.isCrowded:
+		closed = t.heaviest((*session).bytes,
+			t.bytes-most.replyBytes+most.replyBytes/reserveShare+most.replyBytes/freedBytes)
+	case k.replyBytes > k.maxBytes && k.hasMostReplies(l):
+		closed = t.heaviest((*session).bytes,
+			min(k.replyBytes-k.maxBytes+k.maxBytes/freedBytes, t.bytes/2))
+	}
+	for _, s := range closed {
+		if r, ok := m.closing(s.id, s.user); ok {
+			requests = append(requests, r)
+		}
+	}
+	// Keys expire only when an entry of a session or a key is applied.
+	hasExpired := m.keys.all.at(now).bytes < m.keys.bytes-m.keys.bytes/freedBytes
+	if len(requests) == 0 && (len(closed) > 0 || hasExpired) {
+		if m.pausedAt = now; hasExpired {
+			r, _ := m.closing(MaxNumber, access.NodeUser) // there is no such session
+			requests = append(requests, r)
+		}
+	}
+	return requests
+}
+
+// hasMostReplies reports whether no machine has twice as many bytes of replies.
+func (k *Keeper) hasMostReplies(l load) bool {
+	for _, other := range k.loads {
+		if other.replyBytes >= 2*l.replyBytes {
+			return false
+		}
+	}
+	return true
+}
+
+// closing returns the request by which the owner of a session would close it, and whether the owner
+// still could.
+func (m *Machine) closing(id uint64, owner string) (r core.Request, ok bool) {
+	p := m.Access().Policy
+	r.Kind, ok = core.RequestSession, true
+	if p.Enabled {
+		s := access.Stamp{Content: access.OfSession, User: userOf(owner), Born: bornOf(owner)}
+		if s.Checked = p.Index; p.Floor.History != 0 {
+			s.Checked = p.Floor.Index
+		}
+		if access.IsEndUser(s.User) {
+			s.Claims = "{}" // a stamp without claims cannot have so long a name
+		}
+		r.Kind, r.Data = core.RequestStamped, s.Append(nil)
+		ok = s.User != "" && p.Upholds(s.User, s.Checked) && p.MayOwn(s.User, core.Index(id))
+	}
+	r.Data, _ = Header{Op: OpClose, Session: id}.AppendBinary(r.Data) // only a key can be invalid
+	return r, ok
+}
