@@ -34,6 +34,10 @@ type Config struct {
 	History    core.History
 	NewHistory core.HistoryID
 
+	// Removed says that an earlier incarnation has heard of the removal of this node from
+	// core.DefaultGroup. Neither that group nor a Replica then leads.
+	Removed bool
+
 	// Raft is the template for every group; the engine fills in the fields above, ID and Group. Its
 	// defaults here are 50 ticks (0.5 to 1 s) for elections, 10 (0.1 s) for heartbeats, and
 	// messages of 2 MiB. Several groups share MaxUncommittedBytes, MaxApplyBytes and 16 times

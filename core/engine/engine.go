@@ -119,6 +119,9 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	out.reset(e.batch)
 	e.now, e.wall, e.out = now, in.Wall, out
 	e.setSick(in.Sick)
+	if e.config.Removed {
+		e.retire()
+	}
 	e.short = in.Short
 	wrote := e.wrote(in.Wrote)
 	for i := range in.Messages {

@@ -289,7 +289,7 @@ func (e *Engine) noticeRemoval(g *group, out *Effects) {
 	if g.removed || !g.raft.Removed() {
 		return
 	}
-	g.removed = true
+	g.removed, e.config.Removed = true, e.config.Removed || g.id == core.DefaultGroup
 	g.dropped(g.raft.Commit()+1, out)
 	e.forwards.lost(g.id, 0, out)
 	at := core.Position{Term: g.raft.Term(), Index: g.raft.Commit()}

@@ -34,6 +34,17 @@ func (e *Engine) OpenReplica(id core.GroupID, r Replica, st core.State, log raft
 	return nil
 }
 
+// retire ends the leadership of a node that was removed from the cluster. It no longer follows the
+// directory, so as the leader of a replica it would never let another node take its place.
+func (e *Engine) retire() {
+	for _, g := range e.groups {
+		if (g.id == core.DefaultGroup || g.root != nil) && !g.raft.Removed() {
+			e.touch(g)
+			g.raft.Retire()
+		}
+	}
+}
+
 // IsOpen reports whether the engine has a group.
 func (e *Engine) IsOpen(id core.GroupID) bool { return e.byID[id] != nil }
 

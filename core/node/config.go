@@ -19,6 +19,11 @@ type Config struct {
 	// stops the node. Required if Engine.NewHistory is set.
 	OnHistory func(core.History) error
 
+	// OnRemoved is called when the node learns of its removal from core.DefaultGroup, before it tells
+	// anyone. It should persist that, as Engine.Removed of the next start. Default: a restart forgets
+	// a removal that the log does not show.
+	OnRemoved func()
+
 	// Cluster and Version are reported by Status.
 	Cluster core.ClusterID
 	Version string

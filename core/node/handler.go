@@ -131,6 +131,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 		h.answer()
 		return
 	}
+	h.keepRemoval(h.out.Findings)
 	h.carryOut(&h.out)
 	h.closeBroken()
 }
@@ -145,6 +146,16 @@ func (h *Handler) keepHistory(history core.History) error {
 		return fmt.Errorf("save the cluster's history: %w", err)
 	}
 	return nil
+}
+
+// keepRemoval reports the removal of this node from the cluster, if that is among the findings.
+func (h *Handler) keepRemoval(findings []engine.Finding) {
+	for i := range findings {
+		f := &findings[i]
+		if f.Kind == engine.Removed && f.Group == core.DefaultGroup && h.config.OnRemoved != nil {
+			h.config.OnRemoved()
+		}
+	}
 }
 
 func (h *Handler) carryOut(out *engine.Effects) {

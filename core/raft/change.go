@@ -26,6 +26,16 @@ func (r *Raft) Concluded() bool {
 // Removed reports whether this replica knows that it was removed from the group.
 func (r *Raft) Removed() bool { return r.removed }
 
+// Retire tells this replica of a removal that its log need not show: one that it heard of before a
+// restart, or that of its node from the cluster. It still votes and stores entries, but hands over
+// its leadership and never campaigns again.
+func (r *Raft) Retire() {
+	if r.err == nil && !r.removed {
+		r.removed = true
+		r.stepDown()
+	}
+}
+
 // Addr returns the address of a node, or its last address if it was removed, as far back as the log
 // reaches.
 func (r *Raft) Addr(id core.NodeID) (core.Addr, bool) {
