@@ -119,6 +119,11 @@ whole-greedy: ## run whole nodes with a greedy user beside modest ones: SEED=fir
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run 'TestGreedyUser$$' -args \
 		-greedy.first $(or $(SEED),1) -greedy.seeds $(or $(SEEDS),120) $(if $(LOG),-whole.log)
 
+.PHONY: whole-operated
+whole-operated: ## run whole nodes whose operator draws commands under faults: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestOperatedSeeds -args \
+		-operated.first $(or $(SEED),1) -operated.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

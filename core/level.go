@@ -33,6 +33,8 @@ const (
 	LevelNamedArguments = FeatureLevel3 // every replica binds the named arguments of a query
 	LevelLanguage7      = FeatureLevel3 // scripts may run in version 7 of the language
 
+	LevelStalledMoves = FeatureLevel4 // the directory has stalled moves, releases and strict changes
+
 	LevelBackup5 = FeatureLevel4 // a backup has version 5: readers of version 4 refuse the level
 	LevelMaxSize = FeatureLevel4 // a machine may have a size limit
 	LevelResize  = FeatureLevel4 // the directory may change the number of a machine's replicas

@@ -27,6 +27,9 @@ const (
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
 	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs core.LevelResize
 
+	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs core.LevelStalledMoves
+	OpRelease Op = "release" // Group, Epoch, Node: its replica is not a member; likewise
+
 	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
 	OpAdopt   Op = "adopt"   // Group, Epoch, Replicas: the group is ahead of a recovered directory
 	OpDeleted Op = "deleted" // Group, Node, Epoch (of the Removal)
@@ -55,6 +58,11 @@ type Change struct {
 	// Skip only removes the group's first move from the plan, because that move has become
 	// impossible.
 	Skip bool `json:"skip,omitempty"`
+
+	Stalled bool `json:"stalled,omitempty"`
+	// Strict selects the rules of core.LevelStalledMoves: no creation, repair or resize may choose a
+	// node that was drained meanwhile, and only moves that advance hold up a plan.
+	Strict bool `json:"strict,omitempty"`
 }
 
 // The codes of failures of a Change and a Request.
@@ -73,7 +81,8 @@ var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
 	OpCreate: (*Directory).create, OpFail: (*Directory).fail, OpDrop: (*Directory).drop,
 	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
 	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
-	OpResize: (*Directory).resize,
+	OpResize: (*Directory).resize, OpStall: (*Directory).stall,
+	OpRelease: (*Directory).releaseLeftover,
 }
 
 // Apply returns the directory after an entry whose data is a Change. On failure it returns d.

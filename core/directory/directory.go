@@ -83,6 +83,10 @@ type Group struct {
 	From      []core.NodeID `json:"from,omitempty"`
 	Cancelled bool          `json:"cancelled,omitempty"`
 
+	// Stalled says that the move cannot end now: the group has no leader, or a node that it needs
+	// takes no part. It then holds up no other move.
+	Stalled bool `json:"stalled,omitempty"`
+
 	Holders []core.NodeID `json:"holders,omitempty"` // may hold a replica and have no Removal
 	Removed []Removal     `json:"removed,omitempty"`
 
@@ -115,6 +119,8 @@ type Seed struct {
 	Install []byte `json:"install,omitempty"`
 	// MaxSize is the size limit that follows Install; zero: none. It needs core.LevelMaxSize.
 	MaxSize int64 `json:"max_size,omitempty"`
+	// Services are those that the script of Install calls, from core.LevelStalledMoves on.
+	Services []string `json:"services,omitempty"`
 }
 
 // Move replaces one replica of a group, and names the leader. Without From and To it only names
@@ -165,6 +171,26 @@ func (d *Directory) Find(name string, s State) *Group {
 // IsMoving reports whether a move is planned or in progress.
 func (d *Directory) IsMoving() bool {
 	return len(d.Plan) > 0 || slices.ContainsFunc(d.Groups, (*Group).IsMoving)
+}
+
+// IsAdvancing reports whether a move is under way and not Stalled, or a planned one can begin.
+func (d *Directory) IsAdvancing() bool {
+	waits := map[core.GroupID]bool{}
+	for _, g := range d.Groups {
+		if !g.IsMoving() {
+			continue
+		}
+		if waits[g.ID] = true; !g.Stalled {
+			return true
+		}
+	}
+	for _, m := range d.Plan {
+		if to, _ := d.Node(m.To); !waits[m.Group] && !to.Down {
+			return true
+		}
+		waits[m.Group] = true
+	}
+	return false
 }
 
 // Creation identifies the request that created the machine, also if it was begun again in another

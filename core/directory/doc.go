@@ -12,7 +12,8 @@
 //
 //  1. Each placement has an epoch. The leader writes it into the membership with every change, and
 //     the group refuses a change with a lower one.
-//  2. Only the report of a committed membership at the current epoch, or a drop, creates a Removal.
+//  2. Only a committed membership without the node at the current epoch, or a drop, creates a
+//     Removal.
 //  3. A node with a Removal gets no new replica of that group until it has reported the deletion.
 //
 // Start with Directory and Group, then read change.go. Clients use Request.

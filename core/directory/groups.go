@@ -36,6 +36,9 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkPlacement(&Group{}, g.Replicas, g.Leader); f != nil {
 		return f
 	}
+	if f := d.checkDrains(c, &Group{}, g.Replicas); f != nil {
+		return f
+	}
 	if _, ok := d.Node(g.Seed.Node); !ok {
 		return noNode(g.Seed.Node)
 	}
@@ -123,6 +126,7 @@ func (d *Directory) drop(c *Change, e *core.Entry) *core.Failure {
 func (d *Directory) dropGroup(g Group, e *core.Entry) {
 	d.release(&g, nil)
 	g.State, g.Changed, g.Seed, g.From, g.Cancelled = Dropped, e.Time, nil, nil, false
+	g.Stalled = false
 	d.Plan = without(d.Plan, func(m Move) bool { return m.Group == g.ID })
 	d.set(g)
 }
@@ -156,7 +160,7 @@ func (d *Directory) report(c *Change, e *core.Entry) *core.Failure {
 	}
 	d.release(&g, c.Replicas)
 	g.State, g.Settled, g.Replicas = Ready, g.Epoch, c.Replicas
-	g.Seed, g.Replaces, g.From, g.Cancelled = nil, 0, nil, false
+	g.Seed, g.Replaces, g.From, g.Cancelled, g.Stalled = nil, 0, nil, false, false
 	if !slices.Contains(g.Replicas, g.Leader) {
 		g.Leader = g.Replicas[0]
 	}
@@ -180,10 +184,30 @@ func (d *Directory) adopt(c *Change, e *core.Entry) *core.Failure {
 	}
 	g.Removed = nil
 	g.Epoch, g.Changed, g.From, g.Cancelled = c.Epoch+1, e.Time, nil, false
+	g.Stalled = false
 	g.Replicas, g.Holders = c.Replicas, union(g.Holders, c.Replicas...)
 	if !slices.Contains(g.Replicas, g.Leader) {
 		g.Leader = g.Replicas[0]
 	}
+	d.set(g)
+	return nil
+}
+
+// releaseLeftover gives a Removal to a node with a replica that the directory does not know, as
+// after an older copy of its data directory was put back.
+func (d *Directory) releaseLeftover(c *Change, _ *core.Entry) *core.Failure {
+	g, f := d.edited(c.Group, Ready)
+	_, isRemoved := g.Removal(c.Node)
+	switch {
+	case f != nil:
+		return f
+	case d.lacks(c.Node):
+		return noNode(c.Node)
+	case c.Epoch != g.Epoch || g.IsMoving() || isRemoved || slices.Contains(g.Holders, c.Node):
+		return refusal(CodeOutdated, "a release of node %d at epoch %d, at epoch %d", c.Node, c.Epoch,
+			g.Epoch)
+	}
+	g.Removed = append(slices.Clone(g.Removed), Removal{c.Node, g.Epoch})
 	d.set(g)
 	return nil
 }

@@ -6,19 +6,34 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-func (d *Directory) plan(c *Change, _ *core.Entry) *core.Failure {
+// plan adds moves. The earlier ones, none of which advances, stay unless they are in the way: those
+// of the same groups and those to the drained node are removed from the plan, and one that has
+// begun turns back if it leads to that node, or if a new move starts from where it did.
+func (d *Directory) plan(c *Change, e *core.Entry) *core.Failure {
 	switch {
-	case d.IsMoving():
+	case d.IsMoving() && (!c.Strict || d.IsAdvancing()):
 		return refusal(CodePending, "moves are under way; wait for them, or cancel them")
-	case len(c.Moves) > maxMoves:
-		return refusal(CodeInvalid, "%d moves, at most %d", len(c.Moves), maxMoves)
+	case len(d.Plan)+len(c.Moves) > maxMoves:
+		return refusal(CodeInvalid, "%d moves, at most %d", len(d.Plan)+len(c.Moves), maxMoves)
 	}
+	isPlanned := map[core.GroupID]bool{}
 	for _, m := range c.Moves {
-		if _, f := d.edited(m.Group, Ready); f != nil {
+		g, f := d.edited(m.Group, Ready)
+		if f != nil {
 			return refusal(CodeOutdated, "%s", f.Message)
 		}
+		if isPlanned[g.ID] = true; m.From != 0 && !slices.Contains(g.Replicas, m.From) {
+			d.turnBack(&g, e)
+		}
 	}
-	d.Plan, d.Planned = c.Moves, len(c.Moves)
+	for _, g := range slices.Clone(d.Groups) {
+		if slices.Contains(g.Replicas, c.Node) && !slices.Contains(g.From, c.Node) {
+			d.turnBack(g, e)
+		}
+	}
+	isInTheWay := func(m Move) bool { return isPlanned[m.Group] || m.To == c.Node && m.To != 0 }
+	d.Plan = slices.Concat(without(d.Plan, isInTheWay), c.Moves)
+	d.Planned = len(d.Plan)
 	return d.setDraining(c.Node, true)
 }
 
@@ -26,13 +41,31 @@ func (d *Directory) plan(c *Change, _ *core.Entry) *core.Failure {
 func (d *Directory) cancel(c *Change, e *core.Entry) *core.Failure {
 	d.Plan, d.Planned = nil, 0
 	for _, g := range slices.Clone(d.Groups) {
-		if g.IsMoving() && g.From != nil && !g.Cancelled && !d.HasLost(g.From) {
-			next := *g
-			next.Epoch, next.Changed, next.Cancelled = g.Epoch+1, e.Time, true
-			d.set(next)
-		}
+		d.turnBack(g, e)
 	}
 	return d.setDraining(c.Node, false)
+}
+
+// turnBack cancels the move of a group, if it has one that can return to where it began.
+func (d *Directory) turnBack(g *Group, e *core.Entry) {
+	if g.IsMoving() && g.From != nil && !g.Cancelled && !d.HasLost(g.From) {
+		next := *g
+		next.Epoch, next.Changed, next.Cancelled = g.Epoch+1, e.Time, true
+		d.set(next)
+	}
+}
+
+func (d *Directory) stall(c *Change, _ *core.Entry) *core.Failure {
+	g, f := d.edited(c.Group, Ready)
+	if f != nil {
+		return f
+	}
+	if c.Epoch != g.Epoch || !g.IsMoving() {
+		return refusal(CodeOutdated, "machine %s has no move at epoch %d", g.Name, c.Epoch)
+	}
+	g.Stalled = c.Stalled
+	d.set(g)
+	return nil
 }
 
 // place begins a move. If the group is settled, the move may be its first in the plan.
@@ -58,6 +91,9 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkPlacement(&g, c.Replicas, c.Leader); f != nil {
 		return f
 	}
+	if f := d.checkDrains(c, &g, c.Replicas); f != nil && isRepair {
+		return f
+	}
 	if g.IsMoving() && !isRepair || d.IsBusy(g.ID, g.Replicas, c.Replicas) {
 		return refusal(CodePending, "machine %s, or one of the nodes, is in another move", g.Name)
 	}
@@ -67,7 +103,7 @@ func (d *Directory) place(c *Change, e *core.Entry) *core.Failure {
 
 // begin gives a group the placement of a change.
 func (d *Directory) begin(g Group, c *Change, e *core.Entry) {
-	g.Epoch, g.Changed, g.From, g.Cancelled = g.Epoch+1, e.Time, g.Replicas, false
+	g.Epoch, g.Changed, g.From, g.Cancelled, g.Stalled = g.Epoch+1, e.Time, g.Replicas, false, false
 	g.Replicas, g.Leader, g.Holders = c.Replicas, c.Leader, union(g.Holders, c.Replicas...)
 	d.set(g)
 }
@@ -87,14 +123,14 @@ func (d *Directory) HasMajority(ids []core.NodeID) bool {
 }
 
 // IsBusy reports whether a node that would gain or lose a replica of a group does so in the move of
-// another group. A move without a majority makes no progress, and does not count.
+// another group. A move that is Stalled or has no majority does not count.
 func (d *Directory) IsBusy(id core.GroupID, from, to []core.NodeID) bool {
 	for _, n := range union(from, to...) {
 		if slices.Contains(from, n) == slices.Contains(to, n) || d.lacks(n) {
 			continue
 		}
 		for _, g := range d.Groups {
-			if g.From != nil && g.ID != id && d.HasMajority(g.From) &&
+			if g.From != nil && g.ID != id && d.HasMajority(g.From) && !g.Stalled &&
 				slices.Contains(g.From, n) != slices.Contains(g.Replicas, n) {
 				return true
 			}
@@ -120,6 +156,16 @@ func (d *Directory) checkPlacement(g *Group, ids []core.NodeID, leader core.Node
 		}
 		if d.lacks(id) {
 			return refusal(CodeOutdated, "the directory has no node %d", id)
+		}
+	}
+	return nil
+}
+
+// checkDrains refuses a Strict change that gives a drained node a replica of a group.
+func (d *Directory) checkDrains(c *Change, g *Group, ids []core.NodeID) *core.Failure {
+	for _, id := range ids {
+		if n, _ := d.Node(id); c.Strict && n.Draining && !slices.Contains(g.Holders, id) {
+			return refusal(CodeOutdated, "node %d was drained meanwhile", id)
 		}
 	}
 	return nil

@@ -54,6 +54,9 @@ func (d *Directory) resize(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkPlacement(&g, c.Replicas, c.Leader); f != nil {
 		return f
 	}
+	if f := d.checkDrains(c, &g, c.Replicas); f != nil {
+		return f
+	}
 	d.begin(g, c, e)
 	return nil
 }

@@ -38,6 +38,10 @@ type Identity struct {
 	// history.
 	Lost bool `json:"lost,omitzero"`
 
+	// Removed records that the node has heard of its removal from the cluster. A recovery clears it.
+	// Earlier versions ignore it, and drop it when they write the file.
+	Removed bool `json:"removed,omitzero"`
+
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
 	// RestoredIndex is the last entry in that backup, if it has a history.

@@ -31,6 +31,9 @@ type Replica struct {
 	History core.History `json:"history"` // of the machine
 	Disk    core.DiskID  `json:"disk"`    // the disk that it votes with, regardless of Identity.Disk
 	Epoch   uint64       `json:"epoch"`   // of the group when the replica was created
+
+	// Cluster is the history of the cluster at that time. Earlier versions record none.
+	Cluster core.HistoryID `json:"cluster,omitzero"`
 }
 
 // ReadReplicas reads the list of a data directory. Errors: fs.ErrNotExist, core.ErrCorrupt.

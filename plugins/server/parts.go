@@ -69,6 +69,9 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 		config: c, clock: c.Clock, store: store, records: r, ending: make(chan error, 1),
 		services: services, cluster: newCluster(c), ended: r.Wrap(store),
 	}
+	if r.Identity().Removed {
+		p.cluster.SetRemoved()
+	}
 	if p.clock == nil {
 		p.clock = node.NewClock()
 	}
@@ -108,6 +111,14 @@ func newCluster(c Config) *cluster.State {
 		known.Peers = append(known.Peers, cluster.Peer(peer))
 	}
 	return cluster.New(known)
+}
+
+// removed implements node.Config.OnRemoved. After an error, watch writes the record again.
+func (p *parts) removed() {
+	p.cluster.SetRemoved()
+	if err := p.records.RecordRemoval(); err != nil {
+		p.config.Log.Warn("recording the removal of this node", "error", err)
+	}
 }
 
 // end stops the node for this reason, unless it is already stopping for another.

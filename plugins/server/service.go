@@ -47,6 +47,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds, Router: func() core.Service { return below },
+		RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
 	}, n)
 	below = route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,

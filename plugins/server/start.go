@@ -64,7 +64,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	follower := machines.Follow(machines.FollowerConfig{
 		Node: c.ID, Zone: c.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
-		Relay: p.relay,
+		Relay: p.relay, Facts: p.machines.Facts,
 	}, n)
 	started(layers.program, api.Addr())
 	select {
@@ -114,6 +114,7 @@ func (p *parts) nodeConfig() node.Config {
 		Engine: engine.Config{
 			Node: c.ID, Incarnation: p.records.Incarnation(), Tick: c.Tick.Nanoseconds(),
 			Disk: owner.Disk, History: owner.History, NewHistory: nodedir.NewHistory(),
+			Removed: owner.Removed,
 			Raft: raft.Config{
 				ElectionTicks:  int(c.Election / c.Tick),
 				HeartbeatTicks: int(c.Heartbeat / c.Tick),
@@ -130,7 +131,7 @@ func (p *parts) nodeConfig() node.Config {
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
 			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
 		},
-		OnHistory: p.records.Learn, OnDamage: p.replicas.Damaged,
+		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
 		Store:     p.ended.ForNode(),
@@ -157,6 +158,7 @@ func (p *parts) openSeeds() (err error) {
 	p.seeds, err = seeds.Open(seeds.Config{
 		Dir: filepath.Join(p.config.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
+		ServicesOf: replicas.ServicesOf,
 		FreeBytes: func() (int64, bool) {
 			free, size := vfs.Space(p.config.Dir)
 			return int64(free), size > 0

@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -55,4 +56,19 @@ func (p *parts) scriptStatus() *core.ScriptStatus {
 	return &core.ScriptStatus{
 		Runs: runs.String(), Local: fmt.Sprintf("%s sha256:%x", local.Name, hash[:6]),
 	}
+}
+
+// roomBytes returns the space that the disk has for further replicas.
+func (p *parts) roomBytes() int64 {
+	free, size := vfs.Space(p.config.Dir)
+	if size == 0 {
+		return math.MaxInt64
+	}
+	return int64(free)
+}
+
+// replicaBytes returns the space that a replica takes.
+func (p *parts) replicaBytes(g core.GroupID) int64 {
+	state, _ := p.store.State(g) // without one it takes none
+	return state.Snapshot.Size
 }

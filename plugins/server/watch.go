@@ -19,6 +19,9 @@ func (p *parts) watch(ctx context.Context) {
 	var last string // that was logged
 	for round := 0; ; round++ {
 		err := p.records.Present()
+		if err == nil && p.cluster.IsRemoved() {
+			err = p.records.RecordRemoval()
+		}
 		if err == nil {
 			err = p.noteApplied()
 		}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +27,8 @@ type MoveOptions struct {
 
 // Rebalance spreads the replicas and leaders of the machines evenly over the zones and nodes. It
 // waits for moves that are under way, begins its own, and waits until the placement is as planned.
-// It returns the moves once they have begun, also with an error.
+// It returns the moves once they have begun, also with an error. From core.LevelStalledMoves on, it
+// does not wait for earlier moves that cannot end now, unless it has none of its own.
 //
 // Errors: those of Machines, ErrUnfinished, and a *core.Failure with CodeNotAsPlanned.
 func (c *Client) Rebalance(ctx context.Context, o MoveOptions) ([]directory.Move, error) {
@@ -69,27 +71,21 @@ func (c *Client) move(
 ) (moves []directory.Move, err error) {
 	c, release := c.cluster()
 	defer release()
-	var last *directory.Directory
-	isSettled := func(d *directory.Directory) (bool, error) {
+	if r.Plan {
+		_, err := c.ask(ctx, "", r, &moves)
+		return moves, err
+	}
+	if moves, err = c.beginMoves(ctx, r, o); err != nil {
+		return moves, err
+	}
+	last := new(directory.Directory)
+	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
 		if last = d; o.Progress != nil {
 			o.Progress(d, moves)
 		}
-		return !d.IsMoving(), nil
-	}
-	if !r.Plan {
-		if last, err = c.Machines(ctx); err != nil {
-			return nil, err
-		}
-		if last.IsMoving() && c.poll(ctx, isSettled) != nil {
-			pending := failure(directory.CodePending, "earlier moves are still under way, so no new ones "+
-				"were started: %s", describeMoves(last))
-			return nil, ctxerr.Mark(pending, ctxerr.Of(ctx))
-		}
-	}
-	if _, err := c.ask(ctx, "", r, &moves); err != nil || r.Plan {
-		return moves, err
-	}
-	if err := c.poll(ctx, isSettled); err != nil {
+		return haveEnded(d, moves, r.Node), nil
+	})
+	if err != nil {
 		return moves, unfinished(err, "the moves continue: %s", describeMoves(last))
 	}
 	if names := misplaced(last, moves, r.Node); len(names) > 0 {
@@ -100,6 +96,54 @@ func (c *Client) move(
 		return moves, failure(CodeNotAsPlanned, "the drain of node %d was cancelled", r.Node)
 	}
 	return moves, nil
+}
+
+// beginMoves waits until no earlier move advances, and sends a request for new ones. If the cluster
+// refuses it because of those that are left, it waits for a change of the directory, and asks
+// again.
+func (c *Client) beginMoves(
+	ctx context.Context, r directory.Request, o MoveOptions,
+) (moves []directory.Move, _ error) {
+	last, err := c.Machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var refused core.Index
+	mayBegin := func(d *directory.Directory) (bool, error) {
+		if last = d; o.Progress != nil {
+			o.Progress(d, nil)
+		}
+		return !d.IsMoving() || !d.IsAdvancing() && d.Index > refused, nil
+	}
+	for ; ; refused = last.Index { // ends with ctx, or with the earlier moves
+		if last.IsMoving() && c.poll(ctx, mayBegin) != nil {
+			pending := failure(directory.CodePending, "earlier moves are still under way, so no new ones "+
+				"were started: %s", describeMoves(last))
+			return nil, ctxerr.Mark(pending, ctxerr.Of(ctx))
+		}
+		_, err := c.ask(ctx, "", r, &moves)
+		if f, ok := errors.AsType[*core.Failure](err); !ok || f.Code != directory.CodePending ||
+			!last.IsMoving() {
+			return moves, err
+		}
+	}
+}
+
+// haveEnded reports whether the moves of a request have ended, and all others that involve the
+// drained node or that advance. A rebalance without moves of its own waits for all.
+func haveEnded(d *directory.Directory, moves []directory.Move, drained core.NodeID) bool {
+	if len(moves) == 0 && drained == 0 {
+		return !d.IsMoving()
+	}
+	isOwn := map[core.GroupID]bool{}
+	for _, m := range moves {
+		isOwn[m.Group] = true
+	}
+	return !d.IsAdvancing() && !slices.ContainsFunc(d.Plan, func(m directory.Move) bool {
+		return isOwn[m.Group] || drained != 0 && m.From == drained
+	}) && !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+		return g.IsMoving() && (isOwn[g.ID] || slices.Contains(g.Holders, drained))
+	})
 }
 
 // describeMoves names the moves that have begun, with the nodes that they wait for, and counts the

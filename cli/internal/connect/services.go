@@ -12,7 +12,7 @@ import (
 )
 
 // WarnOfServices warns of nodes that get a replica, and lack a service that its machine calls.
-// Placement does not consider services. Only Group and To of the moves are used.
+// Placement chooses them only if it has no others. Only Group and To of the moves are used.
 func (o Options) WarnOfServices(ctx context.Context, c *client.Client, moves []directory.Move) {
 	if !slices.ContainsFunc(moves, func(m directory.Move) bool { return m.To != 0 }) {
 		return

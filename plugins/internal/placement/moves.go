@@ -10,12 +10,16 @@ import (
 )
 
 // Rebalance returns the moves to an even placement. Replicas on nodes that are down stay, unless
-// those are drained.
-func Rebalance(d *directory.Directory) []directory.Move {
-	l := newLayout(d)
+// those are drained. So do those of machines that cannot move now.
+func Rebalance(d *directory.Directory, f Facts) []directory.Move {
+	l := newLayout(d, f)
+	l.groups = slices.DeleteFunc(l.groups, func(g *group) bool {
+		return g.Stalled && !l.redirect(d, g, nil) || !d.HasMajority(g.Replicas)
+	})
 	for _, g := range l.groups {
 		for _, from := range slices.Clone(g.on) {
-			if to := l.best(g.on, from); from.Draining && to != nil {
+			to := l.best(g.on, from, g.need)
+			if to != nil && (from.Draining || from.lack(g.need) > to.lack(g.need) && from.hasAnswered) {
 				g.move(from, to)
 			}
 		}
@@ -24,36 +28,99 @@ func Rebalance(d *directory.Directory) []directory.Move {
 	}
 	for l.even() {
 	}
+	for _, g := range l.groups {
+		if n := bestLeader(g.on, g.need); n.lack(g.need) < g.leader.lack(g.need) {
+			g.lead(n)
+		}
+	}
 	for l.evenLeaders() {
 	}
 	return l.moves()
 }
 
 // Drain returns the moves that take all replicas off a node, or an error if one has nowhere to go.
-func Drain(d *directory.Directory, id core.NodeID) ([]directory.Move, error) {
-	l := newLayout(d)
+func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, error) {
+	l := newLayout(d, f)
 	from := l.node(id)
 	if from == nil {
 		return nil, fmt.Errorf("the directory has no node %d", id)
 	}
 	from.Draining = true
+	unmovable := from.replicas
 	for _, g := range l.groups {
-		if !slices.Contains(g.on, from) {
-			continue
+		isOn := slices.Contains(g.on, from)
+		if isOn {
+			unmovable--
 		}
-		to := l.best(g.on, from)
-		if to == nil {
-			return nil, fmt.Errorf("no node can take the replica of machine %s: %s; add a node, start "+
-				"one that is down, or end a drain with raft-client cluster drain NODE --cancel", g.Name,
-				l.obstacles(g))
+		if g.Stalled && (isOn || slices.Contains(g.From, id)) {
+			l.redirect(d, g, from)
 		}
+		if err := l.vacate(d, g, from); err != nil {
+			return nil, err
+		}
+	}
+	moves := l.moves()
+	if unmovable > 0 && len(moves) == 0 {
+		return nil, fmt.Errorf("node %d has replicas of %d machines that are being created, or wait for "+
+			"the replacement of a removed node", id, unmovable)
+	}
+	return moves, nil
+}
+
+// vacate moves the replica of a group off a node. That replaces the planned moves of the group, so
+// it also moves those of earlier drains. A planned move without an alternative stays.
+func (l *layout) vacate(d *directory.Directory, g *group, from *node) error {
+	if !slices.Contains(g.on, from) {
+		return nil
+	}
+	isPlanned := func(n *node) bool {
+		return slices.ContainsFunc(d.Plan, func(m directory.Move) bool {
+			return m.Group == g.ID && m.From == n.ID
+		})
+	}
+	switch to := l.best(g.on, from, g.need); {
+	case to != nil:
+		g.move(from, to)
+	case isPlanned(from):
+		return nil
+	default:
+		return fmt.Errorf("no node can take the replica of machine %s: %s; add a node, start "+
+			"one that is down, or end a drain with raft-client cluster drain NODE --cancel", g.Name,
+			l.obstacles(g))
+	}
+	for _, other := range slices.Clone(g.on) {
+		if to := l.best(g.on, other, g.need); other.Draining && isPlanned(other) && to != nil {
+			g.move(other, to)
+		}
+	}
+	return nil
+}
+
+// redirect turns a stalled move back if it leads to the drained node, which may be nil, or if its
+// target is down and another node can take the replica. It reports whether it has. The directory
+// does the same when it gets the plan.
+func (l *layout) redirect(d *directory.Directory, g *group, drained *node) bool {
+	at := slices.IndexFunc(g.on, func(n *node) bool {
+		return !slices.Contains(g.From, n.ID) && (n.Down || n == drained)
+	})
+	left := slices.IndexFunc(g.From, func(id core.NodeID) bool {
+		return !slices.Contains(g.Replicas, id)
+	})
+	if at < 0 || g.From == nil || d.HasLost(g.From) {
+		return false
+	}
+	var from, to *node
+	if left >= 0 { // else the move only adds replicas
+		from = l.node(g.From[left])
+		to = l.best(append(slices.Clone(g.on), from), g.on[at], g.need)
+	}
+	if g.on[at] != drained && to == nil {
+		return false
+	}
+	if l.assign(g, turnedBack(g.Group)); to != nil {
 		g.move(from, to)
 	}
-	if from.replicas > 0 {
-		return nil, fmt.Errorf("node %d has replicas of %d machines that are being created, or wait for "+
-			"the replacement of a removed node", id, from.replicas)
-	}
-	return l.moves(), nil
+	return true
 }
 
 // obstacles returns, for each node, why it cannot take another replica of a group.
@@ -72,6 +139,8 @@ func (l *layout) obstacles(g *group) string {
 			reason = "drained"
 		case n.Down:
 			reason = "down"
+		case !n.fits(g.need):
+			reason = fmt.Sprintf("without space for its %d bytes", g.need.Bytes)
 		}
 		if nodes[reason] = append(nodes[reason], n.ID); len(nodes[reason]) == 1 {
 			reasons = append(reasons, reason)
@@ -87,8 +156,9 @@ func (l *layout) obstacles(g *group) string {
 func (g *group) move(from, to *node) {
 	g.on[slices.Index(g.on, from)] = to
 	from.replicas, to.replicas = from.replicas-1, to.replicas+1
+	to.RoomBytes -= g.need.Bytes
 	if g.leader == from {
-		g.lead(fewestLeaders(g.on))
+		g.lead(bestLeader(g.on, g.need))
 	}
 }
 
@@ -97,11 +167,17 @@ func (g *group) lead(n *node) {
 	g.leader = n
 }
 
+// suits reports whether a node can take a replica from another without a loss of services or space.
+func (g *group) suits(to, from *node) bool {
+	return !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
+}
+
 // separate moves one replica of a group to a zone with fewer of them, and reports whether it could.
 func (l *layout) separate(g *group) bool {
 	for _, from := range fullestFirst(g.on) {
-		to := l.best(g.on, from)
-		if to != nil && !from.Down && neighbours(to, g.on, from) < neighbours(from, g.on, nil) {
+		to := l.best(g.on, from, g.need)
+		if to != nil && !from.Down && g.suits(to, from) &&
+			neighbours(to, g.on, from) < neighbours(from, g.on, nil) {
 			g.move(from, to)
 			return true
 		}
@@ -114,11 +190,11 @@ func (l *layout) even() bool {
 	nodes := fullestFirst(l.nodes)
 	for _, from := range nodes {
 		for _, to := range slices.Backward(nodes) {
-			if from.Down || !to.hasRoom() || from.replicas-to.replicas < 2 {
+			if from.Down || !to.canTake(Need{}) || from.replicas-to.replicas < 2 {
 				continue
 			}
 			for _, g := range l.groups {
-				if slices.Contains(g.on, from) && !slices.Contains(g.on, to) &&
+				if slices.Contains(g.on, from) && !slices.Contains(g.on, to) && g.suits(to, from) &&
 					neighbours(to, g.on, from) <= neighbours(from, g.on, nil) {
 					g.move(from, to)
 					return true
@@ -147,7 +223,8 @@ func pass(from *node, led map[*node][]*group) bool {
 	for queue := []*node{from}; len(queue) > 0; queue = queue[1:] {
 		for _, g := range led[queue[0]] {
 			for _, n := range g.on {
-				if _, isSeen := via[n]; isSeen || n.Down || n.Draining {
+				if _, isSeen := via[n]; isSeen || n.Down || n.Draining ||
+					n.lack(g.need) > g.leader.lack(g.need) {
 					continue
 				}
 				via[n], queue = g, append(queue, n)

@@ -1,9 +1,10 @@
 // Package placement decides on which nodes the replicas and the leaders of machines are to be. Its
-// functions are pure. Their aims are, in this order: the replicas of a machine in different zones,
-// even numbers of replicas, even numbers of leaders, and few moves.
+// functions are pure. Their aims are, in this order: nodes with the services that a machine calls,
+// nodes with space to spare, the replicas of a machine in different zones, nodes
+// that have answered, even numbers of replicas, even numbers of leaders, and few moves.
 //
-// A node gets no replica while it is down, is drained, or has directory.MaxNodeReplicas. A node
-// without a zone shares its zone with no other.
+// A node gets no replica while it is down, is drained, lacks the space for it, or has
+// directory.MaxNodeReplicas. A node without a zone shares its zone with no other.
 package placement
 
 import (
@@ -23,6 +24,8 @@ type layout struct {
 
 type node struct {
 	directory.Node
+	Offer             // less the replicas that it is to get
+	hasAnswered       bool
 	replicas, leaders int
 }
 
@@ -30,33 +33,66 @@ type group struct {
 	*directory.Group
 	on     []*node // its replicas, without those on nodes that were removed
 	leader *node   // nil: it was removed
+	need   Need
 }
 
 // newLayout returns the placement in a directory. Groups that are not Ready only count.
-func newLayout(d *directory.Directory) *layout {
+func newLayout(d *directory.Directory, f Facts) *layout {
 	l := new(layout)
 	for _, n := range d.Nodes {
-		l.nodes = append(l.nodes, &node{Node: n})
+		offer, ok := f.Offers[n.ID]
+		l.nodes = append(l.nodes, &node{Node: n, Offer: offer, hasAnswered: ok})
 	}
 	for _, from := range d.Groups {
 		if from.State == directory.Dropped {
 			continue
 		}
-		g := &group{Group: from, leader: l.node(from.Leader)}
-		for _, id := range from.Replicas {
-			if n := l.node(id); n != nil {
-				g.on = append(g.on, n)
-				n.replicas++
-			}
+		if from.Cancelled {
+			from = turnedBack(from)
 		}
-		if g.leader != nil {
-			g.leader.leaders++
+		g := &group{need: f.Needs[from.ID]}
+		l.assign(g, from)
+		for _, n := range g.on {
+			if from.From != nil && !slices.Contains(from.From, n.ID) {
+				n.RoomBytes -= g.need.Bytes
+			}
 		}
 		if from.State == directory.Ready && len(g.on) == len(from.Replicas) {
 			l.groups = append(l.groups, g)
 		}
 	}
 	return l
+}
+
+// assign replaces the placement of a group by one from the directory.
+func (l *layout) assign(g *group, from *directory.Group) {
+	g.count(-1)
+	g.Group, g.on, g.leader = from, nil, l.node(from.Leader)
+	for _, id := range from.Replicas {
+		if n := l.node(id); n != nil {
+			g.on = append(g.on, n)
+		}
+	}
+	g.count(1)
+}
+
+// count adds the replicas and the leader of a group to the numbers of their nodes, so many times.
+func (g *group) count(times int) {
+	for _, n := range g.on {
+		n.replicas += times
+	}
+	if g.leader != nil {
+		g.leader.leaders += times
+	}
+}
+
+// turnedBack returns a group as it is once its move has returned to where it began.
+func turnedBack(g *directory.Group) *directory.Group {
+	back := *g
+	if back.Replicas = g.From; !slices.Contains(g.From, g.Leader) {
+		back.Leader = g.From[0]
+	}
+	return &back
 }
 
 // node returns a node, or nil.
@@ -67,8 +103,9 @@ func (l *layout) node(id core.NodeID) *node {
 	return nil
 }
 
-func (n *node) hasRoom() bool {
-	return !n.Down && !n.Draining && n.replicas < directory.MaxNodeReplicas
+// canTake reports whether a node may get another replica.
+func (n *node) canTake(need Need) bool {
+	return !n.Down && !n.Draining && n.replicas < directory.MaxNodeReplicas && n.fits(need)
 }
 
 // neighbours counts the nodes in the zone of n, apart from n and except.
@@ -83,13 +120,15 @@ func neighbours(n *node, among []*node, except *node) (count int) {
 
 // best returns the best node for one more replica in addition to others, from which except is
 // leaving; nil: none.
-func (l *layout) best(others []*node, except *node) (best *node) {
+func (l *layout) best(others []*node, except *node, need Need) (best *node) {
 	for _, n := range l.nodes {
-		if !n.hasRoom() || slices.Contains(others, n) {
+		if !n.canTake(need) || slices.Contains(others, n) {
 			continue
 		}
-		if best == nil || cmp.Or(neighbours(n, others, except)-neighbours(best, others, except),
-			n.replicas-best.replicas) < 0 {
+		if best == nil || cmp.Or(n.lack(need)-best.lack(need),
+			rank(n.isShort(need))-rank(best.isShort(need)),
+			neighbours(n, others, except)-neighbours(best, others, except),
+			rank(best.hasAnswered)-rank(n.hasAnswered), n.replicas-best.replicas) < 0 {
 			best = n
 		}
 	}
@@ -106,11 +145,13 @@ func DefaultReplicas(nodes int) int {
 }
 
 // New returns the nodes and the leader of a new machine.
-func New(d *directory.Directory, replicas int) ([]core.NodeID, core.NodeID, error) {
+func New(
+	d *directory.Directory, f Facts, replicas int, need Need,
+) ([]core.NodeID, core.NodeID, error) {
 	if err := checkReplicas(replicas); err != nil {
 		return nil, 0, err
 	}
-	return newLayout(d).fill(nil, replicas, 0)
+	return newLayout(d, f).fill(nil, replicas, 0, need)
 }
 
 func checkReplicas(n int) error {
@@ -122,9 +163,11 @@ func checkReplicas(n int) error {
 }
 
 // Repair returns the nodes and the leader for a group with replicas on nodes that were removed.
-func Repair(d *directory.Directory, g *directory.Group) ([]core.NodeID, core.NodeID, error) {
-	l := newLayout(d)
-	return l.fill(l.keep(g), len(g.Replicas), g.Leader)
+func Repair(
+	d *directory.Directory, f Facts, g *directory.Group,
+) ([]core.NodeID, core.NodeID, error) {
+	l := newLayout(d, f)
+	return l.fill(l.keep(g), len(g.Replicas), g.Leader, f.Needs[g.ID])
 }
 
 // keep returns the nodes of a group that are members, and excludes those that cannot join it.
@@ -144,13 +187,14 @@ func (l *layout) keep(g *directory.Group) (stay []*node) {
 
 // fill adds nodes until there are enough. It keeps the leader if that is among them.
 func (l *layout) fill(
-	on []*node, want int, leader core.NodeID,
+	on []*node, want int, leader core.NodeID, need Need,
 ) ([]core.NodeID, core.NodeID, error) {
 	for len(on) < want {
-		n := l.best(on, nil)
+		n := l.best(on, nil, need)
 		if n == nil {
 			return nil, 0, fmt.Errorf("%d replicas need as many nodes that answer, are not drained and "+
-				"have fewer than %d replicas; there are %d", want, directory.MaxNodeReplicas, len(on))
+				"have fewer than %d replicas; there are %d%s", want, directory.MaxNodeReplicas, len(on),
+				l.shortage(on, need))
 		}
 		on = append(on, n)
 	}
@@ -159,15 +203,30 @@ func (l *layout) fill(
 		ids = append(ids, n.ID)
 	}
 	if slices.Sort(ids); !slices.Contains(ids, leader) {
-		leader = fewestLeaders(on).ID
+		leader = bestLeader(on, need).ID
 	}
 	return ids, leader, nil
 }
 
-// fewestLeaders returns the best leader among some nodes.
-func fewestLeaders(among []*node) *node {
+// shortage returns a clause that names the nodes besides on that only lack space, or nothing.
+func (l *layout) shortage(on []*node, need Need) string {
+	var ids []core.NodeID
+	for _, n := range l.nodes {
+		if n.canTake(Need{}) && !slices.Contains(on, n) {
+			ids = append(ids, n.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", besides the nodes %v, which lack the space for %d bytes", ids, need.Bytes)
+}
+
+// bestLeader returns the best leader among some nodes. Only the leader calls services.
+func bestLeader(among []*node, need Need) *node {
 	return slices.MinFunc(among, func(a, b *node) int {
-		return cmp.Or(a.leaderCost()-b.leaderCost(), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(rank(a.Down || a.Draining)-rank(b.Down || b.Draining), a.lack(need)-b.lack(need),
+			a.leaders-b.leaders, cmp.Compare(a.ID, b.ID))
 	})
 }
 

@@ -17,7 +17,7 @@ func cluster(t *testing.T, zones string, machines int) *directory.Directory {
 	d := new(directory.Directory)
 	grow(d, zones)
 	for i := range machines {
-		on, leader, err := New(d, 3)
+		on, leader, err := New(d, Facts{}, 3, Need{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,11 +86,12 @@ func TestNewRefusesWhatCannotBePlaced(t *testing.T) {
 	d := cluster(t, "abc", 0)
 	d.Nodes[0].Down = true
 	for _, replicas := range []int{-1, 0, 2, 3, 9} {
-		if on, _, err := New(d, replicas); err == nil {
+		if on, _, err := New(d, Facts{}, replicas, Need{}); err == nil {
 			t.Errorf("%d replicas: got %v, want an error", replicas, on)
 		}
 	}
-	if on, _, err := New(cluster(t, "ab", 0), DefaultReplicas(2)); err != nil || len(on) != 1 {
+	on, _, err := New(cluster(t, "ab", 0), Facts{}, DefaultReplicas(2), Need{})
+	if err != nil || len(on) != 1 {
 		t.Errorf("the default for two nodes: got %v, %v, want one replica", on, err)
 	}
 }
@@ -101,14 +102,14 @@ func TestRebalanceMovesOnlyWhatNewNodesGet(t *testing.T) {
 		before, added := 3+r.IntN(5), 1+r.IntN(6)
 		d := cluster(t, strings.Repeat("-", before), 12+r.IntN(40))
 		grow(d, strings.Repeat("-", added))
-		moved := follow(t, d, Rebalance(d))
+		moved := follow(t, d, Rebalance(d, Facts{}))
 		replicas, leaders, _ := counts(d)
 		for _, n := range replicas[before:] {
 			moved -= n
 		}
-		if spread(replicas) > 1 || spread(leaders) > 1 || moved != 0 || len(Rebalance(d)) > 0 {
+		if spread(replicas) > 1 || spread(leaders) > 1 || moved != 0 || len(Rebalance(d, Facts{})) > 0 {
 			t.Fatalf("replicas %v, leaders %v, %d needless moves, then %v", replicas, leaders, moved,
-				Rebalance(d))
+				Rebalance(d, Facts{}))
 		}
 	}
 }
@@ -116,7 +117,7 @@ func TestRebalanceMovesOnlyWhatNewNodesGet(t *testing.T) {
 func TestRebalanceSeparatesZones(t *testing.T) {
 	d := cluster(t, "aab", 6)
 	grow(d, "c")
-	moved := follow(t, d, Rebalance(d))
+	moved := follow(t, d, Rebalance(d, Facts{}))
 	replicas, _, pairs := counts(d)
 	if want := []int{3, 3, 6, 6}; moved != 6 || pairs != 0 || !slices.Equal(replicas, want) {
 		t.Errorf("got %v by %d moves with %d pairs, want %v by 6 with none", replicas, moved, pairs, want)
@@ -125,13 +126,13 @@ func TestRebalanceSeparatesZones(t *testing.T) {
 
 func TestDrainEmptiesANodeOrSaysWhyNot(t *testing.T) {
 	d := cluster(t, "aabbc", 12)
-	moves, err := Drain(d, 1)
+	moves, err := Drain(d, Facts{}, 1)
 	follow(t, d, moves)
 	replicas, leaders, pairs := counts(d)
 	if want := []int{0, 12, 6, 6, 12}; !slices.Equal(replicas, want) || leaders[0]+pairs != 0 {
 		t.Errorf("got %v, leaders %v, %d pairs, %v; want %v", replicas, leaders, pairs, err, want)
 	}
-	if moves, err := Drain(cluster(t, "abc", 1), 1); err == nil ||
+	if moves, err := Drain(cluster(t, "abc", 1), Facts{}, 1); err == nil ||
 		!strings.Contains(err.Error(), "all other nodes already hold one;") {
 		t.Errorf("of three nodes: got %v, %v, want an error that names them", moves, err)
 	}
@@ -140,7 +141,7 @@ func TestDrainEmptiesANodeOrSaysWhyNot(t *testing.T) {
 func TestRepairReplacesARemovedNodeInItsZone(t *testing.T) {
 	d := cluster(t, "abcba", 1)
 	d.Nodes = d.Nodes[1:]
-	on, leader, err := Repair(d, d.Groups[0])
+	on, leader, err := Repair(d, Facts{}, d.Groups[0])
 	if want := []core.NodeID{2, 3, 5}; !slices.Equal(on, want) || !slices.Contains(on, leader) {
 		t.Errorf("got %v led by %d, %v; want %v", on, leader, err, want)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 )
 
-// maxStarts bounds the moves that one Step proposes or finds blocked.
+// maxStarts bounds the moves that one Step proposes, or finds behind another that advances.
 const maxStarts = 64
 
 // coordinate does what only the leader of core.DefaultGroup does.
@@ -17,6 +17,7 @@ func (r *Reconciler) coordinate() {
 	s, _ := r.host.Status(core.DefaultGroup)
 	if s.Role != "leader" {
 		clear(r.silent)
+		clear(r.advanced)
 		return
 	}
 	d := r.directory
@@ -31,6 +32,9 @@ func (r *Reconciler) coordinate() {
 		case g.State == directory.Ready && repairs < maxStarts && d.HasLost(g.Replicas) && r.repair(g):
 			repairs++
 		}
+	}
+	if r.knowsStalls() {
+		r.watchMoves()
 	}
 	r.startMoves()
 }
@@ -77,12 +81,18 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 		r.fail(t, g, reason)
 		return
 	}
-	next, err := NewGroup(r.directory, g.Name, len(g.Replicas), g.Seed.History, r.host.Random)
+	if !r.hasFacts() {
+		return
+	}
+	next, err := NewGroup(r.directory, r.facts, Wanted{
+		Name: g.Name, Replicas: len(g.Replicas), Need: placement.Need{Services: g.Seed.Services},
+	}, g.Seed.History, r.host.Random)
 	if err != nil {
 		r.fail(t, g, reason+", and "+err.Error())
 		return
 	}
 	next.Seed.Install, next.Seed.MaxSize = g.Seed.Install, g.Seed.MaxSize
+	next.Seed.Services = g.Seed.Services
 	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
 }
 
@@ -90,19 +100,26 @@ func (r *Reconciler) fail(t task, g *directory.Group, reason string) {
 	r.change(t, directory.Change{Op: directory.OpFail, Group: g.ID, Reason: reason})
 }
 
+// Wanted describes a new machine.
+type Wanted struct {
+	Name     string
+	Replicas int
+	Need     placement.Need
+}
+
 // NewGroup returns directory.Change.New for a machine in a history of the cluster, with its leader
 // as the seed. The caller sets Seed.Install, or names the node and the disk that have a state.
 func NewGroup(
-	d *directory.Directory, name string, replicas int, cluster core.HistoryID, random func() uint64,
+	d *directory.Directory, f placement.Facts, w Wanted, cluster core.HistoryID, random func() uint64,
 ) (*directory.Group, error) {
-	on, leader, err := placement.New(d, replicas)
+	on, leader, err := placement.New(d, f, w.Replicas, w.Need)
 	if err != nil {
 		return nil, err
 	}
 	seed, _ := d.Node(leader)
 	return &directory.Group{
 		ID:   max(core.GroupID(random())&directory.MaxGroupID, core.DefaultGroup+1),
-		Name: name, History: core.History{ID: core.HistoryID(max(random(), 1))},
+		Name: w.Name, History: core.History{ID: core.HistoryID(max(random(), 1))},
 		Replicas: on, Leader: leader,
 		Seed: &directory.Seed{Node: seed.ID, Disk: seed.Disk, History: cluster},
 	}, nil
@@ -120,7 +137,10 @@ func (r *Reconciler) repair(g *directory.Group) bool {
 	if 2*up <= len(g.Replicas) {
 		return false
 	}
-	if on, leader, err := placement.Repair(d, g); err == nil {
+	if !r.hasFacts() {
+		return true
+	}
+	if on, leader, err := placement.Repair(d, r.facts, g); err == nil {
 		r.place(g, on, leader)
 	} else if g.From != nil && !d.HasLost(g.From) { // the move was to that node, and goes back
 		r.place(g, g.From, g.From[0])
@@ -130,10 +150,10 @@ func (r *Reconciler) repair(g *directory.Group) bool {
 
 // startMoves begins the planned moves whose group and nodes are free.
 func (r *Reconciler) startMoves() {
-	d, seen := r.directory, map[core.GroupID]bool{}
+	d, seen, starts := r.directory, map[core.GroupID]bool{}, 0
 	for _, m := range d.Plan {
 		g := d.Group(m.Group)
-		if seen[g.ID] || len(seen) == maxStarts {
+		if seen[g.ID] || starts == maxStarts {
 			continue
 		}
 		if seen[g.ID] = true; g.IsMoving() {
@@ -150,8 +170,10 @@ func (r *Reconciler) startMoves() {
 			d.HasLost(g.Replicas) || !slices.Contains(on, m.Leader):
 			r.change(task{kind: coordinating, group: g.ID},
 				directory.Change{Op: directory.OpPlace, Group: g.ID, Epoch: g.Epoch, Skip: true})
+			starts++
 		case !to.Down && !mustDelete:
 			r.place(g, on, m.Leader)
+			starts++
 		}
 	}
 }

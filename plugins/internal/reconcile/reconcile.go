@@ -5,6 +5,8 @@
 //	leader.go       for each group that it leads: level, script, floor, members, leadership, report
 //	coordinator.go  while it leads core.DefaultGroup: nodes that are down, moves, failed creations
 //
+// The last also finds the moves that cannot end (stalls.go).
+//
 // A Reconciler is deterministic, and has no goroutine or clock: nodes and the simulator run the
 // same code. Each step may be repeated, and the directory or the group refuses one that is
 // outdated.
@@ -17,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 )
 
 // Times, in nanoseconds.
@@ -27,6 +30,8 @@ const (
 
 	retryTime    core.Instant = 100e6 // before a request is repeated
 	failTime     core.Instant = 2e9   // before an operation on the disk is repeated
+	askTime      core.Instant = 1e9   // before the leader of a group on other nodes is asked again
+	factsTime    core.Instant = 2e9   // for which the facts about the nodes are used
 	sweepTime    core.Instant = 5e9   // between two checks of the settled groups
 	downTime     core.Instant = 3e9   // of silence, after which a node is down
 	transferTime core.Instant = 30e9  // before the wanted leader is asked again to take over
@@ -44,6 +49,11 @@ type Host interface {
 
 	// Submit passes a request to core/node, below the guard and the relay.
 	Submit(r core.Request, done func(core.Reply))
+
+	// AskLeader gets the status of a group from its leader, on whichever node; zero: none answers.
+	AskLeader(g core.GroupID, done func(core.GroupStatus))
+	// AskNodes gets what the nodes have, and what the machines need.
+	AskNodes(done func(placement.Facts))
 
 	// Save makes the records durable, all or none. It must not keep the slice.
 	Save(records []Record) error
@@ -89,7 +99,11 @@ type Reconciler struct {
 	installed map[core.GroupID]bool // groups that are Creating, and known to have their script
 	limited   map[core.GroupID]bool // likewise, their size limit
 	silent    map[core.NodeID]core.Instant
-	refusals  map[task]string // the last one that was logged
+	refusals  map[task]string               // the last one that was logged
+	advanced  map[core.GroupID]core.Instant // when each move was last known to advance
+
+	facts    placement.Facts
+	factsEnd core.Instant // from when they are too old
 }
 
 // task identifies an operation; only one per task runs at a time.
@@ -108,6 +122,7 @@ const (
 	leading
 	preferring
 	coordinating
+	asking
 )
 
 // never is later than any instant.
@@ -118,8 +133,8 @@ func New(h Host, c Config) *Reconciler {
 	return &Reconciler{
 		host: h, config: c, records: slices.Clone(c.Records), directory: new(directory.Directory),
 		tasks: map[task]core.Instant{}, installed: map[core.GroupID]bool{},
-		limited: map[core.GroupID]bool{},
-		silent:  map[core.NodeID]core.Instant{}, refusals: map[task]string{},
+		limited: map[core.GroupID]bool{}, advanced: map[core.GroupID]core.Instant{},
+		silent: map[core.NodeID]core.Instant{}, refusals: map[task]string{},
 	}
 }
 
@@ -170,7 +185,8 @@ func (r *Reconciler) findActive() {
 	for _, g := range r.directory.Groups {
 		_, isRemoved := g.Removal(r.config.Node)
 		holds := slices.Contains(g.Holders, r.config.Node)
-		if isRemoved || holds && (g.Settled != g.Epoch || !r.hasData(g.ID)) {
+		_, hasRecord := r.recordAt(g.ID)
+		if isRemoved || hasRecord && !holds || holds && (g.Settled != g.Epoch || !r.hasData(g.ID)) {
 			r.active = append(r.active, g)
 		} else if holds && !r.hasFloor(g) {
 			r.unfloored = append(r.unfloored, g)
@@ -186,6 +202,8 @@ func (r *Reconciler) sweep() {
 			r.tend(g)
 			r.lead(g)
 			r.noteLevel(g)
+		} else {
+			r.deleteDropped(record)
 		}
 	}
 	for t, at := range r.tasks {
@@ -255,10 +273,36 @@ func (r *Reconciler) logRefusal(t task, reply core.Reply) {
 // change proposes a change of the directory if its task is due.
 func (r *Reconciler) change(t task, c directory.Change) {
 	if r.isDue(t) {
+		c.Strict = (c.Op == directory.OpCreate || c.Op == directory.OpPlace) && r.knowsStalls()
 		request := stamped(core.DefaultGroup, access.OfDirectory, directory.Encode(c))
 		request.Local = t.kind == coordinating
 		r.submit(t, request, nil)
 	}
+}
+
+// knowsStalls reports whether the cluster has reached core.LevelStalledMoves.
+func (r *Reconciler) knowsStalls() bool { return r.level >= core.LevelStalledMoves }
+
+// askLeader passes the status of a group at its leader to done, unless it has asked recently.
+func (r *Reconciler) askLeader(g core.GroupID, done func(*core.GroupStatus)) {
+	if t := (task{kind: asking, group: g}); r.isDue(t) {
+		r.tasks[t] = never
+		r.host.AskLeader(g, func(s core.GroupStatus) {
+			r.tasks[t] = r.now + askTime
+			done(&s)
+		})
+	}
+}
+
+// hasFacts reports whether the facts are recent. If not, it asks for new ones.
+func (r *Reconciler) hasFacts() bool {
+	if t := (task{kind: asking}); r.now >= r.factsEnd && r.isDue(t) {
+		r.tasks[t] = never
+		r.host.AskNodes(func(f placement.Facts) {
+			r.tasks[t], r.facts, r.factsEnd = r.now, f, r.now+factsTime
+		})
+	}
+	return r.now < r.factsEnd
 }
 
 // stamped returns the request for an entry of the node itself.

@@ -13,9 +13,10 @@ import (
 type Record struct {
 	Group   core.GroupID
 	Name    string
-	History core.History // of the machine
-	Disk    core.DiskID  // the disk that it votes with; random, and new for each creation
-	Epoch   uint64       // of the group at that time
+	History core.History   // of the machine
+	Disk    core.DiskID    // the disk that it votes with; random, and new for each creation
+	Epoch   uint64         // of the group at that time
+	Cluster core.HistoryID // the history of the cluster at that time; zero: unknown
 }
 
 func (r *Reconciler) recordAt(g core.GroupID) (int, bool) {
@@ -30,7 +31,8 @@ func (r *Reconciler) hasData(g core.GroupID) bool {
 	return ok && r.host.IsStored(g)
 }
 
-// tend creates, opens or deletes the replica of a group. Only a Removal deletes one.
+// tend creates, opens or deletes the replica of a group. Of a group in the directory, only a
+// Removal deletes one.
 func (r *Reconciler) tend(g *directory.Group) {
 	t := task{kind: tending, group: g.ID}
 	if !r.isDue(t) {
@@ -40,12 +42,15 @@ func (r *Reconciler) tend(g *directory.Group) {
 	switch removal, isRemoved := g.Removal(r.config.Node); {
 	case isRemoved && hasRecord &&
 		(g.State == directory.Dropped || r.records[at].Epoch <= removal.Epoch):
-		r.delete(t, g)
+		r.delete(t, r.records[at])
 	case isRemoved: // that replica is gone; a later one, from before a recovery, is kept
 		r.change(t, directory.Change{
 			Op: directory.OpDeleted, Group: g.ID, Node: r.config.Node, Epoch: removal.Epoch,
 		})
 	case !slices.Contains(g.Holders, r.config.Node):
+		if hasRecord {
+			r.release(t, g, r.records[at])
+		}
 	case !r.hasData(g.ID):
 		r.create(t, g, hasRecord)
 	default:
@@ -55,9 +60,37 @@ func (r *Reconciler) tend(g *directory.Group) {
 	}
 }
 
+// release asks for the Removal of a replica that the directory does not know, once the leader of
+// its group confirms that it is not a member. The directory refuses if the group was placed again
+// since.
+func (r *Reconciler) release(t task, g *directory.Group, record Record) {
+	if g.State != directory.Ready || g.IsMoving() || record.Epoch > g.Epoch || !r.knowsStalls() {
+		return
+	}
+	r.askLeader(g.ID, func(s *core.GroupStatus) {
+		if _, isMember := member(s, r.config.Node); !isMember && s.Epoch == g.Epoch && !s.Changing {
+			r.change(t, directory.Change{
+				Op: directory.OpRelease, Group: g.ID, Epoch: g.Epoch, Node: r.config.Node,
+			})
+		}
+	})
+}
+
+// deleteDropped deletes a replica whose group has left the directory. Within one history of the
+// cluster, only a drop does that. After a recovery, the replica may be all that is left.
+func (r *Reconciler) deleteDropped(record Record) {
+	t := task{kind: tending, group: record.Group}
+	if record.Cluster == r.host.History() && r.isDue(t) {
+		r.delete(t, record)
+	}
+}
+
 // create creates a replica with a new disk: the first of a group, or one that waits for the log.
 func (r *Reconciler) create(t task, g *directory.Group, hadRecord bool) {
-	record := Record{g.ID, g.Name, g.History, core.DiskID(max(r.host.Random()>>1, 1)), g.Epoch}
+	record := Record{
+		Group: g.ID, Name: g.Name, History: g.History, Disk: core.DiskID(max(r.host.Random()>>1, 1)),
+		Epoch: g.Epoch, Cluster: r.host.History(),
+	}
 	var first *core.SnapshotMeta
 	switch s := g.Seed; {
 	case s == nil || s.Node != r.config.Node || s.History != r.host.History():
@@ -117,11 +150,11 @@ func (r *Reconciler) open(t task, record Record, first *core.SnapshotMeta) {
 	})
 }
 
-func (r *Reconciler) delete(t task, g *directory.Group) {
+func (r *Reconciler) delete(t task, record Record) {
 	r.tasks[t] = never
-	r.host.Delete(g.ID, func(err error) {
-		if r.ended(t, "delete a replica", err) && r.save(t, g.ID, nil) {
-			r.config.Log.Info("replica deleted", "machine", g.Name, "group", g.ID)
+	r.host.Delete(record.Group, func(err error) {
+		if r.ended(t, "delete a replica", err) && r.save(t, record.Group, nil) {
+			r.config.Log.Info("replica deleted", "machine", record.Name, "group", record.Group)
 		}
 	})
 }

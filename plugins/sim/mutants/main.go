@@ -42,8 +42,8 @@ type Mutant struct {
 	// Rule, if set, names the checker of cli/internal/lab/rules that must report a violation. Whole
 	// nodes run until it does.
 	Rule string
-	// Violates, if set, is the rule that a simulated cluster must violate: one of Package, or else one
-	// with application.lua.
+	// Violates, if set, is the rule that a simulated cluster must violate: one of Package, or else
+	// one with application.lua.
 	Violates string
 	// With is a second change, in another file, for a rule that is checked in two places. Only its
 	// File, Old and New are used.
@@ -58,6 +58,7 @@ var lists = [][]Mutant{
 	requests, health, streams, rules, applications, machines,
 	backups,
 	tables,
+	operators,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.
@@ -162,6 +163,10 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 	if m.Rule != "" {
 		args = []string{"-test.run", "^TestSeeds$", "-whole.seeds", fmt.Sprint(seeds), "-whole.until",
 			m.Rule}
+	}
+	if m.Rule != "" && m.Test == operated {
+		args = []string{"-test.run", "^" + operated + "$", "-operated.seeds", fmt.Sprint(seeds),
+			"-whole.until", m.Rule}
 	}
 	out, err := output(folder, runLimit, binary, args...)
 	needsRule := m.Rule != "" || m.Violates != ""

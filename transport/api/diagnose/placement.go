@@ -147,7 +147,11 @@ func (v *View) unknownReplicas() []Finding {
 					continue
 				}
 			}
-			if m := v.movedFrom(r.Group, h.Node); m != nil {
+			switch m := v.movedFrom(r.Group, h.Node); {
+			case m == nil:
+			case m.Leader.Group.FeatureLevel >= core.LevelStalledMoves:
+				continue // the node is about to delete it
+			default:
 				moved.add(m.group.Name, []core.NodeID{h.Node}, "node %d has entries up to %d; the machine "+
 					"runs on the nodes %v", h.Node, r.LastIndex, m.group.Replicas)
 				continue
@@ -163,7 +167,8 @@ func (v *View) unknownReplicas() []Finding {
 	return slices.Concat(
 		moved.end("old replicas of %s remain after a move; they are kept, and serve no client",
 			func(string) {
-				moved.saw("this follows when an earlier data directory is put back")
+				moved.saw("this follows when an earlier data directory is put back; after raft-client " +
+					"cluster upgrade, the node deletes them")
 				moved.adviseToReplace()
 			}),
 		f.end("the machine directory does not list replicas of %s; they are kept, and serve no client",

@@ -44,22 +44,26 @@ type Ledgers struct {
 	damages   []Damage
 }
 
-// StartLedgers starts clients on the default machine and on some others. The members must not
-// change.
+// StartLedgers starts clients on the default machine and on some others. They use the members of t
+// until Follow names others.
 func StartLedgers(c Config, t Truth, names ...string) *Ledgers {
 	l := &Ledgers{all: map[string]*Workload{}}
 	for _, name := range append([]string{core.DefaultMachine}, names...) {
 		c.Seed += 1 << 32
-		w := newWorkload(c, t)
-		if l.all[name] = w; name != core.DefaultMachine {
-			w.machine = name
-		}
-		for _, run := range ledgerRule().clients {
-			w.start(&w.clients, run)
-		}
+		l.startOn(name, c, t)
 	}
 	l.Workload = l.all[core.DefaultMachine]
 	return l
+}
+
+func (l *Ledgers) startOn(name string, c Config, t Truth) {
+	w := newWorkload(c, t)
+	if l.all[name] = w; name != core.DefaultMachine {
+		w.machine = name
+	}
+	for _, run := range ledgerRule().clients {
+		w.start(&w.clients, run)
+	}
 }
 
 // Write makes a write with a note through a node, and repeats it until one is acknowledged.
@@ -85,22 +89,16 @@ func (l *Ledgers) Stop() {
 
 // Check is called after Stop, once all faults are healed. It reads the ledgers, and returns the
 // verdict on the writes of each machine, and that on the damages.
-func (l *Ledgers) Check() (verdicts []Verdict) {
+func (l *Ledgers) Check() []Verdict {
+	return append(l.CheckWrites(), checkDamages(l.history.Start, l.damages))
+}
+
+// CheckWrites is Check without the verdict on the damages.
+func (l *Ledgers) CheckWrites() (verdicts []Verdict) {
 	for _, name := range slices.Sorted(maps.Keys(l.all)) {
-		w, r := l.all[name], ledgerRule()
-		err := w.writeLast()
-		if err == nil {
-			err = w.readLedger()
-		}
-		w.mishap(err)
-		v := Verdict{
-			Rule: r.name, Says: "Machine " + name + ": " + r.says, Judged: map[string]int{},
-			start: w.history.Start,
-		}
-		r.check(&w.history, &v)
-		verdicts = append(verdicts, v)
+		verdicts = append(verdicts, l.End(name, true))
 	}
-	return append(verdicts, checkDamages(l.history.Start, l.damages))
+	return verdicts
 }
 
 func checkDamages(start time.Time, damages []Damage) Verdict {

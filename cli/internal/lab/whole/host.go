@@ -41,6 +41,7 @@ type Host struct {
 	clock   *clock
 	process *memnet.Process
 	disks   int // counts its data directories
+	moves   int // counts the changes of its address for peers
 }
 
 // Host returns the host of a node, which is new if the id is.
@@ -55,7 +56,7 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 }
 
 // PeerAddr returns the address of the node for its peers.
-func (h *Host) PeerAddr() string { return fmt.Sprint(h.IP, ":", 9000+h.ID) }
+func (h *Host) PeerAddr() string { return fmt.Sprint(h.IP, ":", 9000+100*h.moves+int(h.ID)) }
 
 func (h *Host) dir() string {
 	return filepath.Join(h.cluster.Dir, fmt.Sprintf("node%d.%d", h.ID, h.disks))

@@ -60,7 +60,7 @@ func TestAdviceForAMachineWhoseOnlyNodeIsRemoved(t *testing.T) {
 	})
 }
 
-func TestReplicaThatWasMovedAwayRaisesNoFalseAlarm(t *testing.T) {
+func TestReplicaThatWasMovedAwayIsDeletedWithoutAnAlarm(t *testing.T) {
 	file := must(os.Create(filepath.Join(t.TempDir(), "log")))
 	defer file.Close()
 	options := Options{Nodes: 4, Log: slog.NewTextHandler(file, nil)}
@@ -76,11 +76,14 @@ func TestReplicaThatWasMovedAwayRaisesNoFalseAlarm(t *testing.T) {
 		old.disks--
 		o.each((*Host).Start, old.ID)
 		o.Pass(10 * time.Second)
-		o.says("1234", "cluster why", "old replicas of machine a remain after a move")
+		o.says("1234", "cluster why", "nothing is wrong")
+		if got := h.holdings(); strings.Contains(got, fmt.Sprint(old.ID, ":a")) {
+			t.Errorf("got the replicas %s, want none on node %d", got, old.ID)
+		}
 	})
 	log := string(must(os.ReadFile(file.Name())))
 	for pattern, want := range map[string]bool{
-		`became leader.* machine=a\n`: true, `placed on other nodes.* machine=a\n`: true,
+		`became leader.* machine=a\n`: true, `replica deleted.* machine=a\b`: true,
 		`nothing can be written`: false,
 	} {
 		if regexp.MustCompile(pattern).MatchString(log) != want {

@@ -93,7 +93,7 @@ func (w *rotWorld) overwrite(id core.NodeID, old, next []byte) {
 
 // copyDisk copies the directory of a node, and returns the function that puts the copy in its
 // place.
-func (w *rotWorld) copyDisk(id core.NodeID) (putBack func()) {
+func (w *world) copyDisk(id core.NodeID) (putBack func()) {
 	h := w.Host(id)
 	copied := h.dir() + ".copy"
 	w.Pass(0)

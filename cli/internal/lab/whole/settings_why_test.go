@@ -72,7 +72,8 @@ func TestPlacementWarnsOfANodeThatLacksAService(t *testing.T) {
 		o.check(os.WriteFile(o.Dir+"/pay.lua", []byte(script), 0o600))
 		o.CreateMachine("a", script, 3)
 		o.says("1", "cluster drain 2 --plan", "warning: machine a"+lacks)
-		o.says("1", "machine create b --script DIR/pay.lua", "warning: machine b"+lacks)
+		o.says("1", "machine create b --script DIR/pay.lua", "replicas=1,2,3")
 		o.says("1", "cluster drain 2", "warning: machine a"+lacks)
+		o.says("1", "machine create c --script DIR/pay.lua", "warning: machine c"+lacks)
 	})
 }

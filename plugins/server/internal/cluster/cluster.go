@@ -96,13 +96,8 @@ func (s *State) IsUnplaced(id core.GroupID) bool {
 	return g != nil && !slices.Contains(g.Holders, s.config.Node)
 }
 
-// CheckRemoval updates IsRemoved.
-func (s *State) CheckRemoval() {
-	if s.Directory().IsEnabled() {
-		s.isRemoved.Store(s.Group(core.DefaultGroup).Role == "removed")
-	}
-}
+// SetRemoved records that the node was removed from the cluster.
+func (s *State) SetRemoved() { s.isRemoved.Store(true) }
 
-// IsRemoved reports whether the node was removed from a cluster that has machines, as of the last
-// CheckRemoval.
+// IsRemoved reports whether SetRemoved was called.
 func (s *State) IsRemoved() bool { return s.isRemoved.Load() }

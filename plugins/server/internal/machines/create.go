@@ -3,6 +3,8 @@ package machines
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -23,13 +25,14 @@ const announceTime = 3 * time.Second
 
 // createMachine implements directory.Create.
 func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
-	install, err := o.installOf(scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script})
+	src := scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script}
+	install, services, err := o.installOf(src)
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
 	if err == nil && maxSize != 0 {
 		err = o.needLevel(core.LevelMaxSize, "a size limit")
 	}
-	if err == nil {
-		err = o.enable(ctx, a)
+	if a.need.Services = services; err == nil {
+		a.facts, err = o.enable(ctx, a)
 	}
 	if err != nil {
 		return nil, err
@@ -40,51 +43,62 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	case <-ctx.Done():
 		return nil, core.ErrBusy
 	}
-	g, err := o.newGroup(a, 0)
+	g, err := o.newGroup(ctx, a, 0)
 	if err != nil {
 		return nil, err
 	}
 	g.Seed.Install, g.Seed.MaxSize = install, maxSize
-	if err := o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g}); err != nil {
+	if o.config.Cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelStalledMoves {
+		g.Seed.Services = services
+	}
+	if err := o.commitGroup(ctx, a, g); err != nil {
 		return nil, err
 	}
 	g.State, g.Epoch = directory.Creating, 1
 	return cmp.Or(o.config.Cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
-// installOf checks a script, and returns the command that installs it in the newest language.
-func (o *Operations) installOf(src scripting.Source) ([]byte, error) {
+// installOf checks a script, and returns the command that installs it in the newest language, and
+// the services that it calls.
+func (o *Operations) installOf(src scripting.Source) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
-		return nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
+		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
 	language := cmp.Or(o.config.Language, scripting.NewestLanguage)
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
-		return nil, answer.Refusal(scripting.Refused, "%v", err)
+		return nil, nil, answer.Refusal(scripting.Refused, "%v", err)
 	}
 	defer m.Close()
 	outbox, _ := m.Outbox()
 	for _, name := range outbox.Services {
 		if o.config.Services[name] == nil {
-			return nil, replicas.LacksService(o.config.Node, name)
+			return nil, nil, replicas.LacksService(o.config.Node, name)
 		}
 	}
-	return scripting.EncodeInstallIn(src, language)
+	install, err := scripting.EncodeInstallIn(src, language)
+	return install, slices.Clone(outbox.Services), err
 }
 
-// enable enables the directory if necessary, and waits for the members to announce themselves.
-func (o *Operations) enable(ctx context.Context, a *asked) error {
+// enable enables the directory if necessary, waits for the members to announce themselves, and
+// returns the facts for a placement. It waits for all of them while too few have done so.
+func (o *Operations) enable(ctx context.Context, a *asked) (f placement.Facts, _ error) {
 	isNew := !o.config.Cluster.Directory().IsEnabled()
 	if isNew {
 		if err := o.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
-			return err
+			return f, err
 		}
 	}
 	if err := o.startHistory(ctx); err != nil {
-		return err
+		return f, err
 	}
-	o.awaitAnnouncements(ctx, isNew)
-	return nil
+	return o.gather(ctx, isNew || len(o.config.Cluster.Directory().Nodes) < o.replicasOf(a)), nil
+}
+
+// replicasOf returns the number of replicas of a new machine. For the default, members count, not
+// the nodes that have announced themselves: some may be down.
+func (o *Operations) replicasOf(a *asked) int {
+	return cmp.Or(a.Replicas, placement.DefaultReplicas(len(o.members())))
 }
 
 // startHistory commits an empty entry if the cluster has no history, as after an upgrade from
@@ -104,31 +118,64 @@ func (o *Operations) startHistory(ctx context.Context) error {
 	return nil
 }
 
-// awaitAnnouncements waits, for announceTime at most, until the directory has the members that this
-// node has heard from recently, or all members.
-func (o *Operations) awaitAnnouncements(ctx context.Context, ofAll bool) {
-	s := o.node.StatusOf(core.DefaultGroup)
-	g, _ := s.Group(core.DefaultGroup)
-	isSilent := func(m core.MemberStatus) bool {
-		return !ofAll && m.ID != o.config.Node && !slices.ContainsFunc(s.Peers,
-			func(p core.PeerStatus) bool {
-				return p.Node == m.ID && p.HeardMS >= 0 && p.HeardMS < announceTime.Milliseconds()
-			})
+// gather returns the facts for a placement. It waits, for announceTime at most, until the directory
+// has the members that have answered, or all members.
+func (o *Operations) gather(ctx context.Context, ofAll bool) placement.Facts {
+	f, members := o.Facts(ctx), o.members()
+	isMissing := func(id core.NodeID) bool {
+		_, isKnown := o.config.Cluster.Directory().Node(id)
+		_, hasAnswered := f.Offers[id]
+		return !isKnown && (ofAll || hasAnswered)
 	}
-	awaitTrue(ctx, announceTime, func() bool {
-		return !slices.ContainsFunc(g.Members, func(m core.MemberStatus) bool {
-			_, isKnown := o.config.Cluster.Directory().Node(m.ID)
-			return !isKnown && !isSilent(m)
-		})
+	awaitTrue(ctx, announceTime, func() bool { return !slices.ContainsFunc(members, isMissing) })
+	if slices.ContainsFunc(members, func(id core.NodeID) bool {
+		n, isKnown := o.config.Cluster.Directory().Node(id)
+		_, hasAnswered := f.Offers[id]
+		return ofAll && isKnown && !n.Down && !hasAnswered
+	}) {
+		return o.Facts(ctx) // it has started meanwhile
+	}
+	return f
+}
+
+// unplaceable returns the answer to a request for which the directory has too few nodes: the
+// refusal, unless a member answers that the directory does not know yet, or still lists as down.
+func (o *Operations) unplaceable(ctx context.Context, d *directory.Directory, refusal error) error {
+	absent := slices.DeleteFunc(o.members(), func(id core.NodeID) bool {
+		n, isKnown := d.Node(id)
+		return isKnown && !n.Down
 	})
+	offers := o.factsOf(ctx, absent).Offers
+	for _, id := range absent {
+		if _, hasAnswered := offers[id]; hasAnswered {
+			return answer.Busy(fmt.Sprintf("node %d runs, but has not answered the leader of %s yet (%v); "+
+				"try again", id, core.DefaultMachine, refusal))
+		}
+	}
+	return answer.Refusal(directory.CodeInvalid, "%v", refusal)
+}
+
+// commitGroup commits the creation of a group.
+func (o *Operations) commitGroup(ctx context.Context, a *asked, g *directory.Group) error {
+	err := o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
+	f, ok := errors.AsType[*core.Failure](err)
+	if ok && f.Code == directory.CodeOutdated && o.config.Cluster.CatchUp(ctx) == nil &&
+		slices.ContainsFunc(g.Replicas, func(id core.NodeID) bool {
+			n, _ := o.config.Cluster.Directory().Node(id)
+			return n.Draining
+		}) {
+		return answer.Busy(f.Message + "; try again")
+	}
+	return err
 }
 
 // newGroup returns directory.Change.New for the machine of a request, without Seed.Install. The
 // group begins on the node seed or, if that is zero, on its leader. Nodes in avoid count as down.
 func (o *Operations) newGroup(
-	a *asked, seed core.NodeID, avoid ...core.NodeID,
+	ctx context.Context, a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
-	d, history := new(*o.config.Cluster.Directory()), o.config.Records.History().ID
+	known := o.config.Cluster.Directory()
+	d, history := new(*known), o.config.Records.History().ID
 	d.Nodes = slices.Clone(d.Nodes)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
@@ -136,15 +183,15 @@ func (o *Operations) newGroup(
 	if history == 0 {
 		return nil, core.ErrBusy
 	}
-	// Members count, not the nodes that have announced themselves: some may be down.
-	members := len(o.config.Cluster.Group(core.DefaultGroup).Members)
-	replicas := cmp.Or(a.Replicas, placement.DefaultReplicas(members))
-	g, err := reconcile.NewGroup(d, a.Name, replicas, history, rand.Uint64)
+	wanted := reconcile.Wanted{Name: a.Name, Replicas: o.replicasOf(a), Need: a.need}
+	g, err := reconcile.NewGroup(d, a.facts, wanted, history, rand.Uint64)
 	n, isAnnounced := d.Node(cmp.Or(seed, o.config.Node))
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
 		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
-	case err != nil:
+	case err != nil && a.Verb != directory.Recover:
+		return nil, o.unplaceable(ctx, known, err)
+	case err != nil: // a recovery has asked the nodes itself
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
@@ -39,6 +40,8 @@ type FollowerConfig struct {
 	Seeds    *seeds.Keeper
 	Relay    *relay.Relay
 
+	Facts func(context.Context) placement.Facts // see Operations.Facts
+
 	Changed func()             // called after the directory has changed
 	End     func(reason error) // stops the node
 }
@@ -49,7 +52,7 @@ type Follower struct {
 	config FollowerConfig
 	node   *node.Node
 	stop   func()         // see Stop
-	onDisk sync.WaitGroup // calls of Open and Delete, which end when the node stops
+	onDisk sync.WaitGroup // calls on the disk and to other nodes, which end when the node stops
 
 	behind []*replicas.Replica // replicas that have not caught up, ordered by their next check
 	stored core.Index          // of the newest directory for which storeCommit has submitted an entry
@@ -68,7 +71,6 @@ func Follow(c FollowerConfig, n *node.Node) *Follower {
 	for _, r := range c.Records.Replicas() {
 		local.Records = append(local.Records, reconcile.Record(r))
 	}
-	c.Cluster.CheckRemoval()
 	f.stop = background.Go(func(ctx context.Context) { f.run(ctx, reconcile.New(f, local)) })
 	return f
 }
@@ -93,7 +95,6 @@ func (f *Follower) run(ctx context.Context, r *reconcile.Reconciler) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			f.config.Cluster.CheckRemoval()
 			f.checkBehind()
 			f.storeCommit()
 		case <-f.posted:
@@ -197,6 +198,30 @@ func (f *Follower) Submit(r core.Request, done func(core.Reply)) {
 type callerFunc func(core.Reply)
 
 func (f callerFunc) Replied(_ uint64, r core.Reply) { f(r) }
+
+// AskLeader implements reconcile.Host.
+func (f *Follower) AskLeader(g core.GroupID, done func(core.GroupStatus)) {
+	if s := f.config.Cluster.Group(g); s.Role == "leader" {
+		done(s)
+		return
+	}
+	f.onDisk.Go(func() { // ended by the relay
+		s, _ := f.config.Relay.Status(context.Background(), g) // after an error it has no group
+		status, _ := s.Group(g)
+		if status.Replica != status.Leader { // the relay asks the leader next time
+			status = core.GroupStatus{}
+		}
+		f.post(func() { done(status) })
+	})
+}
+
+// AskNodes implements reconcile.Host.
+func (f *Follower) AskNodes(done func(placement.Facts)) {
+	f.onDisk.Go(func() { // ends with factsTime
+		facts := f.config.Facts(context.Background())
+		f.post(func() { done(facts) })
+	})
+}
 
 // Save implements reconcile.Host.
 func (f *Follower) Save(kept []reconcile.Record) error {

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,13 +14,16 @@ import (
 )
 
 const (
-	// maxVoters is the number of voters of core.DefaultGroup beyond which a cluster with a directory
-	// adds nodes as learners. Further voters would slow it down, and protect no other machine.
+	// maxVoters is the number of voters of core.DefaultGroup beyond which a cluster with other
+	// machines adds nodes as learners. Further voters would slow it down, and protect no other
+	// machine.
 	maxVoters = 5
 	// maxNamed is the number of machines that a refusal lists.
 	maxNamed = 5
 	// codeUnsafe is the code of the refusal of a change that can be forced.
 	codeUnsafe = "unsafe"
+	// unknownDisk stands for the disk of a node that has not announced itself.
+	unknownDisk core.DiskID = 1
 )
 
 // rebalance implements directory.Rebalance.
@@ -27,29 +31,49 @@ func (o *Operations) rebalance(ctx context.Context, a *asked) (any, error) {
 	if !o.config.Cluster.Directory().IsEnabled() {
 		return []directory.Move{}, nil
 	}
-	o.awaitAnnouncements(ctx, false)
-	return o.plan(ctx, a, placement.Rebalance(o.config.Cluster.Directory()), 0)
+	f := o.gather(ctx, false)
+	return o.plan(ctx, a, placement.Rebalance(o.config.Cluster.Directory(), f), 0)
 }
 
-// drain implements directory.Drain.
+// drain implements directory.Drain. Below core.LevelDirectory there is no place to record it, and
+// no replica to move.
 func (o *Operations) drain(ctx context.Context, a *asked) (any, error) {
-	isMember := slices.ContainsFunc(o.config.Cluster.Group(core.DefaultGroup).Members,
-		func(m core.MemberStatus) bool { return m.ID == a.Node })
-	if !isMember {
+	s := o.config.Cluster.Group(core.DefaultGroup)
+	at := slices.IndexFunc(s.Members, func(m core.MemberStatus) bool { return m.ID == a.Node })
+	switch isEnabled := o.config.Cluster.Directory().IsEnabled(); {
+	case at < 0:
 		return nil, answer.Refusal(directory.CodeNotFound, "node %d is not a member", a.Node)
+	case !isEnabled && (a.Plan || s.FeatureLevel < core.LevelDirectory):
+		return []directory.Move{}, nil
+	case !isEnabled:
+		if err := o.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
+			return nil, err
+		}
 	}
-	if o.config.Cluster.Directory().IsEnabled() {
-		o.awaitAnnouncements(ctx, false)
+	_, isKnown := o.config.Cluster.Directory().Node(a.Node)
+	if !isKnown { // it has never had a replica
+		if err := o.announce(ctx, a, s.Members[at]); err != nil {
+			return nil, err
+		}
+		return o.plan(ctx, a, nil, a.Node)
 	}
+	f := o.gather(ctx, false)
 	d := o.config.Cluster.Directory()
-	if _, ok := d.Node(a.Node); !ok {
-		return []directory.Move{}, nil // it has never had a replica
-	}
-	moves, err := placement.Drain(d, a.Node)
+	moves, err := placement.Drain(d, f, a.Node)
 	if err != nil {
-		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
+		return nil, o.unplaceable(ctx, d, err)
 	}
 	return o.plan(ctx, a, moves, a.Node)
+}
+
+// announce adds a member to the directory in its place, unless the request only asks for a plan.
+// The node corrects its zone and its disk as soon as it follows the directory.
+func (o *Operations) announce(ctx context.Context, a *asked, m core.MemberStatus) error {
+	if a.Plan {
+		return nil
+	}
+	return o.change(ctx, a,
+		directory.Change{Op: directory.OpAnnounce, Node: m.ID, Disk: cmp.Or(m.Disk, unknownDisk)})
 }
 
 // plan begins moves, unless the request only asks for them. drained may be zero.
@@ -67,17 +91,26 @@ func (o *Operations) plan(
 
 // cancelMoves implements directory.Cancel.
 func (o *Operations) cancelMoves(ctx context.Context, a *asked) (any, error) {
-	if !o.config.Cluster.Directory().IsEnabled() {
+	d := o.config.Cluster.Directory()
+	if !d.IsEnabled() {
 		return nil, nil
+	}
+	if _, isKnown := d.Node(a.Node); !isKnown && slices.Contains(o.members(), a.Node) {
+		a.Node = 0 // it was never drained
 	}
 	return nil, o.change(ctx, a, directory.Change{Op: directory.OpCancel, Node: a.Node})
 }
 
 // ChangeMembers submits a core.RequestChange of a cluster that has a directory.
 func (o *Operations) ChangeMembers(r core.Request) {
-	o.tasks.run(r, func(context.Context) {
+	o.tasks.run(r, func(ctx context.Context) {
 		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
-			if limitVoters(&c, o.config.Cluster.Group(core.DefaultGroup).Members) {
+			if err := o.checkRemoval(ctx, c, r.Local); err != nil {
+				answer.With(&r, nil, err)
+				return
+			}
+			if len(o.config.Cluster.Directory().Groups) > 0 &&
+				limitVoters(&c, o.config.Cluster.Group(core.DefaultGroup).Members) {
 				r.Data = directory.Encode(c)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
@@ -30,6 +31,9 @@ type Config struct {
 	Log      *slog.Logger
 	Language uint32                     // of the script of a new machine; default the newest
 	Services map[string]*outbox.Service // those that a script may call
+
+	RoomBytes    func() int64             // see placement.Offer
+	ReplicaBytes func(core.GroupID) int64 // the space that a replica of this node takes
 
 	Store    core.Store
 	Records  *records.Records
@@ -62,6 +66,10 @@ type asked struct {
 	directory.Request
 	user    string     // empty while access control is off
 	checked core.Index // index of the policy that allowed it
+
+	// For a new machine.
+	facts placement.Facts
+	need  placement.Need
 }
 
 // verbs holds the answers to core.RequestDirectory. Each returns a value for JSON, or nil.
@@ -110,7 +118,7 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 			return nil, err
 		}
 	}
-	return verb(o, ctx, &asked{q, r.User, r.Checked})
+	return verb(o, ctx, &asked{Request: q, user: r.User, checked: r.Checked})
 }
 
 // change commits a change of the directory in the name of a user, and waits until this node has
@@ -123,6 +131,9 @@ func (o *Operations) change(ctx context.Context, a *asked, c directory.Change) e
 		return core.ErrClosed
 	case level < core.LevelDirectory:
 		return guard.DirectoryNeedsUpgrade()
+	case level >= core.LevelStalledMoves:
+		c.Strict = c.Op == directory.OpCreate || c.Op == directory.OpPlan ||
+			c.Op == directory.OpResize
 	}
 	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
 	reply, err := new(api.Sender).Do(ctx, o.node, core.Request{

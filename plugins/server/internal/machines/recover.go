@@ -20,6 +20,7 @@ import (
 const (
 	callReport  = 1 // core.GroupID → seeds.Report
 	callRecover = 2 // handedOver → directory.Recovery
+	callFacts   = 3 // nothing → nodeFacts
 )
 
 // reportTime bounds the wait for the report of a node.
@@ -62,7 +63,12 @@ func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery,
 	if plan.old = o.config.Cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
 		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
+	var found map[core.NodeID][]directory.Replica
+	var asking sync.WaitGroup
+	asking.Go(func() { found = o.search(ctx, plan.old.Holders) }) // ends with searchTime
+	asking.Go(func() { a.facts = o.Facts(ctx) })                  // ends with factsTime
 	reports := o.gatherReports(ctx, plan.old.ID)
+	asking.Wait()
 	if ctx.Err() != nil { // nodes were not waited for
 		return plan, answer.Busy("timed out before all nodes were asked")
 	}
@@ -74,8 +80,11 @@ func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery,
 			plan.silent = append(plan.silent, r.Node)
 		}
 	}
+	if err := checkLost(&plan, found); err != nil {
+		return plan, err
+	}
 	a.Replicas = cmp.Or(a.Replicas, len(plan.old.Replicas))
-	if _, err := o.newGroup(a, plan.Source, plan.silent...); err != nil {
+	if _, err := o.newGroup(ctx, a, plan.Source, plan.silent...); err != nil {
 		return plan, answer.Refusal(directory.CodeInvalid,
 			"machine %s cannot be placed (%v): add nodes, or "+
 				"ask for fewer with --replicas", a.Name, err)
@@ -146,6 +155,8 @@ func (o *Operations) AnswerCall(
 	switch {
 	case kind == callReport && json.Unmarshal(data, &g) == nil:
 		return directory.Encode(o.report(g)), nil
+	case kind == callFacts:
+		return directory.Encode(o.ownFacts()), nil
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||
 		h.Request.Verb != directory.Recover:
 		return nil, answer.Refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",
@@ -154,7 +165,7 @@ func (o *Operations) AnswerCall(
 	if err := o.config.Cluster.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	a := &asked{h.Request, h.User, h.Checked}
+	a := &asked{Request: h.Request, user: h.User, checked: h.Checked}
 	plan, err := o.planRecovery(ctx, a)
 	if err != nil {
 		return nil, err

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
@@ -62,10 +64,11 @@ func (o *Operations) createSeeded(
 	}
 	enabling, cancel := context.WithTimeout(ctx, taskTime)
 	defer cancel()
-	if err := o.enable(enabling, a); err != nil {
+	var err error
+	if a.facts, err = o.enable(enabling, a); err != nil {
 		return nil, err
 	}
-	g, err := o.newGroup(a, o.config.Node, avoid...)
+	g, err := o.newGroup(enabling, a, o.config.Node, avoid...)
 	if err == nil {
 		err = prepare(g)
 	}
@@ -82,22 +85,29 @@ func (o *Operations) createSeeded(
 	return g, nil
 }
 
-// placeSeeded places a group again, because making its state may have taken long, and commits it.
+// placeSeeded places a group again, now that its size and its services are known, and commits it.
 func (o *Operations) placeSeeded(
 	ctx context.Context, a *asked, g *directory.Group, avoid []core.NodeID,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, taskTime)
 	defer cancel()
+	first, _ := o.config.Seeds.First(g.ID)
+	a.facts = o.Facts(ctx)
+	a.need = placement.Need{Bytes: first.Size, Services: o.config.Seeds.Services(g.ID)}
+	if own, ok := a.facts.Offers[o.config.Node]; ok { // it has the state already
+		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size
+		a.facts.Offers[o.config.Node] = own
+	}
 	select {
 	case o.placing <- struct{}{}:
 		defer func() { <-o.placing }()
 	case <-ctx.Done():
 		return core.ErrBusy
 	}
-	placed, err := o.newGroup(a, o.config.Node, avoid...)
+	placed, err := o.newGroup(ctx, a, o.config.Node, avoid...)
 	if err != nil {
 		return err
 	}
 	g.Replicas, g.Leader = placed.Replicas, placed.Leader
-	return o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
+	return o.commitGroup(ctx, a, g)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -58,15 +59,15 @@ func (o *Operations) planResize(
 	if err := o.needLevel(core.LevelResize, "a change of the number of replicas"); err != nil {
 		return nil, err
 	}
-	o.awaitAnnouncements(ctx, false)
+	facts := o.gather(ctx, false)
 	d := o.config.Cluster.Directory()
 	if g.IsMoving() || d.HasLost(g.Replicas) {
 		return nil, answer.Refusal(directory.CodePending,
 			"machine %s is in another move; wait for that, or cancel it", g.Name)
 	}
-	on, leader, err := placement.Resize(d, g, replicas)
+	on, leader, err := placement.Resize(d, facts, g, replicas)
 	if err != nil {
-		return nil, answer.Refusal(directory.CodeInvalid, "machine %s: %v", g.Name, err)
+		return nil, o.unplaceable(ctx, d, fmt.Errorf("machine %s: %w", g.Name, err))
 	}
 	return &directory.Change{
 		Op: directory.OpResize, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,

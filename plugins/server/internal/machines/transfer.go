@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -51,9 +52,7 @@ func (o *Operations) transfer(ctx context.Context, r *core.Request) (s core.Grou
 	}
 	to, err := o.successor(ctx, g, s.Leader, t.To)
 	if err == nil && to != g.Leader {
-		err = o.change(ctx, &asked{user: r.User, checked: r.Checked}, directory.Change{
-			Op: directory.OpPlan, Moves: []directory.Move{{Group: g.ID, Leader: to}},
-		})
+		err = o.planLeader(ctx, &asked{user: r.User, checked: r.Checked}, g, to)
 	}
 	if err != nil {
 		return s, err
@@ -72,6 +71,19 @@ func (o *Operations) transfer(ctx context.Context, r *core.Request) (s core.Grou
 			"as soon as it can", to, g.Name)
 	}
 	return s, nil
+}
+
+// planLeader plans the move that names the leader of a group, unless that would replace its others.
+func (o *Operations) planLeader(
+	ctx context.Context, a *asked, g *directory.Group, to core.NodeID,
+) error {
+	isOwn := func(m directory.Move) bool { return m.Group == g.ID }
+	if g.IsMoving() || slices.ContainsFunc(o.config.Cluster.Directory().Plan, isOwn) {
+		return answer.Refusal(directory.CodePending, "moves are under way; wait for them, or cancel them")
+	}
+	return o.change(ctx, a, directory.Change{
+		Op: directory.OpPlan, Moves: []directory.Move{{Group: g.ID, Leader: to}},
+	})
 }
 
 // statusOf returns the status of a replica on any node, or the zero value if none answers.

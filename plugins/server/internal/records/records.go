@@ -305,3 +305,15 @@ func (r *Records) RecordTLS(has nodedir.Coverage) error {
 	owner.PeerTLS = has
 	return r.setOwner(owner)
 }
+
+// RecordRemoval writes that the node was removed from the cluster, unless that is written already.
+func (r *Records) RecordRemoval() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	owner := r.owner
+	if owner.Removed {
+		return nil
+	}
+	owner.Removed = true
+	return r.setOwner(owner)
+}

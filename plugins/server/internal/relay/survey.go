@@ -35,20 +35,41 @@ func (r *Relay) Survey(ctx context.Context, members []core.NodeID) directory.Cen
 	census.Nodes = make([]directory.Holding, len(members))
 	var asking sync.WaitGroup
 	for i, node := range slices.Sorted(slices.Values(members)) {
-		asking.Go(func() { census.Nodes[i] = r.holding(ctx, node, members) }) // ends with ctx
+		others := r.others(node, members)
+		d := detours{others[:min(len(others), maxDetours)], detourTime}
+		asking.Go(func() { census.Nodes[i] = r.holding(ctx, node, d) }) // ends with ctx
 	}
 	asking.Wait()
 	return census
 }
 
-func (r *Relay) holding(
+// Search asks a node for its replicas, directly and through all other members, until ctx ends. The
+// directory must be enabled.
+func (r *Relay) Search(
 	ctx context.Context, node core.NodeID, members []core.NodeID,
 ) directory.Holding {
+	return r.holding(ctx, node, detours{through: r.others(node, members)})
+}
+
+// detours are the members through which a node is asked, and when.
+type detours struct {
+	through []core.NodeID
+	after   time.Duration
+}
+
+// others returns the members besides a node and this one.
+func (r *Relay) others(node core.NodeID, members []core.NodeID) []core.NodeID {
+	return slices.DeleteFunc(slices.Clone(members), func(id core.NodeID) bool {
+		return id == node || id == r.config.Node
+	})
+}
+
+func (r *Relay) holding(ctx context.Context, node core.NodeID, d detours) directory.Holding {
 	if node == r.config.Node {
 		return directory.Holding{Node: node, Replicas: r.config.Holding()}
 	}
 	h := directory.Holding{Node: node}
-	value, err := valueOf(r.reach(ctx, node, members))
+	value, err := valueOf(r.reach(ctx, node, d))
 	if err == nil {
 		err = json.Unmarshal(value, &h.Replicas)
 	}
@@ -63,12 +84,12 @@ func (r *Relay) holding(
 
 // reach returns the reply of a node to opHolding. If that is late or an error, reach also asks
 // through other members, as only the link may be cut. If all fail, it returns the direct reply.
-func (r *Relay) reach(ctx context.Context, node core.NodeID, members []core.NodeID) core.Reply {
+func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours) core.Reply {
 	var asking sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var direct core.Reply
-	ended, found := make(chan struct{}), make(chan core.Reply, 1+maxDetours)
+	ended, found := make(chan struct{}), make(chan core.Reply, 1+len(d.through))
 	ask := func(c *call) core.Reply {
 		reply := r.await(ctx, c)
 		if reply.Err == nil {
@@ -83,13 +104,10 @@ func (r *Relay) reach(ctx context.Context, node core.NodeID, members []core.Node
 	})
 	select {
 	case <-ended:
-	case <-time.After(detourTime):
+	case <-time.After(d.after):
 	}
-	others := slices.DeleteFunc(slices.Clone(members), func(id core.NodeID) bool {
-		return id == node || id == r.config.Node
-	})
 	q := core.Request{Data: strconv.AppendUint(nil, uint64(node), 10)}
-	for _, via := range others[:min(len(others), maxDetours)] {
+	for _, via := range d.through {
 		if ctx.Err() == nil {
 			asking.Go(func() { ask(&call{op: opDetour, target: via, Request: q}) }) // ends with ctx
 		}

@@ -100,6 +100,15 @@ func EmptyMachine(g core.GroupID) (*scripting.Machine, error) {
 	return m, nil
 }
 
+// ServicesOf returns the services that the script of a machine calls.
+func ServicesOf(m core.StateMachine) []string {
+	var o scripting.Outbox
+	if lua, ok := m.(*scripting.Machine); ok {
+		o, _ = lua.Outbox()
+	}
+	return o.Services
+}
+
 // connect builds the layers between the router and the node for a group that is open.
 func (s *Set) connect(r *Replica) {
 	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer, backup: s.backups.Answer}

@@ -36,13 +36,14 @@ const (
 	seedSuffix = ".seed"
 )
 
-// Config configures a Keeper. All fields are required.
+// Config configures a Keeper. All fields but ServicesOf are required.
 type Config struct {
 	Dir        string // the directory, created on demand
 	Store      core.Store
 	Snapshots  core.Snapshots
 	NewMachine func(core.GroupID) (core.StateMachine, error) // without a script
 	FreeBytes  func() (n int64, isKnown bool)                // of the disk
+	ServicesOf func(core.StateMachine) []string              // those that its script calls
 }
 
 // Keeper holds the uploads and the initial states of a node. Its methods may be called from several
@@ -73,6 +74,8 @@ type seed struct {
 	first core.SnapshotMeta // without members
 	key   string            // identifies the job that created it
 	made  time.Time
+
+	services []string // that its script calls
 }
 
 // Open returns a Keeper, and removes the leftovers of an earlier incarnation. No group may be open
@@ -158,6 +161,13 @@ func (k *Keeper) First(g core.GroupID) (core.SnapshotMeta, bool) {
 	defer k.mu.Unlock()
 	s, ok := k.seeds[g]
 	return s.first, ok
+}
+
+// Services returns those that the script in the first snapshot of a group calls.
+func (k *Keeper) Services(g core.GroupID) []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seeds[g].services
 }
 
 // Created returns the group whose state was made under a key, unless it is dropped, or else nil.

@@ -209,9 +209,13 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	if err != nil {
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
+	var services []string
+	if k.config.ServicesOf != nil {
+		services = k.config.ServicesOf(m.Inner())
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.seeds[to.Group] = seed{first, to.Key, time.Now()}
+	k.seeds[to.Group] = seed{first, to.Key, time.Now(), services}
 	return nil
 }
 

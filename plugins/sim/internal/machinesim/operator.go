@@ -28,7 +28,7 @@ var operations = []action{
 	{2, func(p *process) { p.create(p.freeName(), p.w.drawSize(), []byte("restored"), 0) }},
 	{1, func(p *process) { p.replace(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.drop(pick(p.w, p.directory().Groups, isLive)) }},
-	{4, func(p *process) { p.plan(0, placement.Rebalance(p.directory())) }},
+	{4, func(p *process) { p.plan(0, placement.Rebalance(p.directory(), placement.Facts{})) }},
 	{4, func(p *process) { p.drain(pick(p.w, p.directory().Nodes, isAnyNode).ID) }},
 	{12, func(p *process) { p.moveAndBack(pick(p.w, p.directory().Groups, isReady)) }},
 	{2, func(p *process) { p.cancel(pick(p.w, p.directory().Nodes, isDraining).ID) }},
@@ -60,7 +60,8 @@ func (p *process) freeName() string {
 // create creates a machine with a script, or from items that this node has.
 func (p *process) create(name string, replicas int, items []byte, replaces core.GroupID) {
 	w := p.w
-	g, err := reconcile.NewGroup(p.directory(), name, replicas, p.history.ID, w.rng.Uint64)
+	g, err := reconcile.NewGroup(p.directory(), placement.Facts{},
+		reconcile.Wanted{Name: name, Replicas: replicas}, p.history.ID, w.rng.Uint64)
 	if err != nil || name == "" || p.history.ID == 0 {
 		return
 	}
@@ -99,7 +100,8 @@ func (p *process) drop(g *directory.Group) {
 }
 
 func (p *process) drain(id core.NodeID) {
-	if moves, err := placement.Drain(p.directory(), id); err == nil && len(moves) > 0 {
+	moves, err := placement.Drain(p.directory(), placement.Facts{}, id)
+	if err == nil && len(moves) > 0 {
 		p.plan(id, moves)
 	}
 }
@@ -122,7 +124,7 @@ func (p *process) moveAndBack(g *directory.Group) {
 
 // plan begins moves. The operator often cancels them while they are in progress.
 func (p *process) plan(drained core.NodeID, moves []directory.Move) {
-	p.change(directory.Change{Op: directory.OpPlan, Node: drained, Moves: moves})
+	p.change(directory.Change{Op: directory.OpPlan, Node: drained, Moves: moves, Strict: true})
 	if p.w.chance(p.w.regret) {
 		p.after(p.w.span(0, second), func() { p.cancel(drained) })
 	}

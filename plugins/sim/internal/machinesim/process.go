@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 )
 
@@ -187,6 +188,18 @@ func (a agent) Submit(r core.Request, done func(core.Reply)) {
 		})
 	})
 }
+
+// AskLeader answers late, so that the status may be outdated.
+func (a agent) AskLeader(g core.GroupID, done func(core.GroupStatus)) {
+	var s core.GroupStatus
+	if leader := a.w.leader(g); leader != nil {
+		s, _ = leader.status(g)
+	}
+	a.after(a.w.delay(a.w.chance(a.w.hesitation)), func() { done(s) })
+}
+
+// AskNodes knows nothing: disks have no size here, and scripts call no services.
+func (a agent) AskNodes(done func(placement.Facts)) { done(placement.Facts{}) }
 
 func (a agent) Save(records []reconcile.Record) error {
 	data, err := json.Marshal(records)

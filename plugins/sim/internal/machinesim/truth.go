@@ -53,14 +53,14 @@ func (w *world) countChange(old, g *directory.Group) {
 	w.countIf(adopted, g.Epoch > old.Epoch && g.IsMoving() && g.From == nil)
 }
 
-// checkMoves checks ruleMoves for a move that has begun since an earlier directory. A move without
-// a majority does not count, because it makes no progress.
+// checkMoves checks ruleMoves for a move that has begun since an earlier directory. A move that
+// is stalled or has no majority does not count, because it makes no progress.
 func (w *world) checkMoves(before *directory.Directory, g *directory.Group) {
 	d := w.truth
 	for _, other := range d.Groups {
 		old := before.Group(other.ID)
 		if other == g || old == nil || old.Epoch != other.Epoch || !before.HasMajority(other.From) ||
-			!d.HasMajority(other.From) {
+			!d.HasMajority(other.From) || old.Stalled || other.Stalled {
 			continue
 		}
 		for _, n := range d.Nodes {

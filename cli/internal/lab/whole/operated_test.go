@@ -1,0 +1,119 @@
+package whole
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+)
+
+var (
+	operatedFirst = flag.Uint64("operated.first", 1, "the first seed with an operator")
+	operatedSeeds = flag.Uint64("operated.seeds", 12, "the number of seeds with an operator")
+)
+
+func TestOperatedSeeds(t *testing.T) {
+	var log slog.Handler
+	if *verbose {
+		log = slog.NewTextHandler(os.Stdout, nil)
+	}
+	judged, drawn := map[string]map[string]int{}, map[string]int{}
+	isCaught := false
+	for seed := *operatedFirst; seed < *operatedFirst+*operatedSeeds && !isCaught; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			result := RunOperatedSeed(t, seed, log)
+			add(drawn, result.Faults)
+			for _, v := range result.Verdicts {
+				if judged[v.Rule] == nil {
+					judged[v.Rule] = map[string]int{}
+				}
+				if add(judged[v.Rule], v.Judged); v.Err() != nil {
+					t.Errorf("rule %s: %v", v.Rule, v.Err())
+					if v.Rule == *until {
+						isCaught = true
+						fmt.Printf("caught by rule %s after %d seeds\n", v.Rule, seed-*operatedFirst+1)
+					}
+				}
+			}
+			if t.Failed() || *verbose {
+				t.Logf("%sagain: make whole-operated SEED=%d SEEDS=1", result.Story, seed)
+			}
+		})
+	}
+	fmt.Printf("%d seeds from %d on\ndrawn: %s\n", *operatedSeeds, *operatedFirst,
+		rules.Verdict{Judged: drawn}.Summary())
+	for _, rule := range slices.Sorted(maps.Keys(judged)) {
+		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
+	}
+}
+
+// notOperated says of each command that is not among the operations where it is drawn instead, or
+// why it is not drawn.
+var notOperated = map[string][]string{
+	"drawn by TestSeeds and TestSavingSeeds": {"restore", "access enable", "node", "gateway"},
+	"it sends the commands and queries of a machine, as the clients of every seed do": {
+		"put", "del", "call", "batch", "txn", "lock", "import", "bench",
+	},
+	"it needs a held call; TestSeeds has none, as its service answers in the end": {
+		"calls retry", "calls answer", "calls drop",
+	},
+	"it is a revocation like user remove and role revoke, which are drawn": {"token revoke"},
+	"it works on the directories of stopped nodes, so no load or fault can meet it": {
+		"recover", "migrate-store", "access recover",
+	},
+	"it only reads": {
+		"get", "query", "describe", "watch", "keys", "export", "status", "log", "script show",
+		"script check", "script suspects", "cluster status", "cluster health", "cluster why",
+		"cluster members", "cluster snapshot inspect", "calls list", "machine list",
+		"machine describe", "user list", "token list", "access status", "diag", "ready", "wal",
+	},
+	"it uses no cluster, or one of its own": {
+		"context", "node config", "plugins", "up", "down", "new", "dev", "profile", "check", "test",
+		"run", "sim", "certs", "version", "completion", "man",
+	},
+}
+
+// TestEveryCommandIsDrawnOrExcused reads the tables of the manual, which are generated from the
+// commands.
+func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/cli.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	isUsed := map[string]bool{}
+	for _, o := range operations {
+		name, _, _ := strings.Cut(o.name, " --")
+		isUsed[name] = false
+	}
+	for _, names := range notOperated {
+		for _, name := range names {
+			isUsed[name] = false
+		}
+	}
+	tables := regexp.MustCompile(`(?s)<!-- (?:raft-client|tidelock): go generate.*?: end -->`)
+	row := regexp.MustCompile("(?m)^\\| `([a-z][a-z-]*(?: [a-z][a-z-]*)*)")
+	for _, found := range row.FindAllSubmatch(slices.Concat(tables.FindAll(page, -1)...), -1) {
+		words := strings.Fields(string(found[1]))
+		for ; len(words) > 0; words = words[:len(words)-1] { // a name covers the commands below it
+			if _, ok := isUsed[strings.Join(words, " ")]; ok {
+				isUsed[strings.Join(words, " ")] = true
+				break
+			}
+		}
+		if len(words) == 0 {
+			t.Errorf("%s: add it to operations, or with a reason to notOperated", found[1])
+		}
+	}
+	for name, is := range isUsed {
+		if !is {
+			t.Errorf("there is no command %s", name)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Facts are what the nodes report beside the directory. With the zero value, all nodes are alike.
+type Facts struct {
+	Offers map[core.NodeID]Offer // of the nodes that have answered
+	Needs  map[core.GroupID]Need
+}
+
+// Offer is what a node has for further replicas. Nodes send it to each other in JSON.
+type Offer struct {
+	RoomBytes int64    `json:"room_bytes"` // free on its disk, beyond its reserve
+	Services  []string `json:"services,omitempty"`
+}
+
+// Need is what a replica of a machine needs. Nodes send it to each other in JSON.
+type Need struct {
+	Bytes    int64    `json:"bytes,omitempty"` // on the disk
+	Services []string `json:"services,omitempty"`
+}
+
+// fits reports whether a node may have the space for a replica. An empty one fits everywhere.
+func (n *node) fits(need Need) bool {
+	return !n.hasAnswered || need.Bytes == 0 || need.Bytes <= n.RoomBytes
+}
+
+// lack ranks a node by the services of a machine: 0 if it has them, 1 if that is not known, and 2
+// if it lacks one.
+func (n *node) lack(need Need) int {
+	switch {
+	case len(need.Services) > 0 && !n.hasAnswered:
+		return 1
+	case slices.ContainsFunc(need.Services, func(s string) bool {
+		return !slices.Contains(n.Services, s)
+	}):
+		return 2
+	}
+	return 0
+}
+
+// isShort reports whether a node would have no space for the next snapshot of a replica, which is
+// written beside the old one.
+func (n *node) isShort(need Need) bool { return n.hasAnswered && n.RoomBytes <= 2*need.Bytes }

@@ -1,0 +1,60 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// watchMoves records in the directory which moves cannot end now, so that they hold up no others.
+func (r *Reconciler) watchMoves() {
+	for id := range r.advanced {
+		if g := r.directory.Group(id); g == nil || !g.IsMoving() {
+			delete(r.advanced, id)
+		}
+	}
+	for _, g := range r.directory.Groups {
+		if g.IsMoving() {
+			r.watchMove(g)
+		}
+	}
+}
+
+// watchMove stalls a move at once if nodes that it needs are down, and otherwise once the leader of
+// its group has not confirmed for downTime that it can go on.
+func (r *Reconciler) watchMove(g *directory.Group) {
+	d := r.directory
+	var arrivals []core.NodeID
+	if g.From != nil && !g.Cancelled {
+		arrivals = except(g.Replicas, g.From)
+	}
+	isDown := func(id core.NodeID) bool { n, _ := d.Node(id); return n.Down }
+	since, isKnown := r.advanced[g.ID]
+	switch {
+	case slices.ContainsFunc(arrivals, isDown) || g.From != nil && !d.HasMajority(g.From):
+		r.stall(g, true)
+	case !isKnown:
+		r.advanced[g.ID] = r.now
+	case r.now-since >= askTime:
+		r.askLeader(g.ID, func(s *core.GroupStatus) {
+			isAbsent := func(id core.NodeID) bool {
+				m, _ := member(s, id)
+				return id != s.Leader && (!m.Alive || m.Barred)
+			}
+			if s.Leader != 0 && !slices.ContainsFunc(arrivals, isAbsent) {
+				r.advanced[g.ID] = r.now
+				r.stall(g, false)
+			} else if r.now-since >= downTime {
+				r.stall(g, true)
+			}
+		})
+	}
+}
+
+func (r *Reconciler) stall(g *directory.Group, is bool) {
+	if g.Stalled != is {
+		r.change(task{kind: coordinating, group: g.ID},
+			directory.Change{Op: directory.OpStall, Group: g.ID, Epoch: g.Epoch, Stalled: is})
+	}
+}

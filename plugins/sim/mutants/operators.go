@@ -1,0 +1,46 @@
+package main
+
+// operated is the test whose operator draws commands.
+const operated = "TestOperatedSeeds"
+
+// operators breaks the rules about commands, placement and lost nodes.
+var operators = []Mutant{
+	{
+		Name: "operators: a resync under writes ends the node",
+		File: "core/raft/output.go", Package: wholeNodes, Test: operated,
+		Old: "if r.staged.restore != nil {\n\t\treturn //", New: "if false {\n\t\treturn //",
+		With: &Mutant{File: "core/engine/quarantine.go", Old: "g.raft.Rebuild(false) //", New: "//"},
+	}, {
+		Name: "operators: a drain before the first machine is not recorded",
+		File: "plugins/server/internal/machines/moves.go", Test: operated, Rule: "placement",
+		Old: "(a.Plan || s.FeatureLevel < core.LevelDirectory)", New: "true",
+	}, {
+		Name: "operators: placement ignores services",
+		File: "plugins/internal/placement/facts.go", Test: operated, Rule: "placement",
+		Old: "\t\treturn 2\n", New: "\t\treturn 0\n",
+	}, {
+		Name: "operators: a node that is back counts as down",
+		File: "plugins/server/internal/machines/create.go", Test: operated, Rule: "placement",
+		Old: "offers[id]; hasAnswered {", New: "offers[id]; hasAnswered && false {",
+	}, {
+		Name: "operators: a move that cannot end holds up the others",
+		File: "plugins/internal/reconcile/stalls.go", Test: operated, Rule: "placement",
+		Old: "if g.Stalled != is {", New: "if false {",
+	}, {
+		Name: "operators: a leftover replica is kept",
+		File: "plugins/internal/reconcile/replicas.go", Test: operated, Rule: "placement",
+		Old: "!isMember && s.Epoch == g.Epoch", New: "!isMember && false",
+	}, {
+		Name: "operators: a removed node keeps leading a machine",
+		File: "core/engine/replicas.go", Test: operated, Rule: "placement",
+		Old: "(g.id == core.DefaultGroup || g.root != nil)", New: "g.id == core.DefaultGroup",
+	}, {
+		Name: "operators: a node counts as lost if one member misses it",
+		File: "plugins/server/internal/relay/survey.go", Test: operated, Rule: "losses",
+		Old: "detours{through: r.others(node, members)}", New: "detours{}",
+	}, {
+		Name: "operators: a restart forgets the removal",
+		File: "plugins/server/internal/records/records.go", Test: operated, Rule: "losses",
+		Old: "owner.Removed = true", New: "owner.Removed = false",
+	},
+}
