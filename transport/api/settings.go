@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
@@ -25,6 +26,9 @@ func (c Cluster) upgrade(ctx context.Context, arguments []byte) ([]byte, error) 
 	}
 	if len(rest) > 0 {
 		return nil, Malformed("upgrade accepts only the argument plan")
+	}
+	if err := Authorize(ctx, c.Guard, access.Operation("change")); err != nil {
+		return nil, err
 	}
 	out := upgraded{FeatureLevel: core.NewestFeatureLevel(), Plan: isPlan, Left: []directory.Lag{}}
 	hasLevel := func() bool {

@@ -414,7 +414,7 @@ func (x *Lost) GetTo() uint64 {
 
 type ClusterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Operation     string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"` // status, members, nodes, why, health, change, transfer, resync or machines
+	Operation     string                 `protobuf:"bytes,1,opt,name=operation,proto3" json:"operation,omitempty"` // machines, or the last part of an HTTP route under /v1/cluster
 	Arguments     *structpb.Struct       `protobuf:"bytes,2,opt,name=arguments,proto3" json:"arguments,omitempty"`
 	Machine       string                 `protobuf:"bytes,15,opt,name=machine,proto3" json:"machine,omitempty"` // for status, members and health
 	unknownFields protoimpl.UnknownFields

@@ -250,6 +250,14 @@ func TestVerbsOfTheDirectoryHaveRightsAndRecords(t *testing.T) {
 			!strings.HasPrefix(got[9], got[8]+" (refused: ") {
 			t.Errorf("got %q, want %q and a refused rollback", got, want)
 		}
+		set := verb(directory.Request{
+			Verb: directory.Set, Name: "shop", MaxSize: new(int64), Replicas: 5,
+		})
+		f.want(users[2], set, "forbidden")
+		f.want(root, set, "ok")
+		if got := f.trail(1)[0]; got != "root: machine set shop --max-size 0 --replicas 5" {
+			t.Errorf("got the record %q", got)
+		}
 		f.isCutOff = true
 		f.want(root, verb(directory.Request{Verb: directory.Drop, Name: "shop"}), "not the leader")
 		f.want(users[0], on(shop, backup), "ok")
@@ -408,5 +416,22 @@ func TestKeysOfAMachineBelongToAUserNotToAName(t *testing.T) {
 		f.want(ann, another, session.CodeKeyReused)
 		f.want(root, removalOf("ann"), "ok")
 		f.want(f.user("ann", access.Write, "shop"), another, "ok")
+	})
+}
+
+func TestSizeLimitNeedsItsLevel(t *testing.T) {
+	inFleet(t, func(f *fleet) {
+		entry := access.Stamp{Content: access.OfSizeLimit}.Append(nil)
+		for _, group := range []core.GroupID{core.DefaultGroup, shop} {
+			admit := func(level core.FeatureLevel) *core.Failure {
+				return f.guard.AdmitFor(group, access.NewState(), nil, level, core.RequestStamped, entry)
+			}
+			if got := admit(core.FeatureLevel3); got == nil || got.Code != access.CodeNotUpgraded {
+				t.Errorf("group %d at level 3: got %v", group, got)
+			}
+			if got := admit(core.FeatureLevel4); got != nil && got.Code == access.CodeNotUpgraded {
+				t.Errorf("group %d at level 4: got %v", group, got)
+			}
+		}
 	})
 }
