@@ -124,6 +124,15 @@ whole-operated: ## run whole nodes whose operator draws commands under faults: S
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestOperatedSeeds -args \
 		-operated.first $(or $(SEED),1) -operated.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-tasks whole-settings
+whole-tasks: ## hold locks, wait for jobs and import files under faults: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestTasksSeeds -args \
+		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
+whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSettingsSeeds -args \
+		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

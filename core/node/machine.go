@@ -143,10 +143,16 @@ func (m *machine) start() {
 	m.busy = true
 	m.handler.observeWork(StageApplyWait, m.running, m.since)
 	m.handler.workers.Go(Worker{Kind: WorkerApply, Group: m.group}, func() func() {
+		if c, ok := m.handler.config.Clock.(applyDelayer); ok {
+			c.DelayApply()
+		}
 		err := m.run()
 		return func() { m.done(err) }
 	})
 }
+
+// applyDelayer is a clock of a test that lets the work of a machine take time.
+type applyDelayer interface{ DelayApply() }
 
 // onlyViews reports whether all gathered tasks are queries that views answer.
 func (m *machine) onlyViews() bool {

@@ -106,6 +106,11 @@ func (h host) run(ctx context.Context, o Options, environment []string) error {
 	if _, err := exec.LookPath(o.Command[0]); err != nil { // before waiting for the lock
 		return startError(err)
 	}
+	return h.hold(ctx, o, environment)
+}
+
+// hold runs the command under the lock.
+func (h host) hold(ctx context.Context, o Options, environment []string) error {
 	s, err := o.Open()
 	if err != nil {
 		return err

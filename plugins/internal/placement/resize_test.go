@@ -31,7 +31,7 @@ func TestResizeKeepsTheBestReplicas(t *testing.T) {
 		for _, i := range c.down {
 			d.Nodes[i].Down = true
 		}
-		on, leader, err := Resize(d, g, c.replicas)
+		on, leader, err := Resize(d, Facts{}, g, c.replicas)
 		if got := fmt.Sprint(on, leader, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}

@@ -59,6 +59,7 @@ var lists = [][]Mutant{
 	backups,
 	tables,
 	operators,
+	settings, tasks,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

@@ -22,6 +22,10 @@ type conn struct {
 	isClosed                    bool
 	wake                        chan struct{} // wakes the reader
 	timer                       *time.Timer   // the reader's timer; nil: none was needed yet
+
+	unread   int           // the bytes in incoming
+	writing  chan struct{} // full while a write is in progress, so that writes do not interleave
+	writable chan struct{} // wakes the writer
 }
 
 // segment is the data of one write, or the end of the data if it has none.
@@ -31,7 +35,10 @@ type segment struct {
 }
 
 func newConn(owner *Process, at netip.AddrPort) *conn {
-	c := &conn{owner: owner, at: at, wake: make(chan struct{}, 1)}
+	c := &conn{
+		owner: owner, at: at, wake: make(chan struct{}, 1),
+		writing: make(chan struct{}, 1), writable: make(chan struct{}, 1),
+	}
 	owner.network.conns[c] = true
 	return c
 }
@@ -87,6 +94,8 @@ func (c *conn) take(p []byte, now time.Time) (n int, err error) {
 			c.incoming = c.incoming[1:]
 		}
 	}
+	c.unread -= n
+	signal(c.peer.writable)
 	return n, nil
 }
 
@@ -109,23 +118,59 @@ func (c *conn) wait(until time.Time, changed <-chan struct{}) {
 }
 
 // Write implements net.Conn.
-func (c *conn) Write(p []byte) (int, error) {
-	c.owner.network.mu.Lock()
-	defer c.owner.network.mu.Unlock()
-	switch now := time.Now(); {
-	case c.isClosed:
-		return 0, c.failure("write", net.ErrClosed)
-	case hasPassed(c.writeDeadline, now):
-		return 0, c.failure("write", os.ErrDeadlineExceeded)
-	case c.peer.isClosed && !c.isStalled() && hasPassed(c.incoming[len(c.incoming)-1].due, now):
-		return 0, c.failure("write", syscall.EPIPE)
-	case len(p) > 0:
-		c.send(bytes.Clone(p))
+func (c *conn) Write(p []byte) (written int, _ error) {
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	n := c.owner.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for {
+		switch now := time.Now(); {
+		case c.isClosed:
+			return written, c.failure("write", net.ErrClosed)
+		case hasPassed(c.writeDeadline, now):
+			return written, c.failure("write", os.ErrDeadlineExceeded)
+		case c.peer.isClosed && !c.isStalled() && hasPassed(c.incoming[len(c.incoming)-1].due, now):
+			return written, c.failure("write", syscall.EPIPE)
+		}
+		piece := p[written:]
+		if n.maxUnread > 0 {
+			piece = piece[:min(len(piece), n.maxUnread-c.peer.unread)]
+		}
+		if len(piece) > 0 {
+			c.send(bytes.Clone(piece))
+		}
+		if written += len(piece); written == len(p) {
+			return written, nil
+		}
+		c.awaitRoom()
 	}
-	return len(p), nil
+}
+
+// awaitRoom releases the lock until the peer has read, or the write may fail.
+func (c *conn) awaitRoom() {
+	n, until := c.owner.network, c.writeDeadline
+	if c.peer.isClosed && !c.isStalled() { // the write fails when that is known here
+		if end := c.incoming[len(c.incoming)-1].due; until.IsZero() || end.Before(until) {
+			until = end
+		}
+	}
+	var due <-chan time.Time
+	if !until.IsZero() {
+		due = time.After(time.Until(until))
+	}
+	changed := n.changed
+	n.mu.Unlock()
+	defer n.mu.Lock()
+	select {
+	case <-c.writable:
+	case <-changed:
+	case <-due:
+	}
 }
 
 func (c *conn) send(data []byte) {
+	c.peer.unread += len(data)
 	if to := c.peer; !to.isClosed {
 		due := time.Now().Add(c.owner.network.travel(c.at.Addr(), to.at.Addr()))
 		if to.incoming = append(to.incoming, segment{data, due}); len(to.incoming) == 1 {
@@ -147,6 +192,8 @@ func (c *conn) close() {
 		c.isClosed, c.incoming = true, nil
 		delete(c.owner.network.conns, c)
 		c.send(nil)
+		signal(c.writable)
+		signal(c.peer.writable)
 		signal(c.wake)
 	}
 }
@@ -181,5 +228,6 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.owner.network.mu.Lock()
 	defer c.owner.network.mu.Unlock()
 	c.writeDeadline = t
+	signal(c.writable)
 	return nil
 }

@@ -2,7 +2,8 @@
 // blocks only on channels and timers, so it works in the virtual time of testing/synctest.
 //
 // Data is delayed, and held while a link is cut, but never lost or reordered within a connection.
-// Buffers have no limit, so a write never blocks. There are no names: a host is an IP address.
+// A write blocks only if Network.LimitBuffers was called. There are no names: a host is an IP
+// address.
 //
 // Read next: conn.go, and package whole.
 package memnet
@@ -23,6 +24,7 @@ type Network struct {
 
 	mu        sync.Mutex // guards all values of this package
 	random    *rand.Rand
+	maxUnread int // see LimitBuffers
 	listeners map[netip.AddrPort]*listener
 	conns     map[*conn]bool // open connections
 	port      uint16         // the port of the last connection
@@ -40,6 +42,14 @@ func New(seed uint64, latency time.Duration) *Network {
 		cuts: map[[2]netip.Addr]bool{}, unplugged: map[netip.Addr]bool{},
 		delays: map[[2]netip.Addr]time.Duration{}, changed: make(chan struct{}),
 	}
+}
+
+// LimitBuffers bounds the bytes that were written to a connection and not read, in each direction.
+// Zero is no limit. It is called before the first connection.
+func (n *Network) LimitBuffers(bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.maxUnread = bytes
 }
 
 // Cut stalls the connections that one host opens to another, also those that are open. Connections

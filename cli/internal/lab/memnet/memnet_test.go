@@ -84,3 +84,29 @@ func TestDataKeepsItsOrderAndEndsWithTheProcess(t *testing.T) {
 		}
 	})
 }
+
+func TestWriteWaitsForRoomInALimitedBuffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(1, time.Millisecond)
+		n.LimitBuffers(4)
+		near, far := connect(t, n.Start(a), n.Start(b))
+		_ = near.SetWriteDeadline(time.Now().Add(time.Second))
+		if got, err := io.WriteString(near, "abcdef"); got != 4 || !os.IsTimeout(err) {
+			t.Errorf("without a reader: got %d, %v; want 4 and a timeout", got, err)
+		}
+		_ = near.SetWriteDeadline(time.Time{})
+		done := make(chan error)
+		go func() { // ends when far is closed
+			_, err := io.WriteString(near, "efghijklmnopqrstuvwxyz")
+			done <- err
+		}()
+		got := make([]byte, 12)
+		if _, err := io.ReadFull(far, got); err != nil || string(got) != "abcdefghijkl" {
+			t.Errorf("got %q, %v", got, err)
+		}
+		_ = far.Close()
+		if err := <-done; !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("after the reader has left: got %v, want EPIPE", err)
+		}
+	})
+}

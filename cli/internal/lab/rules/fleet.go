@@ -123,10 +123,10 @@ func (f *Fleet) with(
 }
 
 func (f *Fleet) create(ctx context.Context, name string, replicas int) (*Life, error) {
-	life := &Life{Name: name, Replicas: replicas}
+	life := &Life{Name: name, Replicas: replicas, MaxSize: int64(replicas-1) << 30}
 	return life, f.with(ctx, "", func(ctx context.Context, c *native.Client) error {
 		_, err := c.CreateMachine(ctx, native.NewMachine{
-			Name: name, Replicas: replicas, Script: []byte(Script(1)),
+			Name: name, Replicas: replicas, Script: []byte(Script(1)), MaxSize: life.MaxSize,
 		})
 		if err == nil {
 			f.note(func(*History) { life.Created, f.seen.Lives = time.Now(), append(f.seen.Lives, life) })
@@ -224,7 +224,12 @@ func (f *Fleet) Machines() (map[string]MachineState, error) {
 	for name, state := range found {
 		read := func(ctx context.Context, c *native.Client) error {
 			text, err := callText(ctx, c, core.RequestQuery, "page", 1, maxFleetWrites)
-			state.Records = parseRecords(text)
+			if state.Records = parseRecords(text); err != nil {
+				return err
+			}
+			status, err := c.Status(ctx, "")
+			g, _ := status.Group(core.DefaultGroup)
+			state.MaxSize = g.MaxSize
 			return err
 		}
 		err = errors.Join(err, f.with(context.Background(), name, read))

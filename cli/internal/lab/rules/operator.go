@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/cluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/importer"
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -70,7 +71,8 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 		},
 	}
 	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
-		cluster.New(env), script.New(env), watch.New(env), machine.New(env), outside.New(env))}
+		cluster.New(env), script.New(env), watch.New(env), machine.New(env), outside.New(env),
+		importer.New(env))}
 	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {
 		return fmt.Errorf("%s: exit code %d: %s", strings.Join(words, " "), code, complaints.String())
 	}

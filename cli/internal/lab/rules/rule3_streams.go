@@ -12,7 +12,7 @@ func streamRule() rule {
 	return rule{
 		name: "3 streams", check: checkStreams,
 		says: "A stream has a position from its first message on, and misses nothing without saying " +
-			"lost.",
+			"lost. In a cluster that works, it delivers a write within half a second.",
 	}
 }
 
@@ -21,6 +21,8 @@ const (
 	keptEvents = 4096
 	// learnTime is how long a node runs until a gateway has made it keep the changes of keys.
 	learnTime = 2 * time.Second
+	// deliveryTime bounds the time from the acknowledgement of a write to its message.
+	deliveryTime = 500 * time.Millisecond
 )
 
 func checkStreams(h *History, v *Verdict) {
@@ -36,6 +38,7 @@ func checkStreams(h *History, v *Verdict) {
 				r.checkMessage(m)
 			}
 			r.checkEnd()
+			r.checkDelays()
 		}
 		if h.Last.Outcome == Done && s.Via != Native { // which rule 6 judges
 			v.judge("streams that catch up", s.hasReached(h.Last), h.Last.End, "%v has not reached %v", s,
@@ -162,6 +165,36 @@ func (h *History) wereRestartsOrderly(s Span) bool {
 		}
 	}
 	return true
+}
+
+// checkDelays checks that a connection which has caught up gets each write in time, while its node
+// works. The gateway and raft-client watch may be reading any node.
+func (r *reader) checkDelays() {
+	c := r.conn
+	n, isOneHistory := r.epoch(c.Span)
+	if !isOneHistory || len(c.Messages) == 0 {
+		return
+	}
+	for _, w := range r.acks[n] {
+		due := w.End.Add(deliveryTime + r.Slack)
+		t, ok := r.steady(Span{w.Begin, due})
+		isDirect := !r.stream.AtGateway && r.stream.Via != Native
+		if !ok || w.Begin.Before(c.Messages[0].At.Add(deliveryTime)) || c.End.Before(due) ||
+			!t.mustWork(c.At.ID) || !isDirect && !t.isWhole() || r.isRepeated(w.Call) {
+			continue
+		}
+		r.judge("delays", slices.ContainsFunc(c.Messages, func(m Message) bool {
+			return !m.At.Before(w.Begin) && !m.At.After(due) &&
+				(m.Kind == Lost || m.Kind == News && m.Record.Number >= w.Record.Number)
+		}), due, "lacks %v, %v after its acknowledgement", w.Record, due.Sub(w.End))
+	}
+}
+
+// isRepeated reports whether an earlier call may have carried out the same write.
+func (h *History) isRepeated(c *Call) bool {
+	return slices.ContainsFunc(h.Calls, func(o Call) bool {
+		return o.ID == c.ID && o.Begin.Before(c.Begin)
+	})
 }
 
 // checkEnd checks that a connection has not stayed open at a node without a leader.

@@ -32,7 +32,8 @@ type FleetHistory struct {
 // Life is a machine from its creation to its drop.
 type Life struct {
 	Name     string
-	Replicas int       // zero for the default machine
+	Replicas int // zero for the default machine
+	MaxSize  int64
 	Created  time.Time // when that was acknowledged
 	Drop     Span      // zero: it has not begun, or was not acknowledged
 	Writes   []Written // ascending
@@ -48,6 +49,7 @@ type Written struct {
 type MachineState struct {
 	Replicas int
 	Records  []Record
+	MaxSize  int64 // only in a cluster
 }
 
 // ClusterBackup is a backup of all machines that was reported as good. It has the machines that
@@ -93,6 +95,12 @@ func (h *FleetHistory) Check() Verdict {
 	}
 	r := h.Restore
 	h.checkMachines(&v, "restored", r.From, r.Found)
+	for _, name := range slices.Sorted(maps.Keys(r.Found)) {
+		if life, got := h.newest(name), r.Found[name].MaxSize; life != nil {
+			v.judge("size limits", got == life.MaxSize, r.At,
+				"machine %s is restored with the size limit %d, want %d", name, got, life.MaxSize)
+		}
+	}
 	v.judge("lists of users", r.UsersAfter == r.UsersBefore, r.At, "the users are %s, want %s",
 		r.UsersAfter, r.UsersBefore)
 	for _, name := range slices.Sorted(maps.Keys(r.From.Machines)) {
@@ -175,7 +183,7 @@ func machinesOfFile(name string) (map[string]MachineState, error) {
 	}
 	for _, m := range manifest.Machines {
 		if state, ok := found[m.Name]; ok {
-			found[m.Name] = MachineState{m.Replicas, state.Records}
+			found[m.Name] = MachineState{Replicas: m.Replicas, Records: state.Records}
 		}
 	}
 	return found, nil

@@ -16,6 +16,7 @@ func TestClusterBackupRuleRejects(t *testing.T) {
 		"has 1 replicas":      func(r *ClusterRestore) { r.Found["m"] = MachineState{Replicas: 1} },
 		"the dropped machine": func(r *ClusterRestore) { r.Found["gone"] = MachineState{} },
 		"the users are":       func(r *ClusterRestore) { r.UsersAfter = "none" },
+		"the size limit 9":    func(r *ClusterRestore) { r.Found["m"] = MachineState{MaxSize: 9} },
 		"a second restore":    func(r *ClusterRestore) { r.Again = r.Found },
 	} {
 		h := FleetHistory{
@@ -25,8 +26,8 @@ func TestClusterBackupRuleRejects(t *testing.T) {
 			},
 			Restore: ClusterRestore{
 				From:  ClusterBackup{Span: Span{second(3), second(4)}, Fresh: second(3)},
-				Found: map[string]MachineState{"m": {3, []Record{first}}},
-				Again: map[string]MachineState{"m": {3, []Record{first, next}}},
+				Found: map[string]MachineState{"m": {3, []Record{first}, 0}},
+				Again: map[string]MachineState{"m": {3, []Record{first, next}, 0}},
 			},
 		}
 		spoil(&h.Restore)

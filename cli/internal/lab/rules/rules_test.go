@@ -72,6 +72,7 @@ func TestEachCheckerRejectsItsViolations(t *testing.T) {
 		"alive and behind":   {"3 streams", func(h *History) { conn(h).Messages[4].ID = "3.0" }},
 		"alive and cut off":  {"3 streams", func(h *History) { conn(h).Messages[4].At = at(30) }},
 		"open and cut off":   {"3 streams", func(h *History) { conn(h).End = at(40) }},
+		"a late event":       {"3 streams", func(h *History) { conn(h).Messages[3].At = at(4) }},
 		"ready and cut off":  {"4 readiness", func(h *History) { h.Probes[1].Ready = 200 }},
 		"ready and failing":  {"4 readiness", func(h *History) { h.Probes[0].Read.Outcome = Later }},
 		"not alive":          {"4 readiness", func(h *History) { h.Probes[1].Live = 503 }},

@@ -1,8 +1,10 @@
 package whole
 
 import (
+	"math/rand/v2"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,9 +16,26 @@ type clock struct {
 	origin time.Time
 	ahead  atomic.Int64
 	hang   atomic.Pointer[chan struct{}] // closed at the end of a hang; nil: there is none
+
+	applyDelay atomic.Int64 // see DelayApply
+	mu         sync.Mutex   // guards random
+	random     *rand.Rand
 }
 
-func newClock() *clock { return &clock{origin: time.Now().Add(-1)} }
+func newClock(seed uint64) *clock {
+	return &clock{origin: time.Now().Add(-1), random: rand.New(rand.NewPCG(seed, 0))}
+}
+
+// DelayApply is called by the node before each batch of a machine. It waits for up to applyDelay,
+// and mostly for much less.
+func (c *clock) DelayApply() {
+	if most := c.applyDelay.Load(); most > 0 {
+		c.mu.Lock()
+		delay := c.random.Int64N(most) >> c.random.IntN(6)
+		c.mu.Unlock()
+		time.Sleep(time.Duration(delay))
+	}
+}
 
 // Wall implements core.Clock.
 func (c *clock) Wall() int64 { return time.Now().UnixNano() + c.ahead.Load() }

@@ -42,6 +42,9 @@ type Options struct {
 	Log     slog.Handler         // the log of all processes; default none
 
 	AdjustGateway func(*front.Config) // if set, changes the configuration of each gateway
+
+	SocketBytes int           // see memnet.Network.LimitBuffers; default no limit
+	ApplyDelay  time.Duration // see Host.SlowApply; default none
 }
 
 // Cluster is a cluster in virtual time. One goroutine uses it; only Dial is for all.
@@ -81,6 +84,7 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 			Network: memnet.New(o.Seed, o.Latency), Dir: dir, t: t, options: o, name: defaults.Cluster,
 			hosts: map[core.NodeID]*Host{},
 		}
+		c.LimitBuffers(o.SocketBytes)
 		c.clients = c.Network.Start(netip.MustParseAddr("127.0.2.1"))
 		if o.Script != "" {
 			c.script = dir + "/machine.lua"

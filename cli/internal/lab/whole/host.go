@@ -49,8 +49,10 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 	if c.hosts[id] == nil {
 		ip := netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}) // others would be reported as open
 		c.hosts[id] = &Host{
-			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c, clock: newClock(),
+			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c,
+			clock: newClock(c.options.Seed<<8 + uint64(id)),
 		}
+		c.hosts[id].SlowApply(c.options.ApplyDelay)
 	}
 	return c.hosts[id]
 }
@@ -165,6 +167,9 @@ func (h *Host) LoseDisk() { h.disks++ }
 
 // SetClock sets how far the time of day of the host is ahead.
 func (h *Host) SetClock(ahead time.Duration) { h.clock.ahead.Store(int64(ahead)) }
+
+// SlowApply sets the longest time that a batch of one of the node's machines takes.
+func (h *Host) SlowApply(most time.Duration) { h.clock.applyDelay.Store(int64(most)) }
 
 // Hang blocks the event loop of the node from its next tick on, until Resume.
 func (h *Host) Hang() { h.clock.hang.Store(new(make(chan struct{}))) }

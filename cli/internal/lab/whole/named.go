@@ -44,7 +44,7 @@ func RunNamedSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	}
 	fmt.Fprintf(&w.story, "seed %d with a named machine: %d nodes, latency %v, scheduled backups %t, "+
 		"snapshot entries %d\n", seed, o.Nodes, o.Latency, w.backups != "", w.snapshots)
-	return w.run(t, o, func(result *Result) {
+	return w.run(t, w.withLimits(o), func(result *Result) {
 		stop := w.begin()
 		defer stop()
 		defer w.clients.Stop()

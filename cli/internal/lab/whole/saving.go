@@ -40,7 +40,7 @@ func RunSavingSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	}
 	fmt.Fprintf(&w.story, "seed %d with backups of the cluster: %d nodes, latency %v, access control "+
 		"%t, scheduled backups %t\n", seed, o.Nodes, o.Latency, hasAccess, w.backups != "")
-	return w.run(t, o, func(result *Result) {
+	return w.run(t, w.withLimits(o), func(result *Result) {
 		for _, id := range w.ids() {
 			w.awaitVoter(id)
 		}

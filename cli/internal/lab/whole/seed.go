@@ -67,13 +67,22 @@ func RunSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 		w.backups = tempDir(t)
 	}
 	o.Adjust = w.adjust
-	return w.run(t, o, func(result *Result) {
+	return w.run(t, w.withLimits(o), func(result *Result) {
 		w.begin(hasAccess)
 		defer func() { result.Verdicts = w.workload.Finish().Check() }() // it ends the clients
 		for w.Pass(w.between(0, backupEvery)); time.Since(w.start) < faultTime; {
 			w.episode()
 		}
 	})
+}
+
+// withLimits draws the size of the socket buffers and the delay of apply.
+func (w *world) withLimits(o Options) Options {
+	r := rand.New(rand.NewPCG(o.Seed, 45))
+	o.SocketBytes = pick(r, 0, 4<<10, 64<<10)
+	o.ApplyDelay = pick(r, 0, 0, time.Millisecond, 20*time.Millisecond)
+	fmt.Fprintf(&w.story, "socket buffers %d, apply delay %v\n", o.SocketBytes, o.ApplyDelay)
+	return o
 }
 
 // run starts the cluster and its gateway, and calls play, which sets the verdicts.

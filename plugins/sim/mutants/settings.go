@@ -1,0 +1,74 @@
+package main
+
+// The tests that run the checkers of upgrades and settings, and of locks, waits and imports.
+const settingsSeeds, tasksSeeds = "TestSettingsSeeds", "TestTasksSeeds"
+
+// settings breaks the upgrade of machines, their size limits and their numbers of replicas.
+var settings = []Mutant{
+	{
+		Name: "settings: a new machine takes the newest level of its node",
+		File: "core/raft/places.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "level = min(level, core.LevelDirectory)",
+		New: "level = max(level, core.LevelDirectory)",
+	}, {
+		Name: "settings: only a new machine is raised to the level of the cluster",
+		File: "plugins/internal/reconcile/leader.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "case s.FeatureLevel < r.level:",
+		New: "case s.FeatureLevel < r.level && g.State == directory.Creating:",
+	}, {
+		Name: "settings: an upgrade does not wait for the machines",
+		File: "cli/cluster/upgrade/upgrade.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "return out, out.awaitMachines(ctx, s, o)\n}",
+		New: "return out, nil\n}",
+	}, {
+		Name: "settings: a write that is refused for its size stays",
+		File: "scripting/store.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "m.space.Rollback(0)",
+		New: "m.space.Commit()",
+	}, {
+		Name: "settings: a deletion fails above the size limit",
+		File: "scripting/size.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "return max(a.limit.bytes, a.size())",
+		New: "return a.limit.bytes",
+	}, {
+		Name: "settings: a snapshot loses the size limit",
+		File: "scripting/snapshot.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "m.limit = limit",
+		New: "_ = limit",
+	}, {
+		Name: "settings: machine set does not wait for the replicas",
+		File: "transport/client/settings.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "case now.IsMoving():",
+		New: "case now.Cancelled:",
+	}, {
+		Name: "settings: a machine cannot get fewer replicas",
+		File: "plugins/internal/reconcile/leader.go", Test: settingsSeeds, Package: wholeNodes,
+		Old: "(len(target)%2 == 0 || len(extra) > 1)",
+		New: "len(target)%2 == 0",
+	},
+}
+
+// tasks breaks locks, commands that wait, imports and the delivery of streams.
+var tasks = []Mutant{
+	{
+		Name: "tasks: a command outlives its lock",
+		File: "cli/internal/lock/lease.go", Test: tasksSeeds, Package: wholeNodes,
+		Old: "killAt    = 4",
+		New: "killAt    = 20",
+	}, {
+		Name: "tasks: a resumed import sends its last batch under a new key",
+		File: "cli/internal/importer/send.go", Test: tasksSeeds, Package: wholeNodes,
+		Old: "return s.send(ctx, calls, false)",
+		New: "s.at.Batch++\n\t\treturn s.send(ctx, calls, false)",
+	}, {
+		Name: "tasks: an event does not wake a command that waits",
+		File: "transport/api/wait.go", Test: tasksSeeds, Package: wholeNodes,
+		Old: "case <-w.streams.beyond(idle, w.since):",
+		New: "case <-w.streams.beyond(idle, w.since+1000):",
+	}, {
+		Name: "tasks: a followed query is answered late", Rule: "3 streams",
+		File: "transport/api/feed.go",
+		Old:  "const followRest = 50 * time.Millisecond",
+		New:  "const followRest = 900 * time.Millisecond",
+	},
+}
