@@ -138,6 +138,28 @@ type ServiceStatus struct {
 	// Set only on the leader: why the last attempt failed, and how long attempts have been failing.
 	Error     string `json:"error,omitempty"`
 	FailingMS int64  `json:"failing_ms,omitempty"`
+
+	// Set only on the leader: the pending calls whose last attempt has failed, and the oldest call
+	// that fails repeatedly.
+	Failing int         `json:"failing,omitempty"`
+	Oldest  FailingCall `json:"oldest_failing,omitzero"`
+}
+
+// FailingCall is a pending outside call that has had no final answer.
+type FailingCall struct {
+	ID       string `json:"id"`
+	Attempts int    `json:"attempts"` // of the current leader
+	Outcome  string `json:"outcome"`  // of the last attempt
+	MS       int64  `json:"ms"`       // how long it has been failing
+}
+
+// CrashingFunction is a function of the script that keeps ending in an error or at a limit.
+type CrashingFunction struct {
+	Name    string `json:"name"`
+	Kind    string `json:"kind"`  // command, timer, callback, logged_query or query
+	Calls   uint64 `json:"calls"` // its newest calls
+	Crashes uint64 `json:"crashes"`
+	Until   int64  `json:"until_ns"` // the Unix time at which the crashes are too old to count
 }
 
 // HasService reports whether the configuration of the node has an outside service.

@@ -125,6 +125,8 @@ type NodeStatus struct {
 	Services []ServiceStatus `json:"services,omitempty"`
 	// StoppedConversions are the maps of the script whose conversion has failed for a row.
 	StoppedConversions []string `json:"stopped_conversions,omitempty"`
+	// Crashing are the functions of the running script that keep crashing on this replica.
+	Crashing []CrashingFunction `json:"crashing,omitempty"`
 
 	ClusterName string `json:"cluster_name,omitempty"` // the name from which Cluster is derived
 	Transport   string `json:"transport,omitempty"`    // plugin name; a list if there are several
@@ -192,6 +194,9 @@ type GroupStatus struct {
 	// MaxSize is no limit. Earlier versions report neither.
 	Size    int64 `json:"size,omitempty"`
 	MaxSize int64 `json:"max_size,omitempty"`
+
+	// Installed is the entry that has installed the running script; zero: unknown, or no script.
+	Installed Index `json:"installed_index,omitempty"`
 
 	// Name is the machine's name in the machine directory. It is empty for DefaultMachine.
 	Name string `json:"name,omitempty"`

@@ -69,7 +69,8 @@ func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string
 // no user.
 func (m *Machine) executeCallback(e *core.Entry, call []byte) *core.Failure {
 	nobody := *e
-	nobody.Client, m.user = 0, ""
+	nobody.Client, m.user, m.inCallback = 0, "", true
+	defer func() { m.inCallback = false }()
 	return m.execute(&nobody, open(m.writer, call), 1).Failure
 }
 
@@ -116,7 +117,9 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	case !ok:
 		return script.Failed(NoCall, fmt.Sprintf("there is no call %q; it may have ended", id))
 	case verb == "drop":
-		o.box().Remove(&c)
+		if o.box().Remove(&c); o.onDrop != nil {
+			o.onDrop(id)
+		}
 	case verb == "hold" && c.Held == "":
 		o.box().Remove(&c)
 		c.Held = "no final answer in time; the outcome is unknown"

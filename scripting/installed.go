@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 )
 
 // The limits of the history that rollbacks can return to.
@@ -52,9 +53,10 @@ type installedScript struct {
 	head     []byte          // the beginning of snapshots; see appendHead
 	digest   uint64          // the digest of head
 
-	allowsSameVersion bool           // see Machine.AllowSameVersion
-	onLostKeys        func(LostKeys) // may be nil
-	printer           Printer        // may be nil
+	allowsSameVersion bool            // see Machine.AllowSameVersion
+	onLostKeys        func(LostKeys)  // may be nil
+	printer           Printer         // may be nil
+	recorder          *stats.Recorder // may be nil
 
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue
@@ -116,7 +118,7 @@ func (i *installedScript) load() (*script.Script, error) {
 	if err == nil {
 		i.types.attach(s)
 		i.reportLosses(s)
-		s.Printer = i.printer
+		s.Printer, s.Counter = i.printer, i.recorder.NewCounter(s, i.Index)
 	}
 	return s, err
 }
@@ -140,6 +142,7 @@ func (i *installedScript) acquire() (*script.Script, error) {
 
 // release keeps an interpreter for the next query, unless it is broken or enough are idle.
 func (i *installedScript) release(s *script.Script) {
+	s.FlushCounts()
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if s.View, s.Request = nil, nil; !s.Broken() && len(i.idle) < i.readers {

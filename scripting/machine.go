@@ -77,6 +77,8 @@ type Machine struct {
 	meter     *Meter // nil: none
 	executing executing
 	sizes     sizes
+
+	inCallback bool // the command of an answer runs
 }
 
 // active is the running script with its state. The parts of a Machine share it by a pointer, as
@@ -164,6 +166,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	if was := m.installed.Load(); was != nil {
 		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
 		next.printer, s.Printer = was.printer, was.printer
+		m.handOverRecorder(was, next, s)
 	}
 	next.reportLosses(s)
 	if was := m.installed.Swap(next); was != nil {
@@ -272,6 +275,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 	}
 	m.ahead.clear()
 	m.effects.Trim()
+	m.writer.FlushCounts()
 	if m.meter != nil {
 		m.meter.publish(m.writer.Limits())
 	}
@@ -287,6 +291,9 @@ func (m *Machine) LargeReplies() {}
 // apply executes an entry; m.ahead has decoded its call as number n.
 func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	m.last.Position, m.last.Kind, m.last.Time = e.Position, e.Kind, e.Time
+	if c := m.writer.Counter; c != nil {
+		c.Enter(e)
+	}
 	if len(m.writer.Owned) > 0 || m.sweeper.expiry.Load() <= e.Time/1e6 {
 		m.sweeper.beforeEntry(e)
 	}
@@ -326,6 +333,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if !m.inTransaction { // which is checked as a whole
 		room = max(m.room(), m.timerRoom)
 	}
+	if s.Counter != nil {
+		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
+	}
 	result, done := m.bulk.storeAll(o, e.Index)
 	if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
@@ -335,7 +345,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 			result, s.Wait = core.Result{Failure: f}, nil
 		}
 	}
-	m.spent = s.Used()
+	if m.spent = s.Used(); s.Counter != nil {
+		s.Count(m.spent.Steps, result.Failure)
+	}
 	if m.meter != nil {
 		m.meter.add(s, script.Text(o.Name), m.spent, result.Failure != nil && s.Wait == nil)
 	}
@@ -379,7 +391,7 @@ func (m *Machine) reloadBroken(index core.Index) error {
 	if err != nil {
 		return fmt.Errorf("load the script anew at index %d: %w", index, err)
 	}
-	m.writer = writer
+	writer.Counter, m.writer = m.writer.Counter, writer // the entry may have further calls
 	return nil
 }
 
@@ -393,6 +405,7 @@ func (m *Machine) Query(request []byte) core.Result {
 	m.writer.Clock = queryClock(&m.last, m.wall, 0)
 	result := m.installed.Load().query(m.writer, m.live, request, m.caller())
 	m.spent = m.writer.Used()
+	m.writer.FlushCounts()
 	if m.writer.Broken() {
 		if writer, err := m.installed.Load().load(); err == nil { // as it did before
 			m.writer = writer

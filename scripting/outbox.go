@@ -100,6 +100,10 @@ func (m *Machine) UseGroup(g core.GroupID) {
 // applies. f must not block. OnOutbox is called before the machine is used.
 func (m *Machine) OnOutbox(f func()) { m.outside.onOutbox = f }
 
+// OnDroppedCall has f called for each call that EncodeDropCall deletes, under the rules of
+// OnOutbox.
+func (m *Machine) OnDroppedCall(f func(id string)) { m.outside.onDrop = f }
+
 // EncodeAnswer makes the command that ends a pending call and runs its command. A body longer than
 // MaxAnswer is left out. The result is whether the call was pending.
 func EncodeAnswer(id string, status int, body []byte) []byte {
@@ -258,8 +262,9 @@ type outside struct {
 
 	outboxAt  int // the number of script.OutboxName, or -1
 	outbox    atomic.Pointer[Outbox]
-	outboxSum uint64 // the digest of that collection when outbox was made
-	onOutbox  func() // may be nil
+	outboxSum uint64          // the digest of that collection when outbox was made
+	onOutbox  func()          // may be nil
+	onDrop    func(id string) // may be nil
 }
 
 // box returns the outbox, which must exist.

@@ -49,7 +49,12 @@ type recent struct {
 }
 
 // Place implements core.Placed.
-func (m *Machine) Place(at core.Position) { m.last.Position = at }
+func (m *Machine) Place(at core.Position) {
+	m.last.Position = at
+	if r := m.installed.Load().recorder; r != nil {
+		r.Restore(at.Index)
+	}
+}
 
 // heed begins to keep changes if a query has asked for them and the index of the last entry is
 // known.

@@ -101,6 +101,8 @@ func queryOf(name string) query {
 		return (*view).countSubscribers
 	case names.Subscribed:
 		return (*view).subscribed
+	case names.Stats, names.Logs, names.Attempts:
+		return (*view).leaveToNode
 	}
 	return nil
 }

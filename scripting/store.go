@@ -3,6 +3,7 @@ package scripting
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -102,11 +103,17 @@ func (m *Machine) store(e *core.Entry, p *put, at *state.Sought) core.Result {
 	m.spent = script.Usage{Steps: int64(p.Steps + steps), Bytes: int64(bytes)}
 	result := core.Result{Value: p.Result}
 	room := m.room()
+	if c := m.writer.Counter; c != nil {
+		c.Begin(stats.Command, p.Name)
+	}
 	m.bulk.write(p.Store, at, p.val, e.Index)
 	if f := m.exceeds(room); f != nil {
 		result = core.Result{Failure: f}
 		m.space.Rollback(0)
 		m.sweeper.findExpiry()
+	}
+	if m.writer.Counter != nil {
+		m.writer.Count(m.spent.Steps, result.Failure)
 	}
 	if m.meter != nil {
 		m.meter.add(m.writer, p.Name, m.spent, result.Failure != nil)

@@ -112,7 +112,7 @@ func reservedAction(name string, a *arguments) core.Action {
 	switch name {
 	case describeQuery, names.Receivers: // any user who may publish gets the count
 		return access.Operation(access.Describe)
-	case names.Subscribers, names.Subscribed:
+	case names.Subscribers, names.Subscribed, names.Stats:
 		return access.Operation("status")
 	case followQuery: // it runs no reserved query
 		return core.Action{Kind: access.Query, Name: functionOf(a.next(value.String).Bytes)}

@@ -61,6 +61,7 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 		for i := lo; i < hi; i++ {
 			if v.sought[i-lo].Key != nil && v.acquire() == nil {
 				if r, ok := v.s.Found(v.sought[i-lo].Val); ok {
+					v.s.CountLookup(requests[i].Data)
 					answered(i, r)
 					continue
 				}
@@ -74,6 +75,9 @@ func (v *view) QueryAll(requests []core.Request, answered func(int, core.Result)
 		if v.s != nil {
 			v.s.Fetcher.Clear()
 		}
+	}
+	if v.s != nil {
+		v.s.FlushCounts()
 	}
 }
 
@@ -106,6 +110,12 @@ func (v *view) acquire() (err error) {
 	return err
 }
 
+// discard gives up the interpreter, which is not used again.
+func (v *view) discard() {
+	v.s.FlushCounts()
+	v.s = nil
+}
+
 // answer is interpret with bounds on the memory that the queries of all views hold together.
 func (v *view) answer(request []byte) core.Result {
 	if len(request) > core.SmallBytes {
@@ -114,7 +124,7 @@ func (v *view) answer(request []byte) core.Result {
 	}
 	result := v.interpret(request)
 	if v.s != nil && v.s.Used().Bytes > maxKeptBytes {
-		v.s = nil
+		v.discard()
 	}
 	return result
 }
@@ -137,7 +147,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
 	result := v.installed.query(v.s, on, request, callerOf(v.request))
 	if v.s.Broken() {
-		v.s = nil
+		v.discard()
 	}
 	return result
 }

@@ -123,6 +123,8 @@ type Replica struct {
 	StoppedConversions []string             `json:"stopped_conversions,omitempty"`
 	Backup             *core.BackupStatus   `json:"backup,omitempty"`
 
+	Crashing []core.CrashingFunction `json:"crashing,omitempty"`
+
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`
 }

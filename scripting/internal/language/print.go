@@ -20,6 +20,9 @@ const (
 func (s *interpreter) print(f *lua.Frame, args []lua.Value) []lua.Value {
 	f.Charge(printSteps, 0)
 	if !s.isHeard() {
+		if s.Counter != nil {
+			s.Counter.Drop()
+		}
 		return nil
 	}
 	var line []byte
@@ -45,7 +48,13 @@ func (s *interpreter) output(o script.Output) {
 	if o.Function = strings.Clone(s.function); s.Entry != nil {
 		o.Entry = s.Entry.Position
 	}
-	s.Printer.Print(o)
+	switch s.Printer.Print(o); {
+	case s.Counter == nil:
+	case o.Place == "":
+		s.Counter.Trace(o.Traceback)
+	default:
+		s.Counter.Print(o.Place, o.Text)
+	}
 }
 
 // trace reports the traceback of a failure that is not the script's own.

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -74,7 +75,8 @@ type Script struct {
 	Losses []Loss     // losses in the current call
 	OnLoss func(Loss) // may be nil
 
-	Printer Printer // may be nil
+	Printer Printer        // may be nil
+	Counter *stats.Counter // may be nil
 
 	ahead   prefetcher
 	Fetcher Fetcher
@@ -235,7 +237,13 @@ func (s *Script) QueryCall(v *state.View, c *Call, err error, from Caller) core.
 	defer func() { s.Caller, s.IsQuery = Caller{}, false }() // or a later migration would see them
 	s.Entry, s.Space, s.View = nil, nil, v
 	s.Seed(0, false)
-	return s.Answer(Query, c, err)
+	if s.Counter == nil || err != nil { // nodes wait for their leader by an empty query
+		return s.Answer(Query, c, err)
+	}
+	s.Counter.Begin(stats.Query, Text(c.Name))
+	result := s.Answer(Query, c, err)
+	s.Count(s.Used().Steps, result.Failure)
+	return result
 }
 
 // IsAbandoned reports whether the client has abandoned the current query.

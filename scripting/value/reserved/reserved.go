@@ -105,6 +105,21 @@ const (
 	Timers = "@timers"
 )
 
+// The queries for what is not replicated. Each has one string as its argument. The machine answers
+// nil; its node replaces that by a string of JSON, for which it asks the other replicas.
+const (
+	// Stats is @stats(function). It answers a scripting.Statistics, whose timeline has the calls of
+	// that function, or of all if it is empty.
+	Stats = "@stats"
+
+	// Logs is @logs(cursor). It answers a scripting.Lines. The first cursor is empty.
+	Logs = "@logs"
+
+	// Attempts is @attempts(ids), with blanks between the ids of outside calls. It answers the
+	// core.FailingCall of those that have failed, by id.
+	Attempts = "@attempts"
+)
+
 // The calls that install, replace and describe scripts. Package scripting has their encoders.
 const (
 	Install  = "@install"  // command: file, text, language

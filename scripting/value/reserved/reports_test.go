@@ -1,0 +1,16 @@
+package reserved
+
+import (
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestReportInExplainsANodeOfAnEarlierVersion(t *testing.T) {
+	_, err := ReportIn(nil, &core.Failure{Code: "unknown_query", Message: "shop has no '@stats'"})
+	want := "unknown_query: the node that has answered keeps no statistics of functions: that takes " +
+		"a Lua machine, and a version after 0.3 on the node"
+	if err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
