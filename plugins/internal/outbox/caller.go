@@ -59,7 +59,7 @@ type Request struct {
 type Response struct {
 	Status int    // zero: no response arrived
 	Body   []byte // at most scripting.MaxAnswer + 1 bytes of it
-	Err    error  // why no response arrived; contains no secrets
+	Err    error  // why no response arrived; its text has no address and no secret
 }
 
 // IsFinal reports whether the script gets the response.
@@ -89,6 +89,9 @@ type Caller struct {
 
 	notBefore time.Duration // the node is not asked earlier
 	resuming  bool
+
+	ledSince int64 // the time of the log when term was set, in Unix milliseconds
+	attempts attempts
 }
 
 // queue holds the state of the calls to one service. All calls up to after are in progress, in
@@ -154,6 +157,8 @@ func (c *Caller) Wake() {
 	term, history := c.host.Leads()
 	if term != c.term {
 		c.term, c.queues = term, map[string]*queue{}
+		_, c.ledSince = c.host.Now()
+		c.attempts.clear()
 	}
 	if term == 0 || history.ID == 0 || o.History != history.ID {
 		c.notBefore = now + pause
@@ -182,6 +187,7 @@ func (c *Caller) forget(o scripting.Outbox) {
 			return l.Service == name && l.Pending > 0
 		}) {
 			q.retries, q.trouble = nil, ""
+			c.attempts.forget(name)
 		}
 	}
 }
@@ -247,16 +253,27 @@ func (c *Caller) started(q *queue, due []retry, r core.Reply) {
 	for i := range calls {
 		attempts := 0
 		if at := slices.IndexFunc(due, func(r retry) bool { return r.id == calls[i].ID }); at >= 0 {
-			attempts, due = due[at].attempts, due[at+1:] // those before it have ended
+			c.ended(due[:at])
+			attempts, due = due[at].attempts, due[at+1:]
 		} else {
+			c.ended(due)
 			q.after, due = calls[i].ID, nil
 		}
 		c.start(q, &calls[i], attempts)
 	}
+	if !isLost && (!more || len(calls) == 0) {
+		c.ended(due)
+		return
+	}
 	for _, r := range due {
-		if isLost || more && len(calls) > 0 { // else they have ended
-			heap.Push(&q.retries, r)
-		}
+		heap.Push(&q.retries, r)
+	}
+}
+
+// ended forgets the attempts of calls that are no longer pending.
+func (c *Caller) ended(calls []retry) {
+	for _, r := range calls {
+		c.attempts.end(r.id)
 	}
 }
 
@@ -264,13 +281,21 @@ func (c *Caller) started(q *queue, due []retry, r core.Reply) {
 func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) {
 	q.busy++
 	again := retry{id: call.ID, attempts: attempts}
-	if _, log := c.host.Now(); log-call.Queued >= MaxAge.Milliseconds() {
+	now, log := c.host.Now()
+	if log-call.Queued >= MaxAge.Milliseconds() {
+		c.attempts.end(call.ID)
 		c.propose(q, again, scripting.EncodeHoldCall(call.ID))
 		return
+	}
+	if call.Queued < c.ledSince-inheritedAge.Milliseconds() {
+		c.attempts.begin(q.service, call.ID, now-time.Duration(log-call.Queued)*time.Millisecond, true)
+	} else {
+		c.attempts.begin(q.service, call.ID, now, false)
 	}
 	c.host.Send(Request{q.service, call.Key(), call.Body}, func(r Response) {
 		if r.IsFinal() {
 			q.trouble = ""
+			c.attempts.end(call.ID)
 			c.propose(q, again, scripting.EncodeAnswer(call.ID, r.Status, r.Body))
 			return
 		}
@@ -278,6 +303,7 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) {
 			q.failing = now
 		}
 		q.trouble = r.String()
+		c.attempts.fail(call.ID, q.trouble)
 		c.end(q, &again)
 	})
 }

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -11,12 +12,16 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
+// logEvery is the least time between two lines in the log about failed calls to a service.
+const logEvery = time.Minute
+
 // Runner runs a Caller in a node. It is its Host.
 type Runner struct {
 	id       core.GroupID
 	machine  *scripting.Machine
 	services map[string]*Service
 	changed  chan struct{} // capacity 1
+	log      *slog.Logger
 
 	// Set by Start.
 	node    core.Service
@@ -30,7 +35,8 @@ type Runner struct {
 	group   *core.GroupStatus // as of this round of run; nil: not asked yet
 	history core.History
 	timer   *time.Timer
-	wakeAt  time.Time // of timer; zero: it has fired
+	wakeAt  time.Time            // of timer; zero: it has fired
+	logged  map[string]time.Time // when a failure was last logged, by service
 
 	shared   sync.Mutex
 	events   []func()       // for the goroutine
@@ -49,12 +55,17 @@ type trouble struct {
 func NewRunner(group core.GroupID, m *scripting.Machine, services map[string]*Service) *Runner {
 	r := &Runner{
 		id: group, machine: m, services: services, own: map[string]int{},
+		log: slog.New(slog.DiscardHandler), logged: map[string]time.Time{},
 		changed: make(chan struct{}, 1), posted: make(chan struct{}, 1),
 	}
 	r.caller = New(r)
+	m.OnDroppedCall(r.caller.attempts.end)
 	m.OnOutbox(func() { signal(r.changed) })
 	return r
 }
+
+// UseLog has failed attempts logged. It is called before Start.
+func (r *Runner) UseLog(log *slog.Logger) { r.log = log }
 
 func signal(c chan struct{}) {
 	select {
@@ -168,10 +179,20 @@ func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
 		if t, ok := r.troubles[name]; ok {
 			s.Error, s.FailingMS = t.last, time.Since(t.since).Milliseconds()
 		}
+		s.Failing, s.Oldest = r.caller.attempts.summary(name, r.elapsed)
 		all = append(all, s)
 	}
 	return all
 }
+
+// Attempts returns the attempts of those calls that have failed while this node leads, by id. It
+// may be called from any goroutine.
+func (r *Runner) Attempts(ids []string) map[string]core.FailingCall {
+	return r.caller.attempts.of(ids, r.elapsed)
+}
+
+// elapsed returns the time since Start, which precedes any attempt.
+func (r *Runner) elapsed() time.Duration { return time.Since(r.began) }
 
 // Outbox implements Host.
 func (r *Runner) Outbox() (scripting.Outbox, bool) { return r.machine.Outbox() }
@@ -211,8 +232,21 @@ func (r *Runner) WakeAfter(d time.Duration) {
 func (r *Runner) Send(request Request, done func(Response)) {
 	r.running.Go(func() { // ended by the response, or with ctx
 		response := r.services[request.Service].Send(r.ctx, request)
-		r.post(func() { done(response) })
+		r.post(func() {
+			r.logFailure(request, response)
+			done(response)
+		})
 	})
+}
+
+// logFailure logs an attempt without a final answer, but only one in logEvery for a service.
+func (r *Runner) logFailure(request Request, response Response) {
+	if response.IsFinal() || r.ctx.Err() != nil || time.Since(r.logged[request.Service]) < logEvery {
+		return
+	}
+	r.logged[request.Service] = time.Now()
+	r.log.Warn("an outside call has failed, and will be sent again", "service", request.Service,
+		"key", request.Key, "outcome", response.String())
 }
 
 // Submit implements Host.
