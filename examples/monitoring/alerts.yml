@@ -143,6 +143,14 @@ groups:
           summary: "The command {{ $labels.command }} of {{ $labels.job }} is near its limit of steps or memory"
           description: Make it do less in one call, or raise the limits in the script.
 
+      - alert: TidelockFunctionCrashes
+        expr: max by (job, machine, function) (tidelock_function_crashing) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The function {{ $labels.function }} of machine {{ $labels.machine }} of {{ $labels.job }} keeps crashing"
+          description: "Run raft-client script logs {{ $labels.function }} --errors --on-machine {{ $labels.machine }}."
+
       - alert: TidelockCertificateExpires
         expr: tidelock_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }

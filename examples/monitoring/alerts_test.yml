@@ -207,6 +207,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: tidelock_function_crashing{instance="a",machine="shop",function="buy",kind="command"}
+        values: _x31 1x30 stale
+      - series: tidelock_function_crashing{instance="b",machine="shop",function="buy",kind="command"}
+        values: _x31 1x30 stale
+      - series: tidelock_function_refusals_total{machine="shop",function="buy",kind="command",code="sold_out"}
+        values: 0+1000x92
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockFunctionCrashes"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: tidelock_certificate_expiry_timestamp_seconds
         values: 1300000x30 1200000x30 1300000x30
     promql_expr_test:

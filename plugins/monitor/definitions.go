@@ -17,7 +17,7 @@ const (
 )
 
 // definition describes a metric. No client can choose the value of a label, unless it may create
-// machines.
+// machines, or a script makes it the code of a failure.
 type definition struct {
 	name   string // without prefix
 	kind   string
@@ -89,6 +89,17 @@ var definitions = []definition{
 	{"script_command_max_steps", gauge, "command", "Most steps of one call since the start."},
 	{"script_command_max_memory_bytes", gauge, "command",
 		"Most memory of one call since the start."},
+	{"function_calls_total", counter, "machine function kind",
+		"Calls that this replica has run, except in a replay."},
+	{"function_refusals_total", counter, "machine function kind code",
+		"Calls that failed without a crash."},
+	{"function_crashes_total", counter, "machine function kind",
+		"Calls that ended in an error or at a limit."},
+	{"function_steps_total", counter, "machine function kind", "Steps of these calls."},
+	{"function_duration_seconds", histogram, "machine function kind",
+		"Time of a call in the machine, from a sample."},
+	{"function_crashing", gauge, "machine function kind",
+		"1 for a function that keeps crashing; absent otherwise."},
 	{"script_steps_limit", gauge, "", "Steps that a call may take."},
 	{"script_memory_limit_bytes", gauge, "", "Memory that a call may allocate."},
 

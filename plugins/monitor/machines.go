@@ -35,9 +35,25 @@ func (m *Monitor) AttachMachines(d func() *directory.Directory, holding func() d
 func (m *Monitor) MeterMachine(g core.GroupID, machine *scripting.Machine) {
 	if machine == nil {
 		m.machines.meters.Delete(g)
+		m.functions.remove(g)
 	} else {
 		m.machines.meters.Store(g, machine.Meter())
+		m.functions.add(g, machine.Recorder())
 	}
+}
+
+// nameOf returns the name of a machine that is Ready, or else an empty string.
+func (ms *machines) nameOf(id core.GroupID) string {
+	if id == core.DefaultGroup {
+		return core.DefaultMachine
+	}
+	if ms.directory == nil {
+		return ""
+	}
+	if g := ms.directory().Group(id); g != nil && g.State == directory.Ready {
+		return g.Name
+	}
+	return ""
 }
 
 // count counts a request. A group that the directory lacks gets no counter: clients can name any.

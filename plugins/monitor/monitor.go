@@ -51,6 +51,8 @@ type Monitor struct {
 	node     *collector // nil: a gateway
 	recent   recent
 	machines machines
+
+	functions functions
 }
 
 // New returns a monitor. Errors: those of Traces.Validate.
@@ -84,8 +86,10 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 	m.clock, m.node = n.Clock(), &collector{stats: n.Stats, status: status}
 	if lua, ok := machine.(*scripting.Machine); ok {
 		m.node.meter = lua.Meter()
+		m.functions.add(core.DefaultGroup, lua.Recorder())
 	}
 	m.onScrape(m.node.collect)
+	m.registry.MustRegister(collectFunc(func(s scrape) { m.functions.collect(s, m.machines.nameOf) }))
 	m.timeline.register(m.histogram("write_stage_duration_seconds"))
 }
 

@@ -78,11 +78,13 @@ func TestNodeHasAllMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if text, _ := m.Metrics(); strings.Contains(string(text), "machine=") ||
+	if text, _ := m.Metrics(); strings.Count(string(text), "machine=") !=
+		strings.Count(string(text), `machine="default"`) ||
 		strings.Contains(string(text), prefix+"machines") {
 		t.Errorf("a node with one machine has metrics of others:\n%s", text)
 	}
 	withMachines(t, m, 1)
+	withFailures(t, m)
 	s := n.Status() // with what a single node lacks
 	g := &s.Groups[0]
 	g.Members = append(g.Members, core.MemberStatus{ID: 2, Role: "voter", Match: g.LastIndex - 2})

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -95,6 +96,9 @@ func (p *parts) replicasConfig() replicas.Config {
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
 		Status: p.status, BackupStatus: p.backupStatus,
 		Meter: func(core.GroupID, *scripting.Machine) {},
+		AskReport: func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
+			return p.machines.AskReport(ctx, to, data) // which needs the replicas
+		},
 		OpenDefault: func() (core.StateMachine, error) {
 			return plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
 		},

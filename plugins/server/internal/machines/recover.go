@@ -21,6 +21,7 @@ const (
 	callReport  = 1 // core.GroupID → seeds.Report
 	callRecover = 2 // handedOver → directory.Recovery
 	callFacts   = 3 // nothing → nodeFacts
+	callStats   = 4 // see replicas.Set.AnswerReport
 )
 
 // reportTime bounds the wait for the report of a node.
@@ -146,6 +147,11 @@ func (o *Operations) recoverHere(ctx context.Context, a *asked, plan recovery) (
 	})
 }
 
+// AskReport implements replicas.Config.AskReport.
+func (o *Operations) AskReport(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
+	return o.config.Relay.Call(ctx, to, callStats, data)
+}
+
 // AnswerCall implements relay.Config.Answer.
 func (o *Operations) AnswerCall(
 	ctx context.Context, _ core.NodeID, kind uint8, data []byte,
@@ -153,6 +159,8 @@ func (o *Operations) AnswerCall(
 	var g core.GroupID
 	var h handedOver
 	switch {
+	case kind == callStats:
+		return o.config.Replicas.AnswerReport(ctx, data)
 	case kind == callReport && json.Unmarshal(data, &g) == nil:
 		return directory.Encode(o.report(g)), nil
 	case kind == callFacts:

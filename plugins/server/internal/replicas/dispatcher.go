@@ -3,6 +3,7 @@ package replicas
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // OfGroup returns a node as a service whose status lists one group.
@@ -26,6 +27,10 @@ type dispatcher struct {
 	node        core.Service // answers all other kinds, once machine is ready
 	machine     readier      // nil: always ready
 	status      func() core.NodeStatus
+
+	// reports changes a query such as @stats, so that the node completes the answer of the machine.
+	// It is nil unless the machine is a script.
+	reports func(core.Request) core.Request
 }
 
 // Status implements core.Service.
@@ -34,7 +39,7 @@ func (d *dispatcher) Status() core.NodeStatus { return d.status() }
 // Submit implements core.Service.
 func (d *dispatcher) Submit(requests []core.Request) {
 	for i := range requests {
-		if d.handlerOf(requests[i].Kind) != nil {
+		if d.handlerOf(requests[i].Kind) != nil || d.isReport(&requests[i]) {
 			requests = d.divert(requests)
 			break
 		}
@@ -59,11 +64,21 @@ func (d *dispatcher) handlerOf(kind core.RequestKind) func(core.Request) {
 	return nil
 }
 
+func (d *dispatcher) isReport(r *core.Request) bool {
+	if r.Kind != core.RequestQuery || d.reports == nil {
+		return false
+	}
+	_, _, ok := reserved.DecodeReport(r.Data)
+	return ok
+}
+
 // divert passes requests to their handlers, and returns those that are for the node.
 func (d *dispatcher) divert(requests []core.Request) (rest []core.Request) {
 	for _, r := range requests {
 		if handle := d.handlerOf(r.Kind); handle != nil {
 			handle(r)
+		} else if d.isReport(&r) {
+			rest = append(rest, d.reports(r))
 		} else {
 			rest = append(rest, r)
 		}

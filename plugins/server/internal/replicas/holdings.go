@@ -53,6 +53,6 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	return directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
-		Replaced: s.replaced.damage(r.id),
+		Replaced: s.replaced.damage(r.id), Crashing: status.Crashing,
 	}
 }

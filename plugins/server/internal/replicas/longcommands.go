@@ -61,6 +61,7 @@ func (r *Replica) sample(now time.Time) {
 	if !ok {
 		return
 	}
+	r.stats.Tick(now)
 	var c core.LongCommand
 	if c.Index, c.Function, c.User = m.Executing(); c.Index == 0 && !r.wasBusy {
 		return

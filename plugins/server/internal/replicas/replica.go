@@ -31,8 +31,10 @@ type Replica struct {
 	lostKeys    lostKeys
 	long        longCommands
 	output      scriptOutput
-	keeper      *timekeeper.Keeper // nil: the machine has no timers
-	calls       *outbox.Runner     // nil: the machine is not a script
+	keeper      *timekeeper.Keeper  // nil: the machine has no timers
+	calls       *outbox.Runner      // nil: the machine is not a script
+	stats       *scripting.Recorder // likewise
+	replayed    core.Index          // the last entry that the log had then
 
 	// Set by connect.
 	access  func() *access.State
@@ -105,7 +107,7 @@ func (r *Replica) Serves(g *directory.Group) bool {
 func (r *Replica) AddStatus(s *core.NodeStatus) {
 	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
 	if m, ok := r.made.(*scripting.Machine); ok {
-		s.StoppedConversions = m.StoppedConversions()
+		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
 	}
 	if r.id != core.DefaultGroup {
 		s.History = new(r.history())
@@ -118,6 +120,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 		if m, ok := r.made.(session.Sized); ok {
 			g.Size, g.MaxSize = m.Size()
 		}
+		g.Installed = installedIn(r.made)
 		if g.Name = r.name; !r.IsReady() && g.Leader != 0 && g.Unready == "" {
 			g.Unready = "no script is installed yet"
 		}

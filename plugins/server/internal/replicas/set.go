@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -45,6 +46,8 @@ type Config struct {
 	Status func(*Replica) core.NodeStatus
 	// BackupStatus describes the scheduled backups of a group, or returns nil.
 	BackupStatus func(core.GroupID) *core.BackupStatus
+	// AskReport passes data to Set.AnswerReport on another node.
+	AskReport func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error)
 }
 
 // Set holds the replicas of a node. The node calls Load, lets core/node open the groups, and calls
@@ -64,6 +67,7 @@ type Set struct {
 	node    *node.Node
 	logs    *requests.Logs
 	backups *requests.Backups
+	reports *reports
 
 	trusted core.Service // set by Start
 }
@@ -105,6 +109,7 @@ func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
+	s.reports = newReports(&s.config)
 	s.connect(s.first)
 	for r := range s.others.all {
 		if s.StopDamaged(r.id) == nil && r.made != nil {
@@ -136,8 +141,11 @@ func (s *Set) Start(trusted core.Service) (stop func()) {
 	}
 }
 
-// Close answers the requests for logs and backups, and waits for their goroutines.
-func (s *Set) Close() error { return errors.Join(s.logs.Close(), s.backups.Close()) }
+// Close answers the requests for logs, backups and statistics, and waits for their goroutines.
+func (s *Set) Close() error {
+	s.reports.close()
+	return errors.Join(s.logs.Close(), s.backups.Close())
+}
 
 // Default returns the replica of core.DefaultGroup.
 func (s *Set) Default() *Replica { return s.first }

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -77,10 +78,14 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		if s.config.Printer != nil {
 			lua.UsePrinter(s.config.Printer)
 		}
+		if err := r.record(lua, s.config.Store); err != nil {
+			return nil, errors.Join(err, m.Close())
+		}
 		if g != core.DefaultGroup {
 			s.config.Meter(g, lua)
 		}
 		r.calls = outbox.NewRunner(g, lua, s.config.Services)
+		r.calls.UseLog(r.log)
 	}
 	return m, nil
 }
@@ -114,6 +119,9 @@ func (s *Set) connect(r *Replica) {
 	d := &dispatcher{node: OfGroup(s.node, r.id), log: s.logs.Answer, backup: s.backups.Answer}
 	d.status = func() core.NodeStatus { return s.config.Status(r) }
 	d.machine, _ = r.made.(readier)
+	if r.stats != nil {
+		d.reports = func(q core.Request) core.Request { return s.reports.intercept(r, q) }
+	}
 	if m, ok := r.made.(timekeeper.Expiring); ok {
 		d.node = timekeeper.NewPunctual(d.node, r.id, m, s.config.Clock)
 	}

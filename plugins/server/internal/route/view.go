@@ -83,6 +83,7 @@ func (v *view) Status() core.NodeStatus {
 	s.Groups, s.History = []core.GroupStatus{g}, new(v.history)
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
 	s.Services, s.StoppedConversions, s.Backup = of.Services, of.StoppedConversions, of.Backup
+	s.Crashing = of.Crashing
 	return s
 }
 
@@ -128,7 +129,8 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 		return r.Describe(), nil
 	}
 	g := v.replicaStatus(ctx).Groups[0]
-	if last := v.described.Load(); last != nil && last.label == g.Machine {
+	if last := v.described.Load(); last != nil && last.label == g.Machine &&
+		last.Installed >= g.Installed {
 		return last.Description, nil
 	}
 	query, err := scripting.EncodeCall(reserved.Describe)
