@@ -1,5 +1,5 @@
 // Package script (not meant for users) implements the commands that show and change the script of a
-// cluster: show, check, push, rollback, cancel, upgrade, suspects.
+// cluster: show, check, push, rollback, cancel, upgrade, suspects, stats, logs.
 package script
 
 import (
@@ -30,7 +30,8 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client script rollback\n" +
 			"  raft-client script upgrade",
 		Subcommands: []*cli.Command{showCommand(env), checkCommand(env), pushCommand(env),
-			rollbackCommand(env), cancelCommand(env), upgradeCommand(env), suspectsCommand(env)},
+			rollbackCommand(env), cancelCommand(env), upgradeCommand(env), suspectsCommand(env),
+			statsCommand(env), logsCommand(env)},
 	}
 }
 

@@ -3,7 +3,9 @@ package outside
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // pageSize is the number of calls that are asked for at a time.
@@ -29,13 +32,17 @@ type listed struct {
 	Reason  string    `json:"reason,omitempty"`
 	Status  int       `json:"status,omitempty"`
 	Answer  *string   `json:"answer,omitempty"`
+
+	Attempts int    `json:"attempts,omitempty"` // that have failed under the current leader
+	Outcome  string `json:"outcome,omitempty"`  // of the last of them
 }
 
 func listCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "list", Usage: "list held and pending outside calls", ArgsUsage: "[SERVICE]",
 		Description: "KEY is the Idempotency-Key that the service gets. With --output json, each call\n" +
-			"is a line, with its whole body and answer.\n\n" +
+			"is a line, with its whole body and answer. ATTEMPTS counts the failed attempts of the\n" +
+			"current leader, and LAST is the outcome of the last one.\n\n" +
 			"  raft-client calls list\n" +
 			"  raft-client calls list payments --output json",
 		Flags: connect.QueryFlags(),
@@ -53,38 +60,93 @@ func List(ctx context.Context, o connect.Options, service string) error {
 func list(ctx context.Context, o connect.Options, s *connect.Session, service string) error {
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	if !o.JSON {
-		fmt.Fprintln(table, "ID\tSTATE\tMADE\tKEY\tCOMMAND\tBODY\tREASON")
+		fmt.Fprintln(table, "ID\tSTATE\tMADE\tKEY\tCOMMAND\tBODY\tREASON\tATTEMPTS\tLAST")
 	}
+	var unknown error // why attempts are not shown
+	err := eachPage(ctx, s, service, false, func(calls []scripting.OutsideCall) error {
+		var attempts map[string]core.FailingCall
+		if len(calls) > 0 && calls[0].Held == "" && unknown == nil {
+			attempts, unknown = attemptsOf(ctx, s, calls)
+		}
+		for i := range calls {
+			if err := printCall(o, table, &calls[i], attempts); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if unknown != nil {
+		quote.Fprintf(o.Err, "the attempts are not shown: %v\n", unknown)
+	}
+	return table.Flush()
+}
+
+// eachPage calls f with the pages of the held calls to a service, and then of the pending ones.
+func eachPage(
+	ctx context.Context, s *connect.Session, service string, onlyHeld bool,
+	f func([]scripting.OutsideCall) error,
+) error {
 	for _, isHeld := range []bool{true, false} {
 		q := scripting.CallsQuery{IsHeld: isHeld, Service: service, Limit: pageSize}
-		for more := true; more; {
+		for more := isHeld || !onlyHeld; more; {
 			_, reply, err := s.Ask(ctx, core.RequestQuery, scripting.EncodeCallsQuery(q))
 			var calls []scripting.OutsideCall
 			if err == nil {
 				calls, more, err = scripting.DecodeCalls(reply.Value)
 			}
-			for i := 0; i < len(calls) && err == nil; i++ {
-				q.After, err = calls[i].ID, printCall(o, table, &calls[i])
+			if err == nil && len(calls) > 0 {
+				q.After, err = calls[len(calls)-1].ID, f(calls)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	return table.Flush()
+	return nil
 }
 
-func printCall(o connect.Options, table *tabwriter.Writer, c *scripting.OutsideCall) error {
+// attemptsOf asks the leader for the failed attempts of pending calls.
+func attemptsOf(
+	ctx context.Context, s *connect.Session, calls []scripting.OutsideCall,
+) (attempts map[string]core.FailingCall, _ error) {
+	var ids []string
+	for i := range calls {
+		ids = append(ids, calls[i].ID)
+	}
+	query := reserved.EncodeReport(reserved.Attempts, strings.Join(ids, " "))
+	_, reply, err := s.Ask(ctx, core.RequestQuery, query)
+	text, err := reserved.ReportIn(reply.Value, err)
+	if err == nil {
+		err = json.Unmarshal(text, &attempts)
+	}
+	return attempts, err
+}
+
+// printCall prints a call. attempts is nil if they are not known.
+func printCall(
+	o connect.Options, table *tabwriter.Writer, c *scripting.OutsideCall,
+	attempts map[string]core.FailingCall,
+) error {
 	l := listed{c.ID, "pending", time.UnixMilli(c.Time).UTC(), c.Key(), c.Body,
-		c.Command, c.Held, c.Status, c.Answer}
+		c.Command, c.Held, c.Status, c.Answer, attempts[c.ID].Attempts, attempts[c.ID].Outcome}
+	count, last := "-", cmp.Or(l.Outcome, "-")
+	if attempts != nil {
+		count = fmt.Sprint(l.Attempts)
+	}
 	if c.Held != "" {
 		l.State = "held"
+	}
+	if c.Status != 0 {
+		last = fmt.Sprint("status ", c.Status)
 	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, l)
 	}
-	_, err := fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.ID, l.State,
-		l.Made.Format(time.RFC3339), l.Key, cmp.Or(l.Command, "-"),
-		quote.Terminal(fmt.Sprintf("%.60s", l.Body)), quote.Terminal(cmp.Or(l.Reason, "-")))
+	_, err := quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.ID, l.State,
+		l.Made.Format(time.RFC3339), l.Key, cmp.Or(l.Command, "-"), fmt.Sprintf("%.60s", l.Body),
+		cmp.Or(l.Reason, "-"), count, last)
 	return err
 }

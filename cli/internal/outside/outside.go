@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -33,14 +34,18 @@ func New(env connect.Env) *cli.Command {
 
 func retryCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "retry", Usage: "retry a held call", ArgsUsage: "ID",
+		Name: "retry", Usage: "retry held calls", ArgsUsage: "ID...",
 		Description: "If the command of the call has failed, it runs again with the same answer.\n" +
 			"Otherwise the call is sent again, with its key and under a new id. A service that has\n" +
 			"forgotten the key may carry it out twice.\n\n" +
-			"  raft-client calls retry payments:812-1",
-		Flags: connect.MachineFlags(),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
-			return operate(c.Context, o, scripting.EncodeRetryCall(c.Args().First()))
+			"  raft-client calls retry payments:812-1 payments:815-1\n" +
+			"  raft-client calls retry --service payments",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "service", Usage: "retry all held calls to the service with this `NAME`",
+		}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{ids: c.Args().Slice(), service: c.String("service"), onlyHeld: true}
+			return chosen.operate(c.Context, o, scripting.EncodeRetryCall)
 		}),
 	}
 }
@@ -70,12 +75,19 @@ func answerCommand(env connect.Env) *cli.Command {
 
 func dropCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "drop", Usage: "delete a call without running its command", ArgsUsage: "ID",
+		Name: "drop", Usage: "delete calls without running their commands", ArgsUsage: "ID...",
 		Description: "The service may have carried out the call, or may be doing so.\n\n" +
-			"  raft-client calls drop payments:812-1",
-		Flags: connect.MachineFlags(),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
-			return operate(c.Context, o, scripting.EncodeDropCall(c.Args().First()))
+			"  raft-client calls drop payments:812-1 payments:815-1\n" +
+			"  raft-client calls drop --service payments --held",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "service", Usage: "drop all held and pending calls to the service with this `NAME`",
+		}, &cli.BoolFlag{Name: "held", Usage: "with --service, keep the pending calls"}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{c.Args().Slice(), c.String("service"), c.Bool("held")}
+			if chosen.onlyHeld && chosen.service == "" {
+				return exit.Usagef("--held needs --service")
+			}
+			return chosen.operate(c.Context, o, scripting.EncodeDropCall)
 		}),
 	}
 }
@@ -97,7 +109,7 @@ func resumeCommand(env connect.Env) *cli.Command {
 				if err != nil {
 					return err
 				}
-				return command(c.Context, o, s, scripting.EncodeResumeCalls(status.History.ID))
+				return command(c.Context, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
 			})
 		}),
 	}
@@ -117,11 +129,14 @@ func withSession(o connect.Options, do func(*connect.Session) error) error {
 }
 
 func operate(ctx context.Context, o connect.Options, data []byte) error {
-	return withSession(o, func(s *connect.Session) error { return command(ctx, o, s, data) })
+	return withSession(o, func(s *connect.Session) error { return command(ctx, o, s, data, "") })
 }
 
-// command runs a command, and prints its index and the new id of the call, if it has one.
-func command(ctx context.Context, o connect.Options, s *connect.Session, data []byte) error {
+// command runs a command, and prints its index and the new id of the call, if it has one. It
+// also prints call, the id of one of several, unless that is empty.
+func command(
+	ctx context.Context, o connect.Options, s *connect.Session, data []byte, call string,
+) error {
 	result, reply, err := s.Ask(ctx, core.RequestCommand, data)
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
 		return &core.Failure{Code: scripting.NoCall, Message: "no script has declared a service"}
@@ -130,6 +145,9 @@ func command(ctx context.Context, o connect.Options, s *connect.Session, data []
 		return err
 	}
 	done, line := map[string]any{"index": reply.Index}, fmt.Sprintf("OK index=%d", reply.Index)
+	if call != "" {
+		done["call"], line = call, line+" call="+quote.Terminal(call)
+	}
 	if id, ok := result.(string); ok {
 		done["id"], line = id, line+" id="+id
 	}
