@@ -133,6 +133,11 @@ whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSettingsSeeds -args \
 		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-functions
+whole-functions: ## check statistics, lines and findings of a crashing script under faults: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFunctionSeeds -args \
+		-functions.first $(or $(SEED),1) -functions.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

@@ -54,6 +54,7 @@ type Mutant struct {
 var lists = [][]Mutant{
 	damage, alarms,
 	web,
+	functions,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups,

@@ -52,7 +52,8 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded, lostKeys, stoppedConversions, services, openPeerPorts, optionalTLS,
+	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
+	openPeerPorts, optionalTLS,
 	issuerKeys, differentIssuers, missingZones,
 }
 

@@ -155,6 +155,7 @@ func (v *View) nodeOf(id core.NodeID, r *directory.Replica) Node {
 	s := &core.NodeStatus{
 		Node: id, Time: v.now(), Groups: []core.GroupStatus{g}, LongCommands: r.LongCommands,
 		Services: r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
+		Crashing: r.Crashing,
 	}
 	if own := v.find(id); own != nil && own.Group != nil {
 		s.Disk = own.Node.Status.Disk

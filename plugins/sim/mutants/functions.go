@@ -1,0 +1,43 @@
+package main
+
+// functions breaks the rule about the statistics of functions, and the findings about them.
+var functions = []Mutant{
+	{
+		Name: "functions: the commands of all replicas are added up",
+		File: "scripting/internal/stats/report.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "if f.Kind.IsLogged() && r != longest {",
+		New: "if false {",
+	}, {
+		Name: "functions: a replay is counted",
+		File: "scripting/internal/stats/recorder.go", Package: "scripting",
+		Test: "TestRecorderCountsNoEntryTwice",
+		Old:  "c.index == 0 || c.index > r.replayed",
+		New:  "true",
+	}, {
+		Name: "functions: crashes outlast a push",
+		File: "scripting/internal/stats/recorder.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "\t\tw.health = health{}\n",
+		New: "",
+	}, {
+		Name: "functions: each replica's copy of a line is shown",
+		File: "scripting/internal/stats/lines.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "line.Index <= next.Index && !seen[id]",
+		New: "line.Index <= next.Index",
+	}, {
+		Name: "functions: a refusal is a crash",
+		File: "scripting/internal/script/count.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "case f.Code != Error && f.Code != Limit:",
+		New: "case false:",
+	}, {
+		Name: "functions: a new leader ignores how long a call has failed",
+		File: "plugins/internal/outbox/caller.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "if call.Queued < c.ledSince-inheritedAge.Milliseconds() {",
+		New: "if false {",
+	}, {
+		Name: "functions: a dropped call is still reported",
+		File: "plugins/internal/outbox/attempts.go", Package: "plugins/internal/outbox",
+		Test: "TestFailingCallIsKeptWhileOthersSucceed",
+		Old:  "\tif e := a.byID[id]; e != nil {\n\t\ta.remove(e)\n",
+		New:  "\tif e := a.byID[id]; e != nil && e.Value.(*sentCall).count == 0 {\n\t\ta.remove(e)\n",
+	},
+}

@@ -1,0 +1,75 @@
+package diagnose
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// crashingFunctions detects functions of the running script that keep crashing. It asks every
+// replica: a query crashes only where it runs, and a new leader may have skipped the commands.
+func crashingFunctions(v *View) (list []Finding) {
+	seenBy := map[string][]*Replica{}
+	worst := map[string]core.CrashingFunction{}
+	for _, r := range v.answered() {
+		for _, c := range r.Node.Status.Crashing {
+			if name := c.Kind + " " + c.Name; v.isCurrent(r, c) {
+				if seenBy[name] = append(seenBy[name], r); c.Crashes > worst[name].Crashes {
+					worst[name] = c
+				}
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(seenBy)) {
+		c := worst[name]
+		f := finding(Warning, "function_crashes", seenBy[name], "the %s of the script keeps crashing",
+			name)
+		f.saw("%d of its last %d calls have ended in an error or at a limit", c.Crashes, c.Calls)
+		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),
+			do(actFixScript, "push a version that corrects them, or refuses such calls with fail"))
+		f.adviseIf(when(ifChosen, nil, "the last push has caused this"),
+			run("raft-client script rollback --plan").as(actPlan))
+		list = append(list, f)
+	}
+	return list
+}
+
+// isCurrent reports whether what a replica says about a function still holds. It does not if the
+// replica has missed a push, or later calls of the function, or if its clock is behind.
+func (v *View) isCurrent(r *Replica, c core.CrashingFunction) bool {
+	newest := v.newest.Group
+	if r.Member == nil || r.Group.Machine != newest.Machine || r.Group.Installed < newest.Installed {
+		return false
+	}
+	_, age, _ := v.Lag(r)
+	return c.Kind == "query" || age < oldState && v.now() < c.Until
+}
+
+// failingCalls detects outside calls that keep failing, unless all calls to their service do.
+func failingCalls(v *View) (list []Finding) {
+	if v.Leader == nil || v.Leader.Node.Status == nil {
+		return nil
+	}
+	for _, s := range v.Leader.Node.Status.Services {
+		c := s.Oldest
+		failing := time.Duration(c.MS) * time.Millisecond
+		if failing < failingFor || s.FailingMS >= failingFor.Milliseconds() {
+			continue
+		}
+		f := finding(Warning, "call_fails", []*Replica{v.Leader},
+			"the call %s to the service %s keeps failing", c.ID, s.Name)
+		f.saw("%s; no final answer for %v, after %s of node %d", c.Outcome, failing.Round(time.Second),
+			count(c.Attempts, "attempt"), v.Leader.ID)
+		if s.Failing > 1 {
+			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending call"))
+		}
+		f.advise(look("raft-client calls list %s", s.Name).saying("see the call"),
+			do(actFixService, "have the service give it a final answer; it is repeated for 23 hours"))
+		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),
+			do(actDecideCalls, "delete the call with calls drop; the service may have carried it out"))
+		list = append(list, f)
+	}
+	return list
+}

@@ -1,0 +1,62 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// OverviewOf is Overview for a machine other than the default one, after Survey. It has a row for
+// each replica, and the findings about the machine and its nodes. Errors: core.ErrNoMachine, and
+// core.ErrBusy if the survey has failed.
+func (v *View) OverviewOf(name string) (Overview, error) {
+	at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.Name == name })
+	if v.surveyErr != nil {
+		return Overview{}, fmt.Errorf("%w: survey the machines: %v", core.ErrBusy, v.surveyErr)
+	} else if at < 0 {
+		return Overview{}, fmt.Errorf("%w: %.64s", core.ErrNoMachine, name)
+	}
+	m := v.machines[at]
+	findings := v.findingsOf(m)
+	s := Overview{
+		Healthy: Healthy(findings), Headline: "machine " + name + ": " + m.ownSummary(),
+		Voters: len(m.Voters), Majority: m.Voters.Majority(), Spare: m.Tolerance(), Commit: m.Commit,
+		Findings: findings,
+	}
+	if m.Leader != nil {
+		s.Leader = m.Leader.ID
+	}
+	for _, r := range m.Replicas {
+		line := m.row(r)
+		if own := v.find(r.ID); own != nil {
+			node := v.row(own)
+			line.Endpoint, line.Zone, line.Error = node.Endpoint, node.Zone, node.Error
+		}
+		if why, _ := v.absence(m, r); r.Group == nil && why != "" {
+			line.Error = why
+		}
+		line.Problems = causes(findings, r.ID)
+		s.Nodes = append(s.Nodes, line)
+	}
+	return s, nil
+}
+
+// ofDefault are the causes that are about the default machine alone, if they name no other.
+var ofDefault = []string{
+	"long_command", "quarantined", "diverged", "lagging", "no_snapshots", "backup_fails",
+	"conversion_stopped", "calls_paused", "calls_fail", "call_fails", "calls_held",
+	"service_missing", "function_crashes", "lost_keys", "script_mismatch", "no_quorum",
+}
+
+// findingsOf returns the findings that name a machine, or are about the cluster or one of its
+// nodes.
+func (v *View) findingsOf(m *machine) []Finding {
+	return slices.DeleteFunc(v.Findings(), func(f Finding) bool {
+		if len(f.Machines) > 0 {
+			return !slices.Contains(f.Machines, m.group.Name)
+		}
+		isOnNodes := slices.ContainsFunc(f.Nodes, func(id core.NodeID) bool { return m.find(id) != nil })
+		return slices.Contains(ofDefault, f.Cause) || len(f.Nodes) > 0 && !isOnNodes
+	})
+}
