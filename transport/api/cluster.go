@@ -63,6 +63,19 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 		"change, transfer, resync, machines, upgrade, set-machine", operation)
 }
 
+// MachineNodes is the operation nodes for a machine other than the default one.
+func (c Cluster) MachineNodes(ctx context.Context, name string) ([]byte, error) {
+	var missing error
+	answer, err := c.survey(ctx, func(v *diagnose.View) (overview any) {
+		overview, missing = c.withMachines(ctx, v).OverviewOf(name)
+		return overview
+	})
+	if missing != nil {
+		return nil, missing
+	}
+	return answer, err
+}
+
 // status answers with a document that is made from the status.
 func (c Cluster) status(
 	ctx context.Context, document func(core.NodeStatus) ([]byte, error),

@@ -36,6 +36,8 @@ var Rules = map[string]Rule{
 	"GET /v1/state":                  deferred(access.Cluster, "state"),
 	"GET /v1/state/{collection}":     deferred(access.Cluster, "state"),
 	"GET /v1/script":                 deferred(access.Cluster, "source"),
+	"GET /v1/script/stats":           deferred(access.Cluster, "status"),
+	"GET /v1/script/logs":            deferred(access.Cluster, "script"),
 	"GET /v1/timers":                 deferred(access.Cluster, "state"),
 	"GET /v1/machines":               deferred(access.Cluster, "status"),
 	"GET /v1/users":                  deferred(access.Cluster, "access"),

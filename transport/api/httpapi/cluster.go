@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -54,4 +55,20 @@ func cluster(operation string) func(*exchange) error {
 		x.send(http.StatusOK, answer)
 		return nil
 	}
+}
+
+// nodes answers with the overview of the cluster, or of the machine that a parameter names.
+func (x *exchange) nodes() error {
+	name := x.params.Get("machine")
+	if name == "" || name == core.DefaultMachine {
+		return cluster("nodes")(x)
+	}
+	if err := x.only("machine"); err != nil {
+		return err
+	}
+	answer, err := x.cluster().MachineNodes(x.request.Context(), name)
+	if err != nil {
+		return err
+	}
+	return x.sendDocument(jsonType, append(answer, '\n'))
 }

@@ -27,6 +27,21 @@ func inspect(query string, arguments ...float64) func(*exchange) error {
 	}
 }
 
+// statistics returns the handler of @stats or @logs, whose argument is a parameter.
+func statistics(query, parameter string) func(*exchange) error {
+	return func(x *exchange) error {
+		if err := x.only(parameter); err != nil {
+			return err
+		}
+		reply, err := x.do(core.RequestQuery, reserved.EncodeReport(query, x.params.Get(parameter)))
+		text, err := reserved.ReportIn(reply.Result.Value, err)
+		if err != nil {
+			return err
+		}
+		return x.sendDocument(jsonType, fmt.Appendf(nil, "%s\n", text))
+	}
+}
+
 // users lists the users, without their secrets.
 func (x *exchange) users() error {
 	if err := x.only(); err != nil {

@@ -1,6 +1,6 @@
 // Draws rates, latencies and sizes from /metrics, after those of the last hour.
 
-import { ask, request } from "./api.js";
+import { ask, request, session } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import { bytes, duration, failure, rate } from "./format.js";
 import { increase, parse, quantile } from "./metrics.js";
@@ -75,7 +75,10 @@ function show() {
   const span = Number(byId("span").value);
   const { time: now, samples } = scrapes.at(-1);
   const shown = points.filter((p) => now - p.time <= span);
-  update(byId("charts"), charts.map((chart, c) => samples.has(chart.metric) && draw(
+  // Only the sizes are of the server as a whole; functions.js draws the calls of a named machine.
+  const isShown = (chart) => samples.has(chart.metric) && (!session.machine || chart.format === bytes);
+  update(byId("activity"), session.machine ? "This server" : "Activity");
+  update(byId("charts"), charts.map((chart, c) => isShown(chart) && draw(
     chart, shown.map(({ time, values }) => ({ age: (now - time) / span, values: values[c] })), span)));
 }
 
@@ -87,7 +90,7 @@ function ceiling(peak, base = 1000) {
 }
 
 // draw returns a chart of points {age, values}; age is from 0 to 1.
-function draw({ title, format, names, base }, line, span) {
+export function draw({ title, format, names, base }, line, span) {
   const top = ceiling(Math.max(0, ...line.flatMap((p) => p.values).filter(Number.isFinite)), base);
   const legend = names.map((name, i) => {
     const value = line.at(-1)?.values[i];

@@ -1,5 +1,5 @@
-// Lists the machines of a cluster that has several, and lets the user choose the one that the views
-// Machine, Script, Keys and Events show. The address of the page names it: /ui?machine=NAME.
+// Lists the machines of a cluster that has several, and lets the user choose the one that the banner
+// and the views show. The address of the page names it: /ui?machine=NAME.
 
 import { ask, session } from "./api.js";
 import { byId, h, update } from "./dom.js";

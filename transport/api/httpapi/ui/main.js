@@ -3,10 +3,11 @@
 // index.html has a section for each view, and the module of the same name fills it.
 
 import * as account from "./account.js";
-import { ask, sleep } from "./api.js";
+import { ask, askOwn, session, sleep } from "./api.js";
 import * as charts from "./charts.js";
 import { byId } from "./dom.js";
 import * as events from "./events.js";
+import * as functions from "./functions.js";
 import * as keys from "./keys.js";
 import * as machine from "./machine.js";
 import * as machines from "./machines.js";
@@ -21,7 +22,8 @@ const THEME = "tidelock.theme";
 
 // A view may export enter, which gets the parameters in #/VIEW?PARAMETERS; leave; refresh, which is
 // polled while the view is shown; and forget, for when another machine is chosen.
-const views = new Map(Object.entries({ overview, members, machine, script, keys, events, users }));
+const views = new Map(Object.entries(
+  { overview, members, machine, functions, script, keys, events, users }));
 let current;
 
 function navigate() {
@@ -43,18 +45,26 @@ function machineChosen() {
   navigate();
 }
 
+const askCluster = () => Promise.all([ask("/v1/cluster/nodes"), ask("/v1/cluster/status")]);
+
+// refreshCluster shows the health of the chosen machine. The members are always the cluster's.
 async function refreshCluster() {
+  const { machine: name } = session;
   try {
-    const [cluster, status] = await Promise.all([
-      ask("/v1/cluster/nodes"),
-      ask("/v1/cluster/status"),
+    const ofCluster = (!name || current === members) && askCluster().then(showMembers);
+    const ofMachine = name && Promise.all([
+      ask(`/v1/cluster/nodes?${new URLSearchParams({ machine: name })}`), askOwn("/status"),
     ]);
-    const group = status.groups?.find((g) => g.group === 1);
-    overview.show(cluster, status);
-    members.show(cluster, status.node, group?.members ?? []);
+    const answers = await Promise.all([ofMachine, ofCluster]);
+    if (name === session.machine) overview.show(...answers.find(Boolean));
   } catch (error) {
-    overview.showError(error);
+    if (name === session.machine) overview.showError(error);
   }
+}
+
+function showMembers([cluster, status]) {
+  members.show(cluster, status.node, status.groups?.find((g) => g.group === 1)?.members ?? []);
+  return [cluster, status];
 }
 
 // poll calls refresh again and again while the page is visible. Calls do not overlap.

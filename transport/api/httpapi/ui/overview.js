@@ -1,10 +1,23 @@
-// Shows the health of the cluster, the findings of cluster why, a card for each node, and the
-// storage of this one.
+// Shows the health of the chosen machine, the findings of cluster why, a card for each of its nodes,
+// and the storage of this one. The default machine stands for the cluster.
 
+import { session } from "./api.js";
 import { byId, h, update } from "./dom.js";
-import { badge, bytes, count, duration, facts, integer } from "./format.js";
+import { badge, bytes, count, duration, facts, failure, integer } from "./format.js";
+import { chartsOf, readStats } from "./functions.js";
 
 let shownAt; // the time of the last answer
+
+export function forget() {
+  shownAt = undefined;
+  showVerdict("", "Connecting…", "");
+  for (const id of ["totals", "findings", "nodes", "storage", "machine-charts"]) update(byId(id));
+}
+
+export async function refresh() {
+  byId("machine-activity").hidden = !session.machine;
+  if (session.machine) update(byId("machine-charts"), await readStats().then(chartsOf, failure));
+}
 
 // show shows the answers of /v1/cluster/nodes and /v1/cluster/status.
 export function show(cluster, status) {
@@ -29,14 +42,14 @@ export function show(cluster, status) {
 // showError says why there is no answer, and marks the last one as outdated.
 export function showError(error) {
   document.body.classList.add("outdated");
-  const title = { 401: "Not signed in", 403: "Status not permitted" }[error.status];
+  const title = { 401: "Not signed in", 403: "Status not permitted", 404: "No such machine" }[error.status];
   const age = shownAt ? `; this is the state at ${shownAt.toLocaleTimeString()}` : "";
   if (title) showVerdict("", title, error.message + age);
   else showVerdict("bad", error.status ? "No status" : "No connection", error.message + age);
 }
 
 function verdictOf({ healthy, spare, findings }) {
-  if (findings.some((f) => f.cause === "no_quorum")) return ["bad", "No majority"];
+  if (findings.some((f) => f.cause === (session.machine ? "machine_no_quorum" : "no_quorum"))) return ["bad", "No majority"];
   if (spare < 0) return ["bad", "Unavailable"];
   if (!healthy) return ["warn", "Degraded"];
   return ["good", findings.length > 0 ? "Healthy, with warnings" : "Healthy"];
