@@ -47,6 +47,7 @@ type operatedWorld struct {
 	copies   map[core.NodeID]func() // each puts an older data directory back
 	faultAt  time.Time              // when the last fault began or ended; zero: there was none
 	isFaulty bool
+	isStuck  bool // the last operation has left moves unfinished under a fault
 }
 
 // RunOperatedSeed is RunSeed for the commands of an operator, which are drawn like the faults.
@@ -100,6 +101,7 @@ func (w *operatedWorld) play() {
 			w.copyDisks()
 		}
 		switch n := w.r.IntN(6); {
+		case w.isStuck:
 		case n < 2:
 			w.disturb()
 		case n == 2 && w.isFaulty:

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -91,12 +92,19 @@ func onMachine(command string) func(*operatedWorld) {
 	return func(w *operatedWorld) { w.command(command, "--on-machine", w.anyOrDefault()) }
 }
 
+// movers name the operations that begin moves.
+var movers = []string{"cluster drain", "cluster rebalance", "cluster transfer"}
+
+// drawOperation draws by the weights; after moves that have not ended, among those that begin more.
 func (w *operatedWorld) drawOperation() operation {
 	var lots []operation
 	for _, o := range operations {
-		lots = append(lots, slices.Repeat([]operation{o}, o.weight)...)
+		if !w.isStuck || slices.Contains(movers, o.name) {
+			lots = append(lots, slices.Repeat([]operation{o}, o.weight)...)
+		}
 	}
 	o := pick(w.r, lots...)
+	w.isStuck = false
 	w.faults[o.name]++
 	return o
 }
@@ -278,7 +286,11 @@ func (w *operatedWorld) cancelDrain(id core.NodeID) {
 // move runs a command that begins moves, of one machine or, without a name, of any. If other moves
 // are in its way, it repeats the command once the cluster had the time to see whether they can end.
 func (w *operatedWorld) move(name, line string) outcome {
+	if name == "" && !w.isFaulty && w.r.IntN(3) == 0 {
+		w.endNodeOfMove(line)
+	}
 	o := w.command(line)
+	w.isStuck = o.code == "timeout" && w.isFaulty && w.r.IntN(4) > 0
 	if o.code != directory.CodePending || w.truth.IsVague || name == core.DefaultMachine {
 		return o
 	}
@@ -292,6 +304,17 @@ func (w *operatedWorld) move(name, line string) outcome {
 		At: time.Now(), Line: line, Before: before, After: w.unfinishedMoves(), Code: o.code,
 	})
 	return o
+}
+
+// endNodeOfMove kills the source or the target of the first move that a command plans.
+func (w *operatedWorld) endNodeOfMove(line string) {
+	var plan struct{ Moves []directory.Move }
+	_, out := w.attempt(strings.Fields(line + " --plan")...)
+	if json.Unmarshal([]byte(out), &plan) == nil && len(plan.Moves) > 0 && plan.Moves[0].To != 0 {
+		m := plan.Moves[0]
+		ending(rules.Killed, one)(w.world, "kill", []core.NodeID{pick(w.r, m.From, m.To, m.To)})
+		w.faultAt, w.isFaulty = time.Now(), true
+	}
 }
 
 // unfinishedMoves describes the moves that are planned or under way, and the nodes that are down.
