@@ -166,7 +166,7 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 		args = []string{"-test.run", "^TestSeeds$", "-whole.seeds", fmt.Sprint(seeds), "-whole.until",
 			m.Rule}
 	}
-	if m.Rule != "" && m.Test == operated {
+	if m.Test == operated {
 		args = []string{"-test.run", "^" + operated + "$", "-operated.seeds", fmt.Sprint(seeds),
 			"-whole.until", m.Rule}
 	}
