@@ -77,7 +77,7 @@ func runGreedy(t *testing.T, seed uint64, log slog.Handler, g greed) Result {
 	w.signer = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	o := Options{
 		Nodes: g.nodes, Seed: seed, Script: greedyScript, Log: log, Adjust: w.adjust,
-		Latency: pick(r, 100*time.Microsecond, time.Millisecond),
+		Latency: pick(r, 100*time.Microsecond, time.Millisecond), SocketBytes: 32 << 10,
 		AdjustGateway: func(c *front.Config) {
 			c.Connections, c.Budget = g.way.connections, w.newBudget()
 		},
