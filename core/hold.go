@@ -94,15 +94,15 @@ func (h *Hold) take(n, size int, eighths int64) error {
 	return nil
 }
 
-// takeShare counts n more bytes for the user, if they fit the share or are for the user's only
-// request.
+// takeShare counts n more bytes for the user, if they fit the share or may be for the user's only
+// request, which can have several holds.
 func (h *Hold) takeShare(n, size int, eighths int64) bool {
 	b, shared := h.Budget, h.Budget.limit/8*6
 	if eighths > 8 {
 		shared = b.limit / 8 * 7
 	}
 	own := b.charge(h.user, n)
-	isOnly := own == int64(counted(h.bytes)+n) && h.bytes/maxCopies <= size
+	isOnly := own/maxCopies <= int64(size) && (own == int64(counted(h.bytes)+n) || own <= shared/8)
 	if !isOnly && ExceedsShare(own, b.Used()+int64(n), shared) {
 		b.charge(h.user, -n)
 		b.refusals.Add(1)

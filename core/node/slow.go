@@ -20,8 +20,9 @@ const (
 	maxTimed = 32
 )
 
-// slowUsers are the users of a machine whose queries are slow. Each has a slot with as many query
-// workers as all other users share, so that no other query waits behind theirs.
+// slowUsers are the users of a machine whose queries are slow. Each has a slot with query workers
+// of its own, so that no other query waits behind theirs. It has one less than the other users
+// share, which leaves them a processor.
 type slowUsers struct {
 	names atomic.Pointer[[slowSlots]string] // of the slots; nil: no slot has a user
 
@@ -91,7 +92,7 @@ func (s *slowUsers) begin(user string, workers int) (number uint64, end func()) 
 		return uint64((1 + slowSlots) * workers), func() {}
 	}
 	own := &s.slots[i]
-	own.jobs, own.turn = own.jobs+1, (own.turn+1)%workers
+	own.jobs, own.turn = own.jobs+1, (own.turn+1)%max(workers-1, 1)
 	return uint64((1+i)*workers + own.turn), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
