@@ -11,8 +11,9 @@ import (
 const (
 	// bytesPerSecond is the rate at which a server refuses requests, after as many bytes at once.
 	bytesPerSecond = 64 << 20
-	// Longest is the longest pause. It is shorter than the time that clients have for a write.
-	Longest = 8 * time.Second
+	// longest is the longest pause, and so the time for which a client that has left may keep a
+	// connection.
+	longest = 30 * time.Second
 )
 
 // Pacer belongs to one server. The zero value is ready for use, from several goroutines.
@@ -27,7 +28,7 @@ func (p *Pacer) Pause(bytes int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	pause := p.next.Sub(now)
-	pause = min(max(pause, -time.Second)+time.Duration(bytes)*time.Second/bytesPerSecond, Longest)
+	pause = min(max(pause, -time.Second)+time.Duration(bytes)*time.Second/bytesPerSecond, longest)
 	p.next = now.Add(pause)
 	return max(pause, 0)
 }

@@ -10,13 +10,13 @@ func TestPausesKeepToTheRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p Pacer
 		for range 2 {
-			for i := range 12 {
-				want := min(time.Duration(i)*time.Second, Longest)
+			for i := range 40 {
+				want := min(time.Duration(i)*time.Second, longest)
 				if got := p.Pause(bytesPerSecond); got != want {
 					t.Errorf("refusal %d: got %v, want %v", i, got, want)
 				}
 			}
-			Sleep(nil, Longest+time.Second)
+			Sleep(nil, longest+time.Second)
 		}
 	})
 }
