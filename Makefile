@@ -21,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim sim-machines whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: test-slow test-all race-compile
+.PHONY: crowd-users test-slow test-all race-compile
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
 
 build: ## build raft-node, raft-client and tidelock (the default)
@@ -179,6 +179,9 @@ scale: ## measure with more and more nodes, keys, connections, groups, into docs
 crowd: ## peak memory of a node and a gateway whose clients send much and read nothing: APIS=
 	go run ./cli/internal/lab/crowd $(if $(APIS),-apis $(APIS))
 	go run ./cli/internal/lab/crowd -gateway $(if $(APIS),-apis $(APIS))
+
+crowd-users: ## end users beside a greedy one, on three nodes of 1 GiB: USERS=
+	go run ./cli/internal/lab/crowd -users $(or $(USERS),10000) -for 9s
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }

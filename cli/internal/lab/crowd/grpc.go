@@ -54,6 +54,7 @@ func grpcRequest(method string, message []byte, isCompressed bool) []byte {
 // grpcClient keeps to the flow control of the server. It grants no window for replies until receive
 // is called.
 type grpcClient struct {
+	token   string // empty: none
 	frames  *http2.Framer
 	ready   chan struct{} // closed after the preface
 	writing chan struct{} // holds an element while a frame is written
@@ -95,10 +96,14 @@ func (c *grpcClient) send(request []byte) error {
 	method, rest, _ := bytes.Cut(request, []byte("\n"))
 	var block bytes.Buffer
 	fields := hpack.NewEncoder(&block)
-	for _, f := range [][2]string{
+	headers := [][2]string{
 		{":method", "POST"}, {":scheme", "http"}, {":path", "/tidelock.v1.Machine/" + string(method)},
 		{":authority", "localhost"}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"},
-	} {
+	}
+	if c.token != "" {
+		headers = append(headers, [2]string{"authorization", "Bearer " + c.token})
+	}
+	for _, f := range headers {
 		_ = fields.WriteField(hpack.HeaderField{Name: f[0], Value: f[1], Sensitive: true}) // no table
 	}
 	c.mu.Lock()

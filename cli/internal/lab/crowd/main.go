@@ -9,7 +9,11 @@
 // process ends, exceeds its limit by more than -excess, or does not answer a small query within
 // 30 s. That query is repeated after busy and not_leader, unless the budget has refused it.
 //
-// Read next: loads.go for what the clients send, clients.go for how.
+// With -users it measures something else: so many end users follow a query each at three nodes of
+// 1 GiB, while a greedy user takes each way of greedy.go in turn. It fails if a request or a stream
+// of the others does, or if a node ends. `make crowd-users` runs that.
+//
+// Read next: loads.go for what the clients send, clients.go for how; users.go for -users.
 package main
 
 import (
@@ -33,6 +37,8 @@ import (
 type options struct {
 	apis, loads string // names, separated by commas; no loads: all
 	clients     int    // clients per API
+	users       int    // end users; zero: measure loads instead
+	quota       string
 	limitMiB    int
 	excessMiB   int
 	hold        time.Duration
@@ -53,6 +59,10 @@ func main() {
 	flag.DurationVar(&o.hold, "for", 4*time.Second, "time of each row")
 	flag.BoolVar(&o.gateway, "gateway", false, "measure a gateway in front of the node")
 	flag.StringVar(&o.programs, "programs", "", "directory with tidelock; default: build it")
+	flag.IntVar(&o.users, "users", 0, "measure so many end users beside a greedy one, whose ways "+
+		"-loads selects")
+	flag.StringVar(&o.quota, "quota", "--requests 1000 --bytes 4MiB --connections 16",
+		"`FLAGS` of user quota for each end user; empty: none")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -73,6 +83,9 @@ func run(ctx context.Context, o options) (err error) {
 		if err := testcluster.Build(o.dir, "tidelock"); err != nil {
 			return err
 		}
+	}
+	if o.users > 0 {
+		return runUsers(ctx, o)
 	}
 	fmt.Fprint(o.out, "| load | API | clients | peak MiB | small query | outcomes |\n"+
 		"|---|---|--:|--:|---|---|\n")

@@ -69,11 +69,7 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 	if err = errors.Join(err, failure); peak > o.limitMiB+o.excessMiB {
 		err = errors.Join(err, fmt.Errorf("the peak is %d MiB, the limit %d", peak, o.limitMiB))
 	}
-	var counts []string
-	for _, name := range slices.Sorted(maps.Keys(c.outcomes)) {
-		counts = append(counts, fmt.Sprint(c.outcomes[name], " ", name))
-	}
-	return fmt.Sprintf("%d | %s | %s", peak, waited, strings.Join(counts, ", ")), err
+	return fmt.Sprintf("%d | %s | %s", peak, waited, c.summary()), err
 }
 
 // probe sends a small query. It returns how long that took, and how much processor time the process
@@ -258,6 +254,15 @@ func (c *crowd) serve(g group, link net.Conn) {
 		}
 		c.count(body.Error)
 	}
+}
+
+// summary lists the outcomes, once all clients have ended.
+func (c *crowd) summary() string {
+	var counts []string
+	for _, name := range slices.Sorted(maps.Keys(c.outcomes)) {
+		counts = append(counts, fmt.Sprint(c.outcomes[name], " ", name))
+	}
+	return strings.Join(counts, ", ")
 }
 
 func (c *crowd) count(outcome string) {
