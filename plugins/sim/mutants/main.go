@@ -61,6 +61,7 @@ var lists = [][]Mutant{
 	tables,
 	operators,
 	settings, tasks,
+	nodeShares,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.
