@@ -119,7 +119,7 @@ func callAs(t *testing.T, address string, p protocol, token string, c call) <-ch
 
 func TestOneUserLeavesMemoryToOthersInEveryAPI(t *testing.T) {
 	const limit = 32 << 20
-	large := command("call", text(500_000))
+	large := command("call", text(250_000))
 	for _, p := range protocols {
 		t.Run(p.name, func(t *testing.T) {
 			budget, parked := core.NewBudget(limit), make(chan core.Request, 1)

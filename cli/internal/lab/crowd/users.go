@@ -65,8 +65,9 @@ func runUsers(ctx context.Context, o options) (err error) {
 	if err := p.join(ctx, s); err != nil {
 		return err
 	}
-	fmt.Fprint(o.out, "| greedy user | requests | failures | p99 ms | times alone | p99 of updates ms "+
-		"| peak MiB | the greedy user's outcomes |\n|---|--:|--:|--:|--:|--:|--:|---|\n")
+	fmt.Fprint(o.out, "| greedy user | requests | failures | p99 ms | times alone | "+
+		"p99 of updates ms | peak MiB | the greedy user's outcomes |\n"+
+		"|---|--:|--:|--:|--:|--:|--:|---|\n")
 	var alone time.Duration
 	for _, w := range ways {
 		if w.take != nil && o.loads != "" && !slices.Contains(strings.Split(o.loads, ","), w.name) {
