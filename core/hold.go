@@ -102,7 +102,7 @@ func (h *Hold) takeShare(n, size int, eighths int64) bool {
 		shared = b.limit / 8 * 7
 	}
 	own := b.charge(h.user, n)
-	isOnly := own/maxCopies <= int64(size) && (own == int64(counted(h.bytes)+n) || own <= shared/8)
+	isOnly := own <= 2*int64(size) || own == int64(counted(h.bytes)+n) && h.bytes/maxCopies <= size
 	if !isOnly && ExceedsShare(own, b.Used()+int64(n), shared) {
 		b.charge(h.user, -n)
 		b.refusals.Add(1)
