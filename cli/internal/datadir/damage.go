@@ -138,8 +138,9 @@ func (d *Data) checkGroup(g core.GroupID) error {
 		err = d.checkSnapshot(g)
 	}
 	var entries []core.Entry
-	for i := state.Start.Index + 1; err == nil && i <= state.Last.Index; i += core.Index(len(entries)) {
-		entries, err = d.Store.Entries(entries[:0], g, i, state.Last.Index+1, maxBytes)
+	for lo, hi := state.Start.Index+1, state.Last.Index+1; err == nil && lo < hi; {
+		entries, err = d.Store.Entries(entries[:0], g, lo, hi, maxBytes)
+		lo += core.Index(len(entries))
 	}
 	return err
 }
