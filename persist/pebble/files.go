@@ -21,7 +21,8 @@ var errDisabled = errors.New("the store was abandoned")
 // files adapts a file system to pebble's vfs.FS. All I/O of a store passes through it, so that it
 // can record disk errors and disable the store.
 type files struct {
-	fs ours.FS
+	fs     ours.FS
+	tables *tableGuard // may be nil
 
 	mu    sync.RWMutex // held for reading during each operation
 	ended bool
@@ -206,6 +207,9 @@ func (f *file) Write(p []byte) (int, error) {
 }
 
 func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
+	if f.files.tables.covers(f.path) {
+		return f.files.tables.write(f, p, off)
+	}
 	err = f.files.use(func() error {
 		n, err = f.file.WriteAt(p, off)
 		return err

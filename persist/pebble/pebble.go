@@ -50,6 +50,7 @@ type Config struct {
 	// CacheBytes is the size of the block cache. Default 8 MiB.
 	CacheBytes int64
 	// MemtableBytes is the size of a memtable, which is then written to a table. Default 16 MiB.
+	// It is smaller on a disk of less than 128 times that size.
 	MemtableBytes int
 }
 
@@ -73,6 +74,7 @@ func open(fsys ours.FS, dir string, c Config) (core.Store, error) {
 		return nil, err
 	}
 	t := &tree{files: &files{fs: fsys}, dir: dir, lock: lock, broken: make(chan struct{})}
+	t.files.tables = &tableGuard{tree: t}
 	if err := t.open(c); err != nil {
 		return nil, errors.Join(err, t.abandon())
 	}
@@ -84,6 +86,10 @@ func open(fsys ours.FS, dir string, c Config) (core.Store, error) {
 		return nil, errors.Join(err, t.Close())
 	}
 	t.space = ours.Space
+	if _, size := ours.SpaceOf(fsys, dir); size > 0 {
+		t.space = func(dir string) (free, size uint64) { return ours.SpaceOf(fsys, dir) }
+		t.files.tables.isOn.Store(true)
+	}
 	return store{log, t}, nil
 }
 
@@ -111,6 +117,9 @@ func (t *tree) open(c Config) error {
 	if c.MemtableBytes == 0 {
 		c.MemtableBytes = defaultMemtableBytes
 	}
+	if _, size := ours.SpaceOf(t.files.fs, t.dir); size > 0 {
+		c.MemtableBytes = int(min(uint64(c.MemtableBytes), max(size/memtableShare, leastMemtableBytes)))
+	}
 	t.memtableBytes = uint64(c.MemtableBytes)
 	exists, err := t.prepare()
 	if err != nil {
@@ -122,8 +131,9 @@ func (t *tree) open(c Config) error {
 	err = t.run(func() (err error) {
 		opened, err = db.Open(t.dir, &db.Options{
 			FS: t.files, Cache: cache, MemTableSize: uint64(c.MemtableBytes), Logger: logger{t},
-			EventListener:      &db.EventListener{BackgroundError: t.goexit},
+			EventListener:      t.files.tables.listener(),
 			FormatMajorVersion: formatVersion, ErrorIfNotExists: exists,
+			L0StopWritesThreshold: maxUncompacted,
 		})
 		return err
 	})
@@ -214,6 +224,9 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 			return errors.Join(full, b.Close())
 		}
 		err = t.run(func() error { return t.db.Apply(b, db.Sync) })
+	}
+	if err == nil && changes.deletes {
+		err = t.files.tables.reclaim()
 	}
 	if err == nil {
 		err = t.failed() // a background error, possibly before the batch was durable

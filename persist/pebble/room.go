@@ -17,6 +17,13 @@ const (
 	deletionReserve  = 1 << 20 // in bytes, for a batch that deletes entries and so makes room
 )
 
+// A memtable takes at most this fraction of the disk, because the reserve and pebble's logs are
+// multiples of it.
+const (
+	memtableShare      = 128
+	leastMemtableBytes = 32 << 10
+)
+
 // store is a core.RoomStore.
 type store struct {
 	*keyed.Store
@@ -25,6 +32,16 @@ type store struct {
 
 // Short implements core.RoomStore. It reports that less than twice the reserve is free.
 func (s store) Short() bool { return s.tree.short.Load() }
+
+// ReservedBytes returns the free space without which the store does not write.
+func (s store) ReservedBytes() int64 {
+	_, size := s.tree.space(s.tree.dir)
+	return int64(s.tree.reserve(size))
+}
+
+func (t *tree) reserve(diskSize uint64) uint64 {
+	return min(reserveMemtables*t.memtableBytes, diskSize/reserveShare)
+}
 
 // checkRoom returns core.ErrFull if the batch would use part of the reserve.
 func (t *tree) checkRoom(b *db.Batch, deletes bool) error {
@@ -35,7 +52,7 @@ func (t *tree) checkRoom(b *db.Batch, deletes bool) error {
 	if size == 0 {
 		return nil
 	}
-	reserve := min(reserveMemtables*t.memtableBytes, size/reserveShare)
+	reserve := t.reserve(size)
 	if t.short.Store(free < 2*reserve); deletes {
 		reserve = min(reserve, deletionReserve)
 	}

@@ -31,7 +31,7 @@ func (l *Log) dirty() bool {
 	for _, s := range segments {
 		size, live = size+s.size, live+s.live
 	}
-	return size > 2*live+cleanSlack*l.config.SegmentBytes
+	return size > 2*live+cleanSlack*l.fitting.Load()
 }
 
 // clean adds live entries of the oldest segment to the frame in the builder: at most room bytes,

@@ -18,6 +18,7 @@ const (
 	maxSpares           = 2       // old files kept for reuse
 	firstFraction       = 16      // the first segment has SegmentBytes/firstFraction
 	growthFactor        = 4       // each segment is this many times larger, up to SegmentBytes
+	freeFraction        = 8       // a new segment takes at most this fraction of the free space
 	meanFrames          = 16      // number of frames in the mean length
 	largeFrame          = 64 << 10
 )
@@ -36,7 +37,7 @@ var (
 type Config struct {
 	// SegmentBytes is the length of a segment. It may change between Opens. The first segment of a
 	// new log is a sixteenth as long, and later ones grow. Default 64 MiB, at least 4 KiB, at most
-	// 1 GiB.
+	// 1 GiB. Segments are shorter while less than eight times as much is free on the disk.
 	SegmentBytes int64
 	// MaxRecordBytes bounds the Data of an entry. Default 64 MiB.
 	MaxRecordBytes int

@@ -46,6 +46,7 @@ type Log struct {
 	// maintaining is held while segments are created and removed.
 	maintaining   sync.Mutex
 	short         atomic.Bool   // the last attempt to create a segment failed with core.ErrFull
+	fitting       atomic.Int64  // the longest segment that the disk has room for; see measure
 	removalFailed bool          // guarded by maintaining; segments are no longer removed
 	wake          chan struct{} // nil: Config.Inline
 	ended         chan struct{}
@@ -103,8 +104,8 @@ func (l *Log) begin() error {
 	if err := l.removeTemporary(); err != nil {
 		return err
 	}
-	if len(l.index.segments) == 0 {
-		size := alignUp(max(l.config.SegmentBytes/firstFraction, minSegmentBytes))
+	if l.measure(); len(l.index.segments) == 0 {
+		size := alignUp(max(min(l.config.SegmentBytes/firstFraction, l.fitting.Load()), minSegmentBytes))
 		s, err := makeSegment(l.fs, l.dir, l.header(1, size), nil, true)
 		if err != nil {
 			return err

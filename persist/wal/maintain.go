@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // proveAfter is the pause without writes after which the last batch gets a proof; it may be twice
@@ -77,6 +78,7 @@ func (l *Log) maintain() {
 	l.maintaining.Lock()
 	defer l.maintaining.Unlock()
 	for {
+		l.measure()
 		l.mu.RLock()
 		wanted, retired := l.wanted && l.next == nil, l.retired
 		if l.removalFailed {
@@ -110,7 +112,17 @@ func (l *Log) maintain() {
 
 // nextSize returns the length of the next segment unless a large batch needs more.
 func (l *Log) nextSize() int64 {
-	return min(l.active().size*growthFactor, l.config.SegmentBytes)
+	return min(l.active().size*growthFactor, l.fitting.Load())
+}
+
+// measure sets fitting. The unused part of a segment is of no use to snapshots, and a segment is
+// freed only as a whole. So segments are short on a disk that is small or nearly full.
+func (l *Log) measure() {
+	fitting := l.config.SegmentBytes
+	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 && free/freeFraction < uint64(fitting) {
+		fitting = max(int64(free/freeFraction)/minSegmentBytes, 1) * minSegmentBytes
+	}
+	l.fitting.Store(fitting)
 }
 
 // makeNext makes the next segment. The caller holds maintaining.
@@ -142,6 +154,7 @@ func (l *Log) makeNext(size int64) error {
 func (l *Log) ensureNext(size int64) error {
 	l.maintaining.Lock()
 	defer l.maintaining.Unlock()
+	l.measure()
 	l.mu.Lock()
 	s := l.next
 	if s != nil && s.size >= size {
@@ -175,7 +188,7 @@ func (l *Log) retire() {
 // the log. The caller holds maintaining.
 func (l *Log) recycle(s *segment) error {
 	l.mu.RLock()
-	keep := s.size == l.config.SegmentBytes && len(l.spares) < maxSpares
+	keep := s.size == l.config.SegmentBytes && s.size == l.fitting.Load() && len(l.spares) < maxSpares
 	l.mu.RUnlock()
 	if keep = keep && s.refs.Load() == 1; keep { // no read is in progress, and none can begin
 		if err := l.fs.Rename(s.path, s.path+temporary); err != nil {
