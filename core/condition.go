@@ -7,7 +7,14 @@ type DiskStatus struct {
 	PendingMS int64  `json:"pending_ms"` // age of the write in progress; 0: none
 	FreeBytes uint64 `json:"free_bytes,omitempty"`
 	SizeBytes uint64 `json:"size_bytes,omitempty"` // size of the file system; 0: unknown
+
+	// ReserveBytes is the free space that large machines must leave; 0: the node keeps none.
+	ReserveBytes uint64 `json:"reserve_bytes,omitempty"`
 }
+
+// CodeDiskFull is the code of the Failure with which a leader refuses a command that a disk has no
+// room for. The command was not executed. No script can use this code.
+const CodeDiskFull = "disk-full"
 
 // The states of a disk.
 const (

@@ -133,7 +133,8 @@ type NodeStatus struct {
 
 	Access bool `json:"access,omitempty"` // access control is on
 
-	// Unreached says why the status of a gateway has no groups, unless the gateway is stopping.
+	// Unreached says why the status of a gateway has no groups, unless the gateway is stopping; or
+	// why a node waits to start.
 	Unreached string `json:"unreached,omitempty"`
 
 	PeerPorts []PeerPort `json:"peer_ports,omitempty"` // earlier versions report none
@@ -217,6 +218,11 @@ type GroupStatus struct {
 
 	// SnapshotFailure describes the latest consecutive failures to take a snapshot; nil: none.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`
+
+	// DiskBytes is the size of the replica's snapshot and of the entries after it.
+	DiskBytes int64 `json:"disk_bytes,omitempty"`
+	// FullNode is a node whose disk has no room for the growth of the machine; zero: none.
+	FullNode NodeID `json:"full_node,omitempty"`
 }
 
 // SnapshotFailure describes snapshots that could not be written. The log is not compacted

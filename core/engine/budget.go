@@ -136,6 +136,11 @@ func (g *group) markLog(at moment) {
 		g.lastHandedOut < g.marked {
 		return
 	}
+	g.mark(at)
+}
+
+// mark proposes an empty entry.
+func (g *group) mark(at moment) {
 	mark := []core.Entry{{Kind: core.EntryNoop, Time: g.logTime(at.now, at.wall)}}
 	if g.raft.Propose(mark) == nil { // else it is tried again
 		g.marked = mark[0].Index

@@ -244,6 +244,11 @@ func (e *Engine) snapshots(in *Events) {
 			g.replaceSnapshot(d.Index, in.Wall)
 		}
 	}
+	for _, r := range in.Reliefs {
+		if g := e.touched(r.Group); g != nil {
+			g.relieve(r, e.moment())
+		}
+	}
 }
 
 // unreachable tells the groups which members cannot be reached.

@@ -14,6 +14,7 @@ type Events struct {
 	Saved       []Saved
 	Lost        []Lost
 	Damaged     []Damaged
+	Reliefs     []Relief
 	Unreachable []core.Addr // messages to these were lost
 	Short       bool        // the store will soon be full unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
@@ -28,7 +29,7 @@ func (e *Events) Reset() {
 	*e = Events{
 		Messages: e.Messages[:0], Requests: e.Requests[:0], Applied: e.Applied[:0],
 		Served: e.Served[:0], Noted: e.Noted[:0], Saved: e.Saved[:0], Lost: e.Lost[:0],
-		Damaged: e.Damaged[:0], Unreachable: e.Unreachable[:0],
+		Damaged: e.Damaged[:0], Reliefs: e.Reliefs[:0], Unreachable: e.Unreachable[:0],
 	}
 }
 

@@ -81,6 +81,8 @@ type group struct {
 	snapshotSize int64      // of the newest recorded snapshot, in bytes
 	sinceEntries int        // passed to the machine since the newest snapshot
 	sinceBytes   int64
+	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
+	relief       relief
 
 	audit      audit
 	quarantine *core.Quarantine // nil: none; never modified, as a Status may refer to it
@@ -314,7 +316,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	}
 	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
-	g.turn = turnOf(g.members(), g.node, g.raft.Leader())
+	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }

@@ -74,7 +74,10 @@ func answeredLocally(l core.ReadLevel) bool { return l == core.Stale || l == cor
 func (g *group) handleAsLeader(
 	kind core.RequestKind, data []byte, wall int64, c Call, out *Effects,
 ) {
-	if f := g.refusal(kind, data); f != nil {
+	if f := g.refusal(kind, data); f != nil && f.Code == CodeBusy {
+		g.refuse(&c, core.ErrBusy, out)
+		return
+	} else if f != nil {
 		g.fail(&c, f.Code, f.Message, out)
 		return
 	}

@@ -61,7 +61,7 @@ func (g *group) scheduleSnapshot(out *Effects) {
 	switch {
 	case s.at != 0 && s.written == nil:
 		useless := !g.stateTrusted() || s.at < g.raft.Snapshot().Index
-		waited := s.hasty || s.wanted || s.trusted
+		waited := s.hasty || s.wanted || s.trusted || g.relief.isShort
 		if *g.short || useless || waited || g.covered(turn{1, 2}) || g.budget.exceedsLog(turn{5, 4}) {
 			out.Hurry = append(out.Hurry, g.id)
 		}
@@ -117,6 +117,7 @@ func (g *group) addCheckpoint(w Work) Work {
 		w.Save = true
 		g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
 		*g.writing++
+		g.unsavedBytes += g.sinceBytes
 		g.sinceEntries, g.sinceBytes, g.audit.tail.counted = 0, 0, 0
 		g.turn = turn{1, 1}
 		g.account()
@@ -167,7 +168,7 @@ func (g *group) finishSnapshot() {
 // record records a snapshot and compacts the log, without a tail if the store is short of space. It
 // does nothing if a newer snapshot has been installed.
 func (g *group) record(meta core.SnapshotMeta) {
-	g.snapshotSize = meta.Size
+	g.snapshotSize, g.unsavedBytes = meta.Size, 0
 	meta.Membership = g.raft.MembershipAt(meta.Index)
 	compact := meta.Index
 	if !*g.short {
@@ -176,4 +177,5 @@ func (g *group) record(meta core.SnapshotMeta) {
 	if err := g.raft.Snapshotted(meta, compact); err != nil && !errors.Is(err, raft.ErrOutdated) {
 		g.err = fmt.Errorf("record snapshot: %w", err)
 	}
+	g.trim()
 }

@@ -33,7 +33,7 @@ func (g *group) status(at moment) core.GroupStatus {
 		FirstIndex: s.First, LastIndex: s.Last, SnapshotIndex: s.Snapshot,
 		Unready: g.unready(), LogTime: g.peekLogTime(at),
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
-		FeatureLevel: s.Membership.FeatureLevel(),
+		FeatureLevel: s.Membership.FeatureLevel(), DiskBytes: g.snapshotSize + g.logBytes(),
 	}
 	status.Upgrading = g.raft.MembershipAt(s.Commit).FeatureLevel() < status.FeatureLevel
 	if status.Unready != "" {

@@ -118,6 +118,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	events.Saved = append(events.Saved, h.completed.Saved...)
 	events.Lost = append(events.Lost, h.completed.Lost...)
 	events.Damaged = append(events.Damaged, h.completed.Damaged...)
+	events.Reliefs = append(events.Reliefs, h.completed.Reliefs...)
 	events.Requests = append(events.Requests, h.completed.Requests...)
 	h.relieve(events)
 	wrote := h.completed.Wrote

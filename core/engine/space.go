@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
+)
+
+// CodeBusy is the code with which a function such as Config.AdmitFor asks for core.ErrBusy.
+const CodeBusy = "@busy"
+
+// maxTrimWaits is the number of reliefs for which a leader keeps entries before its snapshot for a
+// follower that lags.
+const maxTrimWaits = 10
+
+// DiskUse is what a replica keeps on the disk.
+type DiskUse struct {
+	Group         core.GroupID
+	SnapshotBytes int64 // of the newest snapshot
+	LogBytes      int64 // of the entries after it
+	Leader        core.NodeID
+	Members       []core.Member // read-only
+}
+
+// Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
+// Relief of the group.
+type Relief struct {
+	Group      core.GroupID
+	IsShort    bool // keep no entries before the snapshot, and write snapshots without pauses
+	Bar        bool // do not lead
+	Snapshot   bool // take a snapshot at the next checkpoint
+	Checkpoint bool // as the leader, make the newest entry a checkpoint, for the snapshots of all
+}
+
+// relief is the state of a group that Relief sets.
+type relief struct {
+	isShort, isBarred bool
+	trimmed           core.Index // the newest snapshot before which the log has no entry
+	waits             int        // see maxTrimWaits
+}
+
+// DiskUses returns the use of each group, ascending.
+func (e *Engine) DiskUses() []DiskUse {
+	uses := make([]DiskUse, len(e.groups))
+	for i, g := range e.groups {
+		uses[i] = DiskUse{g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members}
+	}
+	return uses
+}
+
+// logBytes returns the size of the entries after the newest snapshot.
+func (g *group) logBytes() int64 {
+	return g.unsavedBytes + g.sinceBytes + int64(g.raft.Backlog().Uncommitted)
+}
+
+// relieve carries out a Relief.
+func (g *group) relieve(r Relief, at moment) {
+	if g.relief.isShort = r.IsShort; r.Bar != g.relief.isBarred {
+		g.relief.isBarred = r.Bar
+		g.bar()
+	}
+	if s := &g.saving; r.Snapshot && s.at == 0 && g.stateTrusted() &&
+		g.lastHandedOut > g.raft.Snapshot().Index {
+		s.wanted = true
+		g.newestBody = min(g.newestBody, g.lastHandedOut-1) // the last attempt may be repeated
+	}
+	if r.Checkpoint && g.leads() && g.lastHandedOut >= g.marked &&
+		g.lastHandedOut > g.audit.requested {
+		g.mark(at)
+	}
+	g.trim()
+}
+
+// trim removes the entries before the snapshot while the disk is short of space. A follower that
+// still needs them would need the whole snapshot instead, so a leader waits a little for it.
+func (g *group) trim() {
+	r, snapshot := &g.relief, g.raft.Snapshot()
+	if !r.isShort || r.trimmed == snapshot.Index {
+		return
+	}
+	s, cut := g.raft.Status(), snapshot.Index
+	if r.waits++; g.leads() && r.waits < maxTrimWaits {
+		for _, p := range s.Peers {
+			if p.ID != g.node && p.Active && p.State == raft.Replicating {
+				cut = min(cut, p.Match)
+			}
+		}
+	}
+	if s.First > snapshot.Index {
+		r.trimmed, r.waits = snapshot.Index, 0
+	}
+	_ = g.raft.Snapshotted(*snapshot, cut) // refused while the snapshot is being restored
+}
