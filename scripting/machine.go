@@ -47,6 +47,7 @@ type Machine struct {
 	bulk      bulk
 	outside   outside
 	builder   builder
+	growth    growth
 
 	config    Config
 	local     Source
@@ -169,6 +170,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 		m.handOverRecorder(was, next, s)
 	}
 	next.reportLosses(s)
+	m.growth.forget()
 	if was := m.installed.Swap(next); was != nil {
 		was.close()
 	}
@@ -299,6 +301,9 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	}
 	p := &m.ahead.calls[n]
 	if p.Store != nil {
+		if m.growth.isWatched.Load() {
+			m.growth.add(m.ahead.others[n].Name, int64(len(p.key)+len(p.val)))
+		}
 		return m.store(e, p, &m.ahead.sought[n]), nil
 	}
 	m.effects.Begin(e.Index)
@@ -333,6 +338,10 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if !m.inTransaction { // which is checked as a whole
 		room = max(m.room(), m.timerRoom)
 	}
+	before, isWatched := int64(0), m.growth.isWatched.Load()
+	if isWatched {
+		before = m.size()
+	}
 	if s.Counter != nil {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
@@ -354,6 +363,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if result.Failure != nil {
 		m.space.Rollback(mark)
 		m.effects.Rollback(0)
+	}
+	if isWatched {
+		m.growth.add(o.Name, m.size()-before)
 	}
 	if m.inTransaction {
 		m.effects.Hold()
