@@ -138,6 +138,11 @@ whole-functions: ## check statistics, lines and findings of a crashing script un
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFunctionSeeds -args \
 		-functions.first $(or $(SEED),1) -functions.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: space
+space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFullDisks -args \
+		-space.first $(or $(SEED),1) -space.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \
@@ -149,12 +154,17 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
-chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, machines: FOR=10m SEED=number
+chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, machines, small disks: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -rules -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -orders -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+
+.PHONY: fill
+fill: ## let one of twelve machines fill small disks, measure the others, drop it, and restore all: STORE=wal
+	go run ./cli/internal/lab/chaos -fill -store $(or $(STORE),wal)
 
 moves: ## add, drain and destroy a node under twelve machines and 64 clients, and measure
 	go run ./cli/internal/lab/chaos -moves

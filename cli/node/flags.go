@@ -51,6 +51,8 @@ func flags() []cli.Flag {
 		number("snapshot-entries", 0, "1000000",
 			"`NUMBER` of entries between snapshots; more while the log is smaller than the state"),
 		text("snapshot-bytes", "", "64MiB", "`BYTES` of entries between snapshots"),
+		text("disk-reserve", "", "an eighth of the disk, at most 512MiB",
+			"free `BYTES` that large machines must leave on the disk"),
 		text("backup", "", "none", "`URL` for backups: s3://bucket/prefix?every=1h&keep=30, file:///dir"),
 		&cli.DurationFlag{
 			Name: "tick", Value: defaults.Tick, EnvVars: variable("tick"),

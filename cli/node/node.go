@@ -104,12 +104,11 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if procs := c.Int("procs"); procs < 0 {
 		return config, exit.Usagef("--procs must not be negative, got %d", procs)
 	}
-	if text := c.String("snapshot-bytes"); text != "" {
-		var size plugins.Bytes
-		if err := size.UnmarshalText([]byte(text)); err != nil {
-			return config, exit.Mark(fmt.Errorf("--snapshot-bytes: %w, got %q", err, text), exit.ErrUsage)
-		}
-		config.SnapshotBytes = int64(size)
+	if config.SnapshotBytes, err = bytesOf(c.Context, "snapshot-bytes"); err != nil {
+		return config, err
+	}
+	if config.DiskReserve, err = bytesOf(c.Context, "disk-reserve"); err != nil {
+		return config, err
 	}
 	if _, err := monitored.Traces(c.Context); err != nil {
 		return config, err
@@ -130,4 +129,15 @@ func (o Options) level(c *cli.Context) string {
 		return "debug"
 	}
 	return c.String("log-level")
+}
+
+// bytesOf returns the size in a flag, or zero if it is not set.
+func bytesOf(c *cli.Context, flag string) (int64, error) {
+	var size plugins.Bytes
+	if text := c.String(flag); text != "" {
+		if err := size.UnmarshalText([]byte(text)); err != nil {
+			return 0, exit.Mark(fmt.Errorf("--%s: %w, got %q", flag, err, text), exit.ErrUsage)
+		}
+	}
+	return int64(size), nil
 }

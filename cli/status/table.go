@@ -27,8 +27,12 @@ func printTable(w io.Writer, nodes []diagnose.Node) error {
 				"-", fmt.Sprintf("%s (%s)", n.Endpoint, n.Error)})
 			continue
 		}
-		if n.IsGateway() && len(n.Status.Groups) == 0 {
-			rows = append(rows, []string{"-", "-", "gateway", "-", "-", "-", "-", "-", "-", "-",
+		if len(n.Status.Groups) == 0 && (n.IsGateway() || n.Status.Unreached != "") {
+			id, role := number(n.ID), "waiting"
+			if n.IsGateway() {
+				id, role = "-", "gateway"
+			}
+			rows = append(rows, []string{id, "-", role, "-", "-", "-", "-", "-", "-", "-",
 				fmt.Sprintf("%s (%s)", n.Endpoint, n.Status.Unreached)})
 		}
 		for _, g := range n.Status.Groups {

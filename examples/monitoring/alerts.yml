@@ -112,6 +112,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: Give the data directory a faster disk, or one of its own.
 
+      - alert: TidelockGrowthRefused
+        expr: tidelock_growth_refused == 1 or tidelock_machine_growth_refused == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A disk has no room for a machine of {{ $labels.instance }} to grow"
+          description: Delete keys, free some space, or move the machine; see raft-client cluster why.
+
       - alert: TidelockDiskSpaceLow
         expr: |
           tidelock_disk_free_bytes / tidelock_disk_size_bytes < 0.1

@@ -183,6 +183,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: tidelock_machine_growth_refused{machine="shop"}
+        values: 0x30 1x30 0x30
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockGrowthRefused"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: tidelock_snapshot_failing
         values: 0x30 1x30 0x30
     promql_expr_test:

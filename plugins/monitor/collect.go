@@ -89,6 +89,8 @@ func (s scrape) group(g *core.GroupStatus) {
 	s.putBool("has_leader", g.Leader != 0)
 	s.putBool("quarantined", g.Quarantined != nil)
 	s.putBool("snapshot_failing", g.SnapshotFailure != nil)
+	s.putBool("growth_refused", g.FullNode != 0)
+	s.put("disk_used_bytes", float64(g.DiskBytes))
 	s.put("term", float64(g.Term))
 	s.put("last_index", float64(g.LastIndex))
 	s.put("commit_index", float64(g.CommitIndex))
@@ -119,6 +121,7 @@ func (s scrape) disk(d *core.DiskStatus) {
 	if d.SizeBytes > 0 {
 		s.put("disk_free_bytes", float64(d.FreeBytes))
 		s.put("disk_size_bytes", float64(d.SizeBytes))
+		s.put("disk_reserve_bytes", float64(d.ReserveBytes))
 	}
 }
 

@@ -67,6 +67,9 @@ var definitions = []definition{
 	{"disk_pending_seconds", gauge, "", "Age of the write in progress."},
 	{"disk_free_bytes", gauge, "", "Free space in the file system of the data; Linux only."},
 	{"disk_size_bytes", gauge, "", "Size of the file system of the data; Linux only."},
+	{"disk_reserve_bytes", gauge, "", "Free space that large machines must leave; Linux only."},
+	{"disk_used_bytes", gauge, "", "Size of the snapshot and of the log after it."},
+	{"growth_refused", gauge, "", "1 if a member's disk has no room for the machine to grow."},
 
 	{"snapshot_index", gauge, "", "Index of the newest snapshot."},
 	{"snapshot_size_bytes", gauge, "", "Size of the newest snapshot taken since the start."},
@@ -128,6 +131,8 @@ var definitions = []definition{
 	{"machine_commit_index", gauge, "machine", "Index of the newest committed entry."},
 	{"machine_applied_index", gauge, "machine", "Index of the newest applied entry."},
 	{"machine_log_entries", gauge, "machine", "Entries in the log."},
+	{"machine_disk_used_bytes", gauge, "machine", "Size of the snapshot and of the log after it."},
+	{"machine_growth_refused", gauge, "machine", "1 if a member's disk has no room for it to grow."},
 	{"machine_voters_down", gauge, "machine", "Voters down or not counted; on the leader only."},
 	{"machine_lag_entries", gauge, "machine",
 		"Entries that the slowest voter lacks; on the leader only."},

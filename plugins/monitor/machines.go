@@ -140,6 +140,8 @@ func (s scrape) replica(name string, r *directory.Replica) {
 	s.put("machine_commit_index", float64(r.CommitIndex), name)
 	s.put("machine_applied_index", float64(r.AppliedIndex), name)
 	s.put("machine_log_entries", float64(r.LastIndex+1-r.FirstIndex), name)
+	s.put("machine_disk_used_bytes", float64(r.DiskBytes), name)
+	s.putBool("machine_growth_refused", r.FullNode != 0, name)
 	if b := r.Backup; b != nil {
 		s.put("machine_backup_last_success_timestamp_seconds", seconds(b.Last), name)
 	}

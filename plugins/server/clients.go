@@ -18,18 +18,24 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	if p.tls, err = c.APITLS.Load(c.Log); err != nil {
 		return nil, mismatch("APITLS", "TLS for clients: %w", err)
 	}
-	env := c.env()
-	env.Listen = core.Addr(c.clientsAt())
-	env.Clients = &plugins.Clients{
+	apis := c.apis(&plugins.Clients{
 		MaxConns: c.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
 		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: c.Monitor,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt, Budget: c.Development.Budget,
-	}
-	apis := clients.Config{Listen: c.APIListen, Env: env, TLS: p.tls, Open: c.ListenAPI}
+	})
+	apis.TLS = p.tls
+	return clients.Serve(apis, service)
+}
+
+// apis returns the configuration of the APIs, without TLS.
+func (c Config) apis(shared *plugins.Clients) clients.Config {
+	env := c.env()
+	env.Listen, env.Clients = core.Addr(c.clientsAt()), shared
+	apis := clients.Config{Listen: c.APIListen, Env: env, Open: c.ListenAPI}
 	for _, choice := range c.APIs {
 		apis.APIs = append(apis.APIs, clients.API(choice))
 	}
-	return clients.Serve(apis, service)
+	return apis
 }
 
 // serveHTTP implements plugins.Clients.ServeHTTP.

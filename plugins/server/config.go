@@ -80,6 +80,7 @@ type Config struct {
 	ClockDrift      int           // maximum drift of all clocks in ppm; default: no lease reads
 	SnapshotEntries int           // entries between snapshots; default 1000000
 	SnapshotBytes   int64         // bytes of entries between snapshots; default 64 MiB
+	DiskReserve     int64         // free bytes kept from machines; default min(disk/8, 512 MiB)
 	TraceRPC        bool          // log every message between nodes, at level debug
 
 	Log     *slog.Logger // default none
@@ -88,7 +89,7 @@ type Config struct {
 	Monitor Monitor      // records metrics and traces; default none
 
 	// StoreFS is the file system of a store that uses plugins.Env.FS, for injecting faults; default
-	// the system's.
+	// the system's. One with a method Space, see vfs.SpaceOf, also holds the node's other files.
 	StoreFS vfs.FS
 	// IsCutOff reports whether to drop the messages that arrive from a peer, for injecting faults on
 	// any transport. It is called from several goroutines; default none are dropped.
@@ -196,6 +197,8 @@ func (c Config) checkNumbers() error {
 		return invalid("SnapshotEntries", " is %d, must not be negative", c.SnapshotEntries)
 	case c.SnapshotBytes < 0:
 		return invalid("SnapshotBytes", " is %d, must not be negative", c.SnapshotBytes)
+	case c.DiskReserve != 0 && c.DiskReserve < minDiskReserve:
+		return invalid("DiskReserve", " is %d, want at least %d bytes", c.DiskReserve, minDiskReserve)
 	case c.ClockDrift < 0 || c.ClockDrift > maxClockDrift:
 		return invalid("ClockDrift", " is %d, want 0 to %d millionths", c.ClockDrift, maxClockDrift)
 	case c.Priority < 0 || c.Priority > raft.MaxPriority:

@@ -38,7 +38,7 @@ func TestANodeNeedsNoMoreThanIDs(t *testing.T) {
 		t.Errorf("peer 2 at %s", m.Members[1].Addr)
 	}
 	p.records = must(records.Open(records.Config{FS: vfs.OS(), Dir: t.TempDir(), Store: "wal"}))
-	if err := p.records.Begin(t.Context(), memory.New(), node.NewClock()); err != nil {
+	if err := p.records.Begin(memory.New(), node.NewClock()); err != nil {
 		t.Fatal(err)
 	}
 	p.ended = p.records.Wrap(nil)

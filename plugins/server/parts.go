@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -42,6 +43,8 @@ type parts struct {
 	records   *records.Records
 	cluster   *cluster.State
 	replicas  *replicas.Set
+	disk      *space.Disk
+	keeper    *space.Keeper
 
 	// Set before the node starts.
 	node     *node.Node
@@ -57,7 +60,7 @@ type parts struct {
 }
 
 // openParts opens the store and the snapshots, and makes the parts that need no node.
-func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
+func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*parts, error) {
 	services, err := c.openServices()
 	if err != nil {
 		return nil, err
@@ -68,7 +71,7 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	}
 	p := &parts{
 		config: c, clock: c.Clock, store: store, records: r, ending: make(chan error, 1),
-		services: services, cluster: newCluster(c), ended: r.Wrap(store),
+		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk,
 	}
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()
@@ -84,7 +87,10 @@ func openParts(c Config, fsys vfs.FS, r *records.Records) (*parts, error) {
 	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
+	guarded := disk.Guard(p.snapshots)
+	p.snapshots = guarded
 	p.replicas = replicas.New(p.replicasConfig())
+	p.keepSpace(guarded)
 	return p, nil
 }
 
@@ -95,7 +101,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
 		Status: p.status, BackupStatus: p.backupStatus,
-		Meter: func(core.GroupID, *scripting.Machine) {},
+		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
+		Meter:    func(core.GroupID, *scripting.Machine) {},
 		AskReport: func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
 			return p.machines.AskReport(ctx, to, data) // which needs the replicas
 		},

@@ -29,7 +29,19 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if err := checkPlugins(c); err != nil {
 		return err
 	}
-	fsys := vfs.OS()
+	w := &waiting{config: &c}
+	for again := true; again; {
+		again, err = w.await(ctx, runOnce(ctx, c, w, started))
+	}
+	if closing := w.Close(); err == nil {
+		return closing
+	}
+	return err
+}
+
+// runOnce opens the data directory, and runs the node. It closes w once the node has opened.
+func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Service, string)) error {
+	fsys := c.fs()
 	if err := fsys.MkdirAll(c.Dir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
@@ -41,9 +53,13 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 		return err
 	}
 	defer lock.Close()
+	disk, err := c.openDisk(fsys)
+	if err != nil {
+		return err
+	}
 	r, err := records.Open(records.Config{
 		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
-		Machine: c.Machine.Name, Log: c.Log,
+		Machine: c.Machine.Name, Log: c.Log, MakeRoom: disk.Release,
 	})
 	if err != nil {
 		return advise(asConfigError(err), c.Dir)
@@ -54,9 +70,9 @@ func run(ctx context.Context, c Config, started func(core.Service, string)) erro
 	if c.StoreFS == nil {
 		c.StoreFS = r.StoreFS()
 	}
-	p, err := openParts(c, fsys, r)
+	p, err := openParts(c, fsys, disk, r)
 	if err == nil {
-		err = p.run(ctx, started)
+		err = p.run(ctx, w, started)
 	}
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
 }

@@ -129,5 +129,8 @@ func (p *parts) admitFor(
 		}
 	}
 	kind, data = p.guard.Unstamped(kind, data)
-	return r.Admit(level, kind, data)
+	if f := r.Admit(level, kind, data); f != nil {
+		return f
+	}
+	return p.admitSpace(r, kind, data)
 }

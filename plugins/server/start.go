@@ -21,9 +21,9 @@ import (
 
 // run connects the parts and runs the node until ctx ends or the node stops by itself. It closes
 // everything that is open.
-func (p *parts) run(ctx context.Context, started func(core.Service, string)) error {
+func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, string)) error {
 	c := &p.config
-	if err := p.prepare(ctx); err != nil {
+	if err := p.prepare(); err != nil {
 		return closeAll(err, p.store)
 	}
 	defer p.records.Release()
@@ -31,17 +31,21 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
 	}
+	if err := w.Close(); err != nil {
+		return closeAll(err, n)
+	}
 	layers, err := p.openLayers(n)
 	if err != nil {
 		return closeAll(err, n)
 	}
-	transport, err := p.openTransport(p.relay.Inbox(n))
+	transport, err := p.openTransport(p.keeper.Inbox(p.relay.Inbox(n)))
 	if err != nil {
 		return closeAll(err, layers, n)
 	}
 	p.relay.Start(transport)
 	n.Start(transport)
 	p.guard.Start()
+	p.keeper.Start(n, transport)
 	service := p.guard.Trusted()
 	api, err := p.serveClients(layers.clients)
 	if err != nil {
@@ -52,6 +56,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 	defer p.replicas.Start(service)()
 	defer install(ctx, *c, p.replicas.Default().Machine(), first)()
 	defer background.Go(p.watch)()
+	defer background.Go(p.keeper.Run)()
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
@@ -86,7 +91,7 @@ func (p *parts) run(ctx context.Context, started func(core.Service, string)) err
 
 // prepare checks the data directory, and begins an incarnation. Afterwards the records must be
 // released.
-func (p *parts) prepare(ctx context.Context) error {
+func (p *parts) prepare() error {
 	err := errors.Join(checkMembers(p.config, p.store, p.records.HasHeardPeers()), logAudit(p.config))
 	if err == nil {
 		err = checkMachine(p.config, p.records.Identity().Machine, p.store, p.snapshots)
@@ -95,7 +100,7 @@ func (p *parts) prepare(ctx context.Context) error {
 		err = p.replicas.Load()
 	}
 	if err == nil {
-		err = p.records.Begin(ctx, p.store, p.clock)
+		err = p.records.Begin(p.store, p.clock)
 	}
 	if err == nil {
 		err = p.openSeeds()
@@ -159,10 +164,7 @@ func (p *parts) openSeeds() (err error) {
 		Dir: filepath.Join(p.config.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
 		ServicesOf: replicas.ServicesOf,
-		FreeBytes: func() (int64, bool) {
-			free, size := vfs.Space(p.config.Dir)
-			return int64(free), size > 0
-		},
+		FreeBytes:  p.disk.Spare,
 	})
 	return err
 }

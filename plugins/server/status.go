@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -20,9 +19,12 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	c := &p.config
 	s := p.node.StatusOf(r.ID())
 	if s.Disk != nil {
-		s.Disk.FreeBytes, s.Disk.SizeBytes = vfs.Space(c.Dir)
+		p.addSpace(s.Disk)
 	}
 	r.AddStatus(&s)
+	for i := range s.Groups {
+		p.keeper.AddStatus(&s.Groups[i])
+	}
 	if r == p.replicas.Default() {
 		s.Script = p.scriptStatus()
 	}
@@ -60,11 +62,10 @@ func (p *parts) scriptStatus() *core.ScriptStatus {
 
 // roomBytes returns the space that the disk has for further replicas.
 func (p *parts) roomBytes() int64 {
-	free, size := vfs.Space(p.config.Dir)
-	if size == 0 {
-		return math.MaxInt64
+	if spare, isKnown := p.disk.Spare(); isKnown {
+		return spare
 	}
-	return int64(free)
+	return math.MaxInt64
 }
 
 // replicaBytes returns the space that a replica takes.

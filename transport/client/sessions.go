@@ -231,7 +231,8 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 // has expired is retried once in another, unless an earlier attempt may have been carried out.
 func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error) {
 	failure := &core.Failure{Code: r.Code, Message: r.Message}
-	isUnlogged := reply.Index == 0 && (r.Code == "bad_arguments" || r.Code == session.CodeKeysFull)
+	isUnlogged := reply.Index == 0 &&
+		(r.Code == "bad_arguments" || r.Code == session.CodeKeysFull || r.Code == core.CodeDiskFull)
 	if t.unknown != nil && isUnlogged {
 		// The leader kept this attempt out of the log, but may have admitted an earlier one.
 		return Reply{}, true, t.unknown

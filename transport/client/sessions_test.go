@@ -419,13 +419,21 @@ func TestSessionsSurviveSeveredConnections(t *testing.T) {
 // TestRefusedTypesLeaveAnEarlierAttemptUnknown has a script with other types take over between two
 // attempts of a command.
 func TestRefusedTypesLeaveAnEarlierAttemptUnknown(t *testing.T) {
+	testRefusalAfterUnknown(t, "bad_arguments")
+}
+
+func TestFullDiskLeavesAnEarlierAttemptUnknown(t *testing.T) {
+	testRefusalAfterUnknown(t, core.CodeDiskFull)
+}
+
+func testRefusalAfterUnknown(t *testing.T, code string) {
 	nodes, l := newCluster(t, 1), newReplicated()
 	var first sync.Once
 	nodes[0].set(func(r core.Request) *core.Reply {
 		if isOpening(r) {
 			return l.carryOut(r)
 		}
-		reply := &core.Reply{Result: core.Result{Failure: &core.Failure{Code: "bad_arguments"}}}
+		reply := &core.Reply{Result: core.Result{Failure: &core.Failure{Code: code}}}
 		first.Do(func() { reply = &core.Reply{Err: core.ErrUnknownOutcome} })
 		return reply
 	})

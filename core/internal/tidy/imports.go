@@ -128,6 +128,7 @@ var arrows = []arrow{
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),
 	part("answer", "", "core!"),
+	part("space", "", "core", "persist/vfs"),
 	part("background", ""),
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",

@@ -55,6 +55,7 @@ var lists = [][]Mutant{
 	damage, alarms,
 	web,
 	functions,
+	space,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups,

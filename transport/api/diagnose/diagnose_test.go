@@ -218,6 +218,13 @@ var problems = []struct {
 	{func(w []Node) { w[0].Status.Disk.MeanMS = 300 }, "disk_slow", "[1]", Error, "cluster " +
 		"transfer"},
 	{func(w []Node) { w[0].Status.Disk.FreeBytes = 1 << 20 }, "disk_low", "[1]", Warning, "df -h"},
+	{func(w []Node) { groupOf(&w[0]).FullNode = 2 }, "no_room", "[2]", Error, "delete them"},
+	{func(w []Node) {
+		silent(w, 3)
+		w[2].Status = &core.NodeStatus{
+			Node: 3, Cluster: w[0].Status.Cluster, Disk: &core.DiskStatus{State: core.DiskFull},
+		}
+	}, "disk_full", "[3]", Error, "it starts automatically"},
 	{func(w []Node) { groupOf(&w[1]).Quarantined = &core.Quarantine{Index: 7} }, "quarantined", "[2]",
 		Error, "cluster resync 2"},
 	{func(w []Node) { groupOf(&w[0]).Members[1].Differs = true }, "other_entries", "[2]", Error,

@@ -44,7 +44,8 @@ func repairDisk(id core.NodeID) Step {
 
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
-	if d == nil || d.SizeBytes == 0 || d.FreeBytes >= littleSpace || d.State == core.DiskFull {
+	if d == nil || d.SizeBytes == 0 || d.State == core.DiskFull ||
+		d.FreeBytes >= max(min(littleSpace, d.SizeBytes/4), d.ReserveBytes) {
 		return nil
 	}
 	f := r.finding(Warning, "disk_low", "the disk of node %d is almost full", r.ID)

@@ -41,6 +41,7 @@ const (
 
 // rules detect one problem each. The most severe come first.
 var rules = []func(*View) []Finding{
+	startsWithoutRoom, cannotGrow,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),

@@ -17,7 +17,7 @@ const maxNamed = 5
 var machineRules = []func(*View) []Finding{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
-	crashingFunctions, failingCalls,
+	crashingFunctions, failingCalls, cannotGrow,
 }
 
 // laggingVoter leaves out the replicas that a move is filling.

@@ -114,7 +114,8 @@ func count(n int, what string) string {
 }
 
 func nobodyAnswers(v *View) []Finding {
-	if len(v.answered())+len(v.Foreign) > 0 || v.gateway() != nil {
+	if len(v.answered())+len(v.Foreign) > 0 || v.gateway() != nil ||
+		slices.ContainsFunc(v.Replicas, (*Replica).waitsForRoom) {
 		return nil
 	}
 	f := finding(Error, "nobody_answers", v.Replicas, "no node answers here")

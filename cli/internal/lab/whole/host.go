@@ -27,6 +27,9 @@ import (
 // segmentBytes is the length of a segment of the log, which Kill copies.
 const segmentBytes = "64KiB"
 
+// reserveBytes is the reserve of a disk. Kill also copies the part of it that is a file.
+const reserveBytes = 64 << 10
+
 // Host is the computer of a node.
 type Host struct {
 	*server.Node // nil while it is not running
@@ -114,6 +117,7 @@ func (h *Host) tryStart() error {
 		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.dir()}}},
 		Store:      server.Plugin{Options: map[string]string{"segment": segmentBytes}},
 		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
+		DiskReserve: reserveBytes,
 	}
 	if c.script != "" {
 		config.Machine.Options = map[string]string{"script": c.script}

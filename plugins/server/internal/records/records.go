@@ -18,7 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// Config describes a node and its data directory. All fields are required.
+// Config describes a node and its data directory. All fields but MakeRoom are required.
 type Config struct {
 	FS      vfs.FS
 	Dir     string // the data directory, which exists and is locked
@@ -27,6 +27,9 @@ type Config struct {
 	Store   string // the name of the plugin
 	Machine string // the name of the plugin
 	Log     *slog.Logger
+
+	// MakeRoom is called after a write has found the disk full. It reports whether it has freed space.
+	MakeRoom func() bool
 }
 
 func (c Config) storeDir() string { return filepath.Join(c.Dir, c.Store) }
@@ -39,8 +42,9 @@ type Records struct {
 	store string      // directory of the store's files, if it has any
 	files *storeFiles // those that the store uses
 
-	machine string // the name of the running machine
-	log     *slog.Logger
+	machine  string // the name of the running machine
+	log      *slog.Logger
+	makeRoom func() bool // may be nil
 
 	mu    sync.Mutex
 	owner nodedir.Identity
@@ -57,7 +61,7 @@ type Records struct {
 // core.ErrCorrupt.
 func Open(c Config) (*Records, error) {
 	r := &Records{fs: c.FS, dir: c.Dir, log: c.Log, store: c.storeDir(), held: heldFiles{}}
-	r.files, r.machine = newStoreFiles(r.store), c.Machine
+	r.files, r.machine, r.makeRoom = newStoreFiles(r.store), c.Machine, c.MakeRoom
 	var err error
 	if r.owner, err = claim(c); err != nil {
 		return nil, err
@@ -78,8 +82,12 @@ func Open(c Config) (*Records, error) {
 // checks its files.
 func (r *Records) StoreFS() vfs.FS { return tracker{r.fs, r.files} }
 
-// begin is one attempt of Begin. It also records the machine. The number of the incarnation is
-// durable before any peer learns it.
+// Begin checks that the log is the one that the directory has held, numbers this incarnation, and
+// records the machine. The number is durable before any peer learns it. Errors: core.ErrCorrupt.
+func (r *Records) Begin(store core.Store, clock core.Clock) error {
+	return r.begin(store, time.Unix(0, clock.Wall()))
+}
+
 func (r *Records) begin(store core.Store, now time.Time) error {
 	err := r.runs.Check(store, r.dir, r.owner)
 	if err != nil {
@@ -122,7 +130,7 @@ func (r *Records) next(now time.Time) nodedir.Runs {
 
 // save writes the incarnations. The caller holds mu.
 func (r *Records) save(next nodedir.Runs) error {
-	err := next.Write(r.fs, r.dir)
+	err := r.withRoom(func() error { return next.Write(r.fs, r.dir) })
 	if err == nil {
 		r.runs = next
 	}
@@ -176,7 +184,7 @@ func (r *Records) renew() error {
 func (r *Records) setOwner(owner nodedir.Identity) error {
 	err := r.held.check()
 	if err == nil {
-		err = r.explained(owner.Write(r.fs, r.dir))
+		err = r.explained(r.withRoom(func() error { return owner.Write(r.fs, r.dir) }))
 	}
 	if err != nil {
 		return err

@@ -43,7 +43,8 @@ func (r *Records) SaveReplicas(list []nodedir.Replica) error {
 		err = r.setOwner(owner)
 	}
 	if err == nil {
-		err = r.explained(nodedir.Replicas{Replicas: list}.Write(r.fs, r.dir))
+		write := func() error { return nodedir.Replicas{Replicas: list}.Write(r.fs, r.dir) }
+		err = r.explained(r.withRoom(write))
 	}
 	if err == nil {
 		r.replicas.Store(&list)

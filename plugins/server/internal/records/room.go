@@ -1,7 +1,7 @@
 package records
 
 import (
-	"context"
+	"errors"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -11,24 +11,32 @@ import (
 // roomPeriod is the time between two attempts to write to a full disk.
 const roomPeriod = time.Second
 
-// Begin checks that the log is the one that the directory has held, and numbers this incarnation.
-// If the disk is full, it waits for space until ctx ends, because not every service manager
-// restarts a node that exits. Errors: core.ErrCorrupt.
-func (r *Records) Begin(ctx context.Context, store core.Store, clock core.Clock) error {
-	err := r.begin(store, time.Unix(0, clock.Wall()))
-	if !vfs.IsFull(err) {
-		return err
-	}
-	r.log.Error("the disk is full: the node starts as soon as there is room", "err", err)
-	ticker := time.NewTicker(roomPeriod)
-	defer ticker.Stop()
-	for vfs.IsFull(err) {
-		select {
-		case <-ctx.Done():
-			return err
-		case <-ticker.C:
-			err = r.begin(store, time.Unix(0, clock.Wall()))
-		}
+// withRoom calls write, and once more if the disk was full and Config.MakeRoom has freed space.
+func (r *Records) withRoom(write func() error) error {
+	err := write()
+	if err != nil && vfs.IsFull(err) && r.makeRoom != nil && r.makeRoom() {
+		return write()
 	}
 	return err
+}
+
+// writeWithRoom is withRoom for the store, which can only repeat a write after core.ErrFull.
+func (s *Store) writeWithRoom(batch []core.Update) error {
+	err := s.disk.write(s.Store, batch)
+	if makeRoom := s.records.makeRoom; errors.Is(err, core.ErrFull) && makeRoom != nil && makeRoom() {
+		return s.disk.write(s.Store, batch)
+	}
+	return err
+}
+
+// ReservedBytes returns the free space without which the store does not write.
+func (s *Store) ReservedBytes() int64 {
+	if own, ok := s.Store.(interface{ ReservedBytes() int64 }); ok {
+		return own.ReservedBytes()
+	}
+	if _, waits := s.Store.(core.RoomStore); waits {
+		return 0
+	}
+	_, size := s.disk.space(s.disk.dir)
+	return int64(min(reserveBytes, size/reserveShare))
 }

@@ -24,7 +24,7 @@ func (r *Records) Wrap(store core.Store) *Store {
 func (s *Store) Write(batch []core.Update) error {
 	err := s.records.beforeWrite(batch)
 	if err == nil {
-		err = s.disk.write(s.Store, batch)
+		err = s.writeWithRoom(batch)
 	}
 	if err == nil {
 		s.records.afterWrite(batch)

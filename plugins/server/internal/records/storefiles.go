@@ -40,6 +40,12 @@ type tracker struct {
 // Tracked implements vfs.Tracker.
 func (t tracker) Tracked() vfs.FS { return t.files }
 
+// Space passes on vfs.SpaceOf.
+func (t tracker) Space(dir string) (free, size uint64) { return vfs.SpaceOf(t.FS, dir) }
+
+// Space passes on vfs.SpaceOf.
+func (s *storeFiles) Space(dir string) (free, size uint64) { return vfs.SpaceOf(s.FS, dir) }
+
 // Create implements vfs.FS.
 func (s *storeFiles) Create(path string) (vfs.File, error) {
 	s.mu.Lock()

@@ -69,6 +69,13 @@ func admitChange(data []byte) *core.Failure {
 	return nil
 }
 
+// CommandIn returns the machine's command in a request that Admit has admitted, and whether it is a
+// command. The opening and the end of a session have an empty one.
+func CommandIn(kind core.RequestKind, data []byte) (command []byte, ok bool) {
+	command, ok, _ = commandIn(kind, data)
+	return command, ok
+}
+
 // commandIn returns the machine's command in a request, and whether there is one. It refuses a key
 // in a RequestSession, which leaders of earlier versions would append to the log.
 func commandIn(kind core.RequestKind, data []byte) (command []byte, ok bool, f *core.Failure) {

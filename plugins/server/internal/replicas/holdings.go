@@ -50,6 +50,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	}
 	status := core.NodeStatus{Groups: []core.GroupStatus{g}}
 	r.AddStatus(&status)
+	s.config.AddSpace(&status.Groups[0])
 	return directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),

@@ -44,6 +44,8 @@ type Config struct {
 	Meter func(core.GroupID, *scripting.Machine)
 	// Status returns the status of the node with the group of one replica.
 	Status func(*Replica) core.NodeStatus
+	// AddSpace adds what is known of the disks to the status of a replica.
+	AddSpace func(*core.GroupStatus)
 	// BackupStatus describes the scheduled backups of a group, or returns nil.
 	BackupStatus func(core.GroupID) *core.BackupStatus
 	// AskReport passes data to Set.AnswerReport on another node.

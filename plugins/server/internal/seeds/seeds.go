@@ -42,7 +42,7 @@ type Config struct {
 	Store      core.Store
 	Snapshots  core.Snapshots
 	NewMachine func(core.GroupID) (core.StateMachine, error) // without a script
-	FreeBytes  func() (n int64, isKnown bool)                // of the disk
+	FreeBytes  func() (n int64, isKnown bool)                // of the disk, beyond its reserve
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
 }
 

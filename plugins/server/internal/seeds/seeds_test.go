@@ -55,7 +55,7 @@ func TestUploadsHaveLimitsAndExpire(t *testing.T) {
 		}
 		<-time.After(patience)
 		wantError(t, "in time", k.Upload("ann", 1, 4, []byte("e")), "")
-		free = reserveBytes
+		free = 0
 		wantError(t, "a full disk", k.Upload("ann", 2, 1, []byte("b")), "bytes free")
 		<-time.After(time.Second)
 		err = k.Sweep(new(directory.Directory))

@@ -17,10 +17,6 @@ const (
 	maxPieceBytes  = 1 << 20  // of one request
 	maxUploadBytes = 64 << 30 // of one backup
 
-	// reserveBytes stay free on the disk, in addition to room for the snapshots that the uploads
-	// become.
-	reserveBytes = 64 << 20
-
 	uploadSuffix = ".upload"
 )
 
@@ -77,12 +73,13 @@ func (k *Keeper) append(stream uint64, u *upload, data []byte) error {
 	if u.size+int64(len(data)) > maxUploadBytes {
 		return fmt.Errorf("it has more than %d bytes", int64(maxUploadBytes))
 	}
-	needed := reserveBytes + 2*int64(len(data))
+	needed := 2 * int64(len(data)) // each upload also becomes a snapshot
 	for _, other := range k.uploads {
 		needed += other.size
 	}
 	if free, isKnown := k.config.FreeBytes(); isKnown && free < needed {
-		return fmt.Errorf("the disk of the node has %d bytes free, want %d", free, needed)
+		return fmt.Errorf("the disk of the node has %d bytes free beyond its reserve, want %d; free "+
+			"some space, or restore through another node", free, needed)
 	}
 	if err := vfs.OS().MkdirAll(k.config.Dir); err != nil {
 		return err

@@ -1,0 +1,22 @@
+-- shelf: keys and values for the checker of full disks. Nothing but its effect shows which command
+-- deletes.
+
+local items = state.map("items")
+local discarded = state.value("discarded", 0)
+
+return {
+  name = "shelf",
+  version = 1,
+
+  commands = {
+    stow = function(key, value) items:set(key, value) end,
+    discard = function(key)
+      items:delete(key)
+      discarded:set(discarded:get() + 1)
+    end,
+  },
+
+  queries = {
+    get = function(key) return items:get(key) end,
+  },
+}

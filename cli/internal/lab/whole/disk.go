@@ -1,0 +1,234 @@
+package whole
+
+import (
+	"io/fs"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
+)
+
+// blockBytes is the unit in which a disk gives out space.
+const blockBytes = 4 << 10
+
+// disk is a disk with a size. It outlives the processes of its node.
+type disk struct {
+	size    int64
+	outside atomic.Int64  // bytes that other programs use
+	delay   time.Duration // most writes of the log and syncs of snapshots take up to this long
+}
+
+// volume is a disk as one process sees it: a server.Config.StoreFS that stands for the whole disk.
+// The files are real, and volume counts their blocks. A removed file counts as free at once.
+type volume struct {
+	vfs.FS
+	disk *disk
+
+	mu     sync.Mutex
+	random *rand.Rand
+	files  map[string]*extent // by path
+	used   int64
+}
+
+// extent is the space of a file.
+type extent struct {
+	bytes     int64
+	isRemoved bool
+}
+
+// mount returns the volume for a process whose data directory is dir.
+func (d *disk) mount(dir string, seed uint64) *volume {
+	v := &volume{
+		FS: vfs.OS(), disk: d, random: rand.New(rand.NewPCG(seed, 0)), files: map[string]*extent{},
+	}
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // it may not exist
+		if err == nil && !e.IsDir() {
+			size, _ := v.FS.Size(path)
+			v.files[path] = &extent{bytes: inBlocks(size)}
+			v.used += inBlocks(size)
+		}
+		return err
+	})
+	return v
+}
+
+func inBlocks(bytes int64) int64 { return (bytes + blockBytes - 1) / blockBytes * blockBytes }
+
+// Space is vfs.Space for this disk.
+func (v *volume) Space(string) (free, size uint64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return uint64(v.free()), uint64(v.disk.size)
+}
+
+func (v *volume) free() int64 { return max(v.disk.size-v.disk.outside.Load()-v.used, 0) }
+
+// fill lets another program take all free space.
+func (v *volume) fill() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.disk.outside.Add(v.free())
+}
+
+// Create implements vfs.FS.
+func (v *volume) Create(path string) (vfs.File, error) {
+	f, err := v.FS.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	v.replace(path, new(extent))
+	return v.wrap(path, f), nil
+}
+
+// OpenReadWrite implements vfs.FS.
+func (v *volume) OpenReadWrite(path string) (vfs.File, error) {
+	f, err := v.FS.OpenReadWrite(path)
+	if err != nil {
+		return nil, err
+	}
+	return v.wrap(path, f), nil
+}
+
+// Remove implements vfs.FS.
+func (v *volume) Remove(path string) error {
+	err := v.FS.Remove(path)
+	if err == nil {
+		v.replace(path, nil)
+	}
+	return err
+}
+
+// Rename implements vfs.FS.
+func (v *volume) Rename(from, to string) error {
+	if err := v.FS.Rename(from, to); err != nil {
+		return err
+	}
+	v.mu.Lock()
+	moved := v.files[from]
+	delete(v.files, from)
+	v.mu.Unlock()
+	v.replace(to, moved)
+	return nil
+}
+
+// replace frees the space of a path, and gives the path to another file, or to none.
+func (v *volume) replace(path string, next *extent) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if old := v.files[path]; old != nil {
+		v.used, old.isRemoved = v.used-old.bytes, true
+	}
+	if delete(v.files, path); next != nil {
+		v.files[path] = next
+	}
+}
+
+func (v *volume) wrap(path string, f vfs.File) vfs.File {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.files[path] == nil {
+		v.files[path] = new(extent)
+	}
+	return &sizedFile{f, v, v.files[path], path}
+}
+
+// wait lets the time of a write pass. One write in 64 takes ten times as long. The caller must
+// not hold a mutex that others may wait for, or virtual time would stand still.
+func (v *volume) wait() {
+	v.mu.Lock()
+	d := time.Duration(v.random.Int64N(int64(v.disk.delay) + 1))
+	if v.random.IntN(64) == 0 {
+		d *= 10
+	}
+	v.mu.Unlock()
+	time.Sleep(d)
+}
+
+// sizedFile is a file of a volume that is open for writing.
+type sizedFile struct {
+	vfs.File
+	volume *volume
+	extent *extent
+	path   string
+}
+
+// WriteAt implements vfs.File.
+func (f *sizedFile) WriteAt(p []byte, off int64) (int, error) {
+	if err := f.grow(off + int64(len(p))); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(p, off)
+}
+
+// Preallocate implements vfs.File.
+func (f *sizedFile) Preallocate(off, n int64) error {
+	if err := f.grow(off + n); err != nil {
+		return err
+	}
+	return f.File.Preallocate(off, n)
+}
+
+// Sync implements vfs.File. The time of the log's syncs passes in slowStore.
+func (f *sizedFile) Sync() error {
+	if strings.HasSuffix(filepath.Dir(f.path), "snapshots") {
+		f.volume.wait()
+	}
+	return f.File.Sync()
+}
+
+func (f *sizedFile) grow(size int64) error {
+	v := f.volume
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch more := inBlocks(size) - f.extent.bytes; {
+	case more <= 0 || f.extent.isRemoved:
+	case more > v.free():
+		return &fs.PathError{Op: "write", Path: f.path, Err: syscall.ENOSPC}
+	default:
+		v.used, f.extent.bytes = v.used+more, f.extent.bytes+more
+	}
+	return nil
+}
+
+// slowOptions are the options of the store slow, which is another store on a volume.
+type slowOptions struct {
+	Store string `help:"the store that keeps the log"`
+}
+
+func init() { plugins.RegisterStore("slow", openSlowStore) }
+
+// slowStore is a store whose writes take the time of its volume.
+type slowStore struct {
+	core.RoomStore
+	volume *volume
+}
+
+func openSlowStore(e plugins.Env, o slowOptions) (core.Store, error) {
+	options := map[string]map[string]string{"wal": {"segment": segmentBytes}}[o.Store]
+	store, err := plugins.OpenStore(o.Store, e, options)
+	if err != nil {
+		return nil, err
+	}
+	return slowStore{store.(core.RoomStore), e.FS.(*volume)}, nil
+}
+
+// Write implements core.Store.
+func (s slowStore) Write(batch []core.Update) error {
+	s.volume.wait()
+	return s.RoomStore.Write(batch)
+}
+
+// ReservedBytes returns the free space that the store needs for itself.
+func (s slowStore) ReservedBytes() int64 {
+	if r, ok := s.RoomStore.(interface{ ReservedBytes() int64 }); ok {
+		return r.ReservedBytes()
+	}
+	return 0
+}

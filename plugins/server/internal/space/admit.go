@@ -1,0 +1,139 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// waitRounds is how long commands get core.ErrBusy while compacting may still make room for them.
+const waitRounds = 10
+
+// youngRounds is how long the members of a new group may be others than its view has.
+const youngRounds = 3
+
+// maxUnknownBytes bounds the commands that may be deletions, of a machine that is no Machine.
+const maxUnknownBytes = 256
+
+// Machine is a state machine that tells deletions from growth; *scripting.Machine is one.
+type Machine interface {
+	Size() (bytes, limit int64)
+	WatchGrowth(on bool)
+	ExpectedGrowth(command []byte) int
+}
+
+// Command is a request that would become an entry.
+type Command struct {
+	Group   core.GroupID
+	Name    string // of the machine; empty: core.DefaultMachine
+	Machine core.StateMachine
+	Data    []byte // for the machine; empty: it opens or closes a session
+	Bytes   int    // of the whole request
+}
+
+func (c *Command) effect() effect {
+	switch m, isKnown := c.Machine.(Machine); {
+	case len(c.Data) == 0:
+		return shrinks // a client needs a session to delete
+	case isKnown:
+		return effect(m.ExpectedGrowth(c.Data))
+	case len(c.Data) <= maxUnknownBytes:
+		return keeps
+	}
+	return grows
+}
+
+// meter counts the bytes of this round and the one before, which reports may not show yet.
+type meter struct {
+	round       int
+	now, before int64
+}
+
+func (m *meter) recent(round int) int64 {
+	if round != m.round {
+		if m.before = m.now; round != m.round+1 {
+			m.before = 0
+		}
+		m.round, m.now = round, 0
+	}
+	return m.now + m.before
+}
+
+// IsCounting reports whether Admit has to be called. It is false while all disks have plenty of
+// room.
+func (k *Keeper) IsCounting() bool { return k.view.Load() != nil }
+
+// Admit returns why a leader must keep a command out of the log, or nil. One goroutine calls it at
+// a time.
+func (k *Keeper) Admit(c Command) *core.Failure {
+	v := k.view.Load()
+	if v == nil {
+		return nil
+	}
+	g, n := v.groups[c.Group], int64(c.Bytes+core.EntryOverhead)
+	if g == nil { // it was opened in this round
+		return busy()
+	}
+	size, _ := g.sizeAt(v.round)
+	d := demand{grows, size + g.admitted.recent(v.round) + n, k.admitted.recent(v.round) + n}
+	if v.round < g.openedAt+youngRounds && !v.fitsAnywhere(d) {
+		return busy()
+	}
+	full := v.lacking(g, d)
+	if full == nil {
+		if g.isWaiting = false; n >= g.refused.Load() && g.refused.Load() != 0 {
+			g.refused.Store(0)
+		}
+	} else if d.effect = c.effect(); d.effect != grows && v.lacking(g, d) == nil {
+		// It may grow the state after all. By the time that a unit of them has run, that is known.
+		if tried := g.tried.recent(v.round); tried > 0 && tried+n > full.unit() {
+			return busy()
+		}
+		g.tried.now, full = g.tried.now+n, nil
+	}
+	if full == nil {
+		g.admitted.now, k.admitted.now = g.admitted.now+n, k.admitted.now+n
+		return nil
+	}
+	if !g.isWaiting {
+		g.isWaiting, g.waitingAt = true, v.round
+	}
+	// At best, the next snapshot frees the log.
+	atBest := demand{d.effect, g.least + size - g.size + n, n - max(g.used-g.least, 0)}
+	asReported := demand{d.effect, size + n, n}
+	if v.lacking(g, asReported) == nil ||
+		v.lacking(g, atBest) == nil && v.round-g.waitingAt < waitRounds {
+		return busy()
+	}
+	g.refused.Store(n)
+	g.refusedAt.Store(int64(v.round))
+	return refusal(cmp.Or(c.Name, core.DefaultMachine), g, v.lacking(g, asReported), asReported)
+}
+
+func busy() *core.Failure { return &core.Failure{Code: engine.CodeBusy} }
+
+// refusal explains a demand that does not fit into a room.
+func refusal(machine string, g *group, r *room, d demand) *core.Failure {
+	remedy := fmt.Sprintf("Delete keys, or free space on node %d", r.node)
+	switch {
+	case machine == core.DefaultMachine || g.size < r.used/4:
+		remedy += ", or drop or move another machine: raft-client cluster why"
+	default:
+		remedy += fmt.Sprintf("; or add a node and move the machine: raft-client cluster drain %d; or "+
+			"drop it: raft-client machine drop %s", r.node, quote.Shell(machine))
+	}
+	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
+		"machine %s (%s) cannot grow: the disk of node %d has %s free, and must keep %s of space for a "+
+			"snapshot and its reserve. The command was not executed. %s", machine, inUnits(g.size),
+		r.node, inUnits(r.free), inUnits(r.needs(d.effect, d.size)+d.written), remedy)}
+}
+
+func inUnits(bytes int64) string {
+	if bytes < 1<<20 {
+		return fmt.Sprint(bytes>>10, " KiB")
+	}
+	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+}

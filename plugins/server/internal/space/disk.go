@@ -1,0 +1,131 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// The files that keep space free. Their content does not matter.
+const (
+	ballastName = "reserve"
+	starterName = "reserve.start" // is only removed for the files that each start writes
+
+	starterBytes = 32 << 10
+)
+
+// Disk is the disk of a data directory, with its ballast. Its methods may be called from several
+// goroutines.
+type Disk struct {
+	fs      vfs.FS
+	dir     string
+	reserve int64 // zero: the default
+	log     *slog.Logger
+
+	forStore atomic.Int64 // see SetStoreReserve
+	held     atomic.Int64 // the size of the ballast
+
+	mu         sync.Mutex // held while the files change
+	hasStarter bool
+}
+
+// OpenDisk returns the disk of a data directory, which is locked. If the disk is too full for a
+// start, it removes the ballast. A zero reserve is the default.
+func OpenDisk(fsys vfs.FS, dir string, reserve int64, log *slog.Logger) *Disk {
+	d := &Disk{fs: fsys, dir: dir, reserve: reserve, log: log}
+	held, _ := fsys.Size(d.path(ballastName)) // zero after an error, and restock replaces the file
+	d.held.Store(held)
+	if free, size := d.Space(); size > 0 && free < held {
+		d.Release()
+	}
+	if free, size := d.Space(); size > 0 && free < starterBytes {
+		_ = fsys.Remove(d.path(starterName)) // or the start fails, and says why
+	}
+	starter, _ := fsys.Size(d.path(starterName))
+	d.hasStarter = starter == starterBytes
+	return d
+}
+
+func (d *Disk) path(name string) string { return filepath.Join(d.dir, name) }
+
+// Space returns the free bytes of the file system, and its size. Zeros mean unknown.
+func (d *Disk) Space() (free, size int64) {
+	f, s := vfs.SpaceOf(d.fs, d.dir)
+	return int64(min(f, maxReported)), int64(min(s, maxReported))
+}
+
+// SetStoreReserve sets the free space without which the store does not write.
+func (d *Disk) SetStoreReserve(bytes int64) { d.forStore.Store(bytes) }
+
+// Reserve returns the reserve of a disk of this size.
+func (d *Disk) Reserve(size int64) int64 {
+	return cmp.Or(d.reserve, min(size/reserveShare, maxDefaultReserve))
+}
+
+// Spare returns the free bytes beyond the reserve, and whether they are known.
+func (d *Disk) Spare() (bytes int64, isKnown bool) {
+	r := d.measure()
+	return max(r.free-r.reserve, 0), r.size > 0
+}
+
+// measure returns the room, without the fields that depend on the machines.
+func (d *Disk) measure() room {
+	free, size := d.Space()
+	free = max(free+d.held.Load()-d.forStore.Load(), 0)
+	return room{free: free, size: size, reserve: d.Reserve(size), writesTwice: d.forStore.Load() > 0}
+}
+
+// Release removes the ballast, and reports whether there was one. It is called after a write has
+// found the disk full, and not earlier, because a program that fills the disk would take the space.
+func (d *Disk) Release() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.held.Load() == 0 {
+		return false
+	}
+	err := d.fs.Remove(d.path(ballastName))
+	d.log.Warn("the disk is full: the node uses the space that it had set aside",
+		"bytes", d.held.Swap(0), "err", err)
+	return true
+}
+
+// tend creates the ballast once there is room. For a store that cannot wait for space, it removes
+// the ballast in advance.
+func (d *Disk) tend(r room) error {
+	forStore := d.forStore.Load()
+	if forStore > 0 && r.free-d.held.Load() < r.unit() {
+		d.Release()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	want := 4*r.unit() + forStore
+	if r.size == 0 || d.held.Load() == want && d.hasStarter || r.free < r.reserve+want {
+		return nil
+	}
+	d.held.Store(0)
+	err := d.allocate(starterName, starterBytes)
+	if d.hasStarter = err == nil; err == nil {
+		err = d.allocate(ballastName, want)
+	}
+	if err == nil {
+		d.held.Store(want)
+	}
+	return err
+}
+
+// allocate replaces a file by one of this size. It needs no sync: a start makes it again.
+func (d *Disk) allocate(name string, bytes int64) error {
+	f, err := d.fs.Create(d.path(name))
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(f.Preallocate(0, bytes), f.Close()); err != nil {
+		return errors.Join(err, d.fs.Remove(d.path(name)))
+	}
+	return nil
+}

@@ -1,0 +1,20 @@
+// Package space keeps a reserve on the disk of a node, so that no machine takes the disk from the
+// others, and a full disk can be freed by commands.
+//
+// A machine needs free space for its next snapshot, which is written beside the old one before the
+// log shrinks. Its size is the estimate of that snapshot; see newGroup. With the reserve
+// R, and the unit u = min(R/16, 4 MiB), what goes on depends on the free space:
+//
+//	at least                     what needs it
+//	2·size + 2R                  compacting at the usual pace
+//	size + min(R, 3u + 4·size)   growth of a machine
+//	R/2                          its commands that neither grow nor shrink the state
+//	2u                           deletions, sessions, timers, snapshots
+//	u                            commands of named machines that a follower stores
+//	nothing                      elections, reads, changes of directory, users and members
+//
+// So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk
+// is full, counts as free.
+//
+// Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses.
+package space

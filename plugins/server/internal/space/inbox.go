@@ -1,0 +1,77 @@
+package space
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Inbox returns an inbox that keeps reports, drops the messages that the disk has no room for, and
+// passes all others to next. The log is shared, so a write that waits for space would stop all
+// machines. Leaders refuse commands much earlier, unless they run an earlier version, this node is
+// catching up, or other programs have filled its disk.
+func (k *Keeper) Inbox(next core.Inbox) core.Inbox { return inbox{next, k} }
+
+type inbox struct {
+	core.Inbox
+	keeper *Keeper
+}
+
+// Deliver implements core.Inbox.
+func (in inbox) Deliver(msgs []core.Message) int {
+	v, from := in.keeper.view.Load(), 0
+	for i := range msgs {
+		if m := &msgs[i]; (m.Term != 0 || !in.keeper.hear(m)) && (v == nil || in.keeper.fits(v, m)) {
+			continue
+		}
+		if from < i {
+			if from += in.Inbox.Deliver(msgs[from:i]); from < i {
+				return from
+			}
+		}
+		from = i + 1
+	}
+	if from < len(msgs) {
+		from += in.Inbox.Deliver(msgs[from:])
+	}
+	return from
+}
+
+// hear keeps a report of a member, and reports whether the message is a report.
+func (k *Keeper) hear(m *core.Message) bool {
+	r, isReport := decodeReport(m)
+	if !isReport || m.From == k.config.Node {
+		return isReport
+	}
+	if _, isMember := k.config.Address(m.From); isMember {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.reports[m.From] = heard{r, reportRounds}
+	}
+	return true
+}
+
+// fits reports whether the disk has room for what a message brings. The entries of the default
+// group always pass: they include the drop of a machine.
+func (k *Keeper) fits(v *view, m *core.Message) bool {
+	own, fits := v.rooms[v.self], true
+	switch {
+	case own == nil:
+	case m.Kind == core.MsgSnapshotChunk && m.Snapshot != nil:
+		fits = own.free-m.Snapshot.Size >= own.snapshotFloor(m.Snapshot.Size)
+	case m.Kind == core.MsgAppend && m.Group != core.DefaultGroup &&
+		slices.ContainsFunc(m.Entries, isCommand):
+		n := int64(m.Size())
+		if fits = own.free-v.received.Add(n) >= own.unit(); !fits {
+			v.received.Add(-n)
+		}
+	}
+	if !fits {
+		k.declined.Store(uint64(m.Group))
+	}
+	return fits
+}
+
+func isCommand(e core.Entry) bool {
+	return e.Kind == core.EntryCommand || e.Kind == core.EntrySession
+}

@@ -1,0 +1,247 @@
+package space
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+const (
+	// period is the length of a round, in which the disk is measured once.
+	period = 200 * time.Millisecond
+	// reportRounds is how long a report holds, and how long a node may be silent and still count.
+	reportRounds = 10
+	// refusalRounds is how long a refusal counts; see group.sizeAt.
+	refusalRounds = 300
+	// calmRounds is the distance between two looks at the machines while there is plenty of room.
+	calmRounds = 5
+	// plentyBytes is more than a node writes in calmRounds. A node with that much room beyond what
+	// it needs sends no reports, and counts no commands.
+	plentyBytes = 2 << 30
+
+	// A machine that lacks room takes a snapshot for any new entry, but pauses in between: for
+	// minPauseRounds, and another round for each pauseBytes of its last snapshot.
+	minPauseRounds = 10
+	pauseBytes     = 4 << 20
+	// maxExtraSnapshots bounds those that begin in one round.
+	maxExtraSnapshots = 4
+)
+
+// Node is what a Keeper needs of a *node.Node.
+type Node interface {
+	DiskUses() []engine.DiskUse
+	Relieve([]engine.Relief)
+	StatusOf(core.GroupID) core.NodeStatus
+}
+
+// Config describes the node of a Keeper. All fields are required.
+type Config struct {
+	Node      core.NodeID
+	Log       *slog.Logger
+	Disk      *Disk
+	Snapshots *Snapshots
+
+	// Address returns the address of a member of the cluster. It must not block.
+	Address func(core.NodeID) (core.Addr, bool)
+	// Machine returns the machine of a group, or nil if it is not open or not a Machine.
+	Machine func(core.GroupID) Machine
+}
+
+// Keeper measures the disk, makes the replicas compact their logs in time, and exchanges reports
+// with the other nodes. Its methods may be called from several goroutines.
+type Keeper struct {
+	config   Config
+	view     atomic.Pointer[view] // nil: all nodes have plenty of room
+	declined atomic.Uint64        // the last group whose message found no room; zero: none
+	admitted meter                // all commands; only for Admit
+
+	mu      sync.Mutex
+	reports map[core.NodeID]heard
+
+	// The rest belongs to the goroutine of Run.
+	node      Node
+	transport core.Transport
+	round     int
+	accounts  map[core.GroupID]*account
+	largest   int64 // the size of the largest machine
+	failure   string
+}
+
+// heard is a report, and for how many rounds it still holds.
+type heard struct {
+	room   room
+	rounds int
+}
+
+// New returns a Keeper, which admits everything until Start.
+func New(c Config) *Keeper { return &Keeper{config: c, reports: map[core.NodeID]heard{}} }
+
+// Start connects the Keeper to a node that has started, and measures the disk for the first time.
+func (k *Keeper) Start(n Node, t core.Transport) {
+	k.node, k.transport = n, t
+	k.step()
+}
+
+// Run continues after Start until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	ticker := time.NewTicker(period)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			k.round++
+			k.step()
+		}
+	}
+}
+
+// step is one round.
+func (k *Keeper) step() {
+	own := k.config.Disk.measure()
+	own.node = k.config.Node
+	k.logTrouble(k.config.Disk.tend(own))
+	own.free += k.config.Snapshots.passing()
+	rooms, before := k.ageReports(), k.view.Load()
+	if before == nil && len(rooms) == 0 && k.hasPlenty(&own) && k.round%calmRounds != 0 {
+		return
+	}
+	uses := k.node.DiskUses()
+	v := k.newView(&own, rooms, uses)
+	if own.size > 0 && (own.isShort || !k.hasPlenty(&own)) {
+		rooms[own.node] = &own
+		k.report(&own, uses)
+	}
+	if len(rooms) == 0 && before == nil {
+		return
+	}
+	k.node.Relieve(k.reliefs(v, &own, uses))
+	if len(rooms) == 0 {
+		v = nil
+	}
+	k.view.Store(v)
+}
+
+func (k *Keeper) hasPlenty(own *room) bool {
+	return own.size == 0 || own.free > 2*own.reserve+2*k.largest+plentyBytes
+}
+
+// logTrouble logs why the ballast cannot be made, and messages that found no room.
+func (k *Keeper) logTrouble(err error) {
+	const every = 50 // rounds
+	if err != nil && err.Error() != k.failure {
+		k.failure = err.Error()
+		k.config.Log.Warn("the node cannot set space aside for a full disk", "err", err)
+	}
+	if k.round%every != 0 {
+		return
+	}
+	if g := k.declined.Swap(0); g != 0 {
+		k.config.Log.Error("the disk has no room for the leader's entries or snapshot: this replica "+
+			"falls behind", "group", core.GroupID(g))
+	}
+}
+
+// ageReports returns the rooms of the other nodes that have recently reported.
+func (k *Keeper) ageReports() map[core.NodeID]*room {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.reports, func(_ core.NodeID, h heard) bool { return h.rounds == 0 })
+	rooms := map[core.NodeID]*room{}
+	for id, h := range k.reports {
+		rooms[id], k.reports[id] = &h.room, heard{h.room, h.rounds - 1}
+	}
+	return rooms
+}
+
+// newView returns the view of this round, and completes own.
+func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.DiskUse) *view {
+	v := &view{
+		self: own.node, round: k.round, rooms: rooms, silent: map[core.NodeID]bool{},
+		groups: make(map[core.GroupID]*group, len(uses)),
+	}
+	accounts, logs := make(map[core.GroupID]*account, len(uses)), int64(0)
+	k.largest = 0
+	for _, u := range uses {
+		a := k.accounts[u.Group]
+		if a == nil {
+			a = &account{openedAt: k.round, snapshotAt: k.round - minPauseRounds}
+		}
+		g := newGroup(a, &u, k.config.Machine(u.Group), k.config.Snapshots.leastSize(u.Group))
+		v.groups[u.Group], accounts[u.Group] = g, a
+		own.used, logs = own.used+g.used, logs+u.LogBytes
+		k.largest = max(k.largest, g.size, g.state/2)
+	}
+	k.accounts = accounts
+	own.isShort = own.size > 0 && (own.free < 2*own.reserve+2*k.largest || logs > own.size/8)
+	if own.isShort || len(rooms) > 0 {
+		for _, p := range k.node.StatusOf(core.DefaultGroup).Peers {
+			v.silent[p.Node] = p.HeardMS < 0 || p.HeardMS > reportRounds*period.Milliseconds()
+		}
+	}
+	return v
+}
+
+// report sends the room to the nodes that share a machine with this one.
+func (k *Keeper) report(own *room, uses []engine.DiskUse) {
+	told := map[core.NodeID]bool{own.node: true}
+	for _, u := range uses {
+		for _, m := range u.Members {
+			if told[m.ID] {
+				continue
+			}
+			told[m.ID] = true
+			if addr, ok := k.config.Address(m.ID); ok {
+				k.transport.Send(addr, []core.Message{own.report(m.ID)})
+			}
+		}
+	}
+}
+
+// reliefs returns what each replica is to do in this round.
+func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Relief {
+	list, extra := make([]engine.Relief, len(uses)), 0
+	for i, u := range uses {
+		g, r := v.groups[u.Group], &list[i]
+		isShort := v.isShort(g)
+		if g.machine != nil {
+			g.machine.WatchGrowth(isShort)
+		}
+		*r = engine.Relief{Group: u.Group, IsShort: own.isShort, Bar: u.Leader != 0 && v.bars(g)}
+		if !isShort || u.LogBytes == 0 {
+			continue
+		}
+		isWorth := u.LogBytes >= max(u.SnapshotBytes/4, own.unit()/4) || g.hasDrifted(own.unit())
+		isLow := v.isLow(g) || own.isShort && own.free < 3*own.reserve/2+k.largest
+		isRested := k.round-g.snapshotAt >= minPauseRounds+int(g.size/pauseBytes)
+		switch hasFailed := k.config.Snapshots.leastSize(u.Group) > 0; {
+		case isWorth && !hasFailed && (own.isShort || g.hasDrifted(own.unit())):
+			r.Snapshot, g.snapshotAt = true, k.round
+		case (isLow || isWorth && own.isShort) && isRested && extra < maxExtraSnapshots:
+			r.Snapshot, g.snapshotAt = true, k.round
+			extra++
+		}
+		r.Checkpoint = u.LogBytes >= own.unit()/4 || r.Snapshot || k.round%minPauseRounds == 0
+	}
+	return list
+}
+
+// AddStatus adds what the Keeper knows to the status of a replica.
+func (k *Keeper) AddStatus(s *core.GroupStatus) {
+	v := k.view.Load()
+	if v == nil || v.groups[s.Group] == nil {
+		return
+	}
+	g := v.groups[s.Group]
+	size, n := g.sizeAt(v.round)
+	if r := v.lacking(g, demand{grows, size + n, n}); r != nil {
+		s.FullNode = r.node
+	}
+}

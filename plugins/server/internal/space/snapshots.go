@@ -1,0 +1,141 @@
+package space
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// settleTime is how long a committed snapshot is expected to replace an older one and a log.
+const settleTime = 5 * time.Second
+
+// Snapshots are core.Snapshots that leave room for the log: a body that does not fit fails before
+// the disk is full.
+type Snapshots struct {
+	core.Snapshots
+	disk *Disk
+
+	mu     sync.Mutex
+	newest map[core.GroupID]attempt
+}
+
+// attempt is the newest body of a group, until it has replaced the older ones.
+type attempt struct {
+	bytes     int64
+	committed time.Time // zero: not yet
+	didNotFit bool
+}
+
+// Guard returns snapshots that are on this disk as Snapshots.
+func (d *Disk) Guard(s core.Snapshots) *Snapshots {
+	return &Snapshots{Snapshots: s, disk: d, newest: map[core.GroupID]attempt{}}
+}
+
+// Create implements core.Snapshots.
+func (s *Snapshots) Create(g core.GroupID, at core.Position) (core.SnapshotWriter, error) {
+	w := &writer{snapshots: s, group: g}
+	err := w.makeRoom(0)
+	if err == nil {
+		w.SnapshotWriter, err = s.Snapshots.Create(g, at)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// Retain implements core.Snapshots.
+func (s *Snapshots) Retain(g core.GroupID, keep ...core.Position) error {
+	s.note(g, attempt{})
+	return s.Snapshots.Retain(g, keep...)
+}
+
+func (s *Snapshots) note(g core.GroupID, a attempt) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest[g] = a; a == (attempt{}) {
+		delete(s.newest, g)
+	}
+}
+
+// passing returns the bytes of the bodies that will soon have freed as much as they take.
+func (s *Snapshots) passing() (bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.newest {
+		if !a.didNotFit && (a.committed.IsZero() || time.Since(a.committed) < settleTime) {
+			bytes += a.bytes
+		}
+	}
+	return bytes
+}
+
+// leastSize returns the size that the last body of a group had when it did not fit, or zero.
+func (s *Snapshots) leastSize(g core.GroupID) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a := s.newest[g]; a.didNotFit {
+		return a.bytes
+	}
+	return 0
+}
+
+// writer writes a body, and measures the disk once for each half of a unit.
+type writer struct {
+	core.SnapshotWriter
+	snapshots        *Snapshots
+	group            core.GroupID
+	written, allowed int64
+	didNotFit        bool
+}
+
+// minAllowance is the least that a writer writes between two measurements, in bytes.
+const minAllowance = 4 << 10
+
+// makeRoom checks that n more bytes fit.
+func (w *writer) makeRoom(n int64) error {
+	d := w.snapshots.disk
+	r := d.measure()
+	w.allowed = w.written + max(n, r.unit()/2, minAllowance)
+	if floor := r.snapshotFloor(w.written + n); r.size > 0 && r.free-n < floor {
+		w.didNotFit = true
+		w.snapshots.note(w.group, attempt{bytes: max(w.written+n, 1), didNotFit: true})
+		return fmt.Errorf("no space left on the disk after %d bytes: %d are free, and %d are kept for "+
+			"the log", w.written, r.free, floor)
+	}
+	if r.size > 0 && r.free-d.held.Load()-n < r.unit() {
+		d.Release()
+	}
+	w.snapshots.note(w.group, attempt{bytes: w.written + n})
+	return nil
+}
+
+// Write implements io.Writer.
+func (w *writer) Write(p []byte) (int, error) {
+	if n := int64(len(p)); w.written+n > w.allowed {
+		if err := w.makeRoom(n); err != nil {
+			return 0, err
+		}
+	}
+	w.written += int64(len(p))
+	return w.SnapshotWriter.Write(p)
+}
+
+// Commit implements core.SnapshotWriter.
+func (w *writer) Commit() (size int64, checksum uint64, err error) {
+	var a attempt
+	if size, checksum, err = w.SnapshotWriter.Commit(); err == nil {
+		a = attempt{bytes: size, committed: time.Now()}
+	}
+	w.snapshots.note(w.group, a)
+	return size, checksum, err
+}
+
+// Abort implements core.SnapshotWriter.
+func (w *writer) Abort() {
+	if w.SnapshotWriter.Abort(); !w.didNotFit {
+		w.snapshots.note(w.group, attempt{})
+	}
+}

@@ -1,0 +1,257 @@
+package space
+
+import (
+	"encoding/hex"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/persist/memory"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+const mib = 1 << 20
+
+// fakeDisk is a disk of 64 MiB, whose reserve is 8 MiB and whose unit is 512 KiB.
+type fakeDisk struct {
+	vfs.FS
+	dir   string
+	other int64 // used by all but the ballast
+}
+
+func (d *fakeDisk) Space(string) (free, size uint64) {
+	held, _ := d.Size(d.dir + "/" + ballastName)
+	return uint64(max(64*mib-d.other-held, 0)), 64 * mib
+}
+
+// fakeNode is node 1, which leads group 2 with the voters 1, 2 and 3.
+type fakeNode struct {
+	*Keeper
+	disk     *fakeDisk
+	bytes    int64 // of the snapshot
+	silent   core.NodeID
+	relief   engine.Relief
+	messages []core.Message // sent or delivered
+}
+
+func newFakeNode(t *testing.T) *fakeNode {
+	n := &fakeNode{disk: &fakeDisk{FS: vfs.OS(), dir: t.TempDir()}}
+	log := slog.New(slog.DiscardHandler)
+	d := OpenDisk(n.disk, n.disk.dir, 0, log)
+	n.Keeper = New(Config{
+		Node: 1, Log: log, Disk: d, Snapshots: d.Guard(memory.New()),
+		Address: func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
+		Machine: func(core.GroupID) Machine { return nil },
+	})
+	n.Start(n, n)
+	n.round = youngRounds
+	return n
+}
+
+func (n *fakeNode) DiskUses() []engine.DiskUse {
+	members := []core.Member{{ID: 1, Role: core.Voter}, {ID: 2, Role: core.Voter},
+		{ID: 3, Role: core.Voter}, {ID: 4, Role: core.Learner}}
+	return []engine.DiskUse{{Group: 2, SnapshotBytes: n.bytes, Leader: 1, Members: members}}
+}
+
+func (n *fakeNode) Relieve(list []engine.Relief) { n.relief = list[0] }
+
+func (n *fakeNode) StatusOf(core.GroupID) core.NodeStatus {
+	return core.NodeStatus{Peers: []core.PeerStatus{{Node: n.silent, HeardMS: -1}}}
+}
+
+func (n *fakeNode) Send(_ core.Addr, m []core.Message) { n.Deliver(m) }
+func (n *fakeNode) Close() error                       { return nil }
+func (n *fakeNode) Unreachable(core.Addr)              {}
+
+func (n *fakeNode) Deliver(m []core.Message) int {
+	n.messages = append(n.messages, m...)
+	return len(m)
+}
+
+// next begins a round in which the nodes from 1 on have this much free space.
+func (n *fakeNode) next(free ...int64) {
+	n.disk.other = 64*mib - free[0]
+	for i, bytes := range free[1:] {
+		r := room{core.NodeID(i + 2), bytes, 64 * mib, 8 * mib, n.bytes, true, false}
+		n.Inbox(n).Deliver([]core.Message{r.report(1)})
+	}
+	n.round++
+	n.step()
+}
+
+func (n *fakeNode) admit(bytes int) *core.Failure {
+	return n.Admit(Command{Group: 2, Name: "m", Data: make([]byte, bytes), Bytes: bytes})
+}
+
+func TestWhichDiskRefusesAMachine(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		size   int64
+		free   []int64 // in MiB
+		silent core.NodeID
+		want   string // in the refusal
+		barred bool
+	}{
+		{"room for a snapshot and the reserve", 20 * mib, []int64{29, 29, 29}, 0, "", false},
+		{"own disk", 20 * mib, []int64{27, 40, 40}, 0, "node 1", false},
+		{"one follower", 20 * mib, []int64{40, 40, 27}, 0, "node 3", false},
+		{"a small machine in the reserve", 1000, []int64{3, 3, 3}, 0, "", false},
+		{"one follower filled from outside", 2 * mib, []int64{40, 1, 40}, 0, "", false},
+		{"the same, and another is down", 2 * mib, []int64{40, 1, 40}, 3, "node 2", false},
+		{"a majority filled from outside", 1000, []int64{40, 1, 1}, 0, "node 3", false},
+		{"own disk filled from outside", 2 * mib, []int64{2, 40, 40}, 0, "node 1", true},
+		{"all filled from outside", 2 * mib, []int64{2, 2, 2}, 0, "node 1", false},
+		{"no member", 20 * mib, []int64{40, 40, 40, 1}, 0, "", false},
+	} {
+		n := newFakeNode(t)
+		n.bytes, n.silent = c.size, c.silent
+		for i := range c.free {
+			c.free[i] *= mib
+		}
+		n.next(c.free...)
+		f := n.admit(1000)
+		if (f == nil) != (c.want == "") || f != nil && (f.Code != core.CodeDiskFull ||
+			!strings.Contains(f.Message, "machine m ") || !strings.Contains(f.Message, "of "+c.want)) {
+			t.Errorf("%s: got %v, want %q", c.name, f, c.want)
+		}
+		s := core.GroupStatus{Group: 2}
+		if n.AddStatus(&s); n.relief.Bar != c.barred || (s.FullNode == 0) != (f == nil) {
+			t.Errorf("%s: got %+v, and full node %d", c.name, n.relief, s.FullNode)
+		}
+	}
+}
+
+func TestCommandsBetweenTwoMeasurementsCount(t *testing.T) {
+	n := newFakeNode(t)
+	n.next(29 * mib)
+	admitted := 0
+	for ; n.admit(mib) == nil && admitted < 100; admitted++ {
+	}
+	if f := n.admit(mib); admitted != 10 || f.Code != engine.CodeBusy {
+		t.Errorf("got %d MiB and then %v, want half of 21 MiB and then busy", admitted, f)
+	}
+	n.next(29 * mib)
+	n.next(29 * mib)
+	if f := n.admit(mib); f != nil {
+		t.Errorf("got %v, although the commands took no space", f)
+	}
+}
+
+func TestCommandsThatMayBeDeletionsAreAdmittedSlowly(t *testing.T) {
+	n := newFakeNode(t)
+	n.bytes = 20 * mib
+	n.next(20 * mib)
+	admitted := 0
+	for ; n.admit(maxUnknownBytes) == nil && admitted < mib; admitted += maxUnknownBytes {
+	}
+	f := n.admit(maxUnknownBytes)
+	if admitted < mib/4 || admitted > mib/2 || f.Code != engine.CodeBusy {
+		t.Errorf("got %d bytes and then %v, want about a unit and then busy", admitted, f)
+	}
+}
+
+func TestReportOfANodeExpires(t *testing.T) {
+	n := newFakeNode(t)
+	n.bytes = 20 * mib
+	n.next(40*mib, 20*mib)
+	for range reportRounds {
+		if n.admit(1000) == nil {
+			t.Fatal("the report has expired early")
+		}
+		n.next(40 * mib)
+	}
+	if f := n.admit(1000); f != nil {
+		t.Errorf("got %v", f)
+	}
+}
+
+func TestFollowerStoresOnlyWhatFits(t *testing.T) {
+	n := newFakeNode(t)
+	n.next(2 * mib)
+	n.messages = nil
+	appendOf := func(g core.GroupID, kind core.EntryKind, round uint64) core.Message {
+		return core.Message{Kind: core.MsgAppend, Group: g, Term: 1, Round: round,
+			Entries: []core.Entry{{Kind: kind, Data: make([]byte, mib)}}}
+	}
+	chunkOf := func(size int64, round uint64) core.Message {
+		return core.Message{Kind: core.MsgSnapshotChunk, Group: 2, Term: 1, Round: round,
+			Snapshot: &core.SnapshotMeta{Size: size}}
+	}
+	taken := n.Inbox(n).Deliver([]core.Message{
+		appendOf(2, core.EntryCommand, 1), appendOf(2, core.EntrySession, 2),
+		appendOf(2, core.EntryNoop, 3), appendOf(core.DefaultGroup, core.EntryCommand, 4),
+		chunkOf(1000, 5), chunkOf(mib, 6),
+	})
+	var got []uint64
+	for _, m := range n.messages {
+		got = append(got, m.Round)
+	}
+	if want := []uint64{1, 3, 4, 5}; taken != 6 || !slices.Equal(got, want) {
+		t.Errorf("got %v of %d, want %v of 6", got, taken, want)
+	}
+}
+
+func TestSnapshotLeavesRoomForTheLog(t *testing.T) {
+	n := newFakeNode(t)
+	n.next(20 * mib)
+	s := n.config.Snapshots
+	w, err := s.Create(2, core.Position{Term: 1, Index: 1})
+	written := int64(0)
+	for err == nil && written < 64*mib {
+		if _, err = w.Write(make([]byte, mib)); err == nil {
+			written, n.disk.other = written+mib, n.disk.other+mib
+		}
+	}
+	if w.Abort(); written != 16*mib || s.leastSize(2) != 17*mib || s.passing() != 0 {
+		t.Errorf("got %d bytes, a size of %d, and %v", written, s.leastSize(2), err)
+	}
+	if n.next(20 * mib); n.admit(1000) == nil {
+		t.Error("a machine whose snapshot does not fit may grow")
+	}
+}
+
+func TestBallastIsUsedWhenNeededAndComesBack(t *testing.T) {
+	n := newFakeNode(t)
+	d := n.config.Disk
+	isHeld := func() bool { size, _ := d.fs.Size(d.path(ballastName)); return size == 2*mib }
+	if n.next(2 * mib); !isHeld() {
+		t.Fatal("there is no ballast before a write has failed")
+	}
+	if again := OpenDisk(n.disk, n.disk.dir, 0, d.log); isHeld() || again.Release() {
+		t.Fatal("a start on a full disk has left the ballast")
+	}
+	d.Release()
+	if n.next(9 * mib); isHeld() {
+		t.Error("the ballast has taken part of the reserve")
+	}
+	if n.next(11 * mib); !isHeld() {
+		t.Error("the ballast has not come back")
+	}
+}
+
+const goldenReport = "0103" + "0100000000000000" + "0200000000000000" + "0300000000000000" +
+	"0400000000000000"
+
+func TestReportHasItsFormat(t *testing.T) {
+	want := room{7, 1, 2, 3, 4, true, true}
+	m := want.report(8)
+	if got, ok := decodeReport(&m); hex.EncodeToString(m.Data) != goldenReport || got != want || !ok {
+		t.Errorf("got %x, %+v", m.Data, got)
+	}
+}
+
+func FuzzReport(f *testing.F) {
+	golden, _ := hex.DecodeString(goldenReport)
+	f.Add(golden)
+	f.Add(slices.Repeat([]byte{255}, reportBytes))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		r, _ := decodeReport(&core.Message{Kind: core.MsgReadIndexReply, Data: data})
+		if min(r.free, r.size, r.used, r.needs(grows, r.used)) < 0 {
+			t.Errorf("got %+v", r)
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package space
+
+import (
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+// view is what a node knows in one round. A node without a room is taken to have plenty, as are
+// those of earlier versions, which send no reports.
+type view struct {
+	self   core.NodeID
+	round  int
+	rooms  map[core.NodeID]*room
+	silent map[core.NodeID]bool
+	groups map[core.GroupID]*group
+
+	received atomic.Int64 // bytes of entries from leaders in this round
+}
+
+// group is a replica in a view.
+type group struct {
+	*account
+	members []core.Member
+	machine Machine // nil: it is none
+	used    int64   // by its snapshot and its log
+	size    int64   // the estimate of its next snapshot
+	least   int64   // the same, if the log has not grown a machine that does not know its size
+	state   int64   // Machine.Size, which counts more for each row than a snapshot needs
+}
+
+// account is the part of a group that outlasts a round.
+type account struct {
+	openedAt  int          // its first round
+	refused   atomic.Int64 // the length of the last command that was refused, until such a one fits
+	refusedAt atomic.Int64 // its round
+
+	// Only for Run.
+	snapshotAt    int   // the round in which it was last asked for a snapshot
+	snapshotBytes int64 // of its newest snapshot
+	stateThen     int64 // group.state when that was first seen
+
+	// Only for Admit.
+	admitted  meter
+	tried     meter // those of admitted that had no room for growth
+	isWaiting bool  // commands have lacked room since the round waitingAt
+	waitingAt int
+}
+
+// newGroup estimates the next snapshot of a replica. It has at most the old one and the log, unless
+// an attempt has shown more; and at most the state, and what the old one had beyond the state.
+func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group {
+	g := &group{account: a, members: u.Members, machine: m, used: u.SnapshotBytes + u.LogBytes}
+	g.size, g.least = max(g.used, attempted), max(u.SnapshotBytes, attempted)
+	if m == nil {
+		return g
+	}
+	if g.state, _ = m.Size(); a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
+		a.snapshotBytes, a.stateThen = u.SnapshotBytes, g.state
+	}
+	g.size = min(g.size, g.state+max(u.SnapshotBytes-a.stateThen, 0))
+	g.least = g.size
+	return g
+}
+
+// sizeAt returns the size that the disks must have room for, and the length of a command that was
+// recently refused. After a refusal the size is a sixteenth higher, or growth would resume with
+// each segment of the log that is freed.
+func (g *group) sizeAt(round int) (size, refused int64) {
+	refused = g.refused.Load()
+	if refused == 0 || int64(round)-g.refusedAt.Load() > refusalRounds {
+		return g.size, 0
+	}
+	return g.size + g.size/16, refused
+}
+
+// hasDrifted reports whether the state has grown or shrunk by a quarter since the last snapshot,
+// and by so many bytes. Short commands may do either.
+func (g *group) hasDrifted(bytes int64) bool {
+	return max(g.state-g.stateThen, g.stateThen-g.state) >= max(g.stateThen/4, bytes)
+}
+
+// effect is the expected effect of a command on the size of a machine.
+type effect int
+
+const (
+	shrinks effect = -1
+	keeps   effect = 0
+	grows   effect = 1
+)
+
+// demand is what a command asks of each disk.
+type demand struct {
+	effect  effect
+	size    int64 // of the machine afterwards
+	written int64 // to the log, beyond what the rooms show
+}
+
+func (d demand) fits(r *room) bool {
+	if r != nil && r.writesTwice && d.written > 0 {
+		d.written *= 2
+	}
+	return r == nil || r.free-d.written >= r.needs(d.effect, d.size)
+}
+
+func isVoter(m *core.Member) bool { return m.Role&(core.Voter|core.Outgoing) != 0 }
+
+// lacking returns the room because of which a leader must refuse a demand, or nil: its own, one
+// that binds the machine, or one without which the voters that answer are no majority.
+func (v *view) lacking(g *group, d demand) (full *room) {
+	voters, able := 0, 0
+	for i := range g.members {
+		m := &g.members[i]
+		if !isVoter(m) {
+			continue
+		}
+		voters++
+		switch r := v.rooms[m.ID]; {
+		case d.fits(r):
+			if !v.silent[m.ID] {
+				able++
+			}
+		case m.ID == v.self || d.effect != shrinks && r.binds(d.size):
+			return r
+		default:
+			full = r
+		}
+	}
+	if 2*able > voters {
+		return nil
+	}
+	return full
+}
+
+// fitsAnywhere reports whether no node would refuse a demand if it were a member.
+func (v *view) fitsAnywhere(d demand) bool {
+	for _, r := range v.rooms {
+		if !d.fits(r) && r.binds(d.size) {
+			return false
+		}
+	}
+	return true
+}
+
+// bars reports whether this node must leave the lead to the others, because they can accept
+// commands that it would have to refuse.
+func (v *view) bars(g *group) bool {
+	own := v.rooms[v.self]
+	for _, d := range []demand{{effect: shrinks}, {effect: grows, size: g.size}} {
+		if d.fits(own) || d.effect == grows && own.binds(g.size) {
+			continue
+		}
+		voters, able := 0, 0
+		for i := range g.members {
+			if m := &g.members[i]; isVoter(m) {
+				if voters++; d.fits(v.rooms[m.ID]) {
+					able++
+				}
+			}
+		}
+		if 2*able > voters {
+			return true
+		}
+	}
+	return false
+}
+
+// isShort reports whether a member of the group compacts its logs early.
+func (v *view) isShort(g *group) bool {
+	for _, m := range g.members {
+		if r := v.rooms[m.ID]; r != nil && r.isShort {
+			return true
+		}
+	}
+	return false
+}
+
+// isLow reports whether the growth of the group is refused because of a member, or soon will be.
+func (v *view) isLow(g *group) bool {
+	for _, m := range g.members {
+		if r := v.rooms[m.ID]; r != nil && r.free < r.needs(grows, g.size)+r.unit() {
+			return true
+		}
+	}
+	return false
+}

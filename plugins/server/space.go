@@ -1,0 +1,68 @@
+package server
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
+)
+
+// minDiskReserve is the least Config.DiskReserve, in bytes.
+const minDiskReserve = 64 << 10
+
+// fs returns the file system of the data directory.
+func (c Config) fs() vfs.FS {
+	if _, isDisk := c.StoreFS.(interface{ Space(string) (_, _ uint64) }); isDisk {
+		return c.StoreFS
+	}
+	return vfs.OS()
+}
+
+// openDisk opens the disk of the data directory, which is locked.
+func (c Config) openDisk(fsys vfs.FS) (*space.Disk, error) {
+	d := space.OpenDisk(fsys, c.Dir, c.DiskReserve, c.Log)
+	if _, size := d.Space(); size > 0 && c.DiskReserve > size/2 {
+		return nil, invalid("DiskReserve", " is %v, want at most half of the disk of %s, %v",
+			plugins.Bytes(c.DiskReserve), c.Dir, plugins.Bytes(size/2))
+	}
+	return d, nil
+}
+
+// keepSpace sets p.keeper.
+func (p *parts) keepSpace(guarded *space.Snapshots) {
+	p.disk.SetStoreReserve(p.ended.ReservedBytes())
+	p.keeper = space.New(space.Config{
+		Node: p.config.ID, Log: p.replicas.GroupLog(), Disk: p.disk, Snapshots: guarded,
+		Address: p.cluster.MemberAddr,
+		Machine: func(g core.GroupID) (m space.Machine) {
+			if r := p.replicas.Get(g); r != nil {
+				m, _ = r.Machine().(space.Machine)
+			}
+			return m
+		},
+	})
+}
+
+// admitSpace refuses a command for which a disk lacks room.
+func (p *parts) admitSpace(r *replicas.Replica, kind core.RequestKind, data []byte) *core.Failure {
+	if !p.keeper.IsCounting() {
+		return nil
+	}
+	command, ok := replicas.CommandIn(kind, data)
+	if !ok {
+		return nil
+	}
+	return p.keeper.Admit(space.Command{
+		Group: r.ID(), Name: r.Name(), Machine: r.Machine(), Data: command, Bytes: len(data),
+	})
+}
+
+// addSpace adds the figures of the file system to the status of the disk.
+func (p *parts) addSpace(s *core.DiskStatus) {
+	free, size := p.disk.Space()
+	s.FreeBytes, s.SizeBytes = uint64(free), uint64(size)
+	if size > 0 {
+		s.ReserveBytes = uint64(p.disk.Reserve(size))
+	}
+}

@@ -1,0 +1,94 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/clients"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+)
+
+// roomPeriod is the time between two attempts to start on a full disk.
+const roomPeriod = time.Second
+
+// waiting stands in for a node that cannot start because its disk is full. Not every service
+// manager restarts a node that exits, and an open port can say what is wrong. It is a core.Host and
+// a core.Guard that refuses everything but a status without data: the users are not known yet.
+type waiting struct {
+	config *Config
+	server *clients.Server // nil: the node does not wait
+	isOver bool            // the node has opened its groups
+}
+
+func isFull(err error) bool { return vfs.IsFull(err) || errors.Is(err, core.ErrFull) }
+
+// await reports whether to try again after a start has ended with err. It first waits for a while.
+func (w *waiting) await(ctx context.Context, err error) (bool, error) {
+	if w.isOver || !isFull(err) {
+		return false, err
+	}
+	if w.server == nil {
+		w.config.Log.Error("the disk is full: the node starts as soon as there is room", "err", err)
+		if failed := w.serve(); failed != nil {
+			return false, errors.Join(err, failed)
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return false, err
+	case <-time.After(roomPeriod):
+		return true, nil
+	}
+}
+
+func (w *waiting) serve() (err error) {
+	c := w.config
+	apis := c.apis(&plugins.Clients{MaxConns: c.APIConnections})
+	if apis.TLS, err = c.APITLS.Load(c.Log); err == nil {
+		w.server, err = clients.Serve(apis, w)
+	}
+	return err
+}
+
+// Close closes the ports, for the node or because it ends.
+func (w *waiting) Close() error {
+	server := w.server
+	if w.server, w.isOver = nil, true; server == nil {
+		return nil
+	}
+	return server.Close()
+}
+
+func (w *waiting) refusal() error {
+	return fmt.Errorf("the disk of node %d is full, and it starts as soon as there is room: %w",
+		w.config.ID, &core.NotLeaderError{})
+}
+
+// Submit implements core.Service.
+func (w *waiting) Submit(requests []core.Request) { answer.All(requests, w.refusal()) }
+
+// Status implements core.Service.
+func (w *waiting) Status() core.NodeStatus {
+	c := w.config
+	return core.NodeStatus{
+		Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version, Time: time.Now().UnixNano(),
+		Groups: []core.GroupStatus{}, Disk: &core.DiskStatus{State: core.DiskFull},
+		Unreached: "its disk is full, and it starts as soon as there is room",
+	}
+}
+
+// OnMachine implements core.Host.
+func (w *waiting) OnMachine(context.Context, string) (core.MachineService, error) {
+	return nil, w.refusal()
+}
+
+// Authorize implements core.Guard.
+func (w *waiting) Authorize(context.Context, core.Action) error { return w.refusal() }
+
+// StatusFor implements core.Guard.
+func (w *waiting) StatusFor(context.Context) (core.NodeStatus, error) { return w.Status(), nil }

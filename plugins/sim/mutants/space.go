@@ -1,0 +1,35 @@
+package main
+
+// spacePath is the directory of the code that keeps the reserve of a disk.
+const spacePath = "plugins/server/internal/space/"
+
+// space breaks the rules that a machine cannot take the disk from the others, and that a full disk
+// has a way out.
+var space = []Mutant{
+	{
+		Name: "space: the leader admits all growth",
+		File: spacePath + "admit.go", Package: wholeNodes, Test: "TestFullDisks",
+		Old: "\tif full == nil {\n\t\tg.admitted.now",
+		New: "\tif true {\n\t\tg.admitted.now",
+	}, {
+		Name: "space: the leader knows only its own disk",
+		File: spacePath + "inbox.go", Package: wholeNodes, Test: "TestFullDisks",
+		Old: "k.reports[m.From] = heard{r, reportRounds}",
+		New: "k.reports[m.From] = heard{r, 0}",
+	}, {
+		Name: "space: deletions are refused like growth",
+		File: spacePath + "admit.go", Package: wholeNodes, Test: "TestFullDisks",
+		Old: "return effect(m.ExpectedGrowth(c.Data))",
+		New: "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
+	}, {
+		Name: "space: no snapshot follows deletions",
+		File: spacePath + "keeper.go", Package: wholeNodes, Test: "TestFullDisks",
+		Old: "if !isShort || u.LogBytes == 0 {",
+		New: "if !isShort || u.LogBytes >= 0 {",
+	}, {
+		Name: "space: a node on a full disk opens no port",
+		File: "plugins/server/waiting.go", Package: wholeNodes, Test: "TestFullDisks",
+		Old: "if w.server == nil {\n\t\tw.config.Log",
+		New: "if w.server != nil {\n\t\tw.config.Log",
+	},
+}

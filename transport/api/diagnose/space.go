@@ -1,0 +1,58 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// waitsForRoom reports whether a node answers, but cannot start because its disk is full.
+func (r *Replica) waitsForRoom() bool {
+	return r.Group == nil && r.Node != nil && r.Node.Status != nil && r.Node.Status.Disk != nil &&
+		r.Node.Status.Disk.State == core.DiskFull
+}
+
+func startsWithoutRoom(v *View) (list []Finding) {
+	for _, r := range v.Replicas {
+		if r.waitsForRoom() {
+			f := r.finding(Error, "disk_full", "the disk of node %d is full: it cannot start", r.ID)
+			f.saw("it answers, but has no room for the files that a start writes")
+			f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it starts automatically"))
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// cannotGrow detects a machine whose growth is refused for lack of space.
+func cannotGrow(v *View) []Finding {
+	if v.Leader == nil || v.Leader.Group.FullNode == 0 {
+		return nil
+	}
+	g := v.Leader.Group
+	full := &Replica{ID: g.FullNode}
+	f := full.finding(Error, "no_room", "the disk of node %d has no room for growth: such writes "+
+		"are refused; reads and deletions go on", full.ID)
+	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
+		g.DiskBytes>>10)
+	nodes := v
+	if v.cluster != nil {
+		nodes = v.cluster
+	}
+	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Disk != nil }
+	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
+		d := nodes.answered()[at].Node.Status.Disk
+		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
+			d.ReserveBytes>>10)
+	}
+	f.advise(look("df -h").at(full.ID), freeSpace(full.ID))
+	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
+		do(actFixScript, "delete them; writes resume after the next snapshot"))
+	if g.Name != "" {
+		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
+			run("raft-client cluster drain %d", full.ID))
+		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
+			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
+	}
+	return []Finding{f}
+}
