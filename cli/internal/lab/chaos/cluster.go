@@ -37,6 +37,7 @@ type cluster struct {
 	network *network
 	truth   truth
 	gateway *testcluster.Node // nil without -rules
+	mounts  []string          // the directories that are small disks
 
 	mu       sync.Mutex
 	findings []error // unexpected events
@@ -84,6 +85,9 @@ func (c *cluster) prepare() error {
 		return err
 	}
 	places, err := testcluster.Ports(c.dir, most)
+	if err == nil && c.options.hasSmallDisks() {
+		err = c.mountDisks(places)
+	}
 	if err != nil {
 		return err
 	}
@@ -134,7 +138,10 @@ func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Pl
 	if c.options.machines || c.options.moves {
 		flags = append(flags, "--zone", zoneOf(p.ID))
 	}
-	if c.options.moves {
+	if c.options.store != "" {
+		flags = append(flags, "--store", c.options.store)
+	}
+	if c.options.moves || c.options.fill {
 		return append(flags, "--api.redis.machine", "redis")
 	}
 	if !c.options.rules {
@@ -206,5 +213,8 @@ func (c *cluster) close() {
 		c.finding(c.gateway.Stop(syscall.SIGKILL))
 	}
 	c.finding(c.Close())
+	for _, dir := range c.mounts {
+		c.finding(unmountDisk(dir))
+	}
 	c.network.close()
 }

@@ -8,6 +8,8 @@
 //	go run ./cli/internal/lab/chaos -orders              examples/orders, with restores
 //	go run ./cli/internal/lab/chaos -machines            four machines, whose replicas move
 //	go run ./cli/internal/lab/chaos -moves               twelve machines, and no random faults
+//	go run ./cli/internal/lab/chaos -disks               -machines on small disks, which fill up
+//	go run ./cli/internal/lab/chaos -fill                twelve machines; one fills the disks
 //
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
@@ -24,6 +26,10 @@
 // With -machines, the keys are spread over several machines, and the administrator drains, replaces
 // and rebalances nodes, and creates and drops a machine. With -moves, a node is added, one drained
 // and one destroyed under 64 writing clients, and the pauses are measured.
+//
+// With -disks and -fill, each node has a tmpfs of 64 MiB, in a mount namespace; that needs Linux.
+// -disks adds a lane in which a machine or another program fills the disks. With -fill, a machine
+// fills them and is dropped under 64 writing clients; then all disks are lost and restored.
 //
 // The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
 // the nodes and the history, and prints its name.
@@ -61,6 +67,9 @@ type options struct {
 	orders   bool
 	machines bool
 	moves    bool
+	disks    bool
+	fill     bool
+	store    string // empty: the default
 	verbose  bool
 	out      io.Writer
 }
@@ -77,12 +86,17 @@ func main() {
 	flag.BoolVar(&o.orders, "orders", false, "pay orders of examples/orders, and restore backups")
 	flag.BoolVar(&o.machines, "machines", false, "spread the keys over machines, and move replicas")
 	flag.BoolVar(&o.moves, "moves", false, "add, drain and destroy a node, and measure the pauses")
+	flag.BoolVar(&o.disks, "disks", false, "-machines on small disks, which fill up")
+	flag.BoolVar(&o.fill, "fill", false, "let a machine fill the disks, drop it, restore the others")
+	flag.StringVar(&o.store, "store", "", "the store of the nodes; empty: wal")
 	flag.Parse()
-	modes := []bool{o.rules, o.redis, o.orders, o.machines, o.moves}
+	modes := []bool{o.rules, o.redis, o.orders, o.machines, o.moves, o.disks, o.fill}
 	if at := slices.Index(modes, true); at >= 0 && slices.Contains(modes[at+1:], true) {
-		fmt.Fprintln(os.Stderr, "chaos: choose one of -rules, -redis, -orders, -machines and -moves")
+		fmt.Fprintln(os.Stderr,
+			"chaos: choose one of -rules, -redis, -orders, -machines, -moves, -disks and -fill")
 		os.Exit(2)
 	}
+	o.machines = o.machines || o.disks
 	logging.Disable() // go-redis logs each connection that fails
 	for o.seed == 0 {
 		o.seed = rand.Uint64()
@@ -100,6 +114,11 @@ func main() {
 
 // run runs a cluster and checks it. Errors are those of the test itself, not of the cluster.
 func run(ctx context.Context, o options) (passed bool, err error) {
+	if o.hasSmallDisks() {
+		if hasRun, passed, err := inNamespace(ctx); hasRun {
+			return passed, err
+		}
+	}
 	dir, err := os.MkdirTemp("", "chaos")
 	if err != nil {
 		return false, err
@@ -119,6 +138,9 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 	}
 	if o.moves {
 		return runMoves(ctx, dir, o)
+	}
+	if o.fill {
+		return runFill(ctx, dir, o)
 	}
 	clients := fmt.Sprint(o.clients, " clients")
 	if o.rules {
@@ -178,6 +200,9 @@ func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
 	}
 	r.verdicts.Pass("recovery", "writes resume within %v after all was healed",
 		(w.wrote() - healed).Round(time.Millisecond))
+	if o.disks {
+		n.judgeDisks(&r.verdicts)
+	}
 	if r.settle(ctx) {
 		finals, err := w.readAll(ctx, r.history)
 		r.finals = finals

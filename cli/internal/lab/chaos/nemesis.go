@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,6 +49,8 @@ type nemesis struct {
 	start   time.Time
 	clients *rules.Workload // nil without -rules
 
+	refusals atomic.Int64 // fills that have ended with a refusal
+
 	mu     sync.Mutex
 	events []event
 }
@@ -69,6 +72,9 @@ func (n *nemesis) inLanes(ctx context.Context, base uint64, administer func()) {
 	lanes.Go(func() { n.lane(ctx, base+1, processFaults) })
 	lanes.Go(func() { n.lane(ctx, base+2, slices.Concat(cuts, disturbances)) })
 	lanes.Go(administer)
+	if n.options.disks {
+		lanes.Go(func() { n.lane(ctx, base+5, diskFaults) })
+	}
 	lanes.Wait()
 	for _, one := range n.cluster.Members() {
 		n.cluster.finding(n.cluster.start(one))

@@ -179,7 +179,7 @@ func (n *nemesis) startFrom(backup string) {
 
 // restoreNode replaces the data of a node that is down by a backup.
 func (c *cluster) restoreNode(n *testcluster.Node, file string) error {
-	if err := os.RemoveAll(n.Dir); err != nil {
+	if err := c.loseDisk(n); err != nil {
 		return err
 	}
 	n.Args = c.flags(n.Place, "--peers", c.Places())
