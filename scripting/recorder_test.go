@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 )
 
 const recordedScript = `local kv = state.map("kv")
@@ -126,6 +127,16 @@ func TestRecorderCountsEachKindOfCall(t *testing.T) {
 	if text := strings.Join(got, "; "); text != want {
 		t.Errorf("got  %s\nwant %s", text, want)
 	}
+}
+
+func TestQueryInABatchOfCommandsIsCountedAsLogged(t *testing.T) {
+	r := newRecorded(t)
+	e := r.entry("put", "k", "v")
+	get, _ := EncodeCall("get", "k")
+	items := []batch.Item{{Kind: batch.Command, Data: e.Data}, {Kind: batch.Query, Data: get}}
+	e.Data = batch.Batch{Items: items}.Append(nil)
+	r.applyAll(e)
+	r.wantCounts("logged_query get 1 0; command put 1 0")
 }
 
 func TestRecorderIsBounded(t *testing.T) {

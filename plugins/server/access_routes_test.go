@@ -58,6 +58,8 @@ var routeRoles = []struct {
 	{"GET /v1/state", readers, ""},
 	{"GET /v1/state/{collection}", readers, "/v1/state/kv"},
 	{"GET /v1/script", readers, ""},
+	{"GET /v1/script/stats", readers, ""},
+	{"GET /v1/script/logs", admins, ""},
 	{"GET /v1/timers", readers, ""},
 	{"GET /v1/machines", readers, ""},
 	{"GET /v1/users", admins, ""},

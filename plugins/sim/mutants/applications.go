@@ -48,7 +48,7 @@ var applications = []Mutant{
 		Violates: "no call in another history",
 	}, {
 		Name: "a call is not sent again after an error", File: "plugins/internal/outbox/caller.go",
-		Old: "r.String()\n\t\tc.end(q, &again)", New: "r.String()\n\t\tc.end(q, nil)",
+		Old: "q.trouble)\n\t\tc.end(q, &again)", New: "q.trouble)\n\t\tc.end(q, nil)",
 		Violates: "every call is answered",
 	},
 }

@@ -34,6 +34,11 @@ var functions = []Mutant{
 		Old: "if call.Queued < c.ledSince-inheritedAge.Milliseconds() {",
 		New: "if false {",
 	}, {
+		Name: "functions: cluster why ignores the crashes",
+		File: "transport/api/diagnose/functions.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		Old: "v.isCurrent(r, c) {",
+		New: "false {",
+	}, {
 		Name: "functions: a dropped call is still reported",
 		File: "plugins/internal/outbox/attempts.go", Package: "plugins/internal/outbox",
 		Test: "TestFailingCallIsKeptWhileOthersSucceed",

@@ -82,6 +82,7 @@ func (s *Shop) CheckQueries() error {
 	c := s.connect(nodes...)
 	defer c.Close()
 	s.command(ctx, c, "later")
+	s.command(ctx, c, "pay", "usual")
 	for _, n := range nodes {
 		at := s.connect(n)
 		for _, function := range slices.Repeat([]string{"look", "peek"}, each) {
@@ -104,6 +105,7 @@ func (s *Shop) CheckQueries() error {
 	if before.From == after.From {
 		s.judge("counts of timers", more("tick", "timer") == 1, "one timer has added %d calls",
 			more("tick", "timer"))
+		s.judge("counts of callbacks", more("paid", "callback") > 0, "an answer has added no call")
 	}
 	return nil
 }

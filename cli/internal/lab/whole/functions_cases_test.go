@@ -1,15 +1,21 @@
 package whole
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 const noisy = `return { name = "noisy", version = 1, commands = {
@@ -104,6 +110,36 @@ func TestDescriptionFollowsAScriptThatIsInstalledAgain(t *testing.T) {
 			if got := installed(core.NodeID(i + 1)); got <= was {
 				t.Errorf("node %d: got index %d, want one after %d", i+1, got, was)
 			}
+		}
+	})
+}
+
+func TestLogsAreFollowedAcrossARestart(t *testing.T) {
+	withOperator(t, noisy, func(o operator) {
+		var out, complaints strings.Builder
+		env := connect.Env{
+			Streams: program.Streams{In: strings.NewReader(""), Out: &out, Err: &complaints},
+			Connect: func(c client.Config) (connect.Client, error) {
+				c.Dial = o.Dial
+				return connect.Dial(c)
+			},
+		}
+		ctx, cancel := context.WithCancel(o.t.Context())
+		done := make(chan int)
+		line := []string{"script", "logs", "--follow", "--endpoints", o.Host(3).API}
+		go func() { done <- int(program.Run(ctx, env.Streams, script.New(env), line)) }() // ends with ctx
+		must(o.CallOn(1, core.DefaultMachine, "say", "first"))
+		o.Pass(time.Second)
+		o.each((*Host).Kill, 3)
+		must(o.CallOn(1, core.DefaultMachine, "say", "second"))
+		o.Pass(20 * time.Second) // longer than the timeout of a request
+		o.each((*Host).Start, 3)
+		o.Pass(10 * time.Second)
+		cancel()
+		code := <-done
+		got := regexp.MustCompile(`(?m)\w+$`).FindAllString(out.String(), -1)
+		if code != 0 || fmt.Sprint(got) != "[first second]" {
+			o.t.Errorf("got exit code %d and\n%s%s\nwant each line once", code, &out, &complaints)
 		}
 	})
 }
