@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -41,8 +42,12 @@ type Tasks struct {
 	seen TaskHistory // guarded by Workload.mu
 }
 
-// StartTasks creates a machine in a cluster without faults, and starts the clients.
-func StartTasks(c Config, t Truth) (*Tasks, error) {
+// Dialer is like Config.Dial.
+type Dialer = func(ctx context.Context, address string) (net.Conn, error)
+
+// StartTasks creates a machine in a cluster without faults, and starts the clients. Each of holders
+// connects a client of the lock, on a host of its own.
+func StartTasks(c Config, t Truth, holders []Dialer) (*Tasks, error) {
 	w := &Tasks{Fleet: &Fleet{Workload: newWorkload(c, t)}}
 	err := w.with(context.Background(), "", func(ctx context.Context, c *native.Client) error {
 		_, err := c.CreateMachine(ctx, native.NewMachine{Name: jobsMachine, Script: []byte(jobsScript)})
@@ -51,8 +56,13 @@ func StartTasks(c Config, t Truth) (*Tasks, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, dial := range holders {
+		w.start(&w.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
+			w.hold(ctx, r, dial)
+		})
+	}
 	for _, run := range []func(context.Context, *rand.Rand){
-		w.hold, w.hold, w.hold, w.add, w.importFiles,
+		w.add, w.importFiles,
 		func(ctx context.Context, r *rand.Rand) { w.take(ctx, r, w.takeByGo) },
 		func(ctx context.Context, r *rand.Rand) { w.take(ctx, r, w.takeByHTTP) },
 	} {
@@ -86,7 +96,7 @@ func (w *Tasks) Finish() *TaskHistory {
 }
 
 // hold is a client that works under a lock again and again, sometimes for several of its lifetimes.
-func (w *Tasks) hold(ctx context.Context, r *rand.Rand) {
+func (w *Tasks) hold(ctx context.Context, r *rand.Rand, dial Dialer) {
 	for pause(ctx, r, 200*time.Millisecond) {
 		o := lock.Options{Name: "l", TTL: lockTTL, Wait: -1}
 		o.Timeout, o.Streams = callTime, program.Streams{Out: io.Discard, Err: io.Discard}
@@ -94,7 +104,7 @@ func (w *Tasks) hold(ctx context.Context, r *rand.Rand) {
 			o.Endpoints = append(o.Endpoints, connect.Endpoint{ID: n.ID, Address: n.API})
 		}
 		o.Connect = func(c native.Config) (connect.Client, error) {
-			c.Dial, c.Seed = w.config.Dial, r.Uint64()
+			c.Dial, c.Seed = dial, r.Uint64()
 			return connect.Dial(c)
 		}
 		var h Holding

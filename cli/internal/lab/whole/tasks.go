@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -37,6 +38,21 @@ func (w *world) healExact() {
 	w.heal()
 }
 
+// lockHolders is the number of clients that want the lock.
+const lockHolders = 3
+
+func holderIP(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 3, byte(i + 1)}) }
+
+// unplugHolders unplugs all clients of the lock but one, for a while at least.
+func unplugHolders(w *world, name string, _ []core.NodeID) {
+	w.truth.IsVague = true
+	w.tell(name)
+	for _, i := range w.r.Perm(lockHolders)[1:] {
+		w.Unplug(holderIP(i))
+	}
+	w.Pass(w.between(0, 3*time.Second))
+}
+
 // RunTasksSeed is RunSeed for locks, commands that wait, and imports.
 func RunTasksSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	r := rand.New(rand.NewPCG(seed, 11))
@@ -51,14 +67,19 @@ func RunTasksSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 		for _, id := range w.ids() {
 			w.awaitVoter(id)
 		}
-		tasks, err := rules.StartTasks(rules.Config{Dial: w.Dial, Seed: seed, Dir: w.Dir}, w.truth)
+		var dials []rules.Dialer
+		for i := range lockHolders {
+			dials = append(dials, w.Network.Start(holderIP(i)).Dial)
+		}
+		config := rules.Config{Dial: w.Dial, Seed: seed, Dir: w.Dir}
+		tasks, err := rules.StartTasks(config, w.truth, dials)
 		w.check(err)
 		defer tasks.Stop()
 		w.workload = tasks.Workload
 		w.Pass(w.between(time.Second, 3*time.Second))
 		for end := time.Now().Add(tasksTime); time.Now().Before(end); {
 			for range 1 + w.r.IntN(3) {
-				w.strike(draw(w.r.IntN, exactFaults()))
+				w.strike(draw(w.r.IntN, append(exactFaults(), fault{"unplug clients", 10, unplugHolders})))
 				w.Pass(w.between(0, 5*time.Second) >> w.r.IntN(3))
 			}
 			w.healExact()
