@@ -69,7 +69,4 @@ func (p *parts) roomBytes() int64 {
 }
 
 // replicaBytes returns the space that a replica takes.
-func (p *parts) replicaBytes(g core.GroupID) int64 {
-	state, _ := p.store.State(g) // without one it takes none
-	return state.Snapshot.Size
-}
+func (p *parts) replicaBytes(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes }

@@ -226,7 +226,7 @@ func (l *layout) shortage(on []*node, need Need) string {
 func bestLeader(among []*node, need Need) *node {
 	return slices.MinFunc(among, func(a, b *node) int {
 		return cmp.Or(rank(a.Down || a.Draining)-rank(b.Down || b.Draining), a.lack(need)-b.lack(need),
-			a.leaders-b.leaders, cmp.Compare(a.ID, b.ID))
+			rank(a.isShort(Need{}))-rank(b.isShort(Need{})), a.leaders-b.leaders, cmp.Compare(a.ID, b.ID))
 	})
 }
 

@@ -19,6 +19,10 @@ var operators = []Mutant{
 		File: "plugins/internal/placement/facts.go", Test: operated, Rule: "placement",
 		Old: "\t\treturn 2\n", New: "\t\treturn 0\n",
 	}, {
+		Name: "operators: a replica goes to a node without space",
+		File: "plugins/internal/placement/facts.go", Test: operated, Rule: "placement",
+		Old: "need.Bytes <= n.RoomBytes", New: "true",
+	}, {
 		Name: "operators: a node that is back counts as down",
 		File: "plugins/server/internal/machines/create.go", Test: operated, Rule: "placement",
 		Old: "offers[id]; hasAnswered {", New: "offers[id]; hasAnswered && false {",

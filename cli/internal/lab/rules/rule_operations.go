@@ -14,6 +14,7 @@ type Operations struct {
 	Commands  []Command
 	Creations []Creation
 	Repeats   []Repeat
+	FullDisks []FullDisk
 	Rests     []Mishap // the cluster had the time to finish all work; Err says what is left
 	Claims    []Claim
 	Returns   []Return
@@ -54,6 +55,25 @@ type Repeat struct {
 	Line          string
 	Before, After string // the unfinished moves at each attempt
 	Code          string // of the second error; empty: none
+}
+
+// FullDisk is a command that begins moves while the disk of a node is below its reserve.
+type FullDisk struct {
+	At            time.Time
+	Line          string
+	Node          core.NodeID
+	Before, After *directory.Directory // After is nil without a leader
+}
+
+// check checks that the node has got no replica.
+func (f *FullDisk) check(v *Verdict) {
+	for _, old := range f.Before.Groups {
+		if f.After != nil && !slices.Contains(old.Replicas, f.Node) {
+			g := f.After.Group(old.ID)
+			v.judge("full disks", g == nil || !slices.Contains(g.Replicas, f.Node), f.At,
+				"%s moved machine %s to node %d, which has no space", f.Line, old.Name, f.Node)
+		}
+	}
 }
 
 // Claim is a forced removal or a recovery that gives up the replicas of some nodes as lost.
@@ -113,6 +133,9 @@ func (o *Operations) checkPlacement(v *Verdict) {
 		if c.Group != nil && !c.IsFresh {
 			c.checkChoice(v)
 		}
+	}
+	for _, f := range o.FullDisks {
+		f.check(v)
 	}
 	for _, r := range o.Repeats {
 		v.judge("repeated moves", r.Code != directory.CodePending || r.Before != r.After, r.At,

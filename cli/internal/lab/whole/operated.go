@@ -27,6 +27,8 @@ const (
 	commandTime = 5 * time.Second
 	// downTime is longer than the cluster takes to notice that a node is down, or is back.
 	downTime = 4 * time.Second
+	// The size and the reserve of a disk that has a size, in bytes.
+	operatedDisk, operatedReserve = 64 << 20, 2 << 20
 )
 
 // operatedWorld is a world with several machines, whose operator draws commands.
@@ -38,6 +40,9 @@ type operatedWorld struct {
 
 	zones   int           // node N is in zone N modulo zones
 	lacking []core.NodeID // the nodes without the service bank
+
+	volumes map[core.NodeID]*volume // nil: the disks have no size
+	full    core.NodeID             // its disk is below the reserve; zero: none
 
 	machines map[string]bool        // those that may exist; true: it calls the service
 	names    int                    // counts the names of machines
@@ -61,12 +66,15 @@ func RunOperatedSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 		Nodes: pick(r, 4, 4, 5), Seed: seed, Script: rules.Script(1), Log: log, Adjust: w.adjust,
 		Latency: pick(r, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
 	}
+	if r.IntN(3) == 0 {
+		w.volumes = map[core.NodeID]*volume{}
+	}
 	for range r.IntN(3) {
 		w.lacking = append(w.lacking, core.NodeID(1+r.IntN(o.Nodes)))
 	}
 	fmt.Fprintf(&w.story, "seed %d with an operator: %d nodes in up to %d zones, nodes %v without "+
-		"the service, latency %v, snapshot entries %d\n", seed, o.Nodes, w.zones, w.lacking, o.Latency,
-		w.snapshots)
+		"the service, latency %v, snapshot entries %d, sized disks %t\n", seed, o.Nodes, w.zones,
+		w.lacking, o.Latency, w.snapshots, w.volumes != nil)
 	return w.run(t, o, func(result *Result) {
 		w.seen.Start = w.start
 		w.clients = rules.StartLedgers(rules.Config{Dial: w.Dial, Seed: seed, Dir: w.Dir}, w.truth)
@@ -84,6 +92,10 @@ func RunOperatedSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 func (w *operatedWorld) adjust(c *server.Config) {
 	w.world.adjust(c)
 	c.Zone, c.Tick = w.zone(c.ID), 50*time.Millisecond // fewer ticks make a seed cheaper
+	if w.volumes != nil {
+		w.volumes[c.ID] = (&disk{size: operatedDisk}).mount(c.Dir, c.Seed)
+		c.StoreFS, c.DiskReserve = w.volumes[c.ID], operatedReserve
+	}
 	if !slices.Contains(w.lacking, c.ID) {
 		c.Services = map[string]server.Service{"bank": {URL: "http://" + serviceAddr, Dial: c.DialAPI}}
 	}
@@ -147,6 +159,27 @@ func (w *operatedWorld) mend() {
 	if w.isFaulty {
 		w.heal()
 		w.faultAt, w.isFaulty = time.Now(), false
+	}
+}
+
+// fillDisk lets another program fill a disk to below its reserve, if the disks have a size and the
+// cluster has no work left. It returns the directory, or nil, and the function that frees the disk.
+func (w *operatedWorld) fillDisk() (before *directory.Directory, free func()) {
+	if w.volumes == nil || w.isFaulty || w.isFresh() {
+		return nil, func() {}
+	}
+	if before = w.directory(); before == nil || !isSettled(before) {
+		return nil, func() {}
+	}
+	w.full = pick(w.r, w.ids()...)
+	w.faults["fill a disk"]++
+	w.tell(fmt.Sprint("fill the disk of node ", w.full))
+	v := w.volumes[w.full]
+	v.fill()
+	v.disk.outside.Add(-operatedReserve * 5 / 8) // the ballast, a quarter, counts as free too
+	return before, func() {
+		v.disk.outside.Store(0)
+		w.full = 0
 	}
 }
 

@@ -163,6 +163,10 @@ func (w *operatedWorld) create(n int) {
 		machines[i] = m
 	}
 	isFresh := w.isFresh()
+	if !slices.ContainsFunc(machines, func(m newMachine) bool { return m.calls }) {
+		_, free := w.fillDisk()
+		defer free()
+	}
 	for i, m := range machines {
 		after := w.between(0, 20*w.options.Latency)
 		running.Go(func() { // ends with commandTime
@@ -215,7 +219,7 @@ func (w *operatedWorld) created(m newMachine, o outcome, isFresh bool) {
 	}
 	for _, id := range w.ids() {
 		if n, _ := d.Node(id); !n.Draining && !slices.Contains(w.drained, id) {
-			fits := !m.calls || !slices.Contains(w.lacking, id)
+			fits := id != w.full && !(m.calls && slices.Contains(w.lacking, id))
 			c.Nodes = append(c.Nodes, rules.Candidate{ID: id, Zone: w.zone(id), Fits: fits})
 		}
 	}
@@ -289,7 +293,14 @@ func (w *operatedWorld) move(name, line string) outcome {
 	if name == "" && !w.isFaulty && w.r.IntN(3) == 0 {
 		w.endNodeOfMove(line)
 	}
+	earlier, free := w.fillDisk()
 	o := w.command(line)
+	if earlier != nil {
+		w.seen.FullDisks = append(w.seen.FullDisks, rules.FullDisk{
+			At: time.Now(), Line: line, Node: w.full, Before: earlier, After: w.directory(),
+		})
+	}
+	free()
 	w.isStuck = o.code == "timeout" && w.isFaulty && w.r.IntN(4) > 0
 	if o.code != directory.CodePending || w.truth.IsVague || name == core.DefaultMachine {
 		return o
