@@ -23,6 +23,10 @@ import (
 const (
 	// A seed ends after operatedSteps operations, or with the first that ends after operatedTime.
 	operatedSteps, operatedTime = 12, 30 * time.Second
+	// operatedTick is long, which makes a seed cheaper. A node repeats a forwarded request that was
+	// lost only after 1,000 ticks, so the cluster has restTime to finish its work.
+	operatedTick = 50 * time.Millisecond
+	restTime     = patience + 1000*operatedTick
 	// commandTime bounds a command, whose work may continue.
 	commandTime = 5 * time.Second
 	// downTime is longer than the cluster takes to notice that a node is down, or is back.
@@ -91,7 +95,7 @@ func RunOperatedSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 
 func (w *operatedWorld) adjust(c *server.Config) {
 	w.world.adjust(c)
-	c.Zone, c.Tick = w.zone(c.ID), 50*time.Millisecond // fewer ticks make a seed cheaper
+	c.Zone, c.Tick = w.zone(c.ID), operatedTick
 	if w.volumes != nil {
 		w.volumes[c.ID] = (&disk{size: operatedDisk}).mount(c.Dir, c.Seed)
 		c.StoreFS, c.DiskReserve = w.volumes[c.ID], operatedReserve
@@ -257,7 +261,7 @@ func (w *operatedWorld) directory() *directory.Directory {
 // directory, or nil if that takes too long.
 func (w *operatedWorld) rest() *directory.Directory {
 	w.mend()
-	for end := time.Now().Add(patience); ; w.Pass(250 * time.Millisecond) {
+	for end := time.Now().Add(restTime); ; w.Pass(250 * time.Millisecond) {
 		d, err := w.unrest()
 		if err == nil || time.Now().After(end) {
 			if w.seen.Rests = append(w.seen.Rests, rules.Mishap{At: time.Now(), Err: err}); err != nil {
