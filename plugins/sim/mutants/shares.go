@@ -25,7 +25,7 @@ var nodeShares = []Mutant{
 	}, {
 		Name: "slow queries stay on the shared workers", File: "core/node/slow.go",
 		Old:  "m.slow.account(user, n, now-began)",
-		New:  "m.slow.account(user, n, 0)",
+		New:  "m.slow.account(user, n, began-now)",
 		Test: "TestSlowQueriesDelayOnlyTheirUser", Package: "core/node",
 	}, {
 		Name: "one user fills the queues of a node", File: guardPackage + "/shares.go",
