@@ -103,7 +103,7 @@ func (k *Keeper) Admit(
 	}
 	m.keysMu.Lock()
 	defer m.keysMu.Unlock()
-	if known := m.keys.byName[name]; known != nil && !known.hasWaited() {
+	if m.keys.has(name) {
 		return nil
 	}
 	switch wait := m.secondsUntilRoom(user, now); {
@@ -114,6 +114,19 @@ func (k *Keeper) Admit(
 		return m.keysFull(user, wait)
 	}
 	return nil
+}
+
+// Knows reports whether a request repeats a command whose result a machine has under its key.
+func (k *Keeper) Knows(m *Machine, kind core.RequestKind, data []byte) bool {
+	name, _, ok := m.keyIn(kind, data)
+	m.keysMu.Lock()
+	defer m.keysMu.Unlock()
+	return ok && m.keys.has(name)
+}
+
+func (t *keyTable) has(name core.CommandKey) bool {
+	known := t.byName[name]
+	return known != nil && !known.hasWaited()
 }
 
 // keyIn returns the key of a request as the machine would record it, and its user.
