@@ -95,6 +95,9 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 		"use: node %d has seen its incarnation %d, and %s. Bring the newest copy back; if it is lost "+
 		"and other nodes have the data: tidelock rejoin %s",
 		v.Dir, peer, is.HeardRun, here, quote.Path(v.Dir)))
+	if failed := v.Records.Revoke(); failed != nil {
+		err = fmt.Errorf("do not start this node again (%w): %w", failed, err)
+	}
 	v.End(err)
 	return err
 }

@@ -38,6 +38,15 @@ func (r *Records) Hear(peer core.NodeID, run nodedir.PeerRun) error {
 	return err
 }
 
+// Revoke removes this incarnation from the file, once a peer has shown that the directory is an
+// older copy. Its number is above the one that the peer knows, so the next start would pass.
+func (r *Records) Revoke() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isRevoked = true
+	return r.save(r.runs)
+}
+
 // HasHeardPeers reports whether any incarnation has accepted a peer.
 func (r *Records) HasHeardPeers() bool {
 	r.mu.Lock()

@@ -50,6 +50,8 @@ type Records struct {
 	owner nodedir.Identity
 	runs  nodedir.Runs
 	held  heldFiles // while the node runs
+	// isRevoked means that the file names the previous incarnation as the last one; see Revoke.
+	isRevoked bool
 
 	known    atomic.Pointer[core.History]      // owner.History, without mu
 	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
@@ -130,7 +132,11 @@ func (r *Records) next(now time.Time) nodedir.Runs {
 
 // save writes the incarnations. The caller holds mu.
 func (r *Records) save(next nodedir.Runs) error {
-	err := r.withRoom(func() error { return next.Write(r.fs, r.dir) })
+	written := next
+	if r.isRevoked {
+		written.Last = written.Before
+	}
+	err := r.withRoom(func() error { return written.Write(r.fs, r.dir) })
 	if err == nil {
 		r.runs = next
 	}
