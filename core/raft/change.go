@@ -28,12 +28,32 @@ func (r *Raft) Removed() bool { return r.removed }
 
 // Retire tells this replica of a removal that its log need not show: one that it heard of before a
 // restart, or that of its node from the cluster. It still votes and stores entries, but hands over
-// its leadership and never campaigns again.
+// its leadership and never campaigns again. The only voter commits its log first: no other replica can
+// replace those entries, and nobody else would apply them for a last backup.
 func (r *Raft) Retire() {
 	if r.err == nil && !r.removed {
+		if r.isSoleVoter() {
+			r.commit = max(r.commit, r.log.durable)
+		}
 		r.removed = true
 		r.stepDown()
 	}
+}
+
+// isSoleVoter reports whether this replica is the only voter in the newest committed membership,
+// and in all later ones.
+func (r *Raft) isSoleVoter() bool {
+	for n := len(r.memberships) - 1; n >= 0; n-- {
+		m := &r.memberships[n]
+		if voters := m.membership.With(core.Voter | core.Outgoing); len(voters) != 1 ||
+			voters[0] != r.config.ID {
+			return false
+		}
+		if m.index <= r.commit {
+			break
+		}
+	}
+	return true
 }
 
 // Addr returns the address of a node, or its last address if it was removed, as far back as the log
