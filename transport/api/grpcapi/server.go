@@ -89,12 +89,12 @@ func New(c Config, n Node) *Server {
 	n.Budget = cmp.Or(n.Budget, core.NewBudget(0))
 	s := &Server{config: c, node: n, serving: make(chan struct{})}
 	s.ctx, s.drain = context.WithCancel(context.Background())
-	s.grpc = s.newGRPC()
+	s.grpc = s.newGRPC(workers)
 	return s
 }
 
 // newGRPC returns a gRPC server with all services.
-func (s *Server) newGRPC() *grpc.Server {
+func (s *Server) newGRPC(workers uint32) *grpc.Server {
 	g := grpc.NewServer(
 		grpc.Creds(portCredentials{insecure.NewCredentials(), s.node.Budget}),
 		grpc.ForceServerCodecV2(codec{}), grpc.InTapHandle(s.tap), grpc.ReadBufferSize(readBytes),
