@@ -17,7 +17,7 @@ const BatchBytes = 256 << 10
 var errExpired = errors.New("link: connection was not used")
 
 // peer sends messages to one node. Only the goroutine of run uses the fields below wake, except
-// trouble and noted.
+// tried, trouble and noted.
 type peer struct {
 	t      *Transport
 	key    Target
@@ -31,6 +31,7 @@ type peer struct {
 	failures     int       // since a connection last outlived RetryMax
 	loggedReason string    // the last reason that was logged; empty: none since the last connection
 
+	tried   atomic.Uint64                // Transport.attempts at the beginning of the last session
 	trouble atomic.Pointer[core.Trouble] // of the last session; nil: connected, or not tried yet
 	noted   atomic.Pointer[error]        // by Transport.noteCause, during this session; nil: none
 }
@@ -62,16 +63,26 @@ func (p *peer) run() {
 	}
 }
 
+// troubleTime is how long the error of a session is reported if no other session follows.
+const troubleTime = 2 * time.Second
+
 // awaitMessages waits until messages are queued. It returns false when the peer has expired or the
 // transport is closed.
 func (p *peer) awaitMessages() bool {
 	for p.queue.empty() {
-		expiry := time.NewTimer(time.Until(p.used.Add(p.t.config.ExpireAfter)))
+		idle := time.Until(p.used.Add(p.t.config.ExpireAfter))
+		isOutdated := p.trouble.Load() != nil && troubleTime < p.t.config.ExpireAfter
+		if isOutdated { // without further attempts, nothing shows that the error still holds
+			idle = time.Until(p.used.Add(troubleTime))
+		}
+		expiry := time.NewTimer(idle)
 		select {
 		case <-p.t.ctx.Done():
 		case <-p.queue.ready:
 		case <-expiry.C:
-			if p.expire() {
+			if isOutdated {
+				p.trouble.Store(nil)
+			} else if p.expire() {
 				return false
 			}
 		}
@@ -98,6 +109,7 @@ func (p *peer) expire() bool {
 func (p *peer) session() error {
 	drain(p.wake)
 	p.noted.Store(nil)
+	p.tried.Store(p.t.attempts.Add(1))
 	conn, err := p.connect()
 	if err != nil {
 		return err

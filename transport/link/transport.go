@@ -98,6 +98,7 @@ type Transport struct {
 	ctx         context.Context // done once Close was called
 	cancel      context.CancelFunc
 	running     sync.WaitGroup // all goroutines of the transport
+	attempts    atomic.Uint64  // the sessions that were begun
 	counters    counters
 	probed      *core.PeerIdentity // set only by probe: receives the identity in the answer
 
@@ -175,8 +176,14 @@ func (t *Transport) Stats() Stats {
 func (t *Transport) Troubles() []core.Trouble {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	var troubles []core.Trouble
+	newest := map[core.NodeID]*peer{} // an earlier address of a node is no longer tried
 	for _, p := range t.peers {
+		if o := newest[p.key.Node]; o == nil || p.tried.Load() > o.tried.Load() {
+			newest[p.key.Node] = p
+		}
+	}
+	var troubles []core.Trouble
+	for _, p := range newest {
 		if last := p.trouble.Load(); last != nil {
 			troubles = append(troubles, *last)
 		}

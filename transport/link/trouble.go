@@ -6,8 +6,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -52,11 +54,24 @@ func causeOf(err error) string {
 		return trouble.NoTLS
 	case has[x509.UnknownAuthorityError](err):
 		return trouble.UnknownAuthority
+	case namesAnotherNode(err):
+		return trouble.WrongNode
 	case isHeader, isAlert(err), has[tlsError](err), errors.Is(err, secure.ErrStranger),
 		has[x509.HostnameError](err), has[x509.CertificateInvalidError](err):
 		return trouble.TLS
 	}
 	return trouble.Other
+}
+
+// namesAnotherNode reports whether a dialled node has shown the certificate of another. No node
+// runs with a certificate that lacks its own name, so it is the address that is wrong.
+func namesAnotherNode(err error) bool {
+	e, ok := errors.AsType[x509.HostnameError](err)
+	return ok && slices.ContainsFunc(e.Certificate.DNSNames, func(name string) bool {
+		var id core.NodeID
+		_, err := fmt.Sscanf(name, "node-%d", &id)
+		return err == nil && name == secure.Name(id)
+	})
 }
 
 // isAlert reports whether either side has ended TLS with an alert. That is how a dialler learns, at

@@ -39,7 +39,7 @@ func causes(t *testing.T, open Open) {
 		{failing(syscall.ECONNREFUSED), config{Node: 2}, trouble.ClosedPort, ""},
 		{failing(&net.DNSError{Name: "kc"}), config{Node: 2}, trouble.Unresolved, "kc"},
 		{secured, config{Node: 2, TLS: must(t)(foreign.Node(2))}, trouble.UnknownAuthority, ""},
-		{secured, config{Node: 5, TLS: must(t)(a.Node(5))}, trouble.TLS, ""},
+		{secured, config{Node: 5, TLS: must(t)(a.Node(5))}, trouble.WrongNode, ""},
 		{config{TLS: untrusted}, config{Node: 2, TLS: must(t)(a.Node(2))}, trouble.TLS, ""},
 		{config{Version: 1}, config{Node: 2, Version: 2}, trouble.WrongVersion, ""},
 		{config{}, config{Node: 5}, trouble.WrongNode, ""},
