@@ -117,6 +117,8 @@ type Holding struct {
 type Replica struct {
 	core.GroupStatus
 	Error string `json:"error,omitempty"` // why it is not open
+	// Damaged means that it is not open because its files are damaged, and will not open by itself.
+	Damaged bool `json:"damaged,omitempty"`
 
 	LongCommands       []core.LongCommand   `json:"long_commands,omitempty"`
 	Services           []core.ServiceStatus `json:"services,omitempty"`

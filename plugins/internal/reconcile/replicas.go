@@ -93,6 +93,11 @@ func (r *Reconciler) create(t task, g *directory.Group, hadRecord bool) {
 	}
 	var first *core.SnapshotMeta
 	switch s := g.Seed; {
+	case s == nil && r.host.IsStored(g.ID): // only its record was lost
+		if r.save(t, g.ID, &record) {
+			r.config.Log.Info("opening a replica with a new disk id", "machine", g.Name, "group", g.ID)
+			r.open(t, record, r.joining(g))
+		}
 	case s == nil || s.Node != r.config.Node || s.History != r.host.History():
 		first = r.joining(g)
 	case hadRecord || s.Disk != r.config.Disk:

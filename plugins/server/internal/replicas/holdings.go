@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -25,7 +26,8 @@ func (s *Set) Holding() directory.Holding {
 		h.Replicas = append(h.Replicas, s.describe(record, open[record.Group]))
 	}
 	for _, g := range s.strays {
-		if s.others.get(g) == nil {
+		_, err := s.config.Store.State(g) // it may have been opened and deleted since
+		if s.others.get(g) == nil && !errors.Is(err, core.ErrNoGroup) {
 			h.Replicas = append(h.Replicas, directory.Replica{
 				GroupStatus: core.GroupStatus{Group: g}, Error: nodedir.ReplicasName + " lacks it",
 			})
@@ -44,7 +46,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		closed := directory.Replica{Error: notOpenYet}
 		closed.Group, closed.Name = record.Group, record.Name
 		if r != nil {
-			closed.Error = r.whyClosed()
+			closed.Error, closed.Damaged = r.whyClosed(), r.damage.Load() != nil
 		}
 		return closed
 	}

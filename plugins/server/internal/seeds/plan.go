@@ -42,11 +42,15 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 		r.Survivors, r.Commit = append(r.Survivors, s.Node), max(r.Commit, s.Commit)
 		_, _ = fmt.Fprintf(hash, "%d:%d=%v,", g.ID, s.Node, s.Last) // never fails
 	}
+	closed := slices.IndexFunc(reports, func(s Report) bool { return s.Closed })
 	switch {
+	case best.Node == 0 && closed >= 0:
+		return r, best.Last, answer.Refusal(directory.CodeInvalid, "node %d has data of machine %s, "+
+			"but its replica is not open: see raft-client cluster why", reports[closed].Node, g.Name)
 	case best.Node == 0:
 		return r, best.Last, answer.Refusal(directory.CodeInvalid,
 			"no node that answers has data of machine %s: start one of %v if it is still a member, "+
-				"or drop the machine and restore a backup",
+				"or, only if all their data is lost, drop the machine and restore a backup",
 			g.Name, g.Replicas)
 	case hasMajority(best.Members, reports):
 		return r, best.Last, answer.Refusal(directory.CodeInvalid,
