@@ -143,6 +143,11 @@ space: ## run whole nodes on small disks, which machines and other programs fill
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFullDisks -args \
 		-space.first $(or $(SEED),1) -space.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-advised
+whole-advised: ## have an operator cure faults by the remedies of cluster why: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestAdvisedSeeds -args \
+		-advised.first $(or $(SEED),1) -advised.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

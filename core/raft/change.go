@@ -28,8 +28,8 @@ func (r *Raft) Removed() bool { return r.removed }
 
 // Retire tells this replica of a removal that its log need not show: one that it heard of before a
 // restart, or that of its node from the cluster. It still votes and stores entries, but hands over
-// its leadership and never campaigns again. The only voter commits its log first: no other replica can
-// replace those entries, and nobody else would apply them for a last backup.
+// its leadership and never campaigns again. The only voter commits its log first: no other replica
+// can replace those entries, and nobody else would apply them for a last backup.
 func (r *Raft) Retire() {
 	if r.err == nil && !r.removed {
 		if r.isSoleVoter() {

@@ -143,6 +143,8 @@ func handshake(
 		return welcome, origin, errVersion
 	case welcome.Refusal == wire.RefusedFull:
 		return welcome, origin, fmt.Errorf("%w: %w", ErrRefused, trouble.ErrFull)
+	case welcome.Refusal == wire.RefusedPlain:
+		return welcome, origin, fmt.Errorf("%w: %w", ErrRefused, trouble.ErrNeedsTLS)
 	case welcome.Refusal != 0:
 		return welcome, origin, fmt.Errorf("%w: %v", ErrRefused, welcome.Refusal)
 	case hello.Cluster != 0 && welcome.Cluster != hello.Cluster:

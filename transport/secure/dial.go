@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // Dialer connects to the APIs of nodes by TLS. Its methods may be called from several goroutines.
@@ -78,7 +79,7 @@ func dial(ctx context.Context, address string, c *tls.Config) (net.Conn, error) 
 }
 
 // errPlain is returned for a server that answers a handshake with something else.
-var errPlain = errors.New("secure: the server does not use TLS")
+var errPlain = trouble.ErrNoTLS
 
 // Handshake begins TLS as a client on a connection to host:port. The default of c.ServerName is the
 // host. After an error the connection is closed.

@@ -87,7 +87,7 @@ func probe(
 		}
 		return s
 	}
-	s.State, s.Seen = probePeerAddress(ctx, own.Cluster, m)
+	s.State, s.Seen = probePeerAddress(ctx, peerDialer(o), own.Cluster, m)
 	return s
 }
 
@@ -105,11 +105,26 @@ func isNamesake(n diagnose.Node, own core.History, m core.Member) bool {
 	})
 }
 
+type dialFunc func(ctx context.Context, address string) (net.Conn, error)
+
+// peerDialer returns the function that connects to an address for peers, within probeTime.
+func peerDialer(o connect.Options) dialFunc {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, probeTime)
+		defer cancel()
+		if o.DialPeer != nil {
+			return o.DialPeer(ctx, address)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+}
+
 // probePeerAddress determines who listens at a member's address for peers.
-func probePeerAddress(ctx context.Context, cluster core.ClusterID, m core.Member) (state, string) {
+func probePeerAddress(
+	ctx context.Context, dial dialFunc, cluster core.ClusterID, m core.Member,
+) (state, string) {
 	_, hostPort := m.Addr.Split()
-	dialer := net.Dialer{Timeout: probeTime}
-	conn, err := dialer.DialContext(ctx, "tcp", string(hostPort))
+	conn, err := dial(ctx, string(hostPort))
 	if err != nil {
 		return stateSilent, err.Error()
 	}
@@ -117,7 +132,7 @@ func probePeerAddress(ctx context.Context, cluster core.ClusterID, m core.Member
 	defer cancel()
 	answer, err := tcp.Knock(knocking, conn, cluster)
 	if err != nil {
-		answer, err = askPage(ctx, string(hostPort), cluster)
+		answer, err = askPage(ctx, dial, string(hostPort), cluster)
 	}
 	switch {
 	case err == nil && answer.Node == m.ID && answer.Cluster == cluster:
@@ -126,7 +141,7 @@ func probePeerAddress(ctx context.Context, cluster core.ClusterID, m core.Member
 		return stateSilent, fmt.Sprintf("node %d of cluster %d is at %s now", answer.Node, answer.Cluster,
 			hostPort)
 	}
-	if conn, err = dialer.DialContext(ctx, "tcp", string(hostPort)); err == nil {
+	if conn, err = dial(ctx, string(hostPort)); err == nil {
 		looking, cancel := context.WithTimeout(ctx, probeTime)
 		defer cancel()
 		if shown, _ := secure.Shows(looking, conn, m.ID); shown { // an error: it speaks no TLS
@@ -141,11 +156,11 @@ const maxPage = 8 << 10
 
 // askPage requests the hello page of transport http, which names the node.
 func askPage(
-	ctx context.Context, hostPort string, cluster core.ClusterID,
+	ctx context.Context, dial dialFunc, hostPort string, cluster core.ClusterID,
 ) (answer link.Answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", hostPort)
+	conn, err := dial(ctx, hostPort)
 	if err != nil {
 		return answer, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -29,6 +30,8 @@ type Client interface {
 type Env struct {
 	program.Streams
 	Connect func(client.Config) (Client, error)
+	// DialPeer connects to the port of a node for its peers; nil: by TCP.
+	DialPeer func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Dial is Env.Connect of the programs.

@@ -137,6 +137,10 @@ func (v *recovery) commands() []string {
 	}
 	var held, list []string
 	var ids []string
+	destroyed := ""
+	if len(v.Lost) > 0 {
+		destroyed = " --destroyed " + strings.ReplaceAll(strings.Trim(fmt.Sprint(v.Lost), "[]"), " ", ",")
+	}
 	for _, s := range v.Recovery.Survivors {
 		held = append(held, fmt.Sprintf("%d=%d.%d", s.Node, s.Last.Term, s.Last.Index))
 		ids = append(ids, fmt.Sprint(s.Node))
@@ -147,9 +151,8 @@ func (v *recovery) commands() []string {
 				return strings.HasPrefix(h, fmt.Sprintf("%d=", s.Node))
 			})
 			list = append(list, fmt.Sprintf("on the host of node %d: tidelock recover DIR --survivors %s "+
-				"--held %s --confirm %s",
-				s.Node, strings.Join(ids, ","),
-				strings.Join(others, ","), v.Recovery.Confirm))
+				"--held %s --confirm %s%s", s.Node, strings.Join(ids, ","), strings.Join(others, ","),
+				v.Recovery.Confirm, destroyed))
 		}
 	}
 	list = append(list, fmt.Sprintf("raft-node --id %d%s, as it was started before", v.Start, name))
@@ -164,7 +167,7 @@ func (v *recovery) commands() []string {
 	}
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
 		list = append(list, "raft-client cluster recover --on-machine NAME --plan, for each machine "+
-			"that has no leader in raft-client machine list")
+			"that has no leader; raft-client cluster why prints these commands")
 	}
 	return append(list, "raft-client cluster status")
 }

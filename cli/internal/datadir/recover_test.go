@@ -72,7 +72,7 @@ func TestNewestSurvivorGoesOnAndOthersJoin(t *testing.T) {
 	done := elsewhere(three, 1, core.Position{Term: 1, Index: 5})
 	if want := "on the host of node 1: tidelock recover DIR --survivors 1,3 --held 3=2.3 " +
 		"--confirm " +
-		plan.Confirm; done.Commands[0] != want {
+		plan.Confirm + " --destroyed 2,4,5"; done.Commands[0] != want {
 		t.Errorf("got %s\nwant %s", done.Commands[0], want)
 	}
 	elsewhere(one, 3, core.Position{Term: 2, Index: 3})

@@ -63,6 +63,7 @@ var lists = [][]Mutant{
 	operators,
 	settings, tasks,
 	nodeShares,
+	advice,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.
@@ -170,6 +171,10 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 	}
 	if m.Test == operated {
 		args = []string{"-test.run", "^" + operated + "$", "-operated.seeds", fmt.Sprint(seeds),
+			"-whole.until", m.Rule}
+	}
+	if m.Rule != "" && m.Test == advised {
+		args = []string{"-test.run", "^" + advised + "$", "-advised.seeds", fmt.Sprint(seeds),
 			"-whole.until", m.Rule}
 	}
 	out, err := output(folder, runLimit, binary, args...)

@@ -19,8 +19,8 @@ func start(nodes ...core.NodeID) Step {
 // startEmpty returns the act of starting a member without its data. The flag keeps it from
 // beginning a cluster of its own.
 func (v *View) startEmpty(id core.NodeID) Step {
-	s := do(actStartEmpty, "stop node %d, move its data directory away, and start it with this flag "+
-		"instead of --peers", id).at(id)
+	s := do(actStartEmpty, "stop node %d, move its data directory away, and start it without "+
+		"--peers, but with", id).at(id)
 	if others := v.join(id); others != "" {
 		return s.with("--join %s", others)
 	}
@@ -77,28 +77,21 @@ func trust(id core.NodeID, file string) Step {
 		"without a restart", id, file).at(id).into(file)
 }
 
-// recoverFrom returns the steps that recover the cluster from some nodes.
-func recoverFrom(survivors ...core.NodeID) []Step {
-	list := strings.Trim(strings.ReplaceAll(fmt.Sprint(survivors), " ", ","), "[]")
-	return []Step{
-		do(actStop, "stop %s", nodeNames(survivors)).at(survivors...),
-		run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...),
-	}
+// askAtAll returns the act of asking all nodes.
+func askAtAll() Step {
+	return run("raft-client cluster why --endpoints LIST").as(actAskThere).
+		saying("with the --api-listen addresses of all nodes")
 }
 
-// recoverMachine returns the step that recovers a machine from its remaining replicas.
-func recoverMachine(name string) Step {
-	return run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
+// addNode returns the command that adds a node.
+func addNode() Step {
+	return run("raft-client cluster add ID HOST:PORT").
+		saying("add a node with an id that was never used, and start it as this prints")
 }
 
 // dropMachine returns the step that deletes a machine.
 func dropMachine(name string) Step {
 	return run("raft-client machine drop %s --confirm %s", name, name)
-}
-
-// restoreMachine returns the act of creating a dropped machine from a backup.
-func restoreMachine(name string) Step {
-	return run("raft-client machine restore %s FILE", name).as(actRestore).saying("from a backup")
 }
 
 // restoreCluster returns the act of beginning a new cluster from a backup.

@@ -8,6 +8,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -26,6 +27,9 @@ type Node struct {
 	Err   error         `json:"-"`
 	Skew  time.Duration `json:"-"` // the node's clock minus the local clock
 	Doubt time.Duration `json:"-"` // the maximum error of Skew
+
+	public  *core.NodeStatus // what it tells a client that may not read the status; nil: nothing
+	isGuess bool             // nothing says that the node listens at Endpoint
 }
 
 // Client requests the status of the node at an endpoint. *client.Client implements it.
@@ -51,6 +55,9 @@ func (n *Node) ask(ctx context.Context, c Client) {
 	status, err := c.Status(ctx, n.Endpoint)
 	if err != nil {
 		n.Err, n.Error = err, cause(err).Error()
+		if status.Access {
+			n.public, n.ID = &status, cmp.Or(status.Node, n.ID)
+		}
 		return
 	}
 	n.Status, n.ID = &status, status.Node

@@ -15,7 +15,7 @@ func wrongCertificate(v *View) []Finding {
 	list := ownCertificates(v)
 	var left []brokenLink
 	for _, o := range v.brokenLinks() {
-		if !o.aboutCertificates() {
+		if !o.aboutCertificates() || o.to.Node.isDistrusted() { // refused has a finding for that
 			continue
 		}
 		known := slices.IndexFunc(list, func(f Finding) bool {
@@ -121,7 +121,9 @@ func (r *Replica) distrusts(o *Replica) bool {
 func (v *View) suspects(brokenLinks []brokenLink) (list []*Replica) {
 	points := map[*Replica]int{}
 	for _, o := range brokenLinks {
-		points[o.from]++
+		if o.to.Group != nil || !o.from.reportsCertificates() { // else it has found its own valid
+			points[o.from]++
+		}
 		points[o.to]++
 	}
 	delete(points, v.Leader)

@@ -63,6 +63,9 @@ func (o *culprit) finding() Finding {
 	switch language := o.newest[0].Language; {
 	case o.function == reserved.Expiry:
 		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
+	case o.function == reserved.Install || o.function == reserved.Upgrade:
+		f.advise(do(actWait, "the script is compiled and set up only once; no call is to blame"))
+		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
 	case o.function == reserved.Push || o.function == reserved.Rollback:
 		f.advise(do(actFixScript, "migrate a large state in parts, by commands of the new version; "+
 			"building a new order of a large map is also slow"))

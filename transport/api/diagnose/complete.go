@@ -20,17 +20,17 @@ func Complete(ctx context.Context, c Client, nodes []Node) []Node {
 			continue
 		}
 		for _, address := range likelyAddresses(nodes, *r.Member) {
-			candidates = append(candidates, Node{Endpoint: address, ID: r.ID})
+			candidates = append(candidates, Node{Endpoint: address, ID: r.ID, isGuess: r.Member.API == ""})
 		}
 	}
 	for i, n := range Ask(ctx, c, candidates) {
-		if n.Err == nil && !n.isMember(candidates[i].ID, v.source.Node) {
+		if n.ID != candidates[i].ID || n.Err == nil && !n.isMember(n.ID, v.source.Node) {
 			continue // the address is that of another node
 		}
 		at := slices.IndexFunc(nodes, func(o Node) bool { return o.ID == n.ID })
 		if at < 0 {
 			nodes = append(nodes, n)
-		} else if nodes[at].Err != nil && n.Err == nil {
+		} else if nodes[at].Err != nil && (n.Err == nil || n.refuses()) {
 			nodes[at] = n
 		}
 	}

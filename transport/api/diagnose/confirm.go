@@ -44,13 +44,14 @@ func Confirm(ctx context.Context, c Client, nodes []Node) []Node {
 // node is older than d.
 func (v *View) isOnHearsay(d time.Duration) bool {
 	return slices.ContainsFunc(v.silent(), func(r *Replica) bool {
-		if r != v.RemoteLeader && (v.Leader == nil || !r.Member.Alive) {
+		if r.Node.refuses() || r != v.RemoteLeader && (v.Leader == nil || !r.Member.Alive) {
 			return false
 		}
 		isKnown := false // earlier versions do not say whom they hear
 		for _, o := range v.answered() {
 			ago, ever := o.Heard(r.ID)
-			if isKnown = isKnown || ever; ever && ago+time.Millisecond < d {
+			isKnown = isKnown || o.Node.Status.Peers != nil // a new leader counts on nodes it never heard
+			if ever && ago+time.Millisecond < d {
 				return false
 			}
 		}

@@ -41,7 +41,7 @@ const (
 
 // rules detect one problem each. The most severe come first.
 var rules = []func(*View) []Finding{
-	startsWithoutRoom, cannotGrow,
+	startsWithoutRoom, cannotGrow, refused, notAsked,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
@@ -75,6 +75,7 @@ func each(
 // Findings returns the findings of all rules, errors first.
 func (v *View) Findings() []Finding {
 	findings := append([]Finding{}, v.withMachines(v.ownFindings())...)
+	v.withholdLosses(findings)
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
 	})

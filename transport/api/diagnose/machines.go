@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,10 @@ import (
 
 // maxNamed bounds the machines that the text or the evidence of a finding names.
 const maxNamed = 5
+
+// maxAdvised bounds the machines for which a finding has remedies. The others follow once those are
+// cured.
+const maxAdvised = 3
 
 // machineRules are the rules that hold for a machine as they do for a cluster.
 var machineRules = []func(*View) []Finding{
@@ -33,6 +38,12 @@ func (v *View) withMachines(own []Finding) []Finding {
 	if v.surveyErr != nil {
 		f := finding(Error, "survey_failed", nil, "no machine but %s was checked", core.DefaultMachine)
 		f.saw("%v", v.surveyErr)
+		if errors.Is(v.surveyErr, errOutsider) {
+			f.advise(askAtAll())
+		}
+		if core.IsDenied(v.surveyErr) {
+			f.advise(do(actLogIn, "ask again as a user who may list the machines"))
+		}
 		f.adviseToAskAgain("in a few seconds")
 		return append(own, f)
 	}
@@ -153,61 +164,26 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 // replicas are missing.
 func (v *View) withoutQuorum() []Finding {
 	f := newMerged(Error, "machine_no_quorum")
-	var stopped, empty []*Replica
-	var recoverable, lost []*machine
 	for _, m := range v.machines {
 		away, text := m.lacksQuorum()
 		if away == nil {
 			continue
 		}
 		for _, r := range away {
-			switch own := v.find(r.ID); {
+			switch {
 			case !v.isMember(r.ID):
 				text += fmt.Sprintf("; node %d was removed from the cluster", r.ID)
-			case r.Group == nil && v.isSurveyed(r.ID) && m.closed[r.ID] == "":
+			case m.closed[r.ID] != nil:
+				text += fmt.Sprintf("; the replica of node %d is not open: %s", r.ID, m.closed[r.ID].Error)
+			case r.Group == nil && v.isSurveyed(r.ID):
 				text += fmt.Sprintf("; node %d runs, but has no replica", r.ID)
-				empty = append(empty, own)
-			default:
-				stopped = append(stopped, own)
 			}
 		}
-		f.add(m.group.Name, ids(away), "%s", text)
-		if len(m.answered()) > 0 {
-			recoverable = append(recoverable, m)
-		} else {
-			lost = append(lost, m)
+		if f.add(m.group.Name, ids(away), "%s", text); len(f.Machines) <= maxAdvised {
+			v.adviseOnMachine(&f.Finding, m, away)
 		}
 	}
-	if stopped != nil {
-		f.advise(start(v.ascending(stopped)...))
-		f.advise(seeOthers())
-	}
-	for _, id := range v.ascending(empty) {
-		f.advise(putBack(id))
-	}
-	if recoverable != nil {
-		away, _ := recoverable[0].lacksQuorum()
-		name := recoverable[0].group.Name
-		f.adviseLoss(disksLost(ids(away)...), Loss{[]string{name}, ids(away)}, recoverMachine(name))
-	}
-	if lost != nil {
-		f.adviseToDrop(lost[0])
-	}
 	return f.end("no quorum: too few replicas of %s answer here", nil)
-}
-
-// adviseToDrop adds the remedy for a machine of which no replica is left.
-func (f *Finding) adviseToDrop(m *machine) {
-	name := m.group.Name
-	f.adviseLoss(disksLost(m.group.Replicas...), Loss{Machines: []string{name}}, dropMachine(name),
-		restoreMachine(name))
-}
-
-// ascending returns the ids of replicas of the view, which may be in any order, and repeated.
-func (v *View) ascending(list []*Replica) []core.NodeID {
-	return ids(slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
-		return !slices.Contains(list, r)
-	}))
 }
 
 // machine returns the machine with a name.
@@ -238,24 +214,20 @@ func (v *View) withoutLeader() []Finding {
 		}
 		to.add(m.group.Name, ids(m.answered()), "%s", strings.Join(states, ", "))
 	}
-	return slices.Concat(f.end("no leader for %s, although a majority answers", func(name string) {
-		m := v.machine(name)
-		f.adviseToAskAgain("in a second")
-		if silent := ids(m.silent()); silent != nil {
-			f.advise(start(silent...))
+	return slices.Concat(f.end("no leader for %s, although a majority answers", func(string) {
+		for _, name := range f.Machines[:min(len(f.Machines), maxAdvised)] {
+			m := v.machine(name)
+			counts := func(r *Replica) bool { return r.Group != nil && m.diskProblem(r) == "" }
+			if m.spare(counts) >= 0 {
+				f.adviseToAskAgain("in a second")
+			} else {
+				v.adviseOnMachine(&f.Finding, m, slices.DeleteFunc(slices.Clone(m.Voters), counts))
+			}
 		}
-		lost := ids(slices.Concat(m.silent(), m.votersOnOtherDisks(m.Voters)))
-		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, recoverMachine(name))
 	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
 		func(name string) {
 			m := v.machine(name)
-			if silent := ids(m.silent()); silent != nil {
-				empty.advise(start(silent...))
-			}
-			for _, r := range m.answered() {
-				empty.advise(putBack(r.ID))
-			}
-			empty.adviseToDrop(m)
+			v.adviseOnMachine(&empty.Finding, m, m.Replicas)
 		}))
 }
 
@@ -306,8 +278,12 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 		f := fails[id]
 		list = append(list, f.end(fmt.Sprintf("node %d does not participate in %%s", id),
 			func(name string) {
+				if m := v.machine(name); !v.isMember(id) && m.Leader != nil && !v.hasRoomFor(m) {
+					f.advise(addNode().saying("no node is left for its replica; add one, and start it as " +
+						"this prints"))
+				}
 				f.advise(describe(name), askAgain("later; the log of the node has its replicas' errors"))
-				if v.isMember(id) {
+				if v.isMember(id) && v.room() > len(v.machine(name).group.Replicas) {
 					f.adviseIf(persists(), run("raft-client cluster drain %d", id).
 						saying("move its replicas away"))
 				} else {
@@ -324,8 +300,8 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 	switch {
 	case !r.isVoter() || m.isUnknown:
-	case m.closed[r.ID] != "":
-		return "its replica is not open: " + m.closed[r.ID], true
+	case m.closed[r.ID] != nil:
+		return "its replica is not open: " + m.closed[r.ID].Error, true
 	case r.Group == nil && v.isSurveyed(r.ID):
 		return "it has no replica", true
 	case m.Leader != nil && r.differs():

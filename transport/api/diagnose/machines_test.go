@@ -18,6 +18,7 @@ import (
 type hosting struct {
 	nodes []Node
 	directory.Census
+	outside []directory.Holding // of node 4, which is no member
 }
 
 func newHosting() *hosting {
@@ -80,10 +81,24 @@ func (h *hosting) changed(machine int, s directory.State, ago time.Duration) *di
 
 func (h *hosting) view() *View {
 	v := NewView(h.nodes)
-	v.Survey(context.Background(), func(string, []byte) ([]byte, error) {
+	v.Survey(context.Background(), func(endpoint string, _ []byte) ([]byte, error) {
+		if endpoint == "e:4" {
+			return directory.Encode(directory.Census{Directory: h.Directory, Nodes: h.outside}), nil
+		}
 		return directory.Encode(h.Census), nil
 	})
 	return v
+}
+
+// removed adds node 4, which was removed, with a replica.
+func (h *hosting) removed(g core.GroupID, name string) {
+	gone := healthyNodes()[2]
+	gone.ID, gone.Status.Node, gone.Endpoint = 4, 4, "e:4"
+	groupOf(&gone).Role, groupOf(&gone).FeatureLevel = "removed", core.FeatureLevel3
+	h.nodes = append(h.nodes, gone)
+	h.outside = []directory.Holding{{Node: 4, Replicas: []directory.Replica{
+		{GroupStatus: core.GroupStatus{Group: g, Name: name, LastIndex: 9, AppliedIndex: 9}},
+	}}}
 }
 
 // machineCases have the causes that a change gives, and parts of the report. A part that begins
@@ -151,13 +166,39 @@ var machineCases = map[string]struct {
 		h.kill(3)
 	}, "down move_stuck", 0, []string{"returning to the nodes [1 2 3] for 1m0s; node 3 does not"}},
 	"a removed node has the only replica": {func(h *hosting) {
-		gone := healthyNodes()[2]
-		gone.ID, gone.Status.Node, gone.Status.Groups[0].Role = 4, 4, "removed"
-		h.nodes = append(h.nodes, gone)
+		h.removed(30, "s")
 		h.Directory.Groups = append(h.Directory.Groups,
 			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
 	}, "machine_no_quorum replica_fails removed", -1, []string{"the only copy of machine s",
-		"node 4 was removed from the cluster", "!start ", "!cluster recover"}},
+		"node 4 was removed from the cluster", "!start ", "!cluster recover", "!delete its",
+		"snapshot save s-from-node-4.snap --on-machine s --from 4", "!gives up"}},
+	"a removed node has not applied its only copy": {func(h *hosting) {
+		h.removed(30, "s")
+		h.outside[0].Replicas[0].AppliedIndex--
+		h.Directory.Groups = append(h.Directory.Groups,
+			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
+	}, "machine_no_quorum replica_fails removed", -1, []string{"keep its data", "!machine drop"}},
+	"a removed node has nothing that is needed": {func(h *hosting) { h.removed(10, "m0") },
+		"removed", 1, []string{"delete its data directory if you wish"}},
+	"a removed node has an unlisted replica": {func(h *hosting) { h.removed(30, "s") },
+		"removed", 1, []string{"machine s that the machine directory does not list", "!delete its"}},
+	"a removed node does not name its replicas": {func(h *hosting) {
+		h.removed(10, "m0")
+		h.outside = nil
+	}, "removed", 1, []string{"do not delete its data directory"}},
+	"a removed node makes the survey": {func(h *hosting) {
+		h.removed(10, "m0")
+		h.Nodes = append(h.Nodes, h.outside...)
+	}, "survey_failed removed", 1, []string{"is no member", "do not delete its data directory"}},
+	"the only replica is not open yet": {func(h *hosting) {
+		h.only(0, 1)
+		h.replica(0, 1).Error = "not yet"
+	}, "machine_no_quorum replica_fails", -1, []string{"!machine drop", "!gives up"}},
+	"the only replica is damaged": {func(h *hosting) {
+		h.only(0, 1)
+		h.replica(0, 1).Error, h.replica(0, 1).Damaged = "a wrong sum", true
+	}, "machine_no_quorum replica_fails", -1, []string{"gives up all data of machine m0",
+		"machine restore m0 FILE --replicas 1"}},
 	"empty replicas": {func(h *hosting) {
 		for id := core.NodeID(1); id <= 3; id++ {
 			h.replica(1, id).Role, h.replica(1, id).LastIndex = "follower", 0
@@ -200,7 +241,7 @@ var machineCases = map[string]struct {
 		h.kill(2)
 	}, "no_quorum down down machine_no_quorum", -1, []string{
 		"; 7 machines (m0, m1, m2, m3, m4, …) cannot commit", "start node 1, node 2 as",
-		"recover --on-machine m0 --plan"}},
+		"!recover --on-machine"}},
 	"the backup directory is gone": {func(h *hosting) {
 		h.schedule(1, 2, 3)
 		for i, n := range h.nodes {

@@ -66,8 +66,12 @@ func wrongCluster(v *View) (list []Finding) {
 		}
 		f.advise(do(actAskThere, "take %s out of --endpoints, unless it is meant to be a member",
 			n.Endpoint))
-		f.adviseLoss(when(ifChosen, f.Nodes, "it is meant to be a member, and its cluster is not needed"),
-			Loss{Nodes: f.Nodes}, v.startEmpty(n.ID), reconfigure(n.ID, "--cluster NAME"))
+		if v.worksWithout(n.ID) {
+			join := v.startEmpty(n.ID)
+			join.Flags, join.Fill = append(join.Flags, "--cluster", "NAME"), []string{"NAME"}
+			f.adviseLoss(when(ifChosen, f.Nodes, "it is to be a member, and its cluster is not needed"),
+				Loss{Nodes: f.Nodes}, join)
+		}
 		list = append(list, f)
 	}
 	return list
@@ -99,9 +103,12 @@ func (v *View) otherHistory(n *Node) Finding {
 		if h := r.Node.Status.History; h != nil && h.After == n.history() {
 			f.saw("theirs continues it from entry %d on: they were restored or recovered without this node",
 				h.From)
-			f.advise(do(actRetire, "stop it permanently").at(n.ID))
-			f.advise(run("raft-client cluster add ID HOST:PORT").saying("add a replacement, with an id " +
-				"that was never used"))
+			_, dependent := v.placedOn(n.ID)
+			if n.Group() != nil && (dependent != nil || v.surveyErr != nil || v.Leader == nil) {
+				v.adviseOnRemoved(&f, &Replica{ID: n.ID, Node: n, Group: n.Group()})
+			} else {
+				f.advise(do(actRetire, "stop it permanently, and keep its data directory").at(n.ID))
+			}
 			return f
 		}
 	}
@@ -111,9 +118,8 @@ func (v *View) otherHistory(n *Node) Finding {
 
 // adviseOnHistory adds the remedy for a member whose log has an unrelated history.
 func (v *View) adviseOnHistory(f *Finding, id core.NodeID) {
-	only := []core.NodeID{id}
-	f.adviseLoss(when(ifChosen, only, "its data is not needed, which tidelock log show prints"),
-		Loss{Nodes: only}, v.startEmpty(id))
+	v.adviseToEmpty(f, when(ifChosen, []core.NodeID{id}, "its data is not needed, which tidelock log "+
+		"show prints"), id)
 }
 
 // refusals has the finding for each trouble that is a refusal.
@@ -161,6 +167,7 @@ func refusedLinks(v *View) (list []Finding) {
 		for _, o := range v.Replicas {
 			failed := r.sendErrorTo(o)
 			if failed.text == "" || o == r || v.foreign(o.ID) != nil ||
+				r == v.Leader && o.Member != nil && o.Member.Alive && !v.misses(o, r) || // it is over
 				v.Leader != nil && r != v.Leader && !(v.Answers(r) && v.Answers(o) && v.misses(o, r)) {
 				continue
 			}

@@ -115,7 +115,8 @@ func (v *View) stuckCreations() []Finding {
 	}
 	return f.end("the creation of %s is not finishing", func(name string) {
 		f.advise(describe(name), fixTheseNodes())
-		f.adviseLoss(persists(), Loss{Machines: []string{name}}, dropMachine(name))
+		f.adviseLoss(when(ifPersists, nil, "this persists, and its data are not needed"),
+			Loss{Machines: []string{name}}, dropMachine(name))
 	})
 }
 
@@ -132,7 +133,7 @@ func (v *View) stuckDrops() []Finding {
 	return f.end("old replicas of %s are not deleted", func(string) {
 		f.advise(start(f.Nodes...))
 		for _, id := range f.Nodes {
-			f.adviseIf(hostsGone(id), run("raft-client cluster remove %d --force", id))
+			v.adviseToRemove(&f.Finding, id)
 		}
 	})
 }
@@ -156,11 +157,7 @@ func (v *View) unknownReplicas() []Finding {
 					"runs on the nodes %v", h.Node, r.LastIndex, m.group.Replicas)
 				continue
 			}
-			name := r.Name
-			if name == "" {
-				name = fmt.Sprint("group-", r.Group)
-			}
-			f.add(name, []core.NodeID{h.Node}, "node %d has group %d, with entries up to %d", h.Node,
+			f.add(nameOf(r), []core.NodeID{h.Node}, "node %d has group %d, with entries up to %d", h.Node,
 				r.Group, r.LastIndex)
 		}
 	}
@@ -183,7 +180,7 @@ func (v *View) unknownReplicas() []Finding {
 func (f *Finding) adviseToReplace() {
 	id := f.Nodes[0]
 	f.adviseIf(when(ifChosen, nil, "the space is needed"),
-		run("raft-client cluster add ID HOST:PORT").saying("add a new node, and start it as this prints"),
+		addNode(),
 		run("raft-client cluster drain %d", id), run("raft-client cluster remove %d", id),
 		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id))
 }

@@ -59,6 +59,13 @@ func (v *View) ownSummary() string {
 	if len(v.Voters) == 0 && v.gateway() != nil {
 		return "only a gateway answers, and it reaches no leader"
 	}
+	if v.isBlind() && len(v.Voters) == 0 {
+		return "the nodes cannot be asked: state unknown"
+	}
+	if v.isBlind() {
+		return fmt.Sprintf("%s, no leader among the nodes that can be asked: state unknown",
+			count(len(v.Voters), "voter"))
+	}
 	if len(v.Voters) == 0 {
 		return "none of the answering nodes knows the members"
 	}
@@ -114,7 +121,7 @@ func count(n int, what string) string {
 }
 
 func nobodyAnswers(v *View) []Finding {
-	if len(v.answered())+len(v.Foreign) > 0 || v.gateway() != nil ||
+	if len(v.answered())+len(v.Foreign)+len(v.refusers()) > 0 || v.gateway() != nil ||
 		slices.ContainsFunc(v.Replicas, (*Replica).waitsForRoom) {
 		return nil
 	}
@@ -122,22 +129,24 @@ func nobodyAnswers(v *View) []Finding {
 	for _, n := range v.Nodes {
 		f.saw("%s: %s", n.Endpoint, n.Error)
 	}
-	f.advise(run("raft-client cluster why --endpoints LIST").as(actAskThere).saying("with the " +
-		"addresses of the nodes' --api-listen"))
+	f.advise(askAtAll())
 	f.advise(do(actStart, "start the nodes as before, on the same data directories"))
+	f.adviseIf(when(ifRefuses, nil, "a node refuses to start"),
+		do(actFollowError, "do what its error says"))
+	f.adviseIf(persists(), do(actFixNetwork, "open the way from here to their client ports"))
 	return []Finding{f}
 }
 
 func noQuorum(v *View) []Finding {
 	var lacks []string
 	var next []Step
-	away, survivors := map[*Replica]bool{}, map[*Replica]bool{}
+	away := map[*Replica]bool{}
 	for what, h := range v.voterSets() {
 		there, missing := v.partition(h)
-		for _, r := range there {
-			survivors[r] = true
+		if v.Leader == nil { // those that could not be asked may count
+			missing = slices.DeleteFunc(missing, v.mayRun)
 		}
-		if len(there) >= h.Majority() {
+		if len(h)-len(missing) >= h.Majority() {
 			continue
 		}
 		lacks = append(lacks, fmt.Sprintf("%d of %s, a majority of %d is needed", len(there),
@@ -145,7 +154,7 @@ func noQuorum(v *View) []Finding {
 		lost := slices.DeleteFunc(slices.Clone(missing), func(r *Replica) bool {
 			return r.Member.Alive || v.foreign(r.ID) != nil
 		})
-		if lack := h.Majority() - len(there); len(lost) >= lack {
+		if lack := h.Majority() - len(h) + len(missing); len(lost) >= lack {
 			next = append(next, start(ids(lost)...).saying("start any %d of %s as before, on the same "+
 				"data directory", lack, names(lost)))
 		}
@@ -169,12 +178,13 @@ func noQuorum(v *View) []Finding {
 	for _, step := range next {
 		f.advise(step)
 	}
-	if slices.ContainsFunc(v.sorted(away), func(r *Replica) bool { return v.foreign(r.ID) != nil }) {
-		f.advise(seeOthers())
-		return []Finding{f} // the disk of a missing voter exists
+	if slices.ContainsFunc(v.sorted(away), func(r *Replica) bool {
+		return r.Group != nil || v.foreign(r.ID) != nil
+	}) {
+		f.advise(seeOthers()) // the disk of a missing voter exists
+	} else {
+		v.adviseToRecover(&f)
 	}
-	f.adviseLoss(disksLost(f.Nodes...), Loss{Nodes: f.Nodes},
-		recoverFrom(ids(v.sorted(survivors))...)...)
 	return []Finding{f}
 }
 
@@ -208,8 +218,8 @@ func (v *View) describeAbsence(r *Replica) string {
 }
 
 func noLeader(v *View) []Finding {
-	if v.Leader != nil || v.RemoteLeader != nil || len(v.Voters) == 0 || len(noQuorum(v)) > 0 ||
-		len(notCounted(v)) > 0 {
+	if v.Leader != nil || v.RemoteLeader != nil || len(v.Voters) == 0 || v.isBlind() ||
+		len(noQuorum(v)) > 0 || len(notCounted(v)) > 0 {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {

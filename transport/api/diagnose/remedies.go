@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,6 +57,7 @@ const (
 	actWait        = "wait"         // ask again later
 	actSeeOthers   = "see_others"   // cure the other findings first
 	actStart       = "start_node"   // on its data, with the flags that it had
+	actFollowError = "follow_error" // do what the error says with which the node has exited
 	actStartEmpty  = "start_empty"  // on an empty directory, with Flags; an old one is moved away
 	actStop        = "stop_node"    // until a later step or remedy starts it
 	actRetire      = "retire_node"  // stop it, and never start it again
@@ -98,7 +100,8 @@ func persists() *Condition { return when(ifPersists, nil, "this persists") }
 
 // disksLost returns the condition that the data of some nodes no longer exist.
 func disksLost(nodes ...core.NodeID) *Condition {
-	return when(ifDisksLost, nodes, "the data of %s are lost permanently", nodeNames(nodes))
+	return when(ifDisksLost, nodes, "no newer or intact copy of the data of %s is left",
+		nodeNames(nodes))
 }
 
 // hostsGone returns the condition that a node will never run again.
@@ -174,8 +177,11 @@ func (f *Finding) adviseLoss(c *Condition, loses Loss, steps ...Step) {
 	f.Advise(Remedy{c, &loses, steps})
 }
 
-// Advise adds a remedy, and its text to Next.
+// Advise adds a remedy, and its text to Next, unless the finding has it.
 func (f *Finding) Advise(r Remedy) {
+	if slices.ContainsFunc(f.Remedies, func(o Remedy) bool { return reflect.DeepEqual(o, r) }) {
+		return
+	}
 	f.Remedies, f.Next = append(f.Remedies, r), append(f.Next, r.lines()...)
 }
 

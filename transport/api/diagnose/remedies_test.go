@@ -16,15 +16,16 @@ func TestTextIsMadeFromTheRemedy(t *testing.T) {
 	f := &r.Findings[0]
 	f.advise(run("raft-client cluster resync %d", 2), look("df -h").at(2), freeSpace(2))
 	f.adviseIf(persists(), run("raft-client script push FILE --endpoints %s", "a b"))
-	f.adviseLoss(disksLost(2), Loss{[]string{"it's"}, []core.NodeID{2}}, recoverMachine("it's"))
+	f.adviseLoss(disksLost(2), Loss{[]string{"it's"}, []core.NodeID{2}},
+		run("raft-client cluster recover --on-machine %s --plan", "it's"))
 	f.onMachine("it's")
 	r.Connect([]string{"--endpoints=h:1"})
 	want := `raft-client cluster resync 2 --on-machine 'it'\''s' --endpoints=h:1
 then on the host of node 2: df -h
 then free some space on the disk of node 2
 if this persists: raft-client script push FILE --endpoints 'a b' --on-machine 'it'\''s'
-only if the data of node 2 are lost permanently; this gives up the writes to machine it's that ` +
-		`only node 2 has:
+only if no newer or intact copy of the data of node 2 is left; this gives up the writes to ` +
+		`machine it's that only node 2 has:
   raft-client cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
 	if got := strings.Join(f.Next, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"context"
+	"crypto/x509"
 	"math"
 	"net"
 	"slices"
@@ -25,7 +26,10 @@ func Search(ctx context.Context, c Client, nodes []Node) []Node {
 	defer cancel()
 	asked := map[string]bool{}
 	for {
-		found := askAll(ctx, c, absent(nodes, asked))
+		candidates := absent(nodes, asked)
+		answers := Ask(ctx, c, candidates)
+		nodes = withRefusals(nodes, candidates, answers)
+		found := membersAmong(candidates, answers)
 		if len(found) == 0 {
 			return identify(nodes)
 		}
@@ -54,16 +58,39 @@ func Find(
 		candidates = append(candidates, Node{Endpoint: address, ID: m.ID,
 			Status: &core.NodeStatus{Cluster: cluster}})
 	}
-	if found := askAll(ctx, c, candidates); len(found) > 0 {
+	if found := membersAmong(candidates, Ask(ctx, c, candidates)); len(found) > 0 {
 		return found[0], true
 	}
 	return n, false
 }
 
-// askAll requests the status from all candidates concurrently, and returns the members that answer,
-// each once.
-func askAll(ctx context.Context, c Client, candidates []Node) (found []Node) {
-	for i, n := range Ask(ctx, c, candidates) {
+// withRefusals adds the members that were found, and have refused this client. A guessed address
+// may be that of another node, so it must have named itself, or be the one in the membership.
+func withRefusals(nodes, candidates, answers []Node) []Node {
+	for i, n := range answers {
+		of := &candidates[i]
+		isIt := slices.ContainsFunc(members(of), func(m core.MemberStatus) bool {
+			return m.ID == of.ID && m.API == n.Endpoint
+		}) && !wraps[x509.HostnameError](n.Err) // the user may reach it by a name
+		if p := n.public; p != nil {
+			isIt = p.Node == of.ID && p.Cluster == of.Status.Cluster &&
+				!differ((&Node{Status: p}).history(), of.history())
+		}
+		at := slices.IndexFunc(nodes, func(o Node) bool { return o.ID == of.ID })
+		switch {
+		case !isIt || !n.refuses():
+		case at < 0:
+			nodes = append(nodes, n)
+		case nodes[at].outcome() == gotNothing:
+			nodes[at] = n
+		}
+	}
+	return nodes
+}
+
+// membersAmong returns the answers of candidates that are the members, each once.
+func membersAmong(candidates, answers []Node) (found []Node) {
+	for i, n := range answers {
 		if n.Err == nil && n.isMember(candidates[i].ID, &candidates[i]) &&
 			!slices.ContainsFunc(found, func(f Node) bool { return f.ID == n.ID }) {
 			found = append(found, n)

@@ -214,13 +214,6 @@ func removed(v *View, r *Replica) *Finding {
 	default:
 		return nil
 	}
-	if names := v.dependentOn(r.ID); len(names) > 0 {
-		f.advise(run("raft-client cluster snapshot save FILE --on-machine %s --from %d", names[0], r.ID).
-			saying("keep its data directory, which may have the only copy of %s; save each for machine "+
-				"restore", machineNames(names)))
-		return &f
-	}
-	f.advise(do(actRetire, "stop it").at(r.ID),
-		do(actDelete, "keep or delete its data directory").at(r.ID))
+	v.adviseOnRemoved(&f, r)
 	return &f
 }

@@ -21,6 +21,9 @@ var passing = []string{
 	"machine_no_leader", "replica_fails", "unknown_replica", "machine_not_upgraded",
 }
 
+// errOutsider is the error of a survey by a node whose machine directory is no longer updated.
+var errOutsider = errors.New("the node that was asked is no member, and knows old placements")
+
 // AskFunc sends a core.RequestDirectory with this data to the node at an endpoint, and returns the
 // reply. Another node may answer instead. Calls do not overlap.
 type AskFunc func(endpoint string, data []byte) ([]byte, error)
@@ -38,6 +41,7 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	if i := slices.Index(at, v.Leader); i > 0 { // its directory is the newest
 		at[0], at[i] = at[i], at[0]
 	}
+	v.surveyOutside(ask)
 	v.surveyAt(at[0], ask)
 	switch {
 	case v.surveyErr != nil:
@@ -53,9 +57,35 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	}
 }
 
+// surveyOutside asks the nodes that are no members for their replicas, which no census has.
+func (v *View) surveyOutside(ask AskFunc) {
+	v.outside = map[core.NodeID]directory.Holding{}
+	all := v.answered()
+	for _, n := range v.Foreign {
+		if n.Status.Cluster == v.home {
+			all = append(all, &Replica{ID: n.ID, Node: n})
+		}
+	}
+	for _, r := range all {
+		if r.Member != nil {
+			continue
+		}
+		own, err := ask.census(r, directory.Request{Verb: directory.Survey, Stale: true})
+		if err == nil && len(own.Nodes) == 1 && own.Nodes[0].Node == r.ID && own.Nodes[0].Error == "" {
+			v.outside[r.ID] = own.Nodes[0]
+		}
+	}
+}
+
 // surveyAt asks one node. A failure leaves the result of an earlier survey.
 func (v *View) surveyAt(r *Replica, ask AskFunc) {
 	if census, err := ask.census(r, directory.Request{Verb: directory.Survey}); err == nil {
+		if v.Leader != nil && slices.ContainsFunc(census.Nodes, func(h directory.Holding) bool {
+			return h.Error == "" && !v.isMember(h.Node)
+		}) {
+			v.census, v.machines, v.surveyErr = nil, nil, errOutsider
+			return
+		}
 		v.CompleteCensus(census, ask)
 		v.setCensus(census)
 	} else if v.census == nil {
@@ -97,8 +127,8 @@ func (ask AskFunc) census(r *Replica, survey directory.Request) (*directory.Cens
 type machine struct {
 	*View
 	group *directory.Group
-	// closed has, for each answering node whose replica is not open, the reason.
-	closed map[core.NodeID]string
+	// closed has, for each answering node whose replica is not open, that replica.
+	closed map[core.NodeID]*directory.Replica
 	// isUnknown means that no leader has answered, but a running node may be the leader.
 	isUnknown bool
 }
@@ -109,7 +139,9 @@ func (v *View) setCensus(c *directory.Census) {
 	byGroup := map[core.GroupID]*machine{}
 	for _, g := range c.Directory.Groups {
 		if g.State == directory.Ready {
-			byGroup[g.ID] = &machine{View: &View{cluster: v}, group: g, closed: map[core.NodeID]string{}}
+			byGroup[g.ID] = &machine{
+				View: &View{cluster: v}, group: g, closed: map[core.NodeID]*directory.Replica{},
+			}
 			v.machines = append(v.machines, byGroup[g.ID])
 		}
 	}
@@ -120,7 +152,7 @@ func (v *View) setCensus(c *directory.Census) {
 			switch m := byGroup[r.Group]; {
 			case m == nil || !isHolder(m.group, h.Node):
 			case r.Error != "":
-				m.closed[h.Node] = r.Error
+				m.closed[h.Node] = r
 			case r.Role != "removed":
 				m.Nodes = append(m.Nodes, v.nodeOf(h.Node, r))
 			}
@@ -157,6 +189,11 @@ func (v *View) nodeOf(id core.NodeID, r *directory.Replica) Node {
 		Services: r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
 		Crashing: r.Crashing,
 	}
+	for _, m := range g.Members {
+		if m.ID == id {
+			s.DiskID = m.Disk
+		}
+	}
 	if own := v.find(id); own != nil && own.Group != nil {
 		s.Disk = own.Node.Status.Disk
 	}
@@ -174,7 +211,7 @@ func (v *View) find(id core.NodeID) *Replica {
 // Runs reports whether a node answers this client or its leader.
 func (v *View) Runs(id core.NodeID) bool {
 	r := v.find(id)
-	return r != nil && (r.Group != nil || r == v.RemoteLeader ||
+	return r != nil && (r.Group != nil || r.Node.refuses() || r == v.RemoteLeader ||
 		v.Leader != nil && r.Member != nil && r.Member.Alive)
 }
 
@@ -182,16 +219,6 @@ func (v *View) Runs(id core.NodeID) bool {
 func (v *View) isMember(id core.NodeID) bool {
 	r := v.find(id)
 	return r != nil && r.Member != nil
-}
-
-// dependentOn returns the machines without a leader that have a replica on a node.
-func (v *View) dependentOn(id core.NodeID) (names []string) {
-	for _, m := range v.machines {
-		if m.Leader == nil && isHolder(m.group, id) {
-			names = append(names, m.group.Name)
-		}
-	}
-	return names
 }
 
 // isSurveyed reports whether the census has the replicas of a node.

@@ -34,6 +34,9 @@ var signs = []struct{ text, cause string }{
 // parseSendError returns all that the text of a transport's error shows.
 func parseSendError(text string) sendError {
 	e := sendError{text: text}
+	if strings.Contains(text, "x509: certificate is valid for node-") {
+		return sendError{text: text, causes: []string{trouble.WrongNode}}
+	}
 	for _, sign := range signs {
 		if strings.Contains(text, sign.text) {
 			e.causes = append(e.causes, sign.cause)

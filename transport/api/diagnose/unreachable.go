@@ -1,24 +1,26 @@
 package diagnose
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // down detects members that answer neither this client nor the leader.
 func down(v *View, r *Replica) *Finding {
-	if v.RemoteLeader != nil || v.Leader != nil && r.Member.Alive || v.explained(r, nil) {
+	if v.RemoteLeader != nil || v.Leader != nil && r.Member.Alive || v.mayRun(r) ||
+		v.explained(r, nil) {
 		return nil
 	}
 	f := r.finding(Error, "down", "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
 	f.advise(start(r.ID))
-	f.adviseIf(when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start"),
-		run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))
+	refuses := when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start")
+	f.adviseIf(refuses, run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))
+	f.adviseIf(refuses, do(actFollowError, "do what its error says").at(r.ID))
 	f.adviseIf(disksLost(r.ID), v.startEmpty(r.ID))
+	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
+	v.adviseToRemove(&f, r.ID)
 	return &f
 }
 
@@ -27,6 +29,8 @@ func down(v *View, r *Replica) *Finding {
 func apiUnreachable(v *View, r *Replica) *Finding {
 	text := fmt.Sprintf("node %d participates, but cannot be queried from here", r.ID)
 	switch {
+	case r.Node.refuses():
+		return nil
 	case r == v.RemoteLeader:
 		text = fmt.Sprintf("node %d leads, but cannot be queried from here", r.ID)
 	case v.RemoteLeader != nil:
@@ -43,12 +47,8 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 	} else {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.Error)
 	}
-	if r.Node != nil && errors.Is(r.Node.Err, trouble.ErrFull) {
-		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
-			"--api-connections").at(r.ID))
-		return &f
-	}
 	f.advise(run("raft-client cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
 		saying("with the address of its --api-listen"))
+	f.advise(do(actFixNetwork, "or open the way from here to its client port").at(r.ID))
 	return &f
 }

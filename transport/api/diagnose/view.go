@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // View combines the status of all nodes. It covers the default group, and after Survey the
@@ -34,6 +35,8 @@ type View struct {
 	surveyErr error
 	machines  []*machine
 	cluster   *View // in the view of a machine: that of its nodes, which knows their links
+
+	outside map[core.NodeID]directory.Holding // of the nodes that answer, and are no members
 }
 
 // Replica is a node with its own status and its membership according to others.
@@ -68,7 +71,7 @@ func (v *View) combine() *View {
 			continue // neither its status nor its endpoint has an id
 		}
 		r := v.replica(n.ID)
-		if r.Node == nil || r.Node.Status == nil {
+		if r.Node == nil || r.Node.Status == nil && (n.Status != nil || !r.Node.refuses()) {
 			r.Node, r.Group = n, n.Group()
 		}
 	}
@@ -205,6 +208,9 @@ func names(list []*Replica) string {
 	}
 	return strings.Join(words, ", ")
 }
+
+// listed joins words by commas, for a text that is shown.
+func listed(words []string) string { return quote.Terminal(strings.Join(words, ", ")) }
 
 // lack returns "node 1 lacks" or "node 1, node 2 lack".
 func lack(list []*Replica) string {

@@ -33,7 +33,7 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 // notCounted detects voters whose votes do not count. Only a leader can change that, and without
 // their votes there may be too few to elect one.
 func notCounted(v *View) (list []Finding) {
-	if v.RemoteLeader != nil || len(noQuorum(v)) > 0 {
+	if v.RemoteLeader != nil || v.isBlind() || len(noQuorum(v)) > 0 {
 		return nil
 	}
 	for what, h := range v.voterSets() {
@@ -86,16 +86,10 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 		}
 	}
 	if lack > len(first) {
-		for _, r := range h {
-			if r.Group != nil && v.diskProblem(r) == "" {
-				there, _ := v.partition(h)
-				lost := ids(slices.DeleteFunc(slices.Clone(h), func(r *Replica) bool {
-					return r.Group != nil && v.diskProblem(r) == ""
-				}))
-				f.adviseLoss(disksLost(lost...), Loss{Nodes: lost}, recoverFrom(ids(there)...)...)
-				return
-			}
+		for _, r := range v.votersOnOtherDisks(h) {
+			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "its earlier disk exists"), putBack(r.ID))
 		}
+		v.adviseToRecover(f)
 		return
 	}
 	for _, r := range first[:lack] {
@@ -139,11 +133,13 @@ func otherEntries(v *View) (list []Finding) {
 			continue
 		}
 		cause := "the data directory of a node was replaced by an older copy"
-		remedy := do(actPutBack, "stop all nodes, put back the newest copy of that directory, and start "+
-			"them")
+		remedy := Remedy{Steps: []Step{
+			do(actPutBack, "stop all nodes, put back the newest copy of that directory, and start them"),
+		}}
 		if r.holdsOnlyABackup() {
 			cause = "the nodes were not all restored from the same backup"
-			remedy = restoreCluster()
+			remedy = Remedy{when(ifChosen, nil, "nothing written since the restore is needed"), &Loss{},
+				[]Step{restoreCluster()}}
 		}
 		f := r.finding(Error, "other_entries", "node %d does not count, because its committed entries "+
 			"differ from those of node %d, the leader: %s",
@@ -152,17 +148,15 @@ func otherEntries(v *View) (list []Finding) {
 			f.saw("node %d knows entries up to %d to be committed, node %d up to %d",
 				r.ID, r.Group.CommitIndex, v.Leader.ID, v.Leader.Group.CommitIndex)
 		}
-		f.advise(remedy)
+		f.Advise(remedy)
 		if len(noQuorum(v)) == 0 {
-			f.adviseLoss(when(ifChosen, f.Nodes, "there is no such copy"), Loss{Nodes: f.Nodes},
-				v.startEmpty(r.ID))
+			v.adviseToEmpty(&f, when(ifChosen, f.Nodes, "there is no such copy"), r.ID)
 		} else {
 			for _, sides := range [][2]*Replica{{v.Leader, r}, {r, v.Leader}} {
 				keeps, loses := sides[0].ID, sides[1].ID
 				f.adviseLoss(when(ifChosen, []core.NodeID{keeps}, "the data of node %d are to be kept", keeps),
-					Loss{Nodes: []core.NodeID{loses}},
-					append([]Step{do(actRetire, "stop node %d permanently", loses).at(loses)},
-						recoverFrom(keeps)...)...)
+					Loss{Nodes: []core.NodeID{loses}}, do(actStop, "stop all nodes"),
+					run("tidelock recover DIR --survivors %d --plan", keeps).as(actPlan).at(keeps))
 			}
 		}
 		list = append(list, f)

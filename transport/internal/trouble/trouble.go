@@ -28,5 +28,12 @@ const (
 	OtherMachine = "other_machine"
 )
 
+// ErrNoTLS is wrapped by the error of a client with TLS whose server has none, and ErrNeedsTLS by
+// that of a client without TLS whose server requires it.
+var (
+	ErrNoTLS    = errors.New("secure: the server does not use TLS")
+	ErrNeedsTLS = errors.New("the node requires TLS")
+)
+
 // ErrFull is wrapped by the error of a client that a node refuses for its limit of connections.
 var ErrFull = errors.New("too many connections")

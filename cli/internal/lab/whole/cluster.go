@@ -62,6 +62,9 @@ type Cluster struct {
 	dying   sync.WaitGroup
 }
 
+// clientsIP is the host of all clients.
+const clientsIP = "127.0.2.1"
+
 // GatewayAddr is where the gateway listens.
 const GatewayAddr = "127.0.1.1:8001"
 
@@ -85,7 +88,7 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 			hosts: map[core.NodeID]*Host{},
 		}
 		c.LimitBuffers(o.SocketBytes)
-		c.clients = c.Network.Start(netip.MustParseAddr("127.0.2.1"))
+		c.clients = c.Network.Start(netip.MustParseAddr(clientsIP))
 		if o.Script != "" {
 			c.script = dir + "/machine.lua"
 			c.check(os.WriteFile(c.script, []byte(o.Script), 0o600))

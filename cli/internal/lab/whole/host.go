@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard" // the plugins of raft-node
+	"github.com/tidelock-raft/tidelock/transport/secure"
 	"github.com/tidelock-raft/tidelock/transport/tcp"
 )
 
@@ -82,6 +83,10 @@ var processRegistry sync.Map
 // linkOptions are the options of the transport memnet, which is tcp on a memnet.Network.
 type linkOptions struct {
 	Dir string `help:"data directory of the node"`
+
+	Cert string `option:"tls.cert" help:"certificate file"`
+	Key  string `option:"tls.key" help:"private key file"`
+	CA   string `option:"tls.ca" help:"CA file"`
 }
 
 func init() { plugins.RegisterTransport("memnet", openTransport) }
@@ -96,6 +101,7 @@ func openTransport(e plugins.Env, o linkOptions) (core.Transport, error) {
 	return tcp.Open(tcp.Config{
 		Node: e.Node, Cluster: e.Cluster, Seed: e.Seed, Logger: e.Log, Verifier: e.Verifier,
 		APIAddr: e.Clients.APIAddr, Listener: listener, Dial: process.Dial,
+		TLS: secure.Files{Cert: o.Cert, Key: o.Key, CA: o.CA},
 	}, e.Inbox)
 }
 

@@ -133,10 +133,10 @@ func (w *webWorld) answerHook(to http.ResponseWriter, r *http.Request) {
 }
 
 // serve runs an HTTP server on a host of its own, until stop is called.
-func (w *webWorld) serve(address string, h http.Handler) (stop func()) {
-	process := w.Network.Start(netip.MustParseAddrPort(address).Addr())
+func (c *Cluster) serve(address string, h http.Handler) (stop func()) {
+	process := c.Network.Start(netip.MustParseAddrPort(address).Addr())
 	listener, err := process.Listen("tcp", address)
-	w.check(err)
+	c.check(err)
 	go func() { _ = http.Serve(listener, h) }() // ends with the process
 	return process.Kill
 }

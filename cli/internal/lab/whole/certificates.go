@@ -1,0 +1,102 @@
+package whole
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/secure"
+)
+
+// year is how long a certificate lasts unless it is meant to expire.
+const year = 365 * 24 * time.Hour
+
+type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
+
+// authority issues the certificates of nodes, for peers and clients, in virtual time.
+type authority struct {
+	cluster *Cluster
+	own     *x509.Certificate
+	key     *ecdsa.PrivateKey
+}
+
+func (c *Cluster) newAuthority(name string) *authority {
+	a := &authority{cluster: c}
+	a.own, a.key = a.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageCertSign, NotAfter: time.Now().Add(year),
+	})
+	return a
+}
+
+// sign signs a new key. The first certificate signs itself.
+func (a *authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	a.cluster.check(err)
+	parent, signer := a.own, a.key
+	if parent == nil {
+		parent, signer = template, key
+	}
+	template.NotBefore = time.Now().Add(-time.Hour)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
+	a.cluster.check(err)
+	signed, err := x509.ParseCertificate(der)
+	a.cluster.check(err)
+	return signed, key
+}
+
+// tlsFiles returns the paths of the credentials of a host.
+func (h *Host) tlsFiles() secure.Files {
+	base := filepath.Join(h.cluster.Dir, fmt.Sprint("node-", h.ID))
+	return secure.Files{Cert: base + ".pem", Key: base + ".key", CA: base + "-ca.pem"}
+}
+
+// issue replaces the certificate and the key of a host.
+func (a *authority) issue(h *Host, lasts time.Duration) {
+	signed, key := a.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: secure.Name(h.ID)}, DNSNames: []string{secure.Name(h.ID)},
+		IPAddresses: []net.IP{h.IP.AsSlice()}, NotAfter: time.Now().Add(lasts),
+	})
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	a.cluster.check(err)
+	a.write(h.tlsFiles().Key, "PRIVATE KEY", der)
+	a.write(h.tlsFiles().Cert, "CERTIFICATE", signed.Raw)
+}
+
+// install makes a host trust this authority, and no other.
+func (a *authority) install(h *Host) { a.write(h.tlsFiles().CA, "CERTIFICATE", a.own.Raw) }
+
+func (a *authority) write(path, kind string, der []byte) {
+	a.cluster.check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+}
+
+// configure gives a node TLS for peers and clients.
+func (a *authority) configure(c *server.Config) {
+	files := a.cluster.Host(c.ID).tlsFiles()
+	c.PeerTLS, c.APITLS = secure.Peers{Files: files}, secure.API{Files: files}
+	c.APITLS.CA, c.DialAPI = "", a.over(c.DialAPI)
+}
+
+// over returns a function that dials by TLS, and trusts this authority.
+func (a *authority) over(dial dialFunc) dialFunc {
+	config := &tls.Config{RootCAs: x509.NewCertPool(), CurvePreferences: []tls.CurveID{tls.X25519}}
+	config.RootCAs.AddCert(a.own)
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		raw, err := dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		return secure.Handshake(ctx, raw, address, config)
+	}
+}

@@ -1,0 +1,56 @@
+package main
+
+// advised is the test whose operator follows the remedies of cluster why.
+const advised = "TestAdvisedSeeds"
+
+// advice breaks what cluster why concludes and advises.
+var advice = []Mutant{
+	{
+		Name: "advice: the only copy on a removed node may be deleted",
+		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "kept",
+		Old: "case v.machines[at].worksWithout(r.ID):", New: "case at >= 0:",
+	}, {
+		Name: "advice: a node that denies access is called down",
+		File: "transport/api/diagnose/refusals.go", Test: advised, Rule: "true",
+		Old: "\t\treturn gotDenied\n", New: "\t\treturn gotNothing\n",
+	}, {
+		Name: "advice: a node whose certificate has expired is called down",
+		File: "transport/api/diagnose/refusals.go", Test: advised, Rule: "true",
+		Old: "\t\treturn gotExpired\n", New: "\t\treturn gotNothing\n",
+	}, {
+		Name: "advice: the only replica stays closed after a rejoin",
+		File: "plugins/internal/reconcile/replicas.go", Test: advised, Rule: "cured",
+		Old: "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
+	}, {
+		Name: "advice: a machine is recovered onto more nodes than are left",
+		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "cured",
+		Old: "if !v.hasRoomFor(m) {", New: "if false {",
+	}, {
+		Name: "advice: a wrong address is called a wrong certificate",
+		File: "transport/link/trouble.go", Test: advised, Rule: "true",
+		Old: "\t\treturn trouble.WrongNode\n", New: "\t\treturn trouble.TLS\n",
+	}, {
+		Name: "advice: a removed node saves its only copy without its last writes",
+		File: "core/raft/change.go", Test: advised, Rule: "cured",
+		Old: "if r.isSoleVoter() {", New: "if false {",
+	}, {
+		Name: "advice: an older copy of a directory passes at its second start",
+		File: "plugins/server/internal/records/peers.go", Package: wholeNodes,
+		Test: "TestOlderCopyIsRefusedAtEveryStart",
+		Old:  "r.isRevoked = true", New: "r.isRevoked = false",
+	}, {
+		Name: "advice: a healthy disk is called slow",
+		File: "transport/api/diagnose/disks.go", Test: advised, Rule: "quiet",
+		Old: "case d.MeanMS >= slowWrite:", New: "case d.MeanMS >= 0:",
+	}, {
+		Name: "advice: data is given up while a node could not be asked",
+		File: "transport/api/diagnose/refusals.go", Package: "transport/api/diagnose",
+		Test: "TestNothingIsGivenUpWhileANodeRefuses",
+		Old:  "if len(v.refusers()) == 0 && !v.isBlind() {", New: "if !v.isBlind() {",
+	}, {
+		Name: "advice: a new leader vouches for a learner that it never heard",
+		File: "transport/api/diagnose/confirm.go", Package: "transport/api/diagnose",
+		Test: "TestNewLeaderDoesNotVouchForALearnerThatItNeverHeard",
+		Old:  "isKnown || o.Node.Status.Peers != nil", New: "isKnown || ever",
+	},
+}

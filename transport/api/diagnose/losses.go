@@ -1,0 +1,251 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// This file has all remedies that give up data. Each checks first that the rest of the data is
+// elsewhere, and that the command can succeed.
+
+// hasData reports whether a replica answers, and has entries.
+func (r *Replica) hasData() bool { return r.Group != nil && r.Group.LastIndex > 0 }
+
+func (v *View) isLed() bool { return v.Leader != nil || v.RemoteLeader != nil }
+
+// adviseToRecover adds the remedy for a cluster that has lost its majority. All members that answer
+// survive, and learners too, because any may have the newest log.
+func (v *View) adviseToRecover(f *Finding) {
+	var lost []core.NodeID
+	for _, r := range v.Replicas {
+		if r.Member != nil && (r.Group == nil || v.diskProblem(r) != "") {
+			lost = append(lost, r.ID)
+		}
+	}
+	survivors := v.answeringMembers()
+	if !slices.ContainsFunc(survivors, (*Replica).hasData) {
+		f.saw("the nodes that answer are empty")
+		f.adviseLoss(disksLost(lost...), Loss{}, restoreCluster())
+		return
+	}
+	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids(survivors)), "[]"), " ", ",")
+	f.adviseLoss(disksLost(lost...), Loss{[]string{core.DefaultMachine}, lost},
+		do(actStop, "stop %s", names(v.answered())).at(ids(v.answered())...),
+		run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(ids(survivors)...))
+}
+
+// adviseOnMachine adds the remedies for a machine that cannot elect a leader without some replicas.
+func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
+	var stopped []core.NodeID
+	isSure := v.isLed() && v.hasSeenAll(m) // replicas open only while the cluster has a leader
+	for _, r := range away {
+		switch closed, isClosed := m.closed[r.ID]; {
+		case !v.isMember(r.ID) && (v.Runs(r.ID) || v.foreign(r.ID) != nil),
+			isClosed && !closed.Damaged:
+			isSure = false
+		case !v.isMember(r.ID):
+			f.advise(start(r.ID).saying("start node %d as before; it still has its replicas", r.ID),
+				askAtAll())
+		case isClosed:
+			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "an intact copy of the damaged file exists"),
+				putBack(r.ID).saying("stop node %d, put that back, and start it", r.ID))
+		case v.isSurveyed(r.ID):
+			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "it has run on another data directory"),
+				putBack(r.ID))
+		case v.Runs(r.ID):
+			isSure = false
+		default:
+			stopped = append(stopped, r.ID)
+		}
+	}
+	if stopped != nil {
+		f.advise(start(stopped...))
+	}
+	name, lost := m.group.Name, ids(away)
+	switch {
+	case !isSure:
+		f.advise(seeOthers())
+		f.advise(askAgain("in a few seconds"))
+	case slices.ContainsFunc(m.Replicas, (*Replica).hasData):
+		step := run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
+		if !v.hasRoomFor(m) {
+			step.Command = append(step.Command, "--replicas", fmt.Sprint(v.replicasFor(m)))
+		}
+		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, step)
+	default:
+		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}}, dropMachine(name),
+			v.restoreMachine(m, run("raft-client machine restore %s FILE", name).as(actRestore).
+				saying("from a backup")))
+	}
+}
+
+// hasSeenAll reports whether all members that run were surveyed, and none knows of a successor of a
+// machine. Otherwise the directory may be out of date, and its name may be that of another.
+func (v *View) hasSeenAll(m *machine) bool {
+	return !slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
+		return h.Error != "" && v.Runs(h.Node) ||
+			slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
+				return r.Name == m.group.Name && v.census.Directory.Group(r.Group) == nil && r.Leader != 0
+			})
+	})
+}
+
+// hasRoomFor reports whether there are as many nodes as a machine has replicas.
+func (v *View) hasRoomFor(m *machine) bool { return v.room() >= len(m.group.Replicas) }
+
+// replicasFor returns the odd number of replicas that a machine can have again.
+func (v *View) replicasFor(m *machine) int { return (min(len(m.group.Replicas), v.room()) - 1) | 1 }
+
+// room returns the number of nodes that can take a replica.
+func (v *View) room() (n int) {
+	for _, node := range v.census.Directory.Nodes {
+		if !node.Draining && v.isMember(node.ID) && v.isSurveyed(node.ID) {
+			n++
+		}
+	}
+	return max(n, 1)
+}
+
+// restoreMachine gives a command that restores a machine its number of replicas.
+func (v *View) restoreMachine(m *machine, s Step) Step {
+	s.Command = append(s.Command, "--replicas", fmt.Sprint(v.replicasFor(m)))
+	return s
+}
+
+// placedOn returns the machines that have a replica on a node, and those of them that are not known
+// to work without it.
+func (v *View) placedOn(id core.NodeID) (all, dependent []string) {
+	for _, m := range v.machines {
+		if !isHolder(m.group, id) {
+			continue
+		}
+		if all = append(all, m.group.Name); !m.worksWithout(id) {
+			dependent = append(dependent, m.group.Name)
+		}
+	}
+	return all, dependent
+}
+
+// worksWithout reports whether a leader and a majority are confirmed among the other nodes.
+func (v *View) worksWithout(id core.NodeID) bool {
+	return v.Leader != nil && v.Leader.ID != id &&
+		v.spare(func(r *Replica) bool { return r.ID != id && v.Answers(r) }) >= 0
+}
+
+// adviseToEmpty adds the remedy that gives up the data directory of a member, if the cluster works
+// without it.
+func (v *View) adviseToEmpty(f *Finding, c *Condition, id core.NodeID) {
+	if !v.worksWithout(id) || v.surveyErr != nil {
+		f.advise(do(actSeeOthers, "keep its data directory until the others are known to have a "+
+			"majority: see the other findings"))
+		return
+	}
+	all, dependent := v.placedOn(id)
+	if dependent != nil {
+		f.saw("node %d may have the only copy of %s", id, machineNames(dependent))
+	}
+	f.adviseLoss(c, Loss{append([]string{core.DefaultMachine}, all...), []core.NodeID{id}},
+		v.startEmpty(id))
+}
+
+// adviseToRemove adds the remedy for a member that will never run again.
+func (v *View) adviseToRemove(f *Finding, id core.NodeID) {
+	if !v.worksWithout(id) || v.surveyErr != nil {
+		return
+	}
+	step := run("raft-client cluster remove %d --force", id)
+	if _, dependent := v.placedOn(id); dependent != nil {
+		f.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}}, step)
+	} else {
+		f.adviseIf(hostsGone(id), step)
+	}
+}
+
+// adviseOnRemoved adds the remedy for a node that was removed and runs. Its data directory may be
+// deleted only if each of its replicas is known, and belongs to a machine that works without it.
+func (v *View) adviseOnRemoved(f *Finding, r *Replica) {
+	keep := do(actRetire, "stop node %d, and keep its data directory", r.ID).at(r.ID)
+	held, isKnown := v.outside[r.ID]
+	isKnown = isKnown || r.Group.FeatureLevel < core.LevelDirectory
+	if !v.worksWithout(r.ID) || v.surveyErr != nil || !isKnown {
+		f.saw("no majority elsewhere has confirmed that it has the machines of this node")
+		f.advise(askAtAll().saying("do not delete its data directory, which may have the only copy of " +
+			"a machine; ask this node and the members together"))
+		return
+	}
+	var sole []*machine
+	var needed, unlisted []string
+	for _, own := range held.Replicas {
+		at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.ID == own.Group })
+		switch {
+		case at < 0:
+			unlisted = append(unlisted, nameOf(own))
+		case v.machines[at].worksWithout(r.ID):
+		case v.isOnlyCopy(v.machines[at], own):
+			sole = append(sole, v.machines[at])
+		default:
+			needed = append(needed, own.Name)
+		}
+	}
+	switch {
+	case sole != nil:
+		f.advise(v.rescue(r, sole, keep)...)
+	case needed != nil:
+		f.advise(do(actSeeOthers, "keep its data directory, which may have the only copy of %s: see "+
+			"the other findings", machineNames(needed)))
+		f.adviseLoss(when(ifPersists, nil, "their other replicas stay without a majority"),
+			Loss{needed, []core.NodeID{r.ID}},
+			keep.saying("stop node %d and keep its data directory, so that they can be recovered", r.ID))
+	case v.foreign(r.ID) != nil: // it may have writes that a recovery has given up
+		f.advise(keep)
+	case unlisted != nil:
+		f.saw("it has replicas of %s that the machine directory does not list", machineNames(unlisted))
+		f.advise(keep)
+	default:
+		f.advise(do(actRetire, "stop it").at(r.ID), do(actDelete, "delete its data directory if you "+
+			"wish: each of its machines has a majority elsewhere").at(r.ID))
+	}
+}
+
+// isOnlyCopy reports whether a replica on a removed node can be saved, and all members are known to
+// have nothing of the machine, nor of another with its name.
+func (v *View) isOnlyCopy(m *machine, own directory.Replica) bool {
+	for _, h := range v.census.Nodes {
+		if h.Error != "" && isHolder(m.group, h.Node) ||
+			slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
+				return r.Name == own.Name && (r.LastIndex > 0 || r.Error != "")
+			}) {
+			return false
+		}
+	}
+	return own.Error == "" && own.AppliedIndex >= own.LastIndex // a backup has only what is applied
+}
+
+// rescue returns the steps that bring machines from a removed node back into the cluster.
+func (v *View) rescue(r *Replica, sole []*machine, stop Step) (steps []Step) {
+	var later []Step
+	for _, m := range sole {
+		name := m.group.Name
+		file := fmt.Sprintf("%s-from-node-%d.snap", name, r.ID)
+		save := run("raft-client cluster snapshot save %s --on-machine %s --from %d", file, name, r.ID)
+		if v.foreign(r.ID) != nil { // a client of the others refuses it
+			save.Command = append(save.Command, "--endpoints", fmt.Sprintf("%d=%s", r.ID, r.Node.Endpoint))
+		}
+		steps = append(steps, save.saying("save the only copy of machine %s", name))
+		later = append(later, dropMachine(name),
+			v.restoreMachine(m, run("raft-client machine restore %s %s", name, file)))
+	}
+	return slices.Concat(steps, []Step{stop}, later)
+}
+
+// nameOf returns the name of a replica, whose record may be lost.
+func nameOf(r directory.Replica) string {
+	if r.Name == "" {
+		return fmt.Sprint("group-", r.Group)
+	}
+	return r.Name
+}

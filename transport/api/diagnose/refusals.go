@@ -1,0 +1,214 @@
+package diagnose
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+)
+
+// outcome is what became of the request for a status. All but two show that the node runs.
+type outcome uint8
+
+const (
+	gotStatus   outcome = iota
+	gotNothing          // no connection, or no answer in time
+	gotDenied           // access control has refused the credentials, or cannot check them
+	gotExpired          // its certificate is not valid now
+	gotStranger         // its certificate is of another authority, or for another name
+	gotAlert            // it has refused the certificate of this client
+	gotOtherTLS         // only one side uses TLS
+	gotBusy             // it has no room for this client
+)
+
+// outcome classifies the error of a node.
+func (n *Node) outcome() outcome {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](n.Err)
+	op, _ := errors.AsType[*net.OpError](n.Err)
+	switch {
+	case n.Status != nil:
+		return gotStatus
+	case n.public != nil || core.IsDenied(n.Err):
+		return gotDenied
+	case isInvalid && invalid.Reason == x509.Expired:
+		return gotExpired
+	case isInvalid, wraps[*tls.CertificateVerificationError](n.Err),
+		wraps[x509.UnknownAuthorityError](n.Err), wraps[x509.HostnameError](n.Err):
+		return gotStranger
+	case op != nil && op.Op == "remote error":
+		return gotAlert
+	case errors.Is(n.Err, trouble.ErrNoTLS), errors.Is(n.Err, trouble.ErrNeedsTLS):
+		return gotOtherTLS
+	case errors.Is(n.Err, trouble.ErrFull), errors.Is(n.Err, core.ErrBusy):
+		return gotBusy
+	}
+	return gotNothing
+}
+
+func wraps[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// refuses reports whether something runs at the endpoint, and has not given its status.
+func (n *Node) refuses() bool { return n != nil && n.outcome() > gotNothing }
+
+// isDistrusted reports whether this client has refused the certificate at an endpoint.
+func (n *Node) isDistrusted() bool {
+	return n != nil && (n.outcome() == gotExpired || n.outcome() == gotStranger)
+}
+
+// refusers returns the endpoints that refuse, without those of nodes that answer at another.
+func (v *View) refusers() (list []*Node) {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if r := v.find(n.ID); n.refuses() && (r == nil || r.Group == nil) {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// mayRun reports whether a member without a status could not be asked, and nothing shows that it
+// is down: it refuses, it may be one of the unknown nodes that do, or its endpoint is unknown.
+func (v *View) mayRun(r *Replica) bool {
+	switch {
+	case r.Group != nil || r.Member == nil || v.foreign(r.ID) != nil:
+		return false
+	case r.Node.refuses() || r.Node != nil && !r.Node.isGuess || v.Leader != nil ||
+		v.cluster != nil:
+		return r.Node.refuses()
+	}
+	isClosed := slices.ContainsFunc(v.answered(), func(o *Replica) bool {
+		e := o.sendErrorTo(r)
+		return e.has(trouble.ClosedPort) || e.unresolved != ""
+	})
+	return !isClosed && (r.Member.API == "" ||
+		slices.ContainsFunc(v.refusers(), func(n *Node) bool { return n.ID == 0 }))
+}
+
+// unasked returns the members that may run.
+func (v *View) unasked() []*Replica {
+	return slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool { return !v.mayRun(r) })
+}
+
+// isBlind reports whether a leader may be among the nodes that could not be asked.
+func (v *View) isBlind() bool {
+	return v.Leader == nil && v.RemoteLeader == nil && len(v.unasked())+len(v.refusers()) > 0
+}
+
+// refused detects endpoints that refuse this client, with one finding for each outcome.
+func refused(v *View) (list []Finding) {
+	for kind := gotDenied; kind <= gotBusy; kind++ {
+		f := finding(Warning, "", nil, "")
+		var who []string
+		for _, n := range v.refusers() {
+			if n.outcome() != kind {
+				continue
+			}
+			f.saw("%s: %s", n.Endpoint, n.Error)
+			if who = append(who, n.Endpoint); n.ID != 0 {
+				f.Nodes, who[len(who)-1] = append(f.Nodes, n.ID), fmt.Sprint("node ", n.ID)
+			}
+			if kind == gotExpired || !v.vouchesFor(n.ID) {
+				f.Severity = Error
+			}
+		}
+		if slices.Sort(f.Nodes); who != nil {
+			f.Nodes = slices.Compact(f.Nodes)
+			v.explainRefusal(&f, kind, listed(who))
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// vouchesFor reports whether a leader is known that has no complaint about a node.
+func (v *View) vouchesFor(id core.NodeID) bool {
+	r := v.find(id)
+	return v.RemoteLeader != nil || v.Leader != nil && (r == nil || r.Member == nil || r.Member.Alive)
+}
+
+// explainRefusal sets the cause, the text and the remedies for some endpoints.
+func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
+	say := func(cause, why string) {
+		f.Cause, f.Text = cause, fmt.Sprintf("%s could not be asked, but something runs there: %s", who,
+			why)
+	}
+	renewAll := do(actRenew, "on the hosts of %s: put a valid certificate into the file of "+
+		"--api.tls.cert; it is read without a restart", who).at(f.Nodes...)
+	switch kind {
+	case gotDenied:
+		say("denied", "access control does not accept this client")
+		f.advise(do(actLogIn, "ask again with RAFT_TOKEN or --token-file, as a user who may read the "+
+			"status"))
+		f.adviseIf(persists(), do(actSeeOthers, "a node without a leader may not know a new token: "+
+			"use an older one, and see the other findings"))
+	case gotExpired:
+		say("wrong_certificate", "its certificate has expired, or is not valid yet")
+		f.advise(renewAll)
+		f.adviseIf(persists(), do(actFixClock, "correct the clock of this host"))
+	case gotStranger:
+		say("wrong_certificate", "its certificate is of another authority, or for another name")
+		if len(v.answered()) == 0 {
+			f.advise(do(actAskThere, "ask again with the cluster's authority in --tls.ca, and the names "+
+				"of the certificates in --endpoints"))
+		}
+		f.advise(renewAll)
+	case gotAlert:
+		say("wrong_certificate", "it refuses the certificate of this client")
+		f.advise(do(actLogIn, "ask again with a valid certificate in --tls.cert and --tls.key"))
+	case gotOtherTLS:
+		say("tls_mismatch", "only one of it and this client uses TLS")
+		f.advise(do(actAskThere, "ask again with --tls.ca if the node requires TLS, else without"))
+	case gotBusy:
+		say("api_unreachable", "it has no room for another client")
+		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
+			"--api-connections").at(f.Nodes...))
+	}
+}
+
+// notAsked detects members whose state is unknown, because no leader answers and their endpoints
+// are unknown.
+func notAsked(v *View) []Finding {
+	about := slices.DeleteFunc(v.unasked(), func(r *Replica) bool { return r.Node.refuses() })
+	if len(about) == 0 || !v.isBlind() {
+		return nil
+	}
+	f := finding(Error, "not_asked", about, "too little is known: no leader answers, and %s could "+
+		"not be asked", names(about))
+	for _, r := range about {
+		f.saw("%s", v.describeAbsence(r))
+	}
+	f.advise(askAtAll())
+	return []Finding{f}
+}
+
+// withholdLosses removes the remedies that destroy data, unless all nodes that may run were asked.
+func (v *View) withholdLosses(findings []Finding) {
+	if len(v.refusers()) == 0 && !v.isBlind() {
+		return
+	}
+	for i := range findings {
+		f := &findings[i]
+		kept := slices.DeleteFunc(slices.Clone(f.Remedies), Remedy.destroys)
+		if len(kept) == len(f.Remedies) {
+			continue
+		}
+		f.saw("some nodes could not be asked, so nothing is advised that gives up data")
+		f.Remedies = append(kept, Remedy{Steps: []Step{seeOthers()}})
+		f.rewrite(func(command []string) []string { return command })
+	}
+}
+
+// destroys reports whether a remedy gives up data, or would if a node had more than is known.
+func (r Remedy) destroys() bool {
+	return r.Loses != nil || slices.ContainsFunc(r.Steps, func(s Step) bool {
+		return s.Act == actDelete
+	})
+}

@@ -1,0 +1,114 @@
+package diagnose
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+)
+
+type statusFunc func(endpoint string) (core.NodeStatus, error)
+
+func (f statusFunc) Status(_ context.Context, endpoint string) (core.NodeStatus, error) {
+	return f(endpoint)
+}
+
+func TestNodeThatRefusesIsNotCalledDown(t *testing.T) {
+	verify := func(err error) error { return &tls.CertificateVerificationError{Err: err} }
+	for _, c := range []struct {
+		err      error
+		isPublic bool
+		cause    string
+	}{
+		{&core.Failure{Code: core.CodeUnauthenticated}, true, "denied"},
+		{&core.Failure{Code: core.CodeForbidden}, true, "denied"},
+		{core.ErrBusy, true, "denied"},
+		{verify(x509.CertificateInvalidError{Reason: x509.Expired}), false, "wrong_certificate"},
+		{verify(x509.UnknownAuthorityError{}), false, "wrong_certificate"},
+		{&net.OpError{Op: "remote error", Err: tls.AlertError(42)}, false, "wrong_certificate"},
+		{trouble.ErrNeedsTLS, false, "tls_mismatch"},
+		{trouble.ErrNoTLS, false, "tls_mismatch"},
+		{trouble.ErrFull, false, "api_unreachable"},
+	} {
+		client := statusFunc(func(string) (core.NodeStatus, error) {
+			return core.NodeStatus{Access: c.isPublic}, fmt.Errorf("ask: %w", c.err)
+		})
+		for _, refusing := range []int{2, 3} {
+			w := healthyNodes()
+			electing(w)
+			for i := range refusing {
+				w[i] = Ask(t.Context(), client, []Node{{Endpoint: w[i].Endpoint, ID: w[i].ID}})[0]
+			}
+			r := NewView(w).Report()
+			if len(r.Findings) != 1 || r.Findings[0].Cause != c.cause || r.Healthy ||
+				len(r.Findings[0].Nodes) != refusing || !strings.HasSuffix(r.Headline, "state unknown") {
+				t.Errorf("%v from %d nodes: got %+v", c.err, refusing, r)
+			}
+		}
+	}
+}
+
+func TestNothingIsGivenUpWhileANodeRefuses(t *testing.T) {
+	h := newHosting()
+	h.only(0, 3)
+	h.kill(3)
+	for _, refuses := range []bool{false, true} {
+		if refuses {
+			h.nodes[1].Status, h.nodes[1].Err = nil, trouble.ErrNeedsTLS
+		}
+		findings := h.view().Findings()
+		if refuses == slices.ContainsFunc(findings, func(f Finding) bool {
+			return slices.ContainsFunc(f.Remedies, Remedy.destroys)
+		}) {
+			t.Errorf("refuses %t: got %+v", refuses, findings)
+		}
+	}
+}
+
+func TestEmptyNodeIsNoSurvivor(t *testing.T) {
+	w := healthyNodes()
+	silent(w, 1)
+	silent(w, 2)
+	groupOf(&w[2]).LastIndex = 0
+	if got := fmt.Sprint(NewView(w).Findings()); strings.Contains(got, "tidelock recover") {
+		t.Errorf("got %s", got)
+	}
+}
+
+// TestNewLeaderDoesNotVouchForALearnerThatItNeverHeard has a leader that counts on all members for
+// the first second of its term.
+func TestNewLeaderDoesNotVouchForALearnerThatItNeverHeard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		elected := time.Now()
+		client := statusFunc(func(endpoint string) (core.NodeStatus, error) {
+			w := healthyNodes()
+			groupOf(&w[0]).Members = append(groupOf(&w[0]).Members,
+				core.MemberStatus{ID: 4, Role: "learner", Alive: time.Since(elected) < time.Second})
+			return *w[slices.IndexFunc(w, func(n Node) bool { return n.Endpoint == endpoint })].Status, nil
+		})
+		nodes := Ask(t.Context(), client, []Node{{Endpoint: "e:1"}, {Endpoint: "e:2"}, {Endpoint: "e:3"}})
+		found := NewView(Confirm(t.Context(), client, nodes)).Findings()
+		if len(found) != 1 || found[0].Cause != "down" {
+			t.Errorf("got %+v", found)
+		}
+	})
+}
+
+func TestSlowInstallationBlamesNoLimit(t *testing.T) {
+	w := healthyNodes()
+	w[0].Status.LongCommands = []core.LongCommand{{Function: reserved.Install, MS: 3000}}
+	if got := fmt.Sprint(NewView(w).Findings()[0].Next); strings.Contains(got, "script upgrade") ||
+		strings.Contains(got, "limits.steps") {
+		t.Errorf("got %s", got)
+	}
+}
