@@ -43,7 +43,8 @@ type group struct {
 	hasLed bool   // since it was opened, if it has a root
 
 	unreachable core.NodeID // the leader, while messages to it are known to be lost
-	stranger    core.Member // the latest non-member that sent its address
+	stranger    core.Member // the latest node that sent an address which the log does not have
+	outdated    core.Addr   // the address of stranger in the log at that time, if any
 
 	change         *pendingChange   // a membership change that a caller waits for, or nil
 	leaderTransfer *pendingTransfer // a leadership transfer that a caller waits for, or nil
@@ -256,10 +257,11 @@ func (g *group) route(messages []core.Message, wall int64, box *Outbox, out *Eff
 	}
 }
 
-// addr returns the address of a node: a current or former member, or the newest stranger.
+// addr returns the address of a node: a current or former member, or the newest stranger. The
+// address that the leader states counts until the log has another one for it than it had then.
 func (g *group) addr(id core.NodeID) (core.Addr, bool) {
 	addr, ok := g.addresses().Addr(id)
-	if !ok && id == g.stranger.ID && id != 0 {
+	if id == g.stranger.ID && id != 0 && (!ok || addr == g.outdated && id == g.raft.Leader()) {
 		return g.stranger.Addr, true
 	}
 	return addr, ok
@@ -275,13 +277,19 @@ func (g *group) ownAddr() []byte {
 
 // recordAddr records the address of a node that requests votes or leads, but is not a member
 // according to this log. Either it was removed and does not know it, or it joined while this node
-// was down.
+// was down. It also records that of a leader which has moved: unless the leader gets an answer,
+// this log never reaches the change.
 func (g *group) recordAddr(m *core.Message) {
 	if len(m.Data) == 0 {
 		return
 	}
-	if _, known := g.addresses().Addr(m.From); !known && len(m.Data) <= core.MaxAddrBytes {
-		g.stranger = core.Member{ID: m.From, Addr: core.Addr(m.Data)}
+	addr, known := g.addresses().Addr(m.From)
+	switch {
+	case known && (m.Kind != core.MsgAppend || m.Term < g.raft.Term()):
+	case string(addr) != string(m.Data) && len(m.Data) <= core.MaxAddrBytes:
+		g.stranger, g.outdated = core.Member{ID: m.From, Addr: core.Addr(m.Data)}, addr
+	case m.From == g.stranger.ID:
+		g.stranger = core.Member{}
 	}
 }
 

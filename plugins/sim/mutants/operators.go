@@ -39,6 +39,11 @@ var operators = []Mutant{
 		File: "core/engine/replicas.go", Test: operated, Rule: "placement",
 		Old: "(g.id == core.DefaultGroup || g.root != nil)", New: "g.id == core.DefaultGroup",
 	}, {
+		Name: "operators: a node answers the old address of a leader",
+		File: "core/engine/group.go", Package: wholeNodes,
+		Test: "TestNodeAnswersALeaderThatHasMovedWhileItWasDown",
+		Old:  " || addr == g.outdated && id == g.raft.Leader()", New: "",
+	}, {
 		Name: "operators: a node counts as lost if one member misses it",
 		File: "plugins/server/internal/relay/survey.go", Test: operated, Rule: "losses",
 		Old: "detours{through: r.others(node, members)}", New: "detours{}",

@@ -196,3 +196,37 @@ func TestSixthNodeIsALearnerAndGetsReplicas(t *testing.T) {
 		h.wantSum("b", 0)
 	})
 }
+
+func TestNodeAnswersALeaderThatHasMovedWhileItWasDown(t *testing.T) {
+	withHosting(t, Options{Nodes: 5}, func(_ *testing.T, h hosting) {
+		h.Pass(3 * time.Second)
+		moved, absent := h.Host(1), h.Host(5)
+		absent.Stop()
+		moved.Stop()
+		moved.moves++
+		h.Await("change the address", func() error {
+			if string(h.Host(2).Group().Members[0].Addr) == moved.PeerAddr() {
+				return nil
+			}
+			step := core.ChangeStep{Op: core.ChangeAddress, Node: 1, Addr: core.Addr(moved.PeerAddr())}
+			return h.changeMembers(true, step)
+		})
+		moved.Peers, absent.Peers = nil, nil
+		moved.Start()
+		h.Await("lead", func() error {
+			if moved.Group().Role == "leader" {
+				return nil
+			}
+			_, err := moved.Do(h.limit(),
+				core.Request{Kind: core.RequestTransfer, Data: []byte(`{"to":1}`)})
+			return fmt.Errorf("another node leads: %v", err)
+		})
+		absent.Start()
+		h.Await("catch up", func() error {
+			if g := moved.Group(); g.Members[4].Match != g.LastIndex {
+				return fmt.Errorf("the leader has the member %+v", g.Members[4])
+			}
+			return nil
+		})
+	})
+}
