@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -48,5 +49,16 @@ func TestFailedSyncOfARecord(t *testing.T) {
 		if !errors.Is(err, vfs.ErrSync) || !errors.Is(err, syscall.EIO) {
 			t.Errorf("got %v, want ErrSync", err)
 		}
+	}
+}
+
+func TestEntriesOfALogThatTheSameBatchRemovesAreForgotten(t *testing.T) {
+	r := onDisk(t, func(vfs.Op) error { return nil })
+	entries := []core.Entry{{Position: core.Position{Term: 1, Index: 1}}}
+	r.afterWrite([]core.Update{
+		{Group: 7, Entries: entries}, {Group: 8, Entries: entries}, {Group: 7, Remove: true},
+	})
+	if got := r.written.list(); len(got) != 1 || got[0].Group != 8 {
+		t.Errorf("got %+v, want only group 8", got)
 	}
 }

@@ -59,10 +59,13 @@ func (r *Records) forget(g core.GroupID) error {
 	return nil
 }
 
-// afterWrite notes the last entries of a batch that is durable.
+// afterWrite notes the last entries of a batch that is durable, unless a later update of the batch
+// has emptied their log.
 func (r *Records) afterWrite(batch []core.Update) {
 	for i := range batch {
-		if u := &batch[i]; u.Group != core.DefaultGroup && len(u.Entries) > 0 {
+		if u := &batch[i]; len(u.Entries) == 0 && (u.Remove || u.Install != nil) {
+			r.written.replace(u.Group)
+		} else if u.Group != core.DefaultGroup && len(u.Entries) > 0 {
 			last := u.Entries[len(u.Entries)-1].Position
 			r.written.replace(u.Group, nodedir.Written{Group: u.Group, Term: last.Term, Index: last.Index})
 		}
