@@ -139,9 +139,9 @@ whole-functions: ## check statistics, lines and findings of a crashing script un
 		-functions.first $(or $(SEED),1) -functions.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
 .PHONY: space
-space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number LOG=1
+space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number STORE=wal LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFullDisks -args \
-		-space.first $(or $(SEED),1) -space.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+		-space.first $(or $(SEED),1) -space.seeds $(or $(SEEDS),100) -space.store $(or $(STORE),wal) $(if $(LOG),-whole.log)
 
 .PHONY: whole-advised
 whole-advised: ## have an operator cure faults by the remedies of cluster why: SEED=first SEEDS=number LOG=1

@@ -41,12 +41,12 @@ type spaceWorld struct {
 }
 
 // RunSpaceSeed is RunSeed for small and slow disks, which a machine or another program fills. The
-// program must have the store pebble.
-func RunSpaceSeed(t *testing.T, seed uint64, log slog.Handler) Result {
+// store is wal or pebble.
+func RunSpaceSeed(t *testing.T, seed uint64, store string, log slog.Handler) Result {
 	r := rand.New(rand.NewPCG(seed, 5))
 	w := &spaceWorld{
 		world: &world{r: r, faults: map[string]int{}, snapshots: pick(r, 0, 0, 30)},
-		store: pick(r, "wal", "wal", "wal", "pebble"), size: pick[int64](r, 3, 4, 6) << 20,
+		store: store, size: pick[int64](r, 3, 4, 6) << 20,
 		delay: pick(r, 0, time.Millisecond, 10*time.Millisecond),
 		disks: map[core.NodeID]*disk{}, volumes: map[core.NodeID]*volume{},
 	}
@@ -162,7 +162,9 @@ func (w *spaceWorld) meanwhile(full core.NodeID, filled []core.NodeID) {
 	if len(filled) > 0 {
 		full = filled[0]
 	}
-	if w.Pass(time.Second); w.r.IntN(2) == 0 {
+	w.Pass(time.Second)
+	free, size := w.volumes[full].Space("") // compacting may have made room on a filled disk
+	if w.r.IntN(2) == 0 && (filled == nil || free < size/8) {
 		w.clients.Explain(full)
 	}
 	if len(filled) == len(w.ids()) { // the machine has to be refused

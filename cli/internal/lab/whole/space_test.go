@@ -13,6 +13,7 @@ import (
 var (
 	spaceFirst = flag.Uint64("space.first", 1, "the first seed with small disks")
 	spaceSeeds = flag.Uint64("space.seeds", 6, "the number of seeds with small disks")
+	spaceStore = flag.String("space.store", "wal", "the store on small disks: wal or pebble")
 )
 
 func TestFullDisks(t *testing.T) {
@@ -23,7 +24,7 @@ func TestFullDisks(t *testing.T) {
 	judged, injected := map[string]int{}, map[string]int{}
 	for seed := *spaceFirst; seed < *spaceFirst+*spaceSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			result := RunSpaceSeed(t, seed, log)
+			result := RunSpaceSeed(t, seed, *spaceStore, log)
 			add(injected, result.Faults)
 			for _, v := range result.Verdicts {
 				if add(judged, v.Judged); v.Err() != nil {
@@ -31,7 +32,7 @@ func TestFullDisks(t *testing.T) {
 				}
 			}
 			if t.Failed() || *verbose {
-				t.Logf("%sagain: make space SEED=%d SEEDS=1", result.Story, seed)
+				t.Logf("%sagain: make space SEED=%d SEEDS=1 STORE=%s", result.Story, seed, *spaceStore)
 			}
 		})
 	}
