@@ -95,10 +95,14 @@ func (t *Transport) noteCause(to core.NodeID, err error) error {
 	noted := err // so that err is not allocated when it is nil
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	var newest *peer // the session at an earlier address may go on, and end for another reason
 	for key, p := range t.peers {
-		if key.Node == to {
-			p.noted.Store(&noted)
+		if key.Node == to && (newest == nil || p.tried.Load() > newest.tried.Load()) {
+			newest = p
 		}
+	}
+	if newest != nil {
+		newest.noted.Store(&noted)
 	}
 	return err
 }
