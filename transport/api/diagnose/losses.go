@@ -71,6 +71,7 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 		f.advise(seeOthers())
 		f.advise(askAgain("in a few seconds"))
 	case slices.ContainsFunc(m.Replicas, (*Replica).hasData):
+		f.saw("%s: a recovery keeps the newest log of the replicas that answer", name)
 		step := run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
 		if !v.hasRoomFor(m) {
 			step.Command = append(step.Command, "--replicas", fmt.Sprint(v.replicasFor(m)))
