@@ -21,7 +21,9 @@ func TestReplicasAreReadAsWritten(t *testing.T) {
 	if _, err := ReadReplicas(vfs.OS(), dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a file: got %v", err)
 	}
-	want := []Replica{{7, "bank", core.History{ID: 1, After: 2, From: 3}, 4, 5}}
+	want := []Replica{{
+		Group: 7, Name: "bank", History: core.History{ID: 1, After: 2, From: 3}, Disk: 4, Epoch: 5,
+	}}
 	if err := (Replicas{Replicas: want}).Write(vfs.OS(), dir); err != nil {
 		t.Fatal(err)
 	}
