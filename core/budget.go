@@ -25,7 +25,9 @@ type Budget struct {
 
 	overShare error // wraps refusal
 	mu        sync.Mutex
-	held      map[Credentials]int64 // by the Key of those that Hold.ChargeTo has named
+	held      map[Credentials]holding // by the Key of those that Hold.ChargeTo has named
+	owned     map[string]int64        // the sums of held by owner
+	owners    TokenOwners             // may be nil
 }
 
 // NewBudget returns a budget with a limit. The default, for zero, is a quarter of the memory limit
@@ -39,23 +41,9 @@ func NewBudget(limitBytes int) *Budget {
 	refusal := fmt.Errorf("%w: the requests and unread replies of all clients would hold more than "+
 		"%d bytes", ErrBusy, limit)
 	return &Budget{
-		limit: limit, refusal: refusal, held: map[Credentials]int64{},
+		limit: limit, refusal: refusal, held: map[Credentials]holding{}, owned: map[string]int64{},
 		overShare: fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
 	}
-}
-
-// charge counts n more bytes for a user, or fewer, and returns what the user holds then.
-func (b *Budget) charge(user *Credentials, n int) int64 {
-	key := user.Key()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	own := b.held[key] + int64(n)
-	if own == 0 {
-		delete(b.held, key)
-	} else {
-		b.held[key] = own
-	}
-	return own
 }
 
 // Add counts n more bytes, or fewer if n is negative, and returns the bytes in use.

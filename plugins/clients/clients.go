@@ -75,6 +75,7 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	if g, ok := service.(core.Guard); ok && c.Env.Clients.Guard == nil {
 		c.Env.Clients.Guard = g
 	}
+	c.Env.Clients.Budget.ShareBy(c.Env.Clients.Guard)
 	if c.Env.Log == nil {
 		c.Env.Log = slog.New(slog.DiscardHandler)
 	}
@@ -107,6 +108,7 @@ func (s *Server) listen(address string) (*port.Port, error) {
 		return nil, fmt.Errorf("serve clients: %w", err)
 	}
 	c := port.Config{MaxConns: s.config.Env.Clients.MaxConns, Logger: s.config.Env.Log}
+	c.Owners, _ = s.config.Env.Clients.Guard.(core.TokenOwners)
 	if s.config.TLS != nil {
 		c.TLS = s.config.TLS
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -63,7 +64,7 @@ func (a *call) retry() {
 func (a *call) end(r Reply, err error) {
 	c, done := a.client, a.done
 	if c.pending.Add(-1); a.isCounted {
-		c.shares.release(a.task.user)
+		c.shares.release(cmp.Or(a.task.owner, a.task.user))
 	}
 	*a = call{}
 	c.calls.Put(a)

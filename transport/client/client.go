@@ -40,6 +40,7 @@ type Client struct {
 	sessions  sessions
 	pending   atomic.Int64 // unanswered requests sent by Go
 	shares    pendingShares
+	owners    *owners
 
 	credentials []byte           // Config.Credentials, encoded
 	nobody      core.Credentials // always empty
@@ -65,7 +66,7 @@ func New(c Config) (*Client, error) {
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()
 	}
-	client := &Client{config: c, random: rand.New(rand.NewPCG(c.Seed, 0))}
+	client := &Client{config: c, owners: new(owners), random: rand.New(rand.NewPCG(c.Seed, 0))}
 	if from := c.Credentials.Key(); from != (core.Credentials{}) {
 		if client.credentials, err = wire.EncodeCredentials(from); err != nil {
 			return nil, fmt.Errorf("client: %w", err)

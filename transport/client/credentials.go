@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,11 +23,16 @@ func (c *Client) identify(t *task) (err error) {
 	case *from == core.Credentials{}:
 		t.credentials, t.user = anonymous, "@"
 	case access.IsJWT(from.Token): // only nodes know whose it is, so each token has its own sessions
-		sum := sha256.Sum256([]byte(from.Token))
-		t.user = ":" + string(sum[:])
+		if t.user = userOfJWT(from.Token); !c.isAccessOff.Load() {
+			t.owner = c.owners.find(t.user)
+			t.isOwnerUnknown = t.owner == ""
+		}
 		t.credentials, err = wire.EncodeCredentials(*from)
 	default:
 		t.user = cmp.Or(access.TokenUser(from.Token), from.User, from.Certificate, "@")
+		if from.Token != "" { // the name in it may be forged
+			t.owner = "/" + from.Token
+		}
 		t.credentials, err = wire.EncodeCredentials(*from)
 	}
 	return err

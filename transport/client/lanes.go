@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,7 +22,7 @@ func (t *task) sharer() string {
 		from != nil && from.Address == "" && bytes.HasPrefix(t.request.Data, []byte(eventsQuery)) {
 		return ""
 	}
-	return t.user
+	return cmp.Or(t.owner, t.user)
 }
 
 // pendingShares divides Config.MaxPending among the users on whose behalf a client sends. It counts
@@ -42,12 +43,13 @@ func (a *call) admit(pending int64) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	own := s.held[a.task.user]
+	user := a.task.sharer()
+	own := s.held[user]
 	if own > 0 && core.ExceedsShare(own+1, pending, limit) {
 		return access.QuotaError(fmt.Sprintf("the user has more than a share of the %d requests that "+
 			"may be open at the gateway", limit))
 	}
-	s.held[a.task.user], a.isCounted = own+1, true
+	s.held[user], a.isCounted = own+1, true
 	return nil
 }
 

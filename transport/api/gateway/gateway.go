@@ -178,6 +178,11 @@ func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
 	return g.client.Guard().Authorize(ctx, a)
 }
 
+// OwnerOf implements core.TokenOwners.
+func (g *Gateway) OwnerOf(token string) string {
+	return g.client.Guard().(core.TokenOwners).OwnerOf(token)
+}
+
 // History returns the history of the cluster, or the zero value until it is known.
 func (g *Gateway) History() core.History { return g.view.Load().origin.History }
 

@@ -176,7 +176,7 @@ func (g *Gateway) openMachine(ctx context.Context, name string) (*Gateway, error
 	}
 	config := g.machines.config
 	config.Machine, config.Cluster, config.Endpoints = name, v.origin.Cluster, g.client.Endpoints()
-	c, err := client.New(config)
+	c, err := g.client.Sibling(config)
 	if err != nil {
 		return nil, err
 	}

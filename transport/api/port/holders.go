@@ -5,15 +5,22 @@ import (
 	"net"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 )
 
 // fewConns is the number of connections that a holder keeps, however small the limit is.
 const fewConns = 4
 
-// holder is a user, or a host for its connections that have sent no credentials.
+// How many tokens the port looks up for a new connection, and how many more if it is full.
+const ownersPerAccept, ownersWhenFull = 4, 256
+
+// holder is a user, a token whose owner is not known, or a host for its connections that have sent
+// no credentials.
 type holder struct {
 	key   core.Credentials // of a host: only Address
 	conns list.List        // oldest first
+
+	unknown *list.Element // in Port.unknown; nil: not there
 }
 
 // hostOf returns the key of the holder of a connection without credentials.
@@ -21,6 +28,9 @@ func hostOf(c *conn) core.Credentials {
 	host, _, _ := net.SplitHostPort(c.from)
 	return core.Credentials{Address: host}
 }
+
+// endUser returns the key of a verified end user. No Credentials.Key has an Address.
+func endUser(name string) core.Credentials { return core.Credentials{User: name, Address: "-"} }
 
 // Claim counts the connection for the first user who sends a request over it.
 func (c *conn) Claim(from *core.Credentials) {
@@ -41,7 +51,9 @@ func (p *Port) hold(c *conn, key core.Credentials) {
 	h := p.holders[key]
 	if h == nil {
 		h = &holder{key: key}
-		p.holders[key] = h
+		if p.holders[key] = h; p.config.Owners != nil && access.IsJWT(key.Token) {
+			h.unknown = p.unknown.PushBack(h)
+		}
 	}
 	if c.holder, c.held = h, h.conns.PushBack(c); p.holdsMany(h) {
 		p.large[h] = true
@@ -59,7 +71,24 @@ func (p *Port) release(c *conn) {
 		delete(p.large, h)
 	}
 	if h.conns.Len() == 0 {
-		delete(p.holders, h.key)
+		if delete(p.holders, h.key); h.unknown != nil {
+			p.unknown.Remove(h.unknown)
+		}
+	}
+}
+
+// findOwners looks up at most n tokens in turn, and counts the connections of those that are
+// verified by now for their end users.
+func (p *Port) findOwners(n int) {
+	for range min(n, p.unknown.Len()) {
+		h := p.unknown.Front().Value.(*holder)
+		p.unknown.MoveToBack(h.unknown)
+		owner := p.config.Owners.OwnerOf(h.key.Token)
+		for owner != "" && h.conns.Len() > 0 {
+			c := h.conns.Front().Value.(*conn)
+			p.release(c)
+			p.hold(c, endUser(owner))
+		}
 	}
 }
 
@@ -72,6 +101,7 @@ func (p *Port) holdsMany(h *holder) bool {
 // displace closes the newest connection of the holder who has most, in favour of c, and reports
 // whether it has. That holder must have more than the host of c will.
 func (p *Port) displace(c *conn) bool {
+	p.findOwners(ownersWhenFull)
 	var victim *conn
 	most := 1
 	if own := p.holders[hostOf(c)]; own != nil {

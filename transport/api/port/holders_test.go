@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -24,6 +25,16 @@ type noListener struct{ net.Listener }
 
 func (noListener) Close() error { return nil }
 
+// genuine knows the owners of tokens such as bob.1.genuine.
+type genuine struct{}
+
+func (genuine) OwnerOf(token string) string {
+	if parts := strings.Split(token, "."); parts[2] == "genuine" {
+		return parts[0]
+	}
+	return ""
+}
+
 func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 	const limit = 16
 	for _, c := range []struct {
@@ -34,9 +45,11 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 		{"a host, to another", "", "10.0.0.2", true},
 		{"a host, to itself", "", "10.0.0.1", false},
 		{"many users", "user %d", "10.0.0.2", false},
+		{"a user with many tokens", "bob.%d.genuine", "10.0.0.1", true},
+		{"forged tokens of a user", "bob.%d.forged", "10.0.0.2", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := New(noListener{}, Config{MaxConns: limit})
+			p := New(noListener{}, Config{MaxConns: limit, Owners: genuine{}})
 			defer p.Close()
 			served := p.Share(core.Protocol{}).(*share).conns
 			connect := func(host string, n int) *conn {
@@ -69,7 +82,7 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 					_ = link.Close()
 				}
 			}
-			if n := len(p.holders) + len(p.large); n > 0 {
+			if n := len(p.holders) + len(p.large) + p.unknown.Len(); n > 0 {
 				t.Errorf("%s: %d holders are left", c.name, n)
 			}
 		})

@@ -55,6 +55,9 @@ type Config struct {
 	MaxConns int          // limit for all protocols together; default 1024
 	Logger   *slog.Logger // logs errors of Accept; default: none
 	TLS      TLS          // default: none
+
+	// Owners makes the tokens of one end user count together; default: each has a share.
+	Owners core.TokenOwners
 }
 
 // Port distributes the connections of a listener.
@@ -73,6 +76,7 @@ type Port struct {
 
 	holders map[core.Credentials]*holder // of the conns with a slot
 	large   map[*holder]bool             // those for which holdsMany is true
+	unknown list.List                    // of the holders with a JSON Web Token, whose owner is not known yet
 }
 
 // New returns a port that owns a listener. It accepts connections from Start on.
@@ -167,6 +171,7 @@ func (p *Port) Route(link net.Conn) {
 		_ = link.Close()
 		return
 	}
+	p.findOwners(ownersPerAccept)
 	c.isExcess = len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.evict() && !p.displace(c)
 	if !c.isExcess {
 		p.hold(c, hostOf(c))

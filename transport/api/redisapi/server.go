@@ -102,6 +102,7 @@ func New(c Config, n Node) *Server {
 		started: time.Now(), conns: map[int64]*conn{}, settings: maps.Clone(ignoredSettings),
 	}
 	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)
+	s.lasting.ShareBy(n.Guard)
 	s.machine.Store(new(machine))
 	s.slow.threshold.Store(defaultSlowMicros)
 	s.slow.most.Store(defaultSlowEntries)

@@ -39,6 +39,14 @@ func (b *batch) endUser(c *call) (identity, error) {
 	return identity{account: u, name: who.Name, claims: who.Claims}, nil
 }
 
+// OwnerOf implements core.TokenOwners.
+func (g *Guard) OwnerOf(token string) string {
+	if g.config.Issuers == nil {
+		return ""
+	}
+	return g.config.Issuers.OwnerOf(token)
+}
+
 const endUsersNeedUpgrade = "end users are not possible while the cluster may have nodes of " +
 	"earlier versions; run raft-client cluster upgrade"
 

@@ -38,6 +38,10 @@ func TestEndUsersWaitForFeatureLevel3(t *testing.T) {
 	w.level = core.FeatureLevel3
 	w.mu.Unlock()
 	w.want(ann, write, "ok")
+	if got, forged := w.guard.OwnerOf(ann.Token), w.guard.OwnerOf(ann.Token+"A"); got == "" ||
+		forged != "" {
+		t.Errorf("the owners of a token and of a forged one: got %q and %q", got, forged)
+	}
 
 	entry := w.log[len(w.log)-1].Data
 	if f := w.guard.AdmitAt(core.FeatureLevel2, core.RequestStamped, entry); f == nil ||

@@ -93,6 +93,16 @@ func (s *Set) Verify(token string) (Identity, error) {
 	return v.Identity, nil
 }
 
+// OwnerOf returns the end user of a token that Verify has accepted lately, or an empty string.
+func (s *Set) OwnerOf(token string) string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if v := s.verified[token]; v != nil {
+		return v.Name
+	}
+	return ""
+}
+
 // verify checks the claims first, so that only a token that is otherwise valid causes a fetch.
 func (s *Set) verify(token string) (*verified, error) {
 	signed, err := jose.ParseSignedCompact(token, algorithms)

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
+)
+
+// ownersPerGeneration is the number of the newest tokens whose owners are remembered at least.
+const ownersPerGeneration = 32768
+
+// owners remembers whose JSON Web Tokens the nodes have accepted, by the task.user of each token.
+type owners struct {
+	mu            sync.RWMutex
+	newer, former map[string]string
+}
+
+// find returns the owner of a token, or an empty string.
+func (o *owners) find(user string) string {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	if owner := o.newer[user]; owner != "" {
+		return owner
+	}
+	return o.former[user]
+}
+
+func (o *owners) add(user, owner string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.newer == nil || len(o.newer) >= ownersPerGeneration {
+		o.newer, o.former = map[string]string{}, o.newer
+	}
+	o.newer[user] = owner
+}
+
+// Sibling is New for a client that shares with c what Guard knows as a core.TokenOwners. Both must
+// be clients of one cluster. Each is closed by itself.
+func (c *Client) Sibling(config Config) (*Client, error) {
+	sibling, err := New(config)
+	if err == nil {
+		sibling.owners = c.owners
+	}
+	return sibling, err
+}
+
+// OwnerOf implements core.TokenOwners.
+func (g guard) OwnerOf(token string) string {
+	if g.client.isAccessOff.Load() || !access.IsJWT(token) {
+		return ""
+	}
+	return g.client.owners.find(userOfJWT(token))
+}
+
+// userOfJWT returns the task.user of a JSON Web Token.
+func userOfJWT(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return ":" + string(sum[:])
+}
+
+// learnOwner records whose token a task has, if a reply shows that the node has verified it. Until
+// then its claims may be forged.
+func (c *Client) learnOwner(t *task, r *wire.Reply) {
+	if t.op == wire.OpStatus || !isVerified(r) || c.isAccessOff.Load() {
+		return
+	}
+	if t.isOwnerUnknown = false; c.owners.find(t.user) == "" {
+		c.owners.add(t.user, subjectOf(t.request.Credentials.Token))
+	}
+}
+
+// isVerified reports whether a node gives such a reply only to a client whom it has identified.
+func isVerified(r *wire.Reply) bool {
+	switch r.Outcome {
+	case wire.OutcomeFailure:
+		return r.Code == core.CodeForbidden || r.Index > 0 && r.Code != core.CodeUnauthenticated
+	case wire.OutcomeBusy:
+		return r.Code == wire.CodeQuota
+	}
+	return r.Outcome == wire.OutcomeOK
+}
+
+// subjectOf returns a name for the issuer and the subject of a JSON Web Token. If it has none, the
+// name is that of the token alone.
+func subjectOf(token string) string {
+	payload, err := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
+	var claims map[string]json.RawMessage // the fields of a struct would match SUB too
+	var issuer, subject string
+	if err != nil || json.Unmarshal(payload, &claims) != nil ||
+		json.Unmarshal(claims["iss"], &issuer) != nil || json.Unmarshal(claims["sub"], &subject) != nil {
+		return userOfJWT(token)
+	}
+	sum := sha256.Sum256([]byte(issuer + "\x00" + subject))
+	return "=" + string(sum[:])
+}
