@@ -3,11 +3,12 @@ package outbox
 import (
 	"bytes"
 	"cmp"
-	"html"
+	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -33,15 +34,42 @@ func newRedactor(u *url.URL) redactor {
 		isShort := func(v string) bool { return len(v) < minSecretValue }
 		parts = append(parts, slices.DeleteFunc(values, isShort)...)
 	}
+	slices.SortFunc(parts, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	var patterns []string
 	for _, part := range slices.DeleteFunc(parts, func(p string) bool { return len(p) < 2 }) {
-		inJSON := strings.ReplaceAll(part, "/", `\/`)
-		for _, form := range []string{part, html.EscapeString(part), inJSON} {
-			patterns = append(patterns, regexp.QuoteMeta(strings.ToValidUTF8(form, "\uFFFD")))
+		var pattern strings.Builder
+		for _, r := range part {
+			pattern.WriteString(patternOf(r))
 		}
+		patterns = append(patterns, pattern.String())
 	}
-	slices.SortFunc(patterns, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	return redactor{regexp.MustCompile("(?i)" + strings.Join(patterns, "|"))} // they are quoted
+}
+
+// patternOf matches a character as it is, and as URLs, HTML, JSON and JavaScript escape it.
+func patternOf(r rune) string {
+	if r < utf8.RuneSelf && isAlphanumeric(byte(r)) {
+		return string(r)
+	}
+	var inURL string
+	for _, b := range []byte(string(r)) {
+		inURL += fmt.Sprintf("%%(?:25)*%02x", b)
+	}
+	if r == ' ' {
+		inURL += `|\+`
+	}
+	inHTML := fmt.Sprintf("#0*%d|#x0*%x", r, r)
+	if name := entities[r]; name != "" {
+		inHTML += "|" + name
+	}
+	return fmt.Sprintf(`(?:%s|&(?:amp;)*(?:%s);|\\+[ux]0*%x|\\*%s)`, inURL, inHTML, r,
+		regexp.QuoteMeta(string(r)))
+}
+
+// entities has the names that HTML escapers use for characters of URLs.
+var entities = map[rune]string{
+	'&': "amp", '<': "lt", '>': "gt", '"': "quot", '\'': "apos", '/': "sol", ':': "colon",
+	'.': "period", '?': "quest", '=': "equals", '_': "lowbar", '%': "percnt", '+': "plus",
 }
 
 // redact replaces each part that is not the beginning of a longer word.
