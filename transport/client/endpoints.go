@@ -78,7 +78,7 @@ func (d *direct) alive() bool { return d != nil && d.conn.alive() }
 func (d *direct) serves(t *task) bool {
 	r := &t.request
 	return d.alive() && r.Group == d.group && r.Target == "" && r.Level != core.Stale &&
-		t.first == "" && (t.window == nil || t.window.epoch == d.epoch) &&
+		t.first == "" && !t.lacksKeys && (t.window == nil || t.window.epoch == d.epoch) &&
 		(t.unknown == nil || t.epoch == d.epoch) &&
 		(!t.isForFirstHistory || d.epoch == 0)
 }
@@ -201,6 +201,9 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 		if e = c.endpoints.find(t.request.Target); e == nil {
 			return nil, nil, errTooMany
 		}
+	case t.lacksKeys: // other requests stay with the leader
+		all := c.endpoints.rotation
+		e = all[(slices.Index(all, t.at)+1)%len(all)]
 	case t.cause == nil && c.endpoints.byAddress[t.first] != nil:
 		e = c.endpoints.byAddress[t.first]
 	case e == nil || t.request.Level == core.Stale:

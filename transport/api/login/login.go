@@ -22,6 +22,16 @@ import (
 // maxRemembered bounds the right passwords that are remembered, and the wrong ones.
 const maxRemembered = 2 * access.MaxUsers
 
+// NoKeysError is a core.ErrBusy for a token that this node cannot check, because it lacks the keys
+// of the issuer. Another node may have them.
+type NoKeysError string
+
+// Error names the issuer.
+func (e NoKeysError) Error() string { return core.ErrBusy.Error() + ": " + string(e) }
+
+// Unwrap returns core.ErrBusy.
+func (e NoKeysError) Unwrap() error { return core.ErrBusy }
+
 // ErrWaiting is returned by Queue.Check for a request that Config.Resume will get.
 var ErrWaiting = errors.New("login: the password is being verified")
 

@@ -19,6 +19,9 @@ const longToken = "long"
 // CodeQuota is the Code of an OutcomeBusy for a user who exceeds a quota.
 const CodeQuota = "quota"
 
+// CodeNoKeys is the Code of an OutcomeBusy from a node that lacks the keys for a token.
+const CodeNoKeys = "no_keys"
+
 // EncodeCredentials returns Request.Credentials: token, user, password and certificate, each a
 // length of 1 byte and the bytes. A JSON Web Token that is too long for that follows them. The
 // sender claims to have verified the certificate, so that one which it has only been told about is

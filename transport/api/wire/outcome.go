@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
 // Outcome is the result of a request. The numbers are part of the format.
@@ -97,6 +98,8 @@ func (r *Reply) setError(err error) {
 	}
 	if errors.Is(err, access.ErrQuota) {
 		r.Code = CodeQuota
+	} else if _, ok := errors.AsType[login.NoKeysError](err); ok {
+		r.Code = CodeNoKeys
 	}
 	if r.Outcome == OutcomeBusy {
 		r.Index = core.Index((core.RetryAfter(err) + time.Millisecond - 1) / time.Millisecond)

@@ -166,9 +166,9 @@ func (s *Set) doubt(i *issuer, token, keyID string, among *keySet) error {
 	case i.isWanted && !i.isLate:
 		return ErrWaiting
 	case i.isWanted:
-		return fmt.Errorf("%w: the keys of the issuer %s are being fetched", core.ErrBusy, i.name)
+		return login.NoKeysError("the keys of the issuer " + i.name + " are being fetched")
 	case among == nil || i.err != nil && !among.has(keyID):
-		return fmt.Errorf("%w: the keys of the issuer %s cannot be fetched", core.ErrBusy, i.name)
+		return login.NoKeysError("the keys of the issuer " + i.name + " cannot be fetched")
 	}
 	return among.refusal(keyID, among.number > i.doubted[hash])
 }
