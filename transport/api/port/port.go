@@ -76,7 +76,7 @@ type Port struct {
 
 	holders map[core.Credentials]*holder // of the conns with a slot
 	large   map[*holder]bool             // those for which holdsMany is true
-	unknown list.List                    // of the holders with a JSON Web Token, whose owner is not known yet
+	unknown list.List                    // the holders with a JWT whose owner is not known
 }
 
 // New returns a port that owns a listener. It accepts connections from Start on.
