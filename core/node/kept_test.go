@@ -12,7 +12,9 @@ func TestFullDiskDoesNotRefuseARepetition(t *testing.T) {
 	var isFull atomic.Bool
 	n := startNodes(t, 1, func(c *Config) {
 		c.Engine.Disk = 1
-		c.Engine.AdmitFor = func(core.GroupID, core.FeatureLevel, core.RequestKind, []byte) *core.Failure {
+		c.Engine.AdmitFor = func(
+			core.GroupID, core.FeatureLevel, core.RequestKind, []byte,
+		) *core.Failure {
 			if isFull.Load() {
 				return &core.Failure{Code: core.CodeDiskFull}
 			}

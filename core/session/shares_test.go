@@ -13,10 +13,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// bulky is a machine whose command is the size of its result. The results share their memory.
-type bulky struct{ zeros []byte }
+// sizedReplies is a machine whose command is the size of its result. The results share memory.
+type sizedReplies struct{ zeros []byte }
 
-func (m *bulky) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+func (m *sizedReplies) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
 	for i := range entries {
 		n, _ := strconv.Atoi(string(entries[i].Data))
 		if n > len(m.zeros) {
@@ -27,11 +27,11 @@ func (m *bulky) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, e
 	return dst, nil
 }
 
-func (m *bulky) Query([]byte) core.Result         { return core.Result{} }
-func (m *bulky) Close() error                     { return nil }
-func (m *bulky) Snapshot() (core.Snapshot, error) { return frozen(nil), nil }
-func (m *bulky) Restore(io.Reader) error          { return nil }
-func (m *bulky) Digest() uint64                   { return 1 }
+func (m *sizedReplies) Query([]byte) core.Result         { return core.Result{} }
+func (m *sizedReplies) Close() error                     { return nil }
+func (m *sizedReplies) Snapshot() (core.Snapshot, error) { return frozen(nil), nil }
+func (m *sizedReplies) Restore(io.Reader) error          { return nil }
+func (m *sizedReplies) Digest() uint64                   { return 1 }
 
 // tenants is a machine with access control, for the user ann and the end users of app. Its time
 // passes only by hand.
@@ -45,7 +45,7 @@ type tenants struct {
 }
 
 func newTenants(t *testing.T, level core.FeatureLevel, shrink int) *tenants {
-	y := &tenants{Machine: Wrap(new(bulky)), t: t, now: 1e9, level: level}
+	y := &tenants{Machine: Wrap(new(sizedReplies)), t: t, now: 1e9, level: level}
 	y.Shrink(shrink)
 	y.SetLevel(level)
 	y.do(y.w.change(access.AddUser, "ann"))
@@ -124,7 +124,7 @@ func TestKeysBelowTheLevelKeepTheirRule(t *testing.T) {
 
 func TestWithoutUsersAllKeysAreUsedAndNoMore(t *testing.T) {
 	const size = 100 << 10
-	w, m := &writer{}, Wrap(new(bulky))
+	w, m := &writer{}, Wrap(new(sizedReplies))
 	m.Shrink(256)
 	m.SetLevel(core.LevelShares)
 	var batch []core.Entry
@@ -222,10 +222,10 @@ func TestSharesDependOnNeitherBatchesNorSnapshots(t *testing.T) {
 			}
 			want = append(want, describe(y.do(y.randomEntry(r))))
 		}
-		twin := Wrap(new(bulky))
+		twin := Wrap(new(sizedReplies))
 		for at := 0; at < len(y.log); {
 			if r.IntN(3) == 0 {
-				twin = restored(t, twin, new(bulky))
+				twin = restored(t, twin, new(sizedReplies))
 			}
 			end := min(at+1+r.IntN(40), len(y.log))
 			if twin.Shrink(shrink); at < raised {
