@@ -2,12 +2,17 @@ package engine
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
 // maxResyncs bounds how many callers may wait for one resync.
 const maxResyncs = 64
+
+// onlyCheckpoint is the index in a core.MsgResync that requests a checkpoint, and no snapshot.
+// Leaders before 0.4 also take a snapshot there, but do not send it.
+const onlyCheckpoint core.Index = math.MaxUint64
 
 // resync is the replacement of this replica's state by a snapshot of the leader, until the new
 // state is known to be right.
@@ -84,6 +89,7 @@ func (g *group) restored() {
 		return
 	}
 	g.resync.wanted, g.resync.proving, g.resync.until = false, true, g.raft.Commit()
+	g.resync.asked = g.config.DigestTicks
 	if q := g.quarantine; q != nil {
 		g.quarantine = &core.Quarantine{Index: q.Index, Collections: q.Collections, Restored: true}
 		g.bar()
@@ -154,16 +160,27 @@ func (g *group) endResync(r core.Reply, out *Effects) {
 
 // tickResync requests a snapshot from the leader, and repeats the request if none arrives. It first
 // waits until a snapshot that this replica is writing is done, because both may have the same name.
+//
+// Once the new state has caught up, it requests a checkpoint to confirm it. A group with few
+// writes, but no pause in them, would not reach one for a long time.
 func (g *group) tickResync(out *Effects) {
 	s := &g.resync
 	s.asked++
 	leader := g.raft.Leader()
-	if !s.wanted || s.asked < g.config.DigestTicks || g.saving.at != 0 || leader == 0 || g.leads() {
+	if s.asked < g.config.DigestTicks || leader == 0 || g.leads() {
+		return
+	}
+	var newer core.Index
+	switch {
+	case s.wanted && g.saving.at == 0:
+		g.raft.Rebuild(true)
+		newer = max(g.newestBody, g.raft.Snapshot().Index)
+	case s.proving && g.lastHandedOut >= s.until && g.lastHandedOut > g.audit.requested:
+		newer = onlyCheckpoint
+	default:
 		return
 	}
 	s.asked = 0
-	g.raft.Rebuild(true)
-	newer := max(g.newestBody, g.raft.Snapshot().Index)
 	g.send(out, core.Message{Kind: core.MsgResync, To: leader, Log: core.Position{Index: newer}})
 }
 
@@ -182,8 +199,10 @@ func (g *group) resyncFor(m *core.Message, wall int64, out *Effects) {
 		out.Transfers = append(out.Transfers, snapshot)
 		return
 	}
-	g.saving.wanted, g.saving.trusted = true, true
-	if g.saving.at == 0 {
+	if m.Log.Index != onlyCheckpoint {
+		g.saving.wanted, g.saving.trusted = true, true
+	}
+	if g.saving.at == 0 || m.Log.Index == onlyCheckpoint {
 		// On an error there is no room, and other entries will bring the next checkpoint.
 		_ = g.raft.Propose([]core.Entry{{Kind: core.EntryNoop, Time: wall}})
 	}

@@ -11,6 +11,11 @@ var operators = []Mutant{
 		Old: "if r.staged.restore != nil {\n\t\treturn //", New: "if false {\n\t\treturn //",
 		With: &Mutant{File: "core/engine/quarantine.go", Old: "g.raft.Rebuild(false) //", New: "//"},
 	}, {
+		Name: "operators: a resync under light writes is not answered",
+		File: "core/engine/quarantine.go", Package: "core/node",
+		Test: "TestResyncIsAnsweredUnderLightLoad",
+		Old:  "case s.proving &&", New: "case false &&",
+	}, {
 		Name: "operators: a drain before the first machine is not recorded",
 		File: "plugins/server/internal/machines/moves.go", Test: operated, Rule: "placement",
 		Old: "(a.Plan || s.FeatureLevel < core.LevelDirectory)", New: "true",

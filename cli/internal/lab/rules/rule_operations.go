@@ -26,6 +26,8 @@ type Command struct {
 	Line  string
 	Ended error // why nodes have stopped that nobody has stopped
 
+	IsUnanswered bool // it has timed out, although the cluster was at rest and without faults
+
 	Drained   []core.NodeID        // a drain of these has succeeded, and none was cancelled since
 	Directory *directory.Directory // that of the newest leader; nil: there is none
 }
@@ -100,7 +102,8 @@ func (o *Operations) Check() []Verdict {
 		return v
 	}
 	return []Verdict{
-		verdict("running", "No operator's command ends a node.", o.checkRunning),
+		verdict("running", "No operator's command ends a node. Without faults, a resync is answered.",
+			o.checkRunning),
 		verdict("placement", "Placement uses zones, services, free space and drains, and waits for "+
 			"what it does not know. A move that cannot end blocks no other. In the end each node has "+
 			"the replicas that belong on it, and no others.", o.checkPlacement),
@@ -112,6 +115,9 @@ func (o *Operations) Check() []Verdict {
 func (o *Operations) checkRunning(v *Verdict) {
 	for _, c := range o.Commands {
 		v.judge("commands", c.Ended == nil, c.At, "after %s: %v", c.Line, c.Ended)
+		if c.IsUnanswered {
+			v.judge("commands", false, c.At, "%s was not answered", c.Line)
+		}
 	}
 }
 

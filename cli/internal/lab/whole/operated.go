@@ -29,6 +29,8 @@ const (
 	restTime     = patience + 1000*operatedTick
 	// commandTime bounds a command, whose work may continue.
 	commandTime = 5 * time.Second
+	// resyncTime bounds a resync without faults, which may pause for 100 ticks before each step.
+	resyncTime = 400 * operatedTick
 	// downTime is longer than the cluster takes to notice that a node is down, or is back.
 	downTime = 4 * time.Second
 	// The size and the reserve of a disk that has a size, in bytes.

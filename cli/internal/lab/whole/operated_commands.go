@@ -270,6 +270,23 @@ func (w *operatedWorld) resync() {
 			return
 		}
 	}
+	w.awaitResync(name)
+}
+
+// awaitResync resyncs a replica of a cluster at rest, under light writes. Each attempt is shorter
+// than a resync, and waits for the one that is under way.
+func (w *operatedWorld) awaitResync(name string) {
+	if w.rest() == nil || !w.clients.Has(name) {
+		return
+	}
+	words := []string{"cluster", "resync", fmt.Sprint(w.holder(name)), "--on-machine", name}
+	o := outcome{code: "timeout"}
+	for end := time.Now().Add(resyncTime); o.code == "timeout" && time.Now().Before(end); {
+		o, _ = w.attempt(words...)
+	}
+	w.record(o)
+	c := &w.seen.Commands[len(w.seen.Commands)-1]
+	c.IsUnanswered = o.code == "timeout"
 }
 
 func (w *operatedWorld) drain() {
