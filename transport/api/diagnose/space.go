@@ -6,6 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// A node writes no snapshot with less free space than an eighth of its reserve, or than
+// maxSnapshotFloor bytes if that is less.
+const maxSnapshotFloor = 8 << 20
+
 // waitsForRoom reports whether a node answers, but cannot start because its disk is full.
 func (r *Replica) waitsForRoom() bool {
 	return r.Group == nil && r.Node != nil && r.Node.Status != nil && r.Node.Status.Disk != nil &&
@@ -32,7 +36,7 @@ func cannotGrow(v *View) []Finding {
 	g := v.Leader.Group
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, "no_room", "the disk of node %d has no room for growth: such writes "+
-		"are refused; reads and deletions go on", full.ID)
+		"are refused; reads go on, and deletions while they can be written", full.ID)
 	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
 		g.DiskBytes>>10)
 	nodes := v
@@ -40,14 +44,20 @@ func cannotGrow(v *View) []Finding {
 		nodes = v.cluster
 	}
 	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Disk != nil }
+	canDelete := true
 	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
 		d := nodes.answered()[at].Node.Status.Disk
 		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
 			d.ReserveBytes>>10)
+		canDelete = d.FreeBytes >= min(d.ReserveBytes/8, maxSnapshotFloor)
 	}
 	f.advise(look("df -h").at(full.ID), freeSpace(full.ID))
-	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
-		do(actFixScript, "delete them; writes resume after the next snapshot"))
+	if canDelete {
+		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
+			do(actFixScript, "delete them; writes resume after the next snapshot"))
+	} else {
+		f.saw("with so little, deletions may be refused too, or lack the snapshot that frees their space")
+	}
 	if g.Name != "" {
 		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
 			run("raft-client cluster drain %d", full.ID))

@@ -35,6 +35,14 @@ type Command struct {
 }
 
 func (c *Command) effect() effect {
+	e := c.expected()
+	if e == shrinks && c.Bytes <= maxSmallBytes/2 { // the message to a follower is longer
+		return trims
+	}
+	return e
+}
+
+func (c *Command) expected() effect {
 	switch m, isKnown := c.Machine.(Machine); {
 	case len(c.Data) == 0:
 		return shrinks // a client needs a session to delete
@@ -118,6 +126,13 @@ func busy() *core.Failure { return &core.Failure{Code: engine.CodeBusy} }
 // refusal explains a demand that does not fit into a room.
 func refusal(machine string, g *group, r *room, d demand) *core.Failure {
 	remedy := fmt.Sprintf("Delete keys, or free space on node %d", r.node)
+	what := "cannot grow"
+	if d.effect <= shrinks {
+		what = "cannot take this command, even if it deletes"
+	}
+	if d.effect <= shrinks || r.free < r.snapshotFloor(0) { // only a snapshot frees space
+		remedy = fmt.Sprintf("Free space on node %d", r.node)
+	}
 	switch {
 	case machine == core.DefaultMachine || g.size < r.used/4:
 		remedy += ", or drop or move another machine: raft-client cluster why"
@@ -126,9 +141,9 @@ func refusal(machine string, g *group, r *room, d demand) *core.Failure {
 			"drop it: raft-client machine drop %s", r.node, quote.Shell(machine))
 	}
 	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
-		"machine %s (%s) cannot grow: the disk of node %d has %s free, and must keep %s of space for a "+
+		"machine %s (%s) %s: the disk of node %d has %s free, and must keep %s of space for a "+
 			"snapshot and its reserve. The command was not executed. %s", machine, inUnits(g.size),
-		r.node, inUnits(r.free), inUnits(r.needs(d.effect, d.size)+d.written), remedy)}
+		what, r.node, inUnits(r.free), inUnits(r.needs(d.effect, d.size)+d.written), remedy)}
 }
 
 func inUnits(bytes int64) string {

@@ -11,6 +11,7 @@
 //	R/2                          its commands that neither grow nor shrink the state
 //	2u                           deletions, sessions, timers, snapshots
 //	u                            commands of named machines that a follower stores
+//	u/4, or 64 KiB               deletions and sessions of up to 2 KiB; a follower needs half of it
 //	nothing                      elections, reads, changes of directory, users and members
 //
 // So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk

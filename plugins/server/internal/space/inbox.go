@@ -62,7 +62,7 @@ func (k *Keeper) fits(v *view, m *core.Message) bool {
 	case m.Kind == core.MsgAppend && m.Group != core.DefaultGroup &&
 		slices.ContainsFunc(m.Entries, isCommand):
 		n := int64(m.Size())
-		if fits = own.free-v.received.Add(n) >= own.unit(); !fits {
+		if fits = own.free-v.received.Add(n) >= own.floor(n); !fits {
 			v.received.Add(-n)
 		}
 	}

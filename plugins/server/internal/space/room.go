@@ -15,6 +15,13 @@ const (
 // maxUnit bounds the unit, and with it the ballast.
 const maxUnit = 4 << 20
 
+// Small deletions go on when all else is refused. They leave minFloor or more for drops, elections
+// and changes of members.
+const (
+	maxSmallBytes = 4 << 10
+	minFloor      = 32 << 10
+)
+
 // room is the state of the disk of a node. Numbers are bytes.
 type room struct {
 	node    core.NodeID
@@ -29,10 +36,20 @@ type room struct {
 
 func (r *room) unit() int64 { return min(r.reserve/16, maxUnit) }
 
+// floor returns the space that a follower leaves free when it stores n bytes of commands.
+func (r *room) floor(n int64) int64 {
+	if n > maxSmallBytes {
+		return r.unit()
+	}
+	return min(r.unit(), max(r.unit()/8, minFloor))
+}
+
 // needs returns the free space that a command needs, by its effect on a machine of this size.
 func (r *room) needs(e effect, size int64) int64 {
 	growth := size + min(r.reserve, 3*r.unit()+4*size)
 	switch e {
+	case trims:
+		return 2 * r.floor(0)
 	case shrinks:
 		return 2 * r.unit()
 	case keeps:

@@ -154,6 +154,47 @@ func TestCommandsThatMayBeDeletionsAreAdmittedSlowly(t *testing.T) {
 	}
 }
 
+// deleter is a machine whose commands all shrink it.
+type deleter struct {
+	core.StateMachine
+	Machine
+}
+
+func (deleter) ExpectedGrowth([]byte) int { return -1 }
+
+func TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks(t *testing.T) {
+	const kib = 1 << 10
+	for _, c := range []struct {
+		free    int64
+		machine core.StateMachine
+		bytes   int
+		want    string // in the refusal
+	}{
+		{300 * kib, deleter{}, 100, ""},
+		{300 * kib, nil, 0, ""}, // a session
+		{300 * kib, deleter{}, 10 * kib, "executed. Free space"},
+		{300 * kib, nil, 1000, "executed. Free space"},
+		{100 * kib, deleter{}, 100, "even if it deletes"},
+		{100 * kib, deleter{}, 100, "executed. Free space"},
+		{5 * mib, nil, 1000, "executed. Delete keys"},
+	} {
+		n := newFakeNode(t)
+		n.bytes = 4 * mib
+		n.config.Disk.Release()
+		n.next(c.free, c.free, c.free)
+		data := make([]byte, c.bytes)
+		f := n.Admit(Command{Group: 2, Name: "m", Machine: c.machine, Data: data, Bytes: c.bytes})
+		if (f == nil) != (c.want == "") || f != nil && !strings.Contains(f.Message, c.want) {
+			t.Errorf("%+v: got %v", c, f)
+		}
+		m := core.Message{Kind: core.MsgAppend, Group: 2, Term: 1,
+			Entries: []core.Entry{{Kind: core.EntryCommand, Data: data}}}
+		if f == nil && !n.fits(n.view.Load(), &m) {
+			t.Errorf("%+v: a follower does not store it", c)
+		}
+	}
+}
+
 func TestReportOfANodeExpires(t *testing.T) {
 	n := newFakeNode(t)
 	n.bytes = 20 * mib

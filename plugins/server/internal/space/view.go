@@ -85,6 +85,7 @@ func (g *group) hasDrifted(bytes int64) bool {
 type effect int
 
 const (
+	trims   effect = -2 // shrinks, and is small
 	shrinks effect = -1
 	keeps   effect = 0
 	grows   effect = 1
@@ -121,7 +122,7 @@ func (v *view) lacking(g *group, d demand) (full *room) {
 			if !v.silent[m.ID] {
 				able++
 			}
-		case m.ID == v.self || d.effect != shrinks && r.binds(d.size):
+		case m.ID == v.self || d.effect > shrinks && r.binds(d.size):
 			return r
 		default:
 			full = r
