@@ -99,10 +99,14 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 }
 
 // notUpgraded detects a cluster that counts votes by node although all members can count them by
-// disk. An earlier version started it, or it was restored from a backup.
+// disk. An earlier version started it, or it was restored from a backup. Other clusters may be
+// below a later feature level.
 func notUpgraded(v *View) []Finding {
-	if v.Leader == nil || v.votesByDisk || len(v.Voters) < 2 {
+	if v.Leader == nil {
 		return nil
+	}
+	if v.votesByDisk || len(v.Voters) < 2 {
+		return belowSupportedLevel(v)
 	}
 	for _, r := range v.Replicas {
 		if r.Member != nil && (r.Group == nil || r.Node.Status.DiskID == 0) {
@@ -112,6 +116,30 @@ func notUpgraded(v *View) []Finding {
 	f := finding(Warning, "not_upgraded", nil, "votes are counted by node, not by disk: a node that "+
 		"has lost its disk may count before it has caught up")
 	f.saw("all members run a version that supports voting by disk")
+	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
+		run("raft-client cluster upgrade"))
+	return []Finding{f}
+}
+
+// belowSupportedLevel detects a cluster whose members all answer and support a higher feature level
+// than it has.
+func belowSupportedLevel(v *View) []Finding {
+	g, supported := v.Leader.Group, core.NewestFeatureLevel()
+	for _, r := range v.Replicas {
+		if r.Member == nil {
+			continue
+		}
+		if r.Group == nil {
+			return nil
+		}
+		supported = min(supported, r.Member.FeatureLevel)
+	}
+	if g.FeatureLevel == 0 || supported <= g.FeatureLevel {
+		return nil
+	}
+	f := finding(Warning, "not_upgraded", nil, "the cluster is at feature level %d, and all members "+
+		"support level %d", g.FeatureLevel, supported)
+	f.saw("the features of the higher level are off")
 	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
 		run("raft-client cluster upgrade"))
 	return []Finding{f}

@@ -116,3 +116,31 @@ func TestUpgradeIsCalledToMind(t *testing.T) {
 		}
 	}
 }
+
+func TestLevelBelowThatOfAllMembersIsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(w []Node)
+		want   bool
+	}{
+		"all can":             {func([]Node) {}, true},
+		"one does not answer": {func(w []Node) { silent(w, 3) }, false},
+		"one cannot": {func(w []Node) {
+			groupOf(&w[0]).Members[2].FeatureLevel = core.FeatureLevel3
+		}, false},
+		"done": {func(w []Node) { groupOf(&w[0]).FeatureLevel = core.FeatureLevel4 }, false},
+	} {
+		w := healthyNodes()
+		placed(w)
+		g := groupOf(&w[0])
+		g.FeatureLevel = core.FeatureLevel3
+		for i := range g.Members {
+			g.Members[i].FeatureLevel = core.FeatureLevel4
+		}
+		c.change(w)
+		findings := NewView(w).Findings()
+		got := slices.ContainsFunc(findings, func(f Finding) bool { return f.Cause == "not_upgraded" })
+		if got != c.want {
+			t.Errorf("%s: got %+v", name, findings)
+		}
+	}
+}
