@@ -55,10 +55,10 @@ func warnOfMachines(ctx context.Context, o Options, members []core.MemberStatus)
 			return err
 		}
 		for _, g := range d.Groups {
-			kept := slices.DeleteFunc(slices.Clone(members), func(m core.MemberStatus) bool {
-				return !slices.Contains(g.Replicas, m.ID)
-			})
-			if g.State != directory.Ready || 2*len(kept) > len(g.Replicas) {
+			kept := among(members, g.Replicas)
+			isShrinking := len(g.From) > len(g.Replicas) // its voters are still those of From
+			if g.State != directory.Ready || 2*len(kept) > len(g.Replicas) ||
+				isShrinking && 2*len(among(members, g.From)) > len(g.From) {
 				continue
 			}
 			remedy := "run raft-client cluster recover --on-machine " + g.Name + " --plan"
@@ -70,5 +70,12 @@ func warnOfMachines(ctx context.Context, o Options, members []core.MemberStatus)
 				"commit; %s\n", g.Name, len(kept), len(g.Replicas), remedy)
 		}
 		return nil
+	})
+}
+
+// among returns the members that have one of some ids.
+func among(members []core.MemberStatus, ids []core.NodeID) []core.MemberStatus {
+	return slices.DeleteFunc(slices.Clone(members), func(m core.MemberStatus) bool {
+		return !slices.Contains(ids, m.ID)
 	})
 }

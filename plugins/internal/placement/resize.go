@@ -29,11 +29,12 @@ func Resize(
 	return l.fill(stay, replicas, g.Leader, need)
 }
 
-// leastWanted returns the replica to give up first: one that is down, is drained, lacks a service
-// or space, shares its zone, does not lead, or is on a node with many replicas.
+// leastWanted returns the replica to give up first: one that is down, has not answered, is drained,
+// lacks a service or space, shares its zone, does not lead, or is on a node with many replicas.
 func leastWanted(on []*node, leader core.NodeID, need Need) *node {
 	return slices.MaxFunc(on, func(a, b *node) int {
-		return cmp.Or(rank(a.Down)-rank(b.Down), rank(a.Draining)-rank(b.Draining),
+		return cmp.Or(rank(a.Down)-rank(b.Down), rank(b.hasAnswered)-rank(a.hasAnswered),
+			rank(a.Draining)-rank(b.Draining),
 			a.lack(need)-b.lack(need), rank(a.isShort(Need{}))-rank(b.isShort(Need{})),
 			neighbours(a, on, nil)-neighbours(b, on, nil), rank(b.ID == leader)-rank(a.ID == leader),
 			a.replicas-b.replicas, cmp.Compare(a.ID, b.ID))

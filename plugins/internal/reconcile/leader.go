@@ -77,7 +77,8 @@ func (r *Reconciler) install(t task, g *directory.Group) {
 // transfers leadership, removes the other members, and reports.
 func (r *Reconciler) move(t task, g *directory.Group, s *core.GroupStatus) {
 	voting, target := voters(s), g.Replicas
-	if g.Cancelled && len(except(g.Replicas, voting)) > 0 {
+	canKeepAll := len(g.From) > len(g.Replicas) && len(except(g.From, voting)) == 0
+	if g.Cancelled && (len(except(g.Replicas, voting)) > 0 || canKeepAll) {
 		target = g.From
 	}
 	var members []core.NodeID
