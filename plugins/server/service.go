@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // layers are everything between an API and the node. A request passes them in this order:
@@ -48,6 +49,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds, Router: func() core.Service { return below },
 		RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
+		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,

@@ -18,26 +18,51 @@ const (
 	codeNotLost = "not_lost"
 )
 
-// search returns the replicas of those of some nodes that any member reaches.
-func (o *Operations) search(
-	ctx context.Context, ids []core.NodeID,
-) map[core.NodeID][]directory.Replica {
+// reached is what a search knows of a node that runs.
+type reached struct {
+	replicas []directory.Replica
+	isCutOff bool // only its client port answers, so its replicas are unknown
+}
+
+// mayHave reports whether the node may have data of a group.
+func (n reached) mayHave(g core.GroupID) bool {
+	return n.isCutOff || slices.ContainsFunc(n.replicas,
+		func(r directory.Replica) bool { return r.Group == g && r.LastIndex > 0 })
+}
+
+// search returns those of some nodes that any member reaches at the peer port, or this node at the
+// client port.
+func (o *Operations) search(ctx context.Context, ids []core.NodeID) map[core.NodeID]reached {
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	members := o.members()
-	holdings := make([]directory.Holding, len(ids))
+	holdings, serves := make([]directory.Holding, len(ids)), make([]bool, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
 		asking.Go(func() { holdings[i] = o.config.Relay.Search(ctx, id, members) }) // ends with ctx
+		asking.Go(func() { serves[i] = o.servesClients(ctx, id) })                  // ends with ctx
 	}
 	asking.Wait()
-	found := map[core.NodeID][]directory.Replica{}
-	for _, h := range holdings {
-		if h.Error == "" {
-			found[h.Node] = h.Replicas
+	found := map[core.NodeID]reached{}
+	for i, h := range holdings {
+		if h.Error == "" || serves[i] {
+			found[ids[i]] = reached{h.Replicas, h.Error != ""}
 		}
 	}
 	return found
+}
+
+// servesClients reports whether another member answers at its client address.
+func (o *Operations) servesClients(ctx context.Context, id core.NodeID) bool {
+	own := o.config.Router().Status()
+	g, _ := own.Group(core.DefaultGroup)
+	at := slices.IndexFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == id })
+	if at < 0 || id == o.config.Node || g.Members[at].API == "" {
+		return false
+	}
+	s, err := o.config.StatusAt(ctx, g.Members[at].API)
+	theirs, _ := s.Group(core.DefaultGroup)
+	return err == nil && s.Node == id && s.Cluster == own.Cluster && theirs.LastIndex > 0
 }
 
 // checkRemoval refuses a forced change that takes the majority of a machine, if a member reaches
@@ -82,10 +107,9 @@ func (o *Operations) checkRemoval(ctx context.Context, c core.Change, isLocal bo
 }
 
 // checkLost refuses a recovery if a node that has not answered was found with data of the machine.
-func checkLost(plan *recovery, found map[core.NodeID][]directory.Replica) error {
+func checkLost(plan *recovery, found map[core.NodeID]reached) error {
 	for _, id := range plan.Lost {
-		if slices.Contains(plan.silent, id) && slices.ContainsFunc(found[id],
-			func(r directory.Replica) bool { return r.Group == plan.old.ID && r.LastIndex > 0 }) {
+		if slices.Contains(plan.silent, id) && found[id].mayHave(plan.old.ID) {
 			return answer.Refusal(codeNotLost, "node %d is cut off from some nodes, but runs and has data "+
 				"of machine %s: repair the network, or stop the node permanently", id, plan.old.Name)
 		}

@@ -42,6 +42,7 @@ type Config struct {
 	Relay    *relay.Relay
 	Seeds    *seeds.Keeper
 	Router   func() core.Service // reaches each group, on this node or another
+	StatusAt api.StatusFunc      // asks the client port of another node
 }
 
 // Operations answers the requests about machines and members that the guard has allowed. Its

@@ -64,7 +64,7 @@ func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery,
 	if plan.old = o.config.Cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
 		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	var found map[core.NodeID][]directory.Replica
+	var found map[core.NodeID]reached
 	var asking sync.WaitGroup
 	asking.Go(func() { found = o.search(ctx, plan.old.Holders) }) // ends with searchTime
 	asking.Go(func() { a.facts = o.Facts(ctx) })                  // ends with factsTime
