@@ -87,9 +87,18 @@ func (v *recovery) check(before core.Membership) error {
 		}
 		return 2*left > len(voters)
 	}
-	if majority(core.Voter) && (len(before.With(core.Outgoing)) == 0 || majority(core.Outgoing)) {
-		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; start them",
-			before)
+	// Only its own host knows that the vote of a survivor does not count. A plan that was printed
+	// there is carried out on all hosts.
+	isSpread := len(v.Held) > 0
+	isAgreed := isSpread && v.RecoverRequest.Confirm == v.code()
+	if !isAgreed && majority(core.Voter) &&
+		(len(before.With(core.Outgoing)) == 0 || majority(core.Outgoing)) {
+		next := "start them"
+		if isSpread {
+			next += ". If cluster why says that the vote of one does not count, make the plan on its host"
+		}
+		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; %s", before,
+			next)
 	}
 	for _, s := range v.Recovery.Survivors {
 		if s.Dir != "" && s.owner.Cluster != v.cluster() {

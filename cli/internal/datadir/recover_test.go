@@ -310,3 +310,23 @@ func TestDirectoryWhoseLogIsSetAsideHasHeldNothing(t *testing.T) {
 		t.Errorf("got %+v, %v, want a disk of its own", owner, err)
 	}
 }
+
+// TestPlanOfAnotherHostIsCarriedOut has a survivor elsewhere whose vote does not count, which only
+// its host can see.
+func TestPlanOfAnotherHostIsCarriedOut(t *testing.T) {
+	r := RecoverRequest{
+		Dirs: []string{survivorForTest(t, 1, "c", 1)}, Survivors: []core.NodeID{1, 3, 4},
+		Held: map[core.NodeID]core.Position{3: {Term: 9, Index: 9}, 4: {Term: 1, Index: 1}},
+	}
+	var refused Recovery
+	var err error
+	for _, r.Confirm = range []string{"", "0"} {
+		if refused, err = Recover(r); err == nil || !strings.Contains(err.Error(), "on its host") {
+			t.Fatalf("with --confirm %q: got %v", r.Confirm, err)
+		}
+	}
+	r.Confirm = (&recovery{Recovery: refused}).code()
+	if done, err := Recover(r); err != nil || !done.Done || done.Start != 3 {
+		t.Errorf("got %+v, %v", done, err)
+	}
+}
