@@ -134,7 +134,7 @@ func (r *Records) next(now time.Time) nodedir.Runs {
 func (r *Records) save(next nodedir.Runs) error {
 	written := next
 	if r.isRevoked {
-		written.Last = written.Before
+		written.Last = max(written.Before, 1) // zero, after the file was lost, would read as damage
 	}
 	err := r.withRoom(func() error { return written.Write(r.fs, r.dir) })
 	if err == nil {

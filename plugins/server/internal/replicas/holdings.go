@@ -26,8 +26,7 @@ func (s *Set) Holding() directory.Holding {
 		h.Replicas = append(h.Replicas, s.describe(record, open[record.Group]))
 	}
 	for _, g := range s.strays {
-		_, err := s.config.Store.State(g) // it may have been opened and deleted since
-		if s.others.get(g) == nil && !errors.Is(err, core.ErrNoGroup) {
+		if s.others.get(g) == nil && !s.lacksLog(g) { // it may have been opened and deleted since
 			h.Replicas = append(h.Replicas, directory.Replica{
 				GroupStatus: core.GroupStatus{Group: g}, Error: nodedir.ReplicasName + " lacks it",
 			})
@@ -39,6 +38,11 @@ func (s *Set) Holding() directory.Holding {
 	return h
 }
 
+func (s *Set) lacksLog(g core.GroupID) bool {
+	_, err := s.config.Store.State(g)
+	return errors.Is(err, core.ErrNoGroup)
+}
+
 // describe describes a replica. g is its status in the node, or zero.
 func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Replica {
 	r := s.others.get(record.Group)
@@ -47,6 +51,9 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		closed.Group, closed.Name = record.Group, record.Name
 		if r != nil {
 			closed.Error, closed.Damaged = r.whyClosed(), r.damage.Load() != nil
+		}
+		if closed.Error == notOpenYet && s.lacksLog(record.Group) { // as after a rejoin
+			closed.Error, closed.Damaged = "it has no log", true
 		}
 		return closed
 	}
