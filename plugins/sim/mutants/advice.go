@@ -10,6 +10,15 @@ var advice = []Mutant{
 		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "kept",
 		Old: "case v.machines[at].worksWithout(r.ID):", New: "case at >= 0:",
 	}, {
+		Name: "advice: a removed node that is asked alone offers to delete its data",
+		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "kept",
+		Old: `f.saw("no majority elsewhere has confirmed that it has the machines of this node")`,
+		New: `f.advise(do(actRetire, "stop it").at(r.ID), do(actDelete, "keep or delete it").at(r.ID))`,
+		With: &Mutant{
+			File: "transport/api/diagnose/refusals.go",
+			Old:  "if len(v.refusers()) == 0 && !v.isBlind() {", New: "if true {",
+		},
+	}, {
 		Name: "advice: a node that denies access is called down",
 		File: "transport/api/diagnose/refusals.go", Test: advised, Rule: "true",
 		Old: "\t\treturn gotDenied\n", New: "\t\treturn gotNothing\n",

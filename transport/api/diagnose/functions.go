@@ -30,7 +30,7 @@ func crashingFunctions(v *View) (list []Finding) {
 		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),
 			do(actFixScript, "push a version that corrects them, or refuses such calls with fail"))
 		f.adviseIf(when(ifChosen, nil, "the last push has caused this"),
-			run("raft-client script rollback --plan").as(actPlan))
+			run("raft-client script rollback"))
 		list = append(list, f)
 	}
 	return list

@@ -174,11 +174,26 @@ func wrongPort(v *View) (list []Finding) {
 		f := r.finding(Error, "wrong_address", "node %d is expected at %s, and listens at %s", r.ID,
 			r.Member.Addr, r.Node.Status.PeerPorts[0].Addr)
 		f.saw("node %d cannot send to it: %s", links[at].from.ID, links[at].text)
-		f.advise(readdress(r))
+		if v.isLed() {
+			f.advise(readdress(r))
+		}
 		f.advise(reconfigure(r.ID, "--listen %s", r.Member.Addr))
 		list = append(list, f)
 	}
 	return list
+}
+
+// adviseOnAddress adds the remedies for a node at whose address another listens. Only a leader can
+// change an address. Without one, the node has to move.
+func (v *View) adviseOnAddress(f *Finding, r *Replica) {
+	if v.isLed() || r.Member == nil {
+		f.advise(readdress(r))
+		return
+	}
+	f.saw("its address cannot be changed while there is no leader")
+	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
+		r.Member.Addr), reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens "+
+		"there, and restart node %d on its data, at the host with that address, with", r.ID))
 }
 
 // readdress returns the command that gives a member its address. If the member says that it listens

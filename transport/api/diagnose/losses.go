@@ -48,8 +48,7 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			isClosed && !closed.Damaged:
 			isSure = false
 		case !v.isMember(r.ID):
-			f.advise(start(r.ID).saying("start node %d as before; it still has its replicas", r.ID),
-				askAtAll())
+			v.adviseToStartOutsider(f, m, r.ID)
 		case isClosed:
 			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "an intact copy of the damaged file exists"),
 				putBack(r.ID).saying("stop node %d, put that back, and start it", r.ID))
@@ -82,6 +81,32 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			v.restoreMachine(m, run("raft-client machine restore %s FILE", name).as(actRestore).
 				saying("from a backup")))
 	}
+}
+
+// adviseToStartOutsider adds the remedies that start a former member for its replica of a machine.
+// No status tells whether it was removed, or left out by a recovery or a restore. Nodes that were
+// left out may elect a leader of the old history, so one runs at a time, hidden from clients.
+func (v *View) adviseToStartOutsider(f *Finding, m *machine, id core.NodeID) {
+	asBefore := start(id).saying("start node %d as before; it still has its replicas", id)
+	if !v.wasContinued() {
+		f.advise(asBefore, askAtAll())
+		return
+	}
+	f.adviseIf(when(ifChosen, []core.NodeID{id}, "node %d was a member after the last recovery or "+
+		"restore of the cluster", id), asBefore, askAtAll())
+	if len(v.Foreign) == 0 && !slices.ContainsFunc(m.Replicas, (*Replica).hasData) {
+		f.adviseIf(when(ifChosen, []core.NodeID{id}, "the disk of node %d exists, and no other node "+
+			"runs that a recovery or restore has left out", id),
+			start(id).saying("start only this one, to save its machines, at an address that no client "+
+				"uses").with("--api-listen HOST:PORT"), askAtAll())
+	}
+}
+
+// wasContinued reports whether the cluster was ever recovered or restored.
+func (v *View) wasContinued() bool {
+	return slices.ContainsFunc(v.answered(), func(r *Replica) bool {
+		return r.Node.Status.History != nil && r.Node.Status.History.After != 0
+	})
 }
 
 // hasSeenAll reports whether all members that run were surveyed, and none knows of a successor of a
@@ -180,6 +205,7 @@ func (v *View) adviseOnRemoved(f *Finding, r *Replica) {
 	}
 	var sole []*machine
 	var needed, unlisted []string
+	var saves []Step
 	for _, own := range held.Replicas {
 		at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.ID == own.Group })
 		switch {
@@ -189,13 +215,19 @@ func (v *View) adviseOnRemoved(f *Finding, r *Replica) {
 		case v.isOnlyCopy(v.machines[at], own):
 			sole = append(sole, v.machines[at])
 		default:
-			needed = append(needed, own.Name)
+			if needed = append(needed, own.Name); own.Error == "" && own.AppliedIndex > 0 {
+				saves = append(saves, v.save(r, own.Name).saying("save its copy of machine %s, which may "+
+					"have writes that a recovery loses", own.Name))
+			}
 		}
 	}
 	switch {
 	case sole != nil:
 		f.advise(v.rescue(r, sole, keep)...)
 	case needed != nil:
+		if saves != nil {
+			f.adviseIf(when(ifChosen, nil, "this was not done yet"), saves...)
+		}
 		f.advise(do(actSeeOthers, "keep its data directory, which may have the only copy of %s: see "+
 			"the other findings", machineNames(needed)))
 		f.adviseLoss(when(ifPersists, nil, "their other replicas stay without a majority"),
@@ -231,16 +263,39 @@ func (v *View) rescue(r *Replica, sole []*machine, stop Step) (steps []Step) {
 	var later []Step
 	for _, m := range sole {
 		name := m.group.Name
-		file := fmt.Sprintf("%s-from-node-%d.snap", name, r.ID)
-		save := run("raft-client cluster snapshot save %s --on-machine %s --from %d", file, name, r.ID)
-		if v.foreign(r.ID) != nil { // a client of the others refuses it
-			save.Command = append(save.Command, "--endpoints", fmt.Sprintf("%d=%s", r.ID, r.Node.Endpoint))
-		}
-		steps = append(steps, save.saying("save the only copy of machine %s", name))
+		steps = append(steps, v.save(r, name).saying("save the only copy of machine %s", name))
 		later = append(later, dropMachine(name),
-			v.restoreMachine(m, run("raft-client machine restore %s %s", name, file)))
+			v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, r.ID))))
+	}
+	if len(v.Foreign) > 0 { // a client may take them for the cluster
+		for i := range later {
+			later[i].Command = append(later[i].Command, "--endpoints", endpoints(v.answeringMembers()))
+		}
 	}
 	return slices.Concat(steps, []Step{stop}, later)
+}
+
+// save returns the command that saves the replica of a machine on a removed node.
+func (v *View) save(r *Replica, name string) Step {
+	s := run("raft-client cluster snapshot save %s --on-machine %s --from %d", savedAs(name, r.ID),
+		name, r.ID)
+	if v.foreign(r.ID) != nil { // a client of the others refuses it
+		s.Command = append(s.Command, "--endpoints", endpoints([]*Replica{r}))
+	}
+	return s
+}
+
+func savedAs(name string, id core.NodeID) string {
+	return fmt.Sprintf("%s-from-node-%d.snap", name, id)
+}
+
+// endpoints returns the value of --endpoints for nodes that answer.
+func endpoints(nodes []*Replica) string {
+	var list []string
+	for _, r := range nodes {
+		list = append(list, fmt.Sprintf("%d=%s", r.ID, r.Node.Endpoint))
+	}
+	return strings.Join(list, ",")
 }
 
 // nameOf returns the name of a replica, whose record may be lost.

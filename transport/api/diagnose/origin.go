@@ -103,6 +103,10 @@ func (v *View) otherHistory(n *Node) Finding {
 		if h := r.Node.Status.History; h != nil && h.After == n.history() {
 			f.saw("theirs continues it from entry %d on: they were restored or recovered without this node",
 				h.From)
+			if g := n.Group(); g != nil && g.Leader != 0 {
+				f.saw("it has a leader, node %d: writes that it acknowledges are not in this cluster, and "+
+					"only tidelock log show prints them once it is stopped", g.Leader)
+			}
 			_, dependent := v.placedOn(n.ID)
 			if n.Group() != nil && (dependent != nil || v.surveyErr != nil || v.Leader == nil) {
 				v.adviseOnRemoved(&f, &Replica{ID: n.ID, Node: n, Group: n.Group()})
@@ -144,7 +148,7 @@ func (v *View) adviseOnRefusal(f *Finding, cause string, r *Replica) {
 	case trouble.WrongVersion:
 		f.advise(update(id))
 	case trouble.WrongNode, trouble.SameNode:
-		f.advise(readdress(r))
+		v.adviseOnAddress(f, r)
 	case trouble.OtherHistory:
 		v.adviseOnHistory(f, id)
 	case trouble.SetBack:

@@ -16,6 +16,9 @@ const (
 	slowFor    = 10 * time.Minute // otherwise: a large state has to be copied
 )
 
+// fullVoters is the number of voters from which on a node that is added stays a learner.
+const fullVoters = 5
+
 func byName(a, b *directory.Group) int { return strings.Compare(a.Name, b.Name) }
 
 // groups returns the groups of the directory in a state, in the order of their names.
@@ -166,23 +169,54 @@ func (v *View) unknownReplicas() []Finding {
 			func(string) {
 				moved.saw("this follows when an earlier data directory is put back; after raft-client " +
 					"cluster upgrade, the node deletes them")
-				moved.adviseToReplace()
+				v.adviseToReplace(&moved.Finding)
 			}),
 		f.end("the machine directory does not list replicas of %s; they are kept, and serve no client",
 			func(string) {
 				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
 					"cluster may have rolled the machine directory back")
-				f.adviseToReplace()
+				v.adviseToReplace(&f.Finding)
 			}))
 }
 
-// adviseToReplace adds the remedy for replicas that no command deletes.
-func (f *Finding) adviseToReplace() {
-	id := f.Nodes[0]
-	f.adviseIf(when(ifChosen, nil, "the space is needed"),
-		addNode(),
+// adviseToReplace adds the remedy for replicas that no command deletes: their node leaves. A node
+// is added only while one is missing, so the remedy may be repeated.
+func (v *View) adviseToReplace(f *Finding) {
+	id, needed := f.Nodes[0], when(ifChosen, nil, "the space is needed")
+	withRole := func(role string) int {
+		return slices.IndexFunc(v.Replicas, func(r *Replica) bool {
+			return r.Member != nil && r.Member.Role == role
+		})
+	}
+	leave := []Step{
 		run("raft-client cluster drain %d", id), run("raft-client cluster remove %d", id),
-		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id))
+		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id),
+	}
+	lacksVoter := len(v.Voters)%2 == 1 && slices.Contains(v.Voters, v.find(id))
+	switch learner := withRole("learner"); {
+	case withRole("joining") >= 0:
+		f.adviseToAskAgain("when the new node is a voter")
+	case lacksVoter && len(v.Voters) >= fullVoters && learner >= 0:
+		f.adviseIf(needed, slices.Insert(leave, 0,
+			run("raft-client cluster promote %d", v.Replicas[learner].ID))...)
+	case lacksVoter || !v.canDrain(id):
+		f.adviseIf(needed, addNode(), askAgain("for the steps that remove node "+fmt.Sprint(id)))
+	default:
+		f.adviseIf(needed, leave...)
+	}
+}
+
+// canDrain reports whether each machine on a node has enough other nodes for its replicas.
+func (v *View) canDrain(id core.NodeID) bool {
+	others := 0
+	for _, n := range v.census.Directory.Nodes {
+		if n.ID != id && !n.Draining && v.isMember(n.ID) {
+			others++
+		}
+	}
+	return !slices.ContainsFunc(v.machines, func(m *machine) bool {
+		return slices.Contains(m.group.Replicas, id) && len(m.group.Replicas) > others
+	})
 }
 
 // movedFrom returns the machine of a group if its leader confirms that a node is not a member, and

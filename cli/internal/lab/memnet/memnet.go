@@ -101,6 +101,7 @@ func (n *Network) travel(from, to netip.Addr) time.Duration {
 
 // Process owns listeners and connections on a host.
 type Process struct {
+	second  netip.Addr // see TakeOver
 	network *Network
 	host    netip.Addr
 	isDead  bool
@@ -128,6 +129,9 @@ func (p *Process) Kill() {
 	n.announce()
 }
 
+// TakeOver lets the process listen at a second address. Call it before Listen.
+func (p *Process) TakeOver(address netip.Addr) { p.second = address }
+
 // Listen is like net.Listen, for an address of the host.
 func (p *Process) Listen(_, address string) (net.Listener, error) {
 	n := p.network
@@ -136,7 +140,7 @@ func (p *Process) Listen(_, address string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(address)
 	switch {
 	case err != nil:
-	case p.isDead || at.Addr() != p.host:
+	case p.isDead || at.Addr() != p.host && at.Addr() != p.second:
 		err = syscall.EADDRNOTAVAIL
 	case n.listeners[at] != nil:
 		err = syscall.EADDRINUSE

@@ -1,7 +1,6 @@
 package whole
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -111,13 +110,25 @@ func (o *shift) startEmpty(step diagnose.Step) error {
 func (o *shift) reconfigure(step diagnose.Step) error {
 	for _, s := range o.about(step) {
 		if slices.Contains(step.Flags, "--listen") {
-			s.port, s.hasMoved = 0, false
+			o.listenAt(s, step.Flags[1])
 		} else {
 			s.lacksService = false
 		}
 		o.reboot(s)
 	}
 	return nil
+}
+
+// listenAt sets the address of a node for its next start. If a stranger listens there, that is
+// stopped, and the host of the node takes the address over.
+func (o *shift) listenAt(s *site, address string) {
+	s.port, s.hasMoved = 0, false
+	for _, stranger := range o.sites {
+		if stranger.isRetired && stranger.PeerAddr() == address {
+			stranger.Kill()
+			s.taken, s.isMisplaced = netip.MustParseAddrPort(address), false
+		}
+	}
 }
 
 // fixNetwork repairs the links among the nodes of a step or, if it names one, all links of that.
@@ -196,7 +207,9 @@ func (o *shift) paste(step diagnose.Step) (line []string) {
 			s.Peers, s.Join, word = idsOf(o.members()), true, fmt.Sprint(s.ID)
 		case word == "HOST:PORT":
 			s := o.siteOf(line[i-1])
-			word = netip.AddrPortFrom(s.IP, cmp.Or(s.port, 9000+uint16(s.ID))).String()
+			if word = s.PeerAddr(); s.port != 0 {
+				word = netip.AddrPortFrom(s.IP, s.port).String()
+			}
 		case strings.HasSuffix(word, ".snap"):
 			word = filepath.Join(o.Dir, word)
 		}
@@ -254,6 +267,8 @@ func (o *shift) run(step diagnose.Step) error {
 	case "add":
 		o.launch(o.siteOf(line[3]))
 		o.Pass(settleTime)
+	case "promote":
+		o.siteOf(line[3]).isLearner = false
 	case "remove":
 		o.siteOf(line[3]).isRemoved = true
 	case "address":

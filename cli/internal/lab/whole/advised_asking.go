@@ -82,20 +82,29 @@ func (w *advisedWorld) command(line []string) (string, error) {
 		},
 		DialPeer: w.Dial,
 	}
-	root := &cli.Command{Name: line[0]}
-	switch line[0] {
-	case "tidelock":
-		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams)}
-	case "raft-client":
-		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
-			outside.New(env), machine.New(env))
-	default:
+	root := rootOf(line[0], env)
+	if root == nil {
 		return "", fmt.Errorf("there is no program %s", line[0])
 	}
 	if code := program.Run(context.Background(), env.Streams, root, line); code != exit.OK {
 		return out.String(), &failedCommand{code, strings.TrimSpace(out.String() + complaints.String())}
 	}
 	return out.String(), nil
+}
+
+// rootOf returns the commands of a program that the operator uses, or nil.
+func rootOf(name string, env connect.Env) *cli.Command {
+	root := &cli.Command{Name: name}
+	switch name {
+	case "tidelock":
+		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams)}
+	case "raft-client":
+		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
+			outside.New(env), machine.New(env))
+	default:
+		return nil
+	}
+	return root
 }
 
 // failedCommand is the error of a command that has run.

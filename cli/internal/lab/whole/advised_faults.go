@@ -64,6 +64,7 @@ func (w *advisedWorld) strike() {
 		}
 		if m.strike(w, s) {
 			w.Faults[m.name]++
+			s.isStruck = true
 			w.tell("FAULT %s: node %d", m.name, s.ID)
 			break
 		}
@@ -296,7 +297,7 @@ func (w *advisedWorld) useOtherAuthority(s *site) bool {
 }
 
 func (w *advisedWorld) movePort(s *site) bool {
-	if !w.isIntact() || s.port != 0 {
+	if !w.isIntact() || s.port != 0 || s.taken.IsValid() {
 		return false
 	}
 	w.end(s)

@@ -35,7 +35,9 @@ func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 		if o.next != nil {
 			o.way, o.next = *o.next, nil
 		} else {
-			w.Pass(settleTime)
+			if w.Pass(settleTime); round == 0 {
+				w.askStruck()
+			}
 			o.way = w.drawWay()
 		}
 		w.reap()
@@ -76,6 +78,20 @@ func (w *advisedWorld) askEarly() {
 	y := w.drawWay()
 	if r, err := w.why(y); err == nil && len(r.Findings) == 0 {
 		w.violate(ruleCured, "%v finds nothing, but only the nodes %v run", y, idsOf(w.running()))
+	}
+}
+
+// askStruck reads the page of each node that a fault has struck. Such a node knows least, and a
+// person looks there first.
+func (w *advisedWorld) askStruck() {
+	for _, s := range w.known() {
+		if w.reap(); !s.isStruck || s.Node == nil || w.isCut(0, s.ID) {
+			continue
+		}
+		r, _ := w.why(asking{endpoints: []*site{s}, isHTTP: true, hasToken: true}) // it may refuse
+		for _, f := range r.Findings {
+			w.judgeDeletions(f)
+		}
 	}
 }
 

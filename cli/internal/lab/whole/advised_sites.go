@@ -18,6 +18,7 @@ type site struct {
 
 	isEmpty      bool // its data directory is lost, and the node has not run since
 	isHarmed     bool // some of its data were lost or damaged in this episode
+	isStruck     bool // by a fault of this episode
 	isLearner    bool
 	hasMoved     bool // the membership has its other port
 	isRemoved    bool

@@ -66,6 +66,7 @@ func (w *advisedWorld) isSilent(y asking, s *site) bool {
 
 // judge checks that a finding is true.
 func (w *advisedWorld) judge(y asking, f diagnose.Finding) {
+	w.judgeDeletions(f)
 	isTrue := true
 	switch claim := claims[f.Cause]; {
 	case len(f.Remedies) == 0:
@@ -87,6 +88,41 @@ func (w *advisedWorld) judge(y asking, f diagnose.Finding) {
 	if !isTrue {
 		w.violate(ruleTrue, "%s %v: %s %q", f.Cause, f.Nodes, f.Text, f.Evidence)
 	}
+}
+
+// judgeDeletions checks all remedies of a finding, not only the one that the operator follows: none
+// may delete the only copy of a write without saying so.
+func (w *advisedWorld) judgeDeletions(f diagnose.Finding) {
+	for _, r := range f.Remedies {
+		for _, step := range r.Steps {
+			if step.Act != "delete_data" || r.Loses != nil {
+				continue
+			}
+			for _, id := range step.Nodes {
+				if sole := w.onlyOn(w.sites[id]); sole != nil {
+					w.violate(ruleKept, "%s advises to delete the data of node %d, with the only copy of %v",
+						f.Cause, id, sole)
+				}
+			}
+		}
+	}
+}
+
+// onlyOn returns the machines with an acknowledged write that only the disk of one host has.
+func (w *advisedWorld) onlyOn(s *site) (machines []string) {
+	for _, o := range w.known() {
+		w.observe(o)
+	}
+	for _, name := range w.machines {
+		if slices.ContainsFunc(w.written[name], func(e write) bool {
+			return e.index <= s.holds[name] && !slices.ContainsFunc(w.known(), func(o *site) bool {
+				return o != s && e.index <= o.holds[name]
+			})
+		}) {
+			machines = append(machines, name)
+		}
+	}
+	return machines
 }
 
 // judgeSilence checks that no fault is left that a report without findings would have to name.

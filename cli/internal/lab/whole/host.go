@@ -46,6 +46,8 @@ type Host struct {
 	process *memnet.Process
 	disks   int // counts its data directories
 	moves   int // counts the changes of its address for peers
+
+	taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
 }
 
 // Host returns the host of a node, which is new if the id is.
@@ -62,7 +64,12 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 }
 
 // PeerAddr returns the address of the node for its peers.
-func (h *Host) PeerAddr() string { return fmt.Sprint(h.IP, ":", 9000+100*h.moves+int(h.ID)) }
+func (h *Host) PeerAddr() string {
+	if h.taken.IsValid() {
+		return h.taken.String()
+	}
+	return fmt.Sprint(h.IP, ":", 9000+100*h.moves+int(h.ID))
+}
 
 func (h *Host) dir() string {
 	return filepath.Join(h.cluster.Dir, fmt.Sprintf("node%d.%d", h.ID, h.disks))
@@ -116,6 +123,7 @@ func (h *Host) tryStart() error {
 	m, err := monitor.New(monitor.Config{Node: h.ID})
 	c.check(err)
 	h.process = c.Network.Start(h.IP)
+	h.process.TakeOver(h.taken.Addr())
 	processRegistry.Store(h.dir(), h.process)
 	config := server.Config{
 		ID: h.ID, Cluster: c.name, Dir: h.dir(), Peers: h.peers(), Join: h.Join,
