@@ -39,6 +39,22 @@ func TestServerDoesNotGiveUpNodesThatAnswerOnlyClients(t *testing.T) {
 	})
 }
 
+func TestServerDoesNotGiveUpANodeThatRefusesItsStatus(t *testing.T) {
+	withTenants(t, func(_ *testing.T, y tenancy) {
+		y.says("", "1", "access enable", "OK")
+		y.Pass(time.Second)
+		h := y.Host(3)
+		h.Kill()
+		h.moves++ // the others do not know its peer address
+		h.Peers = nil
+		h.Start()
+		y.Pass(10 * time.Second)
+		remove := core.Change{Force: true, Steps: []core.ChangeStep{{Op: core.ChangeRemove, Node: 3}}}
+		y.gets("root", 1, core.DefaultMachine,
+			core.Request{Kind: core.RequestChange, Data: directory.Encode(remove)}, "is cut off but runs")
+	})
+}
+
 func TestFewerReplicasDoNotIncludeANodeThatHasJustDied(t *testing.T) {
 	withHosting(t, Options{Nodes: 5}, func(t *testing.T, h hosting) {
 		a := h.CreateMachine("a", adder, 3)

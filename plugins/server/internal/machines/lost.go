@@ -62,7 +62,8 @@ func (o *Operations) servesClients(ctx context.Context, id core.NodeID) bool {
 	}
 	s, err := o.config.StatusAt(ctx, g.Members[at].API)
 	theirs, _ := s.Group(core.DefaultGroup)
-	return err == nil && s.Node == id && s.Cluster == own.Cluster && theirs.LastIndex > 0
+	hasData := s.Access || err == nil && theirs.LastIndex > 0 // a refusal has the public part
+	return hasData && s.Node == id && s.Cluster == own.Cluster
 }
 
 // checkRemoval refuses a forced change that takes the majority of a machine, if a member reaches
