@@ -24,10 +24,15 @@ type Budget struct {
 	refusals atomic.Uint64
 
 	overShare error // wraps refusal
-	mu        sync.Mutex
-	held      map[Credentials]holding // by the Key of those that Hold.ChargeTo has named
-	owned     map[string]int64        // the sums of held by owner
-	owners    TokenOwners             // may be nil
+	*holdings       // a pointer keeps Budget comparable
+}
+
+// holdings is what the users of a Budget hold.
+type holdings struct {
+	mu     sync.Mutex
+	held   map[Credentials]holding // by the Key of those that Hold.ChargeTo has named
+	owned  map[string]int64        // the sums of held by owner
+	owners TokenOwners             // may be nil
 }
 
 // NewBudget returns a budget with a limit. The default, for zero, is a quarter of the memory limit
@@ -41,7 +46,8 @@ func NewBudget(limitBytes int) *Budget {
 	refusal := fmt.Errorf("%w: the requests and unread replies of all clients would hold more than "+
 		"%d bytes", ErrBusy, limit)
 	return &Budget{
-		limit: limit, refusal: refusal, held: map[Credentials]holding{}, owned: map[string]int64{},
+		limit: limit, refusal: refusal,
+		holdings:  &holdings{held: map[Credentials]holding{}, owned: map[string]int64{}},
 		overShare: fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
 	}
 }
