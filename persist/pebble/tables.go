@@ -45,14 +45,14 @@ func (g *tableGuard) listener() *db.EventListener {
 	}
 }
 
-// reclaim follows a deletion. If less than half of the disk is free, it starts a flush, without
-// which no compaction frees the space.
+// reclaim follows a deletion. If the free space is short, it starts a flush, without which no
+// compaction frees the space. On a small disk, that is from half of its size on.
 func (g *tableGuard) reclaim() error {
 	t := g.tree
 	if !g.isOn.Load() || g.isFlushing.Load() {
 		return nil
 	}
-	if free, size := t.space(t.dir); free >= size/2 {
+	if free, _ := t.space(t.dir); free >= memtableShare/2*t.memtableBytes {
 		return nil
 	}
 	return t.run(func() error {
