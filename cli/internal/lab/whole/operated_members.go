@@ -21,7 +21,7 @@ import (
 func (w *operatedWorld) insist(id core.NodeID, isDone func(core.MemberStatus) bool, words ...any) {
 	w.command(words...)
 	w.mend()
-	w.await(fmt.Sprint(words), func() error {
+	w.await(fmt.Sprintf("%v", words), func() error {
 		m, err := w.member(id)
 		if err == nil && !isDone(m) {
 			return errors.Join(fmt.Errorf("the member is %+v", m), w.command(words...).err)
