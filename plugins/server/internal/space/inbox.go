@@ -62,7 +62,9 @@ func (k *Keeper) fits(v *view, m *core.Message) bool {
 	case m.Kind == core.MsgAppend && m.Group != core.DefaultGroup &&
 		slices.ContainsFunc(m.Entries, isCommand):
 		n := int64(m.Size())
-		if fits = own.free-v.received.Add(n) >= own.floor(n); !fits {
+		// The earlier ones count twice: each may have left nearly its length unused in a segment.
+		earlier := v.received.Add(n) - n
+		if fits = own.free-v.before-2*earlier-n >= own.floor(n); !fits {
 			v.received.Add(-n)
 		}
 	}

@@ -123,6 +123,9 @@ func (k *Keeper) step() {
 		return
 	}
 	k.node.Relieve(k.reliefs(v, &own, uses))
+	if before != nil {
+		v.before = before.received.Load()
+	}
 	if len(rooms) == 0 {
 		v = nil
 	}

@@ -33,6 +33,7 @@ type fakeNode struct {
 	disk     *fakeDisk
 	bytes    int64 // of the snapshot
 	silent   core.NodeID
+	joining  core.NodeID // is no voter yet
 	relief   engine.Relief
 	messages []core.Message // sent or delivered
 }
@@ -54,6 +55,9 @@ func newFakeNode(t *testing.T) *fakeNode {
 func (n *fakeNode) DiskUses() []engine.DiskUse {
 	members := []core.Member{{ID: 1, Role: core.Voter}, {ID: 2, Role: core.Voter},
 		{ID: 3, Role: core.Voter}, {ID: 4, Role: core.Learner}}
+	if n.joining != 0 {
+		members[n.joining-1].Role = core.Learner | core.Joining
+	}
 	return []engine.DiskUse{{Group: 2, SnapshotBytes: n.bytes, Leader: 1, Members: members}}
 }
 
@@ -138,6 +142,43 @@ func TestCommandsBetweenTwoMeasurementsCount(t *testing.T) {
 	n.next(29 * mib)
 	if f := n.admit(mib); f != nil {
 		t.Errorf("got %v, although the commands took no space", f)
+	}
+}
+
+func TestJoiningMemberLimitsGrowth(t *testing.T) {
+	n := newFakeNode(t)
+	n.joining = 3
+	n.next(60*mib, 60*mib, 29*mib)
+	admitted := 0
+	for ; n.admit(mib) == nil && admitted < 100; admitted++ {
+	}
+	if admitted != 10 {
+		t.Errorf("got %d MiB, want half of the 21 MiB that node 3 has beyond its reserve", admitted)
+	}
+
+	n = newFakeNode(t)
+	n.joining, n.bytes = 3, 20*mib
+	n.next(40*mib, 40*mib, 19*mib)
+	if f := n.admit(1000); f != nil {
+		t.Errorf("got %v because of a node that cannot hold the machine", f)
+	}
+}
+
+func TestLeaderGivesWayAfterRefusingWhatOthersCanTake(t *testing.T) {
+	for _, others := range []int64{3 * mib, 40 * mib} {
+		n := newFakeNode(t)
+		if n.next(3*mib, others, others); n.relief.Bar {
+			t.Fatal("the node is barred before it has refused anything")
+		}
+		if f := n.admit(mib); f == nil || f.Code != core.CodeDiskFull {
+			t.Fatalf("got %v, want a refusal", f)
+		}
+		if n.next(3*mib, others, others); n.relief.Bar != (others > 3*mib) {
+			t.Errorf("the others have %d bytes: got %+v", others, n.relief)
+		}
+		if n.next(40*mib, others, others); n.relief.Bar {
+			t.Error("the node is barred although it has room again")
+		}
 	}
 }
 
@@ -233,6 +274,21 @@ func TestFollowerStoresOnlyWhatFits(t *testing.T) {
 	}
 	if want := []uint64{1, 3, 4, 5}; taken != 6 || !slices.Equal(got, want) {
 		t.Errorf("got %v of %d, want %v of 6", got, taken, want)
+	}
+}
+
+func TestFollowerAllowsForSegmentsAndUnwrittenEntries(t *testing.T) {
+	n := newFakeNode(t)
+	m := core.Message{Kind: core.MsgAppend, Group: 2, Term: 1,
+		Entries: []core.Entry{{Kind: core.EntryCommand, Data: make([]byte, mib)}}}
+	for round, want := range []int{8, 4} { // in MiB
+		n.next(16 * mib)
+		stored := 0
+		for ; n.fits(n.view.Load(), &m) && stored < 100; stored++ {
+		}
+		if stored != want {
+			t.Errorf("round %d: got %d MiB of 16 that are free, want %d", round, stored, want)
+		}
 	}
 }
 

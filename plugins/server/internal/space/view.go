@@ -17,6 +17,7 @@ type view struct {
 	groups map[core.GroupID]*group
 
 	received atomic.Int64 // bytes of entries from leaders in this round
+	before   int64        // the same for the round before, which the room may not show yet
 }
 
 // group is a replica in a view.
@@ -108,21 +109,27 @@ func (d demand) fits(r *room) bool {
 func isVoter(m *core.Member) bool { return m.Role&(core.Voter|core.Outgoing) != 0 }
 
 // lacking returns the room because of which a leader must refuse a demand, or nil: its own, one
-// that binds the machine, or one without which the voters that answer are no majority.
+// that binds the machine, or one without which the voters that answer are no majority. A joining
+// member may be a voter before the next round, so it binds too, unless it cannot hold the machine.
 func (v *view) lacking(g *group, d demand) (full *room) {
 	voters, able := 0, 0
 	for i := range g.members {
 		m := &g.members[i]
+		r := v.rooms[m.ID]
+		binds := r != nil && d.effect > shrinks && r.binds(d.size)
+		if m.Role&core.Joining != 0 && binds && r.free >= g.size && !d.fits(r) {
+			return r
+		}
 		if !isVoter(m) {
 			continue
 		}
 		voters++
-		switch r := v.rooms[m.ID]; {
+		switch {
 		case d.fits(r):
 			if !v.silent[m.ID] {
 				able++
 			}
-		case m.ID == v.self || d.effect > shrinks && r.binds(d.size):
+		case m.ID == v.self || binds:
 			return r
 		default:
 			full = r
@@ -145,11 +152,12 @@ func (v *view) fitsAnywhere(d demand) bool {
 }
 
 // bars reports whether this node must leave the lead to the others, because they can accept
-// commands that it would have to refuse.
+// commands that it would have to refuse, or one that it has recently refused.
 func (v *view) bars(g *group) bool {
 	own := v.rooms[v.self]
-	for _, d := range []demand{{effect: shrinks}, {effect: grows, size: g.size}} {
-		if d.fits(own) || d.effect == grows && own.binds(g.size) {
+	size, n := g.sizeAt(v.round)
+	for _, d := range []demand{{shrinks, 0, 0}, {grows, g.size, 0}, {grows, size + n, n}} {
+		if d.fits(own) || d.effect == grows && own.binds(d.size) {
 			continue
 		}
 		voters, able := 0, 0
