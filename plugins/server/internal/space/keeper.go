@@ -231,6 +231,9 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 			r.Snapshot, g.snapshotAt = true, k.round
 			extra++
 		}
+		if r.Snapshot {
+			g.stale = 0
+		}
 		r.Checkpoint = u.LogBytes >= own.unit()/4 || r.Snapshot || k.round%minPauseRounds == 0
 	}
 	return list

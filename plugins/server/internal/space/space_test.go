@@ -32,6 +32,7 @@ type fakeNode struct {
 	*Keeper
 	disk     *fakeDisk
 	bytes    int64 // of the snapshot
+	log      int64 // bytes after it
 	silent   core.NodeID
 	joining  core.NodeID // is no voter yet
 	relief   engine.Relief
@@ -58,7 +59,9 @@ func (n *fakeNode) DiskUses() []engine.DiskUse {
 	if n.joining != 0 {
 		members[n.joining-1].Role = core.Learner | core.Joining
 	}
-	return []engine.DiskUse{{Group: 2, SnapshotBytes: n.bytes, Leader: 1, Members: members}}
+	return []engine.DiskUse{
+		{Group: 2, SnapshotBytes: n.bytes, LogBytes: n.log, Leader: 1, Members: members},
+	}
 }
 
 func (n *fakeNode) Relieve(list []engine.Relief) { n.relief = list[0] }
@@ -233,6 +236,29 @@ func TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks(t *testing.T) {
 		if f == nil && !n.fits(n.view.Load(), &m) {
 			t.Errorf("%+v: a follower does not store it", c)
 		}
+	}
+}
+
+// sized is a machine whose state has this many bytes.
+type sized struct {
+	Machine
+	bytes int64
+}
+
+func (m *sized) Size() (bytes, limit int64) { return m.bytes, 0 }
+func (m *sized) WatchGrowth(bool)           {}
+
+func TestSnapshotInTheMiddleOfDeletionsIsFollowedByAnother(t *testing.T) {
+	n, m := newFakeNode(t), &sized{bytes: 20 * mib}
+	n.config.Machine = func(core.GroupID) Machine { return m }
+	n.bytes = 20 * mib
+	n.next(40 * mib)
+	n.bytes, n.log, m.bytes = 15*mib, 1000, 0
+	if n.next(40 * mib); !n.relief.Snapshot {
+		t.Error("a snapshot of deleted keys is kept")
+	}
+	if n.next(40 * mib); n.relief.Snapshot {
+		t.Error("it is asked for again, although the next one may be as large")
 	}
 }
 

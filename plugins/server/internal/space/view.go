@@ -41,6 +41,9 @@ type account struct {
 	snapshotAt    int   // the round in which it was last asked for a snapshot
 	snapshotBytes int64 // of its newest snapshot
 	stateThen     int64 // group.state when that was first seen
+	stateLast     int64 // group.state in the last round
+	statePeak     int64 // the highest since the round before that snapshot was seen
+	stale         int64 // what it may hold beyond stateThen, until another one is asked for
 
 	// Only for Admit.
 	admitted  meter
@@ -58,8 +61,11 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 		return g
 	}
 	if g.state, _ = m.Size(); a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
-		a.snapshotBytes, a.stateThen = u.SnapshotBytes, g.state
+		// Deletions may have followed the snapshot before it was seen.
+		a.stale = min(a.statePeak, u.SnapshotBytes) - g.state
+		a.snapshotBytes, a.stateThen, a.statePeak = u.SnapshotBytes, g.state, a.stateLast
 	}
+	a.stateLast, a.statePeak = g.state, max(a.statePeak, g.state)
 	g.size = min(g.size, g.state+max(u.SnapshotBytes-a.stateThen, 0))
 	g.least = g.size
 	return g
@@ -79,7 +85,7 @@ func (g *group) sizeAt(round int) (size, refused int64) {
 // hasDrifted reports whether the state has grown or shrunk by a quarter since the last snapshot,
 // and by so many bytes. Short commands may do either.
 func (g *group) hasDrifted(bytes int64) bool {
-	return max(g.state-g.stateThen, g.stateThen-g.state) >= max(g.stateThen/4, bytes)
+	return max(g.state-g.stateThen, g.stateThen-g.state, g.stale) >= max(g.stateThen/4, bytes)
 }
 
 // effect is the expected effect of a command on the size of a machine.
