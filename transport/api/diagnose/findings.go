@@ -79,6 +79,7 @@ func (v *View) Findings() []Finding {
 	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return strings.Compare(a.Severity, b.Severity)
 	})
+	adviseOnce(findings)
 	return findings
 }
 

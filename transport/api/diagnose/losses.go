@@ -9,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// This file has all remedies that give up data. Each checks first that the rest of the data is
-// elsewhere, and that the command can succeed.
+// This file and rescue.go have all remedies that give up data. Each checks first that the rest of
+// the data is elsewhere, and that the command can succeed.
 
 // hasData reports whether a replica answers, and has entries.
 func (r *Replica) hasData() bool { return r.Group != nil && r.Group.LastIndex > 0 }
@@ -71,16 +71,26 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 		f.advise(askAgain("in a few seconds"))
 	case slices.ContainsFunc(m.Replicas, (*Replica).hasData):
 		f.saw("%s: a recovery keeps the newest log of the replicas that answer", name)
-		step := run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
-		if !v.hasRoomFor(m) {
-			step.Command = append(step.Command, "--replicas", fmt.Sprint(v.replicasFor(m)))
-		}
-		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, step)
+		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, v.recoverMachine(m))
 	default:
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}}, dropMachine(name),
-			v.restoreMachine(m, run("raft-client machine restore %s FILE", name).as(actRestore).
-				saying("from a backup")))
+			v.restoreFromBackup(m))
 	}
+}
+
+// recoverMachine returns the step that continues a machine from its replicas on the members.
+func (v *View) recoverMachine(m *machine) Step {
+	step := run("raft-client cluster recover --on-machine %s --plan", m.group.Name).as(actPlan)
+	if !v.hasRoomFor(m) {
+		step.Command = append(step.Command, "--replicas", fmt.Sprint(v.replicasFor(m)))
+	}
+	return step
+}
+
+// restoreFromBackup returns the step that restores a machine from a file of the operator.
+func (v *View) restoreFromBackup(m *machine) Step {
+	return v.restoreMachine(m, run("raft-client machine restore %s FILE", m.group.Name).as(actRestore).
+		saying("from a backup"))
 }
 
 // adviseToStartOutsider adds the remedies that start a former member for its replica of a machine.
@@ -156,10 +166,12 @@ func (v *View) placedOn(id core.NodeID) (all, dependent []string) {
 	return all, dependent
 }
 
-// worksWithout reports whether a leader and a majority are confirmed among the other nodes.
+// worksWithout reports whether a leader and a majority are confirmed among the other members.
+// A removed node still votes for its machines, but is about to be stopped.
 func (v *View) worksWithout(id core.NodeID) bool {
-	return v.Leader != nil && v.Leader.ID != id &&
-		v.spare(func(r *Replica) bool { return r.ID != id && v.Answers(r) }) >= 0
+	return v.Leader != nil && v.Leader.ID != id && v.spare(func(r *Replica) bool {
+		return r.ID != id && v.Answers(r) && (v.cluster == nil || v.cluster.isMember(r.ID))
+	}) >= 0
 }
 
 // adviseToEmpty adds the remedy that gives up the data directory of a member, if the cluster works
@@ -203,36 +215,21 @@ func (v *View) adviseOnRemoved(f *Finding, r *Replica) {
 			"a machine; ask this node and the members together"))
 		return
 	}
-	var sole []*machine
 	var needed, unlisted []string
-	var saves []Step
 	for _, own := range held.Replicas {
 		at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.ID == own.Group })
 		switch {
 		case at < 0:
 			unlisted = append(unlisted, nameOf(own))
 		case v.machines[at].worksWithout(r.ID):
-		case v.isOnlyCopy(v.machines[at], own):
-			sole = append(sole, v.machines[at])
 		default:
-			if needed = append(needed, own.Name); own.Error == "" && own.AppliedIndex > 0 {
-				saves = append(saves, v.save(r, own.Name).saying("save its copy of machine %s, which may "+
-					"have writes that a recovery loses", own.Name))
-			}
+			needed = append(needed, v.machines[at].group.Name)
 		}
 	}
 	switch {
-	case sole != nil:
-		f.advise(v.rescue(r, sole, keep)...)
 	case needed != nil:
-		if saves != nil {
-			f.adviseIf(when(ifChosen, nil, "this was not done yet"), saves...)
-		}
-		f.advise(do(actSeeOthers, "keep its data directory, which may have the only copy of %s: see "+
-			"the other findings", machineNames(needed)))
-		f.adviseLoss(when(ifPersists, nil, "their other replicas stay without a majority"),
-			Loss{needed, []core.NodeID{r.ID}},
-			keep.saying("stop node %d and keep its data directory, so that they can be recovered", r.ID))
+		v.adviseToRescue(f, do(actSeeOthers, "keep its data directory, which may have the only copy of "+
+			"%s, and leave it running: see the other findings", machineNames(needed)))
 	case v.foreign(r.ID) != nil: // it may have writes that a recovery has given up
 		f.advise(keep)
 	case unlisted != nil:
@@ -244,45 +241,15 @@ func (v *View) adviseOnRemoved(f *Finding, r *Replica) {
 	}
 }
 
-// isOnlyCopy reports whether a replica on a removed node can be saved, and all members are known to
-// have nothing of the machine, nor of another with its name.
-func (v *View) isOnlyCopy(m *machine, own directory.Replica) bool {
-	for _, h := range v.census.Nodes {
-		if h.Error != "" && isHolder(m.group, h.Node) ||
-			slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
-				return r.Name == own.Name && (r.LastIndex > 0 || r.Error != "")
-			}) {
-			return false
-		}
+// save returns the command that saves the replica of a machine on a removed node. It names the
+// node's endpoint, which the reader may not have, and a client of the others may refuse.
+func (v *View) save(id core.NodeID, name string) Step {
+	n := v.foreign(id)
+	if n == nil {
+		n = v.find(id).Node
 	}
-	return own.Error == "" && own.AppliedIndex >= own.LastIndex // a backup has only what is applied
-}
-
-// rescue returns the steps that bring machines from a removed node back into the cluster.
-func (v *View) rescue(r *Replica, sole []*machine, stop Step) (steps []Step) {
-	var later []Step
-	for _, m := range sole {
-		name := m.group.Name
-		steps = append(steps, v.save(r, name).saying("save the only copy of machine %s", name))
-		later = append(later, dropMachine(name),
-			v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, r.ID))))
-	}
-	if len(v.Foreign) > 0 { // a client may take them for the cluster
-		for i := range later {
-			later[i].Command = append(later[i].Command, "--endpoints", endpoints(v.answeringMembers()))
-		}
-	}
-	return slices.Concat(steps, []Step{stop}, later)
-}
-
-// save returns the command that saves the replica of a machine on a removed node.
-func (v *View) save(r *Replica, name string) Step {
-	s := run("raft-client cluster snapshot save %s --on-machine %s --from %d", savedAs(name, r.ID),
-		name, r.ID)
-	if v.foreign(r.ID) != nil { // a client of the others refuses it
-		s.Command = append(s.Command, "--endpoints", endpoints([]*Replica{r}))
-	}
-	return s
+	return run("raft-client cluster snapshot save %s --on-machine %s --from %d --endpoints %s",
+		savedAs(name, id), name, id, endpoints([]*Replica{{ID: id, Node: n}}))
 }
 
 func savedAs(name string, id core.NodeID) string {

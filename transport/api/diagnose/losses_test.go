@@ -57,19 +57,6 @@ func TestRescueFromAnotherHistoryNamesTheMembers(t *testing.T) {
 	}
 }
 
-func TestRemovedNodeIsSavedBeforeARecovery(t *testing.T) {
-	h := newHosting()
-	h.removed(10, "m0")
-	h.replica(0, 1).Role = "candidate"
-	v := NewView(h.nodes)
-	v.setCensus(&h.Census)
-	v.outside = map[core.NodeID]directory.Holding{4: h.outside[0]}
-	if list, text := adviceOn(v, "removed"); len(list) != 1 ||
-		!strings.HasSuffix(list[0].Next[0], "save m0-from-node-4.snap --on-machine m0 --from 4") {
-		t.Errorf("got %s", text)
-	}
-}
-
 func TestAddressIsNotChangedWithoutALeader(t *testing.T) {
 	w := healthyNodes()
 	silent(w, 2)

@@ -217,11 +217,10 @@ func (v *View) withoutLeader() []Finding {
 	return slices.Concat(f.end("no leader for %s, although a majority answers", func(string) {
 		for _, name := range f.Machines[:min(len(f.Machines), maxAdvised)] {
 			m := v.machine(name)
-			counts := func(r *Replica) bool { return r.Group != nil && m.diskProblem(r) == "" }
-			if m.spare(counts) >= 0 {
+			if m.spare(m.counts) >= 0 {
 				f.adviseToAskAgain("in a second")
 			} else {
-				v.adviseOnMachine(&f.Finding, m, slices.DeleteFunc(slices.Clone(m.Voters), counts))
+				v.adviseOnMachine(&f.Finding, m, slices.DeleteFunc(slices.Clone(m.Voters), m.counts))
 			}
 		}
 	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",

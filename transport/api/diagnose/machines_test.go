@@ -177,7 +177,8 @@ var machineCases = map[string]struct {
 		h.outside[0].Replicas[0].AppliedIndex--
 		h.Directory.Groups = append(h.Directory.Groups,
 			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
-	}, "machine_no_quorum replica_fails removed", -1, []string{"keep its data", "!machine drop"}},
+	}, "machine_no_quorum replica_fails removed", -1, []string{"keep its data",
+		"only if no newer or intact copy of the data of node 4 is left; this gives up"}},
 	"a removed node has nothing that is needed": {func(h *hosting) { h.removed(10, "m0") },
 		"removed", 1, []string{"delete its data directory if you wish"}},
 	"a removed node has an unlisted replica": {func(h *hosting) { h.removed(30, "s") },

@@ -1,0 +1,275 @@
+package diagnose
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// rescue is the remedy for the machines that have no majority without former members that run. It
+// covers all such machines and nodes, because a node that is stopped cannot be saved or compared.
+type rescue struct {
+	saves, later []Step        // before and after the nodes are stopped
+	looks        []Step        // print the entries that are given up
+	stop         []core.NodeID // the former members with a replica
+	lost         []core.NodeID // the nodes whose replicas cannot be read
+	loses        Loss
+	isApplying   bool // a copy has yet to apply entries that it knows to be committed
+}
+
+// outsideCopy is the replica of a machine on a former member.
+type outsideCopy struct {
+	node core.NodeID
+	directory.Replica
+}
+
+// adviseToRescue adds the remedy that continues each machine from its newest copy. wait is the
+// step for as long as that copy is not known.
+func (v *View) adviseToRescue(f *Finding, wait Step) {
+	var p rescue
+	for _, m := range v.machines {
+		copies := v.copiesOutside(m)
+		if copies == nil || m.worksWithout(copies[0].node) {
+			continue
+		}
+		if !v.isStranded(m) {
+			f.advise(wait)
+			f.advise(askAgain("in a few seconds"))
+			return
+		}
+		v.planRescue(f, &p, m, copies)
+	}
+	if p.stop == nil {
+		f.advise(wait)
+		return
+	}
+	if v.gateway() == nil { // the reader may have only the endpoints of the nodes that are stopped
+		for i := range p.later {
+			p.later[i].Command = append(p.later[i].Command, "--endpoints", endpoints(v.answeringMembers()))
+		}
+	}
+	stop := do(actRetire, "stop %s, and keep its data directory", nodeNames(p.stop)).at(p.stop...)
+	if len(p.stop) > 1 {
+		stop = stop.saying("stop %s, and keep their data directories", nodeNames(p.stop))
+	}
+	steps := slices.Concat(p.saves, []Step{stop}, p.later, p.looks)
+	if p.loses.Machines == nil {
+		f.advise(steps...)
+		return
+	}
+	if p.lost != nil || p.isApplying {
+		f.advise(wait)
+		f.advise(askAgain("in a few seconds"))
+	}
+	f.adviseLoss(v.lossCondition(&p), p.loses, steps...)
+}
+
+// lossCondition returns the condition of a rescue that may lose writes.
+func (v *View) lossCondition(p *rescue) *Condition {
+	switch lost := p.lost; {
+	case lost == nil && p.isApplying:
+		return persists()
+	case lost == nil:
+		return when(ifChosen, nil, "you can repeat, or do without, the entries that are not known to be "+
+			"committed")
+	case len(v.Foreign) > 0 && !slices.ContainsFunc(lost, v.isMember): // they must not run together
+		return when(ifChosen, lost, "the copies on %s are lost, or were saved and have a lower index",
+			nodeNames(lost))
+	}
+	return disksLost(p.lost...)
+}
+
+// copiesOutside returns the replicas of a machine on the former members that answer, ascending by
+// node. A node of an unrelated history has other machines, whatever their ids and names.
+func (v *View) copiesOutside(m *machine) (list []outsideCopy) {
+	for _, id := range slices.Sorted(maps.Keys(v.outside)) {
+		if n := v.foreign(id); n != nil && !slices.ContainsFunc(v.answered(), func(r *Replica) bool {
+			return r.Node.Status.History != nil && r.Node.Status.History.After == n.history()
+		}) {
+			continue
+		}
+		for _, own := range v.outside[id].Replicas {
+			if own.Group == m.group.ID {
+				list = append(list, outsideCopy{id, own})
+			}
+		}
+	}
+	return list
+}
+
+// counts reports whether a replica of a machine answers, and has its vote.
+func (m *machine) counts(r *Replica) bool { return r.Group != nil && m.diskProblem(r) == "" }
+
+// isStranded reports whether the members are known to have no majority of a machine, and no data of
+// another with its name.
+func (v *View) isStranded(m *machine) bool {
+	if m.isUnknown || m.spare(m.counts) >= 0 || m.Leader != nil && m.group.IsMoving() ||
+		!v.hasSeenAll(m) {
+		return false
+	}
+	return !slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
+		return slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
+			if r.Group == m.group.ID {
+				return r.Error != "" && !r.Damaged // it may yet open
+			}
+			return r.Name == m.group.Name && (r.LastIndex > 0 || r.Error != "")
+		})
+	})
+}
+
+// planRescue adds a machine to a rescue, and the evidence to a finding.
+func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCopy) {
+	var inside, outside reach
+	for _, r := range m.answered() {
+		inside.add(r.ID, r.Group, max(r.Group.CommitIndex, r.Group.AppliedIndex))
+	}
+	for _, c := range copies {
+		if p.stop = union(p.stop, c.node); c.Error == "" {
+			outside.add(c.node, &c.GroupStatus, c.AppliedIndex) // a backup has only what is applied
+			p.isApplying = p.isApplying || c.AppliedIndex < c.CommitIndex
+		}
+	}
+	name, lost := m.group.Name, m.unread(outside)
+	if len(p.later) < maxNamed {
+		for _, l := range slices.Concat(inside, outside) {
+			f.saw("%s: the log of node %d ends at entry %d, and is known to be committed up to %d", name,
+				l.node, l.last, l.committed)
+		}
+	}
+	if m.Leader != nil { // elected with their votes, so it has all that they have acknowledged
+		isOutside := func(id core.NodeID) bool { return !v.isMember(id) }
+		lost, outside = union(slices.DeleteFunc(lost, isOutside)), nil
+	}
+	kept, behind := v.continueFromNewest(p, m, inside, outside, lost != nil)
+	for _, id := range outside.beyond(kept) {
+		p.looks = append(p.looks, look("tidelock log show DIR --on-machine %s --from %d", name, kept+1).
+			at(id).saying("print the entries that may be lost"))
+	}
+	if len(m.Voters) == 1 { // it applies its whole log by itself, unless it is broken
+		lost = union(lost, behind...)
+	}
+	if lost != nil || behind != nil {
+		p.lost, p.loses.Machines = union(p.lost, lost...), append(p.loses.Machines, name)
+		p.loses.Nodes = union(p.loses.Nodes, slices.Concat(lost, behind)...)
+	}
+}
+
+// continueFromNewest adds the steps that continue a machine from the logs of the members (inside)
+// or from a copy on a former member (outside). It returns the last entry that is certainly kept,
+// and the nodes that may have acknowledged later ones.
+func (v *View) continueFromNewest(
+	p *rescue, m *machine, inside, outside reach, hasUnread bool,
+) (kept core.Index, behind []core.NodeID) {
+	name, own, best := m.group.Name, inside.newest(), outside.newest()
+	// The members are no majority, so an entry that only they have was not acknowledged.
+	if behind = outside.beyond(best.committed); hasUnread || behind != nil {
+		behind = union(behind, inside.beyond(best.committed)...)
+	}
+	switch {
+	case inside != nil && own.committed >= best.committed, behind != nil && inside.mayCover(outside):
+		if best.committed > own.committed {
+			p.saves = append(p.saves, v.save(best.node, name).saying("save a copy of machine %s, which "+
+				"may have writes that a recovery loses", name))
+		}
+		p.later = append(p.later, v.recoverMachine(m).saying("recover machine %s; the stopped nodes "+
+			"count as destroyed", name))
+		return own.committed, outside.beyond(own.committed)
+	case best.committed == 0:
+		p.later = append(p.later, dropMachine(name), v.restoreFromBackup(m))
+		return 0, behind
+	}
+	which := "newest"
+	if len(inside)+len(outside) == 1 && !hasUnread {
+		which = "only"
+	}
+	p.saves = append(p.saves, v.save(best.node, name).saying("save the %s copy of machine %s", which,
+		name))
+	p.later = append(p.later, dropMachine(name),
+		v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, best.node))))
+	return best.committed, behind
+}
+
+// unread returns the nodes that should have a replica of a machine, and whose log is unknown or
+// was lost.
+func (m *machine) unread(outside reach) []core.NodeID {
+	all := union(ids(slices.Concat(m.Voters, m.Outgoing)), m.group.Replicas...)
+	all = slices.DeleteFunc(all, func(id core.NodeID) bool {
+		r := m.find(id)
+		return r != nil && m.counts(r) || slices.Contains(outside.beyond(0), id)
+	})
+	return union(all)
+}
+
+// logReach is how far the log of a replica reaches.
+type logReach struct {
+	node            core.NodeID
+	term            core.Term // the current one; no status has that of the last entry
+	committed, last core.Index
+}
+
+// reach has the logs of some replicas that are not empty.
+type reach []logReach
+
+func (r *reach) add(id core.NodeID, g *core.GroupStatus, committed core.Index) {
+	if g.LastIndex > 0 {
+		*r = append(*r, logReach{id, g.Term, committed, g.LastIndex})
+	}
+}
+
+// newest returns the first log with the most committed entries, or the zero value.
+func (r reach) newest() logReach {
+	if r == nil {
+		return logReach{}
+	}
+	return slices.MaxFunc(r, func(a, b logReach) int { return cmp.Compare(a.committed, b.committed) })
+}
+
+// beyond returns the nodes that have entries after an index, or nil.
+func (r reach) beyond(index core.Index) (nodes []core.NodeID) {
+	for _, l := range r {
+		if l.last > index {
+			nodes = append(nodes, l.node)
+		}
+	}
+	return nodes
+}
+
+// mayCover reports whether one log is as long as all others, and not of an earlier term. It
+// probably has their entries then.
+func (r reach) mayCover(others reach) bool {
+	return slices.ContainsFunc(r, func(l logReach) bool {
+		return !slices.ContainsFunc(others, func(o logReach) bool {
+			return o.last > l.last || o.term > l.term
+		})
+	})
+}
+
+// union returns the ids of both lists, ascending; nil if there is none.
+func union(list []core.NodeID, more ...core.NodeID) []core.NodeID {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(list, more))))
+}
+
+// adviseOnce leaves a remedy that stops several nodes in the first finding that has it. A second
+// run would drop the machines that the first has restored.
+func adviseOnce(findings []Finding) {
+	var given []Remedy
+	for i := range findings {
+		f := &findings[i]
+		for k, r := range f.Remedies {
+			switch {
+			case !slices.ContainsFunc(r.Steps, func(s Step) bool {
+				return s.Act == actRetire && len(s.Nodes) > 1
+			}):
+			case slices.ContainsFunc(given, func(o Remedy) bool { return reflect.DeepEqual(o, r) }):
+				f.Remedies[k] = Remedy{Steps: []Step{do(actSeeOthers, "the remedy above covers this node")}}
+				f.rewrite(func(command []string) []string { return command })
+			default:
+				given = append(given, r)
+			}
+		}
+	}
+}
