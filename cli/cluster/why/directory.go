@@ -3,18 +3,43 @@ package why
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// badDirectory returns the finding about a data directory on which no node can start.
-func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
+// examine is datadir.Examine, but like a node it takes data without an identity for damage.
+func examine(dir string) (core.NodeID, error) {
+	id, err := datadir.Examine(dir)
+	if id != 0 || !errors.Is(err, fs.ErrNotExist) {
+		return id, err
+	}
+	paths := []string{nodedir.Snapshots(dir)}
+	for _, p := range plugins.List(plugins.Store) {
+		paths = append(paths, filepath.Join(dir, p.Name))
+	}
+	for _, path := range paths {
+		if found, unread := nodedir.HasFiles(vfs.OS(), path); unread != nil {
+			return 0, unread
+		} else if found {
+			return 0, &core.CorruptError{Path: filepath.Join(dir, nodedir.IdentityName), Offset: -1,
+				Err: fmt.Errorf("the file is missing, but there is data in %s", path)}
+		}
+	}
+	return 0, err
+}
+
+// badDirectory returns the finding about a data directory on which no node can start. id is zero if
+// its identity cannot be read.
+func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.Finding {
 	f := diagnose.Finding{Cause: "unreadable", Severity: diagnose.Error, Nodes: []core.NodeID{id},
 		Evidence: []string{err.Error()}}
 	switch _, isOfReplica := errors.AsType[datadir.ReplicaError](err); {
@@ -30,9 +55,17 @@ func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 	case errors.Is(err, core.ErrCorrupt):
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of node %d are damaged: it refuses to start", id)
-		repair(&f, id, dir)
+		if id == 0 {
+			f.Nodes = []core.NodeID{}
+			f.Text = fmt.Sprintf("the data directory %s has lost its identity: its node refuses to start",
+				dir)
+		}
+		repair(&f, id, dir, e)
 	default:
 		f.Text = fmt.Sprintf("the data directory %s of node %d cannot be read", dir, id)
+		if id == 0 {
+			f.Text = fmt.Sprintf("the data directory %s cannot be read", dir)
+		}
 		advise(&f, diagnose.Step{Act: "fix_host", Nodes: f.Nodes,
 			Text: "check its path and its owner; nothing was changed"})
 	}
@@ -40,7 +73,7 @@ func badDirectory(id core.NodeID, dir string, err error) diagnose.Finding {
 }
 
 // repair adds the remedies for a damaged directory.
-func repair(f *diagnose.Finding, id core.NodeID, dir string) {
+func repair(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 	if runs, err := nodedir.ReadRuns(vfs.OS(), dir); err == nil && runs.Last != 0 &&
 		len(runs.Heard) == 0 {
 		advise(f, diagnose.Step{Act: "put_back", Nodes: f.Nodes,
@@ -52,17 +85,71 @@ func repair(f *diagnose.Finding, id core.NodeID, dir string) {
 		})
 		return
 	}
-	advise(f, diagnose.Step{
-		Act: "run", Text: "fetch the missing data from the other nodes; nothing is deleted",
-		Command: []string{"tidelock", "rejoin", operand(dir)},
-	}, start(id, "start it as before"))
-	advise(f, diagnose.Step{
+	if e.lacks != nil {
+		f.Machines, f.Evidence = e.lacks, append(f.Evidence, e.evidence())
+	}
+	if id == 0 {
+		replace(f, dir, e)
+	} else {
+		rejoin(f, id, dir, e)
+	}
+}
+
+// rejoin adds the remedies for a damaged directory that has its identity.
+func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
+	var r diagnose.Remedy
+	text := "fetch the missing data from the other nodes; nothing is deleted"
+	if e.lacks != nil {
+		r = putBack(f, "the damaged files")
+		r.Loses = &diagnose.Loss{Machines: e.lacks, Nodes: f.Nodes}
+		text = "fetch what the other nodes have; replicas that cannot be read are set aside, and the " +
+			"others are kept"
+	}
+	r.Steps = []diagnose.Step{
+		{Act: "run", Text: text, Command: []string{"tidelock", "rejoin", operand(dir)}},
+		start(id, "start it as before"),
+	}
+	f.Advise(r)
+	r.Steps = []diagnose.Step{{
 		Act: "run", Text: "or add a node with a new id, and start it as this prints",
 		Command: strings.Fields("raft-client cluster add ID HOST:PORT"),
 		Fill:    []string{"ID", "HOST:PORT"},
-	}, diagnose.Step{
-		Act: "run", Command: []string{"raft-client", "cluster", "remove", fmt.Sprint(id)},
+	}, {Act: "run", Command: []string{"raft-client", "cluster", "remove", fmt.Sprint(id)}}}
+	f.Advise(r)
+}
+
+// replace adds the remedies for a directory without an identity, which rejoin refuses.
+func replace(f *diagnose.Finding, dir string, e elsewhere) {
+	r := putBack(f, "its "+nodedir.IdentityName)
+	if !e.isKnown {
+		advise(f, diagnose.Step{Act: "see_others", Text: "keep the directory until its node is stopped " +
+			"and the others are known to have a majority: see the other findings"})
+		return
+	}
+	if e.lacks != nil {
+		r.Loses = &diagnose.Loss{Machines: e.lacks}
+	}
+	r.Steps = []diagnose.Step{{
+		Act: "start_empty", Flags: []string{"--join", "MEMBERS"}, Fill: []string{"MEMBERS"},
+		Text: quote.Sprintf("move %s away and keep it; start its node without --peers, or it may begin "+
+			"a cluster of its own, but with", dir),
+	}}
+	f.Advise(r)
+}
+
+// putBack adds the remedy that puts back a copy of some files. It returns a remedy without steps
+// for the case that there is none.
+func putBack(f *diagnose.Finding, what string) diagnose.Remedy {
+	chosen := func(text string) *diagnose.Condition {
+		return &diagnose.Condition{Name: "chosen", Nodes: f.Nodes, Text: text}
+	}
+	f.Advise(diagnose.Remedy{
+		If: chosen("an intact copy of " + what + " exists"),
+		Steps: []diagnose.Step{
+			{Act: "put_back", Nodes: f.Nodes, Text: "put that back, and start the node as before"},
+		},
 	})
+	return diagnose.Remedy{If: chosen("no intact copy of " + what + " exists")}
 }
 
 func advise(f *diagnose.Finding, steps ...diagnose.Step) { f.Advise(diagnose.Remedy{Steps: steps}) }

@@ -10,8 +10,8 @@ import (
 )
 
 func TestCommandForADamagedDirectoryCanBePasted(t *testing.T) {
-	if got := badDirectory(1, "-rf", core.ErrCorrupt).Next; !strings.HasSuffix(got[0],
-		": tidelock rejoin ./-rf") {
+	if got := badDirectory(1, "-rf", core.ErrCorrupt, elsewhere{}).Next; !strings.HasSuffix(
+		got[0], ": tidelock rejoin ./-rf") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -27,7 +27,7 @@ func TestOnlyNodeIsToldToRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := badDirectory(1, dir, core.ErrCorrupt).Next
+	got := badDirectory(1, dir, core.ErrCorrupt, elsewhere{}).Next
 	if len(got) != 3 || !strings.HasSuffix(got[2], "tidelock restore") {
 		t.Errorf("got %q", got)
 	}

@@ -4,6 +4,7 @@ package why
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -62,11 +63,16 @@ func run(ctx context.Context, o Options, flags []string) error {
 	if err != nil {
 		return o.Report(err, 0)
 	}
-	r := o.ViewOf(ctx, nodes).Report()
+	v := o.ViewOf(ctx, nodes)
+	r := v.Report()
+	ofCluster := r.Findings
 	for _, dir := range o.Data {
-		found, err := datadir.Examine(dir)
-		if err != nil {
-			r.Findings = append([]diagnose.Finding{badDirectory(found, dir, err)}, r.Findings...)
+		if id, err := examine(dir); err != nil {
+			var e elsewhere
+			if errors.Is(err, core.ErrCorrupt) {
+				e = elsewhereOf(v, ofCluster, id, dir)
+			}
+			r.Findings = append([]diagnose.Finding{badDirectory(id, dir, err, e)}, r.Findings...)
 		}
 	}
 	r.Connect(flags)

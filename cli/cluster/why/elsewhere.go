@@ -1,0 +1,65 @@
+package why
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+)
+
+// elsewhere is what the other nodes have of the machines in a data directory.
+type elsewhere struct {
+	isKnown bool     // they have a leader, and their machines were checked without this node
+	lacks   []string // the machines that are not known to work without it, ascending
+}
+
+// elsewhereOf compares the replicas of a directory with the findings about the cluster.
+func elsewhereOf(
+	v *diagnose.View, findings []diagnose.Finding, id core.NodeID, dir string,
+) (e elsewhere) {
+	e.isKnown = v.Leader != nil && !runs(v, id, dir)
+	listed, unlisted := nodedir.ReadReplicas(vfs.OS(), dir)
+	var stopped []string
+	for _, f := range findings {
+		switch f.Cause {
+		case "survey_failed":
+			e.isKnown = false
+		case "machine_no_quorum", "machine_no_leader":
+			stopped = append(stopped, f.Machines...)
+			if unlisted != nil && (id == 0 || slices.Contains(f.Nodes, id)) {
+				e.lacks = append(e.lacks, f.Machines...)
+			}
+		}
+	}
+	for _, r := range listed.Replicas {
+		if !e.isKnown || slices.Contains(stopped, r.Name) {
+			e.lacks = append(e.lacks, r.Name)
+		}
+	}
+	slices.Sort(e.lacks)
+	e.lacks = slices.Compact(e.lacks)
+	return e
+}
+
+// runs reports whether the node of a directory may run. id is zero if it is unknown.
+func runs(v *diagnose.View, id core.NodeID, dir string) bool {
+	if id != 0 {
+		return v.Runs(id)
+	}
+	lock, err := datadir.Lock(dir)
+	return err != nil || lock.Close() != nil
+}
+
+// evidence names the machines in lacks.
+func (e elsewhere) evidence() string {
+	if e.isKnown {
+		return quote.Sprintf("these machines have their only replica here, or no majority elsewhere, "+
+			"and cannot be fetched from other nodes: %s", datadir.Some(e.lacks))
+	}
+	return quote.Sprintf("no majority elsewhere has confirmed that it has these machines, and one "+
+		"with its only replica here cannot be fetched from other nodes: %s", datadir.Some(e.lacks))
+}
