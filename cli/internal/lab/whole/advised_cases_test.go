@@ -1,0 +1,153 @@
+package whole
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+)
+
+// withAdvice runs a test on healthy nodes that have the machines of the operator's seeds.
+func withAdvice(t *testing.T, seed uint64, voters int, test func(*testing.T, *advisedWorld)) {
+	w := &advisedWorld{
+		r: rand.New(rand.NewPCG(seed, 46)), sites: map[core.NodeID]*site{},
+		acknowledged: map[string]int{}, written: map[string][]write{},
+	}
+	w.Acts = map[string]int{}
+	defer func() {
+		if t.Failed() || *verbose {
+			t.Log(w.story.String())
+		}
+	}()
+	o := Options{Seed: seed, Script: tally, Adjust: w.adjust, Latency: time.Millisecond}
+	Run(t, o, func(t *testing.T, c *Cluster) {
+		w.Cluster, w.start = c, time.Now()
+		defer w.reap()
+		w.issuer.Rotate("a")
+		defer w.serve(rules.IssuerAddr, &w.issuer)()
+		w.begin(voters, 0)
+		w.checkQuiet()
+		test(t, w)
+		for _, v := range w.Violations {
+			t.Errorf("rule %s", v)
+		}
+	})
+}
+
+// holders returns the hosts with a replica of a machine.
+func (w *advisedWorld) holders(name string) (list []*site) {
+	for _, id := range w.Directory().Find(name, directory.Ready).Replicas {
+		list = append(list, w.sites[id])
+	}
+	return list
+}
+
+// TestRemediesLeadToTheNewestCopy removes two of the three nodes of a machine. Each case has the
+// replica that misses the last writes, and the number of removed nodes that return by themselves.
+func TestRemediesLeadToTheNewestCopy(t *testing.T) {
+	for seed, c := range []struct{ behind, back int }{{0, 2}, {0, 1}, {0, 0}, {1, 2}, {2, 0}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			withAdvice(t, uint64(seed), 5, func(t *testing.T, w *advisedWorld) {
+				all := w.holders("all")
+				w.end(all[c.behind])
+				w.Pass(settleTime)
+				for range 3 {
+					_ = w.writeAll(time.Second) // the machine with one replica may be down
+				}
+				w.Pass(2 * time.Second)
+				w.end(all[1])
+				w.end(all[2])
+				w.launch(all[0])
+				w.Pass(5 * time.Second)
+				for _, s := range all[1:] {
+					s.isRemoved = true
+					w.must("cluster", "remove", fmt.Sprint(s.ID), "--force")
+				}
+				for _, s := range all[1:][:c.back] {
+					w.launch(s)
+				}
+				if _, isCured := w.operate(); !isCured {
+					return
+				}
+				kept := maps.Clone(w.acknowledged)
+				if c.behind == 0 {
+					kept["all"]-- // no disk knows that the last write is committed; its loss must be named
+				}
+				w.checkWrites(kept)
+				if w.Acts["retire_node"] != 1 {
+					t.Errorf("got the acts %v, want that the removed nodes are stopped once", w.Acts)
+				}
+			})
+		})
+	}
+}
+
+// aboutDirectory returns the finding of why about the directory of a node.
+func (w *advisedWorld) aboutDirectory(s *site) diagnose.Finding {
+	w.Pass(settleTime)
+	r, err := w.why(asking{endpoints: w.known(), data: s})
+	w.check(err)
+	return r.Findings[0]
+}
+
+func TestDirectoryWithoutItsIdentityIsDamaged(t *testing.T) {
+	for name, lose := range map[string]func(path string) error{
+		"missing": os.Remove,
+		"empty":   func(path string) error { return os.Truncate(path, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+				s := w.holders("one")[0]
+				w.end(s)
+				w.check(lose(filepath.Join(s.dir(), nodedir.IdentityName)))
+				if w.launch(s); !errors.Is(s.exit, core.ErrCorrupt) {
+					t.Fatalf("the node exits with %v, want damage", s.exit)
+				}
+				f := w.aboutDirectory(s)
+				last := f.Remedies[len(f.Remedies)-1]
+				if f.Cause != "damaged" || strings.Contains(fmt.Sprint(f), "node 0") ||
+					last.Steps[0].Act != "start_empty" || !slices.Contains(last.Steps[0].Flags, "--join") ||
+					last.Loses == nil || !slices.Equal(last.Loses.Machines, []string{"one"}) {
+					t.Errorf("got %+v", f)
+				}
+				w.killAll(nil)
+				if f := w.aboutDirectory(s); strings.Contains(fmt.Sprint(f), "start_empty") {
+					t.Errorf("without the other nodes: got %+v", f)
+				}
+			})
+		})
+	}
+}
+
+func TestRejoinNamesTheMachinesThatNoOtherNodeHas(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s := w.holders("one")[0]
+		want := func(machines ...string) {
+			t.Helper()
+			f := w.aboutDirectory(s)
+			i := slices.IndexFunc(f.Remedies, func(r diagnose.Remedy) bool {
+				return slices.Contains(r.Steps[0].Command, "rejoin")
+			})
+			if i < 0 || f.Remedies[i].Loses == nil || !slices.Equal(f.Remedies[i].Loses.Machines, machines) {
+				t.Errorf("got %+v, want a rejoin that names %v", f, machines)
+			}
+		}
+		w.end(s)
+		w.check(os.RemoveAll(filepath.Join(s.dir(), "wal")))
+		want("one")
+		w.killAll(nil)
+		want("all", "one")
+	})
+}
