@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // outcome is what became of the request for a status. All but two show that the node runs.
@@ -61,6 +62,13 @@ func (n *Node) refuses() bool { return n != nil && n.outcome() > gotNothing }
 // isDistrusted reports whether this client has refused the certificate at an endpoint.
 func (n *Node) isDistrusted() bool {
 	return n != nil && (n.outcome() == gotExpired || n.outcome() == gotStranger)
+}
+
+// hasExpiredAs reports whether the certificate at an endpoint has expired, and names a node.
+func (n *Node) hasExpiredAs(id core.NodeID) bool {
+	e, ok := errors.AsType[*tls.CertificateVerificationError](n.Err)
+	return ok && n.outcome() == gotExpired && len(e.UnverifiedCertificates) > 0 &&
+		slices.Contains(e.UnverifiedCertificates[0].DNSNames, secure.Name(id))
 }
 
 // refusers returns the endpoints that refuse, without those of nodes that answer at another.

@@ -58,6 +58,29 @@ func TestNodeThatRefusesIsNotCalledDown(t *testing.T) {
 	}
 }
 
+func TestExpiredCertificateAtAGuessedAddressCountsIfItNamesTheMember(t *testing.T) {
+	expired := x509.CertificateInvalidError{Reason: x509.Expired}
+	for _, c := range []struct {
+		name string
+		err  error
+		want bool
+	}{
+		{"node-2", expired, true},
+		{"node-7", expired, false},
+		{"node-2", x509.UnknownAuthorityError{}, false}, // of another cluster on that host
+	} {
+		client := statusFunc(func(string) (core.NodeStatus, error) {
+			return core.NodeStatus{}, &tls.CertificateVerificationError{
+				Err: c.err, UnverifiedCertificates: []*x509.Certificate{{DNSNames: []string{c.name}}},
+			}
+		})
+		nodes := Search(t.Context(), client, []Node{answered(1, -900, 1, 2)})
+		if got := len(nodes) == 2 && nodes[1].ID == 2 && nodes[1].refuses(); got != c.want {
+			t.Errorf("%s, %T: got %+v", c.name, c.err, nodes)
+		}
+	}
+}
+
 func TestNothingIsGivenUpWhileANodeRefuses(t *testing.T) {
 	h := newHosting()
 	h.only(0, 3)

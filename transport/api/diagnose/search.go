@@ -65,13 +65,19 @@ func Find(
 }
 
 // withRefusals adds the members that were found, and have refused this client. A guessed address
-// may be that of another node, so it must have named itself, or be the one in the membership.
+// may be that of another node, so it must have named itself, in its answer or in a certificate that
+// has expired, or be the one in the membership.
 func withRefusals(nodes, candidates, answers []Node) []Node {
 	for i, n := range answers {
+		if n.Err == nil {
+			continue
+		}
+		n.Status = nil // it is still that of the candidate
 		of := &candidates[i]
 		isIt := slices.ContainsFunc(members(of), func(m core.MemberStatus) bool {
 			return m.ID == of.ID && m.API == n.Endpoint
 		}) && !wraps[x509.HostnameError](n.Err) // the user may reach it by a name
+		isIt = isIt || n.hasExpiredAs(of.ID)
 		if p := n.public; p != nil {
 			isIt = p.Node == of.ID && p.Cluster == of.Status.Cluster &&
 				!differ((&Node{Status: p}).history(), of.history())
