@@ -72,6 +72,10 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 	case slices.ContainsFunc(m.Replicas, (*Replica).hasData):
 		f.saw("%s: a recovery keeps the newest log of the replicas that answer", name)
 		f.adviseLoss(disksLost(lost...), Loss{[]string{name}, lost}, v.recoverMachine(m))
+	case 2*len(stopped) > len(m.group.Replicas): // a drop would wait for them, and fail
+		f.adviseIf(disksLost(stopped...), do(actSeeOthers, "see the other findings: machine %s can be "+
+			"dropped and restored from a backup only after an empty start or the removal of %s", name,
+			nodeNames(stopped)))
 	default:
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}}, dropMachine(name),
 			v.restoreFromBackup(m))

@@ -119,7 +119,7 @@ var machineCases = map[string]struct {
 		h.kill(3)
 	}, "down machine_no_quorum", -1, []string{
 		"machine m2 cannot commit", "m2: 0 of 1 voter", "start node 3 as before",
-		"machine drop m2 --confirm m2", "!cluster recover"}},
+		"only after an empty start or the removal of node 3", "!machine drop", "!cluster recover"}},
 	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
 		"machine_no_leader", -1, []string{"no leader for machine m1", "node 1 is candidate in term 4"}},
 	"replicas that do not open": {func(h *hosting) {
