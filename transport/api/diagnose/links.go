@@ -177,7 +177,7 @@ func wrongPort(v *View) (list []Finding) {
 		if v.isLed() {
 			f.advise(readdress(r))
 		}
-		f.advise(reconfigure(r.ID, "--listen %s", r.Member.Addr))
+		f.advise(v.withJoin(r, reconfigure(r.ID, "--listen %s", r.Member.Addr)))
 		list = append(list, f)
 	}
 	return list
@@ -191,9 +191,23 @@ func (v *View) adviseOnAddress(f *Finding, r *Replica) {
 		return
 	}
 	f.saw("its address cannot be changed while there is no leader")
+	move := reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens there, and "+
+		"restart node %d on its data, at the host with that address, with", r.ID)
 	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
-		r.Member.Addr), reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens "+
-		"there, and restart node %d on its data, at the host with that address, with", r.ID))
+		r.Member.Addr), v.withJoin(r, move))
+}
+
+// withJoin adds --join to a step that moves a member to its address, unless its own log is known to
+// have that address. With --peers, it would refuse to start at another than the first.
+func (v *View) withJoin(r *Replica, move Step) Step {
+	others := v.join(r.ID)
+	if others == "" || r.Group != nil && slices.ContainsFunc(r.Group.Members,
+		func(m core.MemberStatus) bool { return m.ID == r.ID && m.Addr == r.Member.Addr }) {
+		return move
+	}
+	move.Text += " these flags, and without --peers"
+	move.Flags = append(move.Flags, "--join", others)
+	return move
 }
 
 // readdress returns the command that gives a member its address. If the member says that it listens

@@ -83,3 +83,22 @@ func TestManualListsActsAndConditions(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeThatHasMissedItsNewAddressIsMovedWithJoin(t *testing.T) {
+	for _, hasMissed := range []bool{false, true} {
+		w := healthyNodes()
+		electing(w)
+		for i := range w {
+			if groupOf(&w[i]).LastIndex = 50; i < 2 || !hasMissed {
+				groupOf(&w[i]).LastIndex, groupOf(&w[i]).Members[2].Addr = 51, "new:1"
+			}
+		}
+		var f Finding
+		v := NewView(w)
+		v.adviseOnAddress(&f, v.find(3))
+		flags := f.Remedies[0].Steps[0].Flags
+		if flags[1] != "new:1" || slices.Contains(flags, "--join") != hasMissed {
+			t.Errorf("has missed it: %t; got %q", hasMissed, f.Next)
+		}
+	}
+}

@@ -97,18 +97,26 @@ func (o *shift) startEmpty(step diagnose.Step) error {
 	s := o.sites[step.Nodes[0]]
 	o.end(s)
 	s.wipe()
-	s.Peers, s.Join = nil, slices.Contains(step.Flags, "--join")
-	for _, peer := range regexp.MustCompile(`(\d+)=`).FindAllString(fmt.Sprint(step.Flags), -1) {
-		var id core.NodeID
-		_, _ = fmt.Sscanf(peer, "%d=", &id) // the pattern has matched
-		s.Peers = append(s.Peers, id)
-	}
+	s.setPeers(step.Flags)
 	o.launch(s)
 	return nil
 }
 
+// setPeers replaces the peers of a node by those of --join among some flags.
+func (s *site) setPeers(flags []string) {
+	s.Peers, s.Join = nil, slices.Contains(flags, "--join")
+	for _, peer := range regexp.MustCompile(`(\d+)=`).FindAllString(fmt.Sprint(flags), -1) {
+		var id core.NodeID
+		_, _ = fmt.Sscanf(peer, "%d=", &id) // the pattern has matched
+		s.Peers = append(s.Peers, id)
+	}
+}
+
 func (o *shift) reconfigure(step diagnose.Step) error {
 	for _, s := range o.about(step) {
+		if slices.Contains(step.Flags, "--join") {
+			s.setPeers(step.Flags)
+		}
 		if slices.Contains(step.Flags, "--listen") {
 			o.listenAt(s, step.Flags[1])
 		} else {
