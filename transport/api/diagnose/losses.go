@@ -53,8 +53,11 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "an intact copy of the damaged file exists"),
 				putBack(r.ID).saying("stop node %d, put that back, and start it", r.ID))
 		case v.isSurveyed(r.ID):
-			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "it has run on another data directory"),
-				putBack(r.ID))
+			c := when(ifChosen, []core.NodeID{r.ID}, "it has run on another data directory")
+			if v.wasContinued() { // an earlier one has another history
+				c.Text += " since the last recovery or restore of the cluster"
+			}
+			f.adviseIf(c, putBack(r.ID))
 		case v.Runs(r.ID):
 			isSure = false
 		default:

@@ -312,6 +312,7 @@ func (o *shift) plan(step diagnose.Step) error {
 		o.sites[id].isRetired = true
 	}
 	for _, s := range o.about(step) {
+		s.spare = nil // it has the old history
 		if s.isLearner = false; s.ID != plan.Start {
 			s.Peers, s.Join = []core.NodeID{plan.Start}, true
 		}
