@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// maxRounds bounds how often the operator asks why in an episode.
-	maxRounds = 40
+	// roundsPerNode bounds how often the operator asks why in an episode. Remedies cure one node at
+	// a time, and the cluster as a whole counts as one more.
+	roundsPerNode = 10
 	// maxTries is how often the operator carries out one remedy before going on to the next.
 	maxTries = 2
 )
@@ -30,6 +31,7 @@ type shift struct {
 func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 	raised = map[string]bool{}
 	o := &shift{advisedWorld: w, tries: map[string]int{}}
+	maxRounds := roundsPerNode * (len(w.known()) + 1)
 	w.askEarly()
 	for round := 0; round < maxRounds && w.Violations == nil; round++ {
 		if o.next != nil {
