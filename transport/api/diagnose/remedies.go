@@ -85,6 +85,7 @@ const (
 	ifPersists  = "persists"   // the earlier remedies were carried out, and have not helped
 	ifRefuses   = "refuses"    // the nodes exit when they are started
 	ifDisksLost = "disks_lost" // no copy of the data that the nodes had is left
+	ifDirGone   = "dir_gone"   // the node has no data directory any more, not even a damaged one
 	ifFirstDisk = "first_disk" // the node has never had another data directory
 	ifHostsGone = "hosts_gone" // the nodes will never run again
 	ifChosen    = "chosen"     // a decision that the text describes

@@ -18,7 +18,9 @@ func down(v *View, r *Replica) *Finding {
 	refuses := when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start")
 	f.adviseIf(refuses, run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))
 	f.adviseIf(refuses, do(actFollowError, "do what its error says").at(r.ID))
-	f.adviseIf(disksLost(r.ID), v.startEmpty(r.ID))
+	// A directory that is only damaged may still have the only copy of a machine.
+	gone := when(ifDirGone, []core.NodeID{r.ID}, "the data directory of node %d is gone", r.ID)
+	f.adviseIf(gone, v.startEmpty(r.ID))
 	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
 	v.adviseToRemove(&f, r.ID)
 	return &f

@@ -159,6 +159,8 @@ func (o *shift) holds(c *diagnose.Condition, persists bool) bool {
 		return all(func(s *site) bool {
 			return s.isRetired || s.isHarmed && s.spare == nil && (s.isEmpty || s.Node != nil)
 		})
+	case "dir_gone":
+		return all(func(s *site) bool { return s.isEmpty })
 	case "hosts_gone":
 		return all(func(s *site) bool { return s.isRetired })
 	}
