@@ -100,7 +100,13 @@ func TestPrometheus(t *testing.T) {
 		"--api.tls.mode", "optional", "--backup", "file://"+t.TempDir()+"?every=2s&keep=2")
 	Eventually(t, "users to be possible", func() bool { return c.State(t, c.Leader(t)).Placed })
 	c.says(t, "machine create second --script "+fileWith(t, "second.lua",
-		`return { name = "second", version = 1, commands = { f = function() end } }`), exit.OK, "")
+		`return { name = "second", version = 1, commands = { f = function() error() end } }`),
+		exit.OK, "")
+	Eventually(t, "a function that keeps crashing", func() bool {
+		_, _, _ = c.Node(1).ask(t.Context(), "POST", "/v1/machines/second/commands/f", "[]", nil)
+		_, metrics, _ := c.Node(1).ask(t.Context(), "GET", "/metrics", "", nil)
+		return strings.Contains(metrics, "tidelock_function_crashing{")
+	})
 	token := c.restrict(t, "write")
 	header := http.Header{"Authorization": {"Bearer " + token}}
 	p := startPrometheus(t, c, files.CA, token)
@@ -134,6 +140,7 @@ func TestPrometheus(t *testing.T) {
 		t.Errorf("promtool check metrics: %v\n%s", err, out)
 	}
 	p.await(`ALERTS{alertname="TidelockCertificateExpires", alertstate="firing"}`)
+	p.await(`ALERTS{alertname="TidelockFunctionCrashes", alertstate="firing"}`)
 
 	const healthy = `absent(ALERTS{alertname=~"TidelockNoLeader|TidelockNodeDown"})`
 	p.await(healthy)
