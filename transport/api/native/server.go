@@ -84,7 +84,10 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 // Config.Grace. Each client receives a final reply: requests without a reply were not carried out.
 // When Close returns, all goroutines of the server have ended; later replies of the service are
 // dropped. A second Close returns core.ErrClosed.
-func (s *Server) Close() error {
+func (s *Server) Close() error { return s.closeWithin(s.config.Grace) }
+
+// closeWithin is Close with another grace period.
+func (s *Server) closeWithin(grace time.Duration) error {
 	conns := s.stop()
 	if conns == nil {
 		return core.ErrClosed
@@ -93,7 +96,7 @@ func (s *Server) Close() error {
 	for _, c := range conns {
 		c.drain()
 	}
-	graceTimer := time.AfterFunc(s.config.Grace, func() {
+	graceTimer := time.AfterFunc(grace, func() {
 		for _, c := range conns {
 			c.close(errGrace)
 		}

@@ -64,7 +64,7 @@ func (s *shared) Drain(ctx context.Context) error {
 		return nil
 	}
 	if end, ok := ctx.Deadline(); ok {
-		s.server.config.Grace = max(time.Until(end), 0)
+		return s.server.closeWithin(max(time.Until(end), 0))
 	}
 	return s.server.Close()
 }
