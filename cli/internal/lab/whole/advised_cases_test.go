@@ -86,8 +86,8 @@ func TestRemediesLeadToTheNewestCopy(t *testing.T) {
 					kept["all"]-- // no disk knows that the last write is committed; its loss must be named
 				}
 				w.checkWrites(kept)
-				if w.Acts["retire_node"] != 1 {
-					t.Errorf("got the acts %v, want that the removed nodes are stopped once", w.Acts)
+				if n := w.Acts["retire_node"]; n < 1 || n > 2 { // together, or one after the other
+					t.Errorf("got the acts %v, want that each removed node is stopped once", w.Acts)
 				}
 			})
 		})
