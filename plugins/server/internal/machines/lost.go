@@ -81,7 +81,7 @@ func (o *Operations) checkRemoval(ctx context.Context, c core.Change, isLocal bo
 	}
 	switch s := o.config.Cluster.Group(core.DefaultGroup); {
 	case s.Role == "leader":
-	case isLocal:
+	case isLocal || s.Leader == 0: // without a leader, the client is to try another node at once
 		return &core.NotLeaderError{Leader: s.Leader}
 	default:
 		if err := o.config.Cluster.CatchUp(ctx); err != nil {
