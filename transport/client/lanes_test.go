@@ -34,7 +34,13 @@ func inWindow(
 
 // send takes the frames that are ready, as the writer would.
 func (c *conn) send() {
-	for c.removeDropped(); !c.isIdle(); c.removeDropped() {
+	for {
+		c.mu.Lock()
+		c.removeDropped()
+		isIdle := c.isIdle()
+		if c.mu.Unlock(); isIdle {
+			return
+		}
 		c.collect(nil)
 	}
 }
@@ -70,14 +76,17 @@ func TestLanesKeepOrderAndEndEmpty(t *testing.T) {
 				limit := time.Duration(1+random.IntN(30)) * time.Millisecond
 				all = append(all, start([]string{"", "ann", "bob", "bob"}[n%4], limit))
 			case n < 12 && len(all) > 0:
-				if x := all[len(all)-1-random.IntN(min(len(all), 50))]; !x.settled {
+				x := all[len(all)-1-random.IntN(min(len(all), 50))]
+				c.mu.Lock()
+				isOpen := !x.settled
+				if c.mu.Unlock(); isOpen {
 					c.cancel(x, errExpired)
 				}
 			case n < 14:
 				<-time.After(time.Millisecond)
 				synctest.Wait()
 				c.send()
-			case replied < c.taken:
+			case replied < c.taken: // only send changes it
 				replied++
 				c.replyTo(replied)
 			}
