@@ -216,13 +216,25 @@ func (s *Space) Delete(machine string, most int) {
 }
 
 // Explain judges whether cluster why names the disk of a node.
-func (s *Space) Explain(full core.NodeID) {
-	out, _ := s.Operate(context.Background(), "cluster", "why") // it fails for findings
-	var err error
-	if !regexp.MustCompile(fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b`, full)).MatchString(out) {
-		err = fmt.Errorf("cluster why does not name the disk of node %d: %s", full, out)
+func (s *Space) Explain(full core.NodeID) { s.Judge("findings", s.explain(full)) }
+
+// ExplainRefusal is Explain after a machine was refused a value of this length. Compacting may have
+// made room since, so cluster why may be silent if the machine then takes such a value.
+func (s *Space) ExplainRefusal(full core.NodeID, machine string, length int) {
+	err := s.explain(full)
+	if err != nil && s.put(s.shelves[machine], length) == nil {
+		s.Judge("refusals that had ended", nil)
+		return
 	}
 	s.Judge("findings", err)
+}
+
+func (s *Space) explain(full core.NodeID) error {
+	out, _ := s.Operate(context.Background(), "cluster", "why") // it fails for findings
+	if !regexp.MustCompile(fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b`, full)).MatchString(out) {
+		return fmt.Errorf("cluster why does not name the disk of node %d: %s", full, out)
+	}
+	return nil
 }
 
 // AwaitRoom judges whether each machine takes a value of this length in time, and deletes it.

@@ -164,7 +164,10 @@ func (w *spaceWorld) meanwhile(full core.NodeID, filled []core.NodeID) {
 	}
 	w.Pass(time.Second)
 	free, size := w.volumes[full].Space("") // compacting may have made room on a filled disk
-	if w.r.IntN(2) == 0 && (filled == nil || free < size/8) {
+	switch asks := w.r.IntN(2) == 0; {
+	case asks && filled == nil:
+		w.clients.ExplainRefusal(full, w.large, w.value)
+	case asks && free < size/8:
 		w.clients.Explain(full)
 	}
 	if len(filled) == len(w.ids()) { // the machine has to be refused
