@@ -131,6 +131,7 @@ func replace(f *diagnose.Finding, dir string, e elsewhere) {
 	}
 	r.Steps = []diagnose.Step{{
 		Act: "start_empty", Flags: []string{"--join", "MEMBERS"}, Fill: []string{"MEMBERS"},
+		Omit: []string{"--peers"},
 		Text: quote.Sprintf("move %s away and keep it; start its node without --peers, or it may begin "+
 			"a cluster of its own, but with", dir),
 	}}
@@ -146,7 +147,7 @@ func putBack(f *diagnose.Finding, what string) diagnose.Remedy {
 	f.Advise(diagnose.Remedy{
 		If: chosen("an intact copy of " + what + " exists"),
 		Steps: []diagnose.Step{
-			{Act: "put_back", Nodes: f.Nodes, Text: "put that back, and start the node as before"},
+			{Act: "replace_file", Nodes: f.Nodes, Text: "put only that back, and start the node as before"},
 		},
 	})
 	return diagnose.Remedy{If: chosen("no intact copy of " + what + " exists")}

@@ -20,7 +20,7 @@ func start(nodes ...core.NodeID) Step {
 // beginning a cluster of its own.
 func (v *View) startEmpty(id core.NodeID) Step {
 	s := do(actStartEmpty, "stop node %d, move its data directory away, and start it without "+
-		"--peers, but with", id).at(id)
+		"--peers, but with", id).at(id).without("--peers")
 	if others := v.join(id); others != "" {
 		return s.with("--join %s", others)
 	}
@@ -56,8 +56,15 @@ func update(id core.NodeID) Step {
 
 // putBack returns the act of giving a node the newest copy of its data.
 func putBack(id core.NodeID) Step {
-	return do(actPutBack, "stop node %d, put back the newest copy of its data directory, and start it",
-		id).at(id)
+	return do(actPutBack, "stop node %d, put back the newest copy of its data directory, and start "+
+		"it; keep the directory that this replaces", id).at(id)
+}
+
+// replaceFile returns the act of repairing one replica. A copy of the whole directory would lack
+// what the other machines of the node have written since.
+func replaceFile(id core.NodeID) Step {
+	return do(actReplaceFile, "stop node %d, move the damaged file away, put the copy in its place, "+
+		"and start it; keep all other files, which may be newer than their copies", id).at(id)
 }
 
 // freeSpace returns the act of making room on the disk of a node.

@@ -51,7 +51,7 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			v.adviseToStartOutsider(f, m, r.ID)
 		case isClosed:
 			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "an intact copy of the damaged file exists"),
-				putBack(r.ID).saying("stop node %d, put that back, and start it", r.ID))
+				replaceFile(r.ID))
 		case v.isSurveyed(r.ID):
 			c := when(ifChosen, []core.NodeID{r.ID}, "it has run on another data directory")
 			if v.wasContinued() { // an earlier one has another history
@@ -103,19 +103,22 @@ func (v *View) restoreFromBackup(m *machine) Step {
 // adviseToStartOutsider adds the remedies that start a former member for its replica of a machine.
 // No status tells whether it was removed, or left out by a recovery or a restore. Nodes that were
 // left out may elect a leader of the old history, so one runs at a time, hidden from clients.
+// With --join, they would exit when they meet the new history.
 func (v *View) adviseToStartOutsider(f *Finding, m *machine, id core.NodeID) {
 	asBefore := start(id).saying("start node %d as before; it still has its replicas", id)
 	if !v.wasContinued() {
 		f.advise(asBefore, askAtAll())
 		return
 	}
+	asBefore = asBefore.saying("start node %d as before, but without --join; it still has its "+
+		"replicas", id).without("--join")
 	f.adviseIf(when(ifChosen, []core.NodeID{id}, "node %d was a member after the last recovery or "+
 		"restore of the cluster", id), asBefore, askAtAll())
 	if len(v.Foreign) == 0 && !slices.ContainsFunc(m.Replicas, (*Replica).hasData) {
 		f.adviseIf(when(ifChosen, []core.NodeID{id}, "the disk of node %d exists, and no other node "+
 			"runs that a recovery or restore has left out", id),
-			start(id).saying("start only this one, to save its machines, at an address that no client "+
-				"uses").with("--api-listen HOST:PORT"), askAtAll())
+			start(id).saying("start only this one, to save its machines, without --join, and at an "+
+				"address that no client uses").with("--api-listen HOST:PORT").without("--join"), askAtAll())
 	}
 }
 

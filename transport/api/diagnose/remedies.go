@@ -41,6 +41,7 @@ type Step struct {
 	Text    string        `json:"text,omitempty"`    // the act in words, or a command's purpose
 	Command []string      `json:"command,omitempty"` // the program and its arguments, unquoted
 	Flags   []string      `json:"flags,omitempty"`   // to add to those of a node, or to replace them
+	Omit    []string      `json:"omit,omitempty"`    // names of flags to take from those of a node
 	Fill    []string      `json:"fill,omitempty"`    // placeholders in Command and Flags
 	File    string        `json:"file,omitempty"`    // to change, on the host of the node
 }
@@ -64,6 +65,7 @@ const (
 	actReconfigure = "reconfigure"  // restart it with Flags, or the settings that Text names
 	actUpdate      = "update_node"  // replace its program
 	actPutBack     = "put_back"     // stop it, put back the newest copy of its data, start it
+	actReplaceFile = "replace_file" // stop it, put back only the damaged files, start it
 	actDelete      = "delete_data"  // the data directory of a stopped node
 	actRestore     = "restore"      // from a backup
 	actRenew       = "renew_cert"   // put a valid certificate into File
@@ -163,6 +165,9 @@ func (s Step) with(format string, args ...any) Step {
 	s.Flags, s.Fill = words(format, args)
 	return s
 }
+
+// without sets the flags that a node must not be started with.
+func (s Step) without(names ...string) Step { s.Omit = names; return s }
 
 // into sets the file of a step.
 func (s Step) into(file string) Step { s.File = file; return s }

@@ -274,7 +274,7 @@ func (w *advisedWorld) checkQuiet() {
 	w.check(w.writeAll(5 * time.Second))
 	w.Pass(2 * time.Second) // the loss of the last second of a log cannot be detected
 	for _, s := range w.members() {
-		s.isHarmed, s.isStruck, s.spare = false, false, nil
+		s.isHarmed, s.isStruck, s.spare, s.mend = false, false, nil, nil
 	}
 	if lines := w.takeErrors(); lines != nil {
 		w.violate(ruleQuiet, "a healthy cluster has logged %q", lines)

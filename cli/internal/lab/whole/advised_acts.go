@@ -31,6 +31,7 @@ var acts = map[string]func(*shift, diagnose.Step) error{
 	"retire_node":  onEach(func(w *advisedWorld, s *site) { w.end(s); s.isRetired = true }),
 	"delete_data":  onEach(func(_ *advisedWorld, s *site) { s.wipe() }),
 	"put_back":     onEach((*advisedWorld).putBack),
+	"replace_file": onEach((*advisedWorld).replaceFiles),
 	"renew_cert":   onEach((*advisedWorld).renew),
 	"trust_ca":     onEach((*advisedWorld).trust),
 	"fix_host":     onEach((*advisedWorld).reboot),
@@ -71,7 +72,16 @@ func (w *advisedWorld) putBack(s *site) {
 	if s.spare != nil {
 		w.end(s)
 		s.spare()
-		s.spare = nil
+		s.spare, s.mend = nil, nil
+		w.launch(s)
+	}
+}
+
+func (w *advisedWorld) replaceFiles(s *site) {
+	if s.mend != nil {
+		w.end(s)
+		s.mend()
+		s.spare, s.mend = nil, nil
 		w.launch(s)
 	}
 }
@@ -85,9 +95,13 @@ func (w *advisedWorld) trust(s *site) {
 
 func (o *shift) startNodes(step diagnose.Step) error {
 	for _, s := range o.about(step) {
-		if canStart(s) {
-			o.launch(s)
+		if !canStart(s) {
+			continue
 		}
+		if s.Join && slices.Contains(step.Omit, "--join") {
+			s.setPeers(nil)
+		}
+		o.launch(s)
 	}
 	return nil
 }
@@ -312,7 +326,7 @@ func (o *shift) plan(step diagnose.Step) error {
 		o.sites[id].isRetired = true
 	}
 	for _, s := range o.about(step) {
-		s.spare = nil // it has the old history
+		s.spare, s.mend = nil, nil // it has the old history
 		if s.isLearner = false; s.ID != plan.Start {
 			s.Peers, s.Join = []core.NodeID{plan.Start}, true
 		}

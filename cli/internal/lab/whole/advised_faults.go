@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -102,7 +103,7 @@ func (w *advisedWorld) killAll(*site) bool {
 
 func (w *advisedWorld) cutOne(s *site) bool {
 	o := pick(w.r, w.members()...)
-	if o == s || s.isLearner || o.isLearner { // a learner needs only its leader
+	if o == s {
 		return false
 	}
 	w.setCuts(append(w.cuts, []cutLink{{s.ID, o.ID}, {o.ID, s.ID}}[:1+w.r.IntN(2)]...))
@@ -191,7 +192,7 @@ func (w *advisedWorld) copyOf(s *site) (putBack func()) {
 // spoil damages files of a stopped node, and starts it. A copy of the intact directory may be kept.
 func (w *advisedWorld) spoil(s *site, how spoiler, paths ...string) {
 	if w.r.IntN(4) == 0 {
-		s.spare = w.copyOf(s)
+		w.keepCopies(s, paths)
 	}
 	for _, path := range paths {
 		content, err := os.ReadFile(path)
@@ -206,6 +207,29 @@ func (w *advisedWorld) spoil(s *site, how spoiler, paths ...string) {
 	w.launch(s)
 }
 
+// keepCopies lets the operator put back the directory of a stopped node, or some of its files.
+func (w *advisedWorld) keepCopies(s *site, paths []string) {
+	intact := map[string][]byte{}
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		w.check(err)
+		intact[strings.TrimPrefix(path, s.dir())] = content
+	}
+	s.spare, s.mend = w.copyOf(s), func() {
+		for name, content := range intact {
+			w.check(os.WriteFile(s.dir()+name, content, 0o600))
+		}
+	}
+}
+
+// snapshotsOf returns the files of a group's snapshots on a host.
+func (w *advisedWorld) snapshotsOf(s *site, g core.GroupID) []string {
+	pattern := fmt.Sprintf("snapshot-%016x-*.snap", uint64(g))
+	paths, err := filepath.Glob(filepath.Join(nodedir.Snapshots(s.dir()), pattern))
+	w.check(err)
+	return paths
+}
+
 func (w *advisedWorld) damageSnapshot(s *site) bool {
 	if s.Node == nil || !w.mayHarm(s) {
 		return false
@@ -216,17 +240,11 @@ func (w *advisedWorld) damageSnapshot(s *site) bool {
 		w.check(w.Ask(s.ID, directory.Request{Verb: directory.Survey, Stale: true}, &census))
 		group = census.Directory.Find(name, directory.Ready).ID
 	}
-	snapshots := func() []string {
-		pattern := fmt.Sprintf("snapshot-%016x-*.snap", uint64(group))
-		paths, err := filepath.Glob(filepath.Join(nodedir.Snapshots(s.dir()), pattern))
-		w.check(err)
-		return paths
-	}
-	if snapshots() == nil {
+	if w.snapshotsOf(s, group) == nil {
 		return false
 	}
 	w.end(s)
-	w.spoil(s, pick(w.r, spoilers...), snapshots()...)
+	w.spoil(s, pick(w.r, spoilers...), w.snapshotsOf(s, group)...)
 	delete(s.holds, name)
 	return true
 }

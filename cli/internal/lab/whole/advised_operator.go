@@ -179,6 +179,7 @@ func (o *shift) isPossible(r diagnose.Remedy) (doesSomething bool) {
 		case s.Act == "start_node" && len(r.Steps) == 1 && !some(canStart),
 			s.Act == "start_empty" && some(func(s *site) bool { return s.isRetired }),
 			s.Act == "put_back" && !some(func(s *site) bool { return s.spare != nil }),
+			s.Act == "replace_file" && !some(func(s *site) bool { return s.mend != nil }),
 			s.Act == "log_in" && o.way.hasToken:
 			return false
 		}

@@ -15,6 +15,7 @@ type site struct {
 	holds map[string]core.Index // by machine: the entries that its disk is known to have
 	exit  error                 // why the node has refused to start, or has stopped by itself
 	spare func()                // puts the newest copy of its directory back; nil: there is none
+	mend  func()                // puts only the damaged files back; nil: there is no copy
 
 	isEmpty      bool // its data directory is lost, and the node has not run since
 	isHarmed     bool // some of its data were lost or damaged in this episode

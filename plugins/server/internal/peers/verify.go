@@ -104,11 +104,16 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 
 // stranger stops this node if a peer with another history belongs to the cluster to join.
 func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
-	if slices.Contains(v.Join, peer) {
-		v.End(&JoinError{"Join", fmt.Sprintf("%s holds the data of another cluster: %s, and node %d "+
-			"has %s. To join as an empty node, move the directory away",
-			v.Dir, historyText(own), peer, historyText(is))})
+	if !slices.Contains(v.Join, peer) {
+		return
 	}
+	text := fmt.Sprintf("%s holds the data of another cluster: %s, and node %d has %s. To join as an "+
+		"empty node, move the directory away", v.Dir, historyText(own), peer, historyText(is))
+	if own.History != 0 && is.After == own.History {
+		text += ", and keep it: the cluster was recovered or restored without this node, which may " +
+			"have the only copy of a machine"
+	}
+	v.End(&JoinError{"Join", text})
 }
 
 // otherMachine returns the refusal of a peer with another machine. It stops this node if the peer
