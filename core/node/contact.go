@@ -43,7 +43,8 @@ const greetPause = 500_000_000
 
 // greet sends a message to the other voters of the default group, except between the leader and its
 // followers. Without it, a partition between followers would go unnoticed until they have to elect
-// a leader. The message has no term, so Raft ignores it in all versions.
+// a leader. If the node has other groups, learners count too: they may vote in those. The message
+// has no term, so Raft ignores it in all versions.
 func (h *Handler) greet() {
 	if h.greetAt == 0 || h.now < h.greetAt {
 		return
@@ -55,7 +56,7 @@ func (h *Handler) greet() {
 	}
 	g := h.engine.StatusOf(core.DefaultGroup)
 	voters := slices.DeleteFunc(g.Members, func(m core.MemberStatus) bool {
-		return m.Role != "voter" && !m.Outgoing
+		return m.Role != "voter" && !m.Outgoing && (m.Role != "learner" || len(h.machines) == 1)
 	})
 	at := slices.IndexFunc(voters, func(m core.MemberStatus) bool { return m.ID == self })
 	if h.greeted = nil; at < 0 || g.Term == 0 || g.Role == "removed" {

@@ -11,7 +11,7 @@ import (
 )
 
 // pairs yields the pairs of answering nodes that have to reach each other: the leader with each
-// member, and all voters with each other.
+// member, all voters with each other, and the replicas of each machine.
 func (v *View) pairs() iter.Seq2[*Replica, *Replica] {
 	answers := func(r *Replica) bool { return r.Group != nil && r.Member != nil }
 	return func(yield func(a, b *Replica) bool) {
@@ -25,9 +25,12 @@ func (v *View) pairs() iter.Seq2[*Replica, *Replica] {
 	}
 }
 
-// needsLink reports whether the group needs the link between two members, now or for an election.
+// needsLink reports whether some group needs the link between two members, now or for an election.
 func (v *View) needsLink(a, b *Replica) bool {
-	return a == v.Leader || b == v.Leader || a.isVoter() && b.isVoter()
+	return a == v.Leader || b == v.Leader || a.isVoter() && b.isVoter() ||
+		slices.ContainsFunc(v.machines, func(m *machine) bool {
+			return isHolder(m.group, a.ID) && isHolder(m.group, b.ID)
+		})
 }
 
 // areFollowers reports whether another node leads, so that Raft sends nothing between a and b.
@@ -207,7 +210,7 @@ func (v *View) withJoin(r *Replica, move Step) Step {
 	}
 	move.Text += " these flags, and without --peers"
 	move.Flags = append(move.Flags, "--join", others)
-	return move
+	return move.without("--peers")
 }
 
 // readdress returns the command that gives a member its address. If the member says that it listens

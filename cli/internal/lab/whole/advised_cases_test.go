@@ -21,6 +21,12 @@ import (
 
 // withAdvice runs a test on healthy nodes that have the machines of the operator's seeds.
 func withAdvice(t *testing.T, seed uint64, voters int, test func(*testing.T, *advisedWorld)) {
+	withLearners(t, seed, voters, 0, test)
+}
+
+func withLearners(
+	t *testing.T, seed uint64, voters, learners int, test func(*testing.T, *advisedWorld),
+) {
 	w := &advisedWorld{
 		r: rand.New(rand.NewPCG(seed, 46)), sites: map[core.NodeID]*site{},
 		acknowledged: map[string]int{}, written: map[string][]write{},
@@ -37,7 +43,7 @@ func withAdvice(t *testing.T, seed uint64, voters int, test func(*testing.T, *ad
 		defer w.reap()
 		w.issuer.Rotate("a")
 		defer w.serve(rules.IssuerAddr, &w.issuer)()
-		w.begin(voters, 0)
+		w.begin(voters, learners)
 		w.checkQuiet()
 		test(t, w)
 		for _, v := range w.Violations {
@@ -149,5 +155,82 @@ func TestRejoinNamesTheMachinesThatNoOtherNodeHas(t *testing.T) {
 		want("one")
 		w.killAll(nil)
 		want("all", "one")
+	})
+}
+
+// cure has the operator cure the faults, and returns the causes that were reported.
+func (w *advisedWorld) cure() map[string]bool {
+	kept := w.onDisks()
+	raised, isCured := w.operate()
+	if isCured {
+		w.checkWrites(kept)
+	}
+	return raised
+}
+
+// except returns the hosts of a list without some.
+func except(list []*site, some ...*site) []*site {
+	return slices.DeleteFunc(list, func(s *site) bool { return slices.Contains(some, s) })
+}
+
+// TestRepairOfOneReplicaKeepsTheOthers has a copy of the directory that lacks the last write of
+// another machine than the damaged one.
+func TestRepairOfOneReplicaKeepsTheOthers(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s, group := w.holders("one")[0], w.Directory().Find("all", directory.Ready).ID
+		for w.snapshotsOf(s, group) == nil {
+			w.check(w.writeAll(time.Second))
+		}
+		other := except(w.members(), s)[0]
+		w.end(other)
+		w.Pass(5 * time.Second)
+		other.isRemoved = true
+		w.must("cluster", "remove", fmt.Sprint(other.ID), "--force")
+		w.end(s)
+		paths := w.snapshotsOf(s, group)
+		w.keepCopies(s, paths)
+		for _, path := range paths {
+			w.check(os.Truncate(path, 1))
+		}
+		s.isHarmed = true
+		w.launch(s)
+		w.Pass(settleTime)
+		before := w.acknowledged["one"]
+		if _ = w.writeAll(time.Second); w.acknowledged["one"] == before { // the machine all fails
+			t.Fatal("the machine one takes no write")
+		}
+		if w.cure(); w.Acts["replace_file"] != 1 {
+			t.Errorf("got the acts %v, want that the file is replaced", w.Acts)
+		}
+	})
+}
+
+func TestLinkOfALearnerWithAReplicaIsChecked(t *testing.T) {
+	withLearners(t, 1, 2, 1, func(t *testing.T, w *advisedWorld) {
+		follower := w.sites[3-w.sites[1].Group().Leader]
+		w.setCuts([]cutLink{{follower.ID, 3}, {3, follower.ID}})
+		w.Pass(settleTime)
+		if raised := w.cure(); !raised["partition"] {
+			t.Errorf("got %v, want partition", raised)
+		}
+	})
+}
+
+// TestMachineIsSavedFromANodeThatHadJoined recovers the cluster while only a removed node has a
+// machine.
+func TestMachineIsSavedFromANodeThatHadJoined(t *testing.T) {
+	withAdvice(t, 1, 5, func(t *testing.T, w *advisedWorld) {
+		s := w.holders("one")[0]
+		w.end(s)
+		s.Join, s.isRemoved = true, true
+		w.Pass(5 * time.Second)
+		w.must("cluster", "remove", fmt.Sprint(s.ID), "--force")
+		for _, lost := range w.members()[:2] {
+			w.end(lost)
+			lost.wipe()
+		}
+		if raised := w.cure(); !raised["other_history"] {
+			t.Errorf("got %v, want other_history", raised)
+		}
 	})
 }
