@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"sync"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -49,6 +50,49 @@ func BenchmarkCompared(b *testing.B) {
 			return encode(b, "total", accounts)
 		})
 	})
+}
+
+// orderBook has a map with two indexes.
+const orderBook = `local balances, last_id = state.map("balances"), state.value("last_id", 0)
+local orders = state.map("orders",
+  { indexes = { customer = { "customer", "placed" }, state = { "state" } } })
+local function balance(key) return balances:get(key) or 1000000 end
+local function newest(customer)
+  return orders:range { by = "customer", prefix = { customer }, reverse = true, limit = 20 }
+end
+return { name = "shop", version = 1,
+  commands = { place = function(customer, item, count)
+    balances:set(customer, balance(customer) - count)
+    local id = last_id:get() + 1
+    last_id:set(id)
+    orders:set(id, { customer = customer, placed = id, state = "open", item = item, count = count })
+    return id
+  end },
+  queries = { newest = newest, items = function(customer)
+    local sum = 0
+    for _, row in ipairs(newest(customer)) do sum = sum + row[2].count end
+    return sum
+  end } }`
+
+// BenchmarkOrders measures placing an order, and a customer's newest 20 of 100,000 orders: returned
+// as they are, and read by the script.
+func BenchmarkOrders(b *testing.B) {
+	random := rand.New(rand.NewPCG(1, 2))
+	customer := func() string { return fmt.Sprint("account", random.IntN(1000)) }
+	place := func(int) []byte { return encode(b, "place", customer(), "tea", 1) }
+	b.Run("place", func(b *testing.B) { applyInBatches(b, one(b, orderBook), place) })
+	filled := sync.OnceValue(func() *Machine {
+		m := one(b, orderBook)
+		for i := range loadKeys {
+			apply(b, m, []core.Entry{commandEntry(core.Index(i+1), place(i))})
+		}
+		return m
+	})
+	for _, query := range []string{"newest", "items"} {
+		b.Run(query, func(b *testing.B) {
+			queryInBatches(b, filled(), func() []byte { return encode(b, query, customer()) })
+		})
+	}
 }
 
 func applyInBatches(b *testing.B, m *Machine, command func(i int) []byte) {
