@@ -105,6 +105,9 @@ func (c *compiler) callNode(e *ast.FuncCallExpr) node {
 		fn, n := s.prepare(f)
 		return f.call(fn, s.at, n, s.location)
 	}}
+	if direct := s.accessor(); direct != nil {
+		n.eval = direct
+	}
 	if !e.AdjustRet {
 		n.all = func(f *Frame) []Value {
 			fn, n := s.prepare(f)

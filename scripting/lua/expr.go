@@ -218,9 +218,12 @@ type field struct{ key, value expr }
 func (c *compiler) table(e *ast.TableExpr) node {
 	at := c.f.top
 	t := constructor{location: c.locationOf(e.Line())}
+	r := record{location: t.location}
 	for i, f := range e.Fields {
 		if f.Key != nil {
-			t.order = append(t.order, field{c.expr(f.Key).eval, c.expr(f.Value).eval})
+			k, v := c.expr(f.Key), c.expr(f.Value)
+			r.add(k, v)
+			t.order = append(t.order, field{k.eval, v.eval})
 			t.keyed++
 			continue
 		}
@@ -232,7 +235,9 @@ func (c *compiler) table(e *ast.TableExpr) node {
 		t.order = append(t.order, field{nil, n.eval})
 		t.listed++
 	}
-	c.f.top = at
+	if c.f.top = at; r.isAllOf(e) {
+		return node{eval: r.make}
+	}
 	return node{eval: t.make}
 }
 

@@ -116,13 +116,17 @@ func (vm *VM) Fill(t *Table, k, v Value) {
 // reference to them. If the last one was written as a table constructor, as in emit("t", {a = 1}),
 // nothing else refers to that table, and the next constructor uses its memory. Prices are the same.
 func (f *Frame) Discard(args []Value) {
-	if n := f.callee.literal; n == 0 || n != len(args) {
-		return
+	if n := f.callee.literal; n != 0 && n == len(args) {
+		f.vm.recycle(args[n-1].Table())
 	}
-	if t := args[len(args)-1].Table(); cap(t.list) == 0 && t.slots == nil {
+}
+
+// recycle keeps a small table, to which nothing refers, for NewTable.
+func (vm *VM) recycle(t *Table) {
+	if cap(t.list) == 0 && t.slots == nil {
 		clear(t.entries)
 		t.entries = t.entries[:0]
-		f.vm.spare[cap(t.entries)] = t
+		vm.spare[cap(t.entries)] = t
 	}
 }
 

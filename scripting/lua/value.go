@@ -66,6 +66,8 @@ type Object struct {
 	*Class
 	Value any
 	Name  string // for messages
+
+	Accessors Accessors // may be nil
 }
 
 // Class has the methods of objects of one kind. The hints suggest methods for operations that only

@@ -49,10 +49,12 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 	}
 	s.Collections = append(s.Collections, c)
 	s.ownedNames = append(s.ownedNames, "state.map '"+c.Name+"' of a row")
-	return f.Give(lua.FromObject(&lua.Object{
+	o := &lua.Object{
 		Class: class, Value: handle{len(s.Collections) - 1},
 		Name: fmt.Sprintf("state.%s '%s'", what, c.Name),
-	}))
+	}
+	s.declared = append(s.declared, o)
+	return f.Give(lua.FromObject(o))
 }
 
 // handle is what a script has of a collection.
@@ -100,9 +102,17 @@ func (s *interpreter) whole(f *lua.Frame, args []lua.Value) int {
 	return 0
 }
 
-// keyAt encodes argument i as a key. The result is valid until the next call.
+// keyAt is keyOf for argument i.
 func (s *interpreter) keyAt(f *lua.Frame, args []lua.Value, i int) []byte {
-	s.key = s.appendKey(f, append(s.key[:0], s.row...), lua.Arg(args, i))
+	return s.keyOf(f, lua.Arg(args, i))
+}
+
+// keyOf encodes a key of the current map. The result is valid until the next call.
+func (s *interpreter) keyOf(f *lua.Frame, k lua.Value) []byte {
+	if s.key = s.key[:0]; s.row != "" {
+		s.key = append(s.key, s.row...)
+	}
+	s.key = s.appendKey(f, s.key, k)
 	return s.key
 }
 
@@ -212,21 +222,14 @@ func (s *interpreter) mayWrite(f *lua.Frame) {
 func (s *interpreter) mapMethods() map[string]lua.Native {
 	methods := map[string]lua.Native{
 		"get": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			number, key := s.self(f, args), s.keyAt(f, args, 1)
-			val, _ := s.Get(number, key)
-			return f.Give(s.stored(f, s.current(f, number, script.Text(key), val)))
+			return f.Give(s.get(f, s.self(f, args), lua.Arg(args, 1)))
 		},
 		"has": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			_, ok := s.Get(s.self(f, args), s.keyAt(f, args, 1))
 			return f.Give(lua.Bool(ok))
 		},
 		"set": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			number, key := s.self(f, args), s.keyAt(f, args, 1)
-			if v := lua.Arg(args, 2); v.IsNil() {
-				s.write(f, number, key, nil)
-			} else {
-				s.replace(f, number, key, s.encoded(f, v))
-			}
+			s.set(f, s.self(f, args), lua.Arg(args, 1), lua.Arg(args, 2))
 			f.Discard(args)
 			return nil
 		},
@@ -274,6 +277,22 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 	return methods
 }
 
+// get is m:get(k).
+func (s *interpreter) get(f *lua.Frame, number int, k lua.Value) lua.Value {
+	key := s.keyOf(f, k)
+	val, _ := s.Get(number, key)
+	return s.stored(f, s.current(f, number, script.Text(key), val))
+}
+
+// set is m:set(k, v).
+func (s *interpreter) set(f *lua.Frame, number int, k, v lua.Value) {
+	if key := s.keyOf(f, k); v.IsNil() {
+		s.write(f, number, key, nil)
+	} else {
+		s.replace(f, number, key, s.encoded(f, v))
+	}
+}
+
 // setAll is m:set_all(items): it stores all items of a table.
 func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 	number, items := s.self(f, args), lua.Arg(args, 1).Table()
@@ -286,8 +305,7 @@ func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.mayWrite(f)
 	f.Charge(items.Places()/8, 0)
 	for k, v := range items.All {
-		s.key = s.appendKey(f, append(s.key[:0], s.row...), k)
-		s.replace(f, number, s.key, s.encoded(f, v))
+		s.replace(f, number, s.keyOf(f, k), s.encoded(f, v))
 	}
 	return nil
 }

@@ -33,6 +33,8 @@ type interpreter struct {
 	strict     map[lua.Value]bool // the functions that were passed to strict
 	maps       *lua.Class         // the class of state.map
 	values     *lua.Class         // the class of state.value
+	declared   []*lua.Object      // by collection
+	isGeneral  bool               // encoding and decoding take no direct path; for tests
 	null       lua.Value          // json.null
 	args       []lua.Value        // the arguments of the call
 	within     *within            // the map of the current method, if a row owns it
@@ -149,7 +151,7 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 		return core.Result{Value: s.Nothing}
 	}
 	t := v.Table()
-	if t != nil && t == s.constant.table && s.takeIfLeft(s.constant.price) {
+	if t != nil && t == s.constant.table && s.vm.TakeIfLeft(s.constant.steps, s.constant.bytes) {
 		return s.constant.result
 	}
 	before := s.vm.Used()
@@ -166,9 +168,9 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})
 	} else if t != nil && t.IsFrozen() && s.Losses == nil && len(encoded) <= maxConstant {
-		price := s.vm.Used()
-		price.Steps, price.Bytes = price.Steps-before.Steps, price.Bytes-before.Bytes
-		s.constant = constant{t, s.Result(encoded), price}
+		after := s.vm.Used()
+		steps, bytes := int(after.Steps-before.Steps), int(after.Bytes-before.Bytes)
+		s.constant = constant{t, s.Result(encoded), steps, bytes}
 		return s.constant.result
 	}
 	return s.Result(encoded)
@@ -177,20 +179,13 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 // constant is the last result that was a read-only table, such as {ok = "OK"} of the machine redis.
 // Its encoding and the price of that never change.
 type constant struct {
-	table  *lua.Table
-	result core.Result
-	price  script.Usage
+	table        *lua.Table
+	result       core.Result
+	steps, bytes int
 }
 
 // maxConstant is the maximum length of an encoded constant.
 const maxConstant = 256
-
-// takeIfLeft charges a price, unless that would exceed a limit.
-func (s *interpreter) takeIfLeft(price script.Usage) bool {
-	used, most := s.vm.Used(), s.vm.Limits()
-	return used.Steps+price.Steps <= most.Steps && used.Bytes+price.Bytes <= most.Bytes &&
-		s.vm.Take(int(price.Steps), int(price.Bytes))
-}
 
 func (s *interpreter) Has(kind script.Kind) bool     { return !s.others[kind].IsNil() }
 func (s *interpreter) Seed(seed uint64, ok bool)     { s.vm.Seed(seed, ok) }

@@ -47,17 +47,15 @@ func (s *interpreter) encodeAt(f *lua.Frame, dst []byte, v lua.Value, depth int)
 	return dst, err
 }
 
-// sortSteps returns the price of sorting the fields of a table, and of copying their keys.
-func sortSteps(fields []field) int {
-	size := 0
-	for _, f := range fields {
-		if f.key.IsString() {
-			size += len(f.key.Text())
-		}
-	}
-	rounds := bits.Len(uint(len(fields)))
-	return len(fields)*max(0, rounds-3)/2 + size*(rounds+4)/512
+// sortSteps returns the price of sorting n fields of a table, and of copying their names, which
+// have so many bytes.
+func sortSteps(n, names int) int {
+	rounds := bits.Len(uint(n))
+	return n*max(0, rounds-3)/2 + names*(rounds+4)/512
 }
+
+// copySteps returns the price of encoding a string within a table.
+func copySteps(bytes int) int { return bytes / 128 }
 
 // chargeWrite charges for what a write keeps besides its value: the key, the item, and its entry in
 // the journal. Each further order keeps as much, and reads the old value to find the item. An

@@ -85,6 +85,7 @@ func (p Program) Load() (*script.Script, error) {
 	}
 	s.FindCompanions()
 	s.findLookups()
+	s.findAccessors()
 	if s.allow.IsNil() { // stores bypass the interpreter
 		s.findStores()
 	}

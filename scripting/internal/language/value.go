@@ -122,7 +122,7 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 			return nil, script.SizeError(s.maxSize())
 		}
 		if depth > 0 || len(v.Text()) > value.MaxSize/2 { // it may be copied needlessly
-			if err := s.spendMore(len(v.Text()) / 128); err != nil {
+			if err := s.spendMore(copySteps(len(v.Text()))); err != nil {
 				return nil, err
 			}
 		}
@@ -155,6 +155,9 @@ func (s *interpreter) encodeTable(dst []byte, t *lua.Table, depth int) (_ []byte
 	if depth >= value.MaxDepth {
 		return nil, fmt.Errorf("%w, or a table contains itself", script.ErrDepth)
 	}
+	if encoded, ok := s.encodeRecord(dst, t); ok {
+		return encoded, nil
+	}
 	if t.Meta() != nil {
 		return nil, &unstorable{what: "a table with a metatable"}
 	}
@@ -185,7 +188,11 @@ func (s *interpreter) encodeMap(dst []byte, t *lua.Table, n, depth int) (_ []byt
 		return nil, err
 	}
 	fields := slices.Grow(make([]field, 0, 8), n) // on the stack if they are few
+	names := 0
 	for k, v := range t.All {
+		if k.IsString() {
+			names += len(k.Text())
+		}
 		if !k.IsString() || len(k.Text()) > value.MaxKey {
 			if _, err := tokenOf(k); err != nil {
 				return nil, err
@@ -193,7 +200,7 @@ func (s *interpreter) encodeMap(dst []byte, t *lua.Table, n, depth int) (_ []byt
 		}
 		fields = append(fields, field{k, v})
 	}
-	if err := s.spendMore(sortSteps(fields)); err != nil {
+	if err := s.spendMore(sortSteps(n, names)); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(fields, field.compare)
