@@ -70,9 +70,9 @@ func (s *callSite) callMethod(f *Frame, self Value) Value {
 	return f.call(fn, s.at, 1+len(s.args), s.location)
 }
 
-// record is a compiled constructor of a few fields with different short names, such as {a = x}. No
-// key needs a search.
-type record struct {
+// namedFields is a compiled constructor of a few fields with different short names, such as
+// {a = x}. No key needs a search.
+type namedFields struct {
 	fields   []namedField
 	location *location
 }
@@ -82,8 +82,8 @@ type namedField struct {
 	value node
 }
 
-// add adds a field of a constructor, unless a record cannot have it.
-func (r *record) add(key, value node) {
+// add adds a field of a constructor, if it is such a field.
+func (r *namedFields) add(key, value node) {
 	isSame := func(f namedField) bool { return Equal(f.name, key.value) }
 	if key.known && key.value.IsString() && !isLong(key.value) && len(r.fields) < maxLinear &&
 		!slices.ContainsFunc(r.fields, isSame) {
@@ -92,12 +92,12 @@ func (r *record) add(key, value node) {
 }
 
 // isAllOf reports whether add has accepted every field of a constructor.
-func (r *record) isAllOf(e *ast.TableExpr) bool {
+func (r *namedFields) isAllOf(e *ast.TableExpr) bool {
 	return len(r.fields) > 0 && len(r.fields) == len(e.Fields)
 }
 
 // make creates the table.
-func (r *record) make(f *Frame) Value {
+func (r *namedFields) make(f *Frame) Value {
 	f.line = r.location.line
 	made := f.NewTable(0, len(r.fields))
 	for i := range r.fields {
@@ -122,12 +122,8 @@ func (t *Table) Entries() int {
 // Entry returns entry i, from 0. The value of a removed key is nil.
 func (t *Table) Entry(i int) (k, v Value) { return t.entries[i].key, t.entries[i].value }
 
-// TakeIfLeft charges steps and bytes, unless Take would have more to do than that: report a limit,
-// or ask whether the call is abandoned.
+// TakeIfLeft is Take, but charges nothing if that would exceed a limit.
 func (vm *VM) TakeIfLeft(steps, bytes int) bool {
-	if vm.steps < int64(steps) || vm.memory < int64(bytes) || vm.exceeded != "" {
-		return false
-	}
-	vm.steps, vm.memory = vm.steps-int64(steps), vm.memory-int64(bytes)
-	return true
+	return vm.steps+vm.reserve >= int64(steps) && vm.memory >= int64(bytes) && vm.exceeded == "" &&
+		vm.Take(steps, bytes)
 }

@@ -218,7 +218,7 @@ type field struct{ key, value expr }
 func (c *compiler) table(e *ast.TableExpr) node {
 	at := c.f.top
 	t := constructor{location: c.locationOf(e.Line())}
-	r := record{location: t.location}
+	r := namedFields{location: t.location}
 	for i, f := range e.Fields {
 		if f.Key != nil {
 			k, v := c.expr(f.Key), c.expr(f.Value)

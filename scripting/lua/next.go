@@ -96,11 +96,7 @@ func List(list []Value) *Table { return &Table{list: list} }
 // Map returns a table with capacity for a number of keys. It charges nothing.
 func Map(keys int) *Table {
 	t := &Table{}
-	if keys > maxLinear {
-		t.entries, t.slots = make([]entry, 0, keys), make([]int32, slotsFor(keys))
-	} else if keys > 0 {
-		t.entries = make([]entry, 0, keys)
-	}
+	t.Reserve(keys)
 	return t
 }
 

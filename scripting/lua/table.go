@@ -21,6 +21,8 @@ type Table struct {
 	meta    *Table
 	frozen  bool
 	tag     Tag
+
+	deferred bool // it is a Deferred that has not been filled
 }
 
 // entry is a key with its value. A removed key keeps its entry, with the value nil, until entries
@@ -159,16 +161,17 @@ func (t *Table) set(f *Frame, k, v Value) {
 // push appends a value to the list.
 func (t *Table) push(f *Frame, v Value) {
 	if n := len(t.list); n == cap(t.list) {
-		t.growList(f, max(4, 2*n))
+		t.growList(f, grown(n))
 	}
 	t.list = append(t.list, v)
 }
 
+// grown returns the next capacity of a list.
+func grown(room int) int { return max(4, 2*room) }
+
 func (t *Table) growList(f *Frame, room int) {
 	f.chargeBytes(int64(room) * valueBytes)
-	grown := make([]Value, len(t.list), room)
-	copy(grown, t.list)
-	t.list = grown
+	t.list = append(make([]Value, 0, room), t.list...)
 }
 
 // trim removes nils from the end of the list.

@@ -163,10 +163,13 @@ func (v Value) Float() float64 { return math.Float64frombits(^v.n) }
 // Text returns the string of v, which must be a string.
 func (v Value) Text() string { return unsafe.String((*byte)(v.p), int(v.n&lengths)) }
 
-// Table returns the table of v, or nil for other kinds.
+// Table returns the table of v, or nil for other kinds. It fills a Deferred.
 func (v Value) Table() *Table {
 	if v.n != tagTable {
 		return nil
+	}
+	if (*Table)(v.p).deferred {
+		fill(v.p)
 	}
 	return (*Table)(v.p)
 }

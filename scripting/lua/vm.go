@@ -177,8 +177,10 @@ func (f *Frame) chargeBytes(bytes int64) {
 	if f.vm.memory -= bytes; f.vm.memory < 0 {
 		f.exhaust()
 	}
-	f.surcharge(int((bytes + allocBytes/2) / allocBytes))
+	f.surcharge(allocSteps(bytes))
 }
+
+func allocSteps(bytes int64) int { return int((bytes + allocBytes/2) / allocBytes) }
 
 // Charge charges steps and bytes for work that a host function is about to do.
 func (f *Frame) Charge(steps, bytes int) {

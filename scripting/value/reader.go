@@ -109,8 +109,8 @@ func (r *Reader) Text() (b []byte, ok bool) {
 	return rest[head:n:n], true
 }
 
-// Number reads the next token if it is a number of one byte, an unsigned integer of four or eight,
-// or a float of eight; otherwise it reads nothing. Like Text, it is a fast path for common tokens.
+// Number reads the next token if it is a number of one byte, an unsigned integer, or a float of
+// eight bytes; otherwise it reads nothing. Like Text, it is a fast path for common tokens.
 func (r *Reader) Number() (x float64, ok bool) {
 	rest := r.src[r.pos:]
 	if len(rest) == 0 {
@@ -120,11 +120,17 @@ func (r *Reader) Number() (x float64, ok bool) {
 		r.pos++
 		return float64(int8(tag)), true
 	}
-	if rest[0] == msgpack.CodeUint8+2 && len(rest) >= 5 {
+	switch tag := rest[0]; {
+	case tag == msgpack.CodeUint8+2 && len(rest) >= 5:
 		r.pos += 5
 		return float64(binary.BigEndian.Uint32(rest[1:])), true
-	}
-	if len(rest) < 9 {
+	case tag == msgpack.CodeUint8+1 && len(rest) >= 3:
+		r.pos += 3
+		return float64(binary.BigEndian.Uint16(rest[1:])), true
+	case tag == msgpack.CodeUint8 && len(rest) >= 2:
+		r.pos += 2
+		return float64(rest[1]), true
+	case len(rest) < 9:
 		return 0, false
 	}
 	switch n := binary.BigEndian.Uint64(rest[1:]); rest[0] {

@@ -163,7 +163,7 @@ func checkNumber(t *testing.T, src []byte) {
 	got, ok := fast.Number()
 	want, err := r.Next()
 	usual := err == nil && want.Kind == Number && want.Number == want.Number &&
-		(r.Pos() == 1 || src[0] == msgpack.CodeFloat64 || src[0] == msgpack.CodeUint8+3)
+		(r.Pos() == 1 || src[0] == msgpack.CodeFloat64 || src[0]&^3 == msgpack.CodeUint8)
 	if ok != usual {
 		t.Fatalf("%x: Number is %v, want %v", src, ok, usual)
 	}
@@ -174,7 +174,7 @@ func checkNumber(t *testing.T, src []byte) {
 
 func TestNumberReadsWhatNextReads(t *testing.T) {
 	for _, x := range []float64{0, 1, 127, 128, -1, -32, -33, 1 << 32, 1 << 53, -(1 << 53), 0.5,
-		math.Inf(-1), math.NaN()} {
+		256, 1 << 16, math.Inf(-1), math.NaN()} {
 		src := AppendNumber(nil, x)
 		checkNumber(t, src)
 		checkNumber(t, src[:len(src)-1])

@@ -171,14 +171,30 @@ func (s *interpreter) stored(f *lua.Frame, val string) lua.Value {
 	if val == "" {
 		return lua.Value{}
 	}
-	f.Charge(2+len(val)/32, 16)
+	f.Charge(storedSteps(val), storedBytes)
 	r := value.NewReader(script.Raw(val))
+	if x, ok := r.Number(); ok {
+		return lua.Number(x)
+	}
+	if isMap(val) {
+		if row, ok := s.deferRow(val); ok {
+			return row
+		}
+	}
 	v, err := s.decode(&r, 0)
 	if err != nil {
 		s.raise(f, "", err)
 	}
 	return v
 }
+
+// The prices of reading a row, excluding the tables in its value.
+const (
+	storedBytes = 16
+	rowSteps    = 4 // for a list of rows
+)
+
+func storedSteps(val string) int { return 2 + len(val)/32 }
 
 // write stores a value, or deletes the row if it is empty.
 func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
@@ -351,12 +367,12 @@ func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.
 	lo, hi := s.span(f, args)
 	limit := f.IntArg(args, 3, math.MaxInt32)
 	s.surcharge(f, seekSteps, 0)
-	all := f.NewTable(0, 0)
+	all := s.newRowList(f, values)
 	for limit > 0 {
 		page := s.View.Page(s.page[:0], number, lo, hi, min(limit, script.PageSize))
 		s.page = page
 		for _, p := range page {
-			s.appendRow(f, all, number, p, values)
+			all.add(f, number, p)
 		}
 		if len(page) < min(limit, script.PageSize) {
 			break
@@ -364,14 +380,14 @@ func (s *interpreter) listed(f *lua.Frame, args []lua.Value, values bool) []lua.
 		limit -= len(page)
 		lo = page[len(page)-1].Key + "\x00"
 	}
-	return f.Give(lua.FromTable(all))
+	return f.Give(all.value())
 }
 
 // appendRow appends the key of a pair to a list, or {key, value}.
 func (s *interpreter) appendRow(
 	f *lua.Frame, all *lua.Table, number int, p state.Pair, value bool,
 ) {
-	f.Charge(4, len(p.Key))
+	f.Charge(rowSteps, len(p.Key))
 	item := keyValue(p.Key)
 	if value {
 		pair := f.NewTable(2, 0)

@@ -155,21 +155,21 @@ func (s *interpreter) appendField(f *lua.Frame, dst []byte, v lua.Value, what st
 
 // listPage is m:page{...}: it returns what range does, and a cursor if the limit has left rows out.
 func (s *interpreter) listPage(f *lua.Frame, args []lua.Value) []lua.Value {
-	all := f.NewTable(0, 0)
+	all := s.newRowList(f, true)
 	c := s.choose(f, args, "page")
 	if c.n == 0 && c.more {
 		f.Raisef("page: limit must be an integer from 1 on, not 0")
 	}
 	var last state.Pair
 	s.each(f, c, func(p state.Pair) bool {
-		s.appendRow(f, all, c.order.Number, p, true)
+		all.add(f, c.order.Number, p)
 		last = p
 		return true
 	})
 	if !c.more {
-		return f.Give(lua.FromTable(all), lua.Value{})
+		return f.Give(all.value(), lua.Value{})
 	}
-	return f.Give(lua.FromTable(all), lua.String(s.cursorOf(f, c, last)))
+	return f.Give(all.value(), lua.String(s.cursorOf(f, c, last)))
 }
 
 // A cursor is a key of an order without the prefix of the owner, in unpadded base64url:

@@ -35,6 +35,7 @@ type interpreter struct {
 	values     *lua.Class         // the class of state.value
 	declared   []*lua.Object      // by collection
 	isGeneral  bool               // encoding and decoding take no direct path; for tests
+	isPaid     bool               // decode charges nothing, because deferring the value has
 	null       lua.Value          // json.null
 	args       []lua.Value        // the arguments of the call
 	within     *within            // the map of the current method, if a row owns it
@@ -150,8 +151,7 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}
-	t := v.Table()
-	if t != nil && t == s.constant.table && s.vm.TakeIfLeft(s.constant.steps, s.constant.bytes) {
+	if v == s.constant.table && s.vm.TakeIfLeft(s.constant.steps, s.constant.bytes) {
 		return s.constant.result
 	}
 	before := s.vm.Used()
@@ -167,10 +167,10 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 	}
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: strings.Clone(name), Into: "result"})
-	} else if t != nil && t.IsFrozen() && s.Losses == nil && len(encoded) <= maxConstant {
+	} else if isFrozen(v) && s.Losses == nil && len(encoded) <= maxConstant {
 		after := s.vm.Used()
 		steps, bytes := int(after.Steps-before.Steps), int(after.Bytes-before.Bytes)
-		s.constant = constant{t, s.Result(encoded), steps, bytes}
+		s.constant = constant{v, s.Result(encoded), steps, bytes}
 		return s.constant.result
 	}
 	return s.Result(encoded)
@@ -179,9 +179,14 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 // constant is the last result that was a read-only table, such as {ok = "OK"} of the machine redis.
 // Its encoding and the price of that never change.
 type constant struct {
-	table        *lua.Table
+	table        lua.Value
 	result       core.Result
 	steps, bytes int
+}
+
+// isFrozen reports whether v is a read-only table, without filling a deferred one.
+func isFrozen(v lua.Value) bool {
+	return v.Kind() == lua.KindTable && v.Source() == nil && v.Table().IsFrozen()
 }
 
 // maxConstant is the maximum length of an encoded constant.

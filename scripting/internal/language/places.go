@@ -162,13 +162,13 @@ func (s *interpreter) listedChoice(f *lua.Frame, args []lua.Value, values bool) 
 	if values {
 		method = "range"
 	}
-	all := f.NewTable(0, 0)
+	all := s.newRowList(f, values)
 	c := s.choose(f, args, method)
 	s.each(f, c, func(p state.Pair) bool {
-		s.appendRow(f, all, c.order.Number, p, values)
+		all.add(f, c.order.Number, p)
 		return true
 	})
-	return f.Give(lua.FromTable(all))
+	return f.Give(all.value())
 }
 
 // count is m:count{...}: it returns the number of rows in the range.

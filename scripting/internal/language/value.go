@@ -49,7 +49,7 @@ func (s *interpreter) decode(r *value.Reader, depth int) (lua.Value, error) {
 }
 
 func (s *interpreter) spend(steps, bytes int) error {
-	if s.vm.Take(steps, bytes) {
+	if s.isPaid || s.vm.Take(steps, bytes) {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", script.ErrLimit, s.vm.Spent())
@@ -76,36 +76,59 @@ func (s *interpreter) decodeMap(r *value.Reader, n, depth int) (lua.Value, error
 	if err := s.spend(s.MapSteps(n), script.TableCost+n*script.PairCost); err != nil {
 		return lua.Value{}, err
 	}
-	t, nils := lua.Map(n), lua.Map(0)
+	t := lua.Map(n)
 	if n == 0 && s.Rules.Additions {
 		t.SetTag(lua.ObjectTag)
 	}
+	return lua.FromTable(t), s.decodePairs(r, t, n, depth)
+}
+
+// decodePairs decodes n pairs into an empty table that has capacity for them.
+func (s *interpreter) decodePairs(r *value.Reader, t *lua.Table, n, depth int) error {
+	var nils *lua.Table // the keys whose values are nil
+	last, ascends := "", !s.isGeneral
 	for range n {
-		k, err := r.Next()
-		if err == nil {
-			err = value.CheckKey(k)
-		}
+		key, err := decodeKey(r)
 		if err != nil {
-			return lua.Value{}, err
-		}
-		key := lua.Bytes(k.Bytes)
-		if k.Kind == value.Number {
-			key = lua.Number(k.Number)
+			return err
 		}
 		v, err := s.decode(r, depth+1)
 		if err != nil {
-			return lua.Value{}, err
+			return err
 		}
-		if !t.Get(key).IsNil() || !nils.Get(key).IsNil() {
-			return lua.Value{}, fmt.Errorf("%w: a key comes twice", value.ErrInvalid)
-		}
-		if v.IsNil() {
+		ascends = ascends && key.IsString() && isLess(last, key.Text())
+		switch {
+		case !ascends && (!t.Get(key).IsNil() || nils != nil && !nils.Get(key).IsNil()):
+			return fmt.Errorf("%w: a key comes twice", value.ErrInvalid)
+		case v.IsNil():
+			if nils == nil {
+				nils = lua.Map(0)
+			}
 			s.vm.Fill(nils, key, lua.Bool(true))
-			continue
+		case ascends:
+			t.Add(key, v)
+		default:
+			s.vm.Fill(t, key, v)
 		}
-		s.vm.Fill(t, key, v)
+		if ascends {
+			last = key.Text()
+		}
 	}
-	return lua.FromTable(t), nil
+	return nil
+}
+
+func decodeKey(r *value.Reader) (lua.Value, error) {
+	if b, ok := r.Text(); ok {
+		return lua.Bytes(b), nil
+	}
+	k, err := r.Next()
+	if err != nil {
+		return lua.Value{}, err
+	}
+	if k.Kind == value.Number {
+		return lua.Number(k.Number), value.CheckKey(k)
+	}
+	return lua.Bytes(k.Bytes), value.CheckKey(k)
 }
 
 // encode appends the canonical encoding of a value of Lua, or returns why it has none.
@@ -128,6 +151,9 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 		}
 		dst, s.copied = value.AppendString(dst, v.Text()), s.copied+len(v.Text())
 	case lua.KindTable:
+		if encoded, ok := s.encodeUntouched(dst, v, depth); ok {
+			return encoded, nil
+		}
 		if dst, err = s.encodeTable(dst, v.Table(), depth); err != nil {
 			return nil, err
 		}
