@@ -4,7 +4,8 @@
 //	Go value -> inspect -> library -> normalize -> canonical value
 //	value    -> fit     -> library -> toUTC     -> Go value
 //
-// The state of a machine takes the same way without the limits of a value; see State.
+// A result of a common type skips the last line: see direct, which gives the same value in one
+// pass. The state of a machine takes both ways without the limits of a value; see State.
 //
 // Read next: scripting/value/govalue for the rules as users see them.
 package gocodec
@@ -53,16 +54,20 @@ func encode(dst []byte, v reflect.Value, n normalizer) ([]byte, error) {
 // for the zero value of any type. The name in a json tag is a second name of a field. It is an
 // error if tables with keys are decoded into a struct type, and none of them names a field.
 func DecodeResult(src []byte, t reflect.Type) (reflect.Value, error) {
-	return decodeValue(src, t, false)
+	if v, ok := decodeDirect(src, t); ok {
+		return v, nil
+	}
+	return decodeFitted(src, t, false)
 }
 
 // DecodeArgument is DecodeResult that ignores json tags, and refuses unknown fields and nil for a
 // type without nil. The outcome depends only on src and t, and must be the same in all releases.
 func DecodeArgument(src []byte, t reflect.Type) (reflect.Value, error) {
-	return decodeValue(src, t, true)
+	return decodeFitted(src, t, true)
 }
 
-func decodeValue(src []byte, t reflect.Type, isStrict bool) (reflect.Value, error) {
+// decodeFitted has the library decode src, after a fitter has checked and rewritten it.
+func decodeFitted(src []byte, t reflect.Type, isStrict bool) (reflect.Value, error) {
 	f := fitter{isStrict: isStrict}
 	fitted, err := f.run(src, t)
 	if err == nil && f.hasUnfilled() { // find its path

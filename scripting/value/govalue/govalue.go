@@ -14,6 +14,9 @@
 // without a field are skipped, unless one differs from a missing field only in case, or no table of
 // the value names any field of the type. In decoding, the name in a json tag is a second name.
 //
+// Decode reads most results in one pass. It leaves a result to the library, which takes several
+// times as long, if it meets a custom decoder, an array type or a struct with an embedded field.
+//
 // A custom decoder reads the canonical form, without these conversions. Extension types other than
 // time are refused.
 package govalue
