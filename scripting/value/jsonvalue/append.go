@@ -43,6 +43,11 @@ func (w *writer) value(dst []byte, depth int) ([]byte, error) {
 	if text, ok := w.r.Text(); ok {
 		return appendText(dst, text), nil
 	}
+	if depth <= value.MaxAnswerDepth {
+		if x, ok := w.r.Number(); ok {
+			return appendNumber(dst, x), nil
+		}
+	}
 	t, err := w.r.Next()
 	if err != nil {
 		return dst, err
@@ -90,27 +95,43 @@ func (w *writer) table(dst []byte, n, depth int) (_ []byte, err error) {
 	}
 	dst = append(dst, '{')
 	for i := range n {
-		key, err := w.r.Next()
-		if err != nil {
-			return dst, err
-		}
-		if !isText(key) {
-			return dst, errKey
-		}
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if len(key.Bytes) > 0 && key.Bytes[0] == '@' {
-			dst = append(dst, `"@`...)
-			dst = append(appendEscaped(dst, key.Bytes), '"', ':')
-		} else {
-			dst = append(appendQuoted(dst, key.Bytes), ':')
+		if dst, err = w.key(dst); err != nil {
+			return dst, err
 		}
 		if dst, err = w.value(dst, depth+1); err != nil {
 			return dst, err
 		}
 	}
 	return append(dst, '}'), nil
+}
+
+// key writes a key of an object, and its colon.
+func (w *writer) key(dst []byte) ([]byte, error) {
+	key, ok := w.r.Text()
+	if !ok {
+		t, err := w.r.Next()
+		if err != nil {
+			return dst, err
+		}
+		if key = t.Bytes; t.Kind != value.String {
+			return dst, errKey
+		}
+	}
+	if dst = append(dst, '"'); len(key) > 0 && key[0] == '@' {
+		dst = append(dst, '@')
+	}
+	switch {
+	case isPlain(key):
+		dst = append(dst, key...)
+	case utf8.Valid(key):
+		dst = appendEscaped(dst, key)
+	default:
+		return dst, errKey
+	}
+	return append(dst, '"', ':'), nil
 }
 
 // textKeys reports whether all keys of a table can be keys of an object. r is a copy, which it may
@@ -180,7 +201,20 @@ func appendNumber(dst []byte, f float64) []byte {
 	return strconv.AppendFloat(dst, f, 'f', -1, 64)
 }
 
+// isPlain reports whether s is ASCII that needs no escapes.
+func isPlain(s []byte) bool {
+	for _, c := range s {
+		if c-' ' >= utf8.RuneSelf-' ' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
+}
+
 func appendText(dst, s []byte) []byte {
+	if isPlain(s) {
+		return append(append(append(dst, '"'), s...), '"')
+	}
 	if !utf8.Valid(s) {
 		dst = append(dst, `{"@bytes":"`...)
 		return append(base64.StdEncoding.AppendEncode(dst, s), `"}`...)

@@ -336,3 +336,20 @@ func BenchmarkAppend(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkPage writes 20 rows as the HTTP API does: it asks for their size first.
+func BenchmarkPage(b *testing.B) {
+	var rows []string
+	for i := range 20 {
+		rows = append(rows, fmt.Sprintf(`{"key":%d,"value":{"customer":"account123","placed":%[1]d,`+
+			`"state":"open","item":"tea","count":1}}`, 100_000+997*i))
+	}
+	page, err := Parse(nil, []byte("["+strings.Join(rows, ",")+"]"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		_, _ = Append(make([]byte, 0, Size(page)), page)
+	}
+}

@@ -46,7 +46,15 @@ func (p *parser) checkRoom(dst []byte, n int) error {
 // Size returns an upper bound of the bytes that Append appends for src. It allocates nothing.
 func Size(src []byte) (size int) {
 	for r := value.NewReader(src); r.More(); {
+		if text, ok := r.Text(); ok {
+			size += textSize(text)
+			continue
+		}
 		start := r.Pos()
+		if _, ok := r.Number(); ok {
+			size += scalarSize(r.Pos() - start)
+			continue
+		}
 		t, err := r.Next()
 		switch {
 		case err != nil:
@@ -56,18 +64,25 @@ func Size(src []byte) (size int) {
 		case t.Kind == value.Map:
 			size += len(`{"@map":[]},`) + t.Len*len("[],")
 		default:
-			size += 3 + 3*(r.Pos()-start) // from 1 byte for "false," to 9 for 25 characters
+			size += scalarSize(r.Pos() - start)
 		}
 	}
 	return size
 }
 
+// scalarSize bounds the JSON of a token of n bytes, with its separator: from 1 byte for "false," to
+// 9 for 25 characters.
+func scalarSize(n int) int { return 3 + 3*n }
+
 // textSize bounds the JSON of a string, with its separator and the second @ of a key.
 func textSize(s []byte) int {
+	size := len(`"@",`) + len(s)
+	if isPlain(s) {
+		return size
+	}
 	if !utf8.Valid(s) {
 		return len(`{"@bytes":""},`) + base64.StdEncoding.EncodedLen(len(s))
 	}
-	size := len(`"@",`) + len(s)
 	for _, c := range s {
 		if c < ' ' {
 			size += len(`u0000`)
