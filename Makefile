@@ -23,6 +23,7 @@ export GOFLAGS += -trimpath
 .PHONY: build test race differential arm64 sim sim-machines whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: crowd-users test-slow test-all race-compile
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
+.PHONY: compare-release compare-tarantool
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -218,13 +219,22 @@ api: ## compare the exported API with that of each released version: RELEASED=co
 bench: ## run the benchmarks of the packages
 	go test -run '^$$' -bench . -benchmem ./...
 
-compare: compare-table compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
+compare: compare-table compare-tarantool compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
 	cd examples/compare && go run . run -docs ../../docs/performance.md \
 		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
 
 compare-table: build ## its first table: logic, sessions, HTTP, Redis; five minutes; needs h2load, Redis
 	cd examples/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp)
+
+compare-tarantool: build ## its part on Tarantool; two minutes; needs h2load, tarantool
+	cd examples/compare && go run . tarantool -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+		-dir $(or $(DIR),/var/tmp)
+
+compare-release: RELEASE = $(lastword $(RELEASED))
+compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7
+	cd examples/compare && go run . release -rows '$(ROWS)' -pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) \
+		-before '$(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))'
 
 compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	cd examples/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \

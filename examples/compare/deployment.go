@@ -15,7 +15,8 @@ import (
 type deployment struct {
 	program, dir string
 	env          []string // of clients
-	leader       string   // its address for clients
+	apis         []string // the addresses of the nodes for clients
+	leader       string   // one of apis
 	gateway      string
 	processes    []*exec.Cmd
 }
@@ -49,7 +50,7 @@ func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*de
 	if err != nil {
 		return d, err
 	}
-	d.leader = apis[0]
+	d.apis, d.leader = apis, apis[0]
 	if err := await(func() bool { return d.runAll("client cluster transfer 1") == nil }); err != nil {
 		return d, err
 	}

@@ -93,8 +93,12 @@ func (a putAPI) send(dir, address string, isGRPC bool, d time.Duration) (int, er
 	if err := os.WriteFile(file, body, 0o600); err != nil {
 		return 0, err
 	}
-	args = append(args, "-d", file, "-c", strconv.Itoa(apiClients),
-		"-D", fmt.Sprint(d.Milliseconds(), "ms"))
+	return h2load(d, append(args, "-d", file)...)
+}
+
+// h2load runs that program for a time, and returns the number of requests. All must succeed.
+func h2load(d time.Duration, args ...string) (int, error) {
+	args = append(args, "-c", strconv.Itoa(apiClients), "-D", fmt.Sprint(d.Milliseconds(), "ms"))
 	ctx, cancel := context.WithTimeout(context.Background(), d+h2loadGrace)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "h2load", args...).CombinedOutput()

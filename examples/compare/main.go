@@ -1,14 +1,16 @@
 // Compare measures Tidelock and other Raft systems under the same load on the same machine, and
 // writes the results to docs/performance.md.
 //
-//	compare run      rates and latencies of all systems: about twenty minutes
-//	compare table    logic, sessions, HTTP and Redis beside their baselines: five minutes
-//	compare recover  failover, restarts and the cost of snapshots: about ten minutes
-//	compare apis     HTTP, gRPC and the gateway beside etcd; TLS and access control
-//	compare budget   processor time of a request in each process, by stage and by function
-//	compare shards   processor time of a write to one of many groups, beside dragonboat
-//	compare lap      one system, once; prints JSON
-//	compare node     one replica, for laps with separate processes
+//	compare run        rates and latencies of all systems: about twenty minutes
+//	compare table      logic, sessions, HTTP and Redis beside their baselines: five minutes
+//	compare release    two versions of Tidelock in pairs of laps: three minutes
+//	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
+//	compare recover    failover, restarts and the cost of snapshots: about ten minutes
+//	compare apis       HTTP, gRPC and the gateway beside etcd; TLS and access control
+//	compare budget     processor time of a request in each process, by stage and by function
+//	compare shards     processor time of a write to one of many groups, beside dragonboat
+//	compare lap        one system, once; prints JSON
+//	compare node       one replica, for laps with separate processes
 package main
 
 import (
@@ -40,7 +42,8 @@ const (
 )
 
 var errUsage = errors.New(
-	"compare run|table|recover|apis|budget|shards|lap|node [flags]; -h lists the flags of each")
+	"compare run|table|release|tarantool|recover|apis|budget|shards|lap|node [flags]; " +
+		"-h lists the flags of each")
 
 func command(words []string) error {
 	if len(words) == 0 {
@@ -56,6 +59,10 @@ func command(words []string) error {
 		return p.run()
 	case "table":
 		return compareTable(flags, words[1:])
+	case "release":
+		return compareRelease(flags, words[1:])
+	case "tarantool":
+		return compareTarantool(flags, words[1:])
 	case "recover":
 		r := recoveryFlags(flags)
 		if err := flags.Parse(words[1:]); err != nil {

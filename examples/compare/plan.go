@@ -42,10 +42,11 @@ func planFlags(f *flag.FlagSet) *plan {
 // contestant is a system in a layout.
 type contestant struct {
 	system.System
-	Layout string
-	Procs  int    // the best GOMAXPROCS
-	Absent string // the reason if it could not be measured
-	Laps   [][]load.Result
+	Layout  string
+	Program string // that runs its laps; empty: this one
+	Procs   int    // the best GOMAXPROCS
+	Absent  string // the reason if it could not be measured
+	Laps    [][]load.Result
 }
 
 // procsTried are the values of GOMAXPROCS to try, tried the workloads for that, and triedPart the
@@ -126,9 +127,9 @@ func (p *plan) measure(c *contestant, procs, only string, d time.Duration) (
 	if err != nil {
 		return nil, err
 	}
-	command := exec.Command(program, "lap", "-system", c.Name, "-layout", c.Layout, "-only", only,
-		"-procs", procs, "-dir", p.Dir, "-duration", d.String(), "-warm-up", p.WarmUp.String(),
-		"-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes))
+	command := exec.Command(cmp.Or(c.Program, program), "lap", "-system", c.Name, "-layout", c.Layout,
+		"-only", only, "-procs", procs, "-dir", p.Dir, "-duration", d.String(),
+		"-warm-up", p.WarmUp.String(), "-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes))
 	var said bytes.Buffer
 	command.Stderr = &said
 	out, err := command.Output()

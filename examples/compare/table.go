@@ -21,18 +21,16 @@ var tablePart = part{
 // withLogic is the workload of the headline.
 const withLogic = "with logic, 256 clients"
 
-// libraryRows are the workloads of the table that the libraries run, and the goals of their ratios.
-var libraryRows = []struct {
-	name, workload string
-	goal           float64
-}{
-	{"**" + withLogic + "**", withLogic, 1.4},
-	{"puts, 16 clients", "16 clients", 1.5},
-	{"puts, 64 clients", "64 clients", 1.5},
-	{"puts, 256 clients", "256 clients", 1.4},
-	{"puts, 1024 clients", "1024 clients", 1.4},
-	{"puts, 8 × 512 in flight", "8 × 512 in flight", 1.3},
-	{"queries of 20 keys, 256 clients", "queries of 20 keys, 256 clients", 1.5},
+// libraryRows are the workloads of the table that the libraries run.
+var libraryRows = []struct{ name, workload string }{
+	{"**" + withLogic + "**", withLogic},
+	{"puts, 16 clients", "16 clients"},
+	{"puts, 64 clients", "64 clients"},
+	{"puts, 256 clients", "256 clients"},
+	{"puts, 1024 clients", "1024 clients"},
+	{"puts, 8 × 512 in flight", "8 × 512 in flight"},
+	{"reads, 256 clients", "reads, 256 clients"},
+	{"queries of 20 keys, 256 clients", "queries of 20 keys, 256 clients"},
 }
 
 // baselines are the libraries that the table measures beside Tidelock.
@@ -55,31 +53,7 @@ type table struct {
 
 	libraries []*contestant // Tidelock is the first
 	pairs     []*pair
-}
-
-// ratioRow is a line of the table.
-type ratioRow struct {
-	name         string
-	ours, theirs figure
-	goal         float64
-}
-
-// figure has the rates of all laps.
-type figure struct {
-	name  string // of what has run; may be empty
-	rates []float64
-}
-
-func (f figure) median() float64 { return median(slices.Sorted(slices.Values(f.rates))) }
-
-// String returns the median in thousands, half the range of the laps, and the name.
-func (f figure) String() string {
-	spread := 50 * (slices.Max(f.rates) - slices.Min(f.rates)) / f.median()
-	text := fmt.Sprintf("%.1f ±%.0f%%", f.median()/1000, spread)
-	if f.name == "" {
-		return text
-	}
-	return text + ", " + f.name
+	servers   []int // the processes of the pairs
 }
 
 // compareTable is `compare table`.
@@ -158,7 +132,7 @@ func (c *contestant) byThreads(workload string) (all []figure) {
 			}
 			all = append(all, figure{name: name})
 		}
-		all[len(all)-1].rates = append(all[len(all)-1].rates, r.Rate)
+		all[len(all)-1].add(outcomeOf(r))
 	}
 	return all
 }
@@ -173,10 +147,11 @@ func (t *table) rows() (all []ratioRow) {
 		var others []figure
 		for _, c := range t.libraries[1:] {
 			best := fastest(c.byThreads(r.workload))
-			others = append(others, figure{c.Name + ", " + best.name, best.rates})
+			best.name = c.Name + ", " + best.name
+			others = append(others, best)
 		}
 		ours := fastest(t.libraries[0].byThreads(r.workload))
-		all = append(all, ratioRow{r.name, ours, fastest(others), r.goal})
+		all = append(all, ratioRow{r.name, ours, fastest(others)})
 	}
 	for _, p := range t.pairs {
 		all = append(all, p.ratioRow)
@@ -186,21 +161,14 @@ func (t *table) rows() (all []ratioRow) {
 
 func (t *table) text(took time.Duration) string {
 	var w strings.Builder
-	w.WriteString("\nThousands of requests a second ± half the range of the laps:\n\n" +
-		"| load | Tidelock | compared with | ratio | goal | met |\n|---|---|---|---|---|---|\n")
-	for _, r := range t.rows() {
-		ratio := r.ours.median() / r.theirs.median()
-		fmt.Fprintf(&w, "| %s | %v | %v | %.2f | %g | %s |\n", r.name, r.ours, r.theirs, ratio, r.goal,
-			yes(ratio >= r.goal))
-	}
+	w.WriteString("\n" + ratioTable("compared with", t.rows()))
 	var logic []string
 	for _, f := range t.libraries[0].byThreads(withLogic) {
 		logic = append(logic, f.String())
 	}
-	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\nMeasured %s in %v. %s. Medians of %d laps, "+
+	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\n%s. Medians of %d laps, "+
 		"in turn, of %v for a library; %d keys, values of %d bytes (`redis-benchmark`: 3).\n",
-		strings.Join(logic, "; "), time.Now().UTC().Format("2006-01-02 15:04 UTC"),
-		took.Round(time.Second), machine(t.Dir), t.Runs, t.Duration, t.Keys, t.Bytes)
+		strings.Join(logic, "; "), measuredIn(took, t.Dir), t.Runs, t.Duration, t.Keys, t.Bytes)
 	for _, c := range t.libraries {
 		if n, cause := c.errors(); n > 0 {
 			fmt.Fprintf(&w, "\n%d requests to %s failed, the first with: %s.\n", n, c.Name, cause)

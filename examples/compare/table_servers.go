@@ -11,16 +11,20 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
-// redisLoads are the rows of redis-benchmark. It takes a number of requests, not a time, so each
-// has a rate by which that is computed.
-var redisLoads = []struct {
+// redisLoad is a load of redis-benchmark. That takes a number of requests, not a time, so each has
+// a rate by which that is computed.
+type redisLoad struct {
 	command                     string
 	connections, pipeline, rate int
-}{
+}
+
+var redisLoads = []redisLoad{
 	{"SET", 50, 1, 20_000}, {"SET", 512, 1, 30_000},
 	{"SET", 50, 16, 120_000}, {"ZADD", 50, 16, 70_000},
 }
@@ -63,15 +67,16 @@ func (t *table) measureServers() (err error) {
 	server := http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	defer server.Close()
 	go func() { _ = server.Serve(empty) }() // ends with Close
+	t.servers = slices.Concat(kv.pids(), ours.pids(), theirs.pids())
 	t.addSessions(kv)
 	t.addHTTP(dir, kv.leader, empty.Addr().String())
 	t.addRedis(ours.leader, theirs.leader)
 	for range t.Runs {
 		for _, p := range t.pairs {
-			err := p.measure()
+			err := p.measure(t.servers)
 			if err != nil {
 				fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", p.name, err)
-				err = p.measure()
+				err = p.measure(t.servers)
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", p.name, err)
@@ -82,22 +87,23 @@ func (t *table) measureServers() (err error) {
 }
 
 // measure runs one lap.
-func (p *pair) measure() error {
-	ours, err := p.onOurs()
+func (p *pair) measure(servers []int) error {
+	ours, err := metered(servers, p.onOurs)
 	if err != nil {
 		return err
 	}
-	theirs, err := p.onTheirs()
+	theirs, err := metered(servers, p.onTheirs)
 	if err != nil {
 		return err
 	}
-	p.ours.rates, p.theirs.rates = append(p.ours.rates, ours), append(p.theirs.rates, theirs)
-	fmt.Fprintf(os.Stderr, "%-50s %9.0f/s beside %9.0f/s\n", p.name, ours, theirs)
+	p.ours.add(ours)
+	p.theirs.add(theirs)
+	fmt.Fprintf(os.Stderr, "%-50s %v beside %v\n", p.name, ours, theirs)
 	return nil
 }
 
-func (t *table) add(name, beside string, goal float64, ours, theirs func() (float64, error)) {
-	r := ratioRow{name: name, theirs: figure{name: beside}, goal: goal}
+func (t *table) add(name, beside string, ours, theirs func() (float64, error)) {
+	r := ratioRow{name: name, theirs: figure{name: beside}}
 	t.pairs = append(t.pairs, &pair{r, ours, theirs})
 }
 
@@ -111,14 +117,14 @@ func (t *table) addSessions(d *deployment) {
 			}
 		}
 		t.add(fmt.Sprintf("`tidelock bench` with sessions, %d clients", clients), "without sessions",
-			0.97, bench(""), bench("--no-session"))
+			bench(""), bench("--no-session"))
 	}
 }
 
 func (t *table) addHTTP(dir, ours, empty string) {
 	d := 2 * t.Duration
 	t.add(fmt.Sprintf("HTTP writes, %d connections", apiClients), "empty net/http handler, 1 thread",
-		0.55, func() (float64, error) {
+		func() (float64, error) {
 			n, err := tidelockPut.load(dir, ours, false, d)
 			return float64(n) / d.Seconds(), err
 		}, func() (float64, error) {
@@ -129,23 +135,22 @@ func (t *table) addHTTP(dir, ours, empty string) {
 
 func (t *table) addRedis(ours, theirs string) {
 	for _, l := range redisLoads {
-		requests := max(int(float64(l.rate)*(2*t.Duration).Seconds()), l.connections*l.pipeline)
 		on := func(address string) func() (float64, error) {
-			return func() (float64, error) {
-				return redisBenchmark(address, fmt.Sprintf("-r %d -t %s -c %d -P %d -n %d", t.Keys,
-					l.command, l.connections, l.pipeline, requests))
-			}
+			return func() (float64, error) { return l.run(address, t.Keys, 2*t.Duration) }
 		}
 		name := fmt.Sprintf("Redis `%s`, %d connections", l.command, l.connections)
 		if l.pipeline > 1 {
 			name += fmt.Sprintf(", `-P %d`", l.pipeline)
 		}
-		t.add(name, "Redis with two replicas", 0.8, on(ours), on(theirs))
+		t.add(name, "Redis with two replicas", on(ours), on(theirs))
 	}
 }
 
-// redisBenchmark returns the requests a second. The program fails if any gets an error.
-func redisBenchmark(address, flags string) (float64, error) {
+// run takes about d, and returns the requests a second. The program fails if any gets an error.
+func (l redisLoad) run(address string, keys int, d time.Duration) (float64, error) {
+	requests := max(int(float64(l.rate)*d.Seconds()), l.connections*l.pipeline)
+	flags := fmt.Sprintf("-r %d -t %s -c %d -P %d -n %d", keys, l.command, l.connections, l.pipeline,
+		requests)
 	host, port, _ := net.SplitHostPort(address)
 	args := append(strings.Fields(flags), "--csv", "-h", host, "-p", port)
 	out, err := exec.Command("redis-benchmark", args...).CombinedOutput()

@@ -14,8 +14,9 @@ func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {
 		for i := range one {
 			var lap []load.Result
 			for _, r := range libraryRows {
-				lap = append(lap, load.Result{Workload: r.workload, Procs: 2, Rate: 1000 * two[i]},
-					load.Result{Workload: r.workload, Procs: 1, Rate: 1000 * one[i]})
+				lap = append(lap,
+					load.Result{Workload: r.workload, Procs: 2, Rate: 1000 * two[i], CPU: 20},
+					load.Result{Workload: r.workload, Procs: 1, Rate: 1000 * one[i], CPU: 20})
 			}
 			c.Laps = append(c.Laps, lap)
 		}
@@ -29,8 +30,7 @@ func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {
 	text := all.text(0)
 	for _, want := range []string{
 		"256 clients** | 29.0 ±100%, 1 thread | " +
-			"20.0 ±10%, hashicorp/raft, 2 threads | 1.45 | 1.4 | yes |",
-		"| 1.45 | 1.5 | **no** |",
+			"20.0 ±10%, hashicorp/raft, 2 threads | 1.45 | 0.6 / 0.4 |",
 		"by threads: 29.0 ±100%, 1 thread; 20.0 ±198%, 2 threads.",
 	} {
 		if !strings.Contains(text, want) {
