@@ -12,7 +12,7 @@ const (
 	FeatureLevel1 FeatureLevel = 1 // version 0.1: votes belong to nodes; language 5
 	FeatureLevel2 FeatureLevel = 2 // version 0.2: votes belong to disks; language 6
 	FeatureLevel3 FeatureLevel = 3 // version 0.3: language 7
-	FeatureLevel4 FeatureLevel = 4 // version 0.4
+	FeatureLevel4 FeatureLevel = 4 // version 0.4: language 8
 
 	newestLevel = FeatureLevel4
 )
@@ -40,6 +40,8 @@ const (
 	LevelResize  = FeatureLevel4 // the directory may change the number of a machine's replicas
 
 	LevelShares = FeatureLevel4 // each user has a share of the replicated tables
+
+	LevelLanguage8 = FeatureLevel4 // scripts may run in version 8 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -20,9 +20,9 @@ import (
 //	-- loads: why              New takes the script, and it is not run
 //
 // A chunk that comes to something else in version 5 of the language says so as well, with "-- 5
-// want:" and so on; likewise from version 7 on, with "-- 7 want:". The texts may leave out parts as
-// " ... ". A chunk that is not a whole script (it has no line that begins with "return { ") is the
-// body of a command, with the maps kv and other to write to.
+// want:" and so on; likewise from version 7 or 8 on, with "-- 7 want:" or "-- 8 want:". The texts
+// may leave out parts as " ... ". A chunk that is not a whole script (it has no line that begins
+// with "return { ") is the body of a command, with the maps kv and other to write to.
 const (
 	wrapBefore = `local kv, other = state.map("kv"), state.map("other") ` +
 		`return {name = "chunk", version = 1, commands = {run = function(...) `
@@ -37,12 +37,15 @@ type chunk struct {
 	want         map[string]string // in version 6 of the language
 	old          map[string]string // in version 5, if that differs
 	since7       map[string]string // from version 7 on, if that differs
+	since8       map[string]string // from version 8 on, if that differs
 }
 
 // in returns the chunk with what is expected in a version of the language.
 func (c chunk) in(language uint32) chunk {
 	if c.language = language; language == OldestLanguage && len(c.old) > 0 {
 		c.want = c.old
+	} else if language >= 8 && len(c.since8) > 0 {
+		c.want = c.since8
 	} else if language >= 7 && len(c.since7) > 0 {
 		c.want = c.since7
 	}
@@ -50,7 +53,7 @@ func (c chunk) in(language uint32) chunk {
 }
 
 // languages are the versions of the language that tests run in.
-var languages = []uint32{OldestLanguage, Language, NewestLanguage}
+var languages = []uint32{OldestLanguage, Language, 7, NewestLanguage}
 
 func chunksOf(tb testing.TB, file string) (all []chunk) {
 	tb.Helper()
@@ -61,7 +64,7 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 	line := 1
 	for _, part := range strings.Split(string(b), "\n----\n") {
 		c := chunk{file: file, line: line, script: part, want: map[string]string{},
-			old: map[string]string{}, since7: map[string]string{}}
+			old: map[string]string{}, since7: map[string]string{}, since8: map[string]string{}}
 		for _, l := range strings.Split(part, "\n") {
 			c.whole = c.whole || strings.HasPrefix(l+" ", "return { ")
 			for _, kind := range []string{"want", "fails", "refused", "loads"} {
@@ -73,6 +76,9 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 				}
 				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 7 "+kind+": "); ok {
 					c.since7[kind] = rest
+				}
+				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 8 "+kind+": "); ok {
+					c.since8[kind] = rest
 				}
 			}
 		}

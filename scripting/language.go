@@ -14,7 +14,7 @@ import (
 // script was installed in, whatever programs its nodes have, so that all replicas agree.
 const (
 	OldestLanguage = sandbox.Version // 5: gopher-lua, as in release 0.1
-	NewestLanguage = 7               // package lua; what new clusters run
+	NewestLanguage = 8               // package lua; what new clusters run
 
 	// Language is version 6, for ever: programs pass it to New, whose logs do not name a version, so
 	// another value would make their replicas differ. New programs name a version by its number.

@@ -16,8 +16,11 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// recordedDir has a log that the released version 6 has run; its make.sh says how.
-const recordedDir = "testdata/language6/"
+// These directories have a log that a released version has run; their make.sh says how.
+const (
+	recorded6 = "testdata/language6/"
+	recorded7 = "testdata/language7/"
+)
 
 // ranCall is a line that tidelock run prints.
 type ranCall struct {
@@ -34,7 +37,7 @@ type ranFailure struct {
 }
 
 func recordedLines(t *testing.T, name string) []string {
-	text, err := os.ReadFile(recordedDir + name)
+	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +46,8 @@ func recordedLines(t *testing.T, name string) []string {
 
 // runRecorded runs the recorded calls as tidelock run does, and returns its lines. If flip is not
 // empty, it names a field of lua.Rules that gets the opposite value.
-func runRecorded(t *testing.T, version uint32, flip string) (lines []string) {
-	src := readSource(t, recordedDir+"switches.lua")
+func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines []string) {
+	src := readSource(t, dir+"switches.lua")
 	m := machineIn(t, src, version)
 	if flip != "" {
 		rules := lua.RulesOf(version)
@@ -58,7 +61,7 @@ func runRecorded(t *testing.T, version uint32, flip string) (lines []string) {
 			t.Fatal(err)
 		}
 	}
-	for i, call := range recordedLines(t, "calls.jsonl") {
+	for i, call := range recordedLines(t, dir+"calls.jsonl") {
 		r := apply(t, m, []core.Entry{{
 			Position: core.Position{Term: 1, Index: core.Index(i + 1)}, Kind: core.EntryCommand,
 			Time: int64(i) * 1e6, Data: encode(t, strings.Trim(call, `[]"`)),
@@ -79,14 +82,20 @@ func runRecorded(t *testing.T, version uint32, flip string) (lines []string) {
 }
 
 func TestVersion6RepeatsTheRecordedLog(t *testing.T) {
-	got, want := runRecorded(t, Language, ""), recordedLines(t, "results.jsonl")
+	wantRecorded(t, recorded6, Language)
+}
+
+func TestVersion7RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded7, 7) }
+
+func wantRecorded(t *testing.T, dir string, version uint32) {
+	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
 func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
-	got := runRecorded(t, 7, "")
+	got := runRecorded(t, recorded6, 7, "")
 	for i, want := range []string{
 		`{"1":true,"3":true,"7":true}`, `read-only`, `read-only`, `200000 steps`, `200000 steps`,
 		`stack overflow`, `200000 steps`, `["0x0000ff","16"]`, `,false]`, `no such order`,
@@ -99,7 +108,7 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 	if last := got[len(got)-1]; !strings.Contains(last, "a cursor that page has returned") {
 		t.Errorf("got %s for the option after", last)
 	}
-	m := machineIn(t, readSource(t, recordedDir+"switches.lua"), 7)
+	m := machineIn(t, readSource(t, recorded6+"switches.lua"), 7)
 	apply(t, m, []core.Entry{commandEntry(1, encode(t, "fill")), commandEntry(2, encode(t, "drop"))})
 	if _, due := m.NextTimer(); !due {
 		t.Error("no entry is due to free the rows")
@@ -108,7 +117,7 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 
 // TestNullInAMapIsRestored: version 6 has written such snapshots, and could not read them.
 func TestNullInAMapIsRestored(t *testing.T) {
-	m := machineIn(t, readSource(t, recordedDir+"switches.lua"), Language)
+	m := machineIn(t, readSource(t, recorded6+"switches.lua"), Language)
 	apply(t, m, []core.Entry{commandEntry(1, encode(t, "null"))})
 	before := m.Digest()
 	if err := m.Restore(bytes.NewReader(snapshotOf(t, m))); err != nil || m.Digest() != before {
@@ -116,13 +125,19 @@ func TestNullInAMapIsRestored(t *testing.T) {
 	}
 }
 
-// TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it.
+// TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it,
+// in the log of the version before the one that sets the switch.
 func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
-	for _, version := range []uint32{Language, NewestLanguage} {
-		plain := runRecorded(t, version, "")
-		for field := range reflect.TypeFor[lua.Rules]().Fields() {
-			if slices.Equal(runRecorded(t, version, field.Name), plain) {
-				t.Errorf("version %d gives the same lines with %s flipped", version, field.Name)
+	dirs := map[uint32]string{Language: recorded6, 7: recorded7}
+	for old := uint32(Language); old < NewestLanguage; old++ {
+		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))
+		for _, version := range []uint32{old, old + 1} {
+			plain := runRecorded(t, dirs[old], version, "")
+			for field := range reflect.TypeFor[lua.Rules]().Fields() {
+				differs := !before.FieldByIndex(field.Index).Equal(after.FieldByIndex(field.Index))
+				if differs && slices.Equal(runRecorded(t, dirs[old], version, field.Name), plain) {
+					t.Errorf("version %d gives the same lines with %s flipped", version, field.Name)
+				}
 			}
 		}
 	}

@@ -7,6 +7,7 @@ const (
 	featureLanguage5  feature = iota // a world began in this version of the language
 	featureLanguage6                 // likewise
 	featureLanguage7                 // likewise
+	featureLanguage8                 // likewise
 	featureValue                     // a state.value was written
 	featureOrdered                   // the orders by value and by field differed from that by key
 	featureScanned                   // a scan took several steps
@@ -44,7 +45,8 @@ const (
 )
 
 var featureNames = [features]string{
-	"language 5", "language 6", "language 7", "value written", "orders by value and field",
+	"language 5", "language 6", "language 7", "language 8",
+	"value written", "orders by value and field",
 	"scan in steps", "row expired", "changes and map within a row", "row renamed",
 	"command of a user", "forbidden by allow", "command with a key", "result of a key repeated",
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",

@@ -339,9 +339,11 @@ json = {}
 function json.encode(value) end
 
 --- Parses at most 8 MiB of JSON.
+--- An integer beyond 2^53 is an error; with `{ big = "string" }` it becomes its text.
 ---@param text string
+---@param options? { big: "string" }
 ---@return any
-function json.decode(text) end
+function json.decode(text, options) end
 
 --- Returns a table that encodes as `{}` while it is empty.
 ---@return table

@@ -57,11 +57,14 @@ type Rules struct {
 	// Additions defines the names, options and fields that version 7 adds, and lets messages name
 	// them. Otherwise they are absent, and messages keep their wording.
 	Additions bool
+
+	// Additions8 is Additions for version 8.
+	Additions8 bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
 func RulesOf(version uint32) Rules {
-	since7 := version >= 7
+	since7, since8 := version >= 7, version >= 8
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
@@ -77,6 +80,8 @@ func RulesOf(version uint32) Rules {
 		NullDeletes:      since7,
 		LargeValues:      since7,
 		Additions:        since7,
+
+		Additions8: since8,
 	}
 }
 

@@ -20,6 +20,17 @@ return t
 return json.decode("9007199254740993")
 -- fails: error: chunk.lua:1: json.decode: the number 9007199254740993 at byte 1 cannot be kept exactly
 ----
+return json.decode('[9007199254740993, -123456789012345678901, 9007199254740992, 9007199254740993.0, 1e17]', { big = "string" })
+-- fails: error: cannot be kept exactly
+-- 8 want: ["9007199254740993","-123456789012345678901",9007199254740992,9007199254740992,100000000000000000]
+----
+return json.decode("1", { big = true })
+-- want: 1
+-- 8 fails: error: json.decode: big must be "string", not boolean
+----
+return json.decode(("[x]"):gsub("x", "1"))
+-- want: [1]
+----
 return json.decode("1e999")
 -- fails: error: json.decode: the number 1e999
 ----

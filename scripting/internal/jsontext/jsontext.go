@@ -287,6 +287,23 @@ func (d *Scanner) Number() (float64, error) {
 	return f + 0, nil
 }
 
+// BigInteger reads an integer beyond 2^53, and returns its text. It reads nothing else.
+func (d *Scanner) BigInteger() (digits string, ok bool) {
+	after := *d
+	after.skip("-", 1)
+	if after.skip("123456789", 1) == 0 {
+		return "", false
+	}
+	after.skip("0123456789", maxNumber)
+	digits = d.Text[d.at:after.at]
+	n, _ := strconv.ParseInt(digits, 10, 64) // the nearest limit if it is out of range
+	if -value.MaxInteger <= n && n <= value.MaxInteger || after.skip(".eE", 1) > 0 {
+		return "", false
+	}
+	d.at = after.at
+	return digits, true
+}
+
 // skip skips at most n bytes of a set, and returns their number.
 func (d *Scanner) skip(set string, n int) (skipped int) {
 	for skipped < n && d.at < len(d.Text) && strings.IndexByte(set, d.Text[d.at]) >= 0 {

@@ -21,7 +21,7 @@ func (s *interpreter) defineFormats() {
 			r := value.NewReader(canonical)
 			return jsontext.Append(nil, &r)
 		}),
-		"decode": s.reads("json.decode", s.decodeJSON),
+		"decode": s.jsonDecode(),
 	})
 	s.vm.Fill(json, lua.String("null"), s.null)
 	if s.Rules.Additions {

@@ -3,6 +3,7 @@ package language
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
@@ -15,7 +16,36 @@ import (
 // decodeJSON converts JSON text to a value of Lua. An array becomes a table with the keys 1 to n,
 // in which null is json.null. Elsewhere null is nil, so an object has no field for it.
 func (s *interpreter) decodeJSON(source string) (lua.Value, error) {
-	d := &jsonReader{jsontext.Scanner{Text: source, Spend: s.spend}, s}
+	return s.readJSON(source, false)
+}
+
+// decodeJSONKeepingBig is decodeJSON, but an integer beyond 2^53 becomes its text.
+func (s *interpreter) decodeJSONKeepingBig(source string) (lua.Value, error) {
+	return s.readJSON(source, true)
+}
+
+// jsonDecode returns json.decode. A second argument that is no table is ignored, as in version 7,
+// since scripts pass all results of a function such as string.gsub.
+func (s *interpreter) jsonDecode() lua.Native {
+	const name = "json.decode"
+	exact, keeping := s.reads(name, s.decodeJSON), s.reads(name, s.decodeJSONKeepingBig)
+	return func(f *lua.Frame, args []lua.Value) []lua.Value {
+		if !s.Rules.Additions8 || lua.Arg(args, 1).Table() == nil {
+			return exact(f, args)
+		}
+		big := s.fields(f, name, args[1], "big").Field("big")
+		if big.IsNil() {
+			return exact(f, args)
+		}
+		if !big.IsString() || big.Text() != "string" {
+			f.Raisef(`%s: big must be "string", not %s`, name, shownValue(big))
+		}
+		return keeping(f, args)
+	}
+}
+
+func (s *interpreter) readJSON(source string, keepsBig bool) (lua.Value, error) {
+	d := &jsonReader{jsontext.Scanner{Text: source, Spend: s.spend}, s, keepsBig}
 	if !utf8.ValidString(source) {
 		return lua.Value{}, errors.New("the text is not UTF-8")
 	}
@@ -28,7 +58,8 @@ func (s *interpreter) decodeJSON(source string) (lua.Value, error) {
 
 type jsonReader struct {
 	jsontext.Scanner
-	s *interpreter
+	s        *interpreter
+	keepsBig bool // an integer beyond 2^53 becomes its text
 }
 
 func (d *jsonReader) value(depth int) (lua.Value, error) {
@@ -61,6 +92,11 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 		steps, _ := numeral.Steps(d.Rest())
 		if err := d.Spend(1+steps, 0); err != nil {
 			return lua.Value{}, err
+		}
+	}
+	if d.keepsBig {
+		if digits, ok := d.BigInteger(); ok { // a copy, or it would keep the whole text alive
+			return lua.String(strings.Clone(digits)), d.Spend(0, 16+len(digits))
 		}
 	}
 	n, err := d.Number()

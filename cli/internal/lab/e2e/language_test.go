@@ -127,3 +127,11 @@ func TestRecordedMistakesAreReplayed(t *testing.T) {
 	check(t, replay, exit.OK, text(t, recorded, "replayed")+"\n"+
 		`lost keys: index=5 switches.lua:58, row seen "holes": 7=true`)
 }
+
+// TestRecordedLogOfLanguage7IsReplayed is the same for the differences between versions 7 and 8.
+func TestRecordedLogOfLanguage7IsReplayed(t *testing.T) {
+	const recorded = "../../../../scripting/testdata/language7"
+	dir := unpack(t, recorded+"/node.tar.gz")
+	replay := programs.Start(t, dir, "tidelock", "log", "replay", "node")
+	check(t, replay, exit.OK, text(t, recorded, "replayed"))
+}
