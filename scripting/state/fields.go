@@ -85,11 +85,6 @@ func isUnfit(by, val string) bool {
 	return f == breaks
 }
 
-// noteUnfit records whether the new value of an item has a field without a rank.
-func (s *Space) noteUnfit(o *collection, key, val string) {
-	s.noteFault(o, unfitFault, key, isUnfit(o.by, val))
-}
-
 // noteDuplicates records whether several items have the ranks of an item, given its key in the
 // order and its own.
 func (s *Space) noteDuplicates(o *collection, entry []byte, key string) {

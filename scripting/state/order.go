@@ -151,7 +151,7 @@ func (s *Space) move(o *collection, at cell, old, val string) {
 		return
 	}
 	if !had || !has {
-		s.noteUnfit(o, s.key(at), val)
+		s.noteFault(o, unfitFault, s.key(at), !has && isUnfit(o.by, val))
 	}
 	if had {
 		s.noteDuplicates(o, was, s.key(at))

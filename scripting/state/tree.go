@@ -1,8 +1,8 @@
 package state
 
 import (
+	"bytes"
 	"slices"
-	"strings"
 )
 
 // tree is a B+-tree of items, sorted by key. It has the cells of items, not copies of their keys,
@@ -78,7 +78,8 @@ func (t *tree) find(n *node, key string) (at int, found bool) {
 	for lo < hi {
 		var room [rankRoom]byte
 		middle := int(uint(lo+hi) / 2)
-		switch c := strings.Compare(t.key(&room, n.items[middle]), key); {
+		// With strings.Compare, room would be on the heap.
+		switch c := bytes.Compare(raw(t.key(&room, n.items[middle])), raw(key)); {
 		case c < 0:
 			lo = middle + 1
 		case c > 0:

@@ -4,11 +4,15 @@ package value
 // returns its first token. Without such a key it reads the whole map and returns nil.
 func (r *Reader) Field(n int, name string) (Token, error) {
 	for range n {
-		key, err := r.Next()
-		if err != nil {
-			return Token{}, err
+		key, isString := r.Text()
+		if !isString {
+			t, err := r.Next()
+			if err != nil {
+				return Token{}, err
+			}
+			key, isString = t.Bytes, t.Kind == String
 		}
-		if key.Kind == String && string(key.Bytes) == name {
+		if isString && string(key) == name {
 			return r.Next()
 		}
 		if err := r.Skip(); err != nil {
@@ -21,6 +25,12 @@ func (r *Reader) Field(n int, name string) (Token, error) {
 // Skip reads a complete value, with its elements.
 func (r *Reader) Skip() error {
 	for left := 1; left > 0; left-- {
+		if _, ok := r.Text(); ok {
+			continue
+		}
+		if _, ok := r.Number(); ok {
+			continue
+		}
 		t, err := r.Next()
 		if err != nil {
 			return err
