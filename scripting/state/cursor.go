@@ -20,7 +20,7 @@ const (
 
 func (c *cursor) item() cell { s := &c.path[c.depth-1]; return s.n.items[s.i] }
 
-func (c *cursor) key() string { return c.t.space.key(c.item()) }
+func (c *cursor) key() string { return c.t.keyIn(c.item()) }
 
 func (c *cursor) push(n *node, i int) {
 	c.path[c.depth] = step{n, i}

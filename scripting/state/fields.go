@@ -125,7 +125,7 @@ func (s *Space) Fault(of Order) (keys []string) {
 	}
 	entry := cursor{t: &o.order}
 	for entry.seek(at.key()[len(duplicateFault):], forwards); len(keys) < 2; entry.move(forwards) {
-		keys = append(keys, s.key(cellOf(s.slab.text(s.item(entry.item()).val))))
+		keys = append(keys, s.key(s.entry(entry.item()).row))
 	}
 	return keys
 }

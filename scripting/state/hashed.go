@@ -2,8 +2,8 @@ package state
 
 // The order ByHash has no items of its own. The rank of a row follows from its key, so the tree of
 // that order has the items of the collection itself, as the tree by key has, and computes a rank
-// when its hints do not decide. A new row then costs the order one slot in a tree, instead of an
-// item, a value and an entry in an index besides.
+// when its hints do not decide. A new row then costs the order one slot in a tree, without an
+// entry.
 
 // rankRoom is the length up to which a key in an order is built on the stack.
 const rankRoom = 128
@@ -13,7 +13,7 @@ func (t *tree) key(room *[rankRoom]byte, at cell) string {
 	if t.hashed {
 		return text(hashRank(room[:0], t.space.key(at)))
 	}
-	return t.space.key(at)
+	return t.keyIn(at)
 }
 
 // moveHashed adds an item to an order ByHash, or removes it.

@@ -129,7 +129,7 @@ func fieldOf(val, name string) value.Token {
 }
 
 // move moves an item from the rank of its old value in an order to that of the new one. Either may
-// be empty. The value there is the cell of the item.
+// be empty.
 func (s *Space) move(o *collection, at cell, old, val string) {
 	if o.order.hashed {
 		s.moveHashed(o, at, old != "", val != "")
@@ -142,7 +142,7 @@ func (s *Space) move(o *collection, at cell, old, val string) {
 		return
 	}
 	if had {
-		s.setIn(o, &Sought{Key: was, hash: s.keyHash(was)}, nil)
+		s.leave(o, was)
 	}
 	if has {
 		s.enter(o, now, at)
@@ -160,11 +160,3 @@ func (s *Space) move(o *collection, at cell, old, val string) {
 		s.noteDuplicates(o, now, s.key(at))
 	}
 }
-
-func (s *Space) enter(o *collection, key []byte, at cell) {
-	val := binary.LittleEndian.AppendUint64(nil, uint64(at))
-	s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, val)
-}
-
-// cellOf decodes the item from a value in an order.
-func cellOf(val string) cell { return cell(binary.LittleEndian.Uint64(raw(val))) }

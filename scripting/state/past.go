@@ -3,7 +3,8 @@ package state
 import "unsafe"
 
 // stale is an item with versions from before an epoch. They are dropped when no view is older than
-// that. An item is queued at most once, and is not removed while it is queued.
+// that. An item is queued at most once, and is not removed while it is queued. It may also be
+// an entry that left its order in that epoch; see retire.
 type stale struct {
 	itemRef
 	epoch uint64
@@ -61,7 +62,10 @@ func (s *Space) sweep(steps int) {
 		if len(s.views) > 0 && s.views[0] < st.epoch {
 			break
 		}
-		s.stale.pop()
+		if s.stale.pop(); st.in.order.entries {
+			s.slab.free(st.at)
+			continue
+		}
 		it := s.item(st.at)
 		if s.prune(st.itemRef, it); it.past != 0 {
 			s.stale.push(stale{st.itemRef, s.epoch})

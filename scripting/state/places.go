@@ -18,7 +18,7 @@ type root struct {
 // were rolled back later; such a View must not be asked for ranks.
 func (v *View) tree(o Order) tree {
 	v.record(o.Number)
-	t := tree{space: v.s, hashed: o.By == ByHash}
+	t := tree{space: v.s, hashed: o.By == ByHash, entries: hasEntries(o.By)}
 	switch c := v.all[o.Number]; {
 	case o.By == "" && v.roots != nil:
 		t.root = v.roots[o.Number]
@@ -61,9 +61,8 @@ func (v *View) Slice(dst []Pair, o Order, rank, n int, back bool) []Pair {
 	c := cursor{t: &t}
 	for in := c.goTo(rank); in && n > 0; in = c.move(way) {
 		at := c.item()
-		if o.By != "" && !t.hashed {
-			entry, _ := v.s.versionAt(at, v.epoch)
-			at = cellOf(v.s.slab.text(entry))
+		if t.entries {
+			at = v.s.entry(at).row
 		}
 		dst = append(dst, Pair{v.s.key(at), v.s.shown(v.all[o.Number], at, v.epoch)})
 		n--
@@ -80,7 +79,7 @@ func (v *View) Least(number int) (n float64, ok bool) {
 	if t.root == nil {
 		return 0, false
 	}
-	return numberOf(v.s.key(t.root.items[0])), true
+	return numberOf(t.keyIn(t.root.items[0])), true
 }
 
 // rank returns the number of items with smaller keys, and whether an item has this key.

@@ -90,7 +90,8 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 		return o
 	}
 	o := s.newCollection("")
-	if o.by, o.order.hashed = by, by == ByHash; isIndex(by) {
+	o.by, o.order.hashed, o.order.entries = by, by == ByHash, hasEntries(by)
+	if isIndex(by) {
 		o.faults = s.newCollection("")
 		o.faults.by = by
 	}
@@ -116,7 +117,10 @@ func (s *Space) freeDropped(n int) {
 			s.dropped = slices.Delete(s.dropped, 0, 1)
 			continue
 		}
-		key := raw(s.key(o.order.root.items[0]))
-		s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, nil)
+		if key := raw(o.order.keyIn(o.order.root.items[0])); o.order.entries {
+			s.leave(o, key)
+		} else {
+			s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, nil)
+		}
 	}
 }

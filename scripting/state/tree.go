@@ -16,10 +16,11 @@ import (
 // each of its kids, and all items of a node are greater than those of the one before it; 5. size is
 // the number of items in the leaves below a node.
 type tree struct {
-	space  *Space
-	root   *node // nil: it is empty
-	kept   bool
-	hashed bool // it sorts by the ranks of ByHash; see tree.key
+	space   *Space
+	root    *node // nil: it is empty
+	kept    bool
+	hashed  bool // it sorts by the ranks of ByHash; see tree.key
+	entries bool // it has entries instead of items
 }
 
 // node is a leaf or, with kids, a branch.
@@ -29,6 +30,14 @@ type node struct {
 	size  int
 	epoch uint64 // the epoch in which it was created
 	hints
+}
+
+// keyIn returns the key that is stored in the cell of an item or entry.
+func (t *tree) keyIn(at cell) string {
+	if t.entries {
+		return t.space.entryKey(at)
+	}
+	return t.space.key(at)
 }
 
 // count returns the number of items.
@@ -102,7 +111,7 @@ func (t *tree) kidFor(n *node, key string) int {
 
 // set adds an item, whose key must be new.
 func (t *tree) set(at cell) {
-	t.raise(t.insert(t.grow(), t.space.key(at), at, true))
+	t.raise(t.insert(t.grow(), t.keyIn(at), at, true))
 }
 
 // load is set for an item greater than all others.
@@ -212,38 +221,41 @@ func (n *node) split(half int) *node {
 	return right
 }
 
-// delete removes the item of a key, which must exist.
-func (t *tree) delete(key string) {
+// delete removes and returns the item of a key, which must exist.
+func (t *tree) delete(key string) cell {
 	t.root = t.own(t.root)
-	t.remove(t.root, key)
+	at := t.remove(t.root, key)
 	for t.root != nil && len(t.root.items) < 2 {
 		switch {
 		case len(t.root.items) == 0:
 			t.root = nil
 		case t.root.kids == nil:
-			return
+			return at
 		default:
 			t.root = t.root.kids[0]
 		}
 	}
+	return at
 }
 
-func (t *tree) remove(n *node, key string) {
+func (t *tree) remove(n *node, key string) (at cell) {
 	n.size--
 	if n.kids == nil {
 		i, _ := t.find(n, key)
+		at = n.items[i]
 		n.drop(i)
-		return
+		return at
 	}
 	i := t.kidFor(n, key)
 	kid := t.kid(n, i)
-	if t.remove(kid, key); len(kid.items) == 0 {
+	if at = t.remove(kid, key); len(kid.items) == 0 {
 		n.drop(i)
 	} else {
 		t.refresh(n, i)
 	}
 	t.join(n, i)
 	t.join(n, i-1)
+	return at
 }
 
 // drop removes an item, and in a branch its kid.

@@ -201,7 +201,9 @@ func checkForgotten(t *testing.T, s *Space) {
 				t.Fatalf("%q still has a past", s.key(at))
 			}
 		}
-		cells += 2 * c.live // item and value
+		if cells += 2 * c.live; c.order.entries { // an item has a value
+			cells += c.order.count()
+		}
 	}
 	checkMemory(t, s, cells)
 }
@@ -216,7 +218,8 @@ func checkTrees(t *testing.T, s *Space) {
 				gone++
 			}
 		}
-		if c.order.count() != c.live && !c.order.hashed || c.gone.count() != gone {
+		isOrder := c.order.hashed || c.order.entries
+		if c.order.count() != c.live && !isOrder || c.gone.count() != gone {
 			t.Fatalf("%d in order, %d live, %d of %d gone", c.order.count(), c.live, gone, c.gone.count())
 		}
 		c.order.valid(t)
