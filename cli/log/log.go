@@ -29,6 +29,7 @@ type Options struct {
 		Options map[string]string
 	}
 	Query      string // for replay
+	Save       string // for replay: the backup file to write; empty: none
 	Collection string // for blame
 }
 
@@ -75,7 +76,7 @@ func New(env connect.Env) *cli.Command {
 				Flags: append(machine, connect.MachineFlag(), to, program.OutputFlag(), &cli.StringFlag{
 					Name:  "query",
 					Usage: "run this `QUERY` of the machine; its arguments follow DIR",
-				}),
+				}, &cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"}),
 				Action: action(env, 1, connect.Any, replay),
 			},
 			{
@@ -120,7 +121,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 		o := Options{
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
-			Args: c.Args().Slice(),
+			Args: c.Args().Slice(), Save: c.String("save"),
 		}
 		o.Machine.Name = c.String("machine")
 		if local {

@@ -27,7 +27,8 @@ type player struct {
 	from    core.SnapshotMeta // the snapshot before the first entry
 	to      core.Index
 
-	committed core.Index // the commit index known to the node
+	committed core.Index        // the commit index known to the node
+	at        core.SnapshotMeta // after play: the position, time and membership of the state
 }
 
 // newPlayer returns a player whose machine has the state of the snapshot, if that is not after
@@ -116,13 +117,17 @@ func (p *player) restore() error {
 // play applies the entries after the snapshot.
 func (p *player) play() error {
 	var results []core.Result
+	p.at.Position, p.at.Time, p.at.Membership = p.from.Position, p.from.Time, p.from.Membership
 	return each(p.history, p.from.Index+1, p.to, func(e *core.Entry) (err error) {
 		if e.Kind == core.EntryCommand || e.Kind == core.EntrySession {
 			clear(results)
 			results, err = p.machine.Apply(results[:0], []core.Entry{*e})
 		} else if e.Kind == core.EntryMembership {
-			err = p.machine.ApplyMembership(e)
+			if p.at.Membership, _, err = core.DecodeMembership(e.Data); err == nil {
+				err = p.machine.ApplyMembership(e)
+			}
 		}
+		p.at.Position, p.at.Time = e.Position, max(p.at.Time, e.Time)
 		if err != nil {
 			return fmt.Errorf("apply entry %v: %w", e.Position, err)
 		}
@@ -142,6 +147,9 @@ type played struct {
 }
 
 func replay(o Options, h history) error {
+	if err := checkSave(o); err != nil {
+		return err
+	}
 	p, err := newPlayer(o, h, true)
 	if err != nil {
 		return err
@@ -153,6 +161,11 @@ func replay(o Options, h history) error {
 	}
 	if err := p.play(); err != nil {
 		return err
+	}
+	if o.Save != "" {
+		if err := p.save(o); err != nil {
+			return fmt.Errorf("save the state: %w", err)
+		}
 	}
 	if o.Query != "" {
 		return p.ask(o)

@@ -1,0 +1,83 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// checkSave checks --save, before a replay that may take long.
+func checkSave(o Options) error {
+	if o.Save == "" {
+		return nil
+	}
+	if o.OnMachine == "" {
+		return exit.Usagef("--save needs --on-machine with a named machine; tidelock recover continues " +
+			"the default one from its log")
+	}
+	_, err := os.Lstat(o.Save)
+	switch {
+	case err == nil:
+		return exit.Usagef("--save: %s exists", o.Save)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	}
+	return err
+}
+
+// save writes the state after play to a backup file.
+func (p *player) save(o Options) error {
+	meta, err := p.describe(o)
+	if err != nil {
+		return err
+	}
+	state, err := p.machine.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer state.Release()
+	return files.Replace(o.Save, func(to io.Writer) error {
+		w, err := backup.NewWriter(to, meta)
+		if err != nil {
+			return err
+		}
+		if _, err := state.WriteTo(w); err != nil {
+			return err
+		}
+		return w.Close()
+	})
+}
+
+// describe returns the description of a backup of the state.
+func (p *player) describe(o Options) (backup.Meta, error) {
+	dir := p.history.(stopped) // replay reads no running node
+	listed, err := nodedir.ReadReplicas(vfs.OS(), o.Dir)
+	if err != nil {
+		return backup.Meta{}, err
+	}
+	isIt := func(r nodedir.Replica) bool { return r.Group == dir.group }
+	i := slices.IndexFunc(listed.Replicas, isIt)
+	if i < 0 || p.at.Index == 0 {
+		return backup.Meta{}, fmt.Errorf("%s has no entry of machine %s", o.Dir, o.OnMachine)
+	}
+	m := backup.Meta{
+		Cluster: core.ClusterIDOf(dir.Cluster), Node: dir.Node, Group: dir.group, Name: o.OnMachine,
+		Taken: time.Now().UnixNano(), History: listed.Replicas[i].History, Snapshot: p.at,
+	}
+	if named, ok := p.machine.Inner().(fmt.Stringer); ok {
+		m.Machine = named.String()
+		m.Machine = m.Machine[:min(len(m.Machine), backup.MaxNameBytes)]
+	}
+	return m, nil
+}
