@@ -55,6 +55,11 @@ type PeerStatus struct {
 	// even while another node leads. Zero: it is not, or it runs an earlier version.
 	GreetedMS int64 `json:"greeted_ms,omitempty"`
 
+	// Disk and Incarnation are those of the newest process of it that the node has accepted. Zero:
+	// there was none, or the node runs an earlier version.
+	Disk        DiskID `json:"disk,omitzero"`
+	Incarnation uint32 `json:"incarnation,omitzero"`
+
 	// Cause and Unresolved are those of the Trouble behind Error. Nodes up to 0.3 report neither.
 	Cause      string `json:"cause,omitempty"`
 	Unresolved string `json:"unresolved,omitempty"`

@@ -37,7 +37,9 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	}
 	s.Backup = p.backupStatus(r.ID())
 	for i := range s.Peers {
-		s.Peers[i].API = p.cluster.APIAddr(s.Peers[i].Node)
+		peer := &s.Peers[i]
+		heard := p.records.Heard(peer.Node)
+		peer.API, peer.Disk, peer.Incarnation = p.cluster.APIAddr(peer.Node), heard.Disk, heard.Run
 	}
 	return s
 }

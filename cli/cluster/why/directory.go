@@ -52,6 +52,14 @@ func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.F
 		f.Text = fmt.Sprintf("this program cannot inspect the data directory %s of node %d", dir, id)
 		advise(&f, diagnose.Step{Act: "ask_there", Text: "use the program that runs the node, or",
 			Command: []string{"tidelock", "client", "cluster", "why", "--data", operand(dir)}})
+	case errors.Is(err, errOlderCopy):
+		e.addTo(&f)
+		setBack(&f, id, dir, e)
+	case errors.Is(err, errLostRuns):
+		f.Cause = "damaged"
+		f.Text = fmt.Sprintf("node %d has lost its %s: it exits after its start", id, nodedir.RunsName)
+		e.addTo(&f)
+		rejoin(&f, id, dir, e, replaceFile(&f, "that file from its last run"))
 	case errors.Is(err, core.ErrCorrupt):
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of node %d are damaged: it refuses to start", id)
@@ -85,22 +93,21 @@ func repair(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 		})
 		return
 	}
-	if e.lacks != nil {
-		f.Machines, f.Evidence = e.lacks, append(f.Evidence, e.evidence())
-	}
-	if id == 0 {
+	switch e.addTo(f); {
+	case id == 0:
 		replace(f, dir, e)
-	} else {
-		rejoin(f, id, dir, e)
+	case e.lacks == nil:
+		rejoin(f, id, dir, e, nil)
+	default:
+		rejoin(f, id, dir, e, replaceFile(f, "the damaged files"))
 	}
 }
 
-// rejoin adds the remedies for a damaged directory that has its identity.
-func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
-	var r diagnose.Remedy
+// rejoin adds the remedies for a damaged directory that has its identity. c may be nil.
+func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *diagnose.Condition) {
+	r := diagnose.Remedy{If: c}
 	text := "fetch the missing data from the other nodes; nothing is deleted"
 	if e.lacks != nil {
-		r = putBack(f, "the damaged files")
 		r.Loses = &diagnose.Loss{Machines: e.lacks, Nodes: f.Nodes}
 		text = "fetch what the other nodes have; replicas that cannot be read are set aside, and the " +
 			"others are kept"
@@ -120,7 +127,7 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 
 // replace adds the remedies for a directory without an identity, which rejoin refuses.
 func replace(f *diagnose.Finding, dir string, e elsewhere) {
-	r := putBack(f, "its "+nodedir.IdentityName)
+	r := diagnose.Remedy{If: replaceFile(f, "its "+nodedir.IdentityName)}
 	if !e.isKnown {
 		advise(f, diagnose.Step{Act: "see_others", Text: "keep the directory until its node is stopped " +
 			"and the others are known to have a majority: see the other findings"})
@@ -138,19 +145,19 @@ func replace(f *diagnose.Finding, dir string, e elsewhere) {
 	f.Advise(r)
 }
 
-// putBack adds the remedy that puts back a copy of some files. It returns a remedy without steps
-// for the case that there is none.
-func putBack(f *diagnose.Finding, what string) diagnose.Remedy {
-	chosen := func(text string) *diagnose.Condition {
-		return &diagnose.Condition{Name: "chosen", Nodes: f.Nodes, Text: text}
-	}
+// replaceFile adds the remedy that puts back a copy of some files. It returns the condition that
+// there is none.
+func replaceFile(f *diagnose.Finding, what string) *diagnose.Condition {
 	f.Advise(diagnose.Remedy{
-		If: chosen("an intact copy of " + what + " exists"),
-		Steps: []diagnose.Step{
-			{Act: "replace_file", Nodes: f.Nodes, Text: "put only that back, and start the node as before"},
-		},
+		If: chosen(f, "an intact copy of "+what+" exists"),
+		Steps: []diagnose.Step{{Act: "replace_file", Nodes: f.Nodes,
+			Text: "put only that back, and start the node as before"}},
 	})
-	return diagnose.Remedy{If: chosen("no intact copy of " + what + " exists")}
+	return chosen(f, "no intact copy of "+what+" exists")
+}
+
+func chosen(f *diagnose.Finding, text string) *diagnose.Condition {
+	return &diagnose.Condition{Name: "chosen", Nodes: f.Nodes, Text: text}
 }
 
 func advise(f *diagnose.Finding, steps ...diagnose.Step) { f.Advise(diagnose.Remedy{Steps: steps}) }

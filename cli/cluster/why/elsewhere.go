@@ -54,6 +54,13 @@ func runs(v *diagnose.View, id core.NodeID, dir string) bool {
 	return err != nil || lock.Close() != nil
 }
 
+// addTo adds the machines in lacks to a finding.
+func (e elsewhere) addTo(f *diagnose.Finding) {
+	if e.lacks != nil {
+		f.Machines, f.Evidence = e.lacks, append(f.Evidence, e.evidence())
+	}
+}
+
 // evidence names the machines in lacks.
 func (e elsewhere) evidence() string {
 	if e.isKnown {

@@ -3,6 +3,7 @@
 package why
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -59,15 +61,19 @@ func connectionFlags(c *cli.Context) (flags []string) {
 }
 
 func run(ctx context.Context, o Options, flags []string) error {
-	nodes, err := o.AskForHealth(ctx)
-	if err != nil {
-		return o.Report(err, 0)
+	nodes, denied := o.AskForHealth(ctx)
+	if denied != nil && !core.IsDenied(denied) {
+		return o.Report(denied, 0)
 	}
 	v := o.ViewOf(ctx, nodes)
 	r := v.Report()
 	ofCluster := r.Findings
 	for _, dir := range o.Data {
-		if id, err := examine(dir); err != nil {
+		id, err := examine(dir)
+		if _, isOfReplica := errors.AsType[datadir.ReplicaError](err); err == nil || isOfReplica {
+			err = cmp.Or(checkIncarnation(v, id, dir), err)
+		}
+		if err != nil {
 			var e elsewhere
 			if errors.Is(err, core.ErrCorrupt) {
 				e = elsewhereOf(v, ofCluster, id, dir)
@@ -77,18 +83,26 @@ func run(ctx context.Context, o Options, flags []string) error {
 	}
 	r.Connect(flags)
 	r.Healthy = diagnose.Healthy(r.Findings)
-	if o.JSON {
-		err = connect.PrintJSON(o.Out, r)
-	} else {
-		err = printReport(o.Out, r)
-	}
-	if err == nil {
-		err = diagnose.Reachable(nodes)
-	}
+	err := cmp.Or(o.print(r, denied), denied, diagnose.Reachable(nodes))
 	if err == nil && !r.Healthy {
 		err = exit.ErrUnhealthy
 	}
 	return exit.Reported(err)
+}
+
+// print prints a report. If all nodes have denied access, its JSON has the fields of that error
+// too, as that of any other command.
+func (o Options) print(r diagnose.Report, denied error) error {
+	switch {
+	case !o.JSON:
+		return printReport(o.Out, r)
+	case denied == nil:
+		return connect.PrintJSON(o.Out, r)
+	}
+	return connect.PrintJSON(o.Out, struct {
+		exit.Body
+		diagnose.Report
+	}{exit.BodyOf(denied), r})
 }
 
 func printReport(w io.Writer, r diagnose.Report) error {

@@ -12,7 +12,8 @@ import (
 // With a Target, it asks only that.
 func (o Options) AskAll(ctx context.Context) ([]diagnose.Node, error) { return o.ask(ctx, false) }
 
-// AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm.
+// AskForHealth is AskAll for a verdict on the cluster: see diagnose.Confirm. If no node answers and
+// one denies access, it returns the nodes beside that error.
 func (o Options) AskForHealth(ctx context.Context) ([]diagnose.Node, error) {
 	return o.ask(ctx, true)
 }
@@ -42,7 +43,7 @@ func (o Options) ask(ctx context.Context, confirms bool) ([]diagnose.Node, error
 	}
 	for _, n := range nodes {
 		if core.IsDenied(n.Err) && diagnose.Reachable(nodes) != nil {
-			return nil, n.Err
+			return nodes, n.Err
 		}
 	}
 	if o.Target == "" {

@@ -35,8 +35,12 @@ func (r *Records) Hear(peer core.NodeID, run nodedir.PeerRun) error {
 		// incarnation.
 		r.runs, err = next, nil
 	}
+	r.heard.Store(new(r.runs.Heard))
 	return err
 }
+
+// Heard returns the newest incarnation of a peer, or zero. It does not block.
+func (r *Records) Heard(peer core.NodeID) nodedir.PeerRun { return (*r.heard.Load())[peer] }
 
 // Revoke removes this incarnation from the file, once a peer has shown that the directory is an
 // older copy. Its number is above the one that the peer knows, so the next start would pass.

@@ -56,6 +56,8 @@ type Records struct {
 	known    atomic.Pointer[core.History]      // owner.History, without mu
 	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
 	written  written
+
+	heard atomic.Pointer[map[core.NodeID]nodedir.PeerRun] // runs.Heard, without mu
 }
 
 // Open claims the data directory for the node. If the log has had entries, it checks that
@@ -70,7 +72,8 @@ func Open(c Config) (*Records, error) {
 	}
 	known := r.owner.History
 	r.known.Store(&known)
-	if r.runs, err = nodedir.ReadRuns(c.FS, c.Dir); err != nil || r.runs.Reach == nil {
+	r.runs, err = nodedir.ReadRuns(c.FS, c.Dir)
+	if r.heard.Store(new(r.runs.Heard)); err != nil || r.runs.Reach == nil {
 		return r, err
 	}
 	found, err := nodedir.HasFiles(c.FS, r.store)

@@ -1,0 +1,60 @@
+package why
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+)
+
+// The errors of a directory that does not record the last incarnation of its node.
+var (
+	errLostRuns  = errors.New("the file is missing, or was written anew")
+	errOlderCopy = errors.New("it is an older copy")
+)
+
+// checkIncarnation runs the check that the peers of a node run once it has started: none may know a
+// later incarnation of its disk than the directory. Errors: core.ErrCorrupt, with errOlderCopy or
+// errLostRuns.
+func checkIncarnation(v *diagnose.View, id core.NodeID, dir string) error {
+	owner, unknown := nodedir.ReadIdentity(vfs.OS(), dir)
+	own, err := nodedir.ReadRuns(vfs.OS(), dir)
+	if err := cmp.Or(unknown, err); err != nil {
+		return nodedir.Damaged(err, dir)
+	}
+	for _, r := range v.Replicas {
+		if r.Group == nil {
+			continue
+		}
+		for _, p := range r.Node.Status.Peers {
+			if p.Node != id || p.Disk != owner.Disk || p.Incarnation <= own.Last {
+				continue
+			}
+			seen := fmt.Sprintf("node %d has seen its incarnation %d", r.ID, p.Incarnation)
+			if own.Last <= 1 { // a start that a peer has refused writes 1
+				return &core.CorruptError{Path: filepath.Join(dir, nodedir.RunsName), Offset: -1,
+					Err: fmt.Errorf("%w, but %s", errLostRuns, seen)}
+			}
+			return &core.CorruptError{Path: dir, Offset: -1,
+				Err: fmt.Errorf("%w: %s, and the newest here is %d", errOlderCopy, seen, own.Last)}
+		}
+	}
+	return nil
+}
+
+// setBack describes a directory that is an older copy, and adds the remedies.
+func setBack(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
+	f.Cause = "set_back"
+	f.Text = fmt.Sprintf("the directory of node %d is an older copy: it exits after its start", id)
+	f.Advise(diagnose.Remedy{
+		If: chosen(f, "a copy from its last run exists"),
+		Steps: []diagnose.Step{{Act: "put_back", Nodes: f.Nodes,
+			Text: "put that back, and start the node as before"}},
+	})
+	rejoin(f, id, dir, e, chosen(f, "no copy from its last run exists"))
+}
