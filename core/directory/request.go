@@ -119,6 +119,8 @@ type Replica struct {
 	Error string `json:"error,omitempty"` // why it is not open
 	// Damaged means that it is not open because its files are damaged, and will not open by itself.
 	Damaged bool `json:"damaged,omitempty"`
+	// LastTerm is the term of the entry LastIndex, while the replica knows no leader; zero: unknown.
+	LastTerm core.Term `json:"last_term,omitempty"`
 
 	LongCommands       []core.LongCommand   `json:"long_commands,omitempty"`
 	Services           []core.ServiceStatus `json:"services,omitempty"`

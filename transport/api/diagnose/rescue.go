@@ -14,6 +14,7 @@ import (
 // covers all such machines and nodes, because a node that is stopped cannot be saved or compared.
 type rescue struct {
 	saves, later []Step        // before and after the nodes are stopped
+	replays      []Step        // between them: save from the directories of the stopped nodes
 	looks        []Step        // print the entries that are given up
 	stop         []core.NodeID // the former members with a replica
 	lost         []core.NodeID // the nodes whose replicas cannot be read
@@ -41,6 +42,13 @@ func (v *View) adviseToRescue(f *Finding, wait Step) {
 			f.advise(askAgain("in a few seconds"))
 			return
 		}
+		if unseen := v.unseenVoters(m); unseen != nil {
+			f.saw("%s: the members hear %s, whose replicas are unknown", m.group.Name, nodeNames(unseen))
+			f.advise(askAtAll().saying("leave it running, and ask the members and all removed nodes"))
+			f.adviseIf(persists(), do(actFixNetwork, "open the way from here to the client port of %s",
+				nodeNames(unseen)).at(unseen...))
+			return
+		}
 		v.planRescue(f, &p, m, copies)
 	}
 	if p.stop == nil {
@@ -49,14 +57,16 @@ func (v *View) adviseToRescue(f *Finding, wait Step) {
 	}
 	if v.gateway() == nil { // the reader may have only the endpoints of the nodes that are stopped
 		for i := range p.later {
-			p.later[i].Command = append(p.later[i].Command, "--endpoints", endpoints(v.answeringMembers()))
+			if s := &p.later[i]; s.asksCluster() {
+				s.Command = append(s.Command, "--endpoints", endpoints(v.answeringMembers()))
+			}
 		}
 	}
 	stop := do(actRetire, "stop %s, and keep its data directory", nodeNames(p.stop)).at(p.stop...)
 	if len(p.stop) > 1 {
 		stop = stop.saying("stop %s, and keep their data directories", nodeNames(p.stop))
 	}
-	steps := slices.Concat(p.saves, []Step{stop}, p.later, p.looks)
+	steps := slices.Concat(p.saves, []Step{stop}, p.replays, p.later, p.looks)
 	if p.loses.Machines == nil {
 		f.advise(steps...)
 		return
@@ -101,6 +111,21 @@ func (v *View) copiesOutside(m *machine) (list []outsideCopy) {
 	return list
 }
 
+// unseenVoters returns the former members that vote in a machine and run, but were not surveyed. A
+// rescue without them would fail after it has stopped the others.
+func (v *View) unseenVoters(m *machine) (list []core.NodeID) {
+	for _, id := range union(ids(slices.Concat(m.Voters, m.Outgoing))) {
+		if _, isSeen := v.outside[id]; !isSeen && !v.isMember(id) &&
+			slices.ContainsFunc(v.answeringMembers(), func(r *Replica) bool {
+				ago, ever := r.Heard(id)
+				return ever && ago <= silence
+			}) {
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
 // counts reports whether a replica of a machine answers, and has its vote.
 func (m *machine) counts(r *Replica) bool { return r.Group != nil && m.diskProblem(r) == "" }
 
@@ -125,11 +150,12 @@ func (v *View) isStranded(m *machine) bool {
 func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCopy) {
 	var inside, outside reach
 	for _, r := range m.answered() {
-		inside.add(r.ID, r.Group, max(r.Group.CommitIndex, r.Group.AppliedIndex))
+		inside.add(r.ID, r.Group, m.lastTerms[r.ID], max(r.Group.CommitIndex, r.Group.AppliedIndex))
 	}
 	for _, c := range copies {
 		if p.stop = union(p.stop, c.node); c.Error == "" {
-			outside.add(c.node, &c.GroupStatus, c.AppliedIndex) // a backup has only what is applied
+			// A backup has only what is applied.
+			outside.add(c.node, &c.GroupStatus, c.LastTerm, c.AppliedIndex)
 			p.isApplying = p.isApplying || c.AppliedIndex < c.CommitIndex
 		}
 	}
@@ -143,6 +169,8 @@ func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCop
 	if m.Leader != nil { // elected with their votes, so it has all that they have acknowledged
 		isOutside := func(id core.NodeID) bool { return !v.isMember(id) }
 		lost, outside = union(slices.DeleteFunc(lost, isOutside)), nil
+		p.later = append(p.later, do(actWait, "wait a few seconds, until node %d no longer leads "+
+			"machine %s", m.Leader.ID, name))
 	}
 	kept, behind := v.continueFromNewest(p, m, inside, outside, lost != nil)
 	for _, id := range outside.beyond(kept) {
@@ -169,14 +197,17 @@ func (v *View) continueFromNewest(
 	if behind = outside.beyond(best.committed); hasUnread || behind != nil {
 		behind = union(behind, inside.beyond(best.committed)...)
 	}
+	if l, ok := slices.Concat(inside, outside).mostRecent(); ok && behind != nil && len(m.Voters) > 1 {
+		v.continueFromLog(p, m, l)
+		return l.last, nil
+	}
 	switch {
 	case inside != nil && own.committed >= best.committed, behind != nil && inside.mayCover(outside):
 		if best.committed > own.committed {
 			p.saves = append(p.saves, v.save(best.node, name).saying("save a copy of machine %s, which "+
 				"may have writes that a recovery loses", name))
 		}
-		p.later = append(p.later, v.recoverMachine(m).saying("recover machine %s; the stopped nodes "+
-			"count as destroyed", name))
+		p.later = append(p.later, v.recoverWithoutStopped(m))
 		return own.committed, outside.beyond(own.committed)
 	case best.committed == 0:
 		p.later = append(p.later, dropMachine(name), v.restoreFromBackup(m))
@@ -188,9 +219,37 @@ func (v *View) continueFromNewest(
 	}
 	p.saves = append(p.saves, v.save(best.node, name).saying("save the %s copy of machine %s", which,
 		name))
-	p.later = append(p.later, dropMachine(name),
-		v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, best.node))))
+	p.later = append(p.later, v.replaceBySaved(m, best.node)...)
 	return best.committed, behind
+}
+
+// continueFromLog adds the steps that continue a machine from all entries of the most recent log,
+// whether or not they are known to be committed.
+func (v *View) continueFromLog(p *rescue, m *machine, l logReach) {
+	if r := m.find(l.node); r != nil && r.Group != nil {
+		p.later = append(p.later, v.recoverWithoutStopped(m))
+		return
+	}
+	name := m.group.Name
+	replay := run("tidelock log replay DIR --on-machine %s --to %d --save %s", name, l.last,
+		savedAs(name, l.node))
+	p.replays = append(p.replays, replay.at(l.node).saying("save the newest copy of machine %s, and "+
+		"bring the file here", name))
+	p.later = append(p.later, v.replaceBySaved(m, l.node)...)
+}
+
+// recoverWithoutStopped returns the step that recovers a machine once the former members are
+// stopped.
+func (v *View) recoverWithoutStopped(m *machine) Step {
+	return v.recoverMachine(m).saying("recover machine %s; the stopped nodes count as destroyed",
+		m.group.Name)
+}
+
+// replaceBySaved returns the steps that replace a machine by the copy that was saved from a node.
+func (v *View) replaceBySaved(m *machine, from core.NodeID) []Step {
+	name := m.group.Name
+	return []Step{dropMachine(name),
+		v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, from)))}
 }
 
 // unread returns the nodes that should have a replica of a machine, and whose log is unknown or
@@ -207,16 +266,16 @@ func (m *machine) unread(outside reach) []core.NodeID {
 // logReach is how far the log of a replica reaches.
 type logReach struct {
 	node            core.NodeID
-	term            core.Term // the current one; no status has that of the last entry
+	term, lastTerm  core.Term // the current one; that of the last entry, or zero if it is unknown
 	committed, last core.Index
 }
 
 // reach has the logs of some replicas that are not empty.
 type reach []logReach
 
-func (r *reach) add(id core.NodeID, g *core.GroupStatus, committed core.Index) {
+func (r *reach) add(id core.NodeID, g *core.GroupStatus, lastTerm core.Term, committed core.Index) {
 	if g.LastIndex > 0 {
-		*r = append(*r, logReach{id, g.Term, committed, g.LastIndex})
+		*r = append(*r, logReach{id, g.Term, lastTerm, committed, g.LastIndex})
 	}
 }
 
@@ -226,6 +285,20 @@ func (r reach) newest() logReach {
 		return logReach{}
 	}
 	return slices.MaxFunc(r, func(a, b logReach) int { return cmp.Compare(a.committed, b.committed) })
+}
+
+// mostRecent returns the first log that has the committed entries of all others (Raft §5.4.1). It
+// returns false if that is not known.
+func (r reach) mostRecent() (best logReach, ok bool) {
+	for _, l := range r {
+		if l.lastTerm == 0 {
+			return best, false
+		}
+		if cmp.Or(cmp.Compare(l.lastTerm, best.lastTerm), cmp.Compare(l.last, best.last)) > 0 {
+			best = l
+		}
+	}
+	return best, r != nil && best.last >= r.newest().committed
 }
 
 // beyond returns the nodes that have entries after an index, or nil.

@@ -71,3 +71,37 @@ func TestRescueContinuesFromTheNewestCopy(t *testing.T) {
 		}
 	}
 }
+
+// withLastTerms gives the logs of stranded the terms of their last entries.
+func withLastTerms(v *View, terms [3]core.Term) *View {
+	v.machine("s").lastTerms[1] = terms[0]
+	v.outside[4].Replicas[0].LastTerm, v.outside[5].Replicas[0].LastTerm = terms[1], terms[2]
+	return v
+}
+
+func TestRescueKeepsEntriesThatAreNotKnownToBeCommitted(t *testing.T) {
+	for _, c := range []struct {
+		logs  [3][2]core.Index
+		terms [3]core.Term
+		want  string
+	}{
+		{[3][2]core.Index{{5, 5}, {8, 9}, {7, 8}}, [3]core.Term{1, 2, 2}, "--to 9 --save s-from-node-4"},
+		{[3][2]core.Index{{5, 20}, {7, 9}, {7, 8}}, [3]core.Term{1, 1, 2}, "--to 8 --save s-from-node-5"},
+		{[3][2]core.Index{{7, 9}, {8, 9}, {7, 8}}, [3]core.Term{2, 2, 2}, "recover --on-machine s"},
+	} {
+		_, text := adviceOn(withLastTerms(stranded("follower", c.logs), c.terms), "removed")
+		if !strings.Contains(text, c.want) || strings.Contains(text, "gives up") {
+			t.Errorf("%v: got %s, want %q and no loss", c, text, c.want)
+		}
+	}
+}
+
+func TestRescueWaitsForRemovedNodesThatTheMembersHear(t *testing.T) {
+	v := stranded("leader", [3][2]core.Index{{9, 9}, {9, 9}})
+	status := v.find(1).Node.Status
+	status.Peers = append(status.Peers, core.PeerStatus{Node: 5, HeardMS: 10})
+	if _, text := adviceOn(v, "removed"); strings.Contains(text, "stop node") ||
+		!strings.Contains(text, "client port of node 5") {
+		t.Errorf("got %s, want that no node is stopped before node 5 was asked", text)
+	}
+}

@@ -63,6 +63,18 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 	return directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
-		Replaced: s.replaced.damage(r.id), Crashing: status.Crashing,
+		Replaced: s.replaced.damage(r.id), Crashing: status.Crashing, LastTerm: s.lastTerm(&g),
 	}
+}
+
+// lastTerm returns directory.Replica.LastTerm.
+func (s *Set) lastTerm(g *core.GroupStatus) core.Term {
+	if g.Leader != 0 {
+		return 0
+	}
+	state, err := s.config.Store.State(g.Group)
+	if err != nil || state.Last.Index != g.LastIndex { // the log has changed meanwhile
+		return 0
+	}
+	return state.Last.Term
 }
