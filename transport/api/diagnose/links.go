@@ -51,6 +51,16 @@ func (r *Replica) isStarting() bool {
 	return ms > 0 && ms <= silence.Milliseconds()
 }
 
+// waitsForDisk reports whether a replica says that it cannot write. Its replies to the leader wait
+// for that write.
+func (r *Replica) waitsForDisk() bool {
+	if r.Group == nil {
+		return false
+	}
+	d := r.Node.Status.Disk
+	return d != nil && (d.State == core.DiskFull || d.State == core.DiskHung)
+}
+
 // misses reports whether the messages of a replica do not arrive at another. Between followers
 // that is only known of a sender that greets, and of a receiver that has not just started.
 func (v *View) misses(to, from *Replica) bool {
@@ -58,11 +68,19 @@ func (v *View) misses(to, from *Replica) bool {
 		return false
 	}
 	ago, ever := to.Heard(from.ID)
-	if ever && ago <= silence {
+	isHeldBack := to == v.Leader && from.waitsForDisk() && from.sendErrorTo(to).text == ""
+	if ever && ago <= silence || isHeldBack {
 		return false
 	}
-	return !v.areFollowers(to, from) ||
-		from.greets(to) && !to.isStarting() && (ever || to.greets(from) || from.peer(to.ID).Error != "")
+	return !v.areFollowers(to, from) || from.greets(to) && !to.isStarting() &&
+		!from.hasOldAddressOf(to) && (ever || to.greets(from) || from.peer(to.ID).Error != "")
+}
+
+// hasOldAddressOf reports whether a replica has yet to learn from its leader where a member is.
+func (r *Replica) hasOldAddressOf(o *Replica) bool {
+	return o.Member != nil && slices.ContainsFunc(members(r.Node), func(m core.MemberStatus) bool {
+		return m.ID == o.ID && m.Addr != o.Member.Addr
+	})
 }
 
 // sendError is the error of a node's transport for another node. The zero value means none.

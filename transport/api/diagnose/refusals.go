@@ -83,21 +83,36 @@ func (v *View) refusers() (list []*Node) {
 }
 
 // mayRun reports whether a member without a status could not be asked, and nothing shows that it
-// is down: it refuses, it may be one of the unknown nodes that do, or its endpoint is unknown.
+// is down: it refuses, or it was not found. A closed port for peers shows that only if those of all
+// such members are closed: the others may have given it a new address.
 func (v *View) mayRun(r *Replica) bool {
-	switch {
-	case r.Group != nil || r.Member == nil || v.foreign(r.ID) != nil:
-		return false
-	case r.Node.refuses() || r.Node != nil && !r.Node.isGuess || v.Leader != nil ||
-		v.cluster != nil:
-		return r.Node.refuses()
+	if !v.isUnfound(r) {
+		return v.isMissing(r) && r.Node.refuses()
 	}
-	isClosed := slices.ContainsFunc(v.answered(), func(o *Replica) bool {
+	return slices.ContainsFunc(v.Replicas, func(o *Replica) bool {
+		return v.isUnfound(o) && !v.isClosed(o)
+	})
+}
+
+// isMissing reports whether a member has no status.
+func (v *View) isMissing(r *Replica) bool {
+	return r.Group == nil && r.Member != nil && v.foreign(r.ID) == nil
+}
+
+// isUnfound reports whether neither a leader nor an endpoint tells anything about a member: its
+// endpoint is unknown, or it may be one of the unknown nodes that refuse.
+func (v *View) isUnfound(r *Replica) bool {
+	return v.isMissing(r) && v.Leader == nil && v.cluster == nil && !r.Node.refuses() &&
+		(r.Node == nil || r.Node.isGuess) && (r.Member.API == "" ||
+		slices.ContainsFunc(v.refusers(), func(n *Node) bool { return n.ID == 0 }))
+}
+
+// isClosed reports whether a node has found nothing at the address of a member.
+func (v *View) isClosed(r *Replica) bool {
+	return slices.ContainsFunc(v.answered(), func(o *Replica) bool {
 		e := o.sendErrorTo(r)
 		return e.has(trouble.ClosedPort) || e.unresolved != ""
 	})
-	return !isClosed && (r.Member.API == "" ||
-		slices.ContainsFunc(v.refusers(), func(n *Node) bool { return n.ID == 0 }))
 }
 
 // unasked returns the members that may run.

@@ -52,8 +52,7 @@ func (v *View) stores(r *Replica) bool {
 	if r.Group == nil {
 		return v.Answers(r) && !r.Member.Barred
 	}
-	d := r.Node.Status.Disk
-	return v.Answers(r) && (d == nil || d.State != core.DiskFull && d.State != core.DiskHung)
+	return v.Answers(r) && !r.waitsForDisk()
 }
 
 func (r *Replica) mayLead() bool {
