@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -27,8 +28,12 @@ import (
 const tally = `local count, hook = state.value("count", 0), service("hook")
 return { name = "tally", version = 1,
   commands = {
-    write = function(n) count:set(math.max(count:get(), tonumber(n))) return ctx.index() end,
-    notify = function() hook:call("hello") end,
+    write = function(n, padding)
+      count:set(math.max(count:get(), tonumber(n)))
+      return ctx.index()
+    end,
+    notify = function(text) hook:call(text) end,
+    check = function() return true end,
   },
   queries = { count = function() return count:get() end },
 }`
@@ -39,6 +44,8 @@ const (
 	// settleTime is how long the operator waits before asking again. It is longer than the silence
 	// that makes a link count as broken.
 	settleTime = 3 * time.Second
+	// advisedDiskBytes is the size of each disk.
+	advisedDiskBytes = 64 << 20
 	// tallyHookAddr is where the service of tally listens.
 	tallyHookAddr = "127.0.3.1:7077"
 )
@@ -78,6 +85,12 @@ type advisedWorld struct {
 	issuer            rules.Issuer
 	hasIssuerFailed   bool // in this episode
 	isServiceDown     atomic.Bool
+	failsOneCall      atomic.Bool // the service fails the calls with the text unwelcome
+
+	version    int    // of the newest script
+	flawed     string // the machine whose function check crashes; empty: none
+	wasFlawed  string // the one whose function has crashed in this episode
+	hasCrashed bool   // in the last calls of callFlawed, each time
 
 	acknowledged map[string]int     // by machine: the number of the newest write
 	written      map[string][]write // by machine: the writes of this episode, and the one before
@@ -168,6 +181,8 @@ func (w *advisedWorld) adjust(c *server.Config) {
 		"app": {URL: rules.IssuerURL, Audience: rules.IssuerAudience, Dial: c.DialAPI},
 	}
 	if s := w.sites[c.ID]; s != nil {
+		s.volume = s.disk.mount(c.Dir, c.Seed)
+		c.StoreFS = s.volume
 		if s.lacksService {
 			c.Services = nil
 		}
@@ -181,8 +196,9 @@ func (w *advisedWorld) adjust(c *server.Config) {
 }
 
 // answerHook is the service of tally.
-func (w *advisedWorld) answerHook(to http.ResponseWriter, _ *http.Request) {
-	if w.isServiceDown.Load() {
+func (w *advisedWorld) answerHook(to http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body) // if the node has ended, nobody reads the answer
+	if w.isServiceDown.Load() || w.failsOneCall.Load() && strings.Contains(string(body), unwelcome) {
 		to.WriteHeader(http.StatusServiceUnavailable)
 	}
 }
@@ -270,11 +286,11 @@ func (w *advisedWorld) checkQuiet() {
 	stop()
 	clients.Wait()
 	clear(w.written)
-	w.isSetBack, w.hasIssuerFailed, w.givenUp = false, false, nil
+	w.isSetBack, w.hasIssuerFailed, w.givenUp, w.wasFlawed = false, false, nil, ""
 	w.check(w.writeAll(5 * time.Second))
 	w.Pass(2 * time.Second) // the loss of the last second of a log cannot be detected
 	for _, s := range w.members() {
-		s.isHarmed, s.isStruck, s.spare, s.mend = false, false, nil, nil
+		s.isHarmed, s.isStruck, s.wasFilled, s.spare, s.mend = false, false, false, nil, nil
 	}
 	if lines := w.takeErrors(); lines != nil {
 		w.violate(ruleQuiet, "a healthy cluster has logged %q", lines)

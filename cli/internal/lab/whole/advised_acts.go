@@ -28,7 +28,7 @@ var acts = map[string]func(*shift, diagnose.Step) error{
 	"reconfigure":  (*shift).reconfigure,
 	"fix_network":  (*shift).fixNetwork,
 	"stop_node":    onEach((*advisedWorld).end),
-	"retire_node":  onEach(func(w *advisedWorld, s *site) { w.end(s); s.isRetired = true }),
+	"retire_node":  onEach((*advisedWorld).retire),
 	"delete_data":  onEach(func(_ *advisedWorld, s *site) { s.wipe() }),
 	"put_back":     onEach((*advisedWorld).putBack),
 	"replace_file": onEach((*advisedWorld).replaceFiles),
@@ -36,6 +36,8 @@ var acts = map[string]func(*shift, diagnose.Step) error{
 	"trust_ca":     onEach((*advisedWorld).trust),
 	"fix_host":     onEach((*advisedWorld).reboot),
 	"fix_clock":    onEach((*advisedWorld).synchronize),
+	"free_space":   onEach(func(_ *advisedWorld, s *site) { s.freeSpace() }),
+	"fix_script":   (*shift).fixScript,
 	"fix_service":  onEach((*advisedWorld).repairServices),
 }
 
@@ -56,8 +58,14 @@ func (w *advisedWorld) synchronize(*site) {
 	}
 }
 
+func (w *advisedWorld) retire(s *site) {
+	w.end(s)
+	s.isRetired, s.isDismissed = true, true
+}
+
 func (w *advisedWorld) repairServices(*site) {
 	w.isServiceDown.Store(false)
+	w.failsOneCall.Store(false)
 	w.issuer.Set(0, false)
 }
 
@@ -95,6 +103,9 @@ func (w *advisedWorld) trust(s *site) {
 
 func (o *shift) startNodes(step diagnose.Step) error {
 	for _, s := range o.about(step) {
+		if s.isDismissed {
+			o.violate(ruleCured, "node %d is to be started, though it was to be stopped for ever", s.ID)
+		}
 		if !canStart(s) {
 			continue
 		}
@@ -237,7 +248,7 @@ func (o *shift) paste(step diagnose.Step) (line []string) {
 		}
 		line = append(line, word)
 	}
-	if line[1] == "rejoin" {
+	if line[1] == "rejoin" || line[0] == "tidelock" && line[1] == "log" {
 		return line
 	}
 	if !strings.Contains(fmt.Sprint(line), "--endpoints") {

@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/rejoin"
 	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/cli/status"
@@ -97,10 +98,10 @@ func rootOf(name string, env connect.Env) *cli.Command {
 	root := &cli.Command{Name: name}
 	switch name {
 	case "tidelock":
-		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams)}
+		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams), log.New(env)}
 	case "raft-client":
 		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
-			outside.New(env), machine.New(env))
+			outside.New(env), machine.New(env), log.New(env))
 	default:
 		return nil
 	}

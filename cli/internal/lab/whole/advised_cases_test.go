@@ -12,9 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -87,13 +89,9 @@ func TestRemediesLeadToTheNewestCopy(t *testing.T) {
 				if _, isCured := w.operate(); !isCured {
 					return
 				}
-				kept := maps.Clone(w.acknowledged)
-				if c.behind == 0 {
-					kept["all"]-- // no disk knows that the last write is committed; its loss must be named
-				}
-				w.checkWrites(kept)
-				if n := w.Acts["retire_node"]; n < 1 || n > 2 { // together, or one after the other
-					t.Errorf("got the acts %v, want that each removed node is stopped once", w.Acts)
+				w.checkWrites(maps.Clone(w.acknowledged))
+				if w.givenUp != nil {
+					t.Errorf("writes to %q were given up, though all logs can be read", w.givenUp)
 				}
 			})
 		})
@@ -231,6 +229,119 @@ func TestMachineIsSavedFromANodeThatHadJoined(t *testing.T) {
 		}
 		if raised := w.cure(); !raised["other_history"] {
 			t.Errorf("got %v, want other_history", raised)
+		}
+	})
+}
+
+func TestDirectoryIsComparedWithWhatItsPeersHaveSeen(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s := w.sites[3]
+		want := func(cause, act string) {
+			t.Helper()
+			for _, when := range []string{"before", "after"} {
+				if f := w.aboutDirectory(s); f.Cause != cause || f.Remedies[0].Steps[0].Act != act {
+					t.Errorf("%s a start: got %+v, want %s and %s", when, f, cause, act)
+				}
+				if cause != "down" {
+					w.launch(s)
+				}
+			}
+			w.Pass(settleTime)
+			w.reap()
+		}
+		w.end(s)
+		want("down", "start_node")
+		putBack := w.copyOf(s)
+		w.launch(s)
+		w.Pass(settleTime)
+		w.end(s)
+		putBack()
+		want("set_back", "put_back")
+		w.check(os.Remove(filepath.Join(s.dir(), nodedir.RunsName)))
+		want("damaged", "replace_file")
+		s.isHarmed = true
+		w.cure()
+	})
+}
+
+func TestWhyWithoutATokenHasARemedy(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		w.must("user", "add", "root", "--role", "admin", "--no-password")
+		w.must("token", "create", "root")
+		w.must("access", "enable")
+		w.Pass(time.Second)
+		for output, want := range map[string][]string{
+			"table": {"error denied: node 1, node 2, node 3 could not", "next  ask again with RAFT_TOKEN"},
+			"json":  {`"error":"unauthenticated"`, `"healthy":false`, `"act":"log_in"`},
+		} {
+			y := asking{endpoints: w.known()}
+			got, err := w.command(w.flags(y, "cluster", "why", "--output", output))
+			failed, _ := errors.AsType[*failedCommand](err)
+			if failed == nil || failed.code != exit.Failed ||
+				slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(got, part) }) {
+				t.Errorf("got %s, %v\nwant exit code 1, and %q", got, err, want)
+			}
+		}
+	})
+}
+
+func TestFullDiskIsCuredAndNotTakenForACut(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s := w.sites[w.sites[1].Group().Leader%3+1]
+		s.isFilled, s.wasFilled = true, true
+		for i := 0; s.Status().Disk.State != core.DiskFull; i++ {
+			if i == 100 {
+				t.Fatal("the disk takes all writes")
+			}
+			s.fill()
+			_, _ = s.call("all", "write", 300*time.Millisecond, "0", strings.Repeat("x", 40<<10))
+		}
+		if raised := w.cure(); !raised["disk_full"] {
+			t.Errorf("got %v, want disk_full", raised)
+		}
+	})
+}
+
+// TestNodeThatHasMissedAnAddressCallsNobodyDown asks a node that is empty and cut off.
+func TestNodeThatHasMissedAnAddressCallsNobodyDown(t *testing.T) {
+	withAdvice(t, 1, 5, func(t *testing.T, w *advisedWorld) {
+		moved, s := w.sites[1], w.sites[5]
+		w.end(s)
+		s.wipe()
+		w.end(moved)
+		moved.port, moved.hasMoved = 9500, true
+		w.launch(moved)
+		w.must("cluster", "address", "1", "127.0.0.1:9500", "--force")
+		w.setCuts([]cutLink{{2, 5}, {3, 5}, {4, 5}, {5, 2}, {5, 3}, {5, 4}})
+		w.launch(s)
+		w.Pass(settleTime)
+		y := asking{endpoints: []*site{s}}
+		r, err := w.why(y)
+		if w.check(err); len(r.Findings) == 0 {
+			t.Error("got no finding")
+		}
+		for _, f := range r.Findings {
+			w.judge(y, f)
+		}
+	})
+}
+
+func TestReplaySavesOnlyANamedMachineToANewFile(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s, file := w.holders("one")[0], filepath.Join(w.Dir, "one.snap")
+		w.end(s)
+		for _, c := range []struct{ flags, want string }{
+			{"", "--save needs --on-machine"}, {"--on-machine one", "committed=yes"},
+			{"--on-machine one", "one.snap exists"},
+		} {
+			line := []string{"tidelock", "log", "replay", s.dir(), "--save", file}
+			got, err := w.command(append(line, strings.Fields(c.flags)...))
+			if got += fmt.Sprint(err); !strings.Contains(got, c.want) {
+				t.Errorf("%q: got %s, want %q", c.flags, got, c.want)
+			}
+		}
+		if meta, err := backup.Verify(file); err != nil || meta.Name != "one" || meta.Node != s.ID {
+			t.Errorf("got %+v, %v", meta, err)
 		}
 	})
 }

@@ -13,8 +13,7 @@ const coveringSeeds = 1000
 
 // notAdvised has the findings that the operator's seeds need not raise and cure, by the reason.
 var notAdvised = map[string]string{
-	"the disks of these seeds take no time and have no size": "disk_full disk_hung disk_slow " +
-		"disk_low no_snapshots no_room",
+	"the disks of these seeds take no time": "disk_hung disk_slow",
 	"all nodes run one program, at the newest level": "version_skew not_upgraded lost_keys " +
 		"machine_not_upgraded",
 	"all nodes share these settings": "wrong_cluster other_machine wrong_transport tls_mismatch " +
@@ -24,14 +23,14 @@ var notAdvised = map[string]string{
 	"it needs a copy of a directory that no node can tell from the original": "other_entries " +
 		"runs_twice",
 	"a script takes no virtual time": "long_command",
-	"the remedy is a new script, or a decision about its data": "conversion_stopped machine_full " +
-		"function_crashes call_fails calls_held",
+	"the remedy is a decision about the data of the script": "conversion_stopped machine_full " +
+		"calls_held",
 	"the seeds have no gateway, and no scheduled backups":   "gateway backup_fails backup_missing",
 	"the tests may read every file that exists":             "unreadable",
 	"the cure is to wait ten times the error of the clocks": "log_ahead",
 	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +
 		"not_ready change_pending not_promoted create_stuck move_stuck drop_stuck no_leader lagging " +
-		"unknown_replica set_back other_history issuer_keys_stale",
+		"unknown_replica issuer_keys_stale",
 }
 
 // documentedCauses returns the causes in the tables of findings in the manual.

@@ -46,6 +46,10 @@ var mishaps = []mishap{
 	{"forget the service", 1, (*advisedWorld).forgetService},
 	{"stop the service", 1, (*advisedWorld).stopService},
 	{"stop the issuer", 1, (*advisedWorld).stopIssuer},
+	{"fail one call", 2, (*advisedWorld).failOneCall},
+	{"push a function that crashes", 2, (*advisedWorld).pushFlaw},
+	{"fill a disk", 3, (*advisedWorld).fillDisk},
+	{"lose the incarnations", 1, (*advisedWorld).loseIncarnations},
 }
 
 // strike injects a fault, half of the time at the node of the machine with one replica or at a
@@ -81,7 +85,8 @@ func (w *advisedWorld) strike() {
 // succeeding.
 func (w *advisedWorld) isIntact() bool {
 	return w.cuts == nil && !slices.ContainsFunc(w.known(), func(s *site) bool {
-		return s.Node == nil || s.isHarmed || s.isRemoved || s.hasBadTLS() || w.hasBadLink(s)
+		return s.Node == nil || s.isHarmed || s.isRemoved || s.hasBadTLS() || w.hasBadLink(s) ||
+			s.isFilled
 	})
 }
 
@@ -258,6 +263,22 @@ func (w *advisedWorld) damageList(s *site) bool {
 	return true
 }
 
+func (w *advisedWorld) loseIncarnations(s *site) bool {
+	if !w.isIntact() {
+		return false // the others have to know the last start
+	}
+	w.Pass(time.Second)
+	w.end(s)
+	path := filepath.Join(s.dir(), nodedir.RunsName)
+	if w.r.IntN(4) == 0 {
+		w.keepCopies(s, []string{path})
+	}
+	w.check(os.Remove(path))
+	s.isHarmed = true
+	w.launch(s)
+	return true
+}
+
 // removeByForce removes a node while it is down. It may come back.
 func (w *advisedWorld) removeByForce(s *site) bool {
 	if !w.isIntact() {
@@ -378,7 +399,7 @@ func (w *advisedWorld) stopService(s *site) bool {
 		return false
 	}
 	w.isServiceDown.Store(true)
-	_, _ = s.call(pick(w.r, w.machines...), "notify", settleTime) // there may be an election
+	_, _ = s.call(pick(w.r, w.machines...), "notify", settleTime, "hello") // there may be an election
 	w.Pass(11 * time.Second)
 	return true
 }

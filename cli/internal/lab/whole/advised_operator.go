@@ -40,11 +40,15 @@ func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 			if w.Pass(settleTime); round == 0 {
 				w.askStruck()
 			}
+			w.callFlawed()
 			o.way = w.drawWay()
 		}
 		w.reap()
 		r, err := w.why(o.way)
-		if err != nil { // the error of a client names its cause
+		if err != nil && !o.way.isHTTP {
+			w.violate(ruleCured, "%v has no remedy: %.200v", o.way, err)
+		}
+		if err != nil { // the error of a browser names its cause
 			w.tell("%v: %.200v", o.way, err)
 			o.next = &asking{endpoints: w.known(), hasToken: true}
 			continue
@@ -113,8 +117,10 @@ func (o *shift) follow(findings []diagnose.Finding, persists bool) bool {
 			} else if r.Loses != nil {
 				o.givenUp = append(o.givenUp, r.Loses.Machines...)
 			}
-			for _, s := range r.Steps {
-				o.Acts[s.Act]++
+			for i, s := range r.Steps {
+				if o.Acts[s.Act]++; s.Act == "wait" && i < len(r.Steps)-1 {
+					o.Pass(settleTime)
+				}
 				if err := acts[s.Act](o, s); err != nil {
 					o.tell("it fails: %.400v", err)
 					break

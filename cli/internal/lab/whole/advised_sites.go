@@ -24,10 +24,17 @@ type site struct {
 	hasMoved     bool // the membership has its other port
 	isRemoved    bool
 	isRetired    bool // it will never run again
+	isDismissed  bool // a remedy has retired it
 	isMisplaced  bool // the membership has another address for it
 	lacksService bool
 	port         uint16 // for peers; zero: the usual one
 	clock        time.Duration
+
+	disk      disk
+	volume    *volume // the disk as the newest process sees it
+	leftBytes int64   // that another program leaves free; see isFilled
+	isFilled  bool    // another program takes all other space
+	wasFilled bool    // in this episode
 
 	expires     time.Time // its certificate
 	isForeign   bool      // another authority has signed its certificate
@@ -40,7 +47,7 @@ type cutLink struct{ from, to core.NodeID }
 // newSite returns a host with the next id.
 func (w *advisedWorld) newSite() *site {
 	s := &site{Host: w.Host(core.NodeID(len(w.sites) + 1)), holds: map[string]core.Index{}}
-	w.sites[s.ID] = s
+	w.sites[s.ID], s.disk.size = s, advisedDiskBytes
 	if w.authority != nil {
 		w.authority.install(s.Host)
 		w.certify(s, year)
@@ -122,10 +129,14 @@ func (w *advisedWorld) launch(s *site) {
 	if w.reap(); s.Node != nil {
 		return
 	}
+	s.disk.outside.Store(0) // a start would wait for room
 	if s.exit = s.tryStart(); s.exit != nil {
 		w.tell("node %d refuses: %v", s.ID, s.exit)
 	} else {
 		s.isEmpty = false
+	}
+	if s.isFilled {
+		s.fill()
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
-	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -120,7 +119,6 @@ func TestAdvisedCommandsExist(t *testing.T) {
 		for _, m := range advised.FindAllStringSubmatch(string(source), -1) {
 			words := strings.Fields(m[1])
 			c := rootOf(words[0], connect.Env{})
-			c.Subcommands = append(c.Subcommands, log.New(connect.Env{}))
 			for _, word := range words[1:] {
 				if name, isFlag := strings.CutPrefix(word, "--"); isFlag && !hasFlag(c, name) {
 					t.Errorf("%s: %s: no flag %s", path, m[1], word)

@@ -28,10 +28,15 @@ var claims = map[string]claim{
 	"removed": func(_ *advisedWorld, _ asking, s *site) bool {
 		return s.isRemoved && s.Node != nil
 	},
-	"other_history":   func(_ *advisedWorld, _ asking, s *site) bool { return s.isRemoved },
-	"issuer_no_keys":  func(w *advisedWorld, _ asking, _ *site) bool { return w.hasIssuerFailed },
-	"service_missing": func(_ *advisedWorld, _ asking, s *site) bool { return s.lacksService },
-	"wrong_address":   func(_ *advisedWorld, _ asking, s *site) bool { return s.isAtOtherAddress() },
+	"other_history":    func(_ *advisedWorld, _ asking, s *site) bool { return s.isRemoved },
+	"issuer_no_keys":   func(w *advisedWorld, _ asking, _ *site) bool { return w.hasIssuerFailed },
+	"service_missing":  func(_ *advisedWorld, _ asking, s *site) bool { return s.lacksService },
+	"wrong_address":    func(_ *advisedWorld, _ asking, s *site) bool { return s.isAtOtherAddress() },
+	"disk_full":        wasFilled,
+	"disk_low":         wasFilled,
+	"no_room":          wasFilled,
+	"no_snapshots":     wasFilled,
+	"function_crashes": func(w *advisedWorld, _ asking, _ *site) bool { return w.wasFlawed != "" },
 	"wrong_certificate": func(w *advisedWorld, y asking, s *site) bool {
 		return s.hasBadTLS()
 	},
@@ -42,6 +47,8 @@ var claims = map[string]claim{
 		return slices.ContainsFunc(w.known(), func(s *site) bool { return s.clock != 0 })
 	},
 }
+
+func wasFilled(_ *advisedWorld, _ asking, s *site) bool { return s.wasFilled }
 
 // passing are the findings that any fault or remedy may cause for a while, on any node.
 var passing = []string{
@@ -128,11 +135,15 @@ func (w *advisedWorld) onlyOn(s *site) (machines []string) {
 // judgeSilence checks that no fault is left that a report without findings would have to name.
 // Faults that no report covers are then ended.
 func (w *advisedWorld) judgeSilence() {
+	if w.hasCrashed {
+		w.violate(ruleCured, "nothing is said to be wrong, but a function of %s crashes", w.flawed)
+	}
+	w.flawed = "" // if it was, a restore has replaced the script
 	for _, s := range w.members() {
 		isReached := !w.isCut(0, s.ID)
-		if s.Node == nil || isReached && (s.hasBadTLS() || s.lacksService) ||
+		if s.Node == nil || isReached && (s.hasBadTLS() || s.lacksService || s.isFilled) ||
 			isReached && !s.isLearner && s.isAtOtherAddress() {
-			w.violate(ruleCured, "nothing is said to be wrong, but node %d is %+v", s.ID, *s)
+			w.violate(ruleCured, "nothing is said to be wrong, but node %d is %+v", s.ID, s)
 		}
 	}
 	for _, s := range w.known() {
@@ -143,15 +154,14 @@ func (w *advisedWorld) judgeSilence() {
 			w.renew(s)
 			w.trust(s)
 		}
-		if s.lacksService {
+		if s.freeSpace(); s.lacksService {
 			s.lacksService = false
 			w.reboot(s)
 			w.Pass(settleTime)
 		}
 	}
 	w.synchronize(nil)
-	w.issuer.Set(0, false)
-	if w.isServiceDown.Store(false); w.cuts != nil {
+	if w.repairServices(nil); w.cuts != nil {
 		w.setCuts(nil)
 		w.Pass(settleTime)
 	}
