@@ -4,6 +4,7 @@
 //	go run ./cli/internal/lab/crowd                         every load in every API
 //	go run ./cli/internal/lab/crowd -apis all -gateway      all APIs at once, through a gateway
 //	go run ./cli/internal/lab/crowd -loads 'large requests' -clients 500
+//	go run ./cli/internal/lab/crowd -profiles out           also out/ROW/heap-03s, cpu, node.log
 //
 // Each row has a new process, whose peak is its VmHWM, so the command needs Linux. It fails if that
 // process ends, exceeds its limit by more than -excess, or does not answer a small query within
@@ -44,6 +45,7 @@ type options struct {
 	hold        time.Duration
 	gateway     bool
 	programs    string // the directory of tidelock; empty: build it
+	profiles    string // the directory for profiles and logs; empty: none are saved
 	dir         string
 	out         io.Writer
 }
@@ -59,6 +61,7 @@ func main() {
 	flag.DurationVar(&o.hold, "for", 4*time.Second, "time of each row")
 	flag.BoolVar(&o.gateway, "gateway", false, "measure a gateway in front of the node")
 	flag.StringVar(&o.programs, "programs", "", "directory with tidelock; default: build it")
+	flag.StringVar(&o.profiles, "profiles", "", "`DIR` for the profiles and logs of each row")
 	flag.IntVar(&o.users, "users", 0, "measure so many end users beside a greedy one, whose ways "+
 		"-loads selects")
 	flag.StringVar(&o.quota, "quota", "--requests 1000 --bytes 4MiB --connections 16",
