@@ -12,6 +12,8 @@ const (
 	minBudgetBytes, maxBudgetBytes = 32 << 20, 256 << 20
 	// SmallBytes is the size up to which a request or reply is served when larger ones are refused.
 	SmallBytes = 64 << 10
+	// connectionBytes is the memory of a connection that no Hold counts: stacks and first buffers.
+	connectionBytes = 32 << 10
 )
 
 // Budget counts the memory that the clients of all APIs of a process hold together: replies that
@@ -23,6 +25,9 @@ type Budget struct {
 	used     atomic.Int64
 	refusals atomic.Uint64
 
+	freeConnections int64        // how many connections do not count; see AddConnections
+	overhead        atomic.Int64 // the part of used that is for the others
+
 	overShare error // wraps refusal
 	*holdings       // a pointer keeps Budget comparable
 }
@@ -33,20 +38,22 @@ type holdings struct {
 	held   map[Credentials]holding // by the Key of those that Hold.ChargeTo has named
 	owned  map[string]int64        // the sums of held by owner
 	owners TokenOwners             // may be nil
+
+	connections int64
 }
 
 // NewBudget returns a budget with a limit. The default, for zero, is a quarter of the memory limit
 // of the runtime, at least 32 MiB and at most 256 MiB.
 func NewBudget(limitBytes int) *Budget {
 	limit := int64(limitBytes)
+	memory := debug.SetMemoryLimit(-1) // returns the limit without changing it
 	if limit <= 0 {
-		memory := debug.SetMemoryLimit(-1) // returns the limit without changing it
 		limit = min(max(memory/4, minBudgetBytes), maxBudgetBytes)
 	}
 	refusal := fmt.Errorf("%w: the requests and unread replies of all clients would hold more than "+
 		"%d bytes", ErrBusy, limit)
 	return &Budget{
-		limit: limit, refusal: refusal,
+		limit: limit, refusal: refusal, freeConnections: memory / 4 / connectionBytes,
 		holdings:  &holdings{held: map[Credentials]holding{}, owned: map[string]int64{}},
 		overShare: fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
 	}
@@ -54,6 +61,17 @@ func NewBudget(limitBytes int) *Budget {
 
 // Add counts n more bytes, or fewer if n is negative, and returns the bytes in use.
 func (b *Budget) Add(n int) int64 { return b.used.Add(int64(n)) }
+
+// AddConnections counts n more open connections, or fewer if n is negative. They have a quarter of
+// the memory limit of the runtime for themselves, at 32 KiB each. What they need beyond that counts
+// as in use, up to half of the limit, so that they leave room for requests.
+func (b *Budget) AddConnections(n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.connections += int64(n)
+	overhead := min(max(b.connections-b.freeConnections, 0)*connectionBytes, b.limit/2)
+	b.used.Add(overhead - b.overhead.Swap(overhead))
+}
 
 // tryAdd counts n more bytes, unless the total would exceed most.
 func (b *Budget) tryAdd(n int, most int64) bool {

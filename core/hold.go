@@ -15,8 +15,8 @@ const holdStep = 4 << 10
 //	size >  SmallBytes          limit    5/4·limit
 //	size ≤  SmallBytes      5/4·limit    6/4·limit
 //
-// A Hold may exceed these while all others have at most 1/4·limit. Otherwise a request that needs
-// more than the limit would be refused forever.
+// A Hold may exceed these while all other Holds have at most 1/4·limit. Otherwise a request that
+// needs more than the limit would be refused forever.
 //
 // Users share 6/8·limit as ExceedsShare says, and 7/8·limit for Overdraw. One user can thus neither
 // keep large requests from beginning, nor make the budget short.
@@ -83,7 +83,7 @@ func (h *Hold) take(n, size int, eighths int64) error {
 		if size <= SmallBytes {
 			eighths += 2
 		}
-		if !h.Budget.tryAdd(more, max(limit/8*eighths, limit/4+int64(own))) {
+		if !h.Budget.tryAdd(more, max(limit/8*eighths, limit/4+h.Budget.overhead.Load()+int64(own))) {
 			if h.user != nil {
 				h.Budget.charge(h.user, -more)
 			}

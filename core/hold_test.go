@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"errors"
+	"runtime/debug"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -43,6 +44,24 @@ func TestHoldBeyondTheLimitWaitsForTheOthers(t *testing.T) {
 	}
 	if b.Add(-1); h.Take(2*limit, 2*limit) != nil {
 		t.Error("it is never served")
+	}
+}
+
+func TestConnectionsBeyondTheirQuarterOfTheMemoryCount(t *testing.T) {
+	former := debug.SetMemoryLimit(512 << 20)
+	b := core.NewBudget(0)
+	debug.SetMemoryLimit(former)
+	for _, step := range []struct{ connections, wantMiB int }{
+		{4096, 0}, {1024, 32}, {10_000, 64}, {-10_000, 32}, {-5120, 0},
+	} {
+		if b.AddConnections(step.connections); b.Used() != int64(step.wantMiB)<<20 {
+			t.Errorf("%+v: %d bytes are in use", step, b.Used())
+		}
+		h, size := core.Hold{Budget: b}, int(b.Limit())
+		if err := h.Take(size, size); err != nil {
+			t.Errorf("%+v: a large request is never served: %v", step, err)
+		}
+		h.Release()
 	}
 }
 

@@ -107,8 +107,9 @@ func (s *Server) listen(address string) (*port.Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve clients: %w", err)
 	}
-	c := port.Config{MaxConns: s.config.Env.Clients.MaxConns, Logger: s.config.Env.Log}
-	c.Owners, _ = s.config.Env.Clients.Guard.(core.TokenOwners)
+	clients := s.config.Env.Clients
+	c := port.Config{MaxConns: clients.MaxConns, Logger: s.config.Env.Log, Budget: clients.Budget}
+	c.Owners, _ = clients.Guard.(core.TokenOwners)
 	if s.config.TLS != nil {
 		c.TLS = s.config.TLS
 	}

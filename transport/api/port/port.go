@@ -58,6 +58,8 @@ type Config struct {
 
 	// Owners makes the tokens of one end user count together; default: each has a share.
 	Owners core.TokenOwners
+	// Budget counts the memory of the open connections; default: none does.
+	Budget *core.Budget
 }
 
 // Port distributes the connections of a listener.
@@ -185,6 +187,7 @@ func (p *Port) Route(link net.Conn) {
 	}
 	p.conns[c] = true
 	p.remote[c.from]++
+	p.count(1)
 	p.running.Go(func() { p.route(c) }) // ends after the first bytes, or with evict or Close
 }
 
@@ -246,6 +249,7 @@ func (p *Port) forget(c *conn) {
 		return
 	}
 	delete(p.conns, c)
+	p.count(-1)
 	p.endSilence(c)
 	p.release(c)
 	if c.isExcess {
@@ -253,6 +257,13 @@ func (p *Port) forget(c *conn) {
 	}
 	if p.remote[c.from]--; p.remote[c.from] == 0 {
 		delete(p.remote, c.from)
+	}
+}
+
+// count counts n more connections in the budget.
+func (p *Port) count(n int) {
+	if b := p.config.Budget; b != nil {
+		b.AddConnections(n)
 	}
 }
 

@@ -9,10 +9,12 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
@@ -66,6 +68,24 @@ func TestSilentConnectionStaysOpen(t *testing.T) {
 		connect() // Close ends it
 		<-time.After(24 * time.Hour)
 		wantAnswer(t, "after a day", link, "served")
+	})
+}
+
+func TestConnectionsCountInTheBudgetUntilTheyEnd(t *testing.T) {
+	former := debug.SetMemoryLimit(128 << 10) // one connection is free
+	b := core.NewBudget(0)
+	debug.SetMemoryLimit(former)
+	inBubble(t, port.Config{Budget: b}, func(t *testing.T, connect func() net.Conn) {
+		links := []net.Conn{connect(), connect(), connect()}
+		if got := b.Used(); got != 64<<10 {
+			t.Errorf("%d bytes are in use, want those of two connections", got)
+		}
+		for _, link := range links {
+			_ = link.Close()
+		}
+		if synctest.Wait(); b.Used() != 0 {
+			t.Errorf("%d bytes are in use without a connection", b.Used())
+		}
 	})
 }
 
