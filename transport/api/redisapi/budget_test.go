@@ -89,6 +89,21 @@ func TestCommandWithoutRoomIsSkipped(t *testing.T) {
 	})
 }
 
+func TestBeginningOfALargeCommandLeavesTheRoomForSmallOnes(t *testing.T) {
+	withRedis(t, func(n *node) {
+		budget := n.server.budget
+		defer fill(budget, 0)()
+		p, large := n.dial(), array("SET", "a", strings.Repeat("x", 200_000))
+		_, _ = io.WriteString(p, large[:60_000])
+		if synctest.Wait(); budget.Used() > budget.Limit() {
+			t.Errorf("%d bytes beyond the limit are in use", budget.Used()-budget.Limit())
+		}
+		_, _ = io.WriteString(p, large[60_000:])
+		p.hear(time.Second, "-TRYAGAIN …")
+		p.sayLong("+OK", "SET", "a", strings.Repeat("x", 60_000))
+	})
+}
+
 func TestWriteWhoseReplyHasNoRoomIsNotToBeRepeated(t *testing.T) {
 	withRedis(t, func(n *node) {
 		p, budget := n.dial(), n.server.budget

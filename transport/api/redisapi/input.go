@@ -127,7 +127,11 @@ func (in *input) fill() error {
 	case n == maxInputBytes:
 		return errLongCommand
 	case n == len(in.buf):
-		if err := in.hold.Buffer(n, n); err != nil {
+		size := n
+		if isLarge(in.rest) { // its beginning must not take the room for small requests
+			size = max(n, core.SmallBytes+1)
+		}
+		if err := in.hold.Buffer(n, size); err != nil {
 			return err
 		}
 		in.resize(2 * n)
@@ -152,6 +156,25 @@ func (in *input) fill() error {
 		return nil
 	}
 	return err
+}
+
+// isLarge reports whether the lengths in the beginning of an array add up to more than
+// core.SmallBytes.
+func isLarge(beginning []byte) bool {
+	_, rest, _ := bytes.Cut(beginning, []byte("\r\n"))
+	for {
+		line, after, _ := bytes.Cut(rest, []byte("\r\n"))
+		digits, hasMark := bytes.CutPrefix(line, []byte("$"))
+		n, err := strconv.ParseUint(string(digits[:min(len(digits), headBytes)]), 10, 30)
+		switch size := int(n) + len("\r\n"); {
+		case !hasMark || err != nil:
+			return false
+		case size > len(after):
+			return len(beginning)-len(after)+size > core.SmallBytes
+		default:
+			rest = after[size:]
+		}
+	}
 }
 
 // resize replaces the buffer.
