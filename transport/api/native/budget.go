@@ -41,8 +41,12 @@ var errSlowest = errors.New("slowest client dropped: the clients together exceed
 type budget struct {
 	*core.Budget
 	dropped atomic.Uint64 // number of dropped clients
+	refused atomic.Uint64 // number of replies that checkBacklog has refused
 	full    chan struct{} // holds one element when the budget may be full
 }
+
+// refusals returns how often a client of any API was refused memory.
+func (b *budget) refusals() uint64 { return b.Refusals() + b.refused.Load() }
 
 // wake makes dropSlowClients look at the connections.
 func (b *budget) wake() {
@@ -81,6 +85,21 @@ func (c *conn) take(kind core.RequestKind, n, size int) error {
 		b.wake()
 	}
 	return err
+}
+
+// checkBacklog refuses n more bytes for the reply to a query if the connection has queued replies
+// beyond the share that a user would have: see core.Hold. Anonymous clients have no other share.
+// Those that read nothing would take all that is freed, one after the other, and the query workers
+// would be busy with copying replies that are dropped later.
+func (c *conn) checkBacklog(kind core.RequestKind, n int) error {
+	b, own := &c.server.budget, c.pendingRoom+cap(c.out)+c.writing+n
+	if kind != core.RequestQuery || len(c.out) == 0 ||
+		!core.ExceedsShare(int64(own), b.Used()+int64(n), b.Limit()/8*6) {
+		return nil
+	}
+	b.refused.Add(1)
+	b.wake()
+	return b.Refusal()
 }
 
 // Grow implements wire.Meter.
@@ -166,14 +185,14 @@ func (c *conn) admitBatch() {
 func (s *Server) dropSlowClients() {
 	look := time.NewTicker(lookPause)
 	defer look.Stop()
-	for refusals := s.budget.Refusals(); ; {
+	for refusals := s.budget.refusals(); ; {
 		select {
 		case <-s.life.Done():
 			return
 		case <-s.budget.full:
 		case <-look.C:
 		}
-		if now := s.budget.Refusals(); now != refusals || s.budget.Used() > s.budget.Limit() {
+		if now := s.budget.refusals(); now != refusals || s.budget.Used() > s.budget.Limit() {
 			refusals = now
 			s.dropSlowest()
 		}

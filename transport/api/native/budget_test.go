@@ -97,6 +97,45 @@ func TestSlowestClientsAreDroppedFirst(t *testing.T) {
 	})
 }
 
+// askWithoutReading sends n queries at once, and reads their replies only when all are queued. It
+// returns how many have succeeded; the others have to be refused as busy.
+func askWithoutReading(t *testing.T, p *peer, n int, data string) (succeeded int) {
+	t.Helper()
+	queries := make([]wire.Request, n)
+	for i := range queries {
+		queries[i] = command(uint64(i+1), data)
+		queries[i].Op, queries[i].Level = wire.OpQuery, core.Linearizable
+	}
+	p.send(queries...)
+	synctest.Wait()
+	for range n {
+		if r := p.next(); r.Outcome == wire.OutcomeOK {
+			succeeded++
+		} else if r.Outcome != wire.OutcomeBusy {
+			t.Errorf("got %v: %s", r.Outcome, r.Message)
+		}
+	}
+	return succeeded
+}
+
+func TestUnreadRepliesOfAnAnonymousClientHaveAShare(t *testing.T) {
+	withBudget(t, io.Discard, 16<<20, func(connect func() *peer) {
+		if n := askWithoutReading(t, connect(), 20, ""); n < 8 || n > 10 {
+			t.Errorf("%d replies of 1 MiB were queued, want about 9/16 of the limit", n)
+		}
+	})
+}
+
+// TestLargeRepliesDoNotEndTheConnectionOfAGateway has no users, so the server cannot tell a gateway
+// from another client.
+func TestLargeRepliesDoNotEndTheConnectionOfAGateway(t *testing.T) {
+	withBudget(t, io.Discard, 256<<20, func(connect func() *peer) {
+		if n := askWithoutReading(t, connect(), 80, ""); n < 31 || n == 80 {
+			t.Errorf("%d replies of 1 MiB were queued, want half of MaxPendingBytes", n)
+		}
+	})
+}
+
 // TestRequestsThatDoNotArriveAreBounded connects clients that send the first half of a large
 // request.
 func TestRequestsThatDoNotArriveAreBounded(t *testing.T) {

@@ -36,7 +36,7 @@ var (
 	errNoCluster = errors.New("the gateway reaches no node")
 	errGrace     = errors.New("grace period is over")
 	errBacklog   = errors.New("client does not read its replies")
-	errCrowded   = fmt.Errorf("%w: large replies fill the connection of the gateway", core.ErrBusy)
+	errCrowded   = fmt.Errorf("%w: large replies fill the connection", core.ErrBusy)
 )
 
 // phase is the state of a connection. It never decreases.

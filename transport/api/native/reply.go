@@ -76,9 +76,9 @@ func (c *conn) makeRoom(r *wire.Reply, kind core.RequestKind) error {
 	if size <= freeBytes && used < partBytes || used+n <= cap(c.out) {
 		return nil
 	}
-	if c.users == severalUsers && kind == core.RequestQuery && size > core.SmallBytes &&
+	if kind == core.RequestQuery && size > core.SmallBytes &&
 		c.pending+used > 0 && c.pending+used+size > c.server.config.MaxPendingBytes/2 {
-		return errCrowded // or one user could have the connection of all closed
+		return errCrowded // or one client of a gateway could have the connection of all closed
 	}
 	isFull := used > 0 && used+size > partBytes
 	room := max(used+n, min(2*used, partBytes))
@@ -87,6 +87,9 @@ func (c *conn) makeRoom(r *wire.Reply, kind core.RequestKind) error {
 		room, more = n, n
 	}
 	if size > freeBytes && r.Outcome == wire.OutcomeOK { // an error says what has happened
+		if err := c.checkBacklog(kind, more); err != nil {
+			return err
+		}
 		if err := c.take(kind, more, size); err != nil {
 			return err
 		}
