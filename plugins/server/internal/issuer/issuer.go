@@ -69,6 +69,7 @@ type issuer struct {
 	isWanted bool         // a token waits for a fetch that has not ended
 	isLate   bool         // it has waited for waitTime
 	next     core.Instant // isWanted is not set again before this; zero: it was never set
+	due      core.Instant // of the next fetch that no token causes; zero: one is in progress
 	begun    uint64       // the number of the newest fetch that has begun
 	err      *fetchError  // of the last fetch
 	failing  core.Instant // since when no fetch has succeeded, if the last has not

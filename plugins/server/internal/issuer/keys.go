@@ -61,9 +61,13 @@ func (s *Set) keepFresh(ctx context.Context, i *issuer, resume func()) {
 		} else {
 			pause, retry = retry, min(2*retry, retryTime)
 		}
+		i.mu.Lock()
+		i.due = s.clock.Now() + core.Instant(pause)
+		i.mu.Unlock()
+		timer := time.After(pause)
 		resume()
 		select {
-		case <-time.After(pause):
+		case <-timer:
 		case <-i.wake:
 		case <-ctx.Done():
 		}
@@ -101,6 +105,7 @@ func (s *Set) refresh(ctx context.Context, i *issuer) bool {
 		i.failing = s.clock.Now()
 	}
 	number := i.begun
+	i.due = 0
 	i.mu.Unlock()
 	set, err := i.fetch(ctx)
 	i.mu.Lock()
@@ -168,7 +173,8 @@ func (s *Set) doubt(i *issuer, token, keyID string, among *keySet) error {
 	case i.isWanted:
 		return login.NoKeysError("the keys of the issuer " + i.name + " are being fetched")
 	case among == nil || i.err != nil && !among.has(keyID):
-		return login.NoKeysError("the keys of the issuer " + i.name + " cannot be fetched")
+		err := login.NoKeysError("the keys of the issuer " + i.name + " cannot be fetched")
+		return core.WithRetryAfter(err, time.Duration(min(i.due, i.next)-s.clock.Now()))
 	}
 	return among.refusal(keyID, among.number > i.doubted[hash])
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer/issuertest"
 	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
@@ -61,6 +62,29 @@ func TestSlowIssuerHasTimeAndDelaysNoTokenForLong(t *testing.T) {
 		w.want(w.Token(w.key, nil), "app:ann")
 		pass(2*delay - waitTime)
 		w.want(w.Token(key, nil), "app:ann")
+	})
+}
+
+func TestRefusalWithoutKeysHasTheTimeOfTheNextFetch(t *testing.T) {
+	inWorld(t, func(w *world) {
+		key := issuertest.NewKey("2")
+		token := w.Token(key, nil)
+		w.Publish(key)
+		w.SetDown(true)
+		w.want(token, "cannot be fetched")
+		retryAfter := func(want time.Duration) time.Duration {
+			_, err := w.set.Verify(token)
+			if got := core.RetryAfter(err); got != want {
+				t.Errorf("got %v for %v, want %v", got, err, want)
+			}
+			return want
+		}
+		for _, seconds := range []time.Duration{1, 2, 4, 8} {
+			pass(retryAfter(seconds * time.Second))
+		}
+		w.SetDown(false)
+		pass(retryAfter(15 * time.Second)) // a token may cause a fetch before the next one is due
+		w.want(token, "app:ann")
 	})
 }
 
