@@ -23,7 +23,7 @@ const hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
 func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 	groups := []core.GroupStatus{{Group: core.DefaultGroup, Placed: !earlier}}
 	if !earlier {
-		groups[0].FeatureLevel = core.FeatureLevel3
+		groups[0].FeatureLevel = core.NewestFeatureLevel()
 	}
 	installed := map[string]any{"name": "kv", "version": 2, "hash": "22ff", "index": 9}
 	nodes := map[string]core.NodeStatus{"127.0.0.1:8101": {Groups: groups}}
@@ -47,7 +47,7 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 				"after": map[string]any{"kv": 3, "n": 1}, "hidden": map[string]any{"old": 1},
 			}, nil
 		case "@trial":
-			return map[string]any{"replaces": hash1, "language": 7}, nil
+			return map[string]any{"replaces": hash1, "language": 8}, nil
 		case "@push", "@rollback", "@upgrade":
 			return installed, nil
 		case "change": // only planned
@@ -118,7 +118,7 @@ func TestScriptCommands(t *testing.T) {
 			"@script @rollback", connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
 		{"upgrade", []string{"upgrade"}, nil, "@script @upgrade", connecttest.Outcome{
-			Out: "OK version=2 hash=22ff index=9 language=7\n"}},
+			Out: "OK version=2 hash=22ff index=9 language=8\n"}},
 		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @upgrade(plan)",
 			connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,

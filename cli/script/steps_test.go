@@ -34,7 +34,7 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 			cluster := cluster(map[string]*core.Failure{"@push": c.failure}, false)
 			answers, others := map[string][]any{
 				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "next": "a:00"},
-					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 7,
+					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 8,
 						"building": name == "building"}},
 				"@prepare": {builds("a", false)}, "@progress": {builds("a", false), c.last},
 				"@cancel": {map[string]any{"builds": 1}},
@@ -74,7 +74,7 @@ func TestPushAndRollbackNeedTheServicesOnAllMembers(t *testing.T) {
 				if name := nameOf(call); name != "@script" && name != "@trial" {
 					return others(call)
 				}
-				return map[string]any{"hash": hash1, "replaces": hash1, "language": 7,
+				return map[string]any{"hash": hash1, "replaces": hash1, "language": 8,
 					"services": "bank mail"}, nil
 			}
 			got := cluster.Run(t, New, "", words...)

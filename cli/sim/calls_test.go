@@ -17,7 +17,7 @@ func TestNoFalseComfort(t *testing.T) {
 		code                            exit.Code
 		text                            string
 	}{
-		{put, "", `{"put", "a"}`, "", exit.OK, "language=7"},
+		{put, "", `{"put", "a"}`, "", exit.OK, "language=8"},
 		{`c = function() end`, "", "", "--language 5", exit.OK, "language=5"},
 		{put, "", `{"put", "a"}`, "--language 5", exit.Failed, "--language 5 --faults none"},
 		{put, "", "", "--language 8", exit.Usage, "--language must be from 5 to 7, got 8"},
