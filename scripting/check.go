@@ -41,7 +41,7 @@ func CheckIn(src Source, language uint32) []Finding {
 		if s != nil {
 			add(s.Warnings(), true)
 			add(typeWarnings(s, src.Text), true)
-			add(lateRequires(src), true)
+			add(syntaxWarnings(src, language), true)
 			add(bundle.Foreign(src.Name, src.Text), true)
 		}
 	}

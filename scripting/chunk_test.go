@@ -107,7 +107,9 @@ func (c chunk) test(t *testing.T) {
 	if !c.whole {
 		text = wrapBefore + text + wrapAfter
 	}
-	m, err := New(Source{Name: "test.lua", Text: []byte(text)}, Config{Language: c.language})
+	m, err := New(Source{Name: "test.lua", Text: []byte(text)}, Config{
+		Language: c.language, Seed: Seed{1},
+	})
 	if want, ok := c.want["refused"]; ok || err != nil {
 		var refused *ScriptError
 		if !errors.As(err, &refused) {

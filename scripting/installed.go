@@ -48,6 +48,7 @@ type installedScript struct {
 	text     []byte
 	types    *typeTable
 	services []string
+	draws    bool            // it uses state.random
 	previous []scriptVersion // versions that a rollback can return to, newest first
 	label    string          // the Identity as text
 	head     []byte          // the beginning of snapshots; see appendHead
@@ -82,6 +83,7 @@ func newInstalledScript(
 		Identity: Identity{Name: s.Name, Version: s.Version, Hash: sha256.Sum256(src.Text),
 			Language: language},
 		program: p, text: src.Text, readers: readers, types: types, services: s.Services,
+		draws: s.Draws,
 	}
 }
 

@@ -48,9 +48,9 @@ func EncodeInstall(src Source) ([]byte, error) {
 }
 
 // EncodeInstallIn is EncodeInstall for a script that is to run in this version of the language. All
-// nodes have to know it.
+// nodes have to know it. If the script uses state.random, the command has a new Seed.
 func EncodeInstallIn(src Source, language uint32) ([]byte, error) {
-	return EncodeCall(installCommand, src.Name, src.Text, language)
+	return encodeInstalling(installCommand, src, language)
 }
 
 // EncodePush makes the command that lets a script take over from the one with this hash. It keeps
@@ -60,9 +60,9 @@ func EncodePush(src Source, from [sha256.Size]byte) ([]byte, error) {
 }
 
 // EncodePushIn is EncodePush for a script that is to run in this version of the language at least.
-// All nodes have to know it.
+// All nodes have to know it. If the script uses state.random, the command has a new Seed.
 func EncodePushIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
-	return EncodeCall(pushCommand, src.Name, src.Text, language, from[:])
+	return encodeInstalling(pushCommand, src, language, from[:])
 }
 
 // EncodeRollback makes the command that returns from the script with this hash to the one before.
@@ -124,6 +124,7 @@ func (a *arguments) hash() (h [sha256.Size]byte) {
 // install executes @install.
 func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 	src, language := a.source()
+	seed := a.seed(language)
 	running := m.installed.Load()
 	switch failure := a.end(); {
 	case failure != nil:
@@ -140,13 +141,14 @@ func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 	if err != nil {
 		return script.Failed(Refused, err.Error()), nil
 	}
-	return m.replaceScript(e, next, s, nil)
+	return m.replaceScript(e, next, s, nil, seed)
 }
 
 // push executes @push.
 func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	src, language := a.source()
 	from := a.hash()
+	seed := a.seed(language)
 	running := m.installed.Load()
 	failure := a.end()
 	switch {
@@ -162,7 +164,7 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	return m.replaceScript(e, next, s, running.history())
+	return m.replaceScript(e, next, s, running.history(), seed)
 }
 
 // rollback executes @rollback: the function rollback of the running script may undo its migration,
@@ -194,7 +196,7 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 			return r, m.reloadBroken(e.Index)
 		}
 	}
-	return m.replaceScript(e, next, s, running.previous[1:])
+	return m.replaceScript(e, next, s, running.previous[1:], nil)
 }
 
 // checkHistory returns a failure unless there is a script to return to.

@@ -34,6 +34,10 @@ type Config struct {
 	// Language is the language version in which New runs the script. It must be the same on all nodes
 	// of a group. Default: OldestLanguage, which every release supports.
 	Language uint32
+
+	// Seed gives state.random its first key in a machine that New makes. It must be the same on all
+	// nodes of a group. Default: none, and draws fail until the command of EncodeSeed is applied.
+	Seed Seed
 }
 
 // Machine is a core.StateMachine, a core.Reader and a core.Itemizer that runs a script.
@@ -73,6 +77,7 @@ type Machine struct {
 	claims    string   // the claims of user, if user is not empty
 
 	nextTold int64  // the result of next at the last call of onTimer
+	drawTold bool   // likewise for Draws
 	onTimer  func() // may be nil
 
 	meter     *Meter // nil: none
@@ -116,6 +121,9 @@ func New(src Source, c Config) (*Machine, error) {
 	m.localAs = first.Identity
 	space := s.NewSpace()
 	beginOutbox(s, space, 0)
+	if c.Seed != (Seed{}) {
+		script.Reseed(space, c.Seed[:])
+	}
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
 	m.outside.publishOutbox()

@@ -280,7 +280,7 @@ func beginOutbox(s *script.Script, space *state.Space, index core.Index) {
 	if len(s.Services) == 0 {
 		return
 	}
-	box := script.Outbox{View: space.Live(), Space: space, At: len(s.Names()) - 1}
+	box := script.Outbox{View: space.Live(), Space: space, At: len(s.Collections) + len(s.Companions)}
 	if _, _, ok := box.Origin(); !ok {
 		box.SetOrigin(index, 0)
 	}

@@ -113,7 +113,8 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 			before[name] = n
 		}
 	}
-	undo, failure := takeState(t.s, e, t.old, space, fx)
+	// Any seed gives migrate a key, and one that is not the key of the running script.
+	undo, failure := takeState(t.s, e, t.old, space, fx, make([]byte, len(Seed{})))
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

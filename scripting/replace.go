@@ -15,11 +15,11 @@ import (
 // replaceScript migrates the state to next and runs it from now on, with s as its writer. After a
 // failure, script and state are as before the entry.
 func (m *Machine) replaceScript(
-	e *core.Entry, next *installedScript, s *script.Script, past []scriptVersion,
+	e *core.Entry, next *installedScript, s *script.Script, past []scriptVersion, seed []byte,
 ) (core.Result, error) {
 	s.Printer, s.Group = m.writer.Printer, m.group // for migrate
 	room := m.room()
-	undo, failure := takeState(s, e, m.writer, m.space, m.effects)
+	undo, failure := takeState(s, e, m.writer, m.space, m.effects, seed)
 	if failure == nil {
 		if failure = m.exceedsUnder(s, room); failure != nil {
 			undo()
@@ -42,6 +42,7 @@ func (m *Machine) replaceScript(
 // back: after a failure, or after it has called undo.
 func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
+	seed []byte,
 ) (undo func(), _ *core.Failure) {
 	for _, c := range s.Collections {
 		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
@@ -78,6 +79,10 @@ func takeState(
 	}
 	beginConversions(s, other, space)
 	beginOutbox(s, space, e.Index)
+	if failure := beginRandom(s, space, seed); failure != nil {
+		undo()
+		return nil, failure
+	}
 	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
 		return undo, nil
 	}

@@ -32,6 +32,9 @@ func (m *Machine) applyReserved(
 			return m.observers.announce(e, a), nil
 		}
 	}
+	if m.writer.Rules.Additions8 && name == names.Seed {
+		return m.reseed(a), nil
+	}
 	if m.outside.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
 		switch name {
 		case answerCommand:

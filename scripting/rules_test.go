@@ -128,6 +128,11 @@ func TestNullInAMapIsRestored(t *testing.T) {
 // TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it,
 // in the log of the version before the one that sets the switch.
 func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
+	for field, on := range reflect.ValueOf(lua.RulesOf(NewestLanguage)).Fields() {
+		if !on.Bool() {
+			t.Errorf("the newest version lacks %s", field.Name)
+		}
+	}
 	dirs := map[uint32]string{Language: recorded6, 7: recorded7}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))

@@ -76,8 +76,8 @@ func (m *Machine) notify() {
 	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
-	if next, _ := m.NextTimer(); next != m.nextTold {
-		if m.nextTold = next; m.onTimer != nil {
+	if next, _ := m.NextTimer(); next != m.nextTold || m.writer.Draws != m.drawTold {
+		if m.nextTold, m.drawTold = next, m.writer.Draws; m.onTimer != nil {
 			m.onTimer()
 		}
 	}

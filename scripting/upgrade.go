@@ -47,7 +47,7 @@ func (m *Machine) upgrade(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	return m.replaceScript(e, next, s, running.history())
+	return m.replaceScript(e, next, s, running.history(), nil)
 }
 
 // loadUpgraded loads the same script in a newer version of the language.

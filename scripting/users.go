@@ -64,8 +64,11 @@ func callerOf(r *core.Request) script.Caller {
 	return script.Caller{User: r.User, Claims: r.Claims}
 }
 
-// IsPublic reports whether a command needs no user: nodes fire timers by themselves.
-func (m *Machine) IsPublic(command []byte) bool { return bytes.Equal(command, Fire()) }
+// IsPublic reports whether a command needs no user: nodes fire timers and propose seeds by
+// themselves.
+func (m *Machine) IsPublic(command []byte) bool {
+	return bytes.Equal(command, Fire()) || isSeed(command)
+}
 
 // ActionOf returns what a user must be allowed to do for a command or a query, and a note if it
 // belongs in the audit trail. The name of the action shares the memory of data. ActionOf may be

@@ -157,6 +157,9 @@ func describe(data []byte) string {
 			for i := range call {
 				words[i] = shorten(connect.Text(call[i]))
 			}
+			if at := reserved.SeedAt(words[0]); at > 0 && at < len(words) {
+				words[at] = "(secret)"
+			}
 			return strings.Join(words, " ")
 		}
 	}

@@ -65,7 +65,7 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	l := &local{src: src, config: scripting.Config{Language: o.Language}}
+	l := &local{src: src, config: scripting.Config{Language: o.Language, Seed: scripting.Seed{1}}}
 	machine, err := scripting.New(src, l.config)
 	if err != nil {
 		return exit.Mark(err, exit.ErrRefused)

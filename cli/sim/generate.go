@@ -62,7 +62,9 @@ const (
 
 // newSearch returns a search whose trial the caller closes.
 func (m *machine) newSearch(rng *rand.Rand) (*search, error) {
-	trial, err := scripting.New(m.source, scripting.Config{Readers: 1, Language: m.language})
+	trial, err := scripting.New(m.source, scripting.Config{
+		Readers: 1, Language: m.language, Seed: scripting.Seed{1},
+	})
 	return &search{m: m, trial: trial, rng: rng}, err
 }
 

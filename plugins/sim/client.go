@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -201,6 +202,7 @@ func (w *World) Install(limit core.Instant) error {
 	if err != nil {
 		return fmt.Errorf("encode script: %w", err)
 	}
+	data = scripting.WithSeed(data, sha256.Sum256(fmt.Append(nil, w.Options.Seed)))
 	var asked *Operation
 	return w.Until(limit, "script in the log", func() bool {
 		leader := w.Leader()

@@ -90,7 +90,8 @@ func TestFunctionsOfTheManualAreDefined(t *testing.T) {
 }
 
 func TestDefinedFunctionsExist(t *testing.T) {
-	machine, test := `local m, v, s = state.map("m"), state.value("v"), service("s") `, ""
+	machine, test := `local m, v, s = state.map("m"), state.value("v"), service("s")
+		local random = state.random() `, ""
 	for _, found := range function.FindAllStringSubmatch(Lua(), -1) {
 		check := fmt.Sprintf("assert(%s, %[1]q)\n", strings.Replace(found[1], ":", ".", 1))
 		if strings.HasPrefix(found[1], "t.") {

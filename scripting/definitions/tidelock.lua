@@ -37,6 +37,28 @@ function state.value(name, initial) end
 ---@return fun(scope?:integer):integer
 function state.scopes(n) end
 
+--- Declares a source of random values that clients cannot compute. Load time only.
+---@return tidelock.Random
+function state.random() end
+
+---@class tidelock.Random
+local random = {}
+
+--- Returns 128 random bits as 22 characters that are safe in a URL. Commands only.
+---@return string
+function random:token() end
+
+--- Returns 1 to 1024 random bytes. Commands only.
+---@param n integer
+---@return string
+function random:bytes(n) end
+
+--- Returns an integer from `least` to `most`, each with the same probability. Commands only.
+---@param least integer
+---@param most integer
+---@return integer
+function random:integer(least, most) end
+
 ---@class tidelock.Value
 local v = {}
 

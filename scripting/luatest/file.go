@@ -145,8 +145,12 @@ func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
 // newMachine returns a machine that has applied nothing.
 func (f *File) newMachine() (*scripting.Machine, error) {
 	language := cmp.Or(f.language, scripting.NewestLanguage)
-	return scripting.New(f.Machine, scripting.Config{Readers: 1, Language: language})
+	return scripting.New(f.Machine, scripting.Config{Readers: 1, Language: language, Seed: testSeed()})
 }
+
+// testSeed is the same in all tests, so that the calls which a failed workload prints draw the same
+// values when they are pasted into a test.
+func testSeed() scripting.Seed { return scripting.Seed{1} }
 
 // suite is a loaded test file.
 type suite struct {

@@ -66,7 +66,7 @@ func (r *run) push() []lua.Value {
 	}
 	running, _ := r.machine.Running()
 	data, _ := scripting.EncodePushIn(src, running.Hash, language) // as the trial was
-	r.enter("t.push", data)
+	r.enter("t.push", scripting.WithSeed(data, testSeed()))
 	r.replaced()
 	return nil
 }

@@ -51,3 +51,20 @@ return math.random(2, 1)
 -- as in Lua, fractions are cut
 return math.random(1.9) + math.random(7.5, 7.9)
 -- want: 8
+----
+local random = state.random()
+return { name = "m", version = 1, commands = { run = function()
+  return { #random:token(), #random:bytes(1), #random:bytes(1024), random:integer(-7, -7),
+    math.abs(random:integer(-2^53, 2^53)) <= 2^53 }
+end } }
+-- refused: 1: random
+-- 8 want: [22,1,1024,-7,true]
+----
+local random = state.random()
+return { name = "m", version = 1, commands = { run = function()
+  local function why(...) return (select(2, pcall(...)):gsub(".-: ", "", 1)) end
+  return { why(random.bytes, random, 0), why(random.bytes, random, 1025), why(random.bytes, random, 1.5),
+    why(random.integer, random, 2, 1), why(random.integer, random, 6), why(random.token), why(state.random) }
+end } }
+-- refused: 1: random
+-- 8 want: ["random:bytes: the ... 1 to 1024, got 0 ... got 1025 ... an integer within 2^53, got 1.5 ... no integer from 2 to 1 ... greatest value ... got nil ... with a colon ... only while the script loads

@@ -6,6 +6,8 @@
 // Keepers submit it again, more slowly, while the timer is overdue, so that a new leader fires it.
 // Without a timer, a Keeper sleeps until the machine has one. A machine with rows to free reports a
 // timer that stays due; the pause after each command leaves time for the commands of clients.
+//
+// The leader's Keeper also proposes the seeds of a script that uses state.random.
 package timekeeper
 
 import (
@@ -61,6 +63,7 @@ type Keeper struct {
 	machine Machine
 	changed chan struct{}   // capacity 1
 	replies chan core.Reply // capacity 1; at most one command is outstanding
+	seeder  seeder
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -75,6 +78,8 @@ func New(group core.GroupID, m Machine) *Keeper {
 		changed: make(chan struct{}, 1), replies: make(chan core.Reply, 1),
 		stop: make(chan struct{}), ended: make(chan struct{}),
 	}
+	k.seeder = seeder{group: group, replies: make(chan core.Reply, 1)}
+	k.seeder.machine, _ = m.(drawer)
 	m.OnTimer(k.wake)
 	return k
 }
@@ -108,8 +113,9 @@ func (k *Keeper) run(s core.Service, c Clock) {
 	if settable, ok := c.(Settable); ok {
 		settable.OnSet(k.wake)
 	}
-	timer := time.NewTimer(0)
+	timer, seedTimer := time.NewTimer(0), time.NewTimer(0)
 	defer timer.Stop()
+	defer seedTimer.Stop()
 	var asked int64         // when the timer is due for which a command is outstanding
 	var waiting bool        // for a reply
 	var notBefore time.Time // no command is submitted earlier
@@ -120,6 +126,9 @@ func (k *Keeper) run(s core.Service, c Clock) {
 			return
 		case <-k.changed:
 		case <-timer.C:
+		case <-seedTimer.C:
+		case r := <-k.seeder.replies:
+			k.seeder.ended(r)
 		case r := <-k.replies:
 			if errors.Is(r.Err, core.ErrClosed) {
 				return
@@ -129,6 +138,7 @@ func (k *Keeper) run(s core.Service, c Clock) {
 			}
 			waiting, notBefore = false, time.Now().Add(k.pause(r, asked))
 		}
+		k.seeder.step(s, seedTimer)
 		ms, ok := k.machine.NextTimer()
 		switch wait := max(log.until(ms), time.Until(notBefore)); {
 		case waiting || !ok:

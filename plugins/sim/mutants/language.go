@@ -20,19 +20,23 @@ var language = []Mutant{
 	},
 }
 
-// flipped returns two mutants for each switch of lua.Rules: on in version 6, and off in version 7.
+// flipped returns two mutants for each switch of lua.Rules: on in the version before the one that
+// sets it, and off in that one.
 func flipped() (all []Mutant) {
 	const file, old = "scripting/lua/rules.go", "func RulesOf(version uint32) Rules {"
 	for field := range reflect.TypeFor[lua.Rules]().Fields() {
-		name := field.Name
-		for i, test := range []string{
-			"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog",
-		} {
-			if name == "LargeValues" && i == 1 { // the recorded log has no large value
-				test = "TestLargeValuesAndEventsSurviveASnapshot"
-			}
+		name, before := field.Name, 6
+		tests := []string{"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog"}
+		switch {
+		case !reflect.ValueOf(lua.RulesOf(7)).FieldByName(name).Bool():
+			before = 7
+			tests = []string{"TestVersion7RepeatsTheRecordedLog", "TestRecordedLogDependsOnEverySwitch"}
+		case name == "LargeValues": // the recorded log has no large value
+			tests[1] = "TestLargeValuesAndEventsSurviveASnapshot"
+		}
+		for i, test := range tests {
 			all = append(all, Mutant{
-				Name: fmt.Sprintf("language %d has %s flipped", 6+i, name), File: file, Old: old,
+				Name: fmt.Sprintf("language %d has %s flipped", before+i, name), File: file, Old: old,
 				New: fmt.Sprintf(`%s r := rulesOf(version); r.%s = %t; return r }
 					func rulesOf(version uint32) Rules {`, old, name, i == 0),
 				Test: test, Package: "scripting",

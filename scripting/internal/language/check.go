@@ -71,6 +71,9 @@ func notInQuery(use lua.Use) string {
 		if _, ok := o.Value.(serviceName); ok {
 			return "must not call a service; make it a command"
 		}
+		if o.Value == (secretSource{}) {
+			return "must not draw from state.random; make it a command"
+		}
 		_, ok := o.Value.(handle)
 		if ok && slices.Contains(writing, use.Field) {
 			return "must not write; make it a command"

@@ -73,6 +73,9 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	if rules.Additions {
 		declarations["scopes"] = s.declareScopes
 	}
+	if rules.Additions8 {
+		declarations["random"] = s.declareRandom
+	}
 	for name, functions := range map[string]map[string]lua.Native{
 		"timer": {"at": s.timerAt, "cancel": s.timerCancel},
 		"ctx":   s.withoutConvert("ctx", s.context()),

@@ -34,6 +34,7 @@ type Script struct {
 	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
 	Services          []string             // outside services
+	Draws             bool                 // it uses state.random
 	Scopes            int                  // see batch.Item; zero: the script has declared none
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection
@@ -78,6 +79,7 @@ type Script struct {
 	Printer Printer        // may be nil
 	Counter *stats.Counter // may be nil
 
+	draws   draws
 	ahead   prefetcher
 	Fetcher Fetcher
 }

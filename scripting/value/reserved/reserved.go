@@ -122,13 +122,30 @@ const (
 
 // The calls that install, replace and describe scripts. Package scripting has their encoders.
 const (
-	Install  = "@install"  // command: file, text, language
-	Push     = "@push"     // command: file, text, language, hash of the running script
+	Install  = "@install"  // command: file, text, language, and perhaps a seed
+	Push     = "@push"     // command: file, text, language, hash of the running script, likewise
 	Rollback = "@rollback" // command: hash of the running script; true skips its function
 	Upgrade  = "@upgrade"  // command: language, hash of the running script
 	Script   = "@script"   // query without arguments
 	Rehearse = "@rehearse" // query: file, text, language
 )
+
+// Seed is the command @seed(seed), from version 8 of the language on; see scripting.EncodeSeed.
+const Seed = "@seed"
+
+// SeedAt returns the position, from 1, of the argument of a command that is a seed, or zero. It is
+// the last argument, and a secret.
+func SeedAt(name string) int {
+	switch name {
+	case Seed:
+		return 1
+	case Install:
+		return 4
+	case Push:
+		return 5
+	}
+	return 0
+}
 
 // Expiry is no call. In reports of long commands it names the deletion of expired rows before an
 // entry.

@@ -1,0 +1,104 @@
+package scripting
+
+import (
+	"bytes"
+	"crypto/rand"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// Seed is a secret from which a machine derives the key of state.random. The key becomes the hash
+// of the old key and the seed, so a seed that is known does not reveal a key that is not.
+type Seed [32]byte
+
+// seedLanguage is the first version of the language with state.random.
+const seedLanguage = 8
+
+// EncodeSeed makes the command that changes the key of state.random, with a seed from crypto/rand.
+// Leaders propose it in each new term, and every hour.
+func EncodeSeed() []byte {
+	data, _ := EncodeCall(names.Seed, newSeed()) // it is short
+	return data
+}
+
+// WithSeed returns a command of EncodeSeed, EncodeInstallIn or EncodePushIn with another seed, if
+// it has one. It is for tests and simulations, which have to be repeatable.
+func WithSeed(command []byte, seed Seed) []byte {
+	name, a, ok := reserved(command)
+	if !ok || names.SeedAt(name) == 0 || a.left != names.SeedAt(name) {
+		return command
+	}
+	return slices.Concat(command[:max(len(command)-len(seed), 0)], seed[:])
+}
+
+// Draws reports whether the running script uses state.random. It may be called from any goroutine.
+// The function passed to OnTimer is called after the result has changed.
+func (m *Machine) Draws() bool { return m.installed.Load().draws }
+
+func newSeed() []byte {
+	seed := make([]byte, len(Seed{}))
+	rand.Read(seed) // it never fails
+	return seed
+}
+
+// encodeInstalling is EncodeCall for a command that installs src. It adds a seed if the script may
+// need one.
+func encodeInstalling(name string, src Source, language uint32, more ...any) ([]byte, error) {
+	args := append([]any{src.Name, src.Text, language}, more...)
+	if language >= seedLanguage && language < planMark &&
+		bytes.Contains(src.Text, []byte("state.random")) {
+		args = append(args, newSeed())
+	}
+	return EncodeCall(name, args...)
+}
+
+// seed reads the seed that may end a command for a version of the language. It returns nil without
+// one.
+func (a *arguments) seed(language uint32) []byte {
+	if a.left <= 0 || language < seedLanguage || !knowsLanguage(language) {
+		return nil
+	}
+	seed := a.hash() // which has the same length
+	return seed[:]
+}
+
+// reseed executes @seed. Its result is whether the state has a key.
+func (m *Machine) reseed(a *arguments) core.Result {
+	seed := a.hash()
+	if failure := a.end(); failure != nil {
+		return core.Result{Failure: failure}
+	}
+	hasKey := script.Reseed(m.space, seed[:])
+	m.space.Commit()
+	return core.Result{Value: value.AppendBool(nil, hasKey)}
+}
+
+// isSeed reports whether a command is one of EncodeSeed.
+func isSeed(command []byte) bool {
+	name, a, ok := reserved(command)
+	if !ok || name != names.Seed {
+		return false
+	}
+	a.hash()
+	return a.end() == nil
+}
+
+// beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
+// nil.
+func beginRandom(s *script.Script, space *state.Space, seed []byte) *core.Failure {
+	switch {
+	case !s.Draws:
+	case seed != nil:
+		script.Reseed(space, seed)
+	case !script.HasRandomKey(space.Live()):
+		return script.Failed(Refused, "the script uses state.random, but the command has no seed "+
+			"for it; push the script with a client of version 0.4 or later, and spell the call "+
+			"state.random()").Failure
+	}
+	return nil
+}
