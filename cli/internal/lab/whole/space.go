@@ -224,6 +224,13 @@ func (w *spaceWorld) restart(id core.NodeID, isFull bool) {
 
 // leave takes a way out of the full disks.
 func (w *spaceWorld) leave(full core.NodeID, filled []core.NodeID) {
+	for _, id := range filled {
+		// Nothing is freed on a node without a replica, so the operator frees space, as refusals advise.
+		g := w.Directory().Find(w.large, directory.Ready)
+		if g != nil && !slices.Contains(g.Replicas, id) {
+			w.disks[id].outside.Store(0)
+		}
+	}
 	switch n := w.r.IntN(3); {
 	case w.large == core.DefaultMachine || n == 0:
 		w.announce("delete the keys")
