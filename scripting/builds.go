@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -21,8 +22,11 @@ import (
 // Builds change no outcome. A push sorts whatever is left, and finds the same faults either way;
 // see state.Space.Fault. So builds may be cancelled or replaced at any time.
 const (
-	prepareCommand = "@prepare" // file, text, hash of the running script; no text: for a rollback
-	cancelCommand  = "@cancel"  // nothing
+	// prepareCommand has the file, the text, the hash of the running script, and perhaps a version of
+	// the language from prepareLanguage on. Without a text it is for a rollback.
+	prepareCommand  = "@prepare"
+	prepareLanguage = 8
+	cancelCommand   = "@cancel" // nothing
 
 	// buildsName is the collection of the builds, by number. It follows all others, and exists only
 	// while it has some. Each is an array of the fields of build.
@@ -42,6 +46,26 @@ const (
 // builds.
 func EncodePrepare(src Source, from [sha256.Size]byte) ([]byte, error) {
 	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:])
+}
+
+// EncodePrepareIn is EncodePrepare for the script of EncodePushIn, which may need a later version of
+// the language than the running one has.
+func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
+	if language < prepareLanguage {
+		return EncodePrepare(src, from)
+	}
+	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:], language)
+}
+
+// preparedLanguage reads the version of the language that may end a prepareCommand. It returns
+// zero, and leaves the argument, for anything that version 7 has refused.
+func (a *arguments) preparedLanguage() uint32 {
+	rest := *a
+	if language := rest.whole(); language >= prepareLanguage && knowsLanguage(language) {
+		*a = rest
+		return language
+	}
+	return 0
 }
 
 // EncodeCancel makes the command that drops the builds. Its result is a map with their number
@@ -103,7 +127,7 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 	for i := range next.Collections {
 		c := &next.Collections[i]
 		number := slices.Index(names, c.Name)
-		if number < 0 || v.Len(number) <= stepRows {
+		if number < 0 {
 			continue
 		}
 		var has []script.Index
@@ -111,7 +135,8 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 			has = running.Collections[number].Orders()
 		}
 		for _, o := range c.Orders() {
-			if !slices.ContainsFunc(has, func(x script.Index) bool { return x.By == o.By }) {
+			isLarge := v.Len(number) > stepRows || o.Each > 0 && v.Len(number)*state.MaxEach > stepRows
+			if isLarge && !slices.ContainsFunc(has, func(x script.Index) bool { return x.By == o.By }) {
 				all = append(all, build{collection: c.Name, name: o.Name, by: o.By})
 			}
 		}
@@ -154,7 +179,7 @@ func (b *builder) findBuilds() { b.builds, _ = buildsIn(b.live) } // Restore has
 
 // prepare executes @prepare. Builds that exist already keep their cursors.
 func (b *builder) prepare(running *installedScript, a *arguments) core.Result {
-	src, from := a.file(), a.hash()
+	src, from, language := a.file(), a.hash(), a.preparedLanguage()
 	failure := a.end()
 	if failure == nil {
 		failure = running.checkRunning(from)
@@ -162,7 +187,7 @@ func (b *builder) prepare(running *installedScript, a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.loadTarget(src, running.Language)
+	next, s, failure := running.loadTarget(src, language)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -241,6 +266,15 @@ func (b *builder) stepBuild() {
 	one, names := &b.builds[i], b.space.Names()
 	o := one.order(names)
 	b.page, one.next = rowsOfStep(b.page[:0], b.live, o.Number, one.next)
+	entries, size := 0, 0
+	for _, p := range b.page { // in an index over a list, a row has many entries
+		if entries >= stepRows || size >= stepBytes {
+			one.next = strings.Clone(p.Key)
+			break
+		}
+		n, bytes := state.EachSize(one.by, p.Key, p.Val)
+		entries, size = entries+n, size+bytes
+	}
 	b.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), one.encode())
 	b.space.Sort(o, one.next)
 }

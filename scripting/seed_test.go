@@ -153,7 +153,9 @@ func TestReadersDoNotSeeTheKey(t *testing.T) {
 		t.Errorf("got the collections %s", got)
 	}
 	l.wantAnswer("there is no collection", names.Rows, "@random", "", "", 1)
-	l.ask(names.Changes) // begins to keep changes
+	for range 2 { // the first makes the machine keep changes
+		l.ask(names.Changes)
+	}
 	l.want(EncodeSeed(), "true")
 	l.call("token")
 	if got := l.ask(names.Changes); strings.Contains(got, "random") ||

@@ -74,6 +74,8 @@ func Needs(command []byte) (language uint32) {
 		_, language = a.source()
 	case ok && name == upgradeCommand:
 		language = a.whole()
+	case ok && name == prepareCommand:
+		_, _, language = a.file(), a.hash(), a.preparedLanguage()
 	}
 	if ok && a.problem != "" {
 		return 0 // it will be refused

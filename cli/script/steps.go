@@ -104,7 +104,7 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 // build begins the builds, and waits until they are complete.
 func (c *change) build(ctx context.Context) error {
 	c.isPrepared = true
-	data, err := scripting.EncodePrepare(c.src, c.from)
+	data, err := scripting.EncodePrepareIn(c.src, c.from, c.language)
 	status, err := c.command(ctx, data, err)
 	begun := status.list("builds")
 	poll := time.NewTicker(pollEvery)

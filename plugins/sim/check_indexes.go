@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -13,12 +14,14 @@ const (
 	ruleSorted = "an index is sorted"
 	ruleWhole  = "an index is whole"
 	ruleUnique = "an index is unique"
+	ruleTagged = "adjacent pages of an index over a list add up"
 )
 
 // indexesChecker checks the indexes of machines/application.lua, however builds, pushes, rollbacks
 // and restarts have interleaved. No script sees half an index: it has as many rows as the map. Its
 // pages equal a plain sort of the rows. A write, a push or a rollback fails with duplicate if and
-// only if two rows would have the same fields in a unique index.
+// only if two rows would have the same fields in a unique index. An index over a list has each row
+// once for each distinct element, and pages that end with through leave no row between them.
 type indexesChecker struct {
 	Bystander
 	applied *appliedChecker
@@ -40,6 +43,9 @@ func (c *indexesChecker) judge(m *applicationModel, call modelCall, r *core.Resu
 			w.Fail(ruleSorted, "group %v of version %d at index %d: got the keys %v, want %v", call.args,
 				m.version, at, got, want)
 		}
+		if list, ok := fieldsOf(r)["tagged"].([]any); ok {
+			c.judgeTagged(m, call, list, at)
+		}
 	case call.name == "write":
 		row := rowOf(call.arg(0), call.arg(1))
 		if want := hasUnique(m.version) && m.hasTwin(row); want != (code == scripting.Duplicate) {
@@ -52,6 +58,25 @@ func (c *indexesChecker) judge(m *applicationModel, call modelCall, r *core.Resu
 		}
 	case code == "" && hasUnique(integer(fieldsOf(r)["version"])) && m.hasDuplicates():
 		w.Fail(ruleUnique, "%s at index %d succeeds with duplicates", call.name, at)
+	}
+}
+
+func (c *indexesChecker) judgeTagged(m *applicationModel, call modelCall, list []any, at core.Index) {
+	w, tag := c.applied.s.w, integer(call.arg(0))
+	var rows []modelRow
+	for _, row := range m.rows {
+		if row.g == tag || row.n == tag {
+			rows = append(rows, row)
+		}
+	}
+	slices.SortFunc(rows, func(a, b modelRow) int { return cmp.Or(a.g-b.g, a.key-b.key) })
+	if call.arg(1) == true {
+		slices.Reverse(rows)
+	}
+	isKey := func(got any, want modelRow) bool { return integer(got) == want.key }
+	if w.countFeature(featureTagged); !slices.EqualFunc(list, rows, isKey) {
+		w.Fail(ruleTagged, "tag %v at index %d: got the keys %v, want %v", call.args, at, list,
+			keysOf(rows))
 	}
 }
 

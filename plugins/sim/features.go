@@ -33,6 +33,7 @@ const (
 	featureUnconvertible // a call read a row that cannot be converted
 	featureLaterForm     // a script read a row that a later version had converted
 	featureCancelled     // a build that was half done was cancelled
+	featureTagged        // an index over a list was read by pages with through
 	featureMovedInBuild
 	featureMovedInConversion
 	featurePushedInBuild
@@ -52,7 +53,8 @@ var featureNames = [features]string{
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",
 	"call answered", "call sent by two hosts", "answer without a call", "held call retried",
 	"calls resumed", "push refused for duplicates", "row not convertible", "row of a later form",
-	"build cancelled", "row renamed in a build", "row renamed in a conversion", "push in a build",
+	"build cancelled", "index over a list read",
+	"row renamed in a build", "row renamed in a conversion", "push in a build",
 	"push in a conversion", "rollback in a build", "rollback in a conversion",
 	"snapshot restored in a build", "snapshot restored in a conversion",
 }

@@ -77,7 +77,8 @@ function v:set(value) end
 ---@field prefix? (string|number|boolean)[] values of the index's first fields
 ---@field from? string|number|boolean the first key or value, inclusive
 ---@field to? string|number|boolean the last one, inclusive
----@field after? string a cursor from `page`
+---@field after? string a cursor from `page`; the rows begin behind it
+---@field through? string a cursor from `page`; the rows end with it
 ---@field open? "from"|"to"|"both" excludes that bound
 ---@field skip? integer rows to skip
 ---@field limit? integer the maximum number of rows

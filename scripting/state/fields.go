@@ -71,6 +71,9 @@ func rankFields(dst []byte, by, val string) (_ []byte, f fit) {
 
 // SamePlace reports whether an order treats two values of an item alike.
 func SamePlace(by, key, a, b string) bool {
+	if isEach(by) {
+		return sameEntries(by, key, a, b)
+	}
 	x, hasA := RankOf(nil, by, key, a)
 	y, hasB := RankOf(nil, by, key, b)
 	if hasA || hasB {

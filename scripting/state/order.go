@@ -116,6 +116,11 @@ func hashRank(dst []byte, key string) []byte {
 // own field ByValue.
 func fieldOf(val, name string) value.Token {
 	r := value.NewReader(raw(val))
+	return readField(&r, name)
+}
+
+// readField is fieldOf. It leaves r behind the token.
+func readField(r *value.Reader, name string) value.Token {
 	t, err := r.Next()
 	if err == nil && t.Kind == value.Map {
 		t, err = r.Field(t.Len, name)
@@ -133,6 +138,10 @@ func fieldOf(val, name string) value.Token {
 func (s *Space) move(o *collection, at cell, old, val string) {
 	if o.order.hashed {
 		s.moveHashed(o, at, old != "", val != "")
+		return
+	}
+	if o.isEach {
+		s.moveEach(o, at, old, val)
 		return
 	}
 	var room, next [rankRoom]byte

@@ -93,7 +93,7 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 	o.by, o.order.hashed, o.order.entries = by, by == ByHash, hasEntries(by)
 	if isIndex(by) {
 		o.faults = s.newCollection("")
-		o.faults.by = by
+		o.faults.by, o.isEach = by, isEach(by)
 	}
 	c.orders = append(c.orders, o)
 	return o

@@ -63,8 +63,8 @@ end } }
 local random = state.random()
 return { name = "m", version = 1, commands = { run = function()
   local function why(...) return (select(2, pcall(...)):gsub(".-: ", "", 1)) end
-  return { why(random.bytes, random, 0), why(random.bytes, random, 1025), why(random.bytes, random, 1.5),
-    why(random.integer, random, 2, 1), why(random.integer, random, 6), why(random.token), why(state.random) }
+  error(table.concat({ why(random.bytes, random, 0), why(random.bytes, random, 1025), why(random.bytes, random, 1.5),
+    why(random.integer, random, 2, 1), why(random.integer, random, 6), why(random.token), why(state.random) }, "; "))
 end } }
 -- refused: 1: random
--- 8 want: ["random:bytes: the ... 1 to 1024, got 0 ... got 1025 ... an integer within 2^53, got 1.5 ... no integer from 2 to 1 ... greatest value ... got nil ... with a colon ... only while the script loads
+-- 8 fails: error: 1 to 1024, got 0 ... got 1025 ... an integer within 2^53, got 1.5 ... no integer from 2 to 1 ... greatest value ... got nil ... with a colon ... only while the script loads

@@ -9,6 +9,10 @@ local indexes = {
   { group = { "g" }, ref = { "u", unique = true } },
 }
 
+-- From version 8 of the language on, two versions in three index the list tags, which has g and n.
+local has_tags = state.random ~= nil and version % 3 ~= 0
+if has_tags then indexes[(version - 1) % 3 + 1].tag = { "tags", "g", each = "tags" } end
+
 local rows = state.map("rows", { indexes = indexes[(version - 1) % 3 + 1] })
 local filled = state.value("filled", false)
 local answers = state.map("answers")
@@ -17,16 +21,21 @@ local payments = service("payments")
 
 local commands, queries = {}, {}
 
+local function set(key, row)
+  row.tags = { row.g, row.n }
+  rows:set(key, row)
+end
+
 function commands.fill(count, mark)
   if filled:get() then return false end
   filled:set(true)
-  for key = 1, count do rows:set(key, { g = key % 50, n = key % 37, f = version, c = key % 100 }) end
+  for key = 1, count do set(key, { g = key % 50, n = key % 37, f = version, c = key % 100 }) end
   return true
 end
 
 function commands.write(key, row, mark)
   row.f = version
-  rows:set(key, row)
+  set(key, row)
 end
 
 function commands.remove(key, mark) rows:delete(key) end
@@ -37,7 +46,7 @@ function commands.regroup(key, g, mark)
   if not row then return {} end
   local was = row.g
   row.g = g
-  rows:set(key, row)
+  set(key, row)
   row.g = was
   return { rows = { { key, row } } }
 end
@@ -52,13 +61,25 @@ end
 
 function queries.row(key) return { rows = rows:range { from = key, limit = 1 } } end
 
+-- tagged returns the keys of the rows with a tag. It reads each page again, by its two cursors.
+local function tagged(tag, reverse)
+  local all, after = {}, nil
+  repeat
+    local _, through = rows:page { by = "tag", prefix = { tag }, reverse = reverse, limit = 16, after = after }
+    local keys = rows:keys { by = "tag", prefix = { tag }, reverse = reverse, after = after, through = through }
+    for _, key in ipairs(keys) do all[#all + 1] = key end
+    after = through
+  until not after
+  return all
+end
+
 function queries.group(first, reverse)
   local all, page, after = {}, nil, nil
   repeat
     page, after = rows:page { by = "group", prefix = { first }, reverse = reverse, limit = 16, after = after }
     for _, row in ipairs(page) do all[#all + 1] = row end
   until not after
-  return { rows = all, count = rows:count { by = "group" } }
+  return { rows = all, count = rows:count { by = "group" }, tagged = has_tags and tagged(first, reverse) }
 end
 
 function queries.answers() return answers:range() end

@@ -17,6 +17,28 @@ var language = []Mutant{
 		Name: "a frame keeps the line of an earlier call", File: "scripting/lua/vm.go",
 		Old: "f.fn, f.line = nil, f.loadedLine", New: "f.fn = nil",
 		Test: "TestRestartChangesNothingAfterKnownTraps", Package: "scripting",
+	}, {
+		Name: "state.random has a constant key", File: "scripting/internal/script/random.go",
+		Old: "hmac.New(sha256.New, key)", New: "hmac.New(sha256.New, nil)",
+		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: "scripting",
+	}, {
+		Name: "a seed replaces the key", File: "scripting/internal/script/random.go",
+		Old: "slices.Concat(randomKey(space.Live(), at), seed)", New: "seed",
+		Test: "TestMachinesThatDifferInOneSeedShareNoToken", Package: "scripting",
+	}, {
+		Name: "pcall rewinds the counter of state.random", File: "scripting/internal/script/script.go",
+		Old:  "s.Effects.Rollback(mark & (1<<markBits - 1))",
+		New:  "s.Effects.Rollback(mark & (1<<markBits - 1)); s.draws.count = 0",
+		Test: "TestUndoneDrawIsNotRepeated", Package: "scripting",
+	}, {
+		Name: "through is exclusive", File: "scripting/internal/language/places.go",
+		Old: `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
+		New: `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,
+		Violates: "adjacent pages of an index over a list add up",
+	}, {
+		Name: "a removed element stays in its index", File: "scripting/state/each.go",
+		Old: "bytes.Compare); !stays {", New: "bytes.Compare); !stays && len(now) == 0 {",
+		Violates: "adjacent pages of an index over a list add up",
 	},
 }
 

@@ -88,6 +88,9 @@ func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string 
 	}
 	for _, o := range c.Orders() {
 		f.Charge((2+2*len(o.Fields))*(rankSteps(val)+rankSteps(next))+len(key)/16, 0)
+		if o.Each > 0 {
+			s.chargeEntries(f, o.By, key, val, next)
+		}
 		if !state.SamePlace(o.By, key, val, next) {
 			f.Raisef("convert.%s changes a field of the index or order '%s'; convert the rows in one "+
 				"version, and index the field in the next", c.Name, script.Clip(o.Name, state.MaxName))

@@ -50,7 +50,7 @@ func (s *interpreter) declareIndexes(f *lua.Frame, c *script.Collection, v lua.V
 	}
 }
 
-// declareIndex reads {field, ..., unique = true}.
+// declareIndex reads {field, ..., unique = true, each = field}.
 func (s *interpreter) declareIndex(f *lua.Frame, name string, t *lua.Table) script.Index {
 	x := script.Index{Name: name}
 	if t.Len() == 0 || t.Len() > maxFields {
@@ -60,6 +60,10 @@ func (s *interpreter) declareIndex(f *lua.Frame, name string, t *lua.Table) scri
 	for k, v := range t.All {
 		switch {
 		case k.IsString() && k.Text() == "unique":
+		case k.IsString() && k.Text() == "each" && s.Rules.Additions8:
+		case len(x.Fields) == t.Len() && s.Rules.Additions8:
+			f.Raisef("state.map: the index '%s' has no option '%s'; there are unique and each", name,
+				shownValue(k))
 		case len(x.Fields) == t.Len():
 			f.Raisef("state.map: the index '%s' has no option '%s'; there is unique", name, shownValue(k))
 		case !v.IsString() || v.Text() == "" || len(v.Text()) > state.MaxName ||
@@ -70,7 +74,14 @@ func (s *interpreter) declareIndex(f *lua.Frame, name string, t *lua.Table) scri
 			x.Fields = append(x.Fields, strings.Clone(v.Text()))
 		}
 	}
-	x.By = state.ByFields(x.Fields, s.flag(f, t, "state.map", "unique"))
+	isUnique, each := s.flag(f, t, "state.map", "unique"), t.Field("each")
+	if x.By = state.ByFields(x.Fields, isUnique); each.IsNil() {
+		return x
+	}
+	if x.Each = 1 + slices.Index(x.Fields, shownValue(each)); x.Each == 0 || !each.IsString() {
+		f.Raisef("state.map: each must name a field of the index '%s', not '%s'", name, shownValue(each))
+	}
+	x.By = state.ByEach(x.Fields, x.Each-1, isUnique)
 	return x
 }
 
@@ -192,7 +203,7 @@ func cursorSum(by string, key []byte) uint32 {
 func (s *interpreter) cursorOf(f *lua.Frame, c choice, row state.Pair) string {
 	if s.key = append(s.key[:0], row.Key...); c.order.By != "" {
 		f.Charge(c.rankSteps(row.Val), 0)
-		s.key, _ = state.RankOf(s.key[:0], c.order.By, row.Key, row.Val)
+		s.key, _ = c.entryOf(s.key[:0], row.Key, row.Val)
 	}
 	key := s.key[len(s.row):]
 	f.Charge(10+len(key)/8, 32+3*len(key))
@@ -200,8 +211,9 @@ func (s *interpreter) cursorOf(f *lua.Frame, c choice, row state.Pair) string {
 	return base64.RawURLEncoding.EncodeToString(append(head, key...))
 }
 
-// rankOfCursor returns the rank at which the rows after a cursor begin, or end if c goes back.
-func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, cursor lua.Value) int {
+// rankOfCursor returns the rank at which the rows after a cursor begin, or end if c goes back. The
+// cursor is the value of an option.
+func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, option string, cursor lua.Value) int {
 	var b []byte
 	var err error
 	if cursor.IsString() && len(cursor.Text()) <= maxCursor {
@@ -211,7 +223,7 @@ func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, cursor lua.Value) int
 	if err != nil || len(b) <= cursorHead ||
 		binary.BigEndian.Uint32(b) != cursorSum(c.order.By, b[cursorHead:]) {
 		s.raiseFailure(f, lua.String(script.BadArguments),
-			lua.String("after must be nil, or a cursor that page has returned for the same order"))
+			lua.String(option+" must be nil, or a cursor that page has returned for the same order"))
 	}
 	if s.key = append(append(s.key[:0], s.row...), b[cursorHead:]...); !c.back {
 		s.key = append(s.key, 0)

@@ -30,7 +30,11 @@ type choice struct {
 // choose reads the options of a method such as range, and finds the range.
 func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choice {
 	number := s.self(f, args)
-	known := s.options(7, "by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after")
+	known := s.options(7, "by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after",
+		"through")
+	if s.Rules.Additions && !s.Rules.Additions8 {
+		known = known[:len(known)-1]
+	}
 	t := s.fields(f, method, lua.Arg(args, 1), known...)
 	c := s.orderOf(f, number, t, method)
 	open, openFrom, openTo := t.Field("open"), false, false
@@ -50,9 +54,14 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 		hi = s.border(f, c, to, !openTo)
 	}
 	if after := t.Field("after"); !after.IsNil() && c.back {
-		hi = min(hi, s.rankOfCursor(f, c, after))
+		hi = min(hi, s.rankOfCursor(f, c, "after", after))
 	} else if !after.IsNil() {
-		lo = max(lo, s.rankOfCursor(f, c, after))
+		lo = max(lo, s.rankOfCursor(f, c, "after", after))
+	}
+	if through := t.Field("through"); !through.IsNil() && c.back {
+		lo = max(lo, s.rankOfCursor(f, c, "through", through))
+	} else if !through.IsNil() {
+		hi = min(hi, s.rankOfCursor(f, c, "through", through))
 	}
 	c.n = max(0, hi-lo)
 	skip := min(c.n, s.amount(f, t, method, "skip", 0))
@@ -80,6 +89,10 @@ func (s *interpreter) orderOf(f *lua.Frame, number int, t *lua.Table, method str
 	}
 	if prefix := t.Field("prefix"); !prefix.IsNil() {
 		s.fixFields(f, &c, prefix, method)
+	}
+	if c.index != nil && c.fixed < c.index.Each { // or a row would appear once for each element
+		f.Raisef("%s: prefix must fix the fields up to the list '%s' of the index '%s'", method,
+			c.index.Fields[c.index.Each-1], c.index.Name)
 	}
 	c.back = s.flag(f, t, method, "reverse")
 	return c
@@ -224,7 +237,7 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Charge(len(val)/32, 0)
 		s.surcharge(f, c.rankSteps(val), 0)
 		var ok bool
-		if key, ok = state.RankOf(nil, c.order.By, script.Text(key), val); !ok {
+		if key, ok = c.entryOf(nil, script.Text(key), val); !ok {
 			return f.Give(lua.Value{})
 		}
 	}
@@ -237,6 +250,15 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 		return f.Give(lua.Number(float64(hi - rank)))
 	}
 	return f.Give(lua.Number(float64(rank - lo + 1)))
+}
+
+// entryOf is state.RankOf. In an index over a list, it takes the element from the prefix, whether
+// or not the row has it.
+func (c *choice) entryOf(dst []byte, key, val string) ([]byte, bool) {
+	if c.index == nil || c.index.Each == 0 {
+		return state.RankOf(dst, c.order.By, key, val)
+	}
+	return state.RankFrom(append(dst, c.prefix...), c.order.By, c.fixed, key, val)
 }
 
 // rankSteps returns the price of finding the rank of a stored value in the order.

@@ -82,7 +82,18 @@ func (s *interpreter) chargeWrite(f *lua.Frame, number int, key []byte, val stri
 		for i := range c.Indexes {
 			n := len(c.Indexes[i].Fields)
 			f.Charge(indexSteps+len(key)/16+n*field, s.WriteBytes(kept)+2*min(size, n*state.MaxRanked))
+			if c.Indexes[i].Each > 0 {
+				s.chargeEntries(f, c.Indexes[i].By, script.Text(key), old, val)
+			}
 		}
+	}
+}
+
+// chargeEntries charges for the entries that values of a row have in an index over a list.
+func (s *interpreter) chargeEntries(f *lua.Frame, by, key string, vals ...string) {
+	for _, val := range vals {
+		entries, size := state.EachSize(by, key, val)
+		f.Charge(entries*indexSteps+size/16, entries*s.WriteBytes(32)+2*size)
 	}
 }
 

@@ -83,6 +83,11 @@ const maxShownKey = 100 // bytes
 
 // UnfitMessage says why an index cannot have a row.
 func UnfitMessage(c *Collection, x *Index) string {
+	if x.Each > 0 {
+		return fmt.Sprintf("for the index '%s' of '%s' (%s), '%s' is no list of at most %d values, or a "+
+			"field or an element is a table, null, or a string of more than %d bytes", x.Name, c.Name,
+			strings.Join(x.Fields, ", "), x.Fields[x.Each-1], state.MaxEach, state.MaxRanked)
+	}
 	return fmt.Sprintf("a field of the index '%s' of '%s' (%s) is a table, or a string of more than "+
 		"%d bytes", x.Name, c.Name, strings.Join(x.Fields, ", "), state.MaxRanked)
 }

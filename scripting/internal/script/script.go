@@ -158,6 +158,7 @@ type Index struct {
 	Name   string
 	Fields []string
 	By     string // see state.ByFields
+	Each   int    // the number, from 1, of the field that is a list; 0: none
 }
 
 // MapOptions are the options of a state.map, which exist from version 6 of the language on.
