@@ -18,7 +18,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write testdata/prices.golden anew")
 
 // audited are the versions of the language whose prices are pinned and measured, the newest last.
-var audited = []uint32{6, 7}
+var audited = []uint32{6, 7, 8}
 
 // prelude has what the entries of testdata/prices.txt may use.
 const prelude = `
@@ -59,14 +59,28 @@ local indexed = state.map("indexed", {indexes = {abz = {"a", "b", "z"}, z = {"z"
 local outside = service("outside")
 `
 
+// prelude8 is the same for version 8.
+const prelude8 = `
+local random = state.random()
+local listed = state.map("listed", {indexes = {l = {"a", "l", "z", each = "l", unique = true}}})
+`
+
 // priced is an entry of testdata/prices.txt.
 type priced struct{ name, before, statement string }
 
-// needs7 reports whether the entry uses what version 7 adds.
-func (p priced) needs7() bool { return strings.HasPrefix(p.name, "7: ") }
+// since returns the version of the language that the entry needs, and its name without that.
+func (p priced) since() (version uint32, name string) {
+	if first, rest, _ := strings.Cut(p.name, ": "); first == "7" || first == "8" {
+		return uint32(first[0] - '0'), rest
+	}
+	return 6, p.name
+}
 
 // runsIn reports whether the entry runs in a version of the language.
-func (p priced) runsIn(version uint32) bool { return version >= 7 || !p.needs7() }
+func (p priced) runsIn(version uint32) bool {
+	since, _ := p.since()
+	return version >= since
+}
 
 func readPriced(tb testing.TB) (all []priced) {
 	text, err := os.ReadFile("testdata/prices.txt")
@@ -104,14 +118,12 @@ type trial struct {
 
 func newTrial(tb testing.TB, p priced, version uint32) *trial {
 	tb.Helper()
-	source := prelude
-	if p.needs7() {
-		source += prelude7
-	}
+	since, name := p.since()
+	source := strings.Join([]string{prelude, prelude7, prelude8}[:since-5], "")
 	source += "return function() " + p.before + ` return function(n, kept) local x
 		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
 		else for i = 1, n do ` + p.statement + " end end end end"
-	atLoad := strings.HasPrefix(strings.TrimPrefix(p.name, "7: "), "load ")
+	atLoad := strings.HasPrefix(name, "load ")
 	if atLoad {
 		source = p.statement
 	}
@@ -139,6 +151,7 @@ func (t *trial) prepare() {
 	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
 	s.Entry.Index, s.Entry.Time = 1, 1e18
 	s.Claims = `{"a":[` + strings.Repeat("{},", 678) + `{}]}` // the most tables that fit
+	script.Reseed(s.Space, nil)
 	s.View = s.Space.Live()
 	s.Effects.Begin(1)
 	s.Seed(1, true)
@@ -236,7 +249,8 @@ func TestEveryFunctionIsPriced(t *testing.T) {
 	for _, name := range functions {
 		last := name[strings.LastIndexAny(name, ".:")+1:]
 		if !slices.ContainsFunc(entries, func(p priced) bool {
-			of, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(p.name, "7: "), "load "), ",")
+			_, bare := p.since()
+			of, _, _ := strings.Cut(strings.TrimPrefix(bare, "load "), ",")
 			return of == name && strings.Contains(p.before+p.statement, last)
 		}) {
 			t.Errorf("testdata/prices.txt has no entry that calls %s", name)
