@@ -48,8 +48,8 @@ func EncodePrepare(src Source, from [sha256.Size]byte) ([]byte, error) {
 	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:])
 }
 
-// EncodePrepareIn is EncodePrepare for the script of EncodePushIn, which may need a later version of
-// the language than the running one has.
+// EncodePrepareIn is EncodePrepare for the script of EncodePushIn, which may need a later version
+// of the language than the running one has.
 func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
 	if language < prepareLanguage {
 		return EncodePrepare(src, from)

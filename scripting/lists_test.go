@@ -23,7 +23,9 @@ func posts(version int, indexes string) Source {
 		  commands = {
 		    set = function(key, row) posts:set(key, row) return "OK" end,
 		    undo = function(key, row) posts:set(key, row) fail("undone") end,
-		    fill = function(n, tags) for key = 1, n do posts:set(key, { t = 0, tags = tags, at = 0 }) end end,
+		    fill = function(n, tags)
+		      for key = 1, n do posts:set(key, { t = 0, tags = tags, at = 0 }) end
+		    end,
 		  },
 		  queries = {
 		    page = function(o)
@@ -191,7 +193,8 @@ func TestStepOfABuildCountsEntries(t *testing.T) {
 		l.do(Fire())
 	}
 	l.want(l.pushNewest(posts(2, tagIndex)), "{")
-	if keys := l.postPage(object{"by": "tag", "prefix": []any{0, 99}}).Keys; len(keys) != 50 || steps != 5 {
+	keys := l.postPage(object{"by": "tag", "prefix": []any{0, 99}}).Keys
+	if len(keys) != 50 || steps != 5 {
 		t.Errorf("got %d rows after %d steps, want 50 after 5", len(keys), steps)
 	}
 }

@@ -61,7 +61,9 @@ func (c *indexesChecker) judge(m *applicationModel, call modelCall, r *core.Resu
 	}
 }
 
-func (c *indexesChecker) judgeTagged(m *applicationModel, call modelCall, list []any, at core.Index) {
+func (c *indexesChecker) judgeTagged(
+	m *applicationModel, call modelCall, list []any, at core.Index,
+) {
 	w, tag := c.applied.s.w, integer(call.arg(0))
 	var rows []modelRow
 	for _, row := range m.rows {

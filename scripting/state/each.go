@@ -9,8 +9,8 @@ import (
 )
 
 // One field of an index may be a list. The index then has an entry for each distinct element, which
-// stands in the place of the field. In the name of the order, a second zero byte follows the name of
-// that field.
+// stands in the place of the field. In the name of the order, a second zero byte follows the name
+// of that field.
 
 // MaxEach is the maximum length of a list in an order by ByEach.
 const MaxEach = 256

@@ -20,7 +20,8 @@ type drawer interface{ Draws() bool }
 var _ drawer = (*scripting.Machine)(nil)
 
 // seeder proposes a seed in each term in which its node leads, and again after seedPeriod. So the
-// key in a backup or on a discarded disk soon predicts nothing. Only the Keeper's goroutine uses it.
+// key in a backup or on a discarded disk soon predicts nothing. Only the Keeper's goroutine uses
+// it.
 type seeder struct {
 	group   core.GroupID
 	machine drawer          // nil: it never draws

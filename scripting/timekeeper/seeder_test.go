@@ -39,7 +39,8 @@ func (d *drawing) Submit(requests []core.Request) {
 
 func TestLeaderSeedsInEachTermAndEveryHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &drawing{group: core.GroupStatus{Group: 7, Role: "leader", Term: 1}, seeds: map[string]bool{}}
+		d := &drawing{seeds: map[string]bool{}}
+		d.group = core.GroupStatus{Group: 7, Role: "leader", Term: 1}
 		k := New(7, d)
 		k.Start(d, d)
 		defer k.Close()

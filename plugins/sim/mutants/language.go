@@ -32,8 +32,8 @@ var language = []Mutant{
 		Test: "TestUndoneDrawIsNotRepeated", Package: "scripting",
 	}, {
 		Name: "through is exclusive", File: "scripting/internal/language/places.go",
-		Old: `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
-		New: `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,
+		Old:      `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
+		New:      `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,
 		Violates: "adjacent pages of an index over a list add up",
 	}, {
 		Name: "a removed element stays in its index", File: "scripting/state/each.go",
