@@ -184,9 +184,8 @@ func allocSteps(bytes int64) int { return int((bytes + allocBytes/2) / allocByte
 
 // Charge charges steps and bytes for work that a host function is about to do.
 func (f *Frame) Charge(steps, bytes int) {
-	vm := f.vm
-	vm.steps, vm.memory = vm.steps-int64(steps), vm.memory-int64(bytes)
-	if vm.steps < 0 || vm.memory < 0 {
+	f.vm.steps -= int64(steps)
+	if f.vm.memory -= int64(bytes); f.vm.steps|f.vm.memory < 0 {
 		f.overdraw()
 	}
 }

@@ -79,18 +79,34 @@ func other(hash uint64) uint64 { return hash >> cellBits * mixA << cellBits }
 
 // likely returns the item that find will probably return, or zero. It does not compare keys.
 func (x *index) likely(hash uint64) cell {
-	for _, h := range [...]uint64{hash, other(hash)} {
-		for _, entry := range x.home(h) {
-			if entry != 0 && (entry^hash)>>cellBits == 0 {
-				return itemOf(entry)
-			}
-		}
+	if at := x.home(hash).tagged(hash); at != 0 {
+		return at
 	}
-	return 0
+	return x.home(other(hash)).tagged(hash)
+}
+
+// tagged returns an item with the tag of a hash, or zero. It has no branches, because the processor
+// cannot predict the place of an entry. Without the tag, an entry that had it is the least; one is
+// subtracted so that a free entry is not.
+func (b *bucket) tagged(hash uint64) cell {
+	tag := hash >> cellBits << cellBits
+	least := min(min((b[0]^tag)-1, (b[1]^tag)-1), min((b[2]^tag)-1, (b[3]^tag)-1),
+		min((b[4]^tag)-1, (b[5]^tag)-1), min((b[6]^tag)-1, (b[7]^tag)-1)) + 1
+	if least>>cellBits != 0 {
+		least = 0
+	}
+	return itemOf(least)
 }
 
 // find returns the item of a key, or zero.
 func (x *index) find(hash uint64, key string) cell {
+	at := x.likely(hash)
+	if at == 0 {
+		return x.others[key]
+	}
+	if x.slab.key(at) == key {
+		return at
+	}
 	for _, h := range [...]uint64{hash, other(hash)} {
 		for _, entry := range x.home(h) {
 			if entry != 0 && (entry^hash)>>cellBits == 0 && x.slab.key(itemOf(entry)) == key {
