@@ -59,13 +59,19 @@ func (v *View) Slice(dst []Pair, o Order, rank, n int, back bool) []Pair {
 		way = backwards
 	}
 	c := cursor{t: &t}
-	for in := c.goTo(rank); in && n > 0; in = c.move(way) {
-		at := c.item()
-		if t.entries {
-			at = v.s.entry(at).row
+	for in := c.goTo(rank); in && n > 0; {
+		var room [2 * MaxWarm]cell
+		rows := room[:0]
+		for ; in && n > 0 && len(rows) < len(room); in, n = c.move(way), n-1 {
+			rows = append(rows, c.item())
 		}
-		dst = append(dst, Pair{v.s.key(at), v.s.shown(v.all[o.Number], at, v.epoch)})
-		n--
+		for i := 0; t.entries && i < len(rows); i++ {
+			rows[i] = v.s.entry(rows[i]).row
+		}
+		v.s.warmRows(rows)
+		for _, at := range rows {
+			dst = append(dst, Pair{v.s.key(at), v.s.shown(v.all[o.Number], at, v.epoch)})
+		}
 	}
 	return dst
 }

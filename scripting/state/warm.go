@@ -81,6 +81,22 @@ func (s *Space) warm(all []*collection, sought []Sought) (warmth byte) {
 	return warmth
 }
 
+// warmRows is warm for items that are known.
+//
+//go:noinline
+func (s *Space) warmRows(rows []cell) (warmth byte) {
+	for _, at := range rows {
+		it := s.item(at)
+		warmth += byte(it.val) + byte(it.flags)
+	}
+	for _, at := range rows {
+		if val := s.slab.text(s.item(at).val); val != "" {
+			warmth += val[0] + val[len(val)-1]
+		}
+	}
+	return warmth
+}
+
 // locate finds the item of a key. It is faster after Warm, if no item was added or removed since.
 func (s *Space) locate(c *collection, q *Sought) cell {
 	if q.at != 0 && q.moves == s.moves && s.key(q.at) == string(q.Key) {
