@@ -27,22 +27,30 @@ func (s *interpreter) findAccessors() {
 }
 
 // enter has the effects of self.
-func (a *accessors) enter(f *lua.Frame) {
-	s := a.s
-	s.notInConvert(f, "state")
-	s.within, s.row = nil, ""
-	s.Uses(a.number)
+func (a *accessors) enter() {
+	if a.s.within != nil || a.s.row != "" {
+		a.s.within, a.s.row = nil, ""
+	}
+	a.s.Uses(a.number)
 }
 
 // Get implements lua.Accessors.
 func (a *accessors) Get(f *lua.Frame, key lua.Value) lua.Value {
-	a.enter(f)
-	return a.s.get(f, a.number, key)
+	s := a.s
+	s.notInConvert(f, "state")
+	if a.enter(); key.IsString() {
+		if val, ok := s.Fetcher.Next(a.number, key.Text()); ok {
+			f.Charge(script.KeySteps(len(key.Text())), 0)
+			return s.stored(f, val)
+		}
+	}
+	return s.get(f, a.number, key)
 }
 
 // Set implements lua.Accessors.
 func (a *accessors) Set(f *lua.Frame, key, v lua.Value) {
-	a.enter(f)
+	a.s.notInConvert(f, "state")
+	a.enter()
 	a.s.set(f, a.number, key, v)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 var directPrograms = flag.Int("direct-programs", 10, "programs for each version of the language")
@@ -109,7 +110,15 @@ func newRunner(t *testing.T, text string, rules lua.Rules) *runner {
 	s.OnLoss = func(l script.Loss) { r.losses = append(r.losses, l) }
 	if at, ok := s.Companion(s.Number("old"), script.Converting); ok {
 		r.space.Set(at, s.Single, script.Conversion{}.Encode())
-		r.space.Commit()
+	}
+	for i := range 2000 { // the rows of a small map are not fetched ahead
+		key := state.StringKey(nil, strings.Repeat("k", i%10*100/3)+strings.Repeat("y", i/10))
+		r.space.Set(s.Number("large"), key, value.AppendNumber(nil, float64(i)))
+	}
+	r.space.Commit()
+	call, _ := scripting.EncodeCall("fetch", "", "y")
+	for range 200 { // until a sample shows that the arguments are keys
+		r.run(script.Query, call, lua.DefaultLimits(), false)
 	}
 	return r
 }
@@ -124,6 +133,11 @@ func (r *runner) run(kind script.Kind, call []byte, limits lua.Limits, keep bool
 	r.Entry, r.Space, r.View, r.Effects, r.losses = nil, nil, r.space.Live(), nil, nil
 	if kind == script.Command {
 		r.Entry, r.Space, r.Effects = &r.entry, r.space, r.effects
+	} else {
+		r.Guess(call)
+		r.Fetcher.Fetch(r.View)
+		r.Fetcher.Select(0)
+		defer r.Fetcher.Clear()
 	}
 	c, err := r.Open(call)
 	result := r.Answer(kind, &c, err)
@@ -149,7 +163,7 @@ name_h, name_i, name_limit, name_reverse, name_by = "h", "i", "limit", "reverse"
 local plain, one = state.map("plain"), state.value("one")
 local full = state.map("full", {order = "a", expires = true, changes = true, scan = true})
 local owned = state.map("owned", {of = plain})
-local old = state.map("old")
+local old, large = state.map("old"), state.map("large")
 local constant = {$a = 1, $b = "two"}
 local function nest(v, n) for _ = 1, n do v = {v} end return v end
 local function table_of(v) return type(v) == "table" and v or {v} end
@@ -233,6 +247,7 @@ end},`
 	fmt.Fprintf(&b, "local indexed, MAX = state.map('indexed'%s), %s\n", indexes, size)
 	b.WriteString("local all = {fill = function(k, a) plain:set(k, a) pcall(full.set, full, k, a) " +
 		"old:set(k, a) pcall(indexed.set, indexed, k, a) owned:of(k):set(k, a) end}\n")
+	b.WriteString("function all.fetch(k, a) return {large:get(k), large:get(a), 1} end\n")
 	for i := range functions {
 		m := strings.Replace(d.pick(collections), "within", "owned:of(k)", 1)
 		fmt.Fprintf(&b, "function all.f%d(k, a, b) local m = %s\n", i, m)
@@ -250,6 +265,8 @@ func (d dice) call(i int) []byte {
 	name := fmt.Sprint("f", d.IntN(functions))
 	if i < 20 || d.IntN(20) == 0 {
 		name = "fill"
+	} else if d.IntN(20) == 0 {
+		name = "fetch"
 	}
 	keys := []any{1, 2, 3, 4, -70000, "", "k", "key", "other", strings.Repeat("k", 300)}
 	key := keys[d.IntN(len(keys))]
@@ -257,7 +274,7 @@ func (d dice) call(i int) []byte {
 		key = strings.Repeat("k", 5000)
 	}
 	args := []any{key, d.value(0), d.value(0)}
-	if name == "fill" {
+	if name == "fill" || name == "fetch" {
 		args = args[:2]
 	}
 	call, err := scripting.EncodeCall(name, args...)

@@ -67,6 +67,16 @@ func (f *Fetcher) Clear() {
 	*f = Fetcher{rows: f.rows[:0], keys: f.keys[:0], ends: f.ends[:0]}
 }
 
+// Next returns the value of a string key, which may be empty, and passes it, if that is the next
+// fetched row.
+func (f *Fetcher) Next(number int, key string) (val string, ok bool) {
+	if len(f.next) == 0 || f.next[0].Number != number || string(f.next[0].Key[1:]) != key {
+		return "", false
+	}
+	val, f.next = f.next[0].Val, f.next[1:]
+	return val, true
+}
+
 // Get is View.Get. It uses the fetched rows as long as they are read in the order of the arguments.
 func (s *Script) Get(number int, key []byte) (val string, ok bool) {
 	next := s.Fetcher.next
