@@ -4,6 +4,7 @@ package scripting
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"unsafe"
@@ -98,5 +99,37 @@ func TestPutAllHardlyAllocates(t *testing.T) {
 	put()
 	if n := testing.AllocsPerRun(100, put); n > 1 {
 		t.Errorf("%v allocations for 64 puts, want 1 at most", n)
+	}
+}
+
+// TestComparedLoadsHardlyAllocate bounds the allocations of the loads of BenchmarkCompared and
+// BenchmarkOrders.
+func TestComparedLoadsHardlyAllocate(t *testing.T) {
+	bank, orders := newMachine(t, comparedSource(t)), one(t, orderBook)
+	accounts := slices.Repeat([]any{"ann", "bob"}, 10)
+	for _, c := range []struct {
+		m       *Machine
+		call    []byte
+		isQuery bool
+		most    float64
+	}{
+		{bank, encode(t, "transfer", "ann", "bob", 1), false, 0},
+		{bank, encode(t, "total", accounts), true, 3},
+		{orders, encode(t, "place", "ann", "tea", 1), false, 0},
+		{orders, encode(t, "newest", "ann"), true, 9}, // none for a row
+	} {
+		batch, results := make([]core.Entry, 1), make([]core.Result, 1)
+		n := testing.AllocsPerRun(200, func() {
+			if c.isQuery {
+				results[0] = c.m.Query(c.call)
+				return
+			}
+			batch[0] = commandEntry(batch[0].Index+1, c.call)
+			results, _ = c.m.Apply(results[:0], batch)
+		})
+		if n > c.most || results[0].Failure != nil {
+			t.Errorf("%.12q: got %v allocations and %v, want at most %v", c.call, n, results[0].Failure,
+				c.most)
+		}
 	}
 }

@@ -16,8 +16,7 @@ const loadKeys = 100_000
 // BenchmarkCompared measures the part of the loads of examples/compare that runs in the machine.
 // The Redis commands write each key for the first time in the first 100,000 iterations.
 func BenchmarkCompared(b *testing.B) {
-	text, err := os.ReadFile("../examples/compare/system/machine.lua")
-	bank := Source{Name: "machine.lua", Text: must(b, text, err)}
+	bank := comparedSource(b)
 	random := rand.New(rand.NewPCG(1, 2))
 	account := func() string { return fmt.Sprintf("key-%08d", random.IntN(loadKeys)) }
 	transfer := func(int) []byte { return encode(b, "transfer", account(), account(), 1) }
@@ -50,6 +49,12 @@ func BenchmarkCompared(b *testing.B) {
 			return encode(b, "total", accounts)
 		})
 	})
+}
+
+// comparedSource returns the script of examples/compare.
+func comparedSource(tb testing.TB) Source {
+	text, err := os.ReadFile("../examples/compare/system/machine.lua")
+	return Source{Name: "machine.lua", Text: must(tb, text, err)}
 }
 
 // orderBook has a map with two indexes.
