@@ -55,3 +55,10 @@ type MalformedError string
 
 // Error returns the text of e.
 func (e MalformedError) Error() string { return string(e) }
+
+// LibraryStatus identifies a version of a Library.
+type LibraryStatus struct {
+	Name    string `json:"name"`
+	Version int    `json:"version"`
+	Hash    string `json:"hash"` // of its example calls, in hexadecimal
+}

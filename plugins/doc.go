@@ -1,5 +1,5 @@
-// Package plugins is the registry of transports, stores, machines and APIs, which a node opens by
-// name.
+// Package plugins is the registry of transports, stores, machines, APIs and libraries, which a
+// node opens by name.
 //
 // A plugin registers itself from the init of its package, in a file named plugin.go, and is built
 // into a program by a blank import of that package:

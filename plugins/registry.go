@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -22,9 +23,10 @@ const (
 	Store     Kind = "store"     // stores logs: a core.Store
 	Machine   Kind = "machine"   // is replicated: a core.StateMachine
 	API       Kind = "api"       // serves clients: a core.Server
+	Library   Kind = "library"   // has functions for scripts: a core.Library
 )
 
-// Kinds are all kinds, in the order in which a node opens them.
+// Kinds are all kinds but Library, in the order in which a node opens them.
 var Kinds = []Kind{Transport, Store, Machine, API}
 
 // Plugin describes one registered plugin.
@@ -32,17 +34,19 @@ type Plugin struct {
 	Kind    Kind
 	Name    string
 	Options []Option
+	Version int // of a Library; zero for other kinds
 
-	source string // file:line that registered it
-	check  func(options map[string]string) error
-	open   func(e Env, options map[string]string) (any, error)
+	library core.Library
+	source  string // file:line that registered it
+	check   func(options map[string]string) error
+	open    func(e Env, options map[string]string) (any, error)
 }
 
 // Registry is a list of plugins. The functions of this package share one registry; tests create
 // others. Its methods may be called from several goroutines.
 type Registry struct {
 	mu      sync.Mutex
-	plugins []*Plugin // ascending by kind and name
+	plugins []*Plugin // ascending by kind, name and version
 	wrong   []error   // invalid registrations
 }
 
@@ -113,10 +117,8 @@ func (r *Registry) add(p *Plugin, err error) {
 }
 
 func byKindAndName(p, q *Plugin) int {
-	if c := strings.Compare(string(p.Kind), string(q.Kind)); c != 0 {
-		return c
-	}
-	return strings.Compare(p.Name, q.Name)
+	return cmp.Or(strings.Compare(string(p.Kind), string(q.Kind)), strings.Compare(p.Name, q.Name),
+		cmp.Compare(p.Version, q.Version))
 }
 
 // checkName accepts names that are valid in flags and environment variables.
@@ -141,7 +143,7 @@ func (r *Registry) Check() error {
 	return fmt.Errorf("%w: %w", ErrRegistration, errors.Join(r.wrong...))
 }
 
-// List returns the plugins of a kind, ascending by name.
+// List returns the plugins of a kind, ascending by name and version.
 func List(kind Kind) []Plugin { return sharedRegistry.List(kind) }
 
 // List is like the function List.

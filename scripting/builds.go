@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // A push or a rollback sorts the rows for each order that is new, and commands wait meanwhile.
@@ -24,7 +25,7 @@ import (
 const (
 	// prepareCommand has the file, the text, the hash of the running script, and perhaps a version of
 	// the language from prepareLanguage on. Without a text it is for a rollback.
-	prepareCommand  = "@prepare"
+	prepareCommand  = names.Prepare
 	prepareLanguage = 8
 	cancelCommand   = "@cancel" // nothing
 
@@ -45,7 +46,8 @@ const (
 // EncodeProgress. The next push, rollback or command of EncodePrepare or EncodeCancel ends the
 // builds.
 func EncodePrepare(src Source, from [sha256.Size]byte) ([]byte, error) {
-	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:])
+	command, err := EncodeCall(prepareCommand, src.Name, string(src.Text), from[:])
+	return withLibraries(command, src, NewestLanguage), err
 }
 
 // EncodePrepareIn is EncodePrepare for the script of EncodePushIn, which may need a later version
@@ -54,7 +56,8 @@ func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byt
 	if language < prepareLanguage {
 		return EncodePrepare(src, from)
 	}
-	return EncodeCall(prepareCommand, src.Name, string(src.Text), from[:], language)
+	command, err := EncodeCall(prepareCommand, src.Name, string(src.Text), from[:], language)
+	return withLibraries(command, src, language), err
 }
 
 // preparedLanguage reads the version of the language that may end a prepareCommand. It returns
@@ -146,10 +149,10 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 
 // loadTarget loads a new version of the script or, without a text, the previous one.
 func (i *installedScript) loadTarget(
-	src Source, language uint32,
+	src Source, language uint32, k *links,
 ) (*installedScript, *script.Script, *core.Failure) {
 	if len(src.Text) > 0 {
-		return i.loadNext(src, language)
+		return i.loadNext(src, language, k)
 	}
 	if failure := i.checkHistory(); failure != nil {
 		return nil, nil, failure
@@ -187,7 +190,7 @@ func (b *builder) prepare(running *installedScript, a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.loadTarget(src, language)
+	next, s, failure := running.loadTarget(src, language, a.links)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

@@ -31,7 +31,7 @@ func CheckIn(src Source, language uint32) []Finding {
 			found = append(found, Finding{problem, warning})
 		}
 	}
-	program, err := compile(src, language)
+	program, err := compile(src, language, localLinks(openRegistered))
 	add(bundle.Problems(bundle.Explain(src.Name, src.Text, err)), false)
 	if program != nil {
 		s, err := program.Load()

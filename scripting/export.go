@@ -39,7 +39,7 @@ func SnapshotRows(
 	snapshot io.Reader, collection string, now int64, scratch *os.File,
 ) (rows iter.Seq2[SnapshotRow, error], count int64, err error) {
 	in := bufio.NewReaderSize(snapshot, 64<<10)
-	_, s, err := readHead(in, 1)
+	_, s, err := readHead(in, 1, openRegistered)
 	if err != nil {
 		return nil, 0, err
 	}

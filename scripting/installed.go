@@ -38,6 +38,8 @@ type scriptVersion struct {
 	version  int
 	language uint32
 	text     []byte
+
+	libraries []core.LibraryStatus // those that are not built in
 }
 
 // installedScript is the script that a machine runs, or stands for none before the first is
@@ -49,6 +51,7 @@ type installedScript struct {
 	types    *typeTable
 	services []string
 	draws    bool            // it uses state.random
+	links    *links          // nil: it has only built-in libraries
 	previous []scriptVersion // versions that a rollback can return to, newest first
 	label    string          // the Identity as text
 	head     []byte          // the beginning of snapshots; see appendHead
@@ -58,6 +61,8 @@ type installedScript struct {
 	onLostKeys        func(LostKeys)  // may be nil
 	printer           Printer         // may be nil
 	recorder          *stats.Recorder // may be nil
+
+	open script.FindLibrary // the libraries of the program; see Machine.UseLibraries
 
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue
@@ -101,7 +106,7 @@ func (i *installedScript) installAt(index core.Index, past []scriptVersion) *ins
 
 // history returns the versions that a rollback of the next script can return to, this one first.
 func (i *installedScript) history() []scriptVersion {
-	past := append([]scriptVersion{{i.Index, i.Version, i.Language, i.text}}, i.previous...)
+	past := append([]scriptVersion{i.asVersion()}, i.previous...)
 	size := 0
 	for n, e := range past {
 		if size += len(e.text); n == MaxPast || size > MaxPastBytes {
@@ -109,6 +114,10 @@ func (i *installedScript) history() []scriptVersion {
 		}
 	}
 	return past
+}
+
+func (i *installedScript) asVersion() scriptVersion {
+	return scriptVersion{i.Index, i.Version, i.Language, i.text, i.links.libraries()}
 }
 
 // load loads the script into a new interpreter.

@@ -28,11 +28,11 @@ func knowsLanguage(version uint32) bool {
 
 // compile checks and compiles a source. Every error is a *ScriptError, or several joined. It may
 // return a program with an error; loading that program finds further errors.
-func compile(src Source, version uint32) (script.Program, error) {
+func compile(src Source, version uint32, k *links) (script.Program, error) {
 	if version == OldestLanguage {
 		return language5.Compile(src.Name, src.Text)
 	}
-	return language.Compile(src.Name, src.Text, lua.RulesOf(version))
+	return language.CompileLinked(src.Name, src.Text, lua.RulesOf(version), k.find, nil)
 }
 
 // blank returns an interpreter without a script.
@@ -45,12 +45,12 @@ func blank(version uint32) *script.Script {
 
 // loadScript checks, compiles and loads a script. The caller calls installAt before it is used.
 func loadScript(
-	src Source, version uint32, readers int,
+	src Source, version uint32, readers int, k *links,
 ) (*installedScript, *script.Script, error) {
 	if !knowsLanguage(version) {
 		return nil, nil, errLanguage(version)
 	}
-	p, err := compile(src, version)
+	p, err := compile(src, version, k)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -61,7 +61,9 @@ func loadScript(
 	if err != nil {
 		return nil, nil, err
 	}
-	return newInstalledScript(src, version, p, s, readers), s, nil
+	next := newInstalledScript(src, version, p, s, readers)
+	next.links = k.seal()
+	return next, s, nil
 }
 
 // loadAsNamed loads a program under a file name that depends on its text alone, because a script

@@ -85,7 +85,8 @@ func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
 // EncodeScript makes the query that describes the script which runs: a map of name, version, hash
 // (in hexadecimal), index, language, source, and history, an array of maps of version, hash, index
 // and language, the one that a rollback returns to first. It also has those arrays of
-// EncodeProgress that are not empty.
+// EncodeProgress that are not empty. A script with libraries that are not built in has them as
+// libraries, an array of maps of name, version and hash.
 func EncodeScript() ([]byte, error) { return EncodeCall(scriptQuery) }
 
 // EncodeRehearse makes the query that tries a push on a copy of state and timers, with ctx as of
@@ -137,7 +138,7 @@ func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 		return script.Failed(Installed,
 			fmt.Sprintf("%s runs already; push a new version of it", running.label)), nil
 	}
-	next, s, err := loadScript(src, language, m.config.Readers)
+	next, s, err := loadScript(src, language, m.config.Readers, a.links)
 	if err != nil {
 		return script.Failed(Refused, err.Error()), nil
 	}
@@ -160,7 +161,7 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure = running.checkRunning(from); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, failure := running.loadNext(src, language)
+	next, s, failure := running.loadNext(src, language, a.links)
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
@@ -210,7 +211,7 @@ func (i *installedScript) checkHistory() *core.Failure {
 // loadPrevious loads the script that a rollback returns to. It has loaded before.
 func (i *installedScript) loadPrevious() (*installedScript, *script.Script, error) {
 	before := &i.previous[0]
-	next, s, err := loadScript(Source{canonical, before.text}, before.language, i.readers)
+	next, s, err := before.load(i.readers, i.open)
 	if err != nil {
 		return nil, nil, fmt.Errorf("load the script of index %d anew: %w", before.index, err)
 	}
@@ -236,12 +237,12 @@ func (i *installedScript) checkRunning(from [sha256.Size]byte) *core.Failure {
 // loadNext loads a new version of the script. The version of the language never decreases, because
 // clients of release 0.1 always ask for OldestLanguage.
 func (i *installedScript) loadNext(
-	src Source, language uint32,
+	src Source, language uint32, k *links,
 ) (*installedScript, *script.Script, *core.Failure) {
 	if i.program == nil {
 		return nil, nil, script.NotInstalled().Failure
 	}
-	next, s, err := loadScript(src, max(language, i.Language), i.readers)
+	next, s, err := loadScript(src, max(language, i.Language), i.readers, k)
 	switch {
 	case err != nil:
 		return nil, nil, script.Failed(Refused, err.Error()).Failure
@@ -283,15 +284,15 @@ func (v *view) script(a *arguments) core.Result {
 	case v.installed.program == nil:
 		return script.NotInstalled()
 	}
-	answer := v.installed.describe()
+	answer := describeLibraries(v.installed.describe(), v.installed.links.libraries())
 	answer["language"], answer["source"] = v.installed.Language, v.installed.text
 	past := []any{}
 	for _, e := range v.installed.previous {
 		sum := sha256.Sum256(e.text)
-		past = append(past, map[string]any{
+		past = append(past, describeLibraries(map[string]any{
 			"version": e.version, "hash": hex.EncodeToString(sum[:]), "index": uint64(e.index),
 			"language": e.language,
-		})
+		}, e.libraries))
 	}
 	answer["history"] = past
 	v.addProgress(answer)

@@ -114,7 +114,7 @@ var (
 // Config.Language, as only the log of a machine made by NewEmpty says which they are of.
 func New(src Source, c Config) (*Machine, error) {
 	m := withoutScript(src, c)
-	first, s, err := loadScript(src, m.config.Language, m.config.Readers)
+	first, s, err := loadScript(src, m.config.Language, m.config.Readers, localLinks(openRegistered))
 	if err != nil {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
@@ -136,10 +136,10 @@ func New(src Source, c Config) (*Machine, error) {
 // *ScriptError.
 func NewEmpty(local Source, c Config) (*Machine, error) {
 	m := withoutScript(local, c)
-	loaded, _, err := loadScript(local, NewestLanguage, 1)
+	loaded, _, err := loadScript(local, NewestLanguage, 1, localLinks(openRegistered))
 	if err != nil {
 		var old error
-		if loaded, _, old = loadScript(local, OldestLanguage, 1); old != nil {
+		if loaded, _, old = loadScript(local, OldestLanguage, 1, nil); old != nil {
 			return nil, bundle.Explain(local.Name, local.Text, err)
 		}
 	}
@@ -175,7 +175,10 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	if was := m.installed.Load(); was != nil {
 		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
 		next.printer, s.Printer = was.printer, was.printer
+		next.open = was.open
 		m.handOverRecorder(was, next, s)
+	} else {
+		next.open = openRegistered
 	}
 	next.reportLosses(s)
 	m.growth.forget()
@@ -319,6 +322,9 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
 		m.executing.set(e.Index, name, m.user)
 		m.spent = script.Usage{}
+		if err := m.installed.Load().linkCommand(e.Data, a); err != nil {
+			return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
+		}
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}

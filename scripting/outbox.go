@@ -68,6 +68,9 @@ func (m *Machine) ServicesAfter(command []byte) []string {
 		return nil
 	}
 	running := m.installed.Load()
+	if running.linkCommand(command, a) != nil {
+		return nil
+	}
 	var src Source
 	var language uint32
 	if name == pushCommand {
@@ -80,7 +83,7 @@ func (m *Machine) ServicesAfter(command []byte) []string {
 	if from := a.hash(); a.problem != "" || from != running.Hash && from != [sha256.Size]byte{} {
 		return nil
 	}
-	next, _, failure := running.loadTarget(src, language)
+	next, _, failure := running.loadTarget(src, language, a.links)
 	if failure != nil {
 		return nil
 	}

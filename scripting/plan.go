@@ -50,6 +50,7 @@ type plan struct {
 	src       Source // the source of a push
 	language  uint32
 	isUpgrade bool
+	links     *links
 }
 
 // openPlan returns the plan that a reserved command is, if it is one.
@@ -57,6 +58,7 @@ func openPlan(name string, a arguments) (p plan, ok bool) {
 	switch name {
 	case pushCommand:
 		p.src, p.language = a.source()
+		p.links = a.links
 	case upgradeCommand:
 		p.isUpgrade, p.language = true, a.whole()
 	default:
@@ -72,7 +74,7 @@ func (p *plan) load(running *installedScript) (*installedScript, *script.Script,
 	if p.isUpgrade && running.program != nil {
 		return running.loadUpgraded(p.language)
 	}
-	return running.loadNext(p.src, p.language)
+	return running.loadNext(p.src, p.language, p.links)
 }
 
 // plan executes a plan.

@@ -1,10 +1,15 @@
 package scripting
 
 import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 )
 
 // options are the options of the plugin.
@@ -14,6 +19,10 @@ type options struct {
 }
 
 func init() {
+	for _, id := range libraries.List() {
+		l, _ := libraries.Builtin(id.Name, id.Version)
+		plugins.RegisterLibrary(id.Name, id.Version, l)
+	}
 	plugins.RegisterMachine("lua", func(_ plugins.Env, o options) (core.StateMachine, error) {
 		src := NewestKV()
 		if o.Script != "" {
@@ -29,4 +38,34 @@ func init() {
 		m.UseClock(func() int64 { return time.Now().UnixNano() })
 		return m, nil
 	})
+}
+
+// Libraries returns the libraries that plugins have registered, without the built-in ones. It runs
+// their examples. Errors: plugins.ErrRegistration.
+func Libraries() ([]core.LibraryStatus, error) {
+	k := new(links)
+	for _, p := range plugins.List(plugins.Library) {
+		if slices.Contains(libraries.List(), libraries.ID{Name: p.Name, Version: p.Version}) {
+			continue
+		}
+		if _, err := k.add(openRegistered, p.Name, p.Version); err != nil {
+			return nil, fmt.Errorf("%w: %w", plugins.ErrRegistration, err)
+		}
+	}
+	return k.list, nil
+}
+
+// openRegistered implements script.FindLibrary for the libraries that plugins have registered.
+func openRegistered(name string, version int) (core.Library, error) {
+	l, err := plugins.OpenLibrary(name, version)
+	if unknown, ok := errors.AsType[*plugins.UnknownError](err); ok {
+		return l, fmt.Errorf("this program has no library %s; it has %s", unknown.Name,
+			strings.Join(unknown.Known, ", "))
+	}
+	isNamed := func(id libraries.ID) bool { return id.Name == name }
+	if err == nil && slices.ContainsFunc(libraries.List(), isNamed) {
+		return core.Library{}, fmt.Errorf("a plugin has registered the library %s v%d, but that name is "+
+			"reserved for a built-in one", name, version)
+	}
+	return l, err
 }

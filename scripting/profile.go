@@ -15,7 +15,8 @@ func (m *Machine) Profile(p *lua.Profile) error {
 	if i.Language == OldestLanguage {
 		return errors.New("scripting: this version of the language has no profiles")
 	}
-	program, err := language.CompileProfiled(i.Name+".lua", i.text, lua.RulesOf(i.Language), p)
+	program, err := language.CompileLinked(i.Name+".lua", i.text, lua.RulesOf(i.Language),
+		i.links.find, p)
 	if err != nil {
 		return err
 	}

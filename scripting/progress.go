@@ -93,7 +93,7 @@ func (v *view) tryRows(a *arguments) core.Result {
 	case !knowsLanguage(language):
 		return script.Failed(Refused, errLanguage(language).Error())
 	}
-	_, s, failure := v.installed.loadTarget(src, language)
+	_, s, failure := v.installed.loadTarget(src, language, localLinks(v.installed.open))
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

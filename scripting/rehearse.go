@@ -11,7 +11,7 @@ import (
 // rehearse answers the query @rehearse: a plan on a copy of the state, for groups and clients that
 // have no plans.
 func (v *view) rehearse(a *arguments) core.Result {
-	var p plan
+	p := plan{links: localLinks(v.installed.open)}
 	p.src, p.language = a.source()
 	failure := a.end()
 	if failure == nil && !knowsLanguage(p.language) {

@@ -136,6 +136,7 @@ type arguments struct {
 	c       script.Call
 	left    int
 	problem string
+	links   *links // the libraries that the command lists; nil: none
 }
 
 // next reads an argument of a kind.

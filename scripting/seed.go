@@ -54,7 +54,11 @@ func encodeInstalling(name string, src Source, language uint32, more ...any) ([]
 		bytes.Contains(src.Text, []byte("state.random")) {
 		args = append(args, newSeed())
 	}
-	return EncodeCall(name, args...)
+	if name == pushCommand && language == OldestLanguage { // it keeps the language that runs
+		language = NewestLanguage
+	}
+	command, err := EncodeCall(name, args...)
+	return withLibraries(command, src, language), err
 }
 
 // seed reads the seed that may end a command for a version of the language. It returns nil without

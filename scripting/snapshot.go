@@ -14,10 +14,16 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // magic begins every snapshot.
 const magic = "TLOCKLUA"
+
+const (
+	librariesFollow = 1 << 31 // in a version of the language: the script has libraries
+	maxLibraryList  = 8 << 10 // bytes
+)
 
 // appendHead appends what stands before the collections in a snapshot:
 //
@@ -27,14 +33,16 @@ const magic = "TLOCKLUA"
 //	    for each, the one that runs first, then back in time
 //	      index                   8, of the entry that installed it
 //	      version                 4
-//	      version of the language 4, only if the newest is not OldestLanguage
+//	      version of the language 4, only if the newest is not OldestLanguage; plus librariesFollow
 //	      length of the text      4, at most bundle.MaxSource
 //	      the text
+//	      length of its libraries 4, only with librariesFollow; at most maxLibraryList
+//	      its libraries           see names.AppendLibraries
 //	    the collections           see state.View.WriteTo
 func (i *installedScript) appendHead(dst []byte) []byte {
 	var all []scriptVersion
 	if i.program != nil {
-		all = append([]scriptVersion{{i.Index, i.Version, i.Language, i.text}}, i.previous...)
+		all = append([]scriptVersion{i.asVersion()}, i.previous...)
 	}
 	newest := uint32(OldestLanguage)
 	for _, e := range all {
@@ -45,11 +53,17 @@ func (i *installedScript) appendHead(dst []byte) []byte {
 	for _, e := range all {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(e.index))
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(e.version))
+		if e.libraries != nil {
+			e.language |= librariesFollow
+		}
 		if newest > OldestLanguage {
 			dst = binary.LittleEndian.AppendUint32(dst, e.language)
 		}
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.text)))
-		dst = append(dst, e.text...)
+		if dst = append(dst, e.text...); e.libraries != nil {
+			list := names.AppendLibraries(nil, e.libraries)
+			dst = append(binary.LittleEndian.AppendUint32(dst, uint32(len(list))), list...)
+		}
 	}
 	return dst
 }
@@ -91,10 +105,11 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 }
 
 // Restore replaces script and state by what a snapshot holds; see core.StateMachine. Everything is
-// checked before anything is replaced. Errors: core.ErrCorrupt, ErrLanguage, or the reader's own.
+// checked before anything is replaced. Errors: core.ErrCorrupt, ErrLanguage, ErrLibrary, or the
+// reader's own.
 func (m *Machine) Restore(r io.Reader) error {
 	in := bufio.NewReaderSize(r, 64<<10)
-	next, s, err := readHead(in, m.config.Readers)
+	next, s, err := readHead(in, m.config.Readers, m.installed.Load().open)
 	if err != nil {
 		return err
 	}
@@ -142,7 +157,9 @@ func checkNames(declared []string, space *state.Space) error {
 }
 
 // readHead reads what appendHead wrote.
-func readHead(in *bufio.Reader, readers int) (*installedScript, *script.Script, error) {
+func readHead(
+	in *bufio.Reader, readers int, open script.FindLibrary,
+) (*installedScript, *script.Script, error) {
 	var fixed [len(magic) + 8]byte
 	if err := readFull(in, fixed[:]); err != nil {
 		return nil, nil, err
@@ -169,7 +186,10 @@ func readHead(in *bufio.Reader, readers int) (*installedScript, *script.Script, 
 			size = 0
 		}
 	}
-	next, s, err := loadScript(Source{Name: canonical, Text: all[0].text}, all[0].language, readers)
+	next, s, err := all[0].load(readers, open)
+	if errors.Is(err, ErrLibrary) {
+		return nil, nil, fmt.Errorf("restore: %w", err)
+	}
 	if err != nil || next.Version != all[0].version || size > MaxPastBytes {
 		return nil, nil, fmt.Errorf("restore: %w: its script cannot run: %w", core.ErrCorrupt,
 			cmp.Or(err, errors.New("wrong version, or too much history")))
@@ -197,7 +217,37 @@ func (e *scriptVersion) read(in *bufio.Reader, newest uint32) error {
 		return fmt.Errorf("restore: %w: a script of %d bytes", core.ErrCorrupt, size)
 	}
 	e.text = make([]byte, size)
-	return readFull(in, e.text)
+	if err := readFull(in, e.text); err != nil || e.language&librariesFollow == 0 {
+		return err
+	}
+	e.language &^= librariesFollow
+	return e.readLibraries(in)
+}
+
+func (e *scriptVersion) readLibraries(in *bufio.Reader) error {
+	var fixed [4]byte
+	if err := readFull(in, fixed[:]); err != nil {
+		return err
+	}
+	list := make([]byte, min(binary.LittleEndian.Uint32(fixed[:]), maxLibraryList))
+	if err := readFull(in, list); err != nil {
+		return err
+	}
+	if e.libraries = names.ReadLibraries(list); e.libraries == nil {
+		return fmt.Errorf("restore: %w: the list of libraries is invalid", core.ErrCorrupt)
+	}
+	return nil
+}
+
+// load loads a script that has loaded before. Errors: ErrLibrary, and those of loadScript.
+func (e *scriptVersion) load(
+	readers int, open script.FindLibrary,
+) (*installedScript, *script.Script, error) {
+	k, err := link(e.libraries, open)
+	if err != nil {
+		return nil, nil, err
+	}
+	return loadScript(Source{Name: canonical, Text: e.text}, e.language, readers, k)
 }
 
 func readFull(in *bufio.Reader, b []byte) error {

@@ -58,7 +58,7 @@ func (i *installedScript) loadUpgraded(
 		return nil, nil, script.Failed(Version, fmt.Sprintf(
 			"%s runs in version %d of the language, want one above", i.label, i.Language)).Failure
 	}
-	next, s, err := loadScript(Source{Name: canonical, Text: i.text}, language, i.readers)
+	next, s, err := loadScript(Source{Name: canonical, Text: i.text}, language, i.readers, i.links)
 	if err != nil {
 		return nil, nil, script.Failed(Refused, err.Error()).Failure
 	}
@@ -85,11 +85,15 @@ func Needs(command []byte) (language uint32) {
 }
 
 // Admit returns why a leader must not propose a command, or nil. Nodes stop at a command that needs
-// a version of the language which they do not have. If the running script has TypesDirective, Admit
-// also checks the types of the arguments. It may be called from any goroutine.
+// a version of the language or a library which they do not have. If the running script has
+// TypesDirective, Admit also checks the types of the arguments. It may be called from any
+// goroutine.
 func (m *Machine) Admit(data []byte) *core.Failure {
 	if language := Needs(data); language != 0 && !knowsLanguage(language) {
 		return script.Failed(Refused, errLanguage(language).Error()).Failure
+	}
+	if f := m.installed.Load().admitLibraries(data); f != nil {
+		return f
 	}
 	return m.installed.Load().types.check(script.Command, data)
 }

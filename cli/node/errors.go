@@ -27,7 +27,8 @@ func ExitError(err error) error {
 		return exit.Mark(&flagError{err, text}, exit.ErrUsage)
 	}
 	var script *scripting.ScriptError
-	if errors.As(err, &script) || errors.Is(err, scripting.ErrLanguage) {
+	if errors.As(err, &script) || errors.Is(err, scripting.ErrLanguage) ||
+		errors.Is(err, scripting.ErrLibrary) {
 		return exit.Mark(err, exit.ErrRefused)
 	}
 	return err

@@ -92,6 +92,7 @@ func (c *compiler) setter(name string, line int) func(f *Frame, x Value) {
 	}
 	if v == nil {
 		i := c.globals.number(name)
+		c.globals.written = append(c.globals.written, name)
 		c.f.writes = append(c.f.writes, write{up: -1, line: line, name: name})
 		return func(f *Frame, x Value) {
 			if !f.vm.loading {

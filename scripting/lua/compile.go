@@ -57,7 +57,8 @@ type names struct {
 	numbers map[string]int
 	list    []string
 	reads   []Use
-	isChunk bool // they are fields of a table instead; see environment
+	written []string // may have duplicates
+	isChunk bool     // they are fields of a table instead; see environment
 }
 
 func (n *names) number(name string) int {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -46,7 +47,8 @@ type Program struct {
 	modules map[string]*proto
 	files   []*source
 	globals []string
-	reads   []Use // reads of globals
+	reads   []Use    // reads of globals
+	written []string // the globals that it assigns to
 	numbers map[string]int
 	end     int // the line of the script's last statement
 
@@ -86,8 +88,12 @@ func Compile(script File, modules ...File) (*Program, error) {
 		}
 	}
 	p.globals, p.reads, p.numbers = globals.list, globals.reads, globals.numbers
+	p.written = globals.written
 	return p, errors.Join(problems...)
 }
+
+// Assigns reports whether the script or one of its modules has an assignment to a global variable.
+func (p *Program) Assigns(global string) bool { return slices.Contains(p.written, global) }
 
 // Rename changes the name of the script's main file in messages. No VM may run the program at the
 // same time.

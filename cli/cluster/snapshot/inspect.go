@@ -182,7 +182,7 @@ func (o Inspect) restore(plugin string, c *content) (err error) {
 	if err == nil {
 		_, err = io.Copy(io.Discard, body)
 	}
-	if errors.Is(err, scripting.ErrLanguage) {
+	if errors.Is(err, scripting.ErrLanguage) || errors.Is(err, scripting.ErrLibrary) {
 		return exit.Mark(err, exit.ErrRefused)
 	}
 	if err != nil {

@@ -1,5 +1,13 @@
 package language
 
+import (
+	"fmt"
+	"maps"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
+
 const (
 	adviceTime   = "ctx.time() is the time of the command, in milliseconds"
 	adviceOS     = "a machine must not look outside; ctx.time() is the clock"
@@ -37,4 +45,22 @@ var absentNames = map[string]string{
 	"string.packsize": "use #msgpack.pack(x)", "math.type": adviceLater,
 	"math.tointeger": "use math.floor", "math.ult": adviceLater, "math.maxinteger": "it is 2^53",
 	"math.mininteger": "it is -2^53", "cjson": "use json",
+}
+
+// absentNames8 is absentNames with lua.Rules.Additions8.
+var absentNames8 = func() map[string]string {
+	all := maps.Clone(absentNames)
+	for _, l := range libraries.List() {
+		all[l.Name] = fmt.Sprintf("write local %s = library(%[1]q, %d) at the top of the file", l.Name,
+			l.Version)
+	}
+	return all
+}()
+
+// absentIn returns the hints for a version of the language.
+func absentIn(rules lua.Rules) map[string]string {
+	if rules.Additions8 {
+		return absentNames8
+	}
+	return absentNames
 }

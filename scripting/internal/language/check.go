@@ -40,16 +40,16 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 		}
 	}
 	for _, use := range s.vm.Undefined() {
-		warn(use.File, use.Line, undefined(use))
+		warn(use.File, use.Line, undefined(use, absentIn(s.Rules)))
 	}
-	return all
+	return append(all, s.libraryWarnings()...)
 }
 
 // undefined returns the message for the use of an undefined variable.
-func undefined(use lua.Use) string {
+func undefined(use lua.Use, absent map[string]string) string {
 	path := use.Global + "." + use.Field
 	for _, name := range []string{path, use.Global} {
-		if advice := absentNames[name]; advice != "" {
+		if advice := absent[name]; advice != "" {
 			return name + " is not available: " + advice
 		}
 	}

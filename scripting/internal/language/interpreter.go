@@ -24,6 +24,7 @@ type interpreter struct {
 	allow      lua.Value                      // nil: the script has none
 	internal   map[string]lua.Value
 	services   *lua.Class
+	linker     linker
 	kind       script.Kind        // the kind of function
 	function   string             // the invoked function, while it runs
 	objects    bool               // encode keeps lua.ObjectTag

@@ -1,6 +1,7 @@
 package language
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,16 +18,18 @@ import (
 type Program struct {
 	*lua.Program
 	rules lua.Rules
+	find  script.FindLibrary
 }
 
 // Compile checks and compiles a script. Every error is a *bundle.ScriptError, or several joined.
 func Compile(name string, text []byte, rules lua.Rules) (script.Program, error) {
-	return CompileProfiled(name, text, rules, nil)
+	return CompileLinked(name, text, rules, nil, nil)
 }
 
-// CompileProfiled is Compile for a program that counts in a profile, unless that is nil.
-func CompileProfiled(
-	name string, text []byte, rules lua.Rules, profile *lua.Profile,
+// CompileLinked is Compile for a program that gets further libraries from find, and counts in a
+// profile. Both may be nil.
+func CompileLinked(
+	name string, text []byte, rules lua.Rules, find script.FindLibrary, profile *lua.Profile,
 ) (script.Program, error) {
 	files, err := bundle.Unbundle(text)
 	if err != nil {
@@ -41,8 +44,8 @@ func CompileProfiled(
 	if err != nil {
 		return nil, scriptErrors(err)
 	}
-	p.Absent = absentNames
-	return Program{p, rules}, nil
+	p.Absent = absentIn(rules)
+	return Program{p, rules, find}, nil
 }
 
 // scriptErrors turns the errors of package lua into *bundle.ScriptError.
@@ -74,8 +77,11 @@ func (p Program) Reject(message string) error {
 // Load implements script.Program.
 func (p Program) Load() (*script.Script, error) {
 	s := newInterpreter(p.rules)
+	if p.rules.Additions8 && !p.Assigns(libraryName) { // as in library = library or {}
+		s.defineLibrary(p.find)
+	}
 	result, err := s.vm.Load(p.Program)
-	if err != nil {
+	if err = cmp.Or(s.linker.err, err); err != nil {
 		file, line, message := p.Place(err)
 		return nil, &bundle.ScriptError{File: file, Line: line, Message: message}
 	}

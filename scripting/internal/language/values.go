@@ -10,12 +10,14 @@ import (
 // Values encodes and decodes the values of a lua.VM without a Machine, such as one that runs tests.
 type Values struct{ s *interpreter }
 
-// Attach defines the globals of a Machine that need neither state nor log: fail, json and msgpack.
-// It is called before Load.
-func Attach(vm *lua.VM) *Values {
+// Attach defines the globals of a Machine that need neither state nor log: fail, json, msgpack
+// and library. It is called before Load.
+func Attach(vm *lua.VM, find script.FindLibrary) *Values {
 	s := &interpreter{Script: script.New(), vm: vm}
 	s.Rules = vm.Rules()
-	s.defineFormats()
+	if s.defineFormats(); s.Rules.Additions8 {
+		s.defineLibrary(find)
+	}
 	vm.Define("fail", lua.FromNative(s.fail))
 	return &Values{s}
 }

@@ -35,6 +35,7 @@ type Script struct {
 	Commands, Queries map[string]Signature // nil: no script is loaded
 	Services          []string             // outside services
 	Draws             bool                 // it uses state.random
+	Libraries         []core.LibraryStatus // all that it has loaded, without their hashes
 	Scopes            int                  // see batch.Item; zero: the script has declared none
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection

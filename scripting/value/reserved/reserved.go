@@ -126,6 +126,7 @@ const (
 	Push     = "@push"     // command: file, text, language, hash of the running script, likewise
 	Rollback = "@rollback" // command: hash of the running script; true skips its function
 	Upgrade  = "@upgrade"  // command: language, hash of the running script
+	Prepare  = "@prepare"  // command: file, text, hash of the running script; no text: a rollback
 	Script   = "@script"   // query without arguments
 	Rehearse = "@rehearse" // query: file, text, language
 )

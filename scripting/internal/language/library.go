@@ -1,0 +1,186 @@
+package language
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// The limits of a call of a library.
+const (
+	maxLibraryBytes = 8 << 20 // of the encoded arguments, and of the encoded results
+	maxResults      = 8000    // as for unpack
+)
+
+// libraryName is the global function that loads a library.
+const libraryName = "library"
+
+// linker has the libraries of an interpreter.
+type linker struct {
+	find   script.FindLibrary // nil: there are only the built-in ones
+	tables []lua.Value        // by their numbers in Script.Libraries
+	err    error              // why a library could not be found; pcall does not hide it
+}
+
+// defineLibrary defines the global function library.
+func (s *interpreter) defineLibrary(find script.FindLibrary) {
+	s.linker.find = find
+	s.vm.Define(libraryName, lua.FromNative(s.loadLibrary))
+}
+
+// loadLibrary is the global function: library(name, version).
+func (s *interpreter) loadLibrary(f *lua.Frame, args []lua.Value) []lua.Value {
+	name, number := lua.Arg(args, 0), lua.Arg(args, 1)
+	f.Charge(40+len(s.Libraries), 256)
+	switch n := number.Float(); {
+	case !s.vm.Loading():
+		f.Raisef("library may be used only while the script loads, outside all functions")
+	case !name.IsString() || !script.IsName(name.Text()):
+		f.Raisef("library: the name must be letters, digits, _ or -, at most %d", state.MaxName)
+	case !number.IsNumber() || !(n >= 1 && n < 1<<31) || n != float64(int(n)):
+		f.Raisef("library: the version must be an integer from 1 on, as in library(\"%s\", 1)",
+			name.Text())
+	}
+	id := core.LibraryStatus{Name: strings.Clone(name.Text()), Version: int(number.Float())}
+	if i := slices.Index(s.Libraries, id); i >= 0 {
+		return f.Give(s.linker.tables[i])
+	}
+	if len(s.Libraries) == reserved.MaxLibraries {
+		f.Raisef("more than %d libraries", reserved.MaxLibraries)
+	}
+	l, err := s.linker.open(id)
+	if err != nil {
+		if s.linker.err == nil {
+			s.linker.err = errors.New(f.Where() + " " + err.Error())
+		}
+		f.Raisef("%s", err)
+	}
+	f.Charge(20*len(l.Functions), 256*len(l.Functions))
+	t := lua.FromTable(lua.Map(len(l.Functions)))
+	for _, name := range slices.Sorted(maps.Keys(l.Functions)) {
+		c := &libraryCall{s, l.Functions[name], id.Name + "." + name, t}
+		s.vm.Fill(t.Table(), lua.String(name), lua.FromNative(c.call))
+	}
+	s.Libraries, s.linker.tables = append(s.Libraries, id), append(s.linker.tables, t)
+	return f.Give(t)
+}
+
+// open returns a library. All built-in ones belong to version 8 of the language; a further one
+// needs a switch here, as nodes without it refuse the script.
+func (k *linker) open(id core.LibraryStatus) (core.Library, error) {
+	if l, ok := libraries.Builtin(id.Name, id.Version); ok {
+		return l, nil
+	}
+	if k.find == nil {
+		return core.Library{}, fmt.Errorf("there is no library %s v%d", id.Name, id.Version)
+	}
+	return k.find(id.Name, id.Version)
+}
+
+// libraryCall calls one function of a library.
+type libraryCall struct {
+	s        *interpreter
+	function core.LibraryFunction
+	name     string    // library.function
+	library  lua.Value // the table that has the function
+}
+
+func (c *libraryCall) call(f *lua.Frame, args []lua.Value) []lua.Value {
+	buf := c.encode(f, args)
+	encoded := buf[:len(buf):len(buf)]
+	steps, err := script.PriceOf(c.function, encoded)
+	if f.Charge(steps, 0); err != nil {
+		f.Raisef("%s: %s", c.name, err)
+	}
+	results, failure := script.CallLibrary(c.function, buf[len(buf):], encoded)
+	switch {
+	case failure != nil && failure.Code == script.Error:
+		f.Raisef("%s: %s", c.name, failure.Message)
+	case failure != nil:
+		f.Charge(len(failure.Message)/16, 2*len(failure.Message))
+		c.s.raiseFailure(f, lua.String(failure.Code), lua.String(c.name+": "+failure.Message))
+	case len(results) > maxLibraryBytes:
+		f.Raisef("%s: the results have %s", c.name, script.SizeError(maxLibraryBytes))
+	}
+	return c.decode(f, results)
+}
+
+// encode returns the array of the arguments in the scratch space, with room for small results.
+func (c *libraryCall) encode(f *lua.Frame, args []lua.Value) []byte {
+	s := c.s
+	f.Charge(callLibrarySteps+len(args), 0)
+	for len(args) > 0 && (args[len(args)-1].IsNil() || args[len(args)-1] == s.null) {
+		args = args[:len(args)-1]
+	}
+	if len(args) > 0 && args[0] == c.library {
+		f.Raisef("call %s with a dot, not with a colon", c.name)
+	}
+	s.largeSize = maxLibraryBytes
+	defer func() { s.largeSize = 0 }() // after an exceeded limit too
+	buf := value.AppendArray(s.Buf[:0], len(args))
+	for i, v := range args {
+		var err error
+		if buf, err = s.encodeAt(f, buf, v, 1); err != nil {
+			s.raise(f, fmt.Sprintf("%s: argument %d: ", c.name, i+1), err)
+		}
+	}
+	if len(buf) > maxLibraryBytes { // a table that was never filled is not measured exactly
+		f.Raisef("%s: the arguments have %s", c.name, script.SizeError(maxLibraryBytes))
+	}
+	buf = slices.Grow(buf, resultRoom)
+	s.Buf = buf
+	return buf
+}
+
+const (
+	callLibrarySteps = 4   // the price of a call, besides its arguments, results and Price
+	resultRoom       = 256 // bytes
+)
+
+// decode returns the results of a call. It copies them, as strings share their memory.
+func (c *libraryCall) decode(f *lua.Frame, results []byte) []lua.Value {
+	f.Charge(len(results)/64, 16+len(results))
+	var few [4]lua.Value
+	list := few[:0]
+	for r := value.NewReader(bytes.Clone(results)); r.More(); {
+		if f.Charge(1, 2*script.ArrayCost*min(len(list), 1)); len(list) == maxResults {
+			f.Raisef("%s: more than %d results", c.name, maxResults)
+		}
+		v, err := c.s.decode(&r, 0)
+		if err != nil {
+			c.s.raise(f, fmt.Sprintf("%s: result %d: ", c.name, len(list)+1), err)
+		}
+		list = append(list, v)
+	}
+	return f.Give(list...)
+}
+
+// libraryWarnings returns the uses of functions that their libraries do not have.
+func (s *interpreter) libraryWarnings() (all []*bundle.ScriptError) {
+	for _, functions := range append(s.functions[:], s.internal) {
+		for _, f := range functions {
+			for _, use := range lua.Uses(f) {
+				i := slices.Index(s.linker.tables, use.Object)
+				if i < 0 || use.Field == "" || !use.Object.Table().Field(use.Field).IsNil() {
+					continue
+				}
+				all = append(all, &bundle.ScriptError{File: use.File, Line: use.Line, Message: fmt.Sprintf(
+					"the library %s v%d has no function %s", s.Libraries[i].Name, s.Libraries[i].Version,
+					use.Field)})
+			}
+		}
+	}
+	return all
+}
