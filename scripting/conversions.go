@@ -8,11 +8,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // When a script with a function in convert takes over, a companion of that map gets a cursor; see
 // script.Conversion. Each @fire rewrites the next rows and moves the cursor, and the interpreter
-// converts the rows from the cursor on whenever the script reads them.
+// converts the rows from the cursor on whenever the script reads them. From version 8 of the
+// language on, both leave the rows that the script itself has written; see script.Written.
 
 // stepSteps bounds the steps of the interpreter in one step of a conversion, to some milliseconds.
 // Each row has the limits of a command, so the last one may exceed it.
@@ -69,7 +71,34 @@ func beginConversions(s, other *script.Script, space *state.Space) {
 			n := len(was.Earlier) - 1
 			next = script.Conversion{Next: max(was.Next, was.Earlier[n]), Earlier: was.Earlier[:n]}.Encode()
 		}
-		space.Set(c.At, s.Single, next)
+		if space.Set(c.At, s.Single, next); next == nil {
+			forgetMarks(s, space, c.Of, state.BehindRank)
+		} else if at, ok := s.Companion(c.Of, script.Written); ok && !isRollback(s, other) {
+			lowerMarks(space, at, min(other.Version, s.Version-1))
+		}
+	}
+}
+
+// lowerMarks limits the versions in a companion script.Written. After a rollback it may name the
+// version that is pushed, which has written nothing yet.
+func lowerMarks(space *state.Space, at, most int) {
+	walk(space.Live(), at, func(p state.Pair) {
+		if script.VersionIn(p.Val) > most {
+			space.Set(at, script.Raw(p.Key), value.AppendNumber(nil, float64(most)))
+		}
+	})
+}
+
+// forgetMarks deletes the marks of the rows of a map whose keys are below end.
+func forgetMarks(s *script.Script, space *state.Space, number int, end string) {
+	at, ok := s.Companion(number, script.Written)
+	for from := ""; ok && from < end; {
+		page := space.Live().Page(nil, at, from, end, script.PageSize)
+		for _, p := range page {
+			from = p.Key + "\x00"
+			space.Set(at, script.Raw(p.Key), nil)
+		}
+		ok = len(page) == script.PageSize
 	}
 }
 
@@ -130,7 +159,7 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 			first := b.page[0] // only rows have changed
 			now.Next, now.Failure, now.Failed = first.Key, f.Error(), script.RowSum(first.Val)
 		}
-		if now.Next == state.BehindRank {
+		if forgetMarks(b.writer, b.space, c.Of, now.Next); now.Next == state.BehindRank {
 			b.space.Set(c.At, b.writer.Single, nil)
 		} else {
 			b.space.Set(c.At, b.writer.Single, now.Encode())
@@ -163,6 +192,9 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 		if steps >= stepSteps {
 			now.Next = p.Key
 			break
+		}
+		if s.IsWritten(b.live, number, p.Key) {
+			continue
 		}
 		val, failure := s.Convert(number, p)
 		if failure != nil {

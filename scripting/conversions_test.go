@@ -113,8 +113,10 @@ func TestConvertIsHeldToItsRules(t *testing.T) {
 
 func TestFailingRowStopsConversionUntilItChanges(t *testing.T) {
 	for _, remedy := range []any{nil, map[string]any{"c": 1}} {
-		l := convertingLedger(t, 1500)
+		l := installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
+		l.call("fill", 1, 1500)
 		l.call("set", 1200, map[string]any{"bad": true})
+		l.want(pushOver(t, l.Machine, ledger(2, ledgerIndexes, addC)), `{"hash"`)
 		l.finish()
 		l.restart()
 		want := []string{"rows"}

@@ -152,11 +152,13 @@ type exportedMap struct {
 	name       []byte // for SnapshotRow.Map
 	isPending  bool   // rows from convertsAt on are not converted yet
 	convertsAt string
+	marks      *spool.Cursor // script.Written
 	buf        []byte
 }
 
 func (e *export) open(name string) *exportedMap {
 	m := &exportedMap{Cursor: e.sections[name].Open(), script: e.script}
+	m.marks = e.sections[name+script.Written].Open()
 	if m.number = e.script.Number(name); e.hasTop {
 		m.name = value.AppendString(nil, name)
 	}
@@ -189,7 +191,11 @@ func (m *exportedMap) key() []byte {
 // emit yields a row with the current value, and reports whether the walk continues.
 func (m *exportedMap) emit(row SnapshotRow, yield func(SnapshotRow) bool) (bool, error) {
 	row.Value = m.Value
-	if m.isPending && string(m.Key) >= m.convertsAt {
+	isWritten := script.VersionIn(script.Text(m.marks.Find(m.Key))) >= m.script.Version
+	if m.marks.Err != nil {
+		return false, m.marks.Err
+	}
+	if m.isPending && string(m.Key) >= m.convertsAt && !isWritten {
 		val, f := m.script.Convert(m.number, state.Pair{Key: string(m.Key), Val: string(m.Value)})
 		if f != nil {
 			return false, script.Failed(f.Code, fmt.Sprintf("the row %s of '%s' cannot be converted: %s",
@@ -203,6 +209,7 @@ func (m *exportedMap) emit(row SnapshotRow, yield func(SnapshotRow) bool) (bool,
 // emitOwned is emit for all rows of the owner with this key and this encoded id.
 func (m *exportedMap) emitOwned(owner, id []byte, yield func(SnapshotRow) bool) (bool, error) {
 	prefix := script.Raw(script.RowOf(script.Text(id)))
+	m.marks.Seek(prefix)
 	for m.Seek(prefix); m.Valid && bytes.HasPrefix(m.Key, prefix); m.Next() {
 		if ok, err := m.emit(SnapshotRow{Map: m.name, Owner: owner, Key: m.key()}, yield); !ok {
 			return false, err

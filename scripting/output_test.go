@@ -71,3 +71,17 @@ func TestVersion6HasTracebacksOfLimitedLength(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestPrintExaminesAThousandSlots(t *testing.T) {
+	var got outputs
+	l := &living{t: t, Machine: machineIn(t, talker(1, `if select("#", ...) > 1 then
+		local t = { 1 }
+		for i = 1, 2000 do t[-i] = true end
+		for i = 1, 1999 do t[-i] = nil end
+		print({ t, t }) end`), 7)}
+	l.UsePrinter(&got)
+	l.call("talk")
+	if len(got) != 1 || !strings.HasSuffix(got[0], " {{1, ...}, ...}[]") {
+		t.Errorf("got %q", got)
+	}
+}

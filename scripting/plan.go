@@ -93,7 +93,8 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 
 // isReported reports whether a plan lists a collection. Rows of the others are no items.
 func isReported(name string) bool {
-	return name[0] != reservedMark && !strings.HasSuffix(name, script.Converting)
+	return name[0] != reservedMark && !strings.HasSuffix(name, script.Converting) &&
+		!strings.HasSuffix(name, script.Written)
 }
 
 // trial is a replacement of the script that is rolled back.

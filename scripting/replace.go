@@ -146,7 +146,7 @@ func orphans(s, other *script.Script, space *state.Space) string {
 				"that; give it another name"
 		}
 	}
-	for _, c := range other.Collections {
+	for number, c := range other.Collections {
 		if c.Of == 0 {
 			continue
 		}
@@ -154,12 +154,33 @@ func orphans(s, other *script.Script, space *state.Space) string {
 		now := declared[c.Name]
 		kept := now != nil && now.Of > 0 && s.Collections[now.Of-1].Name == owner
 		ids, _ := other.Companion(c.Of-1, script.RowIDs)
-		if !kept && declared[owner] != nil && live.Len(ids) > 0 {
+		switch {
+		case kept || declared[owner] == nil || live.Len(ids) == 0:
+		case !s.Rules.EmptyInnerMaps && !other.Rules.EmptyInnerMaps:
 			return "rows of '" + owner + "' may have rows in '" + c.Name + "'; declare that as before, " +
 				"or empty '" + owner + "' first"
+		case hasOwnedRows(other, live, number):
+			return "rows of '" + owner + "' have rows in '" + c.Name + "'; declare that as before, " +
+				"or delete those rows first"
 		}
 	}
 	return ""
+}
+
+// hasOwnedRows reports whether a map within rows has a row whose owner is not deleted.
+func hasOwnedRows(s *script.Script, v *state.View, number int) bool {
+	gone, _ := s.Companion(s.Collections[number].Of-1, script.DeletedRows)
+	for from := ""; ; {
+		first := v.Page(nil, number, from, "", 1)
+		if len(first) == 0 {
+			return false
+		}
+		row := rowPrefix(first[0].Key)
+		if _, isDeleted := v.Get(gone, state.StringKey(nil, row)); !isDeleted {
+			return true
+		}
+		from = row + state.BehindRank
+	}
 }
 
 // forgetCompanions empties the companions that s no longer declares, because they would not follow

@@ -119,9 +119,17 @@ func printWarnings(o connect.Options, src scripting.Source) {
 	}
 }
 
-// language returns the newest version of the language that all nodes support.
+// language returns the newest version of the language that all nodes support. Without a leader
+// it waits for one, because a new or restored cluster gets its feature level from the first.
 func (s session) language(ctx context.Context) (uint32, error) {
 	g, _, err := s.Group(ctx)
+	if err == nil && g.Leader == 0 && scripting.LanguageOf(g) < scripting.NewestLanguage {
+		data, _ := scripting.EncodeScript() // it has no arguments
+		_, err = s.query(ctx, data, nil)
+		if _, isAnswer := errors.AsType[*core.Failure](err); err == nil || isAnswer || core.IsDenied(err) {
+			g, _, err = s.Group(ctx)
+		}
+	}
 	if errors.Is(err, core.ErrNoGroup) {
 		return scripting.OldestLanguage, nil
 	}

@@ -70,6 +70,16 @@ func (t *Table) All(yield func(k, v Value) bool) {
 // Places returns the number of slots that an iteration examines, including removed keys.
 func (t *Table) Places() int { return len(t.list) + len(t.entries) }
 
+// Place returns the key and the value in a slot, from 0 to Places()-1 in the order of All. The
+// value is nil if the key was removed.
+func (t *Table) Place(i int) (k, v Value) {
+	if i < len(t.list) {
+		return integer(i + 1), t.list[i]
+	}
+	e := &t.entries[i-len(t.list)]
+	return e.key, e.value
+}
+
 // Count returns the number of keys.
 func (t *Table) Count() (n int) {
 	for i := range t.list {

@@ -60,6 +60,17 @@ type Rules struct {
 
 	// Additions8 is Additions for version 8.
 	Additions8 bool
+
+	// PricedPrint charges print for formatting a full line. Otherwise it costs as much as a lookup.
+	PricedPrint bool
+
+	// ConvertsOnce marks the rows that a script writes ahead of a conversion, which then leaves them.
+	// Otherwise the function of convert also changes what the new version has written.
+	ConvertsOnce bool
+
+	// EmptyInnerMaps lets a push or rollback drop a map within rows if no owner has a row in it.
+	// Otherwise any owner whose map was ever used refuses it. Package scripting implements it.
+	EmptyInnerMaps bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -81,7 +92,10 @@ func RulesOf(version uint32) Rules {
 		LargeValues:      since7,
 		Additions:        since7,
 
-		Additions8: since8,
+		Additions8:     since8,
+		PricedPrint:    since8,
+		ConvertsOnce:   since8,
+		EmptyInnerMaps: since8,
 	}
 }
 

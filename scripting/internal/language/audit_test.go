@@ -24,6 +24,7 @@ const (
 	auditTime  = 8 * time.Millisecond // of one run, at least
 	auditRuns  = 3                    // of which the fastest counts
 	auditBytes = 64 << 10             // added to the counted bytes: the smallest limit of a script
+	auditLimit = 20                   // the time of a step, in steps of the empty loop
 )
 
 // finding is the result of the audit for one entry in one version of the language.
@@ -33,8 +34,10 @@ type finding struct {
 }
 
 // BenchmarkPrices is the price audit, `make prices`. It prints the processor time of a step and the
-// real bytes of a counted byte for each entry of testdata/prices.txt, the slowest first.
+// real bytes of a counted byte for each entry of testdata/prices.txt, the slowest first. It fails
+// for a function without an entry, and for an entry above auditLimit in the newest version.
 func BenchmarkPrices(b *testing.B) {
+	wantEveryFunctionPriced(b)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // idle processors would add work of the collector
 	ballast := make([]byte, 32<<20)                 // a node allows at least as much garbage
 	defer runtime.KeepAlive(ballast)
@@ -42,7 +45,7 @@ func BenchmarkPrices(b *testing.B) {
 	for _, version := range audited {
 		findings := map[string]finding{}
 		var names []string
-		entries := readPriced(b)
+		entries := append(readPriced(b), emptiedEntries(b)...)
 		for i, p := range entries {
 			if i == 0 || only.MatchString(p.name) && p.runsIn(version) {
 				findings[p.name], names = newTrial(b, p, version).audit(), append(names, p.name)
@@ -57,6 +60,9 @@ func BenchmarkPrices(b *testing.B) {
 		for _, name := range names {
 			f := findings[name]
 			fmt.Printf("%10.1f %10.1f %10.1f  %s\n", f.nsPerStep, f.nsPerStep/empty, f.realPerByte, name)
+			if version == audited[len(audited)-1] && f.nsPerStep > auditLimit*empty {
+				b.Errorf("%s: a step takes %.0f times one of the empty loop", name, f.nsPerStep/empty)
+			}
 		}
 	}
 }

@@ -212,6 +212,7 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	}
 	s.noteRowLoss(f, number, key)
 	s.Space.Set(number, key, val)
+	s.markWritten(f, number, key)
 	s.touch(f, number, key)
 	if s.Collections[number].Indexes != nil {
 		s.checkIndexes(f, number)
@@ -433,7 +434,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 		next++
 		f.Charge(4, 32)
-		v := s.stored(f, s.current(f, number, page[next-1].Key, page[next-1].Val))
+		v := s.stored(f, s.converted(f, view, number, page[next-1].Key, page[next-1].Val))
 		return f.Give(keyValue(page[next-1].Key), v)
 	}))
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // convertSteps is the price of a conversion, excluding its calls and values.
@@ -32,6 +33,7 @@ func (d *definition) converters(v lua.Value) {
 			d.refuse("convert.%s: more than %d collections", name, state.MaxCollections)
 		default:
 			s.converters[number], s.Collections[number].Converts = d.handler("convert."+name, f)
+			s.Collections[number].MarksWrites = s.Collections[number].Converts && s.Rules.ConvertsOnce
 		}
 	}
 }
@@ -41,22 +43,40 @@ func (s *interpreter) current(f *lua.Frame, number int, key, val string) string 
 	if s.converters == nil { // this part is inlined
 		return val
 	}
-	return s.converted(f, number, key, val)
+	return s.converted(f, s.View, number, key, val)
 }
 
-func (s *interpreter) converted(f *lua.Frame, number int, key, val string) string {
-	if val == "" || !s.Collections[number].Converts {
+// converted is current for a value of a view.
+func (s *interpreter) converted(f *lua.Frame, v *state.View, number int, key, val string) string {
+	c := &s.Collections[number]
+	if val == "" || !c.Converts || !s.isAhead(f, number, key) {
 		return val
 	}
-	f.Charge(len(s.Companions)/fewCollections, 0)
-	next, ok := s.NextToConvert(s.View, number)
-	if !ok {
-		return val
-	}
-	if f.Charge(script.KeySteps(len(next)), 0); key < next {
-		return val
+	if c.MarksWrites {
+		if f.Charge(script.KeySteps(len(key)), 0); s.IsWritten(v, number, key) {
+			return val
+		}
 	}
 	return s.convert(f, number, key, val)
+}
+
+// isAhead reports whether the steps of a conversion have yet to reach a key of a map that Converts.
+func (s *interpreter) isAhead(f *lua.Frame, number int, key string) bool {
+	f.Charge(len(s.Companions)/fewCollections, 0)
+	next, ok := s.NextToConvert(s.View, number)
+	if ok {
+		f.Charge(script.KeySteps(len(next)), 0)
+	}
+	return ok && key >= next
+}
+
+// markWritten records that the script has written a row, if a conversion would still change it.
+func (s *interpreter) markWritten(f *lua.Frame, number int, key []byte) {
+	if s.Collections[number].MarksWrites && s.isAhead(f, number, script.Text(key)) {
+		f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
+		at, _ := s.Companion(number, script.Written)
+		s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Version)))
+	}
 }
 
 // convertAlone implements script.Script.Convert.
@@ -72,8 +92,8 @@ func (s *interpreter) convertAlone(number int, row state.Pair) (val string, _ *c
 }
 
 // convert returns the new form of a row. It raises an error if the function breaks a rule on which
-// conversion in steps depends. Rows that the new version writes ahead of the steps are converted
-// again, so a second conversion must change nothing; and orders have the rows as they are stored.
+// conversion in steps depends. A push in mid-conversion starts over, so a second conversion must
+// change nothing; and orders have the rows as they are stored.
 func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string {
 	wasRandom := s.vm.AllowRandom(false)
 	s.converting = true

@@ -45,6 +45,7 @@ type interpreter struct {
 	constant   constant           // see result
 	key        []byte
 	page       []state.Pair
+	examined   int                // slots of tables that the current print has examined
 	copied     int                // string bytes copied by the current encodeAt
 	written    int                // rows written by the call; counted only with Rules.WorstCasePrices
 	lost       []script.LostField // keys lost from the value being encoded; see noteLoss

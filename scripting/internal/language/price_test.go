@@ -3,6 +3,7 @@ package language
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
@@ -62,6 +64,8 @@ local outside = service("outside")
 // prelude8 is the same for version 8.
 const prelude8 = `
 local random = state.random()
+local crypto, decimal = library("crypto", 1), library("decimal", 1)
+local encoding, time, utf8 = library("encoding", 1), library("time", 1), library("utf8", 1)
 local listed = state.map("listed", {indexes = {l = {"a", "l", "z", each = "l", unique = true}}})
 `
 
@@ -105,6 +109,12 @@ func readPriced(tb testing.TB) (all []priced) {
 	}
 	return all
 }
+
+// listener is a script.Printer that wants every line, as one of tidelock dev does.
+type listener struct{}
+
+func (listener) Accepts(bool) bool   { return true }
+func (listener) Print(script.Output) {}
 
 // trial runs the statement of an entry within a command.
 type trial struct {
@@ -155,6 +165,7 @@ func (t *trial) prepare() {
 	s.View = s.Space.Live()
 	s.Effects.Begin(1)
 	s.Seed(1, true)
+	s.Printer, s.function = listener{}, "run"
 	s.vm.Limit(lua.Limits{Steps: 1 << 50, Bytes: 1 << 50})
 	t.loop = t.must(s.vm.Call(before))
 	s.Space.Commit()
@@ -162,7 +173,9 @@ func (t *trial) prepare() {
 }
 
 func (t *trial) load() lua.Value {
-	t.s = newInterpreter(lua.RulesOf(t.version))
+	if t.s = newInterpreter(lua.RulesOf(t.version)); t.s.Rules.Additions8 {
+		t.s.defineLibrary(nil)
+	}
 	t.s.vm.Define("fresh", lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		t.texts++ // a text that compile has not seen
 		return f.Give(lua.String(fmt.Sprintf("--%08d\n", t.texts)))
@@ -241,7 +254,9 @@ func TestPricesNeverChange(t *testing.T) {
 }
 
 // TestEveryFunctionIsPriced requires an entry that uses each function that a script can reach.
-func TestEveryFunctionIsPriced(t *testing.T) {
+func TestEveryFunctionIsPriced(t *testing.T) { wantEveryFunctionPriced(t) }
+
+func wantEveryFunctionPriced(t testing.TB) {
 	entries, functions := readPriced(t), reachable(t)
 	if len(functions) < 100 {
 		t.Fatalf("got %d functions, want at least 100", len(functions))
@@ -259,8 +274,9 @@ func TestEveryFunctionIsPriced(t *testing.T) {
 }
 
 // reachable returns the names of the global functions, those of libraries, and the methods.
-func reachable(t *testing.T) (names []string) {
+func reachable(t testing.TB) (names []string) {
 	s := newInterpreter(lua.RulesOf(audited[len(audited)-1]))
+	s.defineLibrary(nil)
 	source := "return {"
 	for _, name := range reflect.ValueOf(s.vm).Elem().FieldByName("libraries").MapKeys() {
 		source += name.String() + " = " + name.String() + ", "
@@ -290,5 +306,34 @@ func reachable(t *testing.T) (names []string) {
 	add("map:", s.maps.Methods)
 	add("service:", s.services.Methods)
 	add("value:", s.values.Methods)
+	return append(names, "random:token", "random:bytes", "random:integer")
+}
+
+// libraryFunctions returns how a script names each function of the built-in libraries.
+func libraryFunctions() (names []string) {
+	for _, id := range libraries.List() {
+		library, _ := libraries.Builtin(id.Name, id.Version)
+		for _, name := range slices.Sorted(maps.Keys(library.Functions)) {
+			names = append(names, id.Name+"."+name)
+		}
+	}
 	return names
+}
+
+// emptiedEntries returns an entry for every function, which passes it a table that had many keys
+// and has none, in each of its first places. Most calls fail.
+func emptiedEntries(tb testing.TB) (all []priced) {
+	objects := map[string]string{
+		"map": "full", "value": "one", "service": "outside", "random": "random",
+	}
+	for _, name := range append(reachable(tb), libraryFunctions()...) {
+		f := name
+		if class, method, ok := strings.Cut(name, ":"); ok {
+			f = fmt.Sprintf("%s.%s, %[1]s", objects[class], method)
+		}
+		calls := fmt.Sprintf(
+			`pcall(%s, t, t, t) pcall(%[1]s, "a", t, t) pcall(%[1]s, 1, {t}, {a = t})`, f)
+		all = append(all, priced{"8: " + name + ", emptied tables", "local t = holes(50000)", calls})
+	}
+	return all
 }

@@ -10,7 +10,9 @@ import (
 )
 
 const (
-	printSteps    = 10      // whether or not a printer is set
+	printSteps    = 300     // whether or not a printer is set
+	oldPrintSteps = 10      // without lua.Rules.PricedPrint
+	maxExamined   = 1 << 10 // slots of tables for one line, including those of removed keys
 	maxPrinted    = 1 << 10 // bytes of a line
 	maxPrintDepth = 4       // tables within each other
 )
@@ -18,14 +20,17 @@ const (
 // print is the global function. Only some nodes format its arguments, so that must neither charge
 // nor call the script, nor fail.
 func (s *interpreter) print(f *lua.Frame, args []lua.Value) []lua.Value {
-	f.Charge(printSteps, 0)
+	if f.Charge(oldPrintSteps, 0); s.Rules.PricedPrint {
+		f.Charge(printSteps-oldPrintSteps, 0)
+	}
 	if !s.isHeard() {
 		if s.Counter != nil {
 			s.Counter.Drop()
 		}
 		return nil
 	}
-	var line []byte
+	s.examined = 0
+	line := make([]byte, 0, 256)
 	for i := 0; i < len(args) && len(line) <= maxPrinted; i++ {
 		if i > 0 {
 			line = append(line, ' ')
@@ -84,12 +89,16 @@ func (s *interpreter) appendPrinted(dst []byte, v lua.Value, depth int) []byte {
 func (s *interpreter) appendPrintedTable(dst []byte, t *lua.Table, depth int) []byte {
 	dst = append(dst, '{')
 	n := 0
-	for k, v := range t.All {
-		if len(dst) > maxPrinted {
-			break
+	for i := 0; i < t.Places() && len(dst) <= maxPrinted; i++ {
+		k, v := t.Place(i)
+		if s.examined++; v.IsNil() && s.examined <= maxExamined {
+			continue
 		}
 		if n++; n > 1 {
 			dst = append(dst, ", "...)
+		}
+		if s.examined > maxExamined {
+			return append(dst, "...}"...)
 		}
 		switch {
 		case k.IsNumber() && k.Float() == float64(n):

@@ -103,6 +103,7 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	s.Space.Set(number, b, []byte(strings.Clone(val)))
 	s.Space.Set(number, a, nil)
+	s.markWritten(f, number, b)
 	s.touch(f, number, b)
 	return f.Give(lua.Bool(true))
 }

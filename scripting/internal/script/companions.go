@@ -25,6 +25,7 @@ const (
 	RowIDs        = "@row"              // the id of a row that owns others; see RemoveRow
 	DeletedRows   = "@gone"             // ids of deleted rows whose owned rows are not deleted yet
 	Converting    = "@convert"          // one Conversion, while rows are left to convert
+	Written       = "@written"          // the version that wrote a row ahead of that Conversion
 )
 
 // HasRowKeys reports whether the keys of the companion are those of the rows of its map.
@@ -46,6 +47,9 @@ func (o *MapOptions) Companions() (what []string) {
 	}
 	if o.Converts {
 		what = append(what, Converting)
+	}
+	if o.MarksWrites {
+		what = append(what, Written)
 	}
 	return what
 }

@@ -67,6 +67,27 @@ func (s *Script) NextToConvert(v *state.View, number int) (key string, ok bool) 
 	return Text(next.Bytes), true
 }
 
+// IsWritten reports whether this version of the script, or a later one, has written a row that the
+// conversion has not reached. Such a row is not converted.
+func (s *Script) IsWritten(v *state.View, number int, key string) bool {
+	at, ok := s.Companion(number, Written)
+	if !ok {
+		return false
+	}
+	mark, _ := v.Get(at, Raw(key))
+	return VersionIn(mark) >= s.Version
+}
+
+// VersionIn decodes a value of the companion Written. It returns zero for an empty one.
+func VersionIn(mark string) int {
+	if mark == "" {
+		return 0
+	}
+	r := value.NewReader(Raw(mark))
+	t, _ := r.Next() // what is stored has been checked
+	return int(t.Number)
+}
+
 // ShownKey formats a stored key for a message, as a literal.
 func ShownKey(key string) string {
 	text, n, isString := state.SplitKey(key)

@@ -173,7 +173,8 @@ type MapOptions struct {
 
 	SetForgetsExpiry bool // keep_expiry = false
 
-	Converts bool // the script has a function in convert for it
+	Converts    bool // the script has a function in convert for it
+	MarksWrites bool // it Converts, with lua.Rules.ConvertsOnce
 }
 
 // Store is a command that only calls collection:set(key, value) or collection:set_all(items), and

@@ -5,6 +5,7 @@ local seen = state.map("seen")
 local cases = {}
 
 function cases.additions() return { pcall(json.decode, "9007199254740993", { big = "string" }) } end
+function cases.print() for _ = 1, 1000 do print("a") end return true end
 
 local commands = {}
 for name, case in pairs(cases) do
