@@ -89,7 +89,8 @@ differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRA
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
 	CGO_ENABLED=0 GOARCH=arm64 go test -count=1 -exec qemu-aarch64-static \
-		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting
+		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting \
+		./scripting/internal/libraries
 
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
 	go test -count=1 -timeout 60m -run TestSeeds ./plugins/sim -args \
