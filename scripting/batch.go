@@ -30,6 +30,7 @@ const (
 type batchRun struct {
 	batch.Batch
 	outcomes []byte
+	steps    int64 // of the last batch, until they are reported
 }
 
 // open decodes a batch. Version 5 of the language fails as it did in release 0.1.
@@ -54,7 +55,8 @@ func (b *batchRun) run(
 	s.ShareChunks(true)
 	defer s.ShareChunks(false)
 	b.outcomes = b.outcomes[:0]
-	n, steps := 0, s.Limits().Steps
+	most := s.Limits().Steps
+	n, steps := 0, most
 	for i, item := range b.Items {
 		if i%state.MaxWarm == 0 {
 			prefetch(s, v, b.Items[i:min(i+state.MaxWarm, len(b.Items))])
@@ -64,12 +66,13 @@ func (b *batchRun) run(
 		case item.Kind == batch.Want:
 			continue
 		case steps <= 0:
-			o.Result = script.Failed(Limit, fmt.Sprintf("more than %d steps in all", s.Limits().Steps))
+			o.Result = script.Failed(Limit, fmt.Sprintf("more than %d steps in all", most))
 		default:
 			s.MayWait, s.Scope = item.Kind == batch.Blocking, item.Scope
 			o.Result = do(i, item)
 			o.Wait, s.Wait, s.MayWait, s.Scope = s.Wait, nil, false, 0
 			steps -= s.Used().Steps
+			b.steps = most - steps
 		}
 		if item.Kind == batch.Check {
 			if o.Failure != nil || !bytes.Equal(o.Value, b.Items[i+1].Data) {

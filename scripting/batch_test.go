@@ -154,7 +154,7 @@ func TestOnlyQueriesOutsideTheLogSeeTheClock(t *testing.T) {
 	}
 	for name, wantsTag := range map[string]bool{"get": true, "now": false, "dice": false} {
 		answer := m.Query(encode(t, followQuery, string(encode(t, name)), "")).Value
-		if hasTag := len(answer) > tagBytes; hasTag != wantsTag {
+		if hasTag := len(answer) > partBytes; hasTag != wantsTag {
 			t.Errorf("following %s: got %q", name, answer)
 		}
 	}

@@ -1,34 +1,56 @@
 package scripting
 
 import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
 	"encoding/binary"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// tagBytes is the length of a tag of followQuery. A tag depends on contents only, so it holds on
-// every replica:
+// A tag of followQuery holds if either of its parts does. The first depends on contents only, so it
+// holds on every replica:
 //
 //	0  reads   8 bytes  the collections that the query read, a state.Reads
 //	8  digest  8 bytes  of these collections and of the script
-const tagBytes = 16
+//
+// The second is there if the query has only looked up some rows of a collection. It is sealed, so
+// it holds only on the replica that made it. Otherwise a client would see keys that the script
+// keeps to itself, and could test guesses for the value of any row.
+//
+//	0  whole   8 bytes  state.Record.Whole
+//	8  digest  8 bytes  of these collections and of the rows
+//	16 rows    to the end, state.Record.Rows
+const (
+	partBytes   = 16
+	nonceBytes  = 12
+	sealBytes   = nonceBytes + 16
+	maxTagBytes = 2*partBytes + state.MaxRecordedBytes + sealBytes
+)
 
 // follow answers followQuery.
 func (v *view) follow(a *arguments) core.Result {
-	call, tag := a.next(value.String).Bytes, a.text(tagBytes)
+	call, tag := a.next(value.String).Bytes, a.text(maxTagBytes)
 	if f := a.end(); f != nil {
 		return core.Result{Failure: f}
 	}
-	if len(tag) == tagBytes && tag == v.tag(state.Reads(binary.BigEndian.Uint64([]byte(tag)))) {
+	if v.holds(script.Raw(tag)) {
 		return core.Result{Value: value.AppendNil(nil)}
 	}
-	var reads state.Reads
-	result := v.run(v.v.Recording(&reads), call)
+	var read state.Record
+	result := v.run(v.v.Recording(&read), call)
 	if result.Failure == nil {
-		if tag = v.tag(reads); v.s != nil && v.s.Clock.WasRead {
-			tag = "" // the answer depends on more than the state
+		var tag []byte
+		if v.s == nil || !v.s.Clock.WasRead { // else the answer depends on more than the state
+			tag = v.tag(&read)
 		}
 		head := value.AppendString(value.AppendArray(nil, 2), tag)
 		result.Value = append(head, result.Value...)
@@ -36,8 +58,93 @@ func (v *view) follow(a *arguments) core.Result {
 	return result
 }
 
-// tag returns the tag of an answer that was computed from these collections.
-func (v *view) tag(reads state.Reads) string {
-	tag := binary.BigEndian.AppendUint64(make([]byte, 0, tagBytes), uint64(reads))
-	return string(binary.BigEndian.AppendUint64(tag, v.v.DigestOf(reads)+v.installed.digest))
+// outdated answers names.Outdated.
+func (v *view) outdated(a *arguments) core.Result {
+	tags := value.NewReader(a.next(value.String).Bytes)
+	if f := a.end(); f != nil {
+		return core.Result{Failure: f}
+	}
+	var flags []byte
+	for tags.More() {
+		tag, err := tags.Next()
+		if err != nil || tag.Kind != value.String || len(tag.Bytes) > maxTagBytes ||
+			len(flags) == names.MaxTags {
+			return script.Failed(BadArguments, names.Outdated+": malformed tags, or too many")
+		}
+		if flags = append(flags, 0); !v.holds(tag.Bytes) {
+			flags[len(flags)-1] = 1
+		}
+	}
+	head := value.AppendNumber(value.AppendArray(nil, 2), float64(v.request.Checked))
+	return core.Result{Value: value.AppendString(head, flags)}
+}
+
+// tag returns the tag of an answer that was computed from what was read.
+func (v *view) tag(r *state.Record) []byte {
+	tag := appendPart(nil, r.All, v.v.DigestOf(r.All)+v.installed.digest)
+	if r.Whole == r.All {
+		return tag
+	}
+	fine := appendPart(nil, r.Whole, v.v.DigestOf(r.Whole)+v.v.DigestOfRows(r.Rows))
+	return v.installed.sealer.seal(tag, append(fine, r.Rows...))
+}
+
+// holds reports whether the answer that has a tag is still the answer.
+func (v *view) holds(tag []byte) bool {
+	if len(tag) < partBytes {
+		return false
+	}
+	if reads, digest := readPart(tag); digest == v.v.DigestOf(reads)+v.installed.digest {
+		return true
+	}
+	fine, ok := v.installed.sealer.open(v.unsealed[:0], tag[partBytes:])
+	if !ok {
+		return false
+	}
+	v.unsealed = fine
+	whole, digest := readPart(fine)
+	return digest == v.v.DigestOf(whole)+v.v.DigestOfRows(fine[partBytes:])
+}
+
+func appendPart(dst []byte, r state.Reads, digest uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(r)), digest)
+}
+
+func readPart(part []byte) (r state.Reads, digest uint64) {
+	return state.Reads(binary.BigEndian.Uint64(part)), binary.BigEndian.Uint64(part[8:])
+}
+
+// sealer encrypts and authenticates texts with keys of its own, which it draws on first use. Equal
+// texts give equal results. It is safe for concurrent use.
+type sealer struct {
+	once     sync.Once
+	aead     cipher.AEAD
+	nonceKey [32]byte
+}
+
+func (s *sealer) drawKeys() {
+	var key [16]byte
+	_, _ = rand.Read(key[:]) // none of these can fail
+	_, _ = rand.Read(s.nonceKey[:])
+	block, _ := aes.NewCipher(key[:])
+	s.aead, _ = cipher.NewGCM(block)
+}
+
+// seal appends a text in sealBytes more than it has.
+func (s *sealer) seal(dst, text []byte) []byte {
+	s.once.Do(s.drawKeys)
+	mac := hmac.New(sha256.New, s.nonceKey[:])
+	_, _ = mac.Write(text) // never fails
+	nonce := mac.Sum(nil)[:nonceBytes]
+	return s.aead.Seal(append(dst, nonce...), nonce, text, nil)
+}
+
+// open appends the text of a result of seal, and reports whether it is one.
+func (s *sealer) open(dst, sealed []byte) ([]byte, bool) {
+	if len(sealed) < sealBytes {
+		return nil, false
+	}
+	s.once.Do(s.drawKeys)
+	text, err := s.aead.Open(dst, sealed[:nonceBytes], sealed[nonceBytes:], nil)
+	return text, err == nil
 }

@@ -64,6 +64,9 @@ type installedScript struct {
 
 	open script.FindLibrary // the libraries of the program; see Machine.UseLibraries
 
+	onCost func(string, int64, int) // see Machine.ReportCosts; may be nil
+	sealer sealer                   // of the tags of followed queries
+
 	catalogued sync.Once
 	listed     catalogue // see the method catalogue
 

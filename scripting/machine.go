@@ -175,7 +175,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	if was := m.installed.Load(); was != nil {
 		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
 		next.printer, s.Printer = was.printer, was.printer
-		next.open = was.open
+		next.open, next.onCost = was.open, was.onCost
 		m.handOverRecorder(was, next, s)
 	} else {
 		next.open = openRegistered
@@ -276,7 +276,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 			return dst, fmt.Errorf("command at index %d: %w", entries[i].Index, state.ErrFull)
 		}
 		if m.users != nil {
-			if m.user = m.users[i]; m.allClaims != nil {
+			if m.user, m.spent.Steps, m.batches.steps = m.users[i], 0, 0; m.allClaims != nil {
 				m.claims = m.allClaims[i]
 			}
 		}
@@ -284,7 +284,9 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		if err != nil {
 			return dst, err
 		}
-		dst = append(dst, result)
+		if dst = append(dst, result); m.users != nil {
+			m.reportCommand(len(entries[i].Data)+len(result.Value), i == 0)
+		}
 	}
 	m.ahead.clear()
 	m.effects.Trim()

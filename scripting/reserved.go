@@ -96,6 +96,8 @@ func queryOf(name string) query {
 		return (*view).listTimers
 	case followQuery:
 		return (*view).follow
+	case names.Outdated:
+		return (*view).outdated
 	case describeQuery:
 		return (*view).describe
 	case names.Receivers:

@@ -115,6 +115,8 @@ func reservedAction(name string, a *arguments) core.Action {
 	switch name {
 	case describeQuery, names.Receivers: // any user who may publish gets the count
 		return access.Operation(access.Describe)
+	case names.Outdated: // streams send it for any one of their clients
+		return access.Operation(access.Describe)
 	case names.Subscribers, names.Subscribed, names.Stats:
 		return access.Operation("status")
 	case followQuery: // it runs no reserved query

@@ -44,6 +44,9 @@ type view struct {
 	sought  [state.MaxWarm]state.Sought
 	keys    []byte
 	request *core.Request // the current query
+	steps   int64         // that the script has taken for it
+
+	unsealed []byte // a buffer for holds
 }
 
 // Query answers from the frozen state.
@@ -123,7 +126,7 @@ func (v *view) answer(request []byte) core.Result {
 		defer v.installed.large.Unlock()
 	}
 	result := v.interpret(request)
-	if v.s != nil && v.s.Used().Bytes > maxKeptBytes {
+	if v.reportQuery(); v.s != nil && v.s.Used().Bytes > maxKeptBytes {
 		v.discard()
 	}
 	return result
@@ -146,7 +149,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
 	result := v.installed.query(v.s, on, request, callerOf(v.request))
-	if v.s.Broken() {
+	if v.steps = v.s.Used().Steps; v.s.Broken() {
 		v.discard()
 	}
 	return result

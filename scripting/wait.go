@@ -85,7 +85,7 @@ func (v *view) poll(a *arguments) core.Result {
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
 	result, wait, ok := v.s.RunPoll(v.v, call, callerOf(v.request), mayWait)
-	switch {
+	switch v.steps = v.s.Used().Steps; {
 	case !ok || wait != nil && wait.Call != nil:
 		return needsEntry
 	case wait != nil:

@@ -216,7 +216,7 @@ func (v *View) Integer(number int, key []byte) (n int64, ok bool) {
 		st, ok := parseStamp(raw(val))
 		return st.integer(), ok && st != 0
 	}
-	v.record(number)
+	v.recordRow(number, key)
 	v.lock()
 	defer v.unlock()
 	at := v.find(c, key)

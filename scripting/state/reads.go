@@ -1,12 +1,31 @@
 package state
 
+import "encoding/binary"
+
+// The limits of the rows in a Record. Further ones count as reads of their whole collections.
+const (
+	maxRecorded      = 16
+	MaxRecordedBytes = 512
+)
+
 // Reads is a set of collections. Collection n is bit n mod 64, so a set may include more
 // collections than were read, but never fewer.
 type Reads uint64
 
-// Recording returns a View of the same state that adds each collection that it reads to r. It is
-// for one goroutine, is valid as long as v, and needs no Release.
-func (v *View) Recording(r *Reads) *View {
+// Record is what was read through a View.
+type Record struct {
+	All   Reads // the collections that were read in any way
+	Whole Reads // those of which more was read than Rows names
+	// Rows has the keys that were looked up, whether or not they exist. Each is the number of its
+	// collection as a uvarint, its length as another, and its bytes.
+	Rows []byte
+
+	rows int
+}
+
+// Recording returns a View of the same state that adds what it reads to r, unless that is nil. It
+// is for one goroutine, is valid as long as v, and needs no Release.
+func (v *View) Recording(r *Record) *View {
 	recording := &View{
 		s: v.s, all: v.all, epoch: v.epoch, spans: v.spans, roots: v.roots, others: v.others,
 		digest: v.digest, reads: r,
@@ -29,10 +48,62 @@ func (v *View) DigestOf(r Reads) (digest uint64) {
 	return digest
 }
 
-// record notes that a collection is read.
+// DigestOfRows returns a digest of the values of rows, which must be the Rows of a Record. Its time
+// does not depend on their sizes, unless they were written after the View was made.
+func (v *View) DigestOfRows(rows []byte) (digest uint64) {
+	v.lock()
+	defer v.unlock()
+	for len(rows) > 0 {
+		number, n := binary.Uvarint(rows)
+		length, m := binary.Uvarint(rows[n:])
+		key := rows[n+m : n+m+int(length)]
+		if rows = rows[n+m+len(key):]; number < uint64(len(v.all)) { // else Arrange has dropped it
+			c := v.all[number]
+			digest = scramble(digest + c.seed + v.hashOf(c, key))
+		}
+	}
+	return digest
+}
+
+// hashOf returns the hash of a key and its value, or zero if it has none.
+func (v *View) hashOf(c *collection, key []byte) uint64 {
+	at := v.find(c, key)
+	if at == 0 {
+		return 0
+	}
+	if it := v.s.item(at); c.host == nil && c.by == "" && it.epoch <= v.epoch {
+		return it.hash
+	}
+	if val := v.s.shown(c, at, v.epoch); val != "" {
+		return hash(c.seed, text(key), val)
+	}
+	return 0
+}
+
+// record notes that any part of a collection may be read.
 func (v *View) record(number int) {
+	if r := v.reads; r != nil {
+		r.All |= bitOf(number)
+		r.Whole |= bitOf(number)
+	}
+}
+
+// recordRow notes that a key is looked up.
+func (v *View) recordRow(number int, key []byte) {
 	if v.reads != nil {
-		*v.reads |= bitOf(number)
+		v.reads.addRow(number, key)
+	}
+}
+
+func (r *Record) addRow(number int, key []byte) {
+	const headBytes = 2 * binary.MaxVarintLen32
+	if r.All |= bitOf(number); r.rows == maxRecorded ||
+		len(r.Rows)+headBytes+len(key) > MaxRecordedBytes {
+		r.Whole |= bitOf(number)
+	}
+	if r.Whole&bitOf(number) == 0 {
+		r.Rows = binary.AppendUvarint(binary.AppendUvarint(r.Rows, uint64(number)), uint64(len(key)))
+		r.Rows, r.rows = append(r.Rows, key...), r.rows+1
 	}
 }
 

@@ -17,7 +17,7 @@ type View struct {
 	roots    []*node // the root of each collection's tree by key
 	others   []root  // the roots of the other trees
 	digest   uint64
-	reads    *Reads // see Recording; nil: reads are not recorded
+	reads    *Record // see Recording; nil: reads are not recorded
 	released atomic.Bool
 }
 
@@ -90,7 +90,7 @@ func (v *View) Release() {
 // Get returns the value of a key. The string is valid until Release or, for a Live, until the next
 // Commit.
 func (v *View) Get(number int, key []byte) (val string, ok bool) {
-	v.record(number)
+	v.recordRow(number, key)
 	v.lock()
 	defer v.unlock()
 	c := v.all[number]
@@ -124,7 +124,7 @@ func (v *View) GetAll(sought []Sought) {
 		if q.Key == nil {
 			continue
 		}
-		v.record(q.Number)
+		v.recordRow(q.Number, q.Key)
 		c := v.all[q.Number]
 		if at := v.s.locate(c.holder(), q); at != 0 {
 			q.Val = v.s.shown(c, at, v.epoch)

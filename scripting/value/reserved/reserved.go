@@ -27,7 +27,15 @@ const (
 	// call is the encoded query; tag is that of its last answer, or empty. It answers [tag, answer],
 	// or nil if the tag still holds.
 	Follow = "@follow"
+
+	// Outdated says which tags of Follow no longer hold: @outdated(tags). tags is a string that has up
+	// to MaxTags encoded strings. It answers [policy, flags]: the index of the policy that allowed the
+	// query, and a string with a byte for each tag, which is zero if it holds.
+	Outdated = "@outdated"
 )
+
+// MaxTags is the number of tags that Outdated takes.
+const MaxTags = 512
 
 // The calls of clients that wait, from version 7 of the language on. A condition is a text: the
 // milliseconds of a wait, or 0 without a limit; a blank; and marks that stand for its topics.

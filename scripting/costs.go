@@ -1,0 +1,39 @@
+package scripting
+
+// Below these, the steps and the bytes of a call cost less than its request does.
+const (
+	minReportedSteps = 8192
+	minReportedBytes = 4096
+)
+
+// ReportCosts has f called for each call of a user that takes at least 8,192 steps, and for each
+// command that has at least 4 KiB with its result. commandBytes is that size, or zero for a query.
+// f is also called for the first command of each ApplyAs, so that it learns which users are active.
+//
+// f is called from several goroutines, before the call is answered, and must not block. ReportCosts
+// is called before the machine is used.
+func (m *Machine) ReportCosts(f func(user string, steps int64, commandBytes int)) {
+	m.installed.Load().onCost = f
+}
+
+// reportCommand reports the entry that was just applied for m.user.
+func (m *Machine) reportCommand(bytes int, isFirst bool) {
+	steps := max(m.spent.Steps, m.batches.steps)
+	if steps < minReportedSteps && bytes < minReportedBytes && !isFirst {
+		return
+	}
+	if f := m.installed.Load().onCost; f != nil && m.user != "" {
+		f(m.user, steps, max(bytes, 1))
+	}
+}
+
+// reportQuery reports the query that was just answered.
+func (v *view) reportQuery() {
+	steps := max(v.steps, v.batches.steps)
+	if v.steps, v.batches.steps = 0, 0; steps < minReportedSteps {
+		return
+	}
+	if f := v.installed.onCost; f != nil && v.request.User != "" {
+		f(v.request.User, steps, 0)
+	}
+}
