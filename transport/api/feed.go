@@ -23,13 +23,25 @@ type feedKey struct {
 	client core.Credentials
 }
 
-// feed runs one query for all clients that follow it.
+// feed runs one query for all clients that follow it. It has a goroutine only while the query runs;
+// Streams.sweep decides when.
 type feed struct {
 	newest  atomic.Pointer[update]
-	clients int // guarded by Streams.mu
-	cancel  context.CancelFunc
 	request core.Request
+	ctx     context.Context // has the credentials and held; ends with the last client
+	cancel  context.CancelFunc
+	held    *core.Hold // counts the newest answer; belongs to run while isRunning is set
+
+	// These are guarded by Streams.mu.
+	clients   int
+	known     core.Index // the newest answer is that of the state at this index
+	wanted    core.Index // the next run must see this index
+	isDue     bool       // it has to run
+	isRunning bool
 }
+
+// isIdle reports whether the feed may run now. The caller holds Streams.mu.
+func (f *feed) isIdle() bool { return !f.isRunning && f.newest.Load().err == nil }
 
 // tagged is an answer with its tag; see reserved.Follow.
 type tagged struct {
@@ -52,49 +64,68 @@ func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (
 	defer s.mu.Unlock()
 	f := s.feeds[key]
 	if f == nil || f.newest.Load().err != nil {
-		life, cancel := context.WithCancel(core.WithCredentials(s.ctx, shared(core.CredentialsOf(ctx))))
-		f = &feed{request: r, cancel: cancel}
+		f = &feed{request: r, known: first.Version.Index}
+		f.ctx, f.held = withOwnHold(core.WithCredentials(s.ctx, shared(core.CredentialsOf(ctx))), ctx)
+		f.ctx, f.cancel = context.WithCancel(f.ctx)
+		f.held.Set(len(first.Value))
 		f.newest.Store(&update{tagged: first, replaced: make(chan struct{})})
-		if s.feeds[key] = f; life.Err() == nil {
-			life, held := withOwnHold(life, ctx)
-			held.Set(len(first.Value))
-			s.running.Go(func() { f.run(life, s, held) }) // ends with its last client, and with Close
+		if s.feeds[key] = f; !s.isSweeping && s.ctx.Err() == nil {
+			s.isSweeping = true
+			s.running.Go(s.sweep) // ends with the last feed, and with Close
 		}
+		s.stir()
 	}
 	f.clients++
-	return f, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if f.clients--; f.clients > 0 {
-			return
-		}
-		if f.cancel(); s.feeds[key] == f {
-			delete(s.feeds, key)
-		}
+	return f, func() { s.leave(key, f) }
+}
+
+// leave removes a client from a feed, and ends the feed if that was the last one.
+func (s *Streams) leave(key feedKey, f *feed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f.clients--; f.clients > 0 {
+		return
+	}
+	if f.cancel(); s.feeds[key] == f {
+		delete(s.feeds, key)
+	}
+	if s.stir(); !f.isRunning {
+		f.held.Release()
 	}
 }
 
-// run publishes an update whenever the service has applied more, at most once in followRest. held
-// is the Hold of ctx, and counts the newest answer.
-func (f *feed) run(ctx context.Context, s *Streams, held *core.Hold) {
-	defer held.Release()
-	for last := f.newest.Load(); last.err == nil; last = f.newest.Load() {
-		select {
-		case <-time.After(followRest):
-		case <-ctx.Done():
-		}
-		select {
-		case <-s.beyond(ctx, last.Version.Index):
-		case <-ctx.Done():
-		}
-		next := &update{replaced: make(chan struct{})}
-		r := f.request
-		r.Level, r.MaxStale, r.AtLeast = core.Stale, 0, max(last.Version.Index, s.newest())
-		next.tagged, next.err = s.refresh(ctx, r, last.tagged, AliveTime)
+// demand makes a feed publish an update from at least an index. A client needs that if it has
+// another and newer answer than the feed: the state may return to that of the feed's tag.
+func (s *Streams) demand(f *feed, index core.Index) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.isDue, f.wanted = true, max(f.wanted, index)
+	s.stir()
+}
+
+// run runs the query, and publishes the update. If the service does not answer, the feed stays due:
+// whether that ends a stream is for the linearizable query of each client to decide.
+func (f *feed) run(s *Streams) {
+	last, r := f.newest.Load(), f.request
+	s.mu.Lock()
+	r.Level, r.MaxStale, r.AtLeast = core.Stale, 0, max(f.known, f.wanted, s.applied)
+	s.mu.Unlock()
+	next := &update{replaced: make(chan struct{})}
+	next.tagged, next.err = s.refresh(f.ctx, r, last.tagged, AliveTime)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errors.Is(next.err, ErrStalled) {
+		f.isDue = true
+	} else {
 		f.newest.Store(next)
-		held.Set(len(next.Value))
+		f.held.Set(len(next.Value))
+		f.known = next.Version.Index
 		close(last.replaced)
 	}
+	if f.isRunning = false; f.clients == 0 {
+		f.held.Release()
+	}
+	s.stir()
 }
 
 // refresh returns the answer to a query, within limit. The machine runs the query only if the tag

@@ -3,9 +3,11 @@ package api_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -30,8 +32,10 @@ func (f filtered) Submit(requests []core.Request) {
 }
 
 // follow follows the key k until ctx ends.
-func (n *node) follow(ctx context.Context) {
-	get := n.call(core.RequestQuery, "get", "k")
+func (n *node) follow(ctx context.Context) { n.followKey(ctx, "k") }
+
+func (n *node) followKey(ctx context.Context, key string) {
+	get := n.call(core.RequestQuery, "get", key)
 	go func() {
 		err := n.streams.Follow(ctx, get, api.Version{}, func(a api.Answer) error {
 			text, _ := jsonvalue.Append(nil, a.Value)
@@ -105,6 +109,67 @@ func TestUsersShareNoAnswers(t *testing.T) {
 		n.do("put", "k", 2)
 		got := n.after(time.Second)
 		if slices.Sort(got); !slices.Equal(got, []string{"2", "denied"}) {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
+func TestWriteRunsOnlyTheQueriesThatHaveReadItsRow(t *testing.T) {
+	withNode(t, func(n *node) {
+		const users = 1000
+		var requests atomic.Int64
+		n.streams = api.NewStreams(filtered{n, func(core.Request) *core.Failure {
+			requests.Add(1)
+			return nil
+		}})
+		for i := range users {
+			n.do("put", fmt.Sprint(i), 0)
+			n.followKey(context.Background(), fmt.Sprint(i))
+		}
+		n.after(time.Second)
+		n.do("put", "other", 1) // the first answers have no tags
+		n.after(time.Second)
+		requests.Store(0)
+		n.do("put", "7", 1)
+		if n.expect("1"); requests.Load() > 10 {
+			t.Errorf("a write has caused %d requests", requests.Load())
+		}
+	})
+}
+
+func TestNewClientFollowsAStateThatReturnsToTheTagOfItsFeed(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.do("put", "k", 0)
+		n.follow(context.Background())
+		n.expect("0")
+		n.do("put", "k", 1)
+		n.after(time.Second)
+		n.do("put", "other", 1) // the feeds rest after this
+		synctest.Wait()
+		n.do("put", "k", 2)
+		n.follow(context.Background())
+		synctest.Wait()
+		n.do("put", "k", 1)
+		if got := n.after(time.Second); !slices.Equal(got, []string{"2", "1"}) {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
+func TestStreamsOutlastABusyNode(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.do("put", "k", 1)
+		n.follow(context.Background())
+		n.watch(api.Topic{})
+		n.after(time.Second)
+		n.Fail(core.ErrBusy)
+		n.after(4 * api.AliveTime)
+		n.Fail(nil)
+		n.do("put", "k", 2)
+		n.do("emit", "a", 1)
+		got := n.after(time.Second)
+		if event := `{"index":3,"number":0,"topic":"a","value":1} 3.1`; !slices.Contains(got, "2") ||
+			!slices.Contains(got, event) {
 			t.Errorf("got %q", got)
 		}
 	})

@@ -77,17 +77,29 @@ func (s *Streams) Follow(
 			}
 			continue
 		}
+		if own := c.last.Version; own.Index > read.Version.Index && own.Hash != read.Version.Hash {
+			s.demand(f, own.Index)
+		}
 		select {
 		case <-read.replaced:
 		case <-alive.C:
-			err = c.confirm(s.refresh(ctx, linearizable(r), c.last, stallTime))
+			err = c.confirm(s.prove(ctx, r, c.last))
 		case <-expired:
-			err = c.confirm(s.refresh(ctx, linearizable(r), c.last, stallTime))
+			err = c.confirm(s.prove(ctx, r, c.last))
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	}
 	return s.explain(err)
+}
+
+// prove repeats a followed query as a linearizable one.
+func (s *Streams) prove(ctx context.Context, r core.Request, last tagged) (next tagged, err error) {
+	err = s.outlastLoad(ctx, func() error {
+		next, err = s.refresh(ctx, linearizable(r), last, stallTime)
+		return err
+	})
+	return next, err
 }
 
 // follower is one client of Follow.

@@ -7,14 +7,18 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // stallTime is how long a stream waits for an answer. It is long enough for an election.
 const stallTime = DefaultTimeout
 
+// busyTime is how long a stream that has begun waits for a node that is ready, but busy.
+const busyTime = time.Minute
+
 // ErrStalled ends a stream that cannot tell whether there is anything new: the service has no
-// leader, or has refused its queries for some seconds. The client continues elsewhere or later. The
+// leader, or has refused its queries for too long. The client continues elsewhere or later. The
 // error also matches its cause.
 var ErrStalled = errors.New("api: the stream cannot follow the cluster")
 
@@ -35,6 +39,30 @@ func patiently(
 		return reply, ctx.Err()
 	}
 	return reply, fmt.Errorf("%w: %w", ErrStalled, err)
+}
+
+// outlastLoad repeats an attempt of a stream that stalls only because its node is busy, for up to
+// busyTime. Its client would otherwise connect again, and add to the load.
+func (s *Streams) outlastLoad(ctx context.Context, attempt func() error) error {
+	for end := time.Now().Add(busyTime); ; {
+		err := attempt()
+		if !errors.Is(err, ErrStalled) || errors.Is(err, core.ErrNotLeader) ||
+			errors.Is(err, access.ErrQuota) || time.Now().After(end) || !s.isReady() {
+			return err
+		}
+		select {
+		case <-time.After(stallPause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// isReady reports whether the service is a node that follows a leader, and keeps up with it.
+func (s *Streams) isReady() bool {
+	status, _ := s.pulse.Status(s.service) // empty if the node hangs
+	g, _ := status.Group(core.DefaultGroup)
+	return status.Node != 0 && g.Leader != 0 && g.Unready == "" && g.Quarantined == nil
 }
 
 // isFinal reports whether an error ends a stream for another reason than a stall.

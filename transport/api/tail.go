@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
 // rest is the time between two queries for a longer log, while it grows.
@@ -29,6 +30,10 @@ type Streams struct {
 	waiter  *core.Credentials // the newest waiting client's, for the waiting query
 	feeds   map[feedKey]*feed
 	turns   map[string]*turn
+
+	isSweeping bool          // sweep is running; guarded by mu
+	stirred    chan struct{} // holds an element if the feeds have changed since sweep looked
+	pulse      pulse.Pulse
 }
 
 // NewStreams returns the streams of a service. They end with Close.
@@ -36,6 +41,7 @@ func NewStreams(s core.Service) *Streams {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	return &Streams{
 		service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}, turns: map[string]*turn{},
+		stirred: make(chan struct{}, 1),
 	}
 }
 

@@ -214,8 +214,15 @@ func (w *watcher) request(at Place, limit int) core.Request {
 
 // ask reads a page.
 func (w *watcher) ask(ctx context.Context, r core.Request) (page, error) {
-	p, err := readPage(ctx, func() (core.Reply, error) {
-		return patiently(ctx, w.streams.service, r, stallTime)
+	p, err := readPage(ctx, func() (reply core.Reply, err error) {
+		if !w.hasCaughtUp {
+			return patiently(ctx, w.streams.service, r, stallTime)
+		}
+		err = w.streams.outlastLoad(ctx, func() error {
+			reply, err = patiently(ctx, w.streams.service, r, stallTime)
+			return err
+		})
+		return reply, err
 	})
 	w.page.Set(w.page.Bytes() + cap(p.events)*eventBytes)
 	return p, err
