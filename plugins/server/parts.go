@@ -103,6 +103,9 @@ func (p *parts) replicasConfig() replicas.Config {
 		Status: p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},
+		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {
+			p.guard.Charge(g, user, steps, commandBytes) // which needs the replicas
+		},
 		AskReport: func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
 			return p.machines.AskReport(ctx, to, data) // which needs the replicas
 		},

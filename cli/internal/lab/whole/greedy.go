@@ -144,7 +144,7 @@ func (w *greedyWorld) setUpUsers() (users []*modest) {
 	w.addUser("app", write)
 	tokens := []string{w.addUser("ann", write), w.sign("eve"), w.addUser("cy", write), w.sign("flo")}
 	greedy := w.addUser("bob", write)
-	if w.isEndUser {
+	if w.isEndUser = w.isEndUser || w.way.takesTime; w.isEndUser {
 		greedy = w.sign("bob")
 	}
 	w.changeAccess(access.Change{Op: access.Enable})

@@ -2,6 +2,7 @@
 local counts = state.map("counts")
 
 local function blob(size) return string.rep("x", size) end
+local function spin(n) for _ = 1, n do end end
 
 return {
   name = "counts", version = 1,
@@ -13,10 +14,12 @@ return {
       return n
     end,
     blob = blob,
+    churn = spin,
     block = function() return wait({ "never" }, 60000) end,
   },
   queries = {
     counted = function(name) return counts:get(name) or 0 end,
     large = blob,
+    spin = spin,
   },
 }

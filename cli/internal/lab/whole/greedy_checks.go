@@ -3,6 +3,7 @@ package whole
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,6 +44,22 @@ func (w *greedyWorld) checkComingBack() {
 	a := l.do(context.Background(), c)
 	w.judge.holds(returnRule, "returns", a.code == "", "%v: %v, but after %v: %v", w.greedy, refusal,
 		refusal.retryAfter, a)
+}
+
+// checkTime reports whether the steps of the greedy user in a time are within an end user's share.
+func (w *greedyWorld) checkTime(steps int64, in time.Duration, isQuery bool) bool {
+	const stepTime, atOnce, share = 8 * time.Nanosecond, 200 * time.Millisecond, 16
+	most := atOnce + in/share
+	if w.hasFault || w.greedy.address == GatewayAddr { // each node has an account, until it restarts
+		most *= time.Duration(w.nodes)
+	}
+	if isQuery {
+		most *= time.Duration(max(runtime.GOMAXPROCS(0)/2, 1))
+	}
+	holds := time.Duration(steps)*stepTime <= most
+	w.judge.holds(timeRule, "slow calls", holds, "%v: %d steps in %v, at most %d", w.greedy, steps, in,
+		int64(most/stepTime))
+	return holds
 }
 
 // checkMemory compares what the nodes keep with the limits.

@@ -16,6 +16,7 @@ const (
 	keptRule
 	returnRule
 	memoryRule
+	timeRule
 )
 
 // greedJudge collects the verdicts. Its methods may be called from several goroutines.
@@ -32,6 +33,7 @@ func (j *greedJudge) begin() {
 		keptRule:    {Rule: "kept", Says: "Others keep their keys and sessions, and get right answers."},
 		returnRule:  {Rule: "return", Says: "A refusal says truly when to come back."},
 		memoryRule:  {Rule: "memory", Says: "What a node keeps for its users is within the limits."},
+		timeRule:    {Rule: "time", Says: "Beside other users, an end user gets a share of the time."},
 	}
 	for i := range j.all {
 		j.all[i].Judged = map[string]int{}

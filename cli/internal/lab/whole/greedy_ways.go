@@ -13,6 +13,7 @@ type way struct {
 	protocols    []string
 	begin        func(*greedyWorld, context.Context) // starts goroutines that end with the context
 	isEverywhere bool                                // it uses all of three machines
+	takesTime    bool                                // only the time of end users is limited
 	connections  int                                 // the limit of a port; zero: the default
 	budgetBytes  int                                 // the memory for clients; zero: the default
 }
@@ -59,6 +60,12 @@ var ways = []way{
 	}, {
 		name: "unread answers", protocols: withRawAccess, budgetBytes: littleMemory,
 		begin: leaving(60, invocation{function: "large", argument: "300000", isQuery: true}),
+	}, {
+		name: "slow queries", protocols: allProtocols, takesTime: true,
+		begin: takingTime(invocation{function: "spin", isQuery: true}),
+	}, {
+		name: "slow commands", protocols: allProtocols, takesTime: true,
+		begin: takingTime(invocation{function: "churn"}),
 	},
 }
 
@@ -67,6 +74,8 @@ const (
 	largeReply = 4_000_000
 	// takers is the number of requests for keys or sessions that are on their way at a time.
 	takers = 4
+	// slowSteps is at least what a slow call takes.
+	slowSteps = 400_000
 )
 
 // routes returns the routes of the greedy user, one for each machine that the way uses.
@@ -132,6 +141,25 @@ func takingSessions(size int) func(*greedyWorld, context.Context) {
 				return 10 * time.Millisecond
 			})
 		}
+	}
+}
+
+// takingTime repeats a slow call. Steps take no virtual time, so it counts the calls, and stops at
+// the first that is beyond the user's share.
+func takingTime(c invocation) func(*greedyWorld, context.Context) {
+	c.argument = fmt.Sprint(slowSteps)
+	return func(w *greedyWorld, ctx context.Context) {
+		var count atomic.Int64
+		began := time.Now()
+		w.repeat(ctx, takers, w.greedy, func(l link) time.Duration {
+			if l.do(ctx, c).code != "" {
+				return time.Second
+			}
+			if !w.checkTime(count.Add(1)*slowSteps, time.Since(began), c.isQuery) {
+				return time.Hour
+			}
+			return 0
+		})
 	}
 }
 

@@ -18,6 +18,7 @@ type call struct {
 	note      string         // for the audit trail
 	usage     *usage         // the usage that it is charged to; nil: none
 	holder    *holder        // the share that it counts in; nil: none
+	ticket    ticket         // for the time of its machine
 	isShared  bool           // it counts in shares.total
 	isPoll    bool           // it is charged to usage as a poll
 	isTrusted bool
@@ -119,6 +120,9 @@ func (c *call) fail(err error) {
 func (c *call) finish(r core.Reply) {
 	if c.usage != nil {
 		c.guard.settle(c, &r)
+	}
+	if c.ticket.isAdmitted {
+		c.guard.accounts.settle(c, &r)
 	}
 	if c.isShared {
 		c.guard.shares.release(c)

@@ -27,6 +27,9 @@ type batch struct {
 
 	holder    *holder // of the last call that was counted by user
 	poolBytes int64   // the limit of its pool
+
+	account *account // of the last call that had one
+	delayed []*call  // that have to wait for their turns
 }
 
 func (g *Guard) newBatch() batch {
@@ -40,6 +43,9 @@ func (g *Guard) newBatch() batch {
 func (b *batch) submit() {
 	if len(*b.allowed) > 0 {
 		b.guard.config.Service.Submit(*b.allowed)
+	}
+	if len(b.delayed) > 0 {
+		b.guard.delay(b.delayed)
 	}
 	clear(*b.allowed)
 	*b.allowed = (*b.allowed)[:0]
@@ -69,7 +75,7 @@ func (b *batch) add(c *call) {
 		c.confirm() // its index may exceed the floor of a change that takes its place in the log
 	case err == nil:
 		b.pass(c, &in)
-	case err == login.ErrWaiting:
+	case err == login.ErrWaiting, err == errDelayed:
 	case (core.IsDenied(err) || err == b.guard.errNoGroup()) && !c.isCurrent:
 		c.confirm()
 	default:
@@ -105,7 +111,10 @@ func (b *batch) authorize(c *call, in *intent) error {
 	if in.isLost && (err == nil || b.guard.directory().IsEnabled()) { // the machine may be dropped
 		return b.guard.errNoGroup()
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return b.takeTurn(c)
 }
 
 // permit returns an error unless the roles of the client allow what it asks for.
@@ -146,6 +155,8 @@ func (b *batch) pass(c *call, in *intent) {
 	case r.Kind != core.RequestQuery:
 		b.guard.operate(c, r)
 		return
+	case c.isForAllStreams(in): // it must not wait behind the slow queries of its user
+		r.User, r.Claims = access.NodeUser, ""
 	}
 	if c.note != "" && isOther(r.Group) {
 		b.guard.submitRecorded(c, r)

@@ -12,7 +12,8 @@
 // answered once they all have it.
 //
 // Start with Guard.Submit, then read check.go, retry.go and refusal.go; machines.go and floor.go
-// are about other machines. Package core/access has the rules.
+// are about other machines, accounts.go and turns.go about their time. Package core/access has the
+// rules.
 package guard
 
 import (
@@ -66,6 +67,7 @@ type Guard struct {
 	passwords *login.Queue[*call]
 	quotas    quotas
 	shares    shares
+	accounts  accounts
 	retries   retries
 	confirmed confirmed
 	buffers   sync.Pool // of *[]core.Request

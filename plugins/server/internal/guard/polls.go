@@ -2,6 +2,7 @@ package guard
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -11,25 +12,52 @@ import (
 // themselves, so they are not free.
 const pollsPerRequest = 20
 
-// isPoll reports whether a request is one by which a stream or a waiting command looks for news.
-// The writes of others decide how many there are.
-func isPoll(r *core.Request) bool {
+// poll is the kind of a request by which a stream or a waiting command looks for news. The writes
+// of others decide how many there are.
+type poll uint8
+
+const (
+	noPoll       poll = iota
+	functionPoll      // it may run a function of the script
+	listingPoll       // it lists events or changes
+	tagsPoll          // it checks the followed queries of many users, and never has news
+)
+
+func pollOf(r *core.Request) poll {
 	if r.Kind != core.RequestQuery {
-		return false
+		return noPoll
 	}
 	call := value.NewReader(r.Data)
 	call.Array()
+	// A feed runs the query itself if the machine has no reserved.Follow. It has no connection.
+	isPoll := r.Level == core.Stale && r.AtLeast > 0 && r.Credentials.Address == ""
 	switch name, _ := call.Text(); string(name) {
-	case reserved.Events, reserved.Changes, reserved.Follow:
-		return true
+	case reserved.Events, reserved.Changes:
+		return listingPoll
+	case reserved.Outdated:
+		return tagsPoll
+	case reserved.Follow:
+		isPoll = true
 	case reserved.Poll: // the client has asked for the first call, which has no index
 		_, _ = call.Next()
 		_, _ = call.Next()
 		index, _ := call.Next()
-		return index.Number > 0
+		isPoll = index.Number > 0
 	}
-	// A feed runs the query itself if the machine has no reserved.Follow. It has no connection.
-	return r.Level == core.Stale && r.AtLeast > 0 && r.Credentials.Address == ""
+	if isPoll {
+		return functionPoll
+	}
+	return noPoll
+}
+
+// isForAllStreams reports whether a call is a poll that an API sends for all its streams, with the
+// credentials of any one. Its answer does not depend on the user.
+func (c *call) isForAllStreams(in *intent) bool {
+	if !access.IsOperation(in.action, access.Describe) || c.request.Credentials == nil {
+		return false
+	}
+	poll := pollOf(&c.request)
+	return poll == listingPoll || poll == tagsPoll
 }
 
 // hasNews reports whether the reply to a poll has events, or has run a function of the script.

@@ -92,7 +92,11 @@ func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 	if q == (access.Quota{}) || c.usage != nil {
 		return nil
 	}
-	c.isPoll = q.Requests > 0 && isPoll(&c.request)
+	poll := pollOf(&c.request)
+	if poll == tagsPoll {
+		return nil
+	}
+	c.isPoll = q.Requests > 0 && poll != noPoll
 	g.quotas.mu.Lock()
 	defer g.quotas.mu.Unlock()
 	u := g.usageOf(c.user, now)

@@ -42,6 +42,8 @@ type Config struct {
 	OpenDefault func() (core.StateMachine, error)
 	// Meter gets the machine of a new replica of another group, or nil for one that was deleted.
 	Meter func(core.GroupID, *scripting.Machine)
+	// Charge gets the costs of the calls of users; see scripting.Machine.ReportCosts. It may be nil.
+	Charge func(g core.GroupID, user string, steps int64, commandBytes int)
 	// Status returns the status of the node with the group of one replica.
 	Status func(*Replica) core.NodeStatus
 	// AddSpace adds what is known of the disks to the status of a replica.

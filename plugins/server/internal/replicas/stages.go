@@ -72,6 +72,9 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		if s.config.AllowSameVersion {
 			lua.AllowSameVersion()
 		}
+		if charge := s.config.Charge; charge != nil {
+			lua.ReportCosts(func(user string, steps int64, bytes int) { charge(g, user, steps, bytes) })
+		}
 		r.lostKeys.watch(lua, r.log)
 		r.output.replica, r.output.lines = r, s.output
 		lua.UsePrinter(&r.output)
