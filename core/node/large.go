@@ -14,7 +14,8 @@ const (
 	// command. A larger one would delay appends and heartbeats, and that node computes it anyway.
 	maxSentResult = engine.MaxMessageBytes
 
-	// A node keeps larger results until the leader names their callers, within these limits.
+	// A node keeps larger results until the leader names their callers, within these limits, and
+	// within half of Config.MaxRequestBytes.
 	maxLargeBytes = 128 << 20
 	maxLargeTime  = 5 * time.Second
 )
@@ -33,12 +34,12 @@ type largeResult struct {
 	value []byte
 }
 
-// add keeps a result, and drops older ones beyond maxLargeBytes.
-func (l *largeResults) add(r largeResult) {
+// add keeps a result, and drops older ones beyond maxBytes.
+func (l *largeResults) add(r largeResult, maxBytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first, bytes := len(l.kept), len(r.value)
-	for first > 0 && bytes+len(l.kept[first-1].value) <= maxLargeBytes {
+	for first > 0 && bytes+len(l.kept[first-1].value) <= maxBytes {
 		first--
 		bytes += len(l.kept[first].value)
 	}
@@ -76,7 +77,9 @@ func (m *machine) keepLarge(commands []core.Entry, calls []engine.Call) {
 		value, index := m.results[i].Value, commands[i].Index
 		if len(value) > maxSentResult &&
 			!slices.ContainsFunc(calls, func(c engine.Call) bool { return c.Index == index }) {
-			m.handler.large.add(largeResult{m.group, index, m.handler.config.Clock.Now(), value})
+			c := &m.handler.config
+			m.handler.large.add(largeResult{m.group, index, c.Clock.Now(), value},
+				min(maxLargeBytes, c.MaxRequestBytes/2))
 		}
 	}
 }

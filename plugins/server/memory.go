@@ -7,23 +7,37 @@ import (
 	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
-// maxQueueBytes is the default of core/node.
-const maxQueueBytes = 256 << 20
+// memoryLimit is that of the process, in bytes. It is divided among the queues and tables of a
+// node. With the budget of the clients, they take less than all of it: see docs/limits.md.
+type memoryLimit int64
 
-// queueBytes returns the maximum size of queued requests, and that of queued messages: an eighth of
-// the memory limit, at most maxQueueBytes.
-func queueBytes() int { return int(min(garbage.FindLimit().Bytes/8, maxQueueBytes)) }
+func findMemory() memoryLimit { return memoryLimit(garbage.FindLimit().Bytes) }
 
-// minKeptBytes is more than one machine may keep.
-const minKeptBytes = 320 << 20
+// part returns 1/n of the limit, within bounds.
+func (m memoryLimit) part(n, least, most int64) int {
+	return int(min(max(int64(m)/n, least), most))
+}
 
-// keptBytes returns the limit for the idempotency keys of all machines, and for the replies of
-// their sessions. Shrunk tables have the least limit on every computer.
-func keptBytes(shrink int) int {
+// queueBytes limits the queued requests, and the queued messages. core/node keeps half as much of
+// large results.
+func (m memoryLimit) queueBytes() int { return m.part(8, 1, 256<<20) }
+
+// uncommittedBytes limits the proposals of a leader.
+func (m memoryLimit) uncommittedBytes() int { return m.part(16, 16<<20, 64<<20) }
+
+// applyBytes limits the entries that are being applied, and those in memory that wait for it.
+func (m memoryLimit) applyBytes() int { return m.part(64, 8<<20, 64<<20) }
+
+// shrunkKeptBytes is more than one machine may keep.
+const shrunkKeptBytes = 320 << 20
+
+// keptBytes limits the idempotency keys of all machines, and the replies of their sessions. Shrunk
+// tables have the same limit on every computer.
+func (m memoryLimit) keptBytes(shrink int) int {
 	if shrink > 1 {
-		return minKeptBytes / shrink
+		return shrunkKeptBytes / shrink
 	}
-	return int(min(max(garbage.FindLimit().Bytes/4, minKeptBytes), math.MaxInt>>8))
+	return m.part(8, 32<<20, math.MaxInt>>8)
 }
 
 // logMemory logs the memory limit of the process, if it is below the memory of the computer.

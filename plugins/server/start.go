@@ -115,6 +115,7 @@ func (p *parts) prepare() error {
 func (p *parts) nodeConfig() node.Config {
 	c := &p.config
 	owner := p.records.Identity()
+	room := findMemory()
 	return node.Config{
 		Engine: engine.Config{
 			Node: c.ID, Incarnation: p.records.Incarnation(), Tick: c.Tick.Nanoseconds(),
@@ -130,6 +131,8 @@ func (p *parts) nodeConfig() node.Config {
 				RestoredIndex:  owner.RestoredIndex,
 				FeatureLevel:   core.NewestFeatureLevel(),
 				API:            c.announcedAPI(),
+
+				MaxUncommittedBytes: room.uncommittedBytes(), MaxApplyBytes: room.applyBytes(),
 			},
 			ClockDriftPPM:   c.ClockDrift,
 			AdmitFor:        p.admitFor,
@@ -142,8 +145,9 @@ func (p *parts) nodeConfig() node.Config {
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
-		MaxRequestBytes: queueBytes(), MaxMessageBytes: queueBytes(), Observer: c.Monitor,
-		MaxKeptBytes: keptBytes(c.Development.ShrinkTables), ShrinkTables: c.Development.ShrinkTables,
+		MaxRequestBytes: room.queueBytes(), MaxMessageBytes: room.queueBytes(), Observer: c.Monitor,
+		MaxKeptBytes: room.keptBytes(c.Development.ShrinkTables),
+		ShrinkTables: c.Development.ShrinkTables,
 	}
 }
 
