@@ -33,14 +33,17 @@ var ways = []way{
 	{"small commands", func(g *greedy) { g.flood(300, command("save", "x"), 0) }},
 	{"large commands", func(g *greedy) { g.flood(16, command("save", largeNote()), 0) }},
 	{"unread replies", func(g *greedy) {
+		g.saveLarge()
 		g.flood(1, command("save", largeNote()), 0)
 		g.hold(greedyConns, slices.Repeat(g.http("queries/note", "[]", ""), 200))
 	}},
 	{"unread streams", func(g *greedy) {
+		g.saveLarge()
 		g.flood(1, command("save", largeNote()), 0)
 		g.hold(200, g.http("queries/note?follow", "[]", ""))
 	}},
 	{"unread gRPC replies", func(g *greedy) {
+		g.saveLarge()
 		g.flood(1, command("save", largeNote()), 0)
 		g.connect(greedyConns, func(link net.Conn) {
 			one := newGRPCClient(link).(*grpcClient)
@@ -55,7 +58,7 @@ var ways = []way{
 			encodeRedis(command("multi")), slices.Repeat(encodeRedis(command("save", largeNote())), 5)))
 	}},
 	{"waiting queries", func(g *greedy) { g.flood(1500, query("note"), 1<<40) }},
-	{"kept replies", func(g *greedy) { g.repeatKeyed("commands/open", "[]") }},
+	{"kept replies", func(g *greedy) { g.saveLarge(); g.repeatKeyed("commands/open", "[]") }},
 	{"idempotency keys", func(g *greedy) { g.repeatKeyed("commands/save", `["x"]`) }},
 	{"slow commands", func(g *greedy) { g.flood(4, command("churn", 200_000), 0) }},
 }
@@ -71,8 +74,10 @@ type greedy struct {
 	cancel context.CancelFunc
 }
 
-func newGreedy(ctx context.Context, s *site) *greedy {
-	g := &greedy{crowd: crowd{outcomes: map[string]int{}}, site: s, token: s.token("greedy")}
+// newGreedy returns a user who has no debts from another way, which would hold this one back.
+func newGreedy(ctx context.Context, s *site, w way) *greedy {
+	name := "greedy-" + strings.ReplaceAll(w.name, " ", "-")
+	g := &greedy{crowd: crowd{outcomes: map[string]int{}}, site: s, token: s.token(name)}
 	g.ctx, g.cancel = context.WithCancel(ctx)
 	return g
 }
@@ -113,6 +118,21 @@ func (g *greedy) hold(n int, request []byte) {
 		_, _ = link.Write(request) // the node may refuse it
 		g.count("unread")
 	})
+}
+
+// saveLarge gives the user a large note.
+func (g *greedy) saveLarge() {
+	link, err := (&crowd{address: g.site.address(0)}).dial(g.ctx)
+	if err == nil {
+		one := httpClient{newStream(link)}
+		if err = one.send(g.http("commands/save", `["`+largeNote()+`"]`, "")); err == nil {
+			_, err = one.receive()
+		}
+		_ = link.Close() // the quota has few connections
+	}
+	if err != nil {
+		g.count(err.Error())
+	}
 }
 
 // repeatKeyed sends a command again and again, each time with a new idempotency key.

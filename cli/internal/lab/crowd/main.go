@@ -40,6 +40,7 @@ type options struct {
 	clients     int    // clients per API
 	users       int    // end users; zero: measure loads instead
 	quota       string
+	nodeMiB     int // the memory of each node for end users
 	limitMiB    int
 	excessMiB   int
 	hold        time.Duration
@@ -66,6 +67,7 @@ func main() {
 		"-loads selects")
 	flag.StringVar(&o.quota, "quota", "--requests 1000 --bytes 4MiB --connections 16",
 		"`FLAGS` of user quota for each end user; empty: none")
+	flag.IntVar(&o.nodeMiB, "node-memory", 1024, "`MiB` for each node, with -users")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -60,7 +60,7 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 		return "| |", err
 	}
 	if o.profiles != "" {
-		defer saveProfiles(ctx, o, address, o.profiles)()
+		defer saveProfiles(ctx, o, address, "", o.profiles)()
 	}
 	c := crowd{address: address, outcomes: map[string]int{}}
 	running, cancel := context.WithCancel(ctx)

@@ -14,12 +14,14 @@ import (
 )
 
 // saveProfiles writes profiles of a process into dir until stop is called: one of the heap each
-// second, and one of the processors for the first seconds. A profile that fails is reported.
-func saveProfiles(ctx context.Context, o options, address, dir string) (stop func()) {
+// second, and one of the processors for the first seconds. A profile that fails is reported. token
+// is that of an admin, or empty.
+func saveProfiles(ctx context.Context, o options, address, token, dir string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	began := time.Now()
 	save := func(profile, name string) {
-		err := download(ctx, "http://"+address+"/v1/debug/pprof/"+profile, filepath.Join(dir, name))
+		url := "http://" + address + "/v1/debug/pprof/" + profile
+		err := download(ctx, url, token, filepath.Join(dir, name))
 		if err != nil && ctx.Err() == nil {
 			fmt.Fprintln(o.out, "save profile:", err)
 		}
@@ -37,10 +39,13 @@ func saveProfiles(ctx context.Context, o options, address, dir string) (stop fun
 	}
 }
 
-func download(ctx context.Context, url, path string) error {
+func download(ctx context.Context, url, token, path string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {

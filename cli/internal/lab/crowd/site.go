@@ -21,8 +21,8 @@ import (
 
 const (
 	siteNodes = 3
-	// nodeKiB limits the data of a node: 1 GiB, and the variables of the program.
-	nodeKiB = (1024 + 16) << 10
+	// programMiB is the data of a node beside its memory: the variables of the program.
+	programMiB = 16
 	// spareConns is how many connections a node accepts beyond the streams of the modest users.
 	spareConns = 1000
 )
@@ -43,6 +43,7 @@ type site struct {
 	url     string // of the issuer
 	key     ed25519.PrivateKey
 	program string
+	root    string // the token of the admin
 }
 
 // openSite starts a site. It has to be closed after an error too.
@@ -61,9 +62,10 @@ func openSite(ctx context.Context, o options) (*site, error) {
 	if s.Cluster, err = testcluster.New(places, native.Config{}); err != nil {
 		return s, err
 	}
+	dataKiB := (o.nodeMiB + programMiB) << 10
 	for range places {
 		if err := s.Add("/bin/sh", func(p testcluster.Place) []string {
-			return append([]string{"-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, nodeKiB),
+			return append([]string{"-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, dataKiB),
 				s.program, "node", "--config", config, "--script", script, "--api-connections",
 				fmt.Sprint(o.users/siteNodes + spareConns)}, p.Flags("--peers", places)...)
 		}).Start(); err != nil {
@@ -100,8 +102,15 @@ func (s *site) addUsers(ctx context.Context, quota string) error {
 	}
 	for _, line := range append(lines, "token create root", "access enable") {
 		args := strings.Fields("client " + line + " --endpoints " + testcluster.Endpoints(s.Places()))
-		if out, err := exec.CommandContext(ctx, s.program, args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", line, err, out)
+		var complaint strings.Builder
+		command := exec.CommandContext(ctx, s.program, args...)
+		command.Stderr = &complaint
+		out, err := command.Output()
+		if err != nil {
+			return fmt.Errorf("%s: %w: %s", line, err, &complaint)
+		}
+		if strings.HasPrefix(line, "token") {
+			s.root = strings.TrimSpace(string(out))
 		}
 	}
 	return nil
@@ -123,7 +132,7 @@ func (s *site) peakMiB() (most int, err error) {
 	for _, n := range s.Members() {
 		peak, failure := peakMiB(n.PID())
 		if most = max(most, peak); failure != nil {
-			err = errors.Join(err, fmt.Errorf("node %d: %w", n.ID, failure))
+			err = errors.Join(err, fmt.Errorf("node %d: %w:\n%s", n.ID, failure, endOf(n.Log())))
 		}
 	}
 	return most, err

@@ -21,6 +21,8 @@ import (
 const (
 	// requestPause is the time between two requests of the modest users. Every fourth is a command.
 	requestPause = 10 * time.Millisecond
+	// warmTime is for what happens once after the users have joined, which would raise the p99 alone.
+	warmTime = time.Second
 	// maxJoining bounds the users who connect at a time.
 	maxJoining = 64
 	// timeMark precedes the time at which a note was saved.
@@ -65,22 +67,29 @@ func runUsers(ctx context.Context, o options) (err error) {
 	if err := p.join(ctx, s); err != nil {
 		return err
 	}
+	if got, _ := p.measure(ctx, s, ways[0], warmTime); len(got.failures) > 0 {
+		return fmt.Errorf("%d failures at first: %w", len(got.failures), got.failures[0])
+	}
 	fmt.Fprint(o.out, "| greedy user | requests | failures | p99 ms | times alone | "+
-		"p99 of updates ms | peak MiB | the greedy user's outcomes |\n"+
-		"|---|--:|--:|--:|--:|--:|--:|---|\n")
+		"p99 of updates ms | peak MiB | processors | the greedy user's outcomes |\n"+
+		"|---|--:|--:|--:|--:|--:|--:|--:|---|\n")
 	var alone time.Duration
 	for _, w := range ways {
 		if w.take != nil && o.loads != "" && !slices.Contains(strings.Split(o.loads, ","), w.name) {
 			continue
 		}
+		profiled, before, began := s.profile(ctx, o, w.name), s.processorTime(), time.Now()
 		got, outcomes := p.measure(ctx, s, w, o.hold)
+		load := (s.processorTime() - before).Seconds() / time.Since(began).Seconds()
+		err = errors.Join(err, profiled())
 		if w.take == nil {
 			alone = p99(got.requests)
 		}
 		peak, ended := s.peakMiB()
-		fmt.Fprintf(o.out, "| %s | %d | %d | %.1f | %.1f | %.0f | %d | %s |\n", w.name,
+		fmt.Fprintf(o.out, "| %s | %d | %d | %.1f | %.1f | %.0f | %d | %.2f | %s |\n", w.name,
 			len(got.requests), len(got.failures), p99(got.requests).Seconds()*1e3,
-			p99(got.requests).Seconds()/alone.Seconds(), p99(got.updates).Seconds()*1e3, peak, outcomes)
+			p99(got.requests).Seconds()/alone.Seconds(), p99(got.updates).Seconds()*1e3, peak, load,
+			outcomes)
 		if n := len(got.failures); n > 0 {
 			err = errors.Join(err, fmt.Errorf("%s: %d failures, first: %w", w.name, n, got.failures[0]))
 		}
@@ -169,7 +178,7 @@ func (p *public) send(ctx context.Context, u *user, path, args string) (io.ReadC
 func (p *public) measure(
 	ctx context.Context, s *site, w way, d time.Duration,
 ) (_ phase, outcomes string) {
-	g := newGreedy(ctx, s)
+	g := newGreedy(ctx, s, w)
 	if w.take == nil {
 		d *= 2
 	} else {
