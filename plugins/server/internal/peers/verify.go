@@ -102,9 +102,11 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 	return err
 }
 
-// stranger stops this node if a peer with another history belongs to the cluster to join.
+// stranger stops this node if a peer with another history belongs to the cluster to join. A peer
+// that the recovery or restore of this node's history has left out does not.
 func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
-	if !slices.Contains(v.Join, peer) {
+	isLeftOut := own.History != 0 && own.After != 0 && own.After == is.History
+	if isLeftOut || !slices.Contains(v.Join, peer) {
 		return
 	}
 	text := fmt.Sprintf("%s holds the data of another cluster: %s, and node %d has %s. To join as an "+
