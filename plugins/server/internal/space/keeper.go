@@ -65,12 +65,13 @@ type Keeper struct {
 	reports map[core.NodeID]heard
 
 	// The rest belongs to the goroutine of Run.
-	node      Node
-	transport core.Transport
-	round     int
-	accounts  map[core.GroupID]*account
-	largest   int64 // the size of the largest machine
-	failure   string
+	node       Node
+	transport  core.Transport
+	round      int
+	quietUntil int // the round from which a message without room is logged again
+	accounts   map[core.GroupID]*account
+	largest    int64 // the size of the largest machine
+	failure    string
 }
 
 // heard is a report, and for how many rounds it still holds.
@@ -143,10 +144,8 @@ func (k *Keeper) logTrouble(err error) {
 		k.failure = err.Error()
 		k.config.Log.Warn("the node cannot set space aside for a full disk", "err", err)
 	}
-	if k.round%every != 0 {
-		return
-	}
-	if g := k.declined.Swap(0); g != 0 {
+	if g := k.declined.Swap(0); g != 0 && k.round >= k.quietUntil {
+		k.quietUntil = k.round + every
 		k.config.Log.Error("the disk has no room for the leader's entries or snapshot: this replica "+
 			"falls behind", "group", core.GroupID(g))
 	}
