@@ -69,7 +69,8 @@ func (v *View) misses(to, from *Replica) bool {
 	}
 	ago, ever := to.Heard(from.ID)
 	isHeldBack := to == v.Leader && from.waitsForDisk() && from.sendErrorTo(to).text == ""
-	if ever && ago <= silence || isHeldBack {
+	awaitsLeader := v.Leader == nil && v.diskProblem(from) != "" && from.hasOldAddressOf(to)
+	if ever && ago <= silence || isHeldBack || awaitsLeader {
 		return false
 	}
 	return !v.areFollowers(to, from) || from.greets(to) && !to.isStarting() &&

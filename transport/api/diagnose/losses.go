@@ -80,9 +80,20 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			"dropped and restored from a backup only after an empty start or the removal of %s", name,
 			nodeNames(stopped)))
 	default:
-		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}}, dropMachine(name),
-			v.restoreFromBackup(m))
+		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
+			append(v.makeRoom(), dropMachine(name), v.restoreFromBackup(m))...)
 	}
+}
+
+// makeRoom returns the steps that keep a restore from failing for lack of space. That would leave
+// its machine dropped.
+func (v *View) makeRoom() (steps []Step) {
+	for _, r := range v.answeringMembers() {
+		if d := r.Node.Status.Disk; diskLow(v, r) != nil || d != nil && d.State == core.DiskFull {
+			steps = append(steps, freeSpace(r.ID))
+		}
+	}
+	return steps
 }
 
 // recoverMachine returns the step that continues a machine from its replicas on the members.

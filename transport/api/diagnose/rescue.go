@@ -66,7 +66,7 @@ func (v *View) adviseToRescue(f *Finding, wait Step) {
 	if len(p.stop) > 1 {
 		stop = stop.saying("stop %s, and keep their data directories", nodeNames(p.stop))
 	}
-	steps := slices.Concat(p.saves, []Step{stop}, p.replays, p.later, p.looks)
+	steps := slices.Concat(v.makeRoom(), p.saves, []Step{stop}, p.replays, p.later, p.looks)
 	if p.loses.Machines == nil {
 		f.advise(steps...)
 		return
