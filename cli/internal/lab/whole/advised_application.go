@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,7 @@ const (
 
 // failOneCall has the service fail one call for a while, and answer the others.
 func (w *advisedWorld) failOneCall(s *site) bool {
-	if !w.isIntact() || slices.ContainsFunc(w.known(), func(o *site) bool { return o.lacksService }) {
+	if !w.canCallOut() {
 		return false
 	}
 	w.failsOneCall.Store(true)
@@ -39,7 +38,7 @@ func (w *advisedWorld) failOneCall(s *site) bool {
 
 // pushFlaw gives a machine a function that crashes.
 func (w *advisedWorld) pushFlaw(*site) bool {
-	if !w.isIntact() || w.flawed != "" {
+	if !w.canCallOut() || w.flawed != "" {
 		return false
 	}
 	w.flawed = pick(w.r, w.machines...)

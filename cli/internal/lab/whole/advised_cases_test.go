@@ -345,3 +345,13 @@ func TestReplaySavesOnlyANamedMachineToANewFile(t *testing.T) {
 		}
 	})
 }
+
+// TestKeptAdvisedSeeds runs seeds in which a restore has lacked space, a member has exited when a
+// node of the old history ran, and an old address was taken for a cut.
+func TestKeptAdvisedSeeds(t *testing.T) {
+	for _, seed := range []uint64{137, 577, 609} {
+		if r := RunAdvisedSeed(t, seed, nil); r.Violations != nil {
+			t.Errorf("%q\n%s", r.Violations, r.Story)
+		}
+	}
+}

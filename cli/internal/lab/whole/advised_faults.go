@@ -90,6 +90,12 @@ func (w *advisedWorld) isIntact() bool {
 	})
 }
 
+// canCallOut is isIntact, and all nodes have the service too.
+func (w *advisedWorld) canCallOut() bool {
+	lacks := func(s *site) bool { return s.lacksService }
+	return w.isIntact() && !slices.ContainsFunc(w.known(), lacks)
+}
+
 // mayHarm reports whether a voter with all its data is left without some nodes. Otherwise only a
 // backup of the whole cluster would help.
 func (w *advisedWorld) mayHarm(victims ...*site) bool {
@@ -281,8 +287,9 @@ func (w *advisedWorld) loseIncarnations(s *site) bool {
 
 // removeByForce removes a node while it is down. It may come back.
 func (w *advisedWorld) removeByForce(s *site) bool {
-	if !w.isIntact() {
-		return false
+	voters := slices.DeleteFunc(w.members(), func(o *site) bool { return o.isLearner })
+	if !w.isIntact() || !s.isLearner && len(voters) < 3 {
+		return false // the others have to commit the removal
 	}
 	w.end(s)
 	w.Pass(5 * time.Second)
@@ -395,7 +402,7 @@ func (w *advisedWorld) stopIssuer(s *site) bool {
 }
 
 func (w *advisedWorld) stopService(s *site) bool {
-	if !w.isIntact() || slices.ContainsFunc(w.known(), func(o *site) bool { return o.lacksService }) {
+	if !w.canCallOut() {
 		return false
 	}
 	w.isServiceDown.Store(true)

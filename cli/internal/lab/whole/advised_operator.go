@@ -163,7 +163,8 @@ func (o *shift) holds(c *diagnose.Condition, persists bool) bool {
 		})
 	case "disks_lost":
 		return all(func(s *site) bool {
-			return s.isRetired || s.isHarmed && s.spare == nil && (s.isEmpty || s.Node != nil)
+			isSeen := s.Node != nil && !o.isCut(0, s.ID) // one that is cut off may have intact replicas
+			return s.isRetired || s.isHarmed && s.spare == nil && (s.isEmpty || isSeen)
 		})
 	case "dir_gone":
 		return all(func(s *site) bool { return s.isEmpty })

@@ -17,8 +17,11 @@ var claims = map[string]claim{
 	"no_quorum": func(w *advisedWorld, y asking, s *site) bool {
 		return w.isSilent(y, s) || s.isHarmed
 	},
-	"nobody_answers":  (*advisedWorld).isSilent,
-	"api_unreachable": (*advisedWorld).isSilent,
+	"nobody_answers": (*advisedWorld).isSilent,
+	"api_unreachable": func(w *advisedWorld, y asking, s *site) bool {
+		// A node that has lost its log does not know the client addresses of the others.
+		return w.isSilent(y, s) || !slices.Contains(y.endpoints, s) && y.endpoints[0].isHarmed
+	},
 	"denied": func(w *advisedWorld, y asking, s *site) bool {
 		return !y.hasToken && s.Node != nil
 	},
@@ -142,7 +145,7 @@ func (w *advisedWorld) judgeSilence() {
 	for _, s := range w.members() {
 		isReached := !w.isCut(0, s.ID)
 		if s.Node == nil || isReached && (s.hasBadTLS() || s.lacksService || s.isFilled) ||
-			isReached && !s.isLearner && s.isAtOtherAddress() {
+			isReached && !s.isLearner && s.isAtOtherAddress() && len(w.members()) > 1 { // else none dials
 			w.violate(ruleCured, "nothing is said to be wrong, but node %d is %+v", s.ID, s)
 		}
 	}
