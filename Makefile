@@ -140,6 +140,11 @@ whole-functions: ## check statistics, lines and findings of a crashing script un
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFunctionSeeds -args \
 		-functions.first $(or $(SEED),1) -functions.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-secrets
+whole-secrets: ## check the tokens and the key of state.random under faults: SEED=first SEEDS=number
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSecretSeeds -args \
+		-secrets.first $(or $(SEED),1) -secrets.seeds $(or $(SEEDS),100)
+
 .PHONY: space
 space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number STORE=wal LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFullDisks -args \

@@ -31,6 +31,10 @@ var language = []Mutant{
 		New:  "s.Effects.Rollback(mark & (1<<markBits - 1)); s.draws.count = 0",
 		Test: "TestUndoneDrawIsNotRepeated", Package: "scripting",
 	}, {
+		Name: "a new leader keeps the key of state.random", File: "scripting/timekeeper/seeder.go",
+		Old: "g.Term != s.term ||", New: "g.Term == 1 && s.term == 0 || g.Term == 0 &&",
+		Test: "TestSecretSeeds", Package: wholeNodes,
+	}, {
 		Name: "through is exclusive", File: "scripting/internal/language/places.go",
 		Old:      `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,
 		New:      `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,

@@ -130,7 +130,9 @@ func (w *world) begin(hasAccess bool) {
 
 // tell passes the current truth to the workload, and adds it to the story.
 func (w *world) tell(event string) {
-	w.workload.Tell(w.truth)
+	if w.workload != nil {
+		w.workload.Tell(w.truth)
+	}
 	fmt.Fprintf(&w.story, "%8.3fs  %s: %v\n", time.Since(w.start).Seconds(), event, w.truth)
 }
 
