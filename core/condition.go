@@ -174,6 +174,18 @@ type CrashingFunction struct {
 	Until   int64  `json:"until_ns"` // the Unix time at which the crashes are too old to count
 }
 
+// TimerStatus describes the timers of a script that have failed.
+type TimerStatus struct {
+	Held int `json:"held,omitempty"`
+	// Lost counts the timers that a script before version 8 of the language has lost, since this
+	// replica has loaded it.
+	Lost uint64 `json:"lost,omitempty"`
+
+	// The command and the code of the failure of one of these timers.
+	Command string `json:"command"`
+	Code    string `json:"code"`
+}
+
 // HasService reports whether the configuration of the node has an outside service.
 func (s NodeStatus) HasService(name string) bool {
 	for _, service := range s.Services {

@@ -127,6 +127,8 @@ type NodeStatus struct {
 	StoppedConversions []string `json:"stopped_conversions,omitempty"`
 	// Crashing are the functions of the running script that keep crashing on this replica.
 	Crashing []CrashingFunction `json:"crashing,omitempty"`
+	// Timers describes the held and the lost timers, if there are any.
+	Timers TimerStatus `json:"timers,omitzero"`
 
 	ClusterName string `json:"cluster_name,omitempty"` // the name from which Cluster is derived
 	Transport   string `json:"transport,omitempty"`    // plugin name; a list if there are several

@@ -79,6 +79,7 @@ type Machine struct {
 	nextTold int64  // the result of next at the last call of onTimer
 	drawTold bool   // likewise for Draws
 	onTimer  func() // may be nil
+	failures timerFailures
 
 	meter     *Meter // nil: none
 	executing executing
@@ -126,6 +127,9 @@ func New(src Source, c Config) (*Machine, error) {
 	}
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
+	if err := m.adoptTimers(0, nil); err != nil {
+		return nil, bundle.Explain(src.Name, src.Text, err)
+	}
 	m.outside.publishOutbox()
 	m.publishSize()
 	return m, nil
@@ -182,6 +186,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	next.reportLosses(s)
 	m.growth.forget()
+	m.failures.forgetLost()
 	if was := m.installed.Swap(next); was != nil {
 		was.close()
 	}

@@ -43,6 +43,9 @@ func (m *Machine) applyReserved(
 			return m.outside.operateCalls(e, a), m.reloadBroken(e.Index)
 		}
 	}
+	if name == timersCommand && m.effects.Holds() { // likewise
+		return m.operateTimers(e, a), m.reloadBroken(e.Index)
+	}
 	switch name {
 	case installCommand:
 		return m.install(e, a)
@@ -94,6 +97,8 @@ func queryOf(name string) query {
 		return (*view).poll
 	case timersQuery:
 		return (*view).listTimers
+	case names.Losses:
+		return (*view).losses
 	case followQuery:
 		return (*view).follow
 	case names.Outdated:

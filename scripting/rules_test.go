@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -56,6 +57,9 @@ func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines [
 		p, err := language.Compile(src.Name, src.Text, rules)
 		if err == nil {
 			m.writer, err = p.Load()
+		}
+		if m.effects.Replace(effects.New().Space()); err == nil { // New has used the other rules
+			err = m.adoptTimers(0, nil)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"fmt"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -15,13 +17,10 @@ const (
 	MaxEmitted   = effects.MaxEmitted   // bytes of all events of one command
 	MaxKept      = effects.MaxKept      // events in the history
 	MaxKeptSize  = effects.MaxKeptSize  // bytes of the history
-	MaxTimers    = effects.MaxTimers    // timers that have not fired
+	MaxTimers    = effects.MaxTimers    // timers that are pending or held
 	MaxTimerCall = effects.MaxTimerCall // bytes of a timer's command and arguments
 	MaxFired     = 1000                 // timers fired by one entry
 )
-
-// failuresTopic is the topic of events about timers whose command failed.
-const failuresTopic = "@timer"
 
 // fireCommand is the command that fires every timer that is due at its entry's time. It has no
 // arguments; its result is how many it fired. Rows expire with every entry, this one included.
@@ -70,6 +69,7 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 func (m *Machine) notify() {
 	m.publishSize()
 	m.effects.Notify()
+	m.failures.publish(m.effects)
 	m.outside.publishOutbox()
 	converts := m.builder.watchConversions()
 	frees := m.sweeper.isPaced() && m.IsFreeing()
@@ -83,31 +83,27 @@ func (m *Machine) notify() {
 	}
 }
 
-// fire executes the commands of the timers that are due, in order, each as a command of its own. It
-// leaves the rest to the next entry once they have used as many steps as one command may. Then it
-// frees rows, and takes one step of a conversion or else of a build.
+// fire executes the commands of the timers that are due, in order, each as a command of its own,
+// and then the retries of held timers. It leaves the rest to the next entry once they have used as
+// many steps as one command may. Then it frees rows, and takes one step of a conversion or else of
+// a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	nobody := *e // commands of timers have no client and no user, regardless of who calls @fire
-	nobody.Client, m.user = 0, ""
-	now, fired := e.Time/1e6, 0
+	fired := 0
 	most, spent := m.writer.Limits().Steps, script.Usage{}
 	for ; fired < MaxFired && spent.Steps < most; fired++ {
 		room := m.room() // with the timer, so that one which sets itself again fits
-		timer, data, ok := m.effects.TakeDue(now)
+		timer, ok, err := m.takeTimer(e.Time / 1e6)
+		if err != nil {
+			return core.Result{}, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
+		}
 		if !ok {
 			break
 		}
-		o := open(m.writer, data)
-		m.timerRoom = room
-		result := m.execute(&nobody, o, uint64(fired+1))
-		m.timerRoom = 0
+		m.runTimer(e, &timer, room, uint64(fired+1))
 		spent.Steps, spent.Bytes = spent.Steps+m.spent.Steps, spent.Bytes+m.spent.Bytes
-		if result.Failure != nil {
-			m.reportFailure(timer, o.Name, result.Failure)
-		}
 		if err := m.reloadBroken(e.Index); err != nil {
 			return core.Result{}, err
 		}
@@ -122,15 +118,37 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
 }
 
-// reportFailure emits an event for a timer whose command failed.
-func (m *Machine) reportFailure(timer effects.TimerID, command []byte, f *core.Failure) {
-	val := value.AppendString(value.AppendArray(nil, 2), failuresTopic)
-	val = value.AppendMap(val, 4)
-	val = value.AppendString(value.AppendString(val, "code"), f.Code)
-	val = value.AppendString(value.AppendString(val, "command"), command)
-	val = value.AppendString(value.AppendString(val, "message"), f.Message)
-	val = value.AppendString(value.AppendString(val, "timer"), timer.String())
-	if m.effects.Emit(val) == nil {
-		m.effects.Commit()
+// takeTimer takes the next timer that is due, or else a held one whose retry is.
+func (m *Machine) takeTimer(now int64) (effects.Timer, bool, error) {
+	for { // once more for each schedule that starts
+		timer, ok := m.effects.TakeDue(now)
+		if !ok {
+			timer, ok = m.effects.TakeRetry(now)
+			return timer, ok, nil
+		}
+		isScheduled, err := m.effects.ContinueSchedule(&timer, now, nextTime)
+		if err != nil || !isScheduled {
+			return timer, true, err
+		}
+		if !timer.IsStart() {
+			timer.Call = scheduledCall(m.writer, &timer)
+			return timer, true, nil
+		}
 	}
+}
+
+// runTimer executes the command of a timer that was taken, and returns its failure, or nil. room is
+// the result of the method room before the timer was taken.
+func (m *Machine) runTimer(
+	e *core.Entry, t *effects.Timer, room int64, salt uint64,
+) *FailedTimer {
+	nobody := *e // commands of timers have no client and no user, regardless of who runs them
+	nobody.Client, m.user = 0, ""
+	before := m.effects.TimersSet()
+	m.timerRoom = room
+	f := m.execute(&nobody, open(m.writer, t.Call), salt).Failure
+	if m.timerRoom = 0; f == nil {
+		return nil
+	}
+	return m.endFailed(e, t, f, m.effects.TimersSet() != before)
 }

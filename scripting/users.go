@@ -155,8 +155,8 @@ func noteOf(name string, a *arguments) string {
 			verb += " --skip-function"
 		}
 		return verb
-	case callsCommand:
-		return fmt.Sprintf("calls %s %s", a.text(state.MaxName), a.text(maxCallID))
+	case callsCommand, timersCommand:
+		return fmt.Sprintf("%s %s %s", name[1:], a.text(state.MaxName), a.text(maxCallID))
 	case upgradeCommand, prepareCommand, cancelCommand:
 		return verb
 	}

@@ -128,6 +128,7 @@ type Replica struct {
 	Backup             *core.BackupStatus   `json:"backup,omitempty"`
 
 	Crashing []core.CrashingFunction `json:"crashing,omitempty"`
+	Timers   core.TimerStatus        `json:"timers,omitzero"`
 
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`

@@ -250,6 +250,7 @@ function s:call(body, command, ...) end
 ---@field commands table<string,function> change the state, one at a time and atomically
 ---@field queries? table<string,function> read the state
 ---@field internal? table<string,function> commands that clients cannot call
+---@field schedules? table<string,{[1]:string,zone?:string}> cron expressions, by the name of a function in internal
 ---@field limits? {steps?:integer,bytes?:integer} what one call may use
 ---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
 ---@field invariant? fun() raises an error if the state is wrong
@@ -345,7 +346,7 @@ timer = {}
 ---@return string
 function timer.at(ms, command, ...) end
 
---- Cancels a timer, and reports whether it was pending. Commands only.
+--- Cancels a timer, and reports whether it was pending or held. Commands only.
 ---@param id string
 ---@return boolean
 function timer.cancel(id) end

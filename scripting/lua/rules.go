@@ -58,6 +58,11 @@ type Rules struct {
 	// them. Otherwise they are absent, and messages keep their wording.
 	Additions bool
 
+	// HeldTimers keeps a timer that has crashed, or has failed after it set another, and runs it
+	// again. Otherwise such a timer is lost. Package scripting implements it; it stays in force after
+	// a rollback.
+	HeldTimers bool
+
 	// Additions8 is Additions for version 8.
 	Additions8 bool
 
@@ -96,6 +101,7 @@ func RulesOf(version uint32) Rules {
 		PricedPrint:    since8,
 		ConvertsOnce:   since8,
 		EmptyInnerMaps: since8,
+		HeldTimers:     since8,
 	}
 }
 

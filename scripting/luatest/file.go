@@ -60,6 +60,10 @@ type File struct {
 	// concurrently.
 	Profile *lua.Profile
 
+	// OnFailedTimer, if set, is called at the end of Run with each timer that has failed without a
+	// crash, unless the test has read t.events("@timer") since.
+	OnFailedTimer func(scripting.FailedTimer)
+
 	language     uint32 // the machine's language version
 	program      *lua.Program
 	workload     bool

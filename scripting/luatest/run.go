@@ -73,6 +73,7 @@ func (f *File) Run(test Test, print func(line string)) error {
 	}
 	r := &run{suite: s, world: w, commands: w.machine.Commands()}
 	defer func() { r.close() }()
+	defer r.reportTimers()
 	class := &lua.Class{Methods: s.vm.Library(r.methods())}
 	r.t = lua.FromObject(&lua.Object{Class: class, Name: "t"})
 	s.vm.Seed(1, true)
@@ -318,7 +319,7 @@ func (r *run) asUser() []lua.Value {
 func (r *run) listEvents() []lua.Value {
 	topic, list := r.arg(0), r.frame.NewTable(0, 0)
 	if topic.IsString() && topic.Text() == timerTopic {
-		r.crashes = nil
+		r.crashes, r.failedTimers = nil, nil
 	}
 	for _, e := range r.events {
 		if !topic.IsString() || e.Topic == topic.Text() {

@@ -243,7 +243,10 @@ func (t *trial) applied(entry core.Entry, result core.Result) error {
 		t.crashedTimers++
 		t.crashed(err)
 	}
-	t.long.crashes = nil
+	for _, failed := range t.long.failedTimers {
+		t.tally[TimerOutcome(failed)]++
+	}
+	t.long.crashes, t.long.failedTimers = nil, nil
 	if err := t.long.invariant(); err != nil {
 		return err
 	}

@@ -39,6 +39,8 @@ type world struct {
 	events   []scripting.Event
 	crashes  []error // crashes of timers, until they are reported or a test reads them
 	broken   error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
+
+	failedTimers []scripting.FailedTimer // like crashes, for the other failures
 }
 
 // newWorld returns a world with a new machine.
@@ -71,6 +73,7 @@ func (w *world) use(m *scripting.Machine) {
 			}
 		}
 	})
+	m.OnFailedTimer(w.timerFailed)
 	m.OnLostKeys(func(l scripting.LostKeys) {
 		w.broken = cmp.Or(w.broken, fmt.Errorf("%s: a table has lost keys in this version of the "+
 			"language: %s", l.Place, strings.Join(l.Fields, " ")))

@@ -20,7 +20,7 @@ type Event struct {
 }
 
 // isFull reports whether the current command may have no further effect.
-func (s *Store) isFull() bool { return s.Mark() == s.most.effects }
+func (s *Store) isFull() bool { return s.Mark() >= s.most.effects }
 
 func (s *Store) fullError() error {
 	return fmt.Errorf("more than %d events and timers set or cancelled in one command",

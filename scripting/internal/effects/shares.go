@@ -48,10 +48,15 @@ type charge struct {
 
 // chargeTimer adds n to the count of the user of a stored timer, before the space changes.
 func (s *Store) chargeTimer(val string, n int) {
-	if user, _ := splitTimer(val); len(user) > 0 {
-		c := charge{s.space.Mark(), string(user), n}
-		s.charges = append(s.charges, c)
-		s.countTimers(c.user, n)
+	user, _ := splitTimer(val)
+	s.charge(string(user), n)
+}
+
+// charge adds n to the count of a user, unless that is empty, before the space changes.
+func (s *Store) charge(user string, n int) {
+	if user != "" {
+		s.charges = append(s.charges, charge{s.space.Mark(), user, n})
+		s.countTimers(user, n)
 	}
 }
 
@@ -72,6 +77,11 @@ func (s *Store) countTimers(user string, n int) {
 // recountTimers derives timersOf from the space.
 func (s *Store) recountTimers() {
 	s.timersOf, s.charges = map[string]int{}, nil
+	for t := range HeldTimers(s.live, nil) {
+		if t.User != "" {
+			s.countTimers(t.User, 1)
+		}
+	}
 	for lo := ""; ; lo = s.page[len(s.page)-1].Key + "\x00" {
 		if s.page = s.live.Page(s.page[:0], timersAt, lo, "", pageSize); len(s.page) == 0 {
 			return

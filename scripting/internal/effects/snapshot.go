@@ -17,21 +17,32 @@ func Read(in *bufio.Reader, checkCall func([]byte) error) (*state.Space, error) 
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Equal(space.Names(), names) {
+	if !slices.Equal(space.Names(), names) && !slices.Equal(space.Names(), holdingNames) {
 		return nil, fmt.Errorf("%w: collections %q, want %q", state.ErrFormat, space.Names(), names)
 	}
 	live := space.Live()
-	if live.Len(eventsAt) > maxLargeKept+1 || live.Len(timersAt) > MaxTimers {
-		return nil, fmt.Errorf("%w: %d events and %d timers", state.ErrFormat, live.Len(eventsAt),
-			live.Len(timersAt))
+	pending, held := CountTimers(live)
+	most, schedules := MaxTimers, 0
+	if HoldsIn(live) {
+		most, schedules = MaxTimers+MaxSchedules, live.Len(schedulesAt)
 	}
-	checkTimer := func(p state.Pair) error { return checkTimer(p, checkCall) }
-	for number, check := range []func(state.Pair) error{checkEvent, checkTimer} {
+	if live.Len(eventsAt) > maxLargeKept+1 || pending > most || schedules > MaxSchedules {
+		return nil, fmt.Errorf("%w: %d events, %d timers and %d schedules", state.ErrFormat,
+			live.Len(eventsAt), pending+held, schedules)
+	}
+	checks := []func(state.Pair) error{
+		eventsAt:    checkEvent,
+		timersAt:    func(p state.Pair) error { return checkTimer(p, checkCall) },
+		heldAt:      func(p state.Pair) error { return checkHeld(live, p, checkCall) },
+		retriesAt:   func(p state.Pair) error { return checkRetry(live, p) },
+		schedulesAt: func(p state.Pair) error { return checkSchedule(live, p) },
+	}
+	for number, check := range checks[:len(space.Names())] {
 		lo := ""
 		for page := live.Page(nil, number, lo, "", pageSize); len(page) > 0; {
 			for _, p := range page {
 				if err := check(p); err != nil {
-					return nil, fmt.Errorf("%w: %s: %w", state.ErrFormat, names[number], err)
+					return nil, fmt.Errorf("%w: %s: %w", state.ErrFormat, holdingNames[number], err)
 				}
 			}
 			lo = page[len(page)-1].Key + "\x00"
@@ -68,7 +79,7 @@ func checkTimer(p state.Pair, checkCall func([]byte) error) error {
 	_, call := splitTimer(p.Val)
 	err := checkCall(call)
 	switch {
-	case len(p.Key) != len(firstString)+20 || p.Key[:1] != firstString:
+	case !isTimerKey(p.Key):
 		return errors.New("not the key of a timer")
 	case err != nil:
 		return fmt.Errorf("timer %s: %w", timerOf(p.Key), err)

@@ -8,6 +8,13 @@
 //	@timers   string key: due time, index of the entry, number   ─> [command, arguments…]
 //	                                                               or see chargedMark
 //
+// Once it holds timers, the space has three more collections:
+//
+//	@held       the key of a timer         ─> see Timer.encode
+//	@retries    time, the key of a timer   ─> true
+//	            integer key 0              ─> [index, time, next key]; see round
+//	@schedules  the name of a command      ─> see scheduled.encode
+//
 // Events are written with state.Space.Append, so only pages show them.
 //
 // The package does not know Lua. Package scripting carries out the commands of timers.
@@ -32,7 +39,7 @@ const (
 	MaxEmitted   = 1 << 20   // bytes of all events of one command
 	MaxKept      = 4096      // events in the history
 	MaxKeptSize  = 4 << 20   // bytes of the history
-	MaxTimers    = 1_000_000 // timers that have not fired
+	MaxTimers    = 1_000_000 // timers that are pending or held
 	MaxTimerCall = 64 << 10  // bytes of a timer's command and arguments
 )
 
@@ -66,6 +73,9 @@ type Store struct {
 	live  *state.View
 	most  limits
 
+	holds       bool // the space has holdingNames
+	heldChanges uint64
+
 	hasShares bool
 	timersOf  map[string]int // the timers that are charged to each user
 	charges   []charge
@@ -85,7 +95,8 @@ type Store struct {
 	page           []state.Pair
 	key            []byte
 
-	due     atomic.Int64  // when the next timer fires, in milliseconds; or Never
+	first   int64         // when the first pending timer is due, in milliseconds; or Never
+	due     atomic.Int64  // the same, with the retries of held timers
 	onEvent func([]Event) // may be nil
 	batch   []Event       // for the next call of onEvent
 }
@@ -99,11 +110,18 @@ type made struct {
 
 // The collections of the space.
 const (
-	eventsAt = 0
-	timersAt = 1
+	eventsAt = iota
+	timersAt
+	heldAt
+	retriesAt
+	schedulesAt
 )
 
-var names = []string{"@events", "@timers"}
+// The names of the collections, before and after BeginHolding.
+var (
+	names        = []string{"@events", "@timers"}
+	holdingNames = []string{"@events", "@timers", "@held", "@retries", "@schedules"}
+)
 
 // pageSize is the number of pairs that are read at a time.
 const pageSize = 64
@@ -132,6 +150,7 @@ func (s *Store) UseLargeLimits(large bool) {
 // Replace replaces all events and timers by those that Read has returned.
 func (s *Store) Replace(space *state.Space) {
 	s.space, s.live = space, space.Live()
+	s.holds, s.heldChanges = HoldsIn(s.live), s.heldChanges+1
 	s.kept, s.keptSize, s.weight = 0, 0, 0
 	for lo := firstString; ; lo = s.page[len(s.page)-1].Key + "\x00" {
 		if s.page = s.live.Page(s.page[:0], eventsAt, lo, "", pageSize); len(s.page) == 0 {
@@ -166,15 +185,17 @@ func (s *Store) View() *state.View {
 	return s.space.View()
 }
 
-// Digest returns the digest of events and timers, or zero if there are none.
+// Digest returns the digest of events and timers, or zero if there are none and none would be held.
 func (s *Store) Digest() uint64 {
-	if s.isEmpty() {
+	if s.isEmpty() && !s.holds {
 		return 0
 	}
 	return bits.RotateLeft64(s.space.Digest(), 32)
 }
 
-func (s *Store) isEmpty() bool { return s.live.Len(eventsAt)+s.live.Len(timersAt) == 0 }
+func (s *Store) isEmpty() bool {
+	return s.live.Len(eventsAt)+s.live.Len(timersAt)+s.HeldCount() == 0
+}
 
 // Begin is called before each entry.
 func (s *Store) Begin(index core.Index) {

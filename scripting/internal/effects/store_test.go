@@ -75,11 +75,11 @@ func TestStoreKeepsWhatWasCommitted(t *testing.T) {
 			t.Errorf("got event %v", e)
 		}
 	}
-	if _, _, ok := restored.TakeDue(19); ok {
+	if _, ok := restored.TakeDue(19); ok {
 		t.Error("the timer is due too early")
 	}
-	if got, call, ok := restored.TakeDue(20); got != id || string(call[2:]) != "y" || !ok {
-		t.Errorf("took %v, %q, %t", got, call, ok)
+	if got, ok := restored.TakeDue(20); got.ID != id || string(got.Call[2:]) != "y" || !ok {
+		t.Errorf("took %v, %q, %t", got.ID, got.Call, ok)
 	}
 	if restored.NextTimer() != Never {
 		t.Errorf("next timer at %d, want none", restored.NextTimer())

@@ -43,6 +43,17 @@ func timerOf(key string) TimerID {
 	}
 }
 
+// isTimerKey reports whether appendKey can have made a key.
+func isTimerKey(key string) bool {
+	return len(key) == len(firstString)+20 && key[:len(firstString)] == firstString
+}
+
+// pendingOf decodes the row of a pending timer. The result shares no memory with it.
+func pendingOf(p state.Pair) Timer {
+	user, call := splitTimer(p.Val)
+	return Timer{ID: timerOf(p.Key), Call: bytes.Clone(call), User: string(user)}
+}
+
 // Schedule sets a timer that executes an encoded call.
 func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
 	return s.ScheduleFor("", due, call)
@@ -50,7 +61,7 @@ func (s *Store) Schedule(due int64, call []byte) (TimerID, error) {
 
 // ScheduleFor is Schedule within the share of a user, unless that is empty.
 func (s *Store) ScheduleFor(user string, due int64, call []byte) (TimerID, error) {
-	id, all := TimerID{due, s.index, s.timers}, s.live.Len(timersAt)
+	id, all := TimerID{due, s.index, s.timers}, s.live.Len(timersAt)+s.HeldCount()
 	switch {
 	case s.isFull():
 		return id, s.fullError()
@@ -72,11 +83,15 @@ func (s *Store) ScheduleFor(user string, due int64, call []byte) (TimerID, error
 	return id, nil
 }
 
-// Cancel removes a timer and reports whether it was there.
+// Cancel removes a pending or held timer, and reports whether it was there. The next timer of a
+// schedule stays.
 func (s *Store) Cancel(id TimerID) (bool, error) {
 	s.key = id.appendKey(s.key[:0])
 	val, ok := s.live.Get(timersAt, s.key)
 	if !ok {
+		return s.cancelHeld(id)
+	}
+	if s.hasSchedules() && s.isScheduled(&Timer{ID: id, Call: callOf(val)}) {
 		return false, nil
 	}
 	if s.isFull() {
@@ -88,56 +103,107 @@ func (s *Store) Cancel(id TimerID) (bool, error) {
 	return true, nil
 }
 
-// TakeDue removes the first timer if it is due, commits, and returns the timer's call.
-func (s *Store) TakeDue(now int64) (id TimerID, call []byte, ok bool) {
-	if due := s.due.Load(); due == Never || due > now {
-		return id, nil, false
+func callOf(val string) []byte {
+	_, call := splitTimer(val)
+	return call
+}
+
+func (s *Store) cancelHeld(id TimerID) (bool, error) {
+	t, ok := s.findHeld(id)
+	if !ok {
+		return false, nil
+	}
+	if s.isFull() {
+		return false, s.fullError()
+	}
+	s.writeHeld(&t, nil, -1)
+	return true, nil
+}
+
+// IsPending reports whether a timer is set and has not fired.
+func (s *Store) IsPending(id TimerID) bool {
+	_, ok := s.live.Get(timersAt, id.appendKey(nil))
+	return ok
+}
+
+// TakeDue removes the first pending timer if it is due, commits, and returns it.
+func (s *Store) TakeDue(now int64) (t Timer, ok bool) {
+	if s.first == Never || s.first > now {
+		return t, false
 	}
 	s.page = s.live.Page(s.page[:0], timersAt, "", "", 1)
-	_, call = splitTimer(s.page[0].Val)
-	id, call = timerOf(s.page[0].Key), bytes.Clone(call)
-	s.chargeTimer(s.page[0].Val, -1)
-	s.key = id.appendKey(s.key[:0])
+	t = pendingOf(s.page[0])
+	s.charge(t.User, -1)
+	s.key = t.ID.appendKey(s.key[:0])
 	s.space.Set(timersAt, s.key, nil)
 	s.changed = true
 	s.Commit()
-	return id, call, true
+	return t, true
 }
 
-// TimerBytes returns the size of the timers; see state.Space.Size.
-func (s *Store) TimerBytes() int64 { return s.space.SizeOf(timersAt) }
+// TimerBytes returns the size of the pending and held timers; see state.Space.Size.
+func (s *Store) TimerBytes() int64 {
+	if !s.holds {
+		return s.space.SizeOf(timersAt)
+	}
+	return s.space.SizeOf(timersAt) + s.space.SizeOf(heldAt)
+}
 
-// NextTimer returns when the next timer is due, or Never.
+// NextTimer returns when the next timer or retry is due, or Never.
 func (s *Store) NextTimer() int64 { return s.due.Load() }
 
 // findFirstTimer finds out when the next timer fires.
 func (s *Store) findFirstTimer() {
-	s.changed = false
-	due := int64(Never)
+	s.changed, s.first = false, Never
 	if s.page = s.live.Page(s.page[:0], timersAt, "", "", 1); len(s.page) > 0 {
-		due = timerOf(s.page[0].Key).Due
+		s.first = timerOf(s.page[0].Key).Due
 	}
-	s.due.Store(due)
+	s.due.Store(min(s.first, s.nextRetry()))
 }
 
-// Timers yields the first timers in a view, each with its encoded call. The view may be nil.
-func Timers(v *state.View, limit int) iter.Seq2[TimerID, string] {
-	return func(yield func(TimerID, string) bool) {
-		if v == nil || limit == 0 {
-			return
+// Timers yields the pending timers of a view in the order of their ids, after one if that is not
+// nil. The view may be nil.
+func Timers(v *state.View, after *TimerID) iter.Seq[Timer] {
+	return timersIn(v, timersAt, after, pendingOf)
+}
+
+// HeldTimers is Timers for the held timers.
+func HeldTimers(v *state.View, after *TimerID) iter.Seq[Timer] {
+	if !HoldsIn(v) {
+		v = nil
+	}
+	return timersIn(v, heldAt, after, heldOf)
+}
+
+func timersIn(
+	v *state.View, number int, after *TimerID, decode func(state.Pair) Timer,
+) iter.Seq[Timer] {
+	return func(yield func(Timer) bool) {
+		var page []state.Pair
+		lo := ""
+		if after != nil {
+			lo = string(after.appendKey(nil)) + "\x00"
 		}
-		for _, p := range v.Page(nil, timersAt, "", "", limit) {
-			if _, call := splitTimer(p.Val); !yield(timerOf(p.Key), string(call)) {
+		for ; v != nil; lo = page[len(page)-1].Key + "\x00" {
+			if page = v.Page(page[:0], number, lo, "", pageSize); len(page) == 0 {
 				return
+			}
+			for _, p := range page {
+				if !yield(decode(p)) {
+					return
+				}
 			}
 		}
 	}
 }
 
-// CountTimers returns the number of timers in a view, which may be nil.
-func CountTimers(v *state.View) int {
+// CountTimers returns the number of pending and of held timers in a view, which may be nil.
+func CountTimers(v *state.View) (pending, held int) {
 	if v == nil {
-		return 0
+		return 0, 0
 	}
-	return v.Len(timersAt)
+	if HoldsIn(v) {
+		held = v.Len(heldAt)
+	}
+	return v.Len(timersAt), held
 }

@@ -151,6 +151,10 @@ func (d *definition) field(k, v lua.Value) {
 	if d.s.Rules.Additions && d.addedField(name, v) {
 		return
 	}
+	if d.s.Rules.Additions8 && name == "schedules" {
+		d.schedules(v)
+		return
+	}
 	switch name {
 	case "name":
 		if !v.IsString() || !script.IsName(v.Text()) {
@@ -183,6 +187,9 @@ func (d *definition) field(k, v lua.Value) {
 		added := ""
 		if d.s.Rules.Additions {
 			added = "internal, convert, "
+		}
+		if d.s.Rules.Additions8 {
+			added += "schedules, "
 		}
 		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, "+
 			"%slimits, allow, invariant, migrate and rollback", shownValue(k), added)

@@ -36,6 +36,7 @@ type Script struct {
 	Services          []string             // outside services
 	Draws             bool                 // it uses state.random
 	Libraries         []core.LibraryStatus // all that it has loaded, without their hashes
+	Schedules         []effects.Schedule   // by name
 	Scopes            int                  // see batch.Item; zero: the script has declared none
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection

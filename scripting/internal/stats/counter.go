@@ -56,13 +56,14 @@ type tally struct {
 	began   time.Duration // of the current call, if it is timed
 }
 
-// event is something that only some calls lead to. One of its fields after of is set.
+// event is something that only some calls lead to. It is a refusal, a line or a timing.
 type event struct {
 	of     *tally
 	code   string // of a refusal
 	line   *Line
 	weight int // the calls that took stands for
 	took   time.Duration
+	isNote bool // line is no crash, although it has a code
 }
 
 // Script is what a Counter needs to know of a script.
@@ -145,6 +146,15 @@ func (c *Counter) Crashed(steps int64, f *core.Failure) {
 	t := c.end(steps)
 	t.streak++
 	c.add(event{of: t, line: line})
+}
+
+// Note records the failure of a timer that Refused has counted, as an error among the lines.
+func (c *Counter) Note(name string, f *core.Failure) {
+	c.current = c.find(Timer, name)
+	line := c.newLine()
+	line.Function, line.Code, line.Text = strings.Clone(name), f.Code, f.Message
+	c.add(event{of: c.current, line: line, isNote: true})
+	c.current = nil
 }
 
 // Found counts a query that was answered without the interpreter.

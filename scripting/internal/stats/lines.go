@@ -16,7 +16,8 @@ const (
 	lineBytes = 192
 )
 
-// Line is a line that a script has printed, or the error of a crash. Its JSON form is stable.
+// Line is a line that a script has printed, the error of a crash, or the failure of a timer. Its
+// JSON form is stable.
 type Line struct {
 	Time      time.Time   `json:"time"`
 	Index     core.Index  `json:"index,omitempty"`  // of the entry; zero: a query
@@ -24,7 +25,7 @@ type Line struct {
 	Node      core.NodeID `json:"node,omitempty"`   // where the query ran
 	Function  string      `json:"function"`
 	Kind      Kind        `json:"kind"`
-	Code      string      `json:"code,omitempty"`  // error or limit; empty: a printed line
+	Code      string      `json:"code,omitempty"`  // of a failure; empty: a printed line
 	Place     string      `json:"place,omitempty"` // file:line
 	Text      string      `json:"text"`
 	Traceback []string    `json:"traceback,omitempty"` // the innermost call first

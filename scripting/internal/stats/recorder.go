@@ -127,13 +127,13 @@ func (r *Recorder) record(c *Counter) {
 	for i := range c.events {
 		e := &c.events[i]
 		w := r.rowOf(e.of.key)
-		if counts {
+		if counts && !e.isNote {
 			w.countEvent(e, at)
 		}
 		if e.line != nil {
 			r.lines.add(e.line)
 		}
-		if e.line == nil || e.line.Code == "" {
+		if e.line == nil || e.line.Code == "" || e.isNote {
 			continue
 		}
 		if w.lastError = e.line; isCurrent {

@@ -109,7 +109,12 @@ const (
 	Files = "@files"
 
 	// Timers is @timers(limit). It answers {count, timers}: the number of timers, and the first of
-	// them as {id, due, call}, with the command and its arguments as a list.
+	// them as {id, due, call}, with the command and its arguments as a list; that of a schedule also
+	// has schedule. If timers are held, it also has held_count and held, whose elements also have
+	// code, message, failures, and retry unless all retries have failed. With two more arguments,
+	// "pending" or "held" and an id or "", it lists only timers of that kind, after that id.
+	//
+	// The command @timers(verb, id) has the verbs "retry" and "drop".
 	Timers = "@timers"
 )
 
@@ -137,6 +142,10 @@ const (
 	Prepare  = "@prepare"  // command: file, text, hash of the running script; no text: a rollback
 	Script   = "@script"   // query without arguments
 	Rehearse = "@rehearse" // query: file, text, language
+
+	// Losses is the query @losses(file, text, language); no text stands for a rollback. It answers
+	// {warnings}: a sentence for each thing that this change of the script would lose or hold up.
+	Losses = "@losses"
 )
 
 // Seed is the command @seed(seed), from version 8 of the language on; see scripting.EncodeSeed.

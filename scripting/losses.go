@@ -1,0 +1,132 @@
+package scripting
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// losses answers the query @losses. It is a query, so it serves every version of the language
+// without changing the result of a push.
+func (v *view) losses(a *arguments) core.Result {
+	src, language := a.source()
+	switch failure := a.end(); {
+	case failure != nil:
+		return core.Result{Failure: failure}
+	case !knowsLanguage(language):
+		return script.Failed(Refused, errLanguage(language).Error())
+	}
+	_, next, failure := v.installed.loadTarget(src, language, localLinks(v.installed.open))
+	if failure != nil {
+		return core.Result{Failure: failure}
+	}
+	if err := v.acquire(); err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	warnings := []any{}
+	for _, w := range slices.Concat(v.strandedTimers(next), endedSchedules(v.s, next),
+		v.strandedCalls(next), v.lostExpiries(next)) {
+		warnings = append(warnings, w)
+	}
+	return reply(map[string]any{"warnings": warnings})
+}
+
+// unfit returns why a script cannot run the call of a timer, or an empty string.
+func unfit(s *script.Script, call []byte) string {
+	c, _ := script.OpenCall(call) // it was checked when the timer was set
+	switch f, ok := s.Callable(script.Text(c.Name)); {
+	case !ok:
+		return fmt.Sprintf("has no command '%s'", c.Name)
+	case c.Arguments > f.Parameters && !f.Variadic:
+		return fmt.Sprintf("takes only %s in '%s'", counted(f.Parameters, "argument"), c.Name)
+	}
+	return ""
+}
+
+// strandedTimers describes the timers that the next script cannot run.
+func (v *view) strandedTimers(next *script.Script) (warnings []string) {
+	counts := map[string]int{}
+	for _, all := range []iter.Seq[effects.Timer]{
+		effects.Timers(v.effects, nil), effects.HeldTimers(v.effects, nil),
+	} {
+		for t := range all {
+			if why := unfit(next, t.Call); why != "" && !effects.IsScheduled(v.effects, &t) {
+				counts[why]++
+			}
+		}
+	}
+	fate := "lost when due, unless a later version can run them by then"
+	if next.Rules.HeldTimers || effects.HoldsIn(v.effects) {
+		fate = "held when due, until a later version can run them; see raft-client timers list"
+	}
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot run %s; such timers are %s",
+			next.Version, why, counted(counts[why], "timer"), fate))
+	}
+	return warnings
+}
+
+// endedSchedules describes the schedules that the next script lacks.
+func endedSchedules(running, next *script.Script) (warnings []string) {
+	for _, c := range running.Schedules {
+		isSame := func(x effects.Schedule) bool { return x.Command == c.Command }
+		if !slices.ContainsFunc(next.Schedules, isSame) {
+			warnings = append(warnings, fmt.Sprintf("version %d has no schedule '%s', so its timer is "+
+				"cancelled", next.Version, c.Command))
+		}
+	}
+	return warnings
+}
+
+// strandedCalls describes the outside calls whose answers the next script cannot take.
+func (v *view) strandedCalls(next *script.Script) (warnings []string) {
+	at := slices.Index(v.v.Names(), script.OutboxName)
+	if at < 0 {
+		return nil
+	}
+	counts := map[string]int{}
+	pending, held := script.CallsKey(script.PendingCalls, ""), script.CallsKey(script.HeldCalls, "")
+	walk(v.v, at, func(p state.Pair) {
+		if kind := p.Key[:min(len(p.Key), len(held))]; kind != pending && kind != held {
+			return
+		}
+		c := script.DecodeOutsideCall(p)
+		if _, ok := next.Internal[c.Command]; !ok && c.Command != "" {
+			counts[fmt.Sprintf("has no internal function '%s'", c.Command)]++
+		} else if why := unfit(next, callbackOf(&c)); why != "" && ok {
+			counts[why]++
+		}
+	})
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot take the answers to %s; "+
+			"such calls are held; see raft-client calls list", next.Version, why,
+			counted(counts[why], "outside call")))
+	}
+	return warnings
+}
+
+// lostExpiries describes the maps whose times of expiry the next script discards.
+func (v *view) lostExpiries(next *script.Script) (warnings []string) {
+	for _, c := range next.Collections {
+		at := slices.Index(v.v.Names(), c.Name+script.ExpiryTimes)
+		if !c.Expires && at >= 0 && v.v.Len(at) > 0 {
+			warnings = append(warnings, fmt.Sprintf("version %d declares '%s' without expires, so %s "+
+				"will never expire", next.Version, c.Name, counted(v.v.Len(at), "row")))
+		}
+	}
+	return warnings
+}
+
+// counted returns a number with a noun in the right form.
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,227 @@
+package scripting
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// A timer that fails against the intent of its script is held: it keeps its id and its room, and
+// runs again after pauses and after each change of the script. A machine holds timers from the
+// first script with lua.Rules.HeldTimers on, whatever scripts follow.
+const (
+	failuresTopic = "@timer"     // of the events about timers whose command has failed
+	timersCommand = names.Timers // "retry" or "drop", id
+)
+
+// The codes of failures of the commands of EncodeRetryTimer and EncodeDropTimer.
+const (
+	NoTimer     = "no_timer"     // there is no such timer, or not in the right state
+	TimerFailed = "timer_failed" // the timer has run, and has failed again
+)
+
+// heldCodes are the codes of the failures that hold a timer.
+var heldCodes = []string{Error, Limit, UnknownCommand, BadArguments, Duplicate, OutboxFull, Full}
+
+// TimerFate says what has become of a timer whose command has failed.
+type TimerFate string
+
+// The fates of timers.
+const (
+	TimerEnded TimerFate = "ended" // the script has refused it with fail
+	TimerHeld  TimerFate = "held"  // it runs again
+	TimerLost  TimerFate = "lost"  // version 8 of the language would have held it
+)
+
+// FailedTimer describes a failure of the command of a timer.
+type FailedTimer struct {
+	Entry   core.Position
+	ID      string
+	Command string
+	Failure core.Failure
+	Fate    TimerFate
+	Retry   int64 // when a held timer runs again, in milliseconds; zero: after the next push
+
+	HasSetTimer bool // the failure has undone a call of timer.at
+}
+
+// Consequence says in a few words what has become of the timer.
+func (t FailedTimer) Consequence() string {
+	switch {
+	case t.Fate == TimerEnded:
+		return "it has ended"
+	case t.Fate == TimerHeld:
+		return "it is held"
+	case t.HasSetTimer:
+		return "it is lost with the timers that it set; version 8 of the language would hold it"
+	}
+	return "it is lost; version 8 of the language would hold it"
+}
+
+// OnFailedTimer has f called for each failure of the command of a timer, on the goroutine that
+// applies. f must not block. OnFailedTimer is called before the machine is used.
+func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.failures.report = f }
+
+// TimerStatus describes the held and the lost timers as of the last batch. It may be called from
+// any goroutine.
+func (m *Machine) TimerStatus() core.TimerStatus {
+	if s := m.failures.status.Load(); s != nil {
+		return *s
+	}
+	return core.TimerStatus{}
+}
+
+// EncodeRetryTimer makes the command that runs a held timer at once.
+func EncodeRetryTimer(id string) []byte { return encodeTimers("retry", id) }
+
+// EncodeDropTimer makes the command that deletes a held or pending timer without running it.
+func EncodeDropTimer(id string) []byte { return encodeTimers("drop", id) }
+
+func encodeTimers(verb, id string) []byte {
+	dst := value.AppendString(value.AppendArray(nil, 3), timersCommand)
+	return value.AppendString(value.AppendString(dst, verb), id)
+}
+
+// timerFailures tells those outside the script about timers that fail. It is not replicated.
+type timerFailures struct {
+	report  func(FailedTimer) // may be nil
+	status  atomic.Pointer[core.TimerStatus]
+	changes uint64 // the result of HeldChanges when status was made
+}
+
+// publish updates the status if the held timers have changed.
+func (f *timerFailures) publish(fx *effects.Store) {
+	if f.changes == fx.HeldChanges() {
+		return
+	}
+	f.changes = fx.HeldChanges()
+	var status *core.TimerStatus
+	for t := range effects.HeldTimers(fx.Live(), nil) {
+		status = &core.TimerStatus{Held: fx.HeldCount(), Command: t.Command(), Code: t.Failure.Code}
+		break
+	}
+	if fx.Holds() { // otherwise it counts the lost timers
+		f.status.Store(status)
+	}
+}
+
+// addLost counts a lost timer.
+func (f *timerFailures) addLost(t *FailedTimer) {
+	status := core.TimerStatus{Lost: 1, Command: t.Command, Code: t.Failure.Code}
+	if was := f.status.Load(); was != nil {
+		status.Lost += was.Lost
+	}
+	f.status.Store(&status)
+}
+
+// forgetLost forgets the timers that an earlier script has lost.
+func (f *timerFailures) forgetLost() {
+	if was := f.status.Load(); was != nil && was.Lost > 0 {
+		f.status.Store(nil)
+	}
+}
+
+// adoptTimers hands the timers to a script that has taken over at a time, and commits. For next,
+// see effects.Store.SetSchedules.
+func (m *Machine) adoptTimers(now int64, next effects.NextTime) error {
+	if m.writer.Rules.HeldTimers {
+		m.effects.BeginHolding()
+	}
+	m.effects.RetryAll(now)
+	return m.effects.SetSchedules(m.writer.Schedules, now, next)
+}
+
+// endFailed holds or ends a timer whose command has failed, and reports that.
+func (m *Machine) endFailed(
+	e *core.Entry, t *effects.Timer, f *core.Failure, hasSetTimer bool,
+) *FailedTimer {
+	failed := &FailedTimer{
+		Entry: e.Position, ID: t.ID.String(), Command: t.Command(), Failure: *f, Fate: TimerEnded,
+		HasSetTimer: hasSetTimer,
+	}
+	switch {
+	case !hasSetTimer && !slices.Contains(heldCodes, f.Code):
+	case m.effects.Holds():
+		m.effects.HoldTimer(t, f, e.Time/1e6)
+		if failed.Fate = TimerHeld; t.RetryAt != effects.Never {
+			failed.Retry = t.RetryAt
+		}
+	default:
+		failed.Fate = TimerLost
+		m.failures.addLost(failed)
+	}
+	if m.effects.Emit(failureEvent(failed)) == nil {
+		m.effects.Commit()
+	}
+	if c := m.writer.Counter; c != nil && f.Code != Error && f.Code != Limit { // these have a line
+		c.Note(failed.Command, &core.Failure{Code: f.Code,
+			Message: f.Message + " (the timer " + failed.ID + "; " + failed.Consequence() + ")"})
+	}
+	if m.failures.report != nil {
+		m.failures.report(*failed)
+	}
+	return failed
+}
+
+// failureEvent returns the topic and the value of the event for a failed timer.
+func failureEvent(t *FailedTimer) []byte {
+	about := map[string]any{
+		"code": t.Failure.Code, "command": t.Command, "message": t.Failure.Message, "timer": t.ID,
+	}
+	if t.Fate == TimerHeld {
+		about["held"] = true
+	}
+	if t.Retry != 0 {
+		about["retry"] = t.Retry
+	}
+	return reply([]any{failuresTopic, about}).Value
+}
+
+// operateTimers executes timersCommand.
+func (m *Machine) operateTimers(e *core.Entry, a *arguments) core.Result {
+	verb, text := a.text(state.MaxName), a.text(maxTimerID)
+	id, isID := effects.ParseTimer(text)
+	switch failure := a.end(); {
+	case failure != nil:
+		return core.Result{Failure: failure}
+	case verb != "retry" && verb != "drop":
+		return script.Failed(BadArguments, fmt.Sprintf("%s cannot %q", timersCommand, verb))
+	case !isID:
+		return script.Failed(NoTimer, fmt.Sprintf("%q is not the id of a timer", text))
+	case verb == "drop":
+		return m.dropTimer(id)
+	}
+	room := m.room()
+	t, ok := m.effects.TakeHeld(id)
+	if !ok {
+		return m.noTimer(id, "is not held; it fires when it is due")
+	}
+	if failed := m.runTimer(e, &t, room, 1); failed != nil {
+		return script.Failed(TimerFailed, fmt.Sprintf("the timer %s has failed again, and %s: %v", id,
+			failed.Consequence(), &failed.Failure))
+	}
+	return core.Result{Value: m.writer.Nothing}
+}
+
+func (m *Machine) dropTimer(id effects.TimerID) core.Result {
+	if had, _ := m.effects.Cancel(id); !had { // one effect is within every limit
+		return m.noTimer(id, "is the next one of a schedule; push a version without that schedule")
+	}
+	m.effects.Commit()
+	return core.Result{Value: m.writer.Nothing}
+}
+
+// noTimer returns the failure for a timer that has ended, or for one that is pending.
+func (m *Machine) noTimer(id effects.TimerID, ifPending string) core.Result {
+	if m.effects.IsPending(id) {
+		return script.Failed(NoTimer, fmt.Sprintf("the timer %s %s", id, ifPending))
+	}
+	return script.Failed(NoTimer, fmt.Sprintf("there is no timer %s; it may have ended", id))
+}
