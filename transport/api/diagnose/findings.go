@@ -54,6 +54,7 @@ var rules = []func(*View) []Finding{
 	logAhead,
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
+	failedTimers,
 	openPeerPorts, optionalTLS,
 	issuerKeys, differentIssuers, missingZones,
 }

@@ -22,6 +22,7 @@ const maxAdvised = 3
 var machineRules = []func(*View) []Finding{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
+	failedTimers,
 	crashingFunctions, failingCalls, cannotGrow,
 }
 

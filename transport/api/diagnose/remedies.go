@@ -80,6 +80,8 @@ const (
 	actFixScript   = "fix_script"   // change the script or its data
 	actFixClients  = "fix_clients"  // change what clients do
 	actDecideCalls = "decide_calls" // retry, answer or drop outside calls
+
+	actDecideTimers = "decide_timers" // retry or drop held timers
 )
 
 // The names of conditions.
@@ -281,7 +283,7 @@ func (f *Finding) onMachine(name string) {
 		switch line := strings.Join(c[1:], " "); {
 		case line == "cluster status":
 			c = []string{c[0], "status"}
-		case c[1] != "status" && c[1] != "script" && c[1] != "calls" &&
+		case c[1] != "status" && c[1] != "script" && c[1] != "calls" && c[1] != "timers" &&
 			!strings.HasPrefix(line, "cluster resync "):
 			return c
 		}

@@ -24,7 +24,7 @@ var notAdvised = map[string]string{
 		"runs_twice",
 	"a script takes no virtual time": "long_command",
 	"the remedy is a decision about the data of the script": "conversion_stopped machine_full " +
-		"calls_held",
+		"calls_held timers_held timers_lost",
 	"the seeds have no gateway, and no scheduled backups":   "gateway backup_fails backup_missing",
 	"the tests may read every file that exists":             "unreadable",
 	"the cure is to wait ten times the error of the clocks": "log_ahead",

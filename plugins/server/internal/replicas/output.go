@@ -23,7 +23,8 @@ const (
 // outputLine is a line that waits for the log.
 type outputLine struct {
 	scripting.Output
-	from *Replica
+	from  *Replica
+	timer *scripting.FailedTimer // if it is not nil, Output has only the entry
 }
 
 // scriptOutput logs what the script prints, and tracebacks. It implements scripting.Printer.
@@ -36,7 +37,7 @@ type scriptOutput struct {
 	lines   chan<- outputLine
 
 	mu      sync.Mutex
-	seconds [2]outputSecond // of commands, and of queries
+	seconds [3]outputSecond // of commands, of queries, and of failed timers
 }
 
 // outputSecond counts the output that was offered since a time.
@@ -49,12 +50,31 @@ type outputSecond struct {
 func (o *scriptOutput) Accepts(isQuery bool) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	s := o.second(isQuery)
+	return o.second(isQuery).add() <= maxOutput+1
+}
+
+// add counts a line, and returns its number within the second.
+func (s *outputSecond) add() int {
 	if now := time.Now(); now.Sub(s.began) >= time.Second {
 		*s = outputSecond{began: now}
 	}
 	s.n++
-	return s.n <= maxOutput+1
+	return s.n
+}
+
+// failedTimer logs the failure of a timer. These have a limit of their own, so that printed lines
+// do not hide them.
+func (o *scriptOutput) failedTimer(t scripting.FailedTimer) {
+	o.mu.Lock()
+	n := o.seconds[2].add()
+	o.mu.Unlock()
+	if n > maxOutput+1 {
+		return
+	}
+	if n > maxOutput {
+		t = scripting.FailedTimer{Entry: t.Entry}
+	}
+	o.send(outputLine{scripting.Output{Entry: t.Entry}, o.replica, &t})
 }
 
 func (o *scriptOutput) second(isQuery bool) *outputSecond {
@@ -72,8 +92,12 @@ func (o *scriptOutput) Print(line scripting.Output) {
 	if isBeyond {
 		line = scripting.Output{Entry: line.Entry}
 	}
+	o.send(outputLine{Output: line, from: o.replica})
+}
+
+func (o *scriptOutput) send(line outputLine) {
 	select {
-	case o.lines <- outputLine{line, o.replica}:
+	case o.lines <- line:
 	default: // the log is slower than the limit
 	}
 }
@@ -91,12 +115,12 @@ func logOutputs(
 				return
 			case line := <-lines:
 				g := statusOf(line.from.id)
-				logOutput(line.from.log, line.Output, g)
+				logOutput(line.from.log, line, g)
 				for range len(lines) {
 					if line = <-lines; line.from.id != g.Group {
 						g = statusOf(line.from.id)
 					}
-					logOutput(line.from.log, line.Output, g)
+					logOutput(line.from.log, line, g)
 				}
 			}
 		}
@@ -104,14 +128,23 @@ func logOutputs(
 }
 
 // logOutput logs the output of a query, or of a command that this node has proposed.
-func logOutput(log *slog.Logger, line scripting.Output, g core.GroupStatus) {
+func logOutput(log *slog.Logger, line outputLine, g core.GroupStatus) {
 	if line.Entry.Index != 0 {
 		if g.Role != "leader" || g.Term != line.Entry.Term {
 			return
 		}
 		log = log.With("index", uint64(line.Entry.Index))
 	}
-	switch {
+	switch t := line.timer; {
+	case t != nil && t.ID == "":
+		log.Warn("more timers have failed than are logged in this second", "limit", maxOutput)
+	case t != nil:
+		level := slog.LevelWarn
+		if t.Fate == scripting.TimerEnded {
+			level = slog.LevelInfo
+		}
+		log.Log(context.Background(), level, "a timer has failed, and "+t.Consequence(), "timer", t.ID,
+			"function", t.Command, "code", t.Failure.Code, "error", t.Failure.Message)
 	case line.Function == "":
 		log.Warn("the script prints too much; output is dropped for the rest of this second",
 			"limit", maxOutput)

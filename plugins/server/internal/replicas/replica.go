@@ -108,6 +108,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
 	if m, ok := r.made.(*scripting.Machine); ok {
 		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
+		s.Timers = m.TimerStatus()
 	}
 	if r.id != core.DefaultGroup {
 		s.History = new(r.history())

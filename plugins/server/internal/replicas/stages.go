@@ -78,6 +78,7 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		r.lostKeys.watch(lua, r.log)
 		r.output.replica, r.output.lines = r, s.output
 		lua.UsePrinter(&r.output)
+		lua.OnFailedTimer(r.output.failedTimer)
 		if s.config.Printer != nil {
 			lua.UsePrinter(s.config.Printer)
 		}

@@ -24,7 +24,8 @@ async function showTimers() {
   try {
     const { value } = await askOwn("/v1/timers");
     const more = value.count > value.timers.length && `; the next ${value.timers.length} are shown`;
-    update(byId("timer-state"), count(value.count, "timer", "timers"), more);
+    update(byId("timer-state"), count(value.count, "timer", "timers"), more,
+      value.held_count > 0 && `; ${value.held_count} held (see raft-client timers list)`);
     update(byId("timer-rows"), value.timers.map(timerRow));
   } catch (error) {
     update(byId("timer-state"), failure(error));

@@ -1,0 +1,34 @@
+package diagnose
+
+import "github.com/tidelock-raft/tidelock/core"
+
+// failedTimers detects timers that are held or were lost. Every replica runs all timers, so the
+// leader's report stands for all. It has no message, which not all readers of a status may see.
+func failedTimers(v *View) []Finding {
+	if v.Leader == nil || v.Leader.Node.Status == nil {
+		return nil
+	}
+	leader, s := []*Replica{v.Leader}, v.Leader.Node.Status.Timers
+	switch {
+	case s.Held > 0:
+		f := finding(Warning, "timers_held", leader, "the script has %s", count(s.Held, "held timer"))
+		f.saw("the timer of %s has failed with %s", s.Command, s.Code)
+		f.advise(look("raft-client timers list --held").saying("see the failures"),
+			do(actFixScript, "correct the data, or push a version that can run them; a push retries all"),
+			do(actDecideTimers, "use timers retry or drop for those that remain"))
+		return []Finding{f}
+	case s.Lost > 0:
+		f := finding(Warning, "timers_lost", leader, "the script has lost %s, as version 7 of the "+
+			"language and earlier ones do when a timer fails", count(int(s.Lost), "timer"))
+		f.saw("the last was that of %s, which has failed with %s", s.Command, s.Code)
+		steps := []Step{look("raft-client script logs --errors").saying("see the failures")}
+		if v.Leader.Group.FeatureLevel < core.LevelLanguage8 {
+			steps = append(steps,
+				run("raft-client cluster upgrade").saying("once all nodes run this version"))
+		}
+		f.advise(append(steps, run("raft-client script upgrade").saying("hold such timers from now on"),
+			do(actFixScript, "set the lost timers again by commands of the script"))...)
+		return []Finding{f}
+	}
+	return nil
+}
