@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/txn"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/put"
@@ -44,7 +45,7 @@ func New(name string, s program.Streams) *cli.Command {
 		Subcommands: append([]*cli.Command{
 			put.New(env), get.New(env), del.New(env), call.New(env), call.NewQuery(env), describe.New(env),
 			batch.New(env), watch.New(env), log.New(env), status.New(env), script.New(env), cluster.New(env),
-			outside.New(env), keys.New(env), txn.New(env), lock.New(env),
+			outside.New(env), timers.New(env), keys.New(env), txn.New(env), lock.New(env),
 			export.New(env), importer.New(env), contexts.New(env), machine.New(env),
 		}, users.New(env)...),
 	}

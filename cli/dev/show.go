@@ -94,21 +94,25 @@ func (s *shell) showState(ctx context.Context, args []string) error {
 	return s.show(rows, note, fields...)
 }
 
-// showTimers lists the timers that fire next.
+// showTimers lists the held timers, and those that fire next.
 func (s *shell) showTimers(ctx context.Context, _ []string) error {
 	page, err := s.inspect(ctx, reserved.Timers, maxShown)
 	if err != nil {
 		return err
 	}
-	timers, note := listOf(fieldOf(page, "timers")), ""
-	if count, _ := fieldOf(page, "count").(int64); count > int64(len(timers)) {
-		note = fmt.Sprintf("these are the first %d of %d timers", len(timers), count)
+	held, _ := fieldOf(page, "held_count").(int64)
+	timers, note := append(listOf(fieldOf(page, "held")), listOf(fieldOf(page, "timers"))...), ""
+	if count, _ := fieldOf(page, "count").(int64); count+held > int64(len(timers)) {
+		note = fmt.Sprintf("these are the first %d of %d timers", len(timers), count+held)
 	}
 	for _, t := range timers {
 		due, _ := fieldOf(t, "due").(int64)
 		if fields, ok := t.(map[string]any); ok && !s.JSON {
 			fields["due"] = time.UnixMilli(due).UTC().Format(time.RFC3339)
 			fields["in"] = time.UnixMilli(due).Sub(s.now()).Round(time.Second).String()
+			if code, isHeld := fields["code"]; isHeld {
+				fields["in"] = fmt.Sprint("held: ", code)
+			}
 		}
 	}
 	return s.show(timers, note, "due", "in", "id", "call")

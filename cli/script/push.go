@@ -129,10 +129,13 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 // plan returns the report of a push that changes nothing.
 func (c *change) plan(ctx context.Context) (answer, error) {
 	try := func() (answer, error) { return c.tryPush(ctx, c.src, c.language) }
-	if c.language < stepsLanguage {
-		return try()
+	if c.language >= stepsLanguage {
+		return c.run(ctx, true, try)
 	}
-	return c.run(ctx, true, try)
+	if err := c.warnOfLosses(ctx); err != nil {
+		return nil, err
+	}
+	return try()
 }
 
 // push installs the new version.
@@ -145,6 +148,9 @@ func (c *change) push(ctx context.Context) (_ answer, err error) {
 		return c.run(ctx, false, push)
 	}
 	if c.from, err = c.replaced(ctx, c.src, c.language); err != nil {
+		return nil, err
+	}
+	if err := c.warnOfLosses(ctx); err != nil {
 		return nil, err
 	}
 	return push()

@@ -55,7 +55,9 @@ func rollback(ctx context.Context, o connect.Options, skips bool) error {
 			err = &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
 				"version 7 of the language; push a version with the old source instead"}
 		default:
-			installed, err = last()
+			if err = c.warnOfLosses(ctx); err == nil {
+				installed, err = last()
+			}
 		}
 		if err != nil {
 			return err

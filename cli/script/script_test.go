@@ -46,6 +46,8 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 				"steps": 12, "memory": 345, "before": map[string]any{"kv": 3, "old": 1},
 				"after": map[string]any{"kv": 3, "n": 1}, "hidden": map[string]any{"old": 1},
 			}, nil
+		case "@losses":
+			return map[string]any{"warnings": []any{}}, nil
 		case "@trial":
 			return map[string]any{"replaces": hash1, "language": 8}, nil
 		case "@push", "@rollback", "@upgrade":
@@ -172,11 +174,13 @@ func TestUpgradeWaitsForAllNodes(t *testing.T) {
 	}
 }
 
-// names returns the names of the calls that the cluster has received.
+// names returns the names of the calls that the cluster has received, other than @losses.
 func names(c *connecttest.Cluster) string {
 	var names []string
 	for _, call := range c.Calls {
-		names = append(names, nameOf(call))
+		if name := nameOf(call); name != "@losses" {
+			names = append(names, name)
+		}
 	}
 	return strings.Join(names, " ")
 }
@@ -196,6 +200,33 @@ func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
 		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
 		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
 			t.Errorf("got %+v by %s, want %s without a session", got, names(cluster), want)
+		}
+	}
+}
+
+func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
+	file := script(t, string(scripting.Default().Text))
+	for _, earlier := range []bool{false, true} {
+		for _, words := range [][]string{{"push", file}, {"check", file}, {"rollback"}} {
+			for _, isOld := range []bool{false, true} {
+				cluster, want := cluster(nil, earlier), "warning: a timer is lost\n"
+				answer := cluster.Answer
+				cluster.Answer = func(call string) (any, error) {
+					switch {
+					case nameOf(call) != "@losses":
+						return answer(call)
+					case isOld:
+						want = ""
+						return nil, &core.Failure{Code: scripting.UnknownQuery}
+					}
+					return map[string]any{"warnings": []any{"a timer is lost"}}, nil
+				}
+				got := cluster.Run(t, New, "", append([]string{"script"}, words...)...)
+				if got.Code != exit.OK || got.Err != want ||
+					nameOf(cluster.Calls[len(cluster.Calls)-2]) != "@losses" {
+					t.Errorf("%s: got %+v by %s", words[0], got, names(cluster))
+				}
+			}
 		}
 	}
 }

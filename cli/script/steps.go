@@ -69,6 +69,9 @@ func (c *change) run(
 	default:
 		err = c.build(ctx)
 	}
+	if c.meter.Clear(); err == nil {
+		err = c.warnOfLosses(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

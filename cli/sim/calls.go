@@ -23,12 +23,14 @@ type watcher struct {
 	w      *sim.World
 	calls  tallies
 	madeUp map[*sim.Operation]bool
-	held   core.Index // the index of the last answer counted as held
+	held   core.Index        // the index of the last answer counted as held
+	timers map[timerRun]bool // the failures that are counted
 }
 
 // watch starts a watcher in a world whose hosts run.
 func watch(w *sim.World, calls tallies) *watcher {
 	c := &watcher{w: w, calls: calls, madeUp: map[*sim.Operation]bool{}}
+	c.timers = map[timerRun]bool{}
 	w.Watch(c)
 	for _, h := range w.Hosts {
 		if h.Up() {
@@ -47,6 +49,7 @@ func (c *watcher) Started(h *sim.Host) {
 			}
 		}
 	})
+	h.Machine.OnFailedTimer(c.timerFailed)
 	h.Machine.OnLostKeys(func(l scripting.LostKeys) {
 		c.w.Fail(ruleCrash, "%s: a table has lost keys in this version of the language: %s", l.Place,
 			strings.Join(l.Fields, " "))
@@ -175,7 +178,7 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 	commands, first := tallies{}, "the workload has no command"
 	for _, f := range slices.Backward(all.functions()) {
 		t := all[f]
-		if !f.isQuery {
+		if !f.isQuery && f.name != failedTimers {
 			commands[f], first = t, "such as "+t.failure
 		}
 		if t.crashes == t.calls && (t.calls >= enoughCalls || m.alwaysCrashes(f)) {

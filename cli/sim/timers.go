@@ -16,6 +16,25 @@ const (
 	maxLateMs      = 10 * 365 * 24 * 3600 * 1000 // ten years
 )
 
+// failedTimers is the name of the timers among the tallies.
+const failedTimers = "@timer"
+
+// timerRun identifies a run of a timer, which every host applies.
+type timerRun struct {
+	index core.Index
+	id    string
+}
+
+// timerFailed counts a timer that has failed without a crash.
+func (c *watcher) timerFailed(failed scripting.FailedTimer) {
+	run, outcome := timerRun{failed.Entry.Index, failed.ID}, luatest.TimerOutcome(failed)
+	if outcome != "" && !c.timers[run] {
+		t := c.calls.of(function{name: failedTimers})
+		c.timers[run], t.calls = true, t.calls+1
+		t.results[outcome]++
+	}
+}
+
 // Checkpoint implements sim.Observer. A world lasts for seconds, so most timers never fire in it.
 func (c *watcher) Checkpoint() {
 	h := c.w.Leader()
@@ -25,19 +44,20 @@ func (c *watcher) Checkpoint() {
 	if _, ok := h.Machine.NextTimer(); !ok {
 		return
 	}
-	if err := fireRemaining(h.Machine); err != nil {
+	if err := fireRemaining(h.Machine, c.timerFailed); err != nil {
 		c.w.Fail(ruleCrash, "%v", err)
 	}
 }
 
 // fireRemaining fires the timers of a machine on a copy of it, each at its time, and returns the
-// first crash.
-func fireRemaining(original *scripting.Machine) (crash error) {
+// first crash. It calls failed with each timer that fails.
+func fireRemaining(original *scripting.Machine, failed func(scripting.FailedTimer)) (crash error) {
 	m, err := copyOf(original)
 	if err != nil {
 		return fmt.Errorf("copy the machine: %w", err)
 	}
 	defer m.Close()
+	m.OnFailedTimer(failed)
 	m.OnEvents(func(events []scripting.Event) {
 		for _, e := range events {
 			crash = cmp.Or(crash, luatest.TimerCrash(e))

@@ -208,7 +208,8 @@ type row struct {
 	Outcome string        `json:"outcome"` // ok, failed or refused
 	Message string        `json:"message,omitempty"`
 	Printed []string      `json:"printed,omitempty"`
-	Tally   luatest.Tally `json:"tally,omitempty"` // for random commands: the count of each result
+	Timers  []string      `json:"timers,omitempty"` // failures of timers that the test has not read
+	Tally   luatest.Tally `json:"tally,omitempty"`  // for random commands: the count of each result
 
 	Coverage *coverage `json:"coverage,omitempty"` // for all tests of the file; set in its last row
 }
@@ -257,6 +258,7 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 		tests++
 		r.named++
 		x := row{File: f.Path, Test: t.Name, Line: t.Line}
+		noteTimers(f, &x)
 		err := f.Run(t, func(line string) { x.Printed = append(x.Printed, line) })
 		if err := r.add(x.withResult(err)); err != nil {
 			return err
@@ -298,10 +300,10 @@ func (x row) withResult(err error) row {
 	return x
 }
 
-// add adds a row. It prints failures and random tests, and with verbose all rows.
+// add adds a row. It prints failures, random tests and those with failed timers; with verbose, all.
 func (r *reporter) add(x row) error {
 	r.rows = append(r.rows, x)
-	if r.quiet || x.Outcome == passed && !r.verbose && x.Tally == nil {
+	if r.quiet || x.Outcome == passed && !r.verbose && x.Tally == nil && x.Timers == nil {
 		return nil
 	}
 	word, name := "ok   ", x.File
@@ -315,7 +317,7 @@ func (r *reporter) add(x row) error {
 		name += ": " + x.Tally.String()
 	}
 	lines := []string{word + " " + quote.Terminal(name)}
-	for _, text := range append(slices.Clone(x.Printed), x.Message) {
+	for _, text := range slices.Concat(x.Printed, x.Timers, []string{x.Message}) {
 		if text != "" {
 			lines = append(lines, "      "+strings.ReplaceAll(text, "\n", "\n      "))
 		}

@@ -17,6 +17,7 @@ const (
 	moveRights    = "cluster:change and cluster:status"
 	pushRights    = "cluster:script and cluster:status"
 	callRights    = "cluster:script"
+	timerRights   = "cluster:script, and cluster:state for --command"
 )
 
 // rightsOf lists the commands whose refusal can name an action that the user did not ask for,
@@ -34,6 +35,8 @@ var rightsOf = map[string]string{
 
 	"calls list": callRights, "calls retry": callRights, "calls answer": callRights,
 	"calls drop": callRights, "calls resume": callRights,
+
+	"timers list": "cluster:state", "timers retry": timerRights, "timers drop": timerRights,
 }
 
 // commandOf returns the last two words of the command that is running.

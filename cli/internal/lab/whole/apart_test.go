@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/put"
 	"github.com/tidelock-raft/tidelock/cli/script"
@@ -61,7 +62,7 @@ func (o operator) says(ids, line, want string) {
 	}
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
 		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
-		status.New(env), outside.New(env), machine.New(env))}
+		status.New(env), outside.New(env), timers.New(env), machine.New(env))}
 	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+
 		strings.ReplaceAll(line, "DIR", o.Dir)+" --endpoints "+strings.Join(endpoints, ",")))
 	if !strings.Contains(out.String(), want) {

@@ -64,6 +64,9 @@ var notOperated = map[string][]string{
 	"it needs a held call; TestSeeds has none, as its service answers in the end": {
 		"calls retry", "calls answer", "calls drop",
 	},
+	"it needs a held timer; the worlds of plugins/sim draw its entry": {
+		"timers retry", "timers drop",
+	},
 	"it is a revocation like user remove and role revoke, which are drawn": {"token revoke"},
 	"it works on the directories of stopped nodes, so no load or fault can meet it": {
 		"recover", "migrate-store", "access recover",
@@ -73,7 +76,7 @@ var notOperated = map[string][]string{
 		"script check", "script suspects", "cluster status", "cluster health", "cluster why",
 		"cluster members", "cluster snapshot inspect", "calls list", "machine list",
 		"machine describe", "user list", "token list", "access status", "diag", "ready", "wal",
-		"script stats", "script logs",
+		"script stats", "script logs", "timers list",
 	},
 	"it uses no cluster, or one of its own": {
 		"context", "node config", "plugins", "up", "down", "new", "dev", "profile", "check", "test",

@@ -1,0 +1,53 @@
+package whole
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// reminders returns a version of a script with the functions in internal.
+func reminders(version int, internal string) string {
+	return fmt.Sprintf(`return { name = "notes", version = %d, internal = { %s }, commands = {
+	later = function(key, ms) return timer.at(ctx.time() + ms, "remind", key) end } }`,
+		version, internal)
+}
+
+func TestHeldTimersAreReportedAndResolved(t *testing.T) {
+	const remind = `remind = function(key) if key == "bad" then fail("duplicate", "secret") end end`
+	withHosting(t, Options{Nodes: 3}, func(t *testing.T, h hosting) {
+		h.CreateMachine("notes", reminders(1, remind), 1)
+		says := func(line, want string) {
+			t.Helper()
+			operator(h).says("123", line+" --on-machine notes", want)
+		}
+		push := func(version int, internal, want string) {
+			t.Helper()
+			text := []byte(reminders(version, internal))
+			if err := os.WriteFile(filepath.Join(h.Dir, "notes.lua"), text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			says("script push DIR/notes.lua", want)
+		}
+		for _, key := range []string{"a", "b", "bad"} {
+			says("call later "+key+" 5000", "index=")
+		}
+		push(2, "", "warning: version 2 has no command 'remind', so it cannot run 3 timers")
+		h.Pass(6 * time.Second)
+		operator(h).says("123", "cluster why", "has 3 held timers")
+		operator(h).says("123", "cluster why", "timers list --held --on-machine notes")
+		says("timers list", "unknown_command: notes has no 'remind'")
+		says("script logs --errors", "it is held")
+		says("timers retry --command remind", "has failed again, and it is held")
+		says("script rollback", "OK version=1")
+		h.Pass(time.Second)
+		says("timers list remind --held --output json", `"arguments":["bad"],"failures":3`)
+		says("timers drop", "either the ids of timers or --command")
+		says("timers drop 1-1-0", "there is no timer 1-1-0")
+		says("timers drop --command remind --held", "OK index=")
+		says("timers drop --command remind", "has no such timers")
+		operator(h).says("123", "cluster why", "nothing is wrong")
+	})
+}

@@ -1,0 +1,136 @@
+package timers
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// pageSize is the number of timers that are asked for at a time.
+const pageSize = 1000
+
+// listed is a timer in JSON.
+type listed struct {
+	ID         string `json:"id"`
+	State      string `json:"state"` // pending or held
+	Due        int64  `json:"due_ms"`
+	Command    string `json:"command"`
+	Arguments  any    `json:"arguments"`
+	IsSchedule bool   `json:"schedule,omitempty"` // it is the next timer of a schedule
+
+	Failures int64  `json:"failures,omitempty"`
+	Code     string `json:"code,omitempty"` // of the last failure
+	Message  string `json:"message,omitempty"`
+	Retry    int64  `json:"retry_ms,omitempty"` // zero: only after a push or rollback
+
+	text string // Arguments in JSON
+}
+
+func listCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "list", Usage: "list held and pending timers", ArgsUsage: "[COMMAND]",
+		Description: "RETRY is when a held timer runs again, or \"push\" once all its retries have\n" +
+			"failed. With --output json, each timer is a line, with its whole arguments.\n\n" +
+			"  raft-client timers list\n" +
+			"  raft-client timers list remind --held --output json",
+		Flags: append(connect.QueryFlags(), &cli.BoolFlag{Name: "held", Usage: "list only held timers"}),
+		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{command: c.Args().First(), onlyHeld: c.Bool("held")}
+			return withSession(o, func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
+		}),
+	}
+}
+
+func (c selection) list(ctx context.Context, o connect.Options, s *connect.Session) error {
+	if o.JSON {
+		return c.each(ctx, s, func(t *listed) error { return connect.PrintJSON(o.Out, t) })
+	}
+	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ID\tSTATE\tDUE\tCOMMAND\tARGUMENTS\tFAILURES\tRETRY\tLAST")
+	if err := c.each(ctx, s, func(t *listed) error { return t.print(table) }); err != nil {
+		return err
+	}
+	return table.Flush()
+}
+
+func (t *listed) print(w io.Writer) error {
+	shown := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+	state, retry, last := t.State, "-", "-"
+	if t.IsSchedule {
+		state = "schedule"
+	}
+	if t.Failures > 0 {
+		retry, last = "push", t.Code+": "+t.Message
+	}
+	if t.Retry != 0 {
+		retry = shown(t.Retry)
+	}
+	_, err := quote.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", t.ID, state, shown(t.Due),
+		t.Command, fmt.Sprintf("%.60s", t.text), t.Failures, retry, last)
+	return err
+}
+
+// each calls f with the selected timers: the held ones, and then the pending ones.
+func (c selection) each(ctx context.Context, s *connect.Session, f func(*listed) error) error {
+	for _, state := range []string{"held", "pending"} {
+		for after := ""; state == "held" || !c.onlyHeld; {
+			page, err := pageOf(ctx, s, state, after)
+			if err != nil {
+				return err
+			}
+			if len(page) == 0 {
+				break
+			}
+			for i := range page {
+				if after = page[i].ID; c.command != "" && page[i].Command != c.command {
+					continue
+				}
+				if err := f(&page[i]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// pageOf returns the next timers in a state, after an id.
+func pageOf(
+	ctx context.Context, s *connect.Session, state, after string,
+) (page []listed, _ error) {
+	query, err := scripting.EncodeCall(reserved.Timers, pageSize, state, after)
+	if err != nil {
+		return nil, err
+	}
+	result, _, err := s.Ask(ctx, core.RequestQuery, query)
+	answer, _ := result.(map[string]any)
+	list, _ := answer[map[string]string{"held": "held", "pending": "timers"}[state]].([]any)
+	for _, element := range list {
+		fields, _ := element.(map[string]any)
+		call, _ := fields["call"].([]any)
+		t := listed{State: state, IsSchedule: fields["schedule"] == true}
+		if t.ID, _ = fields["id"].(string); t.ID == "" || len(call) == 0 {
+			return nil, fmt.Errorf("the reply has %s, want a timer", connect.JSON(element))
+		}
+		t.Command, _ = call[0].(string)
+		t.Arguments, t.text = value.ToJSON(call[1:]), connect.JSON(call[1:])
+		t.Code, _ = fields["code"].(string)
+		t.Message, _ = fields["message"].(string)
+		t.Due, _ = fields["due"].(int64)
+		t.Failures, _ = fields["failures"].(int64)
+		t.Retry, _ = fields["retry"].(int64)
+		page = append(page, t)
+	}
+	return page, err
+}

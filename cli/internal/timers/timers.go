@@ -1,0 +1,158 @@
+// Package timers has the group of commands timers, which list the timers of a script and resolve
+// those that are held: list, retry, drop.
+package timers
+
+import (
+	"context"
+	"errors"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// maxIDs is the number of timers that a command line may name.
+const maxIDs = 10_000
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "timers", Usage: "list the timers of the script, and resolve those that are held",
+		Description: "A timer is pending until it fires. It is held if its command crashes, or fails\n" +
+			"after it has set a timer. A held timer runs again after 10 s, 1 min, 10 min and 1 h,\n" +
+			"and after each push or rollback.\n\n" +
+			"  raft-client timers list --held\n" +
+			"  raft-client timers retry 1767225600000-812-0",
+		Subcommands: []*cli.Command{listCommand(env), retryCommand(env), dropCommand(env)},
+	}
+}
+
+func retryCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "retry", Usage: "run held timers now", ArgsUsage: "ID...",
+		Description: "A timer that fails again stays held, unless its command refuses it with fail.\n\n" +
+			"  raft-client timers retry 1767225600000-812-0\n" +
+			"  raft-client timers retry --command remind",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "command", Usage: "retry all held timers of the command with this `NAME`",
+		}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{ids: c.Args().Slice(), command: c.String("command"), onlyHeld: true}
+			return chosen.operate(c.Context, o, scripting.EncodeRetryTimer)
+		}),
+	}
+}
+
+func dropCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "drop", Usage: "delete timers without running their commands", ArgsUsage: "ID...",
+		Description: "A series ends with its timer. The next timer of a schedule cannot be dropped.\n\n" +
+			"  raft-client timers drop 1767225600000-812-0\n" +
+			"  raft-client timers drop --command remind --held",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "command", Usage: "drop all held and pending timers of the command with this `NAME`",
+		}, &cli.BoolFlag{Name: "held", Usage: "with --command, keep the pending timers"}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{c.Args().Slice(), c.String("command"), c.Bool("held")}
+			if chosen.onlyHeld && chosen.command == "" {
+				return exit.Usagef("--held needs --command")
+			}
+			return chosen.operate(c.Context, o, scripting.EncodeDropTimer)
+		}),
+	}
+}
+
+// withSession opens a session, calls do, and reports its error.
+func withSession(o connect.Options, do func(*connect.Session) error) error {
+	s, err := o.Open()
+	if err == nil {
+		defer s.Close()
+		err = do(s)
+	}
+	if err != nil {
+		return o.Report(err, 0)
+	}
+	return nil
+}
+
+// selection is the timers with some ids, or those of a command, or all.
+type selection struct {
+	ids      []string
+	command  string
+	onlyHeld bool // unless there are ids
+}
+
+// operate runs a command for each timer, and reports the errors. It goes on after a timer that is
+// refused or fails, and stops at any other error.
+func (c selection) operate(
+	ctx context.Context, o connect.Options, encode func(id string) []byte,
+) error {
+	if (len(c.ids) == 0) == (c.command == "") {
+		return exit.Usagef("give either the ids of timers or --command NAME")
+	}
+	var refused error // the first refusal, which was reported
+	err := withSession(o, func(s *connect.Session) error {
+		ids, err := c.resolve(ctx, s)
+		if err == nil && len(ids) == 0 {
+			quote.Fprintf(o.Err, "the command %s has no such timers\n", c.command)
+		}
+		for _, id := range ids {
+			err := command(ctx, o, s, encode(id), id)
+			switch f, ok := errors.AsType[*core.Failure](err); {
+			case err == nil, ok && f.Code == scripting.NoTimer && c.command != "": // it has ended since
+			case !ok || f.Code != scripting.NoTimer && f.Code != scripting.TimerFailed:
+				return err
+			default:
+				if err = o.Report(f, 0); refused == nil {
+					refused = err
+				}
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return refused
+}
+
+// resolve returns the ids. It lists all before any timer is changed, so that it ends although each
+// retry may set another timer.
+func (c selection) resolve(ctx context.Context, s *connect.Session) (ids []string, _ error) {
+	if c.command == "" {
+		return c.ids, nil
+	}
+	err := c.each(ctx, s, func(t *listed) error {
+		if !t.IsSchedule {
+			ids = append(ids, t.ID)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return ids, nil
+}
+
+// command runs the command for a timer, and prints its index.
+func command(
+	ctx context.Context, o connect.Options, s *connect.Session, data []byte, id string,
+) error {
+	_, reply, err := s.Ask(ctx, core.RequestCommand, data)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
+		return &core.Failure{Code: scripting.Refused, Message: "timers can be retried or dropped from " +
+			"version 8 of the language on; see raft-client script upgrade"}
+	}
+	if err != nil {
+		return err
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, map[string]any{"index": reply.Index, "timer": id})
+	}
+	_, err = quote.Fprintf(o.Out, "OK index=%d timer=%s\n", reply.Index, id)
+	return err
+}

@@ -1,0 +1,25 @@
+package script
+
+import (
+	"context"
+	"errors"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// warnOfLosses prints what the change would lose or hold up. It is called just before the entry.
+func (c *change) warnOfLosses(ctx context.Context) error {
+	data, err := scripting.EncodeCall(reserved.Losses, c.src.Name, string(c.src.Text), c.language)
+	losses, err := c.query(ctx, data, err)
+	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
+		return nil // the entry is refused too, or the node is of a release up to 0.3
+	}
+	warnings, _ := losses["warnings"].([]any)
+	for _, w := range warnings {
+		quote.Fprintf(c.options.Err, "warning: %v\n", w)
+	}
+	return err
+}
