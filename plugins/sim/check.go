@@ -35,6 +35,7 @@ func Checkers(w *World) []Observer {
 		newConversionsChecker(applied),
 		newSentChecker(applied),
 		newAnswersChecker(applied),
+		newTimersChecker(applied),
 		newResourcesChecker(s),
 	}
 }

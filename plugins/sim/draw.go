@@ -23,7 +23,8 @@ type drawer struct {
 // configuration, and the length of the run. Unless base has a Script, it also draws the version of
 // the language. Unless base has a Workload either, half of the worlds after version 5 get a machine
 // with all kinds of collection, whose clients have users and keys. The other half, from version 7
-// on and with VotesOfDisks, get one with indexes, conversions and outside calls.
+// on and with VotesOfDisks, get one with indexes, conversions and outside calls; without,
+// some get one with timers that fail.
 func Draw(seed uint64, base Options) Options {
 	o := base
 	o.Seed = seed
@@ -85,6 +86,8 @@ func drawMachine(o *Options, base Options) {
 		// Its operations and snapshots are larger than those of the others.
 		o.Wait = cmp.Or(base.Wait, max(o.Wait, Millisecond*25*core.Instant(o.Clients)))
 		o.ChunkBytes = cmp.Or(base.ChunkBytes, max(o.ChunkBytes, 4<<10))
+	case o.Language >= timersLanguage && rng.IntN(2) == 0:
+		o.Script = new(timersIn(1, o.Language))
 	default:
 		return
 	}

@@ -23,6 +23,13 @@ const (
 	featureRolledBack                // a rollback replaced the script
 	featureDowngraded                // a rollback returned to an older version of the language
 
+	// The features of machines/timers.lua.
+	featureHeldCancelled   // the script cancelled a held timer
+	featureHeldPushed      // a held timer ran after a change of the script
+	featureHeldInOlder     // a machine that holds timers returned to a language that does not
+	featureHeldRunReplaced // a failed run of a schedule replaced an older one
+	featureRetriesUsed     // the last retry of a timer failed
+
 	// The features of machines/application.lua; see also stepsCounter.
 	featureAnswered      // the script got the answer to a call
 	featureSentByTwo     // two hosts sent the same call
@@ -51,6 +58,8 @@ var featureNames = [features]string{
 	"scan in steps", "row expired", "changes and map within a row", "row renamed",
 	"command of a user", "forbidden by allow", "command with a key", "result of a key repeated",
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",
+	"held timer cancelled", "held timer run after a push", "timers held in language 7",
+	"held run replaced", "retries used up",
 	"call answered", "call sent by two hosts", "answer without a call", "held call retried",
 	"calls resumed", "push refused for duplicates", "row not convertible", "row of a later form",
 	"build cancelled", "index over a list read",

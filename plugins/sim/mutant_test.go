@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -10,7 +11,7 @@ import (
 
 var (
 	until = flag.Int("sim.until", 0, "run seeds from 1 on until one fails, so many at most")
-	rule  = flag.String("sim.rule", "", "with -sim.until, the rule of application.lua to violate")
+	rule  = flag.String("sim.rule", "", "with -sim.until, the rule of a machine to violate")
 )
 
 // TestUntilCaught runs seeds until a checker reports a violation. The command mutants runs it with
@@ -36,10 +37,14 @@ func TestUntilCaught(t *testing.T) {
 	}
 }
 
-// untilViolated runs worlds with machines/application.lua until one violates the wanted rule.
+// untilViolated runs worlds with the machine of the wanted rule until one violates it.
 func untilViolated(t *testing.T) {
+	draw := drawApplication
+	if slices.Contains(timerRules, *rule) {
+		draw = drawTimers
+	}
 	for n, seed := 1, uint64(1); n <= *until; n++ {
-		o := Run(drawApplication(seed, Options{}))
+		o := Run(draw(seed, Options{}))
 		if seed = o.Options.Seed + 1; o.Rule() == *rule {
 			t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
 		}

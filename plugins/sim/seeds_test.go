@@ -21,6 +21,7 @@ var (
 
 	applications = flag.Bool("sim.applications", false,
 		"with -sim.first, skip the seeds that do not run application.lua")
+	onlyTimers = flag.Bool("sim.timers", false, "the same for timers.lua")
 )
 
 // fixed is the number of seeds, from 101 on, that run in every test of the package.
@@ -97,6 +98,9 @@ func runRange(t *testing.T, seed uint64) {
 		drawn := Draw(next, Options{Language: uint32(*language)})
 		if *applications {
 			drawn = drawApplication(next, Options{})
+		}
+		if *onlyTimers {
+			drawn = drawTimers(next, Options{})
 		}
 		o := runSeed(t, drawn, *once, &total)
 		next = drawn.Seed + 1

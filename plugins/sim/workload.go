@@ -28,10 +28,13 @@ func (w *World) registers() bool {
 
 // DefaultWorkload draws operations on Registers. The mix of keys and operations is drawn once for
 // each world. If Draw has chosen the machine with collections, it draws operations on these too;
-// the machine with outside calls has its own operations.
+// the machines with outside calls and with timers have their own operations.
 func DefaultWorkload(w *World) func(c *Client) *Operation {
 	if w.application != nil {
 		return applicationWorkload(w)
+	}
+	if w.Options.hasTimers() {
+		return timersWorkload(w)
 	}
 	kinds := operationKinds
 	if w.hasCollections {
@@ -209,7 +212,8 @@ func rollback(m *mix, c *Client) *Operation {
 // running returns the script of a random host.
 func (c *Client) running() (id scripting.Identity, ok bool) {
 	h := c.w.Hosts[c.w.workload.IntN(len(c.w.Hosts))]
-	if !h.Up() || !c.w.registers() && c.w.application == nil || !h.Machine.Ready() {
+	isOurs := c.w.registers() || c.w.application != nil || c.w.Options.hasTimers()
+	if !h.Up() || !isOurs || !h.Machine.Ready() {
 		return id, false
 	}
 	return h.Machine.Running()

@@ -1,0 +1,35 @@
+package main
+
+// timers are the mutants of held timers and schedules.
+var timers = []Mutant{
+	{
+		Name: "a timer whose command is missing is dropped", File: "scripting/timers_held.go",
+		Old: "Limit, UnknownCommand, BadArguments,", New: "Limit, BadArguments,",
+		Violates: "no timer is lost",
+	}, {
+		Name: "a timer that fails drops its series", File: "scripting/timers.go",
+		Old: "m.effects.TimersSet() != before)", New: "m.effects.TimersSet() < before)",
+		Violates: "no timer is lost",
+	}, {
+		Name: "a timer is dropped after a rollback to 7", File: "scripting/timers_held.go",
+		Old: "case m.effects.Holds():", New: "case m.writer.Rules.HeldTimers:",
+		Violates: "no timer is lost",
+	}, {
+		Name: "a timer stays held after its retry", File: "scripting/internal/effects/held.go",
+		Old: "if s.setRound(r); ok {", New: "if s.setRound(r); false {",
+		Violates: "a timer ends once",
+	}, {
+		Name: "a push retries no held timer", File: "scripting/timers_held.go",
+		Old: "\tm.effects.RetryAll(now)\n", New: "",
+		Violates: "a timer runs when it is due",
+	}, {
+		Name: "a push gives a schedule a second timer", File: "scripting/internal/effects/schedules.go",
+		Old: "\t\tif exists {\n", New: "\t\tif false {\n",
+		Violates: "a timer ends once",
+	}, {
+		Name: "a schedule skips a timer", File: "scripting/internal/effects/schedules.go",
+		Old:      "err := s.setNext(&c, now, next)\n\ts.Commit()",
+		New:      "err := s.setNext(&c, now+60_000, next)\n\ts.Commit()",
+		Violates: "a schedule has one next timer",
+	},
+}
