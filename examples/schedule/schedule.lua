@@ -1,12 +1,12 @@
 -- schedule: jobs that run at the times of a cron expression. Clients watch the topic "ran".
 -- tidelock: check types
 
-local cron = require "cron"
-local jobs = state.map("jobs")
+local time = library("time", 1)
+local jobs, runs = state.map("jobs"), state.value("runs", 0)
 
 local function plan(name, job)
-  job.at = cron.next(job.schedule, ctx.time())
-  job.timer = timer.at(job.at, "tick", name)
+  job.at = time.next(job.schedule, ctx.time(), job.zone)
+  job.timer = timer.at(job.at, "work", name)
   jobs:set(name, job)
   return job.at
 end
@@ -26,9 +26,10 @@ return {
     --- Adds or replaces a job, and returns its first time.
     ---@param name string
     ---@param schedule string five fields, such as "30 4 * * 1-5"
-    add = function(name, schedule)
+    ---@param zone? string such as "Europe/Berlin" (default UTC)
+    add = function(name, schedule, zone)
       remove(name)
-      return plan(name, { schedule = schedule })
+      return plan(name, { schedule = schedule, zone = zone })
     end,
 
     --- Removes a job, and returns whether there was one.
@@ -37,24 +38,30 @@ return {
   },
 
   internal = {
-    -- The work has a timer of its own, so its failure cannot end the series. Times that pass while
-    -- the cluster is down give one run.
-    tick = function(name)
-      timer.at(ctx.time(), "work", name)
-      plan(name, jobs:get(name))
-    end,
-
+    -- The next timer is set first. A failure then holds this one, so the series goes on after a retry
+    -- has succeeded. Times that pass meanwhile give no further run.
     work = function(name)
+      plan(name, jobs:get(name))
       if name == "broken" then fail("broken", "this job shows a failure") end
+      runs:set(runs:get() + 1)
       emit("ran", name)
     end,
+
+    report = function(due)
+      emit("report", { at = time.format(due, "Europe/Berlin"), runs = runs:get() })
+      runs:set(0)
+    end,
   },
+
+  -- Times that the script fixes need no code.
+  schedules = { report = { "0 9 * * 1-5", zone = "Europe/Berlin" } },
 
   queries = {
     --- Returns the first time of an expression after a time, in milliseconds.
     ---@param schedule string
     ---@param ms integer
-    next = function(schedule, ms) return cron.next(schedule, ms) end,
+    ---@param zone? string
+    next = function(schedule, ms, zone) return time.next(schedule, ms, zone) end,
   },
 
   invariant = function()

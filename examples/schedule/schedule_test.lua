@@ -18,7 +18,7 @@ return {
 
     ["a wrong schedule is refused"] = function(t)
       for _, schedule in ipairs { "* * * *", "60 * * * *", "*/0 * * * *", "1, * * * *", "a * * * *", "0 0 30 2 *" } do
-        t.fails("bad_schedule", "add", "job", schedule)
+        t.fails("bad_arguments", "add", "job", schedule)
       end
     end,
 
@@ -31,10 +31,21 @@ return {
       t.equal(pcall(t.call, "work", "report"), false)
     end,
 
-    ["failed work does not end the series"] = function(t)
+    ["failed work is held and retried until its job is removed"] = function(t)
       t.call("add", "broken", "0 * * * *")
+      t.advance(HOUR + 10000)
+      t.call("remove", "broken")
       t.advance(3 * HOUR)
-      t.equal(#t.events("@timer"), 3)
+      t.equal(#t.events("@timer"), 2)
+      t.equal(t.events("@timer")[2][2].held, true)
+    end,
+
+    ["the report comes at nine on working days"] = function(t)
+      t.call("add", "backup", "30 4 * * *", "Europe/Berlin")
+      t.advance(5 * 24 * HOUR)
+      local reports = t.events("report")
+      t.equal(#reports, 3)
+      t.equal(reports[3][2], { at = "2026-01-05T09:00:00.000+01:00", runs = 3 })
     end,
   },
 
