@@ -157,6 +157,8 @@ type NodeStatus struct {
 	// Issuers are the issuers of end users' tokens, sorted by name. Nil: a version before 0.3, which
 	// has neither issuers nor a zone.
 	Issuers []IssuerStatus `json:"issuers,omitzero"`
+	// Libraries are those of the node's program that are not built in, by name and version.
+	Libraries []LibraryStatus `json:"libraries,omitempty"`
 }
 
 // Group returns the status of a group, and whether the node has a replica of it.

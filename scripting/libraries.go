@@ -66,8 +66,8 @@ func HashLibrary(l core.Library) (string, error) {
 func (m *Machine) Libraries() []core.LibraryStatus { return m.installed.Load().links.libraries() }
 
 // UseLibraries makes the machine get the libraries that its log names from open, instead of from
-// package plugins. It is for tests of nodes with different programs in one process, and is called
-// before the machine is used.
+// package plugins. An error of open says why the library is missing. UseLibraries is called before
+// the machine is used.
 func (m *Machine) UseLibraries(open func(name string, version int) (core.Library, error)) {
 	m.installed.Load().open = open
 }

@@ -29,11 +29,12 @@ func EncodeSeed() []byte {
 // WithSeed returns a command of EncodeSeed, EncodeInstallIn or EncodePushIn with another seed, if
 // it has one. It is for tests and simulations, which have to be repeatable.
 func WithSeed(command []byte, seed Seed) []byte {
-	name, a, ok := reserved(command)
+	rest, libraries := names.CutLibraries(command)
+	name, a, ok := reserved(rest)
 	if !ok || names.SeedAt(name) == 0 || a.left != names.SeedAt(name) {
 		return command
 	}
-	return slices.Concat(command[:max(len(command)-len(seed), 0)], seed[:])
+	return names.WithLibraries(slices.Concat(rest[:max(len(rest)-len(seed), 0)], seed[:]), libraries)
 }
 
 // Draws reports whether the running script uses state.random. It may be called from any goroutine.

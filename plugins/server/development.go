@@ -22,4 +22,7 @@ type Development struct {
 	ShrinkTables int
 	// Budget is the memory for clients, for tests that shrink or watch it; default core.NewBudget(0).
 	Budget *core.Budget
+	// OpenLibrary replaces or hides registered libraries, for tests of nodes with different programs
+	// in one process; default plugins.OpenLibrary.
+	OpenLibrary func(name string, version int) (core.Library, error)
 }

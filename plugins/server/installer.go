@@ -11,10 +11,14 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // installPeriod is the time between two checks of an installer.
 const installPeriod = 10 * time.Millisecond
+
+// librariesPause is the time between two checks of the members while one lacks a library.
+const librariesPause = 250 * time.Millisecond
 
 // installer proposes the local script while the log has none. It does so if this node leads and has
 // applied its whole log. Every node has an installer; the first leader's script is installed, and
@@ -25,18 +29,24 @@ type installer struct {
 	chosen  bool // the local script was named by the user
 	log     *slog.Logger
 	newest  uint32 // the newest language version
+
+	check   checkLibraries
+	lacking string // the last error of check that was logged
 }
+
+// checkLibraries returns an error unless all members have the libraries.
+type checkLibraries func(context.Context, []core.LibraryStatus) error
 
 // install starts the installer, if the machine is a Lua machine. stop ends it and waits.
 func install(
-	ctx context.Context, c Config, m core.StateMachine, service core.Service,
+	ctx context.Context, c Config, m core.StateMachine, service core.Service, check checkLibraries,
 ) (stop func()) {
 	machine, ok := m.(*scripting.Machine)
 	if !ok {
 		return func() {}
 	}
 	i := &installer{service, machine, c.Machine.Options["script"] != "", c.Log,
-		cmp.Or(c.Development.Language, scripting.NewestLanguage)}
+		cmp.Or(c.Development.Language, scripting.NewestLanguage), check, ""}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { // ended by cancel, or by a script
@@ -62,6 +72,11 @@ func (i *installer) run(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("encode the local script: %w", err)
 			}
+			if ok := i.mayInstall(ctx, data); ctx.Err() != nil {
+				return nil
+			} else if !ok {
+				continue
+			}
 			waiting = true
 			i.service.Submit([]core.Request{{
 				Group: core.DefaultGroup, Kind: core.RequestCommand, Local: true, Data: data,
@@ -85,6 +100,25 @@ func (i *installer) run(ctx context.Context) error {
 	}
 	i.logScript()
 	return nil
+}
+
+// mayInstall reports whether all members have the libraries of a command. If not, it logs why, and
+// pauses.
+func (i *installer) mayInstall(ctx context.Context, command []byte) bool {
+	_, list := reserved.CutLibraries(command)
+	err := i.check(ctx, list)
+	if err == nil {
+		return true
+	}
+	if err.Error() != i.lacking && ctx.Err() == nil {
+		i.lacking = err.Error()
+		i.log.Warn("the local script is not installed yet", "err", err)
+	}
+	select {
+	case <-time.After(librariesPause):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // due reports whether this node leads and knows that the log has no script: it has applied

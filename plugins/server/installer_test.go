@@ -42,7 +42,7 @@ func TestRefusedScriptIsToldOnceAndNotTriedAgain(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&told, nil))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		i := &installer{refusing{&asked}, machine, false, log, scripting.NewestLanguage}
+		i := &installer{refusing{&asked}, machine, false, log, scripting.NewestLanguage, hasAll, ""}
 		if err := i.run(ctx); err != nil || asked != 1 ||
 			strings.Count(told.String(), "level=ERROR") != 1 || !strings.Contains(told.String(), "bad: ") {
 			t.Errorf("asked %d times, told %q, %v", asked, told.String(), err)
@@ -84,7 +84,7 @@ queries = {fired = function() return fired:get() end}}`
 
 func TestMachineInGoGetsNoInstaller(t *testing.T) {
 	asked := 0
-	install(t.Context(), Config{}, struct{ core.StateMachine }{}, refusing{&asked})()
+	install(t.Context(), Config{}, struct{ core.StateMachine }{}, refusing{&asked}, hasAll)()
 	if asked != 0 {
 		t.Errorf("%d commands were proposed", asked)
 	}
@@ -133,3 +133,5 @@ func TestRestartedNodeFindsItsScriptInTheLog(t *testing.T) {
 		t.Errorf("got %v starts, want 3", got)
 	}
 }
+
+func hasAll(context.Context, []core.LibraryStatus) error { return nil }

@@ -68,7 +68,7 @@ func recognize(c Config, data storedData) error {
 		return closeAll(err, machine)
 	}
 	t := &trial{StateMachine: lua}
-	if err = data.try(t); err == nil && t.hasData || errors.Is(err, scripting.ErrLanguage) {
+	if err = data.try(t); err == nil && t.hasData || needsOtherProgram(err) {
 		return closeAll(doubt("they are those of a Lua script"), lua, machine)
 	}
 	return closeAll(data.try(&trial{StateMachine: machine}), lua, machine)
@@ -109,8 +109,13 @@ func (d storedData) try(t *trial) (err error) {
 
 // doubtOf converts an error of a machine to a doubt, unless a newer program could read the data.
 func doubtOf(what string, err error) error {
-	if _, ok := errors.AsType[doubt](err); ok || errors.Is(err, scripting.ErrLanguage) {
+	if _, ok := errors.AsType[doubt](err); ok || needsOtherProgram(err) {
 		return err
 	}
 	return doubt(fmt.Sprintf("%s (%v)", what, err))
+}
+
+// needsOtherProgram reports whether an error is that of a script which another program can run.
+func needsOtherProgram(err error) bool {
+	return errors.Is(err, scripting.ErrLanguage) || errors.Is(err, scripting.ErrLibrary)
 }

@@ -39,7 +39,8 @@ type parts struct {
 	ended     *records.Store // store, as the node has it
 	snapshots core.Snapshots
 	services  map[string]*outbox.Service // by name
-	scheduler *archive.Scheduler         // nil without Config.Backup
+	libraries []core.LibraryStatus
+	scheduler *archive.Scheduler // nil without Config.Backup
 	records   *records.Records
 	cluster   *cluster.State
 	replicas  *replicas.Set
@@ -65,6 +66,10 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err != nil {
 		return nil, err
 	}
+	libraries, err := c.openLibraries()
+	if err != nil {
+		return nil, err
+	}
 	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
 	if err != nil {
 		return nil, err
@@ -72,6 +77,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	p := &parts{
 		config: c, clock: c.Clock, store: store, records: r, ending: make(chan error, 1),
 		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk,
+		libraries: libraries,
 	}
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()
@@ -100,7 +106,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
-		Status: p.status, BackupStatus: p.backupStatus,
+		Prepare: c.withLibraries,
+		Status:  p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {

@@ -48,13 +48,13 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds, Router: func() core.Service { return below },
-		RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
+		Libraries: p.libraries, RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
-		Transfer: p.machines.Transfer,
+		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 	})
 	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
 		return l, err

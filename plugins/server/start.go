@@ -54,7 +54,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	p.served.Store(api)
 	first := replicas.OfGroup(n, core.DefaultGroup)
 	defer p.replicas.Start(service)()
-	defer install(ctx, *c, p.replicas.Default().Machine(), first)()
+	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
 	defer background.Go(p.watch)()
 	defer background.Go(p.keeper.Run)()
 	defer p.replicas.WatchCommands()()
@@ -166,9 +166,15 @@ func logAudit(c Config) error {
 func (p *parts) openSeeds() (err error) {
 	p.seeds, err = seeds.Open(seeds.Config{
 		Dir: filepath.Join(p.config.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
-		NewMachine: func(g core.GroupID) (core.StateMachine, error) { return replicas.EmptyMachine(g) },
-		ServicesOf: replicas.ServicesOf,
-		FreeBytes:  p.disk.Spare,
+		NewMachine: func(g core.GroupID) (core.StateMachine, error) {
+			m, err := replicas.EmptyMachine(g)
+			if err == nil {
+				p.config.withLibraries(m)
+			}
+			return m, err
+		},
+		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
+		FreeBytes: p.disk.Spare,
 	})
 	return err
 }

@@ -30,6 +30,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	}
 	s.Zone, s.Issuers = c.Zone, p.issuers.Status()
 	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")
+	s.Libraries = slices.Clone(p.libraries)
 	s.API, s.Flags = c.clientsAt(), c.sharedFlags()
 	s.Certificates = c.certificates(time.Now())
 	if ports := p.ports.Load(); ports != nil {

@@ -16,12 +16,26 @@ type Facts struct {
 type Offer struct {
 	RoomBytes int64    `json:"room_bytes"` // free on its disk, beyond its reserve
 	Services  []string `json:"services,omitempty"`
+
+	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
 }
 
 // Need is what a replica of a machine needs. Nodes send it to each other in JSON.
 type Need struct {
 	Bytes    int64    `json:"bytes,omitempty"` // on the disk
 	Services []string `json:"services,omitempty"`
+
+	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
+}
+
+// missing returns a library of a machine that a node is not known to have, if there is one.
+func (n *node) missing(need Need) (core.LibraryStatus, bool) {
+	for _, l := range need.Libraries {
+		if !slices.Contains(n.Libraries, l) {
+			return l, true
+		}
+	}
+	return core.LibraryStatus{}, false
 }
 
 // fits reports whether a node may have the space for a replica. An empty one fits everywhere.

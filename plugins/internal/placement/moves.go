@@ -132,13 +132,15 @@ func (l *layout) obstacles(g *group) string {
 	nodes := map[string][]core.NodeID{}
 	for _, n := range l.nodes {
 		reason := fmt.Sprintf("full with %d replicas", directory.MaxNodeReplicas)
-		switch {
+		switch library, lacks := n.missing(g.need); {
 		case slices.Contains(g.on, n):
 			reason = "already holding one"
 		case n.Draining:
 			reason = "drained"
 		case n.Down:
 			reason = "down"
+		case lacks:
+			reason = without(library)
 		case !n.fits(g.need):
 			reason = fmt.Sprintf("without space for its %d bytes", g.need.Bytes)
 		}
@@ -167,9 +169,11 @@ func (g *group) lead(n *node) {
 	g.leader = n
 }
 
-// suits reports whether a node can take a replica from another without a loss of services or space.
+// suits reports whether a node can take a replica from another without a loss of libraries,
+// services or space.
 func (g *group) suits(to, from *node) bool {
-	return !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
+	_, lacks := to.missing(g.need)
+	return !lacks && !to.isShort(g.need) && to.lack(g.need) <= from.lack(g.need)
 }
 
 // separate moves one replica of a group to a zone with fewer of them, and reports whether it could.

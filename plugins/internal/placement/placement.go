@@ -3,7 +3,7 @@
 // nodes with space to spare, the replicas of a machine in different zones, nodes
 // that have answered, even numbers of replicas, even numbers of leaders, and few moves.
 //
-// A node gets no replica while it is down, is drained, lacks the space for it, or has
+// A node gets no replica while it is down, is drained, lacks the space or a library for it, or has
 // directory.MaxNodeReplicas. A node without a zone shares its zone with no other.
 package placement
 
@@ -105,7 +105,8 @@ func (l *layout) node(id core.NodeID) *node {
 
 // canTake reports whether a node may get another replica.
 func (n *node) canTake(need Need) bool {
-	return !n.Down && !n.Draining && n.replicas < directory.MaxNodeReplicas && n.fits(need)
+	_, lacks := n.missing(need)
+	return !n.Down && !n.Draining && n.replicas < directory.MaxNodeReplicas && n.fits(need) && !lacks
 }
 
 // neighbours counts the nodes in the zone of n, apart from n and except.
@@ -208,18 +209,28 @@ func (l *layout) fill(
 	return ids, leader, nil
 }
 
-// shortage returns a clause that names the nodes besides on that only lack space, or nothing.
-func (l *layout) shortage(on []*node, need Need) string {
+// shortage returns clauses that name the nodes besides on that only lack a library or space.
+func (l *layout) shortage(on []*node, need Need) (clauses string) {
 	var ids []core.NodeID
 	for _, n := range l.nodes {
-		if n.canTake(Need{}) && !slices.Contains(on, n) {
+		switch library, lacks := n.missing(need); {
+		case !n.canTake(Need{}) || slices.Contains(on, n):
+		case lacks:
+			clauses += fmt.Sprintf(", besides node %d, which is %s", n.ID, without(library))
+		default:
 			ids = append(ids, n.ID)
 		}
 	}
 	if len(ids) == 0 {
-		return ""
+		return clauses
 	}
-	return fmt.Sprintf(", besides the nodes %v, which lack the space for %d bytes", ids, need.Bytes)
+	return fmt.Sprintf("%s, besides the nodes %v, which lack the space for %d bytes", clauses, ids,
+		need.Bytes)
+}
+
+func without(l core.LibraryStatus) string {
+	return fmt.Sprintf("not known to have the library %s v%d with the hash %s", l.Name, l.Version,
+		l.Hash)
 }
 
 // bestLeader returns the best leader among some nodes. Only the leader calls services.

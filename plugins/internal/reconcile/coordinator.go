@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // maxStarts bounds the moves that one Step proposes, or finds behind another that advances.
@@ -84,8 +85,10 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 	if !r.hasFacts() {
 		return
 	}
+	need := placement.Need{Services: g.Seed.Services}
+	_, need.Libraries = reserved.CutLibraries(g.Seed.Install)
 	next, err := NewGroup(r.directory, r.facts, Wanted{
-		Name: g.Name, Replicas: len(g.Replicas), Need: placement.Need{Services: g.Seed.Services},
+		Name: g.Name, Replicas: len(g.Replicas), Need: need,
 	}, g.Seed.History, r.host.Random)
 	if err != nil {
 		r.fail(t, g, reason+", and "+err.Error())

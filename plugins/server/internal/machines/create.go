@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -30,6 +31,9 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
 	if err == nil && maxSize != 0 {
 		err = o.needLevel(core.LevelMaxSize, "a size limit")
+	}
+	if _, a.need.Libraries = reserved.CutLibraries(install); err == nil {
+		err = o.CheckLibraries(ctx, a.need.Libraries)
 	}
 	if a.need.Services = services; err == nil {
 		a.facts, err = o.enable(ctx, a)

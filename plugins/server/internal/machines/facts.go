@@ -28,10 +28,12 @@ type nodeFacts struct {
 func (o *Operations) ownFacts() nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: o.config.RoomBytes(), Services: slices.Sorted(maps.Keys(o.config.Services)),
+		Libraries: o.config.Libraries,
 	}}
 	for _, r := range o.config.Replicas.Others() {
 		f.Needs[r.ID()] = placement.Need{
 			Bytes: o.config.ReplicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
+			Libraries: replicas.LibrariesOf(r.Machine()),
 		}
 	}
 	return f
@@ -68,8 +70,12 @@ func (o *Operations) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 		for g, need := range a.Needs {
 			services := slices.Concat(f.Needs[g].Services, need.Services)
 			slices.Sort(services)
+			libraries := slices.DeleteFunc(need.Libraries, func(l core.LibraryStatus) bool {
+				return slices.Contains(f.Needs[g].Libraries, l)
+			})
 			f.Needs[g] = placement.Need{
 				Bytes: max(f.Needs[g].Bytes, need.Bytes), Services: slices.Compact(services),
+				Libraries: append(f.Needs[g].Libraries, libraries...),
 			}
 		}
 	}

@@ -105,7 +105,10 @@ func (o *Operations) cancelMoves(ctx context.Context, a *asked) (any, error) {
 func (o *Operations) ChangeMembers(r core.Request) {
 	o.tasks.run(r, func(ctx context.Context) {
 		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
-			if err := o.checkRemoval(ctx, c, r.Local); err != nil {
+			if err = o.checkRemoval(ctx, c, r.Local); err == nil {
+				err = o.checkVoters(ctx, c)
+			}
+			if err != nil {
 				answer.With(&r, nil, err)
 				return
 			}

@@ -94,6 +94,11 @@ func (o *Operations) placeSeeded(
 	first, _ := o.config.Seeds.First(g.ID)
 	a.facts = o.Facts(ctx)
 	a.need = placement.Need{Bytes: first.Size, Services: o.config.Seeds.Services(g.ID)}
+	if a.need.Libraries = o.config.Seeds.Libraries(g.ID); a.Verb == directory.Restore {
+		if err := o.CheckLibraries(ctx, a.need.Libraries); err != nil { // a recovery has lost members
+			return err
+		}
+	}
 	if own, ok := a.facts.Offers[o.config.Node]; ok { // it has the state already
 		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size
 		a.facts.Offers[o.config.Node] = own

@@ -64,6 +64,9 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.config.Prepare != nil {
+		s.config.Prepare(m)
+	}
 	r.made, r.description.machine = m, m
 	if timed, ok := m.(timekeeper.Machine); ok {
 		r.keeper = timekeeper.New(g, timed)
@@ -116,6 +119,14 @@ func ServicesOf(m core.StateMachine) []string {
 		o, _ = lua.Outbox()
 	}
 	return o.Services
+}
+
+// LibrariesOf returns the libraries of the script of a machine that are not built in.
+func LibrariesOf(m core.StateMachine) []core.LibraryStatus {
+	if lua, ok := m.(*scripting.Machine); ok {
+		return lua.Libraries()
+	}
+	return nil
 }
 
 // connect builds the layers between the router and the node for a group that is open.

@@ -24,8 +24,13 @@ type Config struct {
 	Relay    *relay.Relay
 
 	Directory     func(core.Request) // answers a core.RequestDirectory
-	ChangeMembers func(core.Request) // answers a core.RequestChange once there is a directory
+	ChangeMembers func(core.Request) // answers a core.RequestChange; see isChecked
 	Transfer      func(core.Request) // answers a core.RequestTransfer of a group of the directory
+
+	// ScriptIn returns the command in a request if its script may need libraries, and else nil.
+	ScriptIn func(*core.Request) []byte
+	// SubmitScript checks the members for such a command. It calls submit, or answers the request.
+	SubmitScript func(r core.Request, command []byte, submit func(core.Request))
 }
 
 // Router is the service below the guard. It passes each request to the replica of its group, on
@@ -42,15 +47,18 @@ func (t *Router) Status() core.NodeStatus { return t.config.Replicas.Default().S
 func (t *Router) Submit(requests []core.Request) {
 	for len(requests) > 0 {
 		first, n := &requests[0], 1
-		switch {
+		switch script := t.config.ScriptIn(first); {
+		case script != nil:
+			t.config.SubmitScript(*first, script, t.submitOne)
 		case first.Kind == core.RequestDirectory:
 			t.config.Directory(*first)
-		case first.Kind == core.RequestChange && t.config.Cluster.Directory().IsEnabled():
+		case first.Kind == core.RequestChange && t.isChecked():
 			t.config.ChangeMembers(*first) // the guard has refused those of other groups
 		case isForDirectory(first):
 			t.config.Transfer(*first)
 		default:
-			for n < len(requests) && goTogether(first, &requests[n]) {
+			for n < len(requests) && goTogether(first, &requests[n]) &&
+				t.config.ScriptIn(&requests[n]) == nil {
 				n++
 			}
 			t.submitTo(first.Group, first.Local, requests[:n:n])
@@ -58,6 +66,15 @@ func (t *Router) Submit(requests []core.Request) {
 		requests = requests[n:]
 	}
 }
+
+// isChecked reports whether a change of the members concerns more than core.DefaultGroup checks:
+// other machines, or libraries.
+func (t *Router) isChecked() bool {
+	return t.config.Cluster.Directory().IsEnabled() ||
+		len(replicas.LibrariesOf(t.config.Replicas.Default().Machine())) > 0
+}
+
+func (t *Router) submitOne(r core.Request) { t.submitTo(r.Group, r.Local, []core.Request{r}) }
 
 // goTogether reports whether a request can be in the batch of submitTo that another begins.
 func goTogether(first, r *core.Request) bool {

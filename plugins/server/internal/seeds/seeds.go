@@ -36,7 +36,7 @@ const (
 	seedSuffix = ".seed"
 )
 
-// Config configures a Keeper. All fields but ServicesOf are required.
+// Config configures a Keeper. All fields but ServicesOf and LibrariesOf are required.
 type Config struct {
 	Dir        string // the directory, created on demand
 	Store      core.Store
@@ -44,6 +44,8 @@ type Config struct {
 	NewMachine func(core.GroupID) (core.StateMachine, error) // without a script
 	FreeBytes  func() (n int64, isKnown bool)                // of the disk, beyond its reserve
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
+
+	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that its script loads
 }
 
 // Keeper holds the uploads and the initial states of a node. Its methods may be called from several
@@ -75,7 +77,8 @@ type seed struct {
 	key   string            // identifies the job that created it
 	made  time.Time
 
-	services []string // that its script calls
+	services  []string // that its script calls
+	libraries []core.LibraryStatus
 }
 
 // Open returns a Keeper, and removes the leftovers of an earlier incarnation. No group may be open
@@ -168,6 +171,13 @@ func (k *Keeper) Services(g core.GroupID) []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.seeds[g].services
+}
+
+// Libraries returns those that the script in the first snapshot of a group loads.
+func (k *Keeper) Libraries(g core.GroupID) []core.LibraryStatus {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seeds[g].libraries
 }
 
 // Created returns the group whose state was made under a key, unless it is dropped, or else nil.

@@ -209,13 +209,16 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	if err != nil {
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
-	var services []string
+	made := seed{first, to.Key, time.Now(), nil, nil}
 	if k.config.ServicesOf != nil {
-		services = k.config.ServicesOf(m.Inner())
+		made.services = k.config.ServicesOf(m.Inner())
+	}
+	if k.config.LibrariesOf != nil {
+		made.libraries = k.config.LibrariesOf(m.Inner())
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.seeds[to.Group] = seed{first, to.Key, time.Now(), services}
+	k.seeds[to.Group] = made
 	return nil
 }
 

@@ -1,0 +1,157 @@
+package machines
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// A replica stops at a script with a library that its program lacks; see scripting.ErrLibrary. So
+// replicas never differ. The checks in this file keep them from stopping, unless a program is
+// replaced afterwards.
+
+// NeedsLibraries reports whether a command may load a script with libraries that are not built in.
+func NeedsLibraries(command []byte) bool {
+	_, list := reserved.CutLibraries(command)
+	return list != nil || reserved.LoadsPrevious(command)
+}
+
+// SubmitScript passes on a request with a command that NeedsLibraries, if all members have them.
+// Otherwise it answers the request.
+func (o *Operations) SubmitScript(r core.Request, command []byte, submit func(core.Request)) {
+	o.tasks.run(r, func(ctx context.Context) {
+		if err := o.checkScript(ctx, r, command); err != nil {
+			answer.With(&r, nil, err)
+			return
+		}
+		submit(r)
+	})
+}
+
+// checkScript asks the members for the libraries of a command. One may be silent if the running
+// script has them all. So a command that is repeated after a crash gets its first result.
+func (o *Operations) checkScript(ctx context.Context, r core.Request, command []byte) error {
+	script := sync.OnceValues(func() ([]byte, error) { return o.describeScript(ctx, r) })
+	_, list := reserved.CutLibraries(command)
+	if list == nil {
+		described, err := script()
+		if err != nil {
+			return err
+		}
+		list = reserved.PreviousLibraries(described, command)
+	}
+	lacking, silent := o.askLibraries(ctx, o.members(), list)
+	if lacking != nil || silent == nil {
+		return lacking
+	}
+	described, err := script()
+	running := reserved.RunningLibraries(described)
+	if err == nil && slices.ContainsFunc(list, func(l core.LibraryStatus) bool {
+		return !slices.Contains(running, l)
+	}) {
+		return silent
+	}
+	return err
+}
+
+// describeScript returns the answer of the machine of a request to reserved.Script, or nil if it
+// has no script.
+func (o *Operations) describeScript(ctx context.Context, r core.Request) ([]byte, error) {
+	r.Kind, r.Level, r.Data = core.RequestQuery, core.Linearizable, reserved.ScriptQuery()
+	reply, err := new(api.Sender).Do(ctx, o.config.Router(), r, api.Retry{})
+	switch f, isFailure := errors.AsType[*core.Failure](err); {
+	case isFailure && (f.Code == scripting.NoScript || f.Code == scripting.UnknownQuery):
+		return nil, nil
+	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
+		return nil, answer.Busy("timed out before the libraries of the script were known")
+	}
+	return reply.Result.Value, err
+}
+
+// CheckLibraries returns a *core.Failure unless all members answer that they have some libraries.
+func (o *Operations) CheckLibraries(ctx context.Context, list []core.LibraryStatus) error {
+	return cmp.Or(o.askLibraries(ctx, o.members(), list))
+}
+
+// askLibraries asks nodes for their libraries, and those that do not answer once more. It returns
+// a refusal if one lacks a library of the list, and another if one is silent.
+func (o *Operations) askLibraries(
+	ctx context.Context, ids []core.NodeID, list []core.LibraryStatus,
+) (lacking, silent error) {
+	level := o.config.Cluster.Group(core.DefaultGroup).FeatureLevel
+	if len(list) == 0 || level < core.LevelLanguage8 { // then the leader refuses the language
+		return nil, nil
+	}
+	ids = slices.Sorted(slices.Values(ids))
+	for range 2 {
+		offers := o.factsOf(ctx, ids).Offers
+		for _, id := range ids {
+			if offer, ok := offers[id]; ok && lacksLibrary(id, offer, list) != nil {
+				return lacksLibrary(id, offer, list), nil
+			}
+		}
+		ids = slices.DeleteFunc(ids, func(id core.NodeID) bool { _, ok := offers[id]; return ok })
+		if len(ids) == 0 {
+			return nil, nil
+		}
+	}
+	return nil, answer.Refusal(scripting.Refused, "the script uses the library %s v%d, and node %d "+
+		"has not answered whether it has it; start or remove the node", list[0].Name, list[0].Version,
+		ids[0])
+}
+
+// LacksLibrary returns the refusal of a script with a library that a node does not have.
+func LacksLibrary(id core.NodeID, name string, version int) *core.Failure {
+	return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, which the program "+
+		"of node %d lacks; restart the node with a program that has it", name, version, id)
+}
+
+// lacksLibrary returns the refusal for the first library of a list that a node lacks, or nil.
+func lacksLibrary(id core.NodeID, offer placement.Offer, list []core.LibraryStatus) *core.Failure {
+	for _, want := range list {
+		at := slices.IndexFunc(offer.Libraries, func(l core.LibraryStatus) bool {
+			return l.Name == want.Name && l.Version == want.Version
+		})
+		switch {
+		case at < 0:
+			return LacksLibrary(id, want.Name, want.Version)
+		case offer.Libraries[at].Hash != want.Hash:
+			return answer.Refusal(scripting.Refused, "the script uses the library %s v%d with the hash %s, "+
+				"but the program of node %d has it with the hash %s; a changed library needs a new version",
+				want.Name, want.Version, want.Hash, id, offer.Libraries[at].Hash)
+		}
+	}
+	return nil
+}
+
+// checkVoters refuses a change that gives a vote to a node which may lack a library of the default
+// machine: that node would count towards the majority, and then stop. Only members can be asked, so
+// a new node must be a learner first.
+func (o *Operations) checkVoters(ctx context.Context, c core.Change) error {
+	list := replicas.LibrariesOf(o.config.Replicas.Default().Machine())
+	if len(list) == 0 || c.Force {
+		return nil
+	}
+	var promoted []core.NodeID
+	for _, s := range c.Steps {
+		switch isMember := slices.Contains(o.members(), s.Node); {
+		case s.Op == core.ChangeAdd && !s.Learner && !isMember:
+			return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, and only a "+
+				"member can be asked whether it has it; add node %d with --learner, start it, and then "+
+				"run raft-client cluster promote %[3]d", list[0].Name, list[0].Version, s.Node)
+		case s.Op == core.ChangePromote && isMember:
+			promoted = append(promoted, s.Node)
+		}
+	}
+	return cmp.Or(o.askLibraries(ctx, promoted, list))
+}
