@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // Options are the options of the commands.
@@ -26,7 +27,7 @@ type Options struct {
 func New(s program.Streams) *cli.Command {
 	o := Options{Streams: s}
 	return &cli.Command{
-		Name: "plugins", Usage: "list the built-in transports, stores, machines and APIs",
+		Name: "plugins", Usage: "list the built-in transports, stores, machines, APIs and libraries",
 		Description: "Lists all plugins and their options. Each option is a flag of a node:\n" +
 			"--store.wal.segment 16MiB is option segment of store wal.\n\n" +
 			"  tidelock plugins\n" +
@@ -78,7 +79,11 @@ func (o Options) read(c *cli.Context) (_ Options, err error) {
 	if o.JSON, err = program.WantsJSON(c); err != nil {
 		return o, err
 	}
-	return o, plugins.Check()
+	if err := plugins.Check(); err != nil {
+		return o, err
+	}
+	_, err = scripting.Libraries()
+	return o, err
 }
 
 func all() []plugins.Plugin {
@@ -86,10 +91,11 @@ func all() []plugins.Plugin {
 	for _, kind := range plugins.Kinds {
 		list = append(list, plugins.List(kind)...)
 	}
-	return list
+	return append(list, plugins.List(plugins.Library)...)
 }
 
-// find returns the plugin that the argument names: wal, or store.wal.
+// find returns the plugin that the argument names: wal or store.wal; geo, geo.v2 or
+// library.geo.v2.
 func (o Options) find(c *cli.Context) (plugins.Plugin, error) {
 	if c.NArg() != 1 {
 		return plugins.Plugin{}, exit.Usagef("%s: wrong number of arguments: got %d, want NAME",
@@ -98,13 +104,13 @@ func (o Options) find(c *cli.Context) (plugins.Plugin, error) {
 	var found, names []string
 	var one plugins.Plugin
 	for _, p := range all() {
-		full := string(p.Kind) + "." + p.Name
+		full := string(p.Kind) + "." + nameOf(p)
 		names = append(names, full)
 		name := c.Args().First()
 		if name == p.Name && p.Kind == plugins.API && len(found) > 0 {
 			continue // the names of other kinds came first
 		}
-		if name == p.Name || name == full {
+		if name == p.Name || name == nameOf(p) || name == full || name == string(p.Kind)+"."+p.Name {
 			one, found = p, append(found, full)
 		}
 	}
@@ -124,6 +130,11 @@ type plugin struct {
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name"`
 	Options []option `json:"options"`
+
+	// Only a library has these.
+	Version   int      `json:"version,omitempty"`
+	Hash      string   `json:"hash,omitempty"`
+	Functions []string `json:"functions,omitempty"`
 }
 
 type option struct {
@@ -140,6 +151,11 @@ func (o Options) run(described []plugins.Plugin) error {
 		for _, o := range p.Options {
 			row.Options = append(row.Options, option{o.Name, o.Type, o.Default, o.Help})
 		}
+		if p.Kind == plugins.Library {
+			if err := describeLibrary(&row, p); err != nil {
+				return err
+			}
+		}
 		list = append(list, row)
 	}
 	if o.JSON {
@@ -151,6 +167,11 @@ func (o Options) run(described []plugins.Plugin) error {
 func printTable(w io.Writer, list []plugin) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, p := range list {
+		if p.Version != 0 {
+			quote.Fprintf(table, "%s %s v%d, hash %s\n  %s\n", p.Kind, p.Name, p.Version, p.Hash,
+				strings.Join(p.Functions, " "))
+			continue
+		}
 		quote.Fprintf(table, "%s %s\n", p.Kind, p.Name)
 		for _, o := range p.Options {
 			quote.Fprintf(table, "  %s\t%s\t%s\t%s\n", o.Name, o.Type, o.Default, o.Help)

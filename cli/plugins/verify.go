@@ -60,6 +60,7 @@ func (o Options) verify() *cli.Command {
 			"  tidelock plugins verify tcp\n" +
 			"  tidelock plugins verify store.memory\n" +
 			"  tidelock plugins verify wal --option segment=4KiB\n" +
+			"  tidelock plugins verify crypto\n" +
 			"  tidelock plugins verify lua --option script=bank.lua --calls bank.jsonl",
 		Flags: append(flags(),
 			&cli.StringSliceFlag{Name: "option", Usage: "`OPTION=VALUE` of the plugin, repeatable"},
@@ -81,7 +82,7 @@ func (o Options) verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return o.runChecks(p, subject{p.Name, p.Options, options, c.String("calls")})
+			return o.runChecks(p, subject{p.Name, p.Options, options, c.String("calls"), p.Version})
 		},
 	}
 }
@@ -92,12 +93,14 @@ type subject struct {
 	known   []plugins.Option
 	options map[string]string
 	calls   string
+	version int // of a library
 }
 
 // runChecks runs all checks for the kind of the plugin, and prints the report.
 func (o Options) runChecks(p plugins.Plugin, s subject) error {
 	suite, ok := map[plugins.Kind]func(subject) ([]check, error){
 		plugins.Transport: transportChecks, plugins.Store: storeChecks, plugins.Machine: machineChecks,
+		plugins.Library: libraryChecks,
 	}[p.Kind]
 	if !ok {
 		return exit.Usagef("verify: there are no checks for an %s; package transport/api/apitest has "+
@@ -107,7 +110,7 @@ func (o Options) runChecks(p plugins.Plugin, s subject) error {
 	if err != nil {
 		return err
 	}
-	r := report{Kind: string(p.Kind), Name: p.Name, Grade: "A", Results: map[result]int{}}
+	r := report{Kind: string(p.Kind), Name: nameOf(p), Grade: "A", Results: map[result]int{}}
 	progress := o.Out
 	if o.JSON {
 		progress = io.Discard
