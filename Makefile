@@ -135,6 +135,11 @@ whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSettingsSeeds -args \
 		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-libraries
+whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestLibrarySeeds -args \
+		-libraries.first $(or $(SEED),1) -libraries.seeds $(or $(SEEDS),100)
+
 .PHONY: whole-functions
 whole-functions: ## check statistics, lines and findings of a crashing script under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFunctionSeeds -args \

@@ -1,0 +1,30 @@
+package main
+
+// librarySeeds is the test in which the program of one node lacks a library, or has another.
+const librarySeeds = "TestLibrarySeeds"
+
+// libraries breaks the checks that all replicas have the libraries of their script.
+var libraries = []Mutant{
+	{
+		Name: "libraries: a replica runs a library with another hash",
+		File: "scripting/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		Old: "got != want.Hash {", New: "false {",
+	}, {
+		Name: "libraries: a replica without a library refuses the script",
+		File: "scripting/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		Old: "\ta.links, err = link(list, i.open)\n", New: "\ta.links, _ = link(list, i.open)\n",
+	}, {
+		Name: "libraries: the members are not asked before a rollback",
+		File: "plugins/server/internal/machines/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		Old: "list != nil || reserved.LoadsPrevious(command)", New: "list != nil",
+	}, {
+		Name: "libraries: the hashes of the members are not compared",
+		File: "plugins/server/internal/machines/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		Old: "case offer.Libraries[at].Hash != want.Hash:", New: "case false:",
+	}, {
+		Name: "libraries: a replica is placed on a node without its library",
+		File: "plugins/internal/placement/facts.go", Package: wholeNodes,
+		Test: "TestOnlyNodesWithLibrariesVoteAndGetReplicas",
+		Old:  "if !slices.Contains(n.Libraries, l) {", New: "if false {",
+	},
+}
