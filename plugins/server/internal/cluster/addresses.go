@@ -36,10 +36,7 @@ func (s *State) Addr(id core.NodeID) core.Addr {
 // the membership, then the default.
 func (s *State) APIAddr(id core.NodeID) string {
 	if id == s.config.Node {
-		if HostOf(s.config.APIListen) == "" {
-			return ""
-		}
-		return s.config.APIListen
+		return s.ownAPI
 	}
 	configured := s.configured(id)
 	if m, _ := s.member(id); m.API != "" && m.API != configured.API && !configured.namesAPI() {

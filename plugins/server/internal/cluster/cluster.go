@@ -34,6 +34,7 @@ type Config struct {
 // Only CatchUp blocks.
 type State struct {
 	config Config
+	ownAPI string // APIAddr of this node, which each of a leader's replies has
 
 	// Set by Attach.
 	node    *node.Node
@@ -45,7 +46,13 @@ type State struct {
 }
 
 // New returns a State that knows only the addresses of its Config.
-func New(c Config) *State { return &State{config: c} }
+func New(c Config) *State {
+	s := &State{config: c}
+	if HostOf(c.APIListen) != "" {
+		s.ownAPI = c.APIListen
+	}
+	return s
+}
 
 // Attach names the node, before that starts. Only the methods for addresses work without it.
 func (s *State) Attach(n *node.Node) { s.node, s.applied = n, n.Directory() }
