@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 )
 
 // deployment is three nodes and a gateway, run by the program tidelock.
@@ -19,6 +22,8 @@ type deployment struct {
 	leader       string   // one of apis
 	gateway      string
 	processes    []*exec.Cmd
+	running      sync.WaitGroup
+	ended        atomic.Pointer[error] // why the first of the processes has ended
 }
 
 // deploy starts a deployment in a new directory, with further flags for the nodes. It has to be
@@ -51,7 +56,7 @@ func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*de
 		return d, err
 	}
 	d.apis, d.leader = apis, apis[0]
-	if err := await(func() bool { return d.runAll("client cluster transfer 1") == nil }); err != nil {
+	if err := d.await(func() error { return d.runAll("client cluster transfer 1") }); err != nil {
 		return d, err
 	}
 	if withAccess {
@@ -71,12 +76,35 @@ func (d *deployment) command(line string) *exec.Cmd {
 // start starts a server, which runs until Close.
 func (d *deployment) start(line string, more ...string) error {
 	c := d.command(line)
-	c.Args = append(c.Args, more...)
+	var said bytes.Buffer
+	c.Args, c.Stderr = append(c.Args, more...), &said
 	if err := c.Start(); err != nil {
 		return err
 	}
 	d.processes = append(d.processes, c)
+	d.running.Go(func() { // ends with the process
+		status := c.Wait()
+		last := said.Bytes()[max(said.Len()-maxSaid, 0):]
+		err := fmt.Errorf("%s %s has ended (%v): %s", d.program, line, status, last)
+		d.ended.CompareAndSwap(nil, &err)
+	})
 	return nil
+}
+
+// maxSaid is the number of bytes that an error quotes from the output of a server.
+const maxSaid = 1 << 10
+
+// await repeats a function until it succeeds, or a server has ended.
+func (d *deployment) await(try func() error) (err error) {
+	_ = await(func() bool { // err has the cause of a timeout
+		if ended := d.ended.Load(); ended != nil {
+			err = *ended
+			return true
+		}
+		err = try()
+		return err == nil
+	})
+	return err
 }
 
 // runAll runs commands until one fails.
@@ -116,6 +144,6 @@ func (d *deployment) pids() (pids []int) {
 func (d *deployment) Close() {
 	for _, c := range d.processes {
 		_ = c.Process.Kill()
-		_ = c.Wait() // returns an error because the process was killed
 	}
+	d.running.Wait()
 }

@@ -153,7 +153,7 @@ func (s *shop) startTarantool() (c *tarantool.Connection, err error) {
 		if i > 0 {
 			continue
 		}
-		if await(func() bool { c, err = connectTarantool(dialer); return err == nil }) != nil {
+		if err = s.await(func() error { c, err = connectTarantool(dialer); return err }); err != nil {
 			return nil, fmt.Errorf("connect to Tarantool: %w", err)
 		}
 		s.disconnect = c.Close
