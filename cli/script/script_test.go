@@ -150,8 +150,8 @@ func TestLanguageOfPush(t *testing.T) {
 		cluster := cluster(nil, earlier)
 		got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
 		call := fmt.Sprintf(",%d", want)
-		if got.Code != exit.OK || len(cluster.Calls) != 2 ||
-			!strings.Contains(cluster.Calls[1], call+",") {
+		if got.Code != exit.OK || !strings.HasSuffix(names(cluster), " @push") ||
+			!strings.Contains(cluster.Calls[len(cluster.Calls)-1], call+",") {
 			t.Errorf("earlier %t: got %+v by %.2000q", earlier, got, cluster.Calls)
 		}
 	}
