@@ -21,7 +21,7 @@ const hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
 // has the failures to return, by call. If earlier is set, the nodes do not support the newest
 // version of the language.
 func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
-	groups := []core.GroupStatus{{Group: core.DefaultGroup, Placed: !earlier}}
+	groups := []core.GroupStatus{{Group: core.DefaultGroup, Leader: 1, Placed: !earlier}}
 	if !earlier {
 		groups[0].FeatureLevel = core.NewestFeatureLevel()
 	}
@@ -154,6 +154,23 @@ func TestLanguageOfPush(t *testing.T) {
 			!strings.Contains(cluster.Calls[len(cluster.Calls)-1], call+",") {
 			t.Errorf("earlier %t: got %+v by %.2000q", earlier, got, cluster.Calls)
 		}
+	}
+}
+
+// TestPushWaitsForTheFirstLeader has a restored cluster, which gets its feature level with the
+// election that a query waits for.
+func TestPushWaitsForTheFirstLeader(t *testing.T) {
+	c := cluster(nil, false)
+	groups, answer := c.Nodes["127.0.0.1:8101"].Groups, c.Answer
+	elected := groups[0]
+	groups[0] = core.GroupStatus{Group: core.DefaultGroup}
+	c.Answer = func(call string) (any, error) {
+		groups[0] = elected
+		return answer(call)
+	}
+	got := c.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
+	if got.Code != exit.OK || names(c) != "@script @trial @push" {
+		t.Errorf("got %+v by %s", got, names(c))
 	}
 }
 

@@ -20,7 +20,7 @@ func TestNoFalseComfort(t *testing.T) {
 		{put, "", `{"put", "a"}`, "", exit.OK, "language=8"},
 		{`c = function() end`, "", "", "--language 5", exit.OK, "language=5"},
 		{put, "", `{"put", "a"}`, "--language 5", exit.Failed, "--language 5 --faults none"},
-		{put, "", "", "--language 8", exit.Usage, "--language must be from 5 to 7, got 8"},
+		{put, "", "", "--language 9", exit.Usage, "--language must be from 5 to 8, got 9"},
 		{put, `now = function() return ctx.now() end`, "", "", exit.OK, "0 failed"},
 		{put, `q = function(k) return k .. "" end`, "", "", exit.OK, "warning: with generated arguments"},
 		{put, "", `{"put", "a"}, {"put", {}}`, "", exit.Failed, `t.call("put", {}): error: m.lua:2:`},

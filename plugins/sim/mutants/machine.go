@@ -22,8 +22,8 @@ var machine = []Mutant{
 		New: "space.Reorder(other.Orders())",
 	}, {
 		Name: "a rollback keeps the newer language", File: "scripting/lifecycle.go",
-		Old:  "before.text}, before.language,",
-		New:  "before.text}, i.Language,",
+		Old:  "before := &i.previous[0]\n\tnext",
+		New:  "before := new(i.previous[0]); before.language = i.Language; next",
 		Test: "TestUpgrade", Package: "scripting",
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",

@@ -146,6 +146,6 @@ func (w *raffleWorld) storedKey() (key []byte) {
 		_, key, _ = bytes.Cut(body, []byte("@random"))
 		return nil
 	})
-	const headAndKey = 48
+	const headAndKey = 38 // the digest of the state follows, which changes with each draw
 	return key[:headAndKey]
 }
