@@ -15,6 +15,8 @@ const (
 	maxFields  = 1000    // of a form
 	maxName    = 4 << 10 // bytes of the name of a field
 	fieldSteps = 10      // the price of a field, or of a table within a form
+
+	shortNumber = 32 // bytes of a number that fieldSteps pays for; 5e-324 has 326
 )
 
 // form walks the table of a form. A name is repeated for each value below it, so the text can be
@@ -28,7 +30,7 @@ type form struct {
 }
 
 func formPrice(args []byte) int64 {
-	f := form{a: newArguments(args)}
+	f := form{a: newArguments(args), visit: func(_, _ []byte) {}}
 	f.walk()
 	return 20 + int64(len(args))/4 + f.steps
 }
@@ -104,9 +106,10 @@ func (f *form) field(t value.Token) {
 		f.a.fail(fmt.Errorf("%s is null, want a string, number, boolean or table", quote(f.name)))
 	case math.IsNaN(t.Number) || math.IsInf(t.Number, 0):
 		f.a.fail(malformed("%s is not a finite number", quote(f.name)))
-	case f.visit == nil:
 	case t.Kind == value.Number:
-		f.visit(f.name, plainNumber(t.Number))
+		text := plainNumber(t.Number)
+		f.steps += int64(max(len(text)-shortNumber, 0)) / 4
+		f.visit(f.name, text)
 	case t.Kind == value.Bool:
 		f.visit(f.name, strconv.AppendBool(nil, t.Bool))
 	default:
