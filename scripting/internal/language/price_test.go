@@ -257,7 +257,7 @@ func TestPricesNeverChange(t *testing.T) {
 func TestEveryFunctionIsPriced(t *testing.T) { wantEveryFunctionPriced(t) }
 
 func wantEveryFunctionPriced(t testing.TB) {
-	entries, functions := readPriced(t), reachable(t)
+	entries, functions := readPriced(t), append(reachable(t), libraryFunctions()...)
 	if len(functions) < 100 {
 		t.Fatalf("got %d functions, want at least 100", len(functions))
 	}

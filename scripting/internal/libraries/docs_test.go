@@ -1,0 +1,41 @@
+package libraries_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
+)
+
+// TestExamplesOfTheManualRun loads each example as a script, which runs its assertions.
+func TestExamplesOfTheManualRun(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/libraries.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := ""
+	for _, found := range regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllSubmatch(manual, -1) {
+		text := string(found[1])
+		if all += text; !strings.Contains(text, "commands =") {
+			text += `return { name = "m", version = 1, commands = { f = function() end } }`
+		}
+		source := scripting.Source{Name: "manual.lua", Text: []byte(text)}
+		_, err := scripting.New(source, scripting.Config{Language: scripting.NewestLanguage})
+		if err != nil {
+			t.Errorf("%v\n%s", err, text)
+		}
+	}
+	for _, id := range libraries.List() {
+		l, _ := libraries.Builtin(id.Name, id.Version)
+		for name := range l.Functions {
+			name = id.Name + "." + name
+			called := regexp.MustCompile(regexp.QuoteMeta(name) + ` ?[({]`).MatchString(all)
+			if !called || !strings.Contains(string(manual), "| `"+name+"(") {
+				t.Errorf("the manual lacks an example or a description of %s", name)
+			}
+		}
+	}
+}
