@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
@@ -91,7 +92,7 @@ func TestFunctionsOfTheManualAreDefined(t *testing.T) {
 
 func TestDefinedFunctionsExist(t *testing.T) {
 	machine, test := `local m, v, s = state.map("m"), state.value("v"), service("s")
-		local random = state.random() `, ""
+		local random = state.random() `+loadLibraries(), ""
 	for _, found := range function.FindAllStringSubmatch(Lua(), -1) {
 		check := fmt.Sprintf("assert(%s, %[1]q)\n", strings.Replace(found[1], ":", ".", 1))
 		if strings.HasPrefix(found[1], "t.") {
@@ -117,6 +118,31 @@ func TestFunctionsOfLibrariesAreDefined(t *testing.T) {
 				assert(type(field) ~= "function" or defined[name], "tidelock.lua lacks " .. name)
 			end
 		end `, "")
+}
+
+// loadLibraries returns statements that keep each built-in library in a local of its name.
+func loadLibraries() (text string) {
+	for _, id := range libraries.List() {
+		text += fmt.Sprintf("local %s = library(%[1]q, %d) ", id.Name, id.Version)
+	}
+	return text
+}
+
+func TestBuiltInLibrariesComplete(t *testing.T) {
+	for _, id := range libraries.List() {
+		overload := regexp.MustCompile(fmt.Sprintf(
+			`---@overload fun\(name: %q, version: %d\): (\S+)\n`, id.Name, id.Version))
+		found := overload.FindStringSubmatch(Lua())
+		if found == nil || !strings.Contains(Lua(), "---@class "+found[1]+"\nlocal "+id.Name+" =") {
+			t.Errorf("tidelock.lua lacks an overload of library, or its class, for %v", id)
+		}
+		l, _ := libraries.Builtin(id.Name, id.Version)
+		for name := range l.Functions {
+			if !strings.Contains(Lua(), "function "+id.Name+"."+name+"(") {
+				t.Errorf("tidelock.lua lacks %s.%s", id.Name, name)
+			}
+		}
+	}
 }
 
 // run runs the statements machine while a script loads, and the statements test in a test of it.

@@ -220,6 +220,20 @@ function m:changed(key) end
 ---@return integer
 function m:scan(cursor, limit) end
 
+-- # Libraries
+
+--- Returns the functions of a library: `crypto`, `decimal`, `encoding`, `time`, `utf8`, or one that
+--- a plugin registers. Load time only.
+---@param name string
+---@param version integer
+---@return table<string,function>
+---@overload fun(name: "crypto", version: 1): tidelock.Crypto
+---@overload fun(name: "decimal", version: 1): tidelock.Decimal
+---@overload fun(name: "encoding", version: 1): tidelock.Encoding
+---@overload fun(name: "time", version: 1): tidelock.Time
+---@overload fun(name: "utf8", version: 1): tidelock.UTF8
+function library(name, version) end
+
 -- # Services
 
 --- Declares an outside service from the nodes' configuration. Load time only.
@@ -540,6 +554,252 @@ function bit.ror(x, n) end
 ---@param x integer
 ---@return integer
 function bit.bswap(x) end
+
+-- # Library crypto
+
+---@class tidelock.Crypto
+local crypto = {}
+
+--- Returns the SHA-256 of `s`, as 32 raw bytes.
+---@param s string
+---@return string
+function crypto.sha256(s) end
+
+--- Returns the SHA-512 of `s`, as 64 raw bytes.
+---@param s string
+---@return string
+function crypto.sha512(s) end
+
+--- Returns the HMAC of `s`, as raw bytes.
+---@param hash "sha1"|"sha256"|"sha512"
+---@param key string
+---@param s string
+---@return string
+function crypto.hmac(hash, key, s) end
+
+--- Compares two strings in a time that depends only on their lengths.
+---@param a string
+---@param b string
+---@return boolean
+function crypto.equal(a, b) end
+
+--- Checks a signature of `s`. The public key and the signature are raw bytes.
+---@param kind "ed25519"|"p256"
+---@param key string
+---@param s string
+---@param signature string
+---@return boolean
+function crypto.verify(kind, key, s, signature) end
+
+-- # Library encoding
+
+---@class tidelock.Encoding
+local encoding = {}
+
+--- Returns two lower-case digits for each byte.
+---@param s string
+---@return string
+function encoding.hex(s) end
+
+--- Decodes hexadecimal digits of either case.
+---@param text string
+---@return string
+function encoding.from_hex(text) end
+
+--- Returns base64 with padding.
+---@param s string
+---@return string
+function encoding.base64(s) end
+
+--- Decodes base64 with padding.
+---@param text string
+---@return string
+function encoding.from_base64(text) end
+
+--- Returns base64 for URLs, without padding.
+---@param s string
+---@return string
+function encoding.base64url(s) end
+
+--- Decodes base64 for URLs, with or without padding.
+---@param text string
+---@return string
+function encoding.from_base64url(text) end
+
+--- Escapes all bytes but letters, digits and `-._~` as `%XX`.
+---@param s string
+---@return string
+function encoding.url(s) end
+
+--- Decodes each `%XX`; `+` stays.
+---@param text string
+---@return string
+function encoding.from_url(text) end
+
+--- Returns a form with sorted keys. Inner tables become `a[b][0]=c`.
+---@param fields table<string,any>
+---@return string
+function encoding.form(fields) end
+
+--- Returns up to 1000 fields of a form. A repeated name has a list.
+---@param text string
+---@return table<string,string|string[]>
+function encoding.from_form(text) end
+
+--- Escapes text for an element or a quoted attribute of HTML.
+---@param s string
+---@return string
+function encoding.html(s) end
+
+-- # Library time
+
+---@class tidelock.Date
+---@field year integer 1 to 9999
+---@field month? integer 1 to 12
+---@field day? integer 1 to 31
+---@field hour? integer 0 to 23
+---@field minute? integer 0 to 59
+---@field second? integer 0 to 59
+---@field millisecond? integer 0 to 999
+---@field weekday? integer 1 for Monday to 7; `at` ignores it
+---@field yearday? integer 1 to 366; `at` ignores it
+---@field offset? integer local time minus UTC, in milliseconds; `at` ignores it
+
+---@class tidelock.Amount
+---@field years? integer moves the local date
+---@field months? integer moves the local date
+---@field weeks? integer moves the local date
+---@field days? integer moves the local date
+---@field hours? integer elapsed time
+---@field minutes? integer elapsed time
+---@field seconds? integer elapsed time
+---@field milliseconds? integer elapsed time
+
+---@class tidelock.Time
+local time = {}
+
+--- Returns the local date and time. A zone is a name such as "Europe/Berlin", by default "UTC".
+---@param ms integer
+---@param zone? string
+---@return tidelock.Date
+function time.date(ms, zone) end
+
+--- Returns the milliseconds since 1970 of a local date and time.
+---@param fields tidelock.Date
+---@param zone? string
+---@return integer
+function time.at(fields, zone) end
+
+--- Adds months, then days, then elapsed time. A month after 31 January is the end of February.
+---@param ms integer
+---@param amount tidelock.Amount
+---@param zone? string
+---@return integer
+function time.add(ms, amount, zone) end
+
+--- Returns text of RFC 3339, such as "2026-01-31T09:00:00.000Z".
+---@param ms integer
+---@param zone? string
+---@return string
+function time.format(ms, zone) end
+
+--- Returns the milliseconds since 1970 of text of RFC 3339.
+---@param text string
+---@return integer
+function time.parse(text) end
+
+--- Returns the first time after `ms` of a cron expression, such as "0 9 * * mon-fri".
+---@param cron string
+---@param ms integer
+---@param zone? string
+---@return integer
+function time.next(cron, ms, zone) end
+
+-- # Library utf8
+
+---@class tidelock.UTF8
+local utf8 = {}
+
+--- Reports whether `s` is valid UTF-8.
+---@param s string
+---@return boolean
+function utf8.valid(s) end
+
+--- Returns the number of characters.
+---@param s string
+---@return integer
+function utf8.len(s) end
+
+--- Is `string.sub` with positions that count characters.
+---@param s string
+---@param i integer
+---@param j? integer
+---@return string
+function utf8.sub(s, i, j) end
+
+--- Returns the string of these code points.
+---@param ... integer
+---@return string
+function utf8.char(...) end
+
+--- Returns the code points of the characters `i` (1) to `j` (`i`).
+---@param s string
+---@param i? integer
+---@param j? integer
+---@return integer ...
+function utf8.codepoint(s, i, j) end
+
+-- # Library decimal
+
+---@alias tidelock.Rounding "half_up"|"half_even"|"down"|"up"
+
+---@class tidelock.Decimal
+local decimal = {}
+
+--- Returns `a + b`: exactly, or rounded once to `places`.
+---@param a string|number
+---@param b string|number
+---@param places? integer
+---@param mode? tidelock.Rounding
+---@return string
+function decimal.add(a, b, places, mode) end
+
+--- Returns `a - b`: exactly, or rounded once to `places`.
+---@param a string|number
+---@param b string|number
+---@param places? integer
+---@param mode? tidelock.Rounding
+---@return string
+function decimal.sub(a, b, places, mode) end
+
+--- Returns `a * b`: exactly, or rounded once to `places`.
+---@param a string|number
+---@param b string|number
+---@param places? integer
+---@param mode? tidelock.Rounding
+---@return string
+function decimal.mul(a, b, places, mode) end
+
+--- Returns `a / b`: exactly, or rounded once to `places`.
+---@param a string|number
+---@param b string|number
+---@param places? integer
+---@param mode? tidelock.Rounding
+---@return string
+function decimal.div(a, b, places, mode) end
+
+--- Rounds to `places` (0) by `mode` ("half_up").
+---@param a string|number
+---@param places? integer
+---@param mode? tidelock.Rounding
+---@return string
+function decimal.round(a, places, mode) end
+
+--- Returns -1 if `a < b`, 0 if they are equal, and otherwise 1.
+---@param a string|number
+---@param b string|number
+---@return integer
+function decimal.cmp(a, b) end
 
 -- # Tests
 
