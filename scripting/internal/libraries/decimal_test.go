@@ -17,15 +17,15 @@ var twinModes = map[string]apd.Rounder{
 }
 
 // twinDecimal returns the outcome of an operation, by cockroachdb/apd.
-func twinDecimal(t *testing.T, operation string, x, y *apd.Decimal, places int, mode string) string {
+func twinDecimal(t *testing.T, name string, x, y *apd.Decimal, places int, mode string) string {
 	// With this many digits, only a quotient without end is inexact, and it is never near a half.
 	c, z := apd.BaseContext.WithPrecision(300), new(apd.Decimal)
-	if operation == "div" && y.IsZero() {
+	if name == "div" && y.IsZero() {
 		return "bad_arguments: division by zero"
 	}
 	_, err := map[string]func(z, x, y *apd.Decimal) (apd.Condition, error){
 		"add": c.Add, "sub": c.Sub, "mul": c.Mul, "div": c.Quo,
-	}[operation](z, x, y)
+	}[name](z, x, y)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -54,10 +54,14 @@ func callEncoded(tb testing.TB, name string, args []byte) (results []any, err er
 	if !ok {
 		tb.Fatalf("%s does not append", name)
 	}
-	for r := value.NewReader(encoded); r.More(); {
-		start := r.Pos()
-		err := r.Skip()
-		one := encoded[start:r.Pos()]
+	for len(encoded) > 0 {
+		r := value.NewReader(encoded)
+		t, err := r.Next()
+		one := encoded[:r.Pos()]
+		if t.Kind == value.Array || t.Kind == value.Map {
+			one = encoded // no function has a result after a table
+		}
+		encoded = encoded[len(one):]
 		result, invalid := value.ToAny(one)
 		if err := errors.Join(err, invalid, value.CheckWithin(one, 8<<20)); err != nil {
 			tb.Fatalf("%s(%.99q): %v", name, args, err)
