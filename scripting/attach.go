@@ -11,8 +11,8 @@ import (
 // Values encodes and decodes the values of a lua.VM without a Machine, such as one that runs tests.
 type Values = language.Values
 
-// Attach defines the globals of a Machine that need neither state nor log: fail, json, msgpack
-// and library. It is called before Load.
+// Attach defines the globals of a Machine that need neither state nor log, such as fail, json,
+// sha1 and library, but not print. It is called before Load.
 func Attach(vm *lua.VM) *Values { return language.Attach(vm, openRegistered) }
 
 // CompileLua compiles a source and its modules for a VM without a Machine. Every error is a

@@ -65,12 +65,8 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	s.values = &lua.Class{Methods: s.vm.Library(s.valueMethods()), Hints: lua.Hints{
 		Index: "v:get() reads it", SetIndex: "v:set(value) sets it",
 	}}
-	s.vm.Define("fail", lua.FromNative(s.fail))
 	s.vm.Define("emit", lua.FromNative(s.emit))
 	s.vm.Define("wait", lua.FromNative(s.wait))
-	s.vm.Define("strict", lua.FromNative(s.declareStrict))
-	s.vm.Define("compile", lua.FromNative(compile))
-	s.vm.Define("sha1", lua.FromNative(sha1Hex))
 	declarations := map[string]lua.Native{"map": s.declareMap, "value": s.declareValue}
 	if rules.Additions {
 		declarations["scopes"] = s.declareScopes
@@ -85,7 +81,7 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	} {
 		s.vm.Define(name, lua.FromTable(s.vm.Library(functions)))
 	}
-	if s.defineFormats(); rules.Additions {
+	if s.defineStateless(); rules.Additions {
 		s.vm.Define("print", lua.FromNative(s.print))
 		s.defineServices()
 	}

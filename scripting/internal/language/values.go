@@ -10,16 +10,24 @@ import (
 // Values encodes and decodes the values of a lua.VM without a Machine, such as one that runs tests.
 type Values struct{ s *interpreter }
 
-// Attach defines the globals of a Machine that need neither state nor log: fail, json, msgpack
-// and library. It is called before Load.
+// Attach defines the globals of a Machine that need neither state nor log, except print. It is
+// called before Load.
 func Attach(vm *lua.VM, find script.FindLibrary) *Values {
 	s := &interpreter{Script: script.New(), vm: vm}
 	s.Rules = vm.Rules()
-	if s.defineFormats(); s.Rules.Additions8 {
+	if s.defineStateless(); s.Rules.Additions8 {
 		s.defineLibrary(find)
 	}
-	vm.Define("fail", lua.FromNative(s.fail))
 	return &Values{s}
+}
+
+// defineStateless defines the globals that scripts and test files share.
+func (s *interpreter) defineStateless() {
+	s.vm.Define("fail", lua.FromNative(s.fail))
+	s.vm.Define("strict", lua.FromNative(s.declareStrict))
+	s.vm.Define("compile", lua.FromNative(compile))
+	s.vm.Define("sha1", lua.FromNative(sha1Hex))
+	s.defineFormats()
 }
 
 // Encode returns the canonical encoding of a value; see package value.
