@@ -85,7 +85,8 @@ type Machine struct {
 	executing executing
 	sizes     sizes
 
-	inCallback bool // the command of an answer runs
+	inCallback bool                 // the command of an answer runs
+	onOwnCall  func(command string) // may be nil
 }
 
 // active is the running script with its state. The parts of a Machine share it by a pointer, as
@@ -387,6 +388,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	}
 	if isWatched {
 		m.growth.add(o.Name, m.size()-before)
+	}
+	if s.IsTimer && m.onOwnCall != nil {
+		m.onOwnCall(script.Text(o.Name))
 	}
 	if m.inTransaction {
 		m.effects.Hold()

@@ -93,6 +93,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 		if err != nil {
 			return s.notLoaded(ctx, src, language, err)
 		}
+		functions := machine.Functions()
 		if err := machine.Close(); err != nil {
 			return err
 		}
@@ -108,6 +109,7 @@ func pushSource(ctx context.Context, o PushOptions, src scripting.Source, succee
 			if err != nil {
 				return &refusal{s.withRemedy(ctx, src, err)}
 			}
+			addNotRun(o.Options, report, functions)
 			return printReport(o.Options, report)
 		}
 		installed, err := c.push(ctx)
