@@ -20,6 +20,7 @@ const ruleCrash = "no crash"
 // that the simulator has made up is only counted, because these may be the cause.
 type watcher struct {
 	sim.Bystander
+	m      *machine
 	w      *sim.World
 	calls  tallies
 	madeUp map[*sim.Operation]bool
@@ -28,8 +29,8 @@ type watcher struct {
 }
 
 // watch starts a watcher in a world whose hosts run.
-func watch(w *sim.World, calls tallies) *watcher {
-	c := &watcher{w: w, calls: calls, madeUp: map[*sim.Operation]bool{}}
+func (m *machine) watch(w *sim.World, calls tallies) *watcher {
+	c := &watcher{m: m, w: w, calls: calls, madeUp: map[*sim.Operation]bool{}}
 	c.timers = map[timerRun]bool{}
 	w.Watch(c)
 	for _, h := range w.Hosts {
@@ -42,6 +43,7 @@ func watch(w *sim.World, calls tallies) *watcher {
 
 // Started implements sim.Observer.
 func (c *watcher) Started(h *sim.Host) {
+	c.m.reach.Watch(h.Machine)
 	h.Machine.OnEvents(func(events []scripting.Event) {
 		for _, e := range events {
 			if err := luatest.TimerCrash(e); err != nil {
@@ -81,6 +83,7 @@ func (c *watcher) Ended(op *sim.Operation) {
 		return
 	}
 	c.calls.count(op, f)
+	c.m.reach.Called(op.Name, op.Query, f)
 	if luatest.IsCrash(f) && !c.madeUp[op] {
 		c.w.Fail(ruleCrash, "%s: %v", callOf(op), f)
 	}
@@ -90,6 +93,7 @@ func (c *watcher) Ended(op *sim.Operation) {
 type function struct {
 	name    string
 	isQuery bool
+	isTrial bool // it is neither, but a trial of convert
 }
 
 // tally has the results of the calls of a function.
@@ -111,7 +115,7 @@ func (all tallies) of(f function) *tally {
 
 // count counts a call. The failure may be nil.
 func (all tallies) count(op *sim.Operation, f *core.Failure) {
-	t := all.of(function{op.Name, op.Query})
+	t := all.of(function{name: op.Name, isQuery: op.Query})
 	if t.calls++; f == nil {
 		t.results["ok"]++
 		return
@@ -177,6 +181,9 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 	var names []string
 	commands, first := tallies{}, "the workload has no command"
 	for _, f := range slices.Backward(all.functions()) {
+		if f.isTrial {
+			continue
+		}
 		t := all[f]
 		if !f.isQuery && f.name != failedTimers {
 			commands[f], first = t, "such as "+t.failure

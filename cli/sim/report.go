@@ -32,6 +32,7 @@ type report struct {
 	Failures []failure         `json:"failures,omitempty"`
 	Results  luatest.Tally     `json:"results,omitempty"`  // a script's calls, by code or "ok"
 	Untested []string          `json:"untested,omitempty"` // why the seeds have not tested a script
+	NotRun   []string          `json:"not_run,omitempty"`  // its functions that never ran
 
 	o        Options
 	coverage sim.Coverage
@@ -100,7 +101,7 @@ func trace(out *sim.Outcome) string { return fmt.Sprintf("%016x", out.Trace) }
 // explain searches for a smaller run with the same failure.
 func (o *Options) explain(out *sim.Outcome) failure {
 	small := out
-	if o.WithShrink && out.Rule() != ruleWorkload {
+	if o.WithShrink && out.Rule() != ruleWorkload && out.Rule() != ruleUpgrade {
 		small = sim.ShrinkHistory(sim.Shrink(out, play), play)
 	}
 	f := failure{
@@ -167,26 +168,35 @@ var levels = map[core.ReadLevel]string{
 // maxListed is the number of operations that are printed as text, the newest ones.
 const maxListed = 40
 
-func (f *failure) print(o Options) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d failed: %s\n  options: %s\n  trace=%s\n", f.Seed, f.Message,
+// describe prints the failure with its world.
+func (f *failure) describe(b *strings.Builder) {
+	fmt.Fprintf(b, "seed %d failed: %s\n  options: %s\n  trace=%s\n", f.Seed, f.Message,
 		fold(f.Options, "    "), f.Trace)
 	if f.Smallest != f.Options || len(f.Schedule) < f.Faults {
-		fmt.Fprintf(&b, "the smallest run found with the same failure: %s\n  options: %s\n", f.Smaller,
+		fmt.Fprintf(b, "the smallest run found with the same failure: %s\n  options: %s\n", f.Smaller,
 			fold(f.Smallest, "    "))
 	}
-	fmt.Fprintf(&b, "  faults, %d of %d\n", len(f.Schedule), f.Faults)
+	fmt.Fprintf(b, "  faults, %d of %d\n", len(f.Schedule), f.Faults)
 	for _, fault := range f.Schedule {
-		fmt.Fprintf(&b, "    %s\n", fault)
+		fmt.Fprintf(b, "    %s\n", fault)
 	}
 	history := f.History
 	b.WriteString("  history:\n")
 	if more := len(history) - maxListed; more > 0 {
-		fmt.Fprintf(&b, "    … %d earlier operations\n", more)
+		fmt.Fprintf(b, "    … %d earlier operations\n", more)
 		history = history[more:]
 	}
 	for _, line := range history {
-		fmt.Fprintf(&b, "    %s\n", line)
+		fmt.Fprintf(b, "    %s\n", line)
+	}
+}
+
+func (f *failure) print(o Options) error {
+	var b strings.Builder
+	if f.Rule == ruleUpgrade { // which has no world
+		fmt.Fprintf(&b, "seed %d failed: %s\n", f.Seed, f.Message)
+	} else {
+		f.describe(&b)
 	}
 	script := o.Script
 	if script != "" {
@@ -206,6 +216,9 @@ func (o *Options) flags() string {
 	}
 	if o.Language != 0 && (o.Script == "" || o.Language != scripting.NewestLanguage) {
 		text += fmt.Sprintf(" --language %d", o.Language)
+	}
+	if o.From != "" {
+		text += " --from " + quote.Path(o.From)
 	}
 	if o.Faults == nil {
 		return text
@@ -288,6 +301,7 @@ func (r *report) print(took time.Duration) error {
 			fmt.Fprintf(&b, "warning: with generated arguments, %s\n", crash)
 		}
 	}
+	list(&b, "never ran", r.NotRun)
 	r.counts(&b)
 	_, err := fmt.Fprint(r.o.Out, quote.Lines(b.String()))
 	return err

@@ -32,6 +32,9 @@ func run(ctx context.Context, o Options) error {
 	err := o.each(until, r.add)
 	if err == nil && ctx.Err() == nil && o.machine != nil {
 		r.Untested, r.untested = r.calls.untested(o.machine)
+		if r.Failed == 0 {
+			r.NotRun = o.machine.reach.NotRun()
+		}
 	}
 	if printed := r.print(o.Clock().Sub(begun)); err == nil {
 		err = printed
@@ -103,10 +106,13 @@ type outcome struct {
 // playSeed runs the world of a seed.
 func (o *Options) playSeed(seed uint64) outcome {
 	world, calls := o.world(seed), tallies{}
-	if o.machine != nil {
-		world.Workload = o.machine.workload(calls)
+	if o.machine == nil {
+		return outcome{play(world), calls}
 	}
-	return outcome{play(world), calls}
+	world.Workload = o.machine.workload(calls)
+	out := play(world)
+	o.machine.tryUpgrade(out)
+	return outcome{out, calls}
 }
 
 // rulePanic is the rule that a panic violates.

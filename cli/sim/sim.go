@@ -27,6 +27,7 @@ import (
 type Options struct {
 	program.Streams
 	Script     string // path; empty: the machine of the simulator
+	From       string // the path of an earlier version; empty: as the test file says
 	Seed       uint64 // the first seed
 	Seeds      int    // zero: as many as run within Minutes
 	Minutes    float64
@@ -63,6 +64,8 @@ func New(s program.Streams) *cli.Command {
 			"SCRIPT. Clients run the workload in the test file of SCRIPT; without one, they call\n" +
 			"its commands and queries at random. The services in that file answer outside calls. No\n" +
 			"call of the workload, no timer and no answer may crash, and some command must succeed.\n" +
+			"At the end, the remaining timers fire, and convert is tried on all rows. With --from,\n" +
+			"each seed also tests a push from that version. Functions that never ran are listed.\n" +
 			"Without SCRIPT or --language, the seed determines the language. The exit code is 1 if\n" +
 			"a check fails, and 65 if the script cannot be run.\n\n" +
 			"  tidelock sim --minutes 10\n" +
@@ -76,6 +79,7 @@ func New(s program.Streams) *cli.Command {
 				"1 to 5, depending on the seed"},
 			&cli.StringFlag{Name: "faults", Value: "all", Usage: "`LIST` of faults: all, none, or any of " +
 				strings.Join(sim.Groups(), ", ") + " and single kinds such as power-cut"},
+			&cli.StringFlag{Name: "from", Usage: "also test the upgrade from the version in `FILE`"},
 			&cli.IntFlag{Name: "workers", Value: runtime.GOMAXPROCS(0),
 				Usage: "`NUMBER` of concurrent seeds"},
 			&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
@@ -93,6 +97,9 @@ func New(s program.Streams) *cli.Command {
 				if o.machine, err = load(o.Script, o.Language); err != nil {
 					return err
 				}
+				if err := o.machine.loadEarlier(o.From); err != nil {
+					return err
+				}
 			}
 			return run(c.Context, o)
 		},
@@ -104,10 +111,13 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 		Streams: s, Script: c.Args().First(), Seed: c.Uint64("seed"), Seeds: c.Int("seeds"),
 		Minutes: c.Float64("minutes"), Workers: c.Int("workers"), KeepGoing: c.Bool("keep-going"),
 		WithShrink: !c.Bool("no-shrink"), Clock: time.Now,
-		Progress: isTerminal(s),
+		Progress: isTerminal(s), From: c.String("from"),
 	}
 	if c.NArg() > 1 {
 		return o, fmt.Errorf("sim: wrong number of arguments: got %d, want [SCRIPT]", c.NArg())
+	}
+	if o.From != "" && o.Script == "" {
+		return o, errors.New("sim: --from needs a SCRIPT")
 	}
 	var err error
 	if o.JSON, err = program.WantsJSON(c); err != nil {

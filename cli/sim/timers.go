@@ -41,29 +41,43 @@ func (c *watcher) Checkpoint() {
 	if h == nil {
 		return
 	}
-	if _, ok := h.Machine.NextTimer(); !ok {
+	if _, ok := h.Machine.NextTimer(); !ok && !c.m.reach.HasConvert() {
 		return
 	}
-	if err := fireRemaining(h.Machine, c.timerFailed); err != nil {
+	if err := c.finish(h.Machine); err != nil {
 		c.w.Fail(ruleCrash, "%v", err)
 	}
 }
 
-// fireRemaining fires the timers of a machine on a copy of it, each at its time, and returns the
-// first crash. It calls failed with each timer that fails.
-func fireRemaining(original *scripting.Machine, failed func(scripting.FailedTimer)) (crash error) {
+// finish tries convert and fires the remaining timers, on a copy of a machine.
+func (c *watcher) finish(original *scripting.Machine) error {
 	m, err := copyOf(original)
 	if err != nil {
 		return fmt.Errorf("copy the machine: %w", err)
 	}
 	defer m.Close()
-	m.OnFailedTimer(failed)
+	m.OnFailedTimer(c.timerFailed)
+	c.m.reach.Watch(m)
+	if err := c.tryConvert(m); err != nil {
+		return err
+	}
+	if _, ok := m.NextTimer(); !ok {
+		return nil
+	}
+	if err := fireRemaining(m, original.LastTime()/1e6); err != nil {
+		return err
+	}
+	return c.tryConvert(m)
+}
+
+// fireRemaining fires the timers of a machine from a time on, each at its time. It returns the
+// first crash, or violation of the invariant.
+func fireRemaining(m *scripting.Machine, start int64) (crash error) {
 	m.OnEvents(func(events []scripting.Event) {
 		for _, e := range events {
 			crash = cmp.Or(crash, luatest.TimerCrash(e))
 		}
 	})
-	start := original.LastTime() / 1e6
 	entry := core.Entry{Kind: core.EntryCommand, Time: start * 1e6, Data: scripting.Fire()}
 	for i := range core.Index(maxLateEntries) {
 		due, ok := m.NextTimer()
@@ -73,6 +87,9 @@ func fireRemaining(original *scripting.Machine, failed func(scripting.FailedTime
 		entry.Index, entry.Time = 1<<40+i, max(entry.Time, max(due, 0)*1e6) // after any simulated index
 		if _, err := m.Apply(nil, []core.Entry{entry}); err != nil {
 			return err
+		}
+		if f := m.Invariant(); f != nil && crash == nil {
+			crash = fmt.Errorf("the invariant does not hold: %w", f)
 		}
 		if crash != nil {
 			return fmt.Errorf("%d ms later, %w", entry.Time/1e6-start, crash)

@@ -21,6 +21,8 @@ type machine struct {
 	size     int           // the size of the entry that installs it
 	tests    *luatest.File // nil: no test file, or one without a workload
 	services *luatest.File // nil: no test file, or one without services
+	upgrade  *luatest.File // tests the upgrade from an earlier version; nil: there is none
+	reach    *luatest.Reach
 	commands []signature
 	queries  []signature
 	types    commandTypes
@@ -51,6 +53,7 @@ func load(path string, language uint32) (*machine, error) {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
 	m := &machine{source: src, size: len(install), types: typesOf(lua.Describe()), language: language}
+	m.reach = luatest.NewReach(lua)
 	for _, f := range lua.Describe().Functions {
 		if s := (signature{f.Name, lua.Parameters(f.Name), f.IsVariadic}); f.IsQuery {
 			m.queries = append(m.queries, s)
@@ -66,7 +69,7 @@ func load(path string, language uint32) (*machine, error) {
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
-	if tests.HasWorkload() {
+	if tests.Reach = m.reach; tests.HasWorkload() {
 		m.tests = tests
 	}
 	if len(tests.ServiceNames()) > 0 {
@@ -116,7 +119,7 @@ func (m *machine) workload(calls tallies) func(*sim.World) func(*sim.Client) *si
 // start starts the workload of a world.
 func (m *machine) start(w *sim.World, calls tallies) *workload {
 	l := &workload{m: m, w: w, rng: rand.New(rand.NewPCG(w.Options.Seed, streamCalls)),
-		watcher: watch(w, calls), records: map[*sim.Operation]func([]byte){}}
+		watcher: m.watch(w, calls), records: map[*sim.Operation]func([]byte){}}
 	l.queries, l.session, l.last = 10+10*l.rng.IntN(5), l.rng.IntN(2) == 0, map[int]*sim.Operation{}
 	for _, draw := range pools {
 		l.pool = append(l.pool, draw(l.rng))

@@ -4,6 +4,7 @@ package test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -31,6 +32,7 @@ type Options struct {
 	Only     *regexp.Regexp // names of the tests to run; nil: all
 	Random   int            // random commands per workload
 	Seed     uint64
+	From     string // the path of an earlier version of the machine; empty: as the test file says
 	Coverage bool
 	Verbose  bool
 	JSON     bool
@@ -45,17 +47,21 @@ func New(s program.Streams) *cli.Command {
 			"directory, all *_test.lua in it and below. The default is the current directory. With\n" +
 			"--random N, the workload of each file also runs N random commands: the invariant must\n" +
 			"hold after each, no call and no timer may crash, some command must succeed, and a\n" +
-			"machine restored from a snapshot must behave like one that was not restored. The exit\n" +
-			"code is 1 if a test fails, 64 if there is nothing to run, and 65 if a script cannot be\n" +
-			"run.\n\n" +
+			"machine restored from a snapshot must behave like one that was not restored. convert\n" +
+			"must accept the rows that the workload writes. With --from, the workload also runs across\n" +
+			"a push from that earlier version. After each test the remaining timers fire. Functions\n" +
+			"that never ran are listed. The exit code is 1 if a test fails, 64 if there is nothing to\n" +
+			"run, and 65 if a script cannot be run.\n\n" +
 			"  tidelock test\n" +
 			"  tidelock test bank.lua --run transfer -v\n" +
 			"  tidelock test bank.lua --coverage\n" +
+			"  tidelock test bank.lua --random 1000 --from bank_v1.lua\n" +
 			"  tidelock test examples --random 1000 --seed 7",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "run", Usage: "run only tests whose names match `REGEX`"},
 			&cli.IntFlag{Name: "random", Usage: "run `NUMBER` random commands of each workload"},
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "`NUMBER` that seeds the random commands"},
+			&cli.StringFlag{Name: "from", Usage: "also test the upgrade from the version in `FILE`"},
 			&cli.BoolFlag{Name: "coverage", DisableDefaultText: true,
 				Usage: "print statement coverage and the uncovered lines"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, DisableDefaultText: true,
@@ -75,7 +81,7 @@ func New(s program.Streams) *cli.Command {
 func parse(c *cli.Context, s program.Streams) (Options, error) {
 	o := Options{
 		Streams: s, Paths: c.Args().Slice(), Random: c.Int("random"), Seed: c.Uint64("seed"),
-		Verbose: c.Bool("verbose"), Coverage: c.Bool("coverage"),
+		Verbose: c.Bool("verbose"), Coverage: c.Bool("coverage"), From: c.String("from"),
 	}
 	var err error
 	if o.JSON, err = program.WantsJSON(c); err != nil {
@@ -89,6 +95,9 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 	}
 	if o.Random < 0 || o.Random > luatest.MaxCommands {
 		return o, fmt.Errorf("--random must be from 0 to %d, got %d", luatest.MaxCommands, o.Random)
+	}
+	if o.From != "" && o.Random == 0 {
+		return o, errors.New("--from needs --random, such as --random 1000")
 	}
 	if pattern := c.String("run"); pattern != "" {
 		only, err := regexp.Compile(pattern)
@@ -149,6 +158,9 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
+	if o.From != "" && len(files) > 1 {
+		return exit.Usagef("test: --from needs one script, got %d test files", len(files))
+	}
 	r := &reporter{out: o.Out, quiet: o.JSON, verbose: o.Verbose, rows: []row{}}
 	for _, file := range files {
 		if err := r.file(ctx, o, file); err != nil {
@@ -203,7 +215,7 @@ const (
 // row is the result of a test in JSON.
 type row struct {
 	File    string        `json:"file"`
-	Test    string        `json:"test"` // random for a workload; empty if the file was refused
+	Test    string        `json:"test"` // random or upgrade for a workload; empty for a refused file
 	Line    int           `json:"line,omitempty"`
 	Outcome string        `json:"outcome"` // ok, failed or refused
 	Message string        `json:"message,omitempty"`
@@ -212,6 +224,7 @@ type row struct {
 	Tally   luatest.Tally `json:"tally,omitempty"`  // for random commands: the count of each result
 
 	Coverage *coverage `json:"coverage,omitempty"` // for all tests of the file; set in its last row
+	NotRun   []string  `json:"not_run,omitempty"`  // likewise: the functions that never ran
 }
 
 // reporter collects rows and, unless quiet, prints them.
@@ -239,10 +252,14 @@ func (r *reporter) file(ctx context.Context, o Options, path string) error {
 	if err != nil {
 		return r.add(row{File: path, Outcome: refused, Message: err.Error()})
 	}
+	tests, rows, bad := r.tests, len(r.rows), r.bad()
 	if o.Coverage {
-		return r.covered(ctx, o, f)
+		tests = r.covered
 	}
-	return r.tests(ctx, o, f)
+	if err := tests(ctx, o, f); err != nil || o.Only != nil || len(r.rows) == rows || r.bad() > bad {
+		return err
+	}
+	return r.nameNotRun(f)
 }
 
 // tests is file for a file that is loaded.
@@ -281,7 +298,10 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 	r.random++
 	tally, err := f.Random(o.Random, o.Seed)
 	x := row{File: f.Path, Test: randomTest, Tally: tally}
-	return r.add(x.withResult(err))
+	if err := r.add(x.withResult(err)); err != nil {
+		return err
+	}
+	return r.upgrade(o, f)
 }
 
 // skip prints what has not run in a file.

@@ -819,6 +819,7 @@ function decimal.cmp(a, b) end
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
 ---@field workload? fun(random:tidelock.Random,now:integer,recent:table<string,tidelock.Recent[]>):any[] returns a random call
 ---@field services? table<string,fun(call:tidelock.Request,random:tidelock.Random):integer?,any> by name; each returns a status and a body
+---@field from? string the file of an earlier version, from which random tests upgrade
 
 ---@class tidelock.Test
 local t = {}

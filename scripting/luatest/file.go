@@ -1,6 +1,6 @@
 // Package luatest (not meant for users) runs tests of Lua machines that are written in Lua:
-// NAME_test.lua, beside the machine NAME.lua, returns a table of tests, and optionally a workload
-// and services.
+// NAME_test.lua, beside the machine NAME.lua, returns a table of tests, and optionally a
+// workload, services and the file of an earlier version.
 //
 //	return {
 //	  tests = {
@@ -55,6 +55,8 @@ type File struct {
 	Path    string           // the path of the test file, for messages
 	Machine scripting.Source // the tested script
 	Tests   []Test           // in the order of the file
+	From    string           // the path of the earlier version that the file names, for After
+	Reach   *Reach           // the functions of the machine that Run and Random have run
 
 	// Profile, if set, profiles the machine during Run and Random, which must then not be called
 	// concurrently.
@@ -65,6 +67,9 @@ type File struct {
 	OnFailedTimer func(scripting.FailedTimer)
 
 	language     uint32 // the machine's language version
+	name         string // of the machine
+	version      int    // likewise
+	earlier      *File  // the version that machines begin with; nil: Machine. See After.
 	program      *lua.Program
 	workload     bool
 	workloadLine int
@@ -139,15 +144,24 @@ func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
 	f.services = slices.Sorted(maps.Keys(s.services))
 	f.Tests, f.workload = s.listed, !s.workload.IsNil()
 	_, f.workloadLine = lua.Declared(s.workload)
+	f.From, f.Reach = s.from, NewReach(m)
+	f.name, f.version, f.queries = m.Name(), m.Version(), onlyQueries(m)
+	return f, nil
+}
+
+// onlyQueries returns the queries of a machine, except those that are also commands.
+func onlyQueries(m *scripting.Machine) []string {
 	commands := m.Commands()
-	f.queries = slices.DeleteFunc(m.Queries(), func(name string) bool {
+	return slices.DeleteFunc(m.Queries(), func(name string) bool {
 		return slices.Contains(commands, name)
 	})
-	return f, nil
 }
 
 // newMachine returns a machine that has applied nothing.
 func (f *File) newMachine() (*scripting.Machine, error) {
+	if f.earlier != nil {
+		return f.earlier.newMachine()
+	}
 	language := cmp.Or(f.language, scripting.NewestLanguage)
 	return scripting.New(f.Machine, scripting.Config{Readers: 1, Language: language, Seed: testSeed()})
 }
@@ -164,10 +178,14 @@ type suite struct {
 	listed   []Test
 	tests    map[string]lua.Value
 	workload lua.Value
+	from     string
 	services map[string]lua.Value
 	print    func(line string) // receives what the file prints; nil: output is dropped
 	problems []error
 }
+
+// laterGlobals are the globals that test files lack up to release 0.3, and so may define.
+var laterGlobals = []string{"compile", "library", "sha1", "strict"}
 
 // open loads the file into a new interpreter.
 func (f *File) open() (*suite, error) {
@@ -175,6 +193,11 @@ func (f *File) open() (*suite, error) {
 	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}, services: map[string]lua.Value{}}
 	s.values = scripting.Attach(s.vm)
 	s.vm.Define("print", lua.FromNative(s.printed))
+	for _, name := range laterGlobals {
+		if f.program.Assigns(name) { // as in strict = strict or {}
+			s.vm.Define(name, lua.Value{})
+		}
+	}
 	result, err := s.vm.Load(f.program)
 	if err != nil {
 		file, line, message := f.program.Place(err)
@@ -221,6 +244,8 @@ func (s *suite) field(k, v lua.Value) {
 			s.refuse("workload is a %s; it must be a function of the file", v.TypeName())
 		}
 		s.workload = v
+	case "from":
+		s.readFrom(v)
 	case "services":
 		s.readServices(v)
 	case "tests":
@@ -232,8 +257,8 @@ func (s *suite) field(k, v lua.Value) {
 			s.test(k, v)
 		}
 	default:
-		s.refuse("the returned table has a field %s; the known fields are tests, workload and services",
-			s.shown(k))
+		s.refuse("the returned table has a field %s; the known fields are tests, workload, "+
+			"services and from", s.shown(k))
 	}
 }
 

@@ -32,13 +32,18 @@ type step struct {
 
 	answer   uint64 // if not zero, the step is only a service's response: the seed of drawAnswer
 	answered string // the statement for that response, once the step is done
+
+	change change // if not empty, the step is only that
 }
 
 // isPause reports whether only time passes in the step.
-func (s step) isPause() bool { return s.call.Command == "" && s.answer == 0 }
+func (s step) isPause() bool { return s.call.Command == "" && s.answer == 0 && s.change == "" }
 
 // lines returns the statements of a test whose calls are made by a user so far.
 func (s step) lines(user caller) (lines []string) {
+	if s.change != "" {
+		return []string{string(s.change)}
+	}
 	if s.answer != 0 {
 		return []string{s.answered}
 	}
@@ -107,6 +112,7 @@ func (b *Broken) Unwrap() error { return b.Err }
 //   - three machines have equal states, digests, results and usage: one that executes all commands,
 //     one that is restored from snapshots now and then, and a new one that replays the log;
 //   - no call, timer or answer crashes: see IsCrash, TimerCrash and CheckAnswer;
+//   - convert accepts the rows that the commands have written;
 //   - at least one command succeeds.
 //
 // Equal seeds give equal calls. The error is a *Broken, a *Failure of the workload or of a
@@ -130,12 +136,14 @@ func (f *File) Random(n int, seed uint64) (Tally, error) {
 			others = fmt.Sprintf(", %d timers and %d answers", t.crashedTimers, t.crashedAnswers)
 		}
 		err = fmt.Errorf("%w\n  %d of %d calls%s crashed: %s", err, t.crashedCalls, n, others, t.tally)
+	case f.earlier != nil && t.seeded == 0:
+		return t.tally, f.unseeded()
 	case t.succeeded == 0:
 		return t.tally, f.unexercised(t)
 	default:
 		return t.tally, nil
 	}
-	return t.tally, &Broken{seed, n, linesOf(steps), err}
+	return t.tally, &Broken{seed, n, append(f.opening(), linesOf(steps)...), err}
 }
 
 // unexercised returns the failure of a workload none of whose commands has succeeded.
@@ -164,8 +172,11 @@ func linesOf(steps []step) (lines []string) {
 // planner draws steps one by one, as each may depend on the results of those before it.
 type planner struct {
 	workload *Workload
+	earlier  *Workload // for the calls before a push; nil: there is none
+	current  *Workload // the one that has made the last call
 	rng      *rand.Rand
 	calls    int
+	now      int64
 	err      error // the workload's *Failure that ended the steps
 }
 
@@ -176,35 +187,53 @@ func (f *File) plan(n int, seed uint64) (*planner, error) {
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	w, err := f.Workload(rng)
-	return &planner{workload: w, rng: rng, calls: n}, err
+	p := &planner{workload: w, rng: rng, calls: n, now: StartTime}
+	switch {
+	case err != nil || f.earlier == nil:
+	case f.earlier.program == f.program: // later calls can refer to the results of earlier ones
+		p.earlier = new(*w)
+		p.earlier.file = f.earlier
+	default:
+		p.earlier, err = f.earlier.Workload(rng)
+	}
+	return p, err
 }
 
-// steps yields the calls, and on average as many responses of services. It can be used once.
+// steps yields the steps. It can be used once.
 func (p *planner) steps(yield func(step) bool) {
-	w, rng, now := p.workload, p.rng, int64(StartTime)
-	for range p.calls {
-		var s step
-		if rng.IntN(4) == 0 { // from a millisecond to minutes
-			s.pass = rng.Int64N(10 << (3 * rng.IntN(6)))
-			now += s.pass
-		}
-		if s.call, p.err = w.Next(now); p.err != nil {
-			return
-		}
-		s.user, s.isQuery = w.user, slices.Contains(w.file.queries, s.call.Command)
-		if s.restore = rng.IntN(1+p.calls/16) == 0; !yield(s) {
-			return
-		}
-		for len(w.file.services) > 0 && rng.IntN(2) == 0 {
-			if !yield(step{answer: rng.Uint64() | 1}) {
-				return
-			}
-		}
+	if p.earlier == nil || p.draw(p.earlier, (p.calls+1)/2, yield) && yield(step{change: pushes}) {
+		p.draw(p.workload, p.calls, yield)
 	}
 }
 
+// draw yields n calls of a workload, and on average as many responses of services. It returns false
+// if the steps have ended.
+func (p *planner) draw(w *Workload, n int, yield func(step) bool) bool {
+	p.current = w
+	for range n {
+		var s step
+		if p.rng.IntN(4) == 0 { // from a millisecond to minutes
+			s.pass = p.rng.Int64N(10 << (3 * p.rng.IntN(6)))
+			p.now += s.pass
+		}
+		if s.call, p.err = w.Next(p.now); p.err != nil {
+			return false
+		}
+		s.user, s.isQuery = w.user, slices.Contains(w.file.queries, s.call.Command)
+		if s.restore = p.rng.IntN(1+p.calls/16) == 0; !yield(s) {
+			return false
+		}
+		for len(w.file.services) > 0 && p.rng.IntN(2) == 0 {
+			if !yield(step{answer: p.rng.Uint64() | 1}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // record records the result of the last call, which has succeeded.
-func (p *planner) record(result []byte) { p.workload.Recorder()(result) }
+func (p *planner) record(result []byte) { p.current.Recorder()(result) }
 
 // shrink removes steps while a trial without them still has a finding of a kind, and returns the
 // last such finding. It first tries to remove halves, and single steps in the end.

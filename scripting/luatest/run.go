@@ -47,6 +47,8 @@ type run struct {
 	frame    *lua.Frame // the frame of the function that calls a method of t
 	args     []lua.Value
 	commands []string
+
+	readsTimers bool // the test has read the failures of timers
 }
 
 // Run runs a test of the file with a new machine. The error of a failed test is a *Failure. Run
@@ -90,9 +92,28 @@ func (f *File) Run(test Test, print func(line string)) error {
 	return nil
 }
 
-// finish fires the timers that are due when a test ends, and returns what the test has overlooked.
+// finish fires the timers that remain when a test ends, and returns what the test has overlooked.
+// A test that reads the failures of timers may have left some that it expects to fail, so only
+// those that are due fire after it.
 func (r *run) finish() error {
-	err := r.advance(r.now, func(core.Entry, core.Result) error { return r.invariant() })
+	if err := r.settle(r.now); err != nil || r.readsTimers {
+		return err
+	}
+	if r.output != nil { // what follows is not output of the test
+		r.machine.UsePrinter(printer(func(string) {}))
+	}
+	end := r.now
+	for due := range r.dueTimes {
+		if err := r.settle(due); err != nil {
+			return fmt.Errorf("%d ms after the end of the test, %w", r.now-end, err)
+		}
+	}
+	return nil
+}
+
+// settle advances the time after the end of a test, and returns the first fault.
+func (r *run) settle(to int64) error {
+	err := r.advance(to, func(core.Entry, core.Result) error { return r.invariant() })
 	if err = cmp.Or(r.broken, err, r.stoppedConversion()); err == nil && len(r.crashes) > 0 {
 		err = fmt.Errorf("%v\ncrashed timers: %d; a test that expects them reads t.events(%q)",
 			r.crashes[0], len(r.crashes), timerTopic)
@@ -192,6 +213,7 @@ func (r *run) command(name string, args []any) core.Result {
 	}
 	_, result, err := r.append(data)
 	if err == nil {
+		r.called(name, false, result.Failure)
 		err = r.invariant()
 	}
 	if err != nil {
@@ -202,7 +224,9 @@ func (r *run) command(name string, args []any) core.Result {
 
 // ask makes a query of a call.
 func (r *run) ask(name string, args []any) core.Result {
-	return r.machine.QueryWithClaims(r.encode(name, args), r.user.name, r.user.claims)
+	result := r.machine.QueryWithClaims(r.encode(name, args), r.user.name, r.user.claims)
+	r.called(name, true, result.Failure)
+	return result
 }
 
 func (r *run) encode(name string, args []any) []byte {
@@ -319,6 +343,7 @@ func (r *run) asUser() []lua.Value {
 func (r *run) listEvents() []lua.Value {
 	topic, list := r.arg(0), r.frame.NewTable(0, 0)
 	if topic.IsString() && topic.Text() == timerTopic {
+		r.readsTimers = true
 		r.crashes, r.failedTimers = nil, nil
 	}
 	for _, e := range r.events {

@@ -2,6 +2,7 @@ package luatest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"iter"
 	"reflect"
@@ -69,6 +70,10 @@ type trial struct {
 	crashedAnswers              int
 	succeeded                   int   // the number of commands that succeeded
 	refusal                     error // the first failure of a command
+
+	isEarlier bool // the earlier version runs, whose crashes and invariant are not tested
+	wasSound  bool // its invariant held before the push
+	seeded    int  // the number of commands that succeeded before the push
 }
 
 // trial executes the steps, and then lets the timers fire and the services answer that remain.
@@ -76,7 +81,7 @@ func (f *File) trial(steps []step) *trial { return f.trialOf(slices.Values(steps
 
 // trialOf is trial for steps that may depend on what record gets.
 func (f *File) trialOf(steps iter.Seq[step], record func(result []byte)) *trial {
-	t := &trial{tally: Tally{}, record: record}
+	t := &trial{tally: Tally{}, record: record, isEarlier: f.earlier != nil}
 	t.err = t.run(f, steps)
 	t.steps = t.done
 	return t
@@ -99,39 +104,61 @@ func (t *trial) run(f *File, steps iter.Seq[step]) (err error) {
 			return err
 		}
 	}
-	if err := t.drain(); err != nil {
+	if err := t.finish(); err != nil {
 		return err
 	}
 	return t.replay(f)
 }
 
-// The limits of drain, as a timer can set the next one without end.
-const (
-	maxDrained   = 200                         // different times, and responses
-	maxDrainedMs = 10 * 365 * 24 * 3600 * 1000 // ten years
-)
+// finish drains the machine, with trials of convert around that, and rolls back a push.
+func (t *trial) finish() error {
+	for _, next := range []func() error{t.checkConvert, t.drain, t.checkConvert} {
+		if err := next(); err != nil {
+			return err
+		}
+	}
+	if t.long.file.earlier == nil || t.isEarlier || t.crash.err != nil {
+		return nil
+	}
+	return t.rollback()
+}
+
+// checkConvert returns an error if a conversion has stopped, or if convert fails for a row.
+func (t *trial) checkConvert() error {
+	if t.isEarlier {
+		return nil
+	}
+	w := t.long
+	if err := w.stoppedConversion(); err != nil {
+		return err
+	}
+	return w.file.Reach.ConvertOwnRows(w.machine, w.file.Machine)
+}
 
 // drain lets the services answer, and advances the time from timer to timer.
-func (t *trial) drain() (err error) {
-	end, responses := t.long.now+maxDrainedMs, uint64(0)
-	for range maxDrained {
-		for ok := true; ok && responses < maxDrained; {
-			if ok, err = t.answer(responses + 1); err != nil {
+func (t *trial) drain() error {
+	responses := uint64(0)
+	respond := func() error {
+		for responses < maxDrained {
+			if ok, err := t.answer(responses + 1); err != nil || !ok {
 				return err
-			} else if ok {
-				responses++
 			}
+			responses++
 		}
-		due, ok := t.long.machine.NextTimer()
-		if !ok || due > end {
-			break
-		}
+		return nil
+	}
+	if err := respond(); err != nil {
+		return err
+	}
+	for due := range t.long.dueTimes {
 		if n := len(t.done); n == 0 || !t.done[n-1].isPause() { // otherwise continue that step
 			t.done = append(t.done, step{})
 		}
-		due = max(due, t.long.now)
 		t.done[len(t.done)-1].pass += due - t.long.now
 		if err := t.long.advance(due, t.applied); err != nil {
+			return err
+		}
+		if err := respond(); err != nil {
 			return err
 		}
 	}
@@ -139,9 +166,14 @@ func (t *trial) drain() (err error) {
 }
 
 func (t *trial) step(s *step) error {
-	if s.answer != 0 {
+	switch {
+	case s.answer != 0:
 		_, err := t.answer(s.answer)
 		return err
+	case s.change == pushes:
+		return t.push()
+	case s.change == rollsBack: // finish does that
+		return nil
 	}
 	t.done = append(t.done, step{pass: s.pass})
 	if err := t.long.advance(t.long.now+s.pass, t.applied); err != nil || s.call.Command == "" {
@@ -160,8 +192,8 @@ func (t *trial) step(s *step) error {
 	} else {
 		err = t.command(s, data)
 	}
-	if err == nil && s.restore {
-		return t.restored.restore()
+	if err == nil && s.restore { // the rows may be gone by the end
+		return cmp.Or(t.restored.restore(), t.checkConvert())
 	}
 	return err
 }
@@ -209,7 +241,7 @@ func (t *trial) answer(seed uint64) (ok bool, err error) {
 // count records the outcome of a call.
 func (t *trial) count(s *step, r core.Result) {
 	f := r.Failure
-	if f == nil {
+	if t.long.called(s.call.Command, s.isQuery, f); f == nil {
 		if t.record != nil {
 			t.record(r.Value)
 		}
@@ -230,7 +262,7 @@ func (t *trial) count(s *step, r core.Result) {
 
 // crashed records a crash, if it is the first.
 func (t *trial) crashed(err error) {
-	if t.crash.err == nil {
+	if t.crash.err == nil && !t.isEarlier {
 		t.crash = finding{err, slices.Clone(t.done)}
 	}
 }
@@ -247,8 +279,10 @@ func (t *trial) applied(entry core.Entry, result core.Result) error {
 		t.tally[TimerOutcome(failed)]++
 	}
 	t.long.crashes, t.long.failedTimers = nil, nil
-	if err := t.long.invariant(); err != nil {
-		return err
+	if !t.isEarlier {
+		if err := t.long.invariant(); err != nil {
+			return err
+		}
 	}
 	return t.restored.follow("restored", h)
 }

@@ -1,7 +1,6 @@
 package luatest
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -46,27 +45,17 @@ func (r *run) start() []lua.Value {
 // push is t.push(file): it tries the conversions on all rows and installs the script, as
 // raft-client script push does. The conversions then wait for t.step or t.advance.
 func (r *run) push() []lua.Value {
-	src, language := r.source("t.push"), cmp.Or(r.world.file.language, scripting.NewestLanguage)
-	for r.machine.IsFreeing() && r.machine.IsWorking() { // or these rows would be tried too
+	data, err := r.preparePush(r.source("t.push"), func() error {
 		r.enter("t.push", scripting.Fire())
+		return nil
+	})
+	if err != nil {
+		r.raise("t.push: %s", err)
 	}
-	for cursor, more := "", true; more; {
-		data, err := scripting.EncodeTrial(src, language, cursor)
-		if err != nil {
-			r.raise("t.push: %s", err)
-		}
-		page := r.machine.Query(data)
-		if page.Failure != nil {
-			r.raise("t.push: %s", page.Failure)
-		}
-		next := r.decoded(page.Value).Table().Field("next")
-		if more = next.IsString(); more {
-			cursor = next.Text()
-		}
+	r.enter("t.push", data)
+	if reach := r.world.file.Reach; reach.isIn(r.machine) {
+		reach.note("migrate")
 	}
-	running, _ := r.machine.Running()
-	data, _ := scripting.EncodePushIn(src, running.Hash, language) // as the trial was
-	r.enter("t.push", scripting.WithSeed(data, testSeed()))
 	r.replaced()
 	return nil
 }
@@ -76,6 +65,9 @@ func (r *run) rollback() []lua.Value {
 	running, _ := r.machine.Running()
 	data, _ := scripting.EncodeRollback(running.Hash) // a hash can be encoded
 	r.enter("t.rollback", data)
+	if reach := r.world.file.Reach; running.Hash == reach.hash {
+		reach.note("rollback")
+	}
 	r.replaced()
 	return nil
 }

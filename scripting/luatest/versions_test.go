@@ -50,7 +50,11 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		f, err := Load(filepath.Join(dir, "m_test.lua"))
+		language := uint32(0)
+		if strings.HasSuffix(want, "has stopped") { // later versions do not convert what they write
+			language = 7
+		}
+		f, err := LoadIn(filepath.Join(dir, "m_test.lua"), language)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -64,6 +64,7 @@ func (w *world) use(m *scripting.Machine) {
 	if w.output != nil {
 		m.UsePrinter(w.output)
 	}
+	w.file.Reach.Watch(m)
 	m.OnEvents(func(events []scripting.Event) {
 		w.events = append(w.events, events...)
 		w.events = w.events[max(0, len(w.events)-maxEvents):]
@@ -151,6 +152,23 @@ func (w *world) advanceBy(to int64, fire func() error) error {
 		}
 	}
 	return fmt.Errorf("timers fire at %d ms and endlessly set new ones", w.now)
+}
+
+// The limits of following timers after a test or a workload, as each can set the next one.
+const (
+	maxDrained   = 200                         // different times, and responses
+	maxDrainedMs = 10 * 365 * 24 * 3600 * 1000 // ten years
+)
+
+// dueTimes yields the time of the next timer, within these limits. The caller advances to it.
+func (w *world) dueTimes(yield func(int64) bool) {
+	end := w.now + maxDrainedMs
+	for range maxDrained {
+		due, ok := w.machine.NextTimer()
+		if !ok || due > end || !yield(max(due, w.now)) {
+			return
+		}
+	}
 }
 
 // snapshot returns a snapshot of the machine.

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+func TestVersionsAndLateTimers(t *testing.T) {
+	const (
+		workload = `return { workload = function(r) return { "put", r(9) } end }`
+		convert  = `convert = { rows = function(row) return row.a.b end }`
+		migrate  = `migrate = function() for _, row in rows:pairs() do row.a.b = 1 end end`
+	)
+	machine := func(version, fields string) string {
+		return `local rows = state.map("rows") return { name = "m", version = ` + version + `,
+  commands = { put = function(k) rows:set(k, {}) timer.at(ctx.time() + 864e5, "ring") end },
+  internal = { ring = function() rows:set("rung", {}) end, mute = function() end }, ` + fields + `}`
+	}
+	for _, c := range []struct {
+		fields, tests, flags string
+		code                 exit.Code
+		text                 string
+	}{
+		{convert, workload, "", exit.Failed, "cannot be converted"},
+		{convert, "", "", exit.OK, "calls of convert crashed"},
+		{migrate, workload, "", exit.OK, "\nnever ran: internal.mute, migrate\n"},
+		{migrate, workload, "--from v1.lua", exit.Failed, "t.push()\nto repeat it: tidelock sim m.lua " +
+			"--seed 1 --seeds 1 --nodes 1..1 --from v1.lua"},
+		{`migrate = function() end`, strings.Replace(workload, "{", `{ from = "v1.lua",`, 1),
+			"--output json", exit.OK, `"not_run":["internal.mute"]`},
+		{migrate, "", "--from v1.lua", exit.Usage, "needs a workload"},
+		{`invariant = function() return not rows:get("rung") end`, workload, "", exit.Failed,
+			"later, the invariant does not hold"},
+	} {
+		t.Chdir(t.TempDir())
+		files := map[string]string{"m.lua": machine("2", c.fields), "v1.lua": machine("1", "")}
+		if c.tests != "" {
+			files["m_test.lua"] = c.tests
+		}
+		for name, text := range files {
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		words := strings.Fields("--seeds 1 --nodes 1 --faults none --no-shrink " + c.flags)
+		code, out, err := command(t.Context(), append(words, "m.lua")...)
+		if code != c.code || !strings.Contains(out+err, c.text) {
+			t.Errorf("%+v: got %d %s%s", c, code, out, err)
+		}
+	}
+}

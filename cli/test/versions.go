@@ -1,0 +1,39 @@
+package test
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting/luatest"
+)
+
+// upgradeTest is the name of the test that runs a workload across a push.
+const upgradeTest = "upgrade"
+
+// upgrade tests the upgrade to the machine of a file, if an earlier version is given.
+func (r *reporter) upgrade(o Options, f *luatest.File) error {
+	from := cmp.Or(o.From, f.From)
+	if from == "" {
+		return nil
+	}
+	x := row{File: f.Path, Test: upgradeTest}
+	upgrade, err := f.After(from)
+	if err != nil {
+		x.Outcome, x.Message = refused, err.Error()
+		return r.add(x)
+	}
+	x.Tally, err = upgrade.Random(o.Random, o.Seed)
+	return r.add(x.withResult(err))
+}
+
+// nameNotRun reports the functions of a machine that the tests in the last rows have not run.
+func (r *reporter) nameNotRun(f *luatest.File) error {
+	names := f.Reach.NotRun()
+	if r.rows[len(r.rows)-1].NotRun = names; r.quiet || len(names) == 0 {
+		return nil
+	}
+	_, err := quote.Fprintf(r.out, "note  %s: never ran %s\n", f.Machine.Name,
+		strings.Join(names, ", "))
+	return err
+}

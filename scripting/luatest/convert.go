@@ -1,0 +1,82 @@
+package luatest
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"path"
+
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// ConvertOwnRows tries the functions of convert on all rows of a machine that runs the script src,
+// as the push of a next version with these functions would. It changes no row, but afterwards the
+// machine accepts a push of the same version.
+func (r *Reach) ConvertOwnRows(m *scripting.Machine, src scripting.Source) error {
+	if !r.HasConvert() || !r.isIn(m) {
+		return nil
+	}
+	running, _ := m.Running()
+	m.AllowSameVersion()
+	if err := r.tryRows(m, src, running.Language); err != nil {
+		return fmt.Errorf("convert must accept the rows that its own version writes: %w", err)
+	}
+	return nil
+}
+
+// tryRows tries the functions of convert of src on all rows, as raft-client script push does.
+func (r *Reach) tryRows(m *scripting.Machine, src scripting.Source, language uint32) error {
+	src.Name = path.Base(src.Name) // its length is limited
+	for cursor, more := "", true; more; {
+		data, err := scripting.EncodeTrial(src, language, cursor)
+		if err != nil {
+			return err
+		}
+		page, err := queryAs[map[string]any](m, data)
+		if err != nil {
+			return err
+		}
+		cursor, more = page["next"].(string)
+	}
+	if sha256.Sum256(src.Text) != r.hash {
+		return nil
+	}
+	data, _ := scripting.EncodeCall(reserved.Collections) // it has no arguments
+	collections, err := queryAs[[]any](m, data)
+	for _, c := range collections {
+		if c, _ := c.(map[string]any); fmt.Sprint(c["rows"]) != "0" {
+			r.note(fmt.Sprint("convert.", c["name"]))
+		}
+	}
+	return err
+}
+
+// queryAs returns the decoded answer to a reserved query, or its failure.
+func queryAs[T any](m *scripting.Machine, query []byte) (answer T, _ error) {
+	result := m.Query(query)
+	if result.Failure != nil {
+		return answer, result.Failure
+	}
+	decoded, err := scripting.DecodeValue(result.Value)
+	answer, _ = decoded.(T)
+	return answer, err
+}
+
+// preparePush tries the conversions of a script on all rows, and returns the command that pushes
+// it. fire applies an entry that fires timers.
+func (w *world) preparePush(src scripting.Source, fire func() error) ([]byte, error) {
+	for w.machine.IsFreeing() && w.machine.IsWorking() { // or these rows would be tried too
+		if err := fire(); err != nil {
+			return nil, err
+		}
+	}
+	language := cmp.Or(w.file.language, scripting.NewestLanguage)
+	if err := w.file.Reach.tryRows(w.machine, src, language); err != nil {
+		return nil, err
+	}
+	running, _ := w.machine.Running()
+	src.Name = path.Base(src.Name)
+	data, err := scripting.EncodePushIn(src, running.Hash, language)
+	return scripting.WithSeed(data, testSeed()), err
+}

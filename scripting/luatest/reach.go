@@ -1,0 +1,89 @@
+package luatest
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// Reach records which functions of a script have run. It names them as scripting.Machine.Functions
+// does. It is safe for concurrent use.
+type Reach struct {
+	hash      [sha256.Size]byte // of the script
+	functions []string
+
+	mu  sync.Mutex
+	ran map[string]bool // has all functions
+}
+
+// NewReach returns a Reach for the script that a machine runs.
+func NewReach(m *scripting.Machine) *Reach {
+	running, _ := m.Running()
+	r := &Reach{hash: running.Hash, functions: m.Functions(), ran: map[string]bool{}}
+	for _, path := range r.functions {
+		r.ran[path] = false
+	}
+	return r
+}
+
+// NotRun returns the functions that have not run.
+func (r *Reach) NotRun() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.functions), func(path string) bool { return r.ran[path] })
+}
+
+// Watch records the commands that timers and answers call in a machine, while it runs the script.
+func (r *Reach) Watch(m *scripting.Machine) {
+	m.OnOwnCall(func(command string) {
+		if r.isIn(m) {
+			r.note("commands." + command)
+			r.note("internal." + command)
+		}
+	})
+}
+
+// Called records a call of a client, with its failure or nil. A call does not count if it fails
+// with a code by which the machine refuses calls before their function runs.
+func (r *Reach) Called(name string, isQuery bool, f *core.Failure) {
+	switch {
+	case f != nil && (f.Code == core.CodeForbidden || f.Code == scripting.BadArguments):
+	case isQuery:
+		r.note("queries." + name)
+	default:
+		r.note("commands." + name)
+	}
+}
+
+// HasConvert reports whether the script has a function in convert.
+func (r *Reach) HasConvert() bool {
+	return slices.ContainsFunc(r.functions, func(path string) bool {
+		return strings.HasPrefix(path, "convert.")
+	})
+}
+
+// isIn reports whether a machine runs the script, and not another version.
+func (r *Reach) isIn(m *scripting.Machine) bool {
+	running, _ := m.Running()
+	return running.Hash == r.hash
+}
+
+// note records that a function has run, if the script has it.
+func (r *Reach) note(path string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, ok := r.ran[path]; ok {
+		r.ran[path] = true
+	}
+}
+
+// called is Reach.Called for a call of the world's machine.
+func (w *world) called(name string, isQuery bool, f *core.Failure) {
+	if r := w.file.Reach; r.isIn(w.machine) {
+		r.Called(name, isQuery, f)
+	}
+}
