@@ -221,3 +221,31 @@ func TestOnlyListedLibrariesLoad(t *testing.T) {
 		t.Errorf("got %s, want it with %s", got, want)
 	}
 }
+
+func TestBuiltInNamesAreReserved(t *testing.T) {
+	if got, err := Libraries(); err != nil || len(got) != names.MaxLibraries+1 {
+		t.Errorf("got %d libraries and %v, want only those of this test", len(got), err)
+	}
+	_, err := openRegistered("crypto", 1)
+	if err == nil || !strings.Contains(err.Error(), "reserved") {
+		t.Errorf("got %v for a registered library with the name of a built-in one", err)
+	}
+}
+
+func BenchmarkLibraryCall(b *testing.B) {
+	const head = `local c, s = library("crypto", 1), ("x"):rep(1024)`
+	for name, expression := range map[string]string{
+		"none": "#s", "equal": `c.equal("a", "b")`, "hmac": `#c.hmac("sha256", "key", s)`,
+	} {
+		b.Run(name, func(b *testing.B) {
+			m := machineIn(b, probing(1, head, expression), 8)
+			entries := []core.Entry{commandEntry(1, encode(b, "run"))}
+			var results []core.Result
+			for b.ReportAllocs(); b.Loop(); entries[0].Index++ {
+				results, _ = m.Apply(results[:0], entries)
+			}
+			steps, _ := m.Spent()
+			b.ReportMetric(float64(steps), "steps/op")
+		})
+	}
+}

@@ -19,10 +19,7 @@ type options struct {
 }
 
 func init() {
-	for _, id := range libraries.List() {
-		l, _ := libraries.Builtin(id.Name, id.Version)
-		plugins.RegisterLibrary(id.Name, id.Version, l)
-	}
+	registerBuiltInLibraries()
 	plugins.RegisterMachine("lua", func(_ plugins.Env, o options) (core.StateMachine, error) {
 		src := NewestKV()
 		if o.Script != "" {
@@ -38,6 +35,13 @@ func init() {
 		m.UseClock(func() int64 { return time.Now().UnixNano() })
 		return m, nil
 	})
+}
+
+func registerBuiltInLibraries() {
+	for _, id := range libraries.List() {
+		l, _ := libraries.Builtin(id.Name, id.Version)
+		plugins.RegisterLibrary(id.Name, id.Version, l)
+	}
 }
 
 // Libraries returns the libraries that plugins have registered, without the built-in ones. It runs

@@ -26,6 +26,7 @@ func TestListShowsEveryPluginWithItsOptions(t *testing.T) {
 	code, out, _ := runLine(t)
 	for _, want := range []string{
 		"transport tcp\n", "store memory\nstore pebble\n", "machine lua\n",
+		"library crypto v1, hash ", "\n  equal hmac sha256 sha512 verify\n",
 		"  segment             bytes     64MiB  size of a segment file\n",
 	} {
 		if !strings.Contains(squeeze(out), squeeze(want)) {
@@ -51,7 +52,7 @@ func TestListIsJSONForPrograms(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &list); err != nil {
 		t.Fatal(err)
 	}
-	if len(list) < 7 || list[0].Kind != "transport" || list[len(list)-1].Kind != "api" {
+	if len(list) < 7 || list[0].Kind != "transport" || list[len(list)-1].Kind != "library" {
 		t.Errorf("got %s", out)
 	}
 }

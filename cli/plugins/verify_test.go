@@ -34,6 +34,13 @@ func init() {
 			c.TLS, c.Verifier = secure.Files{}, nil
 			return tcp.Open(c, inbox)
 		}))
+	plugins.RegisterLibrary("touchy", 2, core.Library{
+		Functions: map[string]core.LibraryFunction{"first": {
+			Price: func([]byte) int64 { return 1 },
+			Call:  func(dst, args []byte) ([]byte, error) { return append(dst, args[1]), nil },
+		}},
+		Examples: []core.LibraryExample{{Function: "first", Arguments: []any{1}}},
+	})
 	plugins.RegisterStore("forgetful", func(plugins.Env, struct{}) (core.Store, error) {
 		return modest{stored.New()}, nil
 	})
@@ -112,6 +119,7 @@ func TestVerifyNamesTheRuleThatABrokenPluginBreaks(t *testing.T) {
 		"forgetful": "FAIL    Reopen                A store that is opened after Close has all that",
 		"cramped":   "FAIL    ManyGroups            Store keeps the hard state, the log and the",
 		"hasty":     "FAIL    PowerCutAfterWrite    When Write returns nil, everything is synced.",
+		"touchy.v2": "FAIL    AnyArguments          Price and Call expect any number of arguments",
 		"dice": "FAIL    Deterministic         A StateMachine is a deterministic automaton over " +
 			"commands.",
 	} {

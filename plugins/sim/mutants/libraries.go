@@ -7,11 +7,11 @@ const librarySeeds = "TestLibrarySeeds"
 var libraries = []Mutant{
 	{
 		Name: "libraries: a replica runs a library with another hash",
-		File: "scripting/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		File: "scripting/libraries.go", Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
 		Old: "got != want.Hash {", New: "false {",
 	}, {
 		Name: "libraries: a replica without a library refuses the script",
-		File: "scripting/libraries.go", Package: wholeNodes, Test: librarySeeds,
+		File: "scripting/libraries.go", Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
 		Old: "\ta.links, err = link(list, i.open)\n", New: "\ta.links, _ = link(list, i.open)\n",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",

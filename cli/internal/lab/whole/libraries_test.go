@@ -22,7 +22,7 @@ import (
 
 var (
 	librariesFirst = flag.Uint64("libraries.first", 1, "the first seed of TestLibrarySeeds")
-	librariesSeeds = flag.Uint64("libraries.seeds", 8, "the number of seeds of TestLibrarySeeds")
+	librariesSeeds = flag.Uint64("libraries.seeds", 12, "the number of seeds of TestLibrarySeeds")
 )
 
 func init() { plugins.RegisterLibrary("stamp", 1, stampLibrary("right")) }
