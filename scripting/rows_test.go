@@ -182,10 +182,10 @@ return {name = "shelves", version = 2, commands = {f = function() end}}`)}
 	enter(encode(t, "make", 1, 1000))
 	enter(encode(t, "put", 1, 2, 3))
 	for declarations, want := range map[string]string{
-		`state.map("shelves")`: "rows of 'shelves' may have rows in 'books'",
+		`state.map("shelves")`: "rows of 'shelves' have rows in 'books'",
 		`state.map("books")`:   "'books' has rows already",
 		`local s, o = state.map("shelves"), state.map("o")
-state.map("books", {of = o}) state.map("tags", {of = s})`: "rows of 'shelves' may have rows",
+state.map("books", {of = o}) state.map("tags", {of = s})`: "rows of 'shelves' have rows",
 	} {
 		if got := push(declarations); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", declarations, got, want)

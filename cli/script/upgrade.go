@@ -126,7 +126,8 @@ func (s session) language(ctx context.Context) (uint32, error) {
 	if err == nil && g.Leader == 0 && scripting.LanguageOf(g) < scripting.NewestLanguage {
 		data, _ := scripting.EncodeScript() // it has no arguments
 		_, err = s.query(ctx, data, nil)
-		if _, isAnswer := errors.AsType[*core.Failure](err); err == nil || isAnswer || core.IsDenied(err) {
+		_, isAnswer := errors.AsType[*core.Failure](err)
+		if err == nil || isAnswer || core.IsDenied(err) {
 			g, _, err = s.Group(ctx)
 		}
 	}

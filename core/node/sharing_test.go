@@ -67,7 +67,7 @@ func TestOneGroupCannotFillTheMailbox(t *testing.T) {
 // TestLargeResultsBelongToTheirGroup: they share the room of the node.
 func TestLargeResultsBelongToTheirGroup(t *testing.T) {
 	var l largeResults
-	l.add(largeResult{group: 2, index: 7, value: []byte("two")})
+	l.add(largeResult{group: 2, index: 7, value: []byte("two")}, 1<<20)
 	if r := l.complete(3, core.Reply{Index: 7}); !errors.Is(r.Err, core.ErrUnknownOutcome) {
 		t.Errorf("another group gets %+v", r)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/log"
 	"github.com/tidelock-raft/tidelock/cli/rejoin"
 	"github.com/tidelock-raft/tidelock/cli/script"
@@ -101,7 +102,7 @@ func rootOf(name string, env connect.Env) *cli.Command {
 		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams), log.New(env)}
 	case "raft-client":
 		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
-			outside.New(env), machine.New(env), log.New(env))
+			outside.New(env), machine.New(env), log.New(env), timers.New(env))
 	default:
 		return nil
 	}

@@ -62,16 +62,24 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	return cmp.Or(o.config.Cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
-// installOf checks a script, and returns the command that installs it in the newest language, and
-// the services that it calls.
+// installOf checks a script, and returns the command that installs it in the newest language
+// that the cluster has, and the services that it calls.
 func (o *Operations) installOf(src scripting.Source) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
 	language := cmp.Or(o.config.Language, scripting.NewestLanguage)
+	hint := ""
+	switch err := o.needLevel(core.LevelLanguage8, "version 8 of the language"); {
+	case errors.Is(err, core.ErrBusy):
+		return nil, nil, err
+	case err != nil: // the directory needs the level of version 7
+		language, hint = min(language, 7), "; the cluster has version 7 of the language until "+
+			"raft-client cluster upgrade has run"
+	}
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
-		return nil, nil, answer.Refusal(scripting.Refused, "%v", err)
+		return nil, nil, answer.Refusal(scripting.Refused, "%v%s", err, hint)
 	}
 	defer m.Close()
 	outbox, _ := m.Outbox()
