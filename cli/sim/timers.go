@@ -19,16 +19,14 @@ const (
 // failedTimers is the name of the timers among the tallies.
 const failedTimers = "@timer"
 
-// timerRun identifies a run of a timer, which every host applies.
-type timerRun struct {
-	index core.Index
-	id    string
-}
+// timerRun identifies a timer with its outcome. That counts once, although every host runs the
+// timer, and runs it again while it is held.
+type timerRun struct{ id, outcome string }
 
 // timerFailed counts a timer that has failed without a crash.
 func (c *watcher) timerFailed(failed scripting.FailedTimer) {
-	run, outcome := timerRun{failed.Entry.Index, failed.ID}, luatest.TimerOutcome(failed)
-	if outcome != "" && !c.timers[run] {
+	outcome := luatest.TimerOutcome(failed)
+	if run := (timerRun{failed.ID, outcome}); outcome != "" && !c.timers[run] {
 		t := c.calls.of(function{name: failedTimers})
 		c.timers[run], t.calls = true, t.calls+1
 		t.results[outcome]++

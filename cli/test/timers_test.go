@@ -30,7 +30,7 @@ func TestTimersThatFailAreListed(t *testing.T) {
 	const failed = "\n      the timer of charge has failed, and it "
 	for language, wanted := range map[string][]string{
 		"8": {"series" + failed + "is held: no_funds: why\n", "single" + failed + "has ended",
-			"5 timer_held:charge:no_funds"},
+			"1 timer_held:charge:no_funds"},
 		"7": {"series" + failed + "is lost with the timers that it set", "1 timer_lost:charge:no_funds"},
 	} {
 		code, out, _ := command(t.Context(), dir, "--random", "1", "--language", language)

@@ -40,5 +40,9 @@ func TimerCrash(e scripting.Event) error {
 	if !IsCrash(f) {
 		return nil
 	}
-	return fmt.Errorf("the timer of %s crashed: %w", fields["command"], f)
+	return timerCrash(fmt.Sprint(fields["command"]), f)
+}
+
+func timerCrash(command string, f *core.Failure) error {
+	return fmt.Errorf("the timer of %s crashed: %w", command, f)
 }

@@ -82,7 +82,7 @@ func (f *File) Run(test Test, print func(line string)) error {
 	if _, err := s.vm.Call(function, r.t); err != nil {
 		failure := s.failure(f, err, test.Line)
 		if len(r.crashes) > 0 { // probably the cause
-			failure.Message += "\nbefore that, " + r.crashes[0].Error()
+			failure.Message += "\nbefore that, " + r.firstCrash().Error()
 		}
 		return failure
 	}
@@ -116,7 +116,7 @@ func (r *run) settle(to int64) error {
 	err := r.advance(to, func(core.Entry, core.Result) error { return r.invariant() })
 	if err = cmp.Or(r.broken, err, r.stoppedConversion()); err == nil && len(r.crashes) > 0 {
 		err = fmt.Errorf("%v\ncrashed timers: %d; a test that expects them reads t.events(%q)",
-			r.crashes[0], len(r.crashes), timerTopic)
+			r.firstCrash(), len(timerSet{}.add(r.crashes)), timerTopic)
 	}
 	return err
 }

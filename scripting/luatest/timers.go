@@ -15,11 +15,33 @@ func TimerOutcome(t scripting.FailedTimer) string {
 	return fmt.Sprintf("timer_%s:%s:%s", t.Fate, t.Command, t.Failure.Code)
 }
 
-// timerFailed keeps the failure of a timer that has not crashed.
+// timerFailed keeps the failure of a timer.
 func (w *world) timerFailed(t scripting.FailedTimer) {
-	if !IsCrash(&t.Failure) && len(w.failedTimers) < maxEvents {
-		w.failedTimers = append(w.failedTimers, t)
+	list := &w.failedTimers
+	if IsCrash(&t.Failure) {
+		list = &w.crashes
 	}
+	if len(*list) < maxEvents {
+		*list = append(*list, t)
+	}
+}
+
+// timerSet has timers with their outcomes, so that retries which fail alike count once.
+type timerSet map[struct{ id, outcome string }]bool
+
+// add adds timers, and returns those that are new.
+func (s timerSet) add(timers []scripting.FailedTimer) (added []scripting.FailedTimer) {
+	for _, t := range timers {
+		if key := (struct{ id, outcome string }{t.ID, TimerOutcome(t)}); !s[key] {
+			s[key], added = true, append(added, t)
+		}
+	}
+	return added
+}
+
+// firstCrash describes the first of w.crashes.
+func (w *world) firstCrash() error {
+	return timerCrash(w.crashes[0].Command, &w.crashes[0].Failure)
 }
 
 // reportTimers passes on the failures of timers that the test has not read.

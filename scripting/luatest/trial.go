@@ -61,6 +61,7 @@ type trial struct {
 	log            []happened
 	done           []step // the last step may still be running
 	tally          Tally
+	counted        timerSet
 	record         func(result []byte) // gets the result of each call that succeeds; may be nil
 
 	finding // the failed check that has ended the trial
@@ -81,7 +82,7 @@ func (f *File) trial(steps []step) *trial { return f.trialOf(slices.Values(steps
 
 // trialOf is trial for steps that may depend on what record gets.
 func (f *File) trialOf(steps iter.Seq[step], record func(result []byte)) *trial {
-	t := &trial{tally: Tally{}, record: record, isEarlier: f.earlier != nil}
+	t := &trial{tally: Tally{}, counted: timerSet{}, record: record, isEarlier: f.earlier != nil}
 	t.err = t.run(f, steps)
 	t.steps = t.done
 	return t
@@ -271,11 +272,11 @@ func (t *trial) crashed(err error) {
 func (t *trial) applied(entry core.Entry, result core.Result) error {
 	h := happened{entry, t.long.user, t.long.see(result)}
 	t.log = append(t.log, h)
-	for _, err := range t.long.crashes {
-		t.crashedTimers++
-		t.crashed(err)
+	if len(t.long.crashes) > 0 {
+		t.crashedTimers += len(t.counted.add(t.long.crashes))
+		t.crashed(t.long.firstCrash())
 	}
-	for _, failed := range t.long.failedTimers {
+	for _, failed := range t.counted.add(t.long.failedTimers) {
 		t.tally[TimerOutcome(failed)]++
 	}
 	t.long.crashes, t.long.failedTimers = nil, nil

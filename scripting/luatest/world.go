@@ -37,10 +37,11 @@ type world struct {
 	user     caller
 	services *Services // for drawAnswer; nil: not needed yet
 	events   []scripting.Event
-	crashes  []error // crashes of timers, until they are reported or a test reads them
-	broken   error   // the first broken invariant or loss of keys; pcall in a test cannot hide it
+	broken   error // the first broken invariant or loss of keys; pcall in a test cannot hide it
 
-	failedTimers []scripting.FailedTimer // like crashes, for the other failures
+	// The timers that have crashed and those that have failed otherwise, until they are reported or
+	// a test reads them. A held timer is listed again for each retry.
+	crashes, failedTimers []scripting.FailedTimer
 }
 
 // newWorld returns a world with a new machine.
@@ -68,11 +69,6 @@ func (w *world) use(m *scripting.Machine) {
 	m.OnEvents(func(events []scripting.Event) {
 		w.events = append(w.events, events...)
 		w.events = w.events[max(0, len(w.events)-maxEvents):]
-		for _, e := range events {
-			if err := TimerCrash(e); err != nil && len(w.crashes) < maxEvents {
-				w.crashes = append(w.crashes, err)
-			}
-		}
 	})
 	m.OnFailedTimer(w.timerFailed)
 	m.OnLostKeys(func(l scripting.LostKeys) {
