@@ -36,6 +36,9 @@ func (c *conversionsChecker) judge(
 	w, read, rows := c.applied.s.w, m.read(call), rowsIn(r)
 	if r.Failure != nil {
 		w.countFeature(featureUnconvertible)
+		if call.name == "group" && hasTags(m.version) {
+			read = append(read, m.tagged(integer(call.arg(0)))...)
+		}
 		isUnconvertible := func(r modelRow) bool { return r.p }
 		if codeOf(r) != scripting.Error || !slices.ContainsFunc(read, isUnconvertible) {
 			w.Fail(ruleConverted, "%s %v at index %d: %v", call.name, call.args, at, r.Failure)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -64,14 +63,7 @@ func (c *indexesChecker) judge(m *applicationModel, call modelCall, r *core.Resu
 func (c *indexesChecker) judgeTagged(
 	m *applicationModel, call modelCall, list []any, at core.Index,
 ) {
-	w, tag := c.applied.s.w, integer(call.arg(0))
-	var rows []modelRow
-	for _, row := range m.rows {
-		if row.g == tag || row.n == tag {
-			rows = append(rows, row)
-		}
-	}
-	slices.SortFunc(rows, func(a, b modelRow) int { return cmp.Or(a.g-b.g, a.key-b.key) })
+	w, rows := c.applied.s.w, m.tagged(integer(call.arg(0)))
 	if call.arg(1) == true {
 		slices.Reverse(rows)
 	}

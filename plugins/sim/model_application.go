@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -156,6 +157,17 @@ func (m *applicationModel) read(c modelCall) (rows []modelRow) {
 	return rows
 }
 
+// tagged returns the rows with a tag, in the order of the index tag.
+func (m *applicationModel) tagged(tag int) (rows []modelRow) {
+	for row := range maps.Values(m.rows) {
+		if row.g == tag || row.n == tag {
+			rows = append(rows, row)
+		}
+	}
+	slices.SortFunc(rows, func(a, b modelRow) int { return cmp.Or(a.g-b.g, a.key-b.key) })
+	return rows
+}
+
 // rank returns the fields of a row in the index group of the running script, and its key.
 func (m *applicationModel) rank(r modelRow) [3]int {
 	switch m.version % 3 {
@@ -166,6 +178,9 @@ func (m *applicationModel) rank(r modelRow) [3]int {
 	}
 	return [3]int{r.g, 0, r.key}
 }
+
+// hasTags reports whether a version of the script has the index tag, in a language that allows it.
+func hasTags(version int) bool { return version%3 != 0 }
 
 // hasUnique reports whether a version of the script has the unique index.
 func hasUnique(version int) bool { return version%3 == 0 }
