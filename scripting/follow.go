@@ -46,7 +46,7 @@ func (v *view) follow(a *arguments) core.Result {
 		return core.Result{Value: value.AppendNil(nil)}
 	}
 	var read state.Record
-	result := v.run(v.v.Recording(&read), call)
+	result := v.run(v.v.RecordingRows(&read), call)
 	if result.Failure == nil {
 		var tag []byte
 		if v.s == nil || !v.s.Clock.WasRead { // else the answer depends on more than the state

@@ -23,14 +23,21 @@ type Record struct {
 	rows int
 }
 
-// Recording returns a View of the same state that adds what it reads to r, unless that is nil. It
-// is for one goroutine, is valid as long as v, and needs no Release.
-func (v *View) Recording(r *Record) *View {
+// Recording returns a View of the same state that adds each collection that it reads to r, unless
+// that is nil. It is for one goroutine, is valid as long as v, and needs no Release.
+func (v *View) Recording(r *Reads) *View {
 	recording := &View{
 		s: v.s, all: v.all, epoch: v.epoch, spans: v.spans, roots: v.roots, others: v.others,
 		digest: v.digest, reads: r,
 	}
 	recording.released.Store(true)
+	return recording
+}
+
+// RecordingRows is like Recording, but also records which rows are looked up.
+func (v *View) RecordingRows(r *Record) *View {
+	recording := v.Recording(&r.All)
+	recording.rows = r
 	return recording
 }
 
@@ -82,23 +89,30 @@ func (v *View) hashOf(c *collection, key []byte) uint64 {
 
 // record notes that any part of a collection may be read.
 func (v *View) record(number int) {
-	if r := v.reads; r != nil {
-		r.All |= bitOf(number)
-		r.Whole |= bitOf(number)
+	if v.reads != nil {
+		*v.reads |= bitOf(number)
+		if v.rows != nil {
+			v.rows.Whole |= bitOf(number)
+		}
 	}
 }
 
 // recordRow notes that a key is looked up.
 func (v *View) recordRow(number int, key []byte) {
 	if v.reads != nil {
-		v.reads.addRow(number, key)
+		v.addRow(number, key)
 	}
 }
 
-func (r *Record) addRow(number int, key []byte) {
+// addRow is apart so that recordRow, which every lookup calls, is inlined.
+func (v *View) addRow(number int, key []byte) {
 	const headBytes = 2 * binary.MaxVarintLen32
-	if r.All |= bitOf(number); r.rows == maxRecorded ||
-		len(r.Rows)+headBytes+len(key) > MaxRecordedBytes {
+	*v.reads |= bitOf(number)
+	r := v.rows
+	if r == nil {
+		return
+	}
+	if r.rows == maxRecorded || len(r.Rows)+headBytes+len(key) > MaxRecordedBytes {
 		r.Whole |= bitOf(number)
 	}
 	if r.Whole&bitOf(number) == 0 {

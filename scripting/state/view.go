@@ -17,7 +17,8 @@ type View struct {
 	roots    []*node // the root of each collection's tree by key
 	others   []root  // the roots of the other trees
 	digest   uint64
-	reads    *Record // see Recording; nil: reads are not recorded
+	reads    *Reads  // see Recording; nil: reads are not recorded
+	rows     *Record // see RecordingRows; if it is not nil, reads is its field All
 	released atomic.Bool
 }
 

@@ -28,7 +28,7 @@ func TestPrefetchLearnsKeysOfCollectionsInUse(t *testing.T) {
 		space.Set(i%2, state.StringKey(nil, strconv.Itoa(i/2)), value.AppendBool(nil, true))
 	}
 	space.Commit()
-	var reads state.Record
+	var reads state.Reads
 	s := New()
 	s.Interpreter, s.View = usesSecond{s: s}, space.Live().Recording(&reads)
 	s.Commands = map[string]Signature{"f": {Variadic: true}}
@@ -37,8 +37,8 @@ func TestPrefetchLearnsKeysOfCollectionsInUse(t *testing.T) {
 	for range sampleEvery {
 		s.Answer(Command, &c, err)
 	}
-	if got := s.ahead.guesses["f"]; got == nil || *got != (guess{0, 2, 2}) || reads.All != 0 {
-		t.Fatalf("got the guess %v and recorded reads %b", got, reads.All)
+	if got := s.ahead.guesses["f"]; got == nil || *got != (guess{0, 2, 2}) || reads != 0 {
+		t.Fatalf("got the guess %v and recorded reads %b", got, reads)
 	}
 	if s.Prefetch(s.View, &c); string(s.ahead.keys) != "\x027\x028\x029" {
 		t.Errorf("got the keys %q", s.ahead.keys)
