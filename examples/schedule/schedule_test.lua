@@ -52,6 +52,6 @@ return {
   workload = function(random)
     local name = random { "a", "b", "broken" }
     if random(4) == 1 then return { "remove", name } end
-    return { "add", name, random { "0 * * * *", "30 4 * * 1-5", "61 * * * *" } }
+    return { "add", name, random { "0 * * * *", "30 4 * * 1-5", "*/20 9 1 * *" } }
   end,
 }
