@@ -168,3 +168,17 @@ func TestFilesParse(t *testing.T) {
 		t.Error("luarc.json is not JSON")
 	}
 }
+
+// TestEachTypeIsDefinedOnce holds that an editor can resolve the name of every type.
+func TestEachTypeIsDefinedOnce(t *testing.T) {
+	definitions := map[string]int{}
+	for _, name := range regexp.MustCompile(`tidelock\.[A-Z]\w*`).FindAllString(Lua(), -1) {
+		pattern := `(?m)^---@(class|alias) ` + regexp.QuoteMeta(name) + `\b`
+		definitions[name] = len(regexp.MustCompile(pattern).FindAllString(Lua(), -1))
+	}
+	for name, n := range definitions {
+		if n != 1 {
+			t.Errorf("%s: got %d definitions, want 1", name, n)
+		}
+	}
+}

@@ -16,6 +16,7 @@
 
 ---@class tidelock.Index: string[]
 ---@field unique? boolean rows must differ in the 1 to 4 listed fields
+---@field each? string the listed field that is a list; the row is indexed under each element
 
 state = {}
 
@@ -38,10 +39,10 @@ function state.value(name, initial) end
 function state.scopes(n) end
 
 --- Declares a source of random values that clients cannot compute. Load time only.
----@return tidelock.Random
+---@return tidelock.SecretRandom
 function state.random() end
 
----@class tidelock.Random
+---@class tidelock.SecretRandom
 local random = {}
 
 --- Returns 128 random bits as 22 characters that are safe in a URL. Commands only.
@@ -334,7 +335,8 @@ function ctx.time() end
 ---@return integer
 function ctx.now() end
 
---- Returns a random integer from 1 to `n`. Works in queries too.
+--- Returns a random integer from 1 to `n`. Works in queries too. Like those of `math.random`, the
+--- results are public; draw secrets from `state.random`.
 ---@param n integer
 ---@return integer
 function ctx.random(n) end
