@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -262,13 +263,41 @@ func wantEveryFunctionPriced(t testing.TB) {
 		t.Fatalf("got %d functions, want at least 100", len(functions))
 	}
 	for _, name := range functions {
-		last := name[strings.LastIndexAny(name, ".:")+1:]
-		if !slices.ContainsFunc(entries, func(p priced) bool {
-			_, bare := p.since()
-			of, _, _ := strings.Cut(strings.TrimPrefix(bare, "load "), ",")
-			return of == name && strings.Contains(p.before+p.statement, last)
-		}) {
+		if !slices.ContainsFunc(entries, func(p priced) bool { return p.tries(name) }) {
 			t.Errorf("testdata/prices.txt has no entry that calls %s", name)
+		}
+	}
+	for _, id := range libraries.List() {
+		load := fmt.Sprintf("library(%q, %d)", id.Name, id.Version)
+		if !strings.Contains(prelude8, load) {
+			t.Errorf("no entry can call the functions of %s, which the prelude lacks", load)
+		}
+	}
+}
+
+// tries reports whether the entry is named after a function and uses it. The function of a library
+// must be in the measured statement; others may be passed to a helper before it.
+func (p priced) tries(function string) bool {
+	_, bare := p.since()
+	if of, _, _ := strings.Cut(strings.TrimPrefix(bare, "load "), ","); of != function {
+		return false
+	}
+	word, text := function[strings.LastIndexAny(function, ".:")+1:], p.before+" "+p.statement
+	if slices.Contains(libraryFunctions(), function) {
+		word, text = function, p.statement
+	}
+	return regexp.MustCompile(`\b` + regexp.QuoteMeta(word) + `\b`).MatchString(text)
+}
+
+func TestEntryMustCallItsFunction(t *testing.T) {
+	for p, want := range map[priced]bool{
+		{"8: encoding.url, long", "", "x = encoding.url(long)"}:            true,
+		{"8: encoding.url", "", "x = encoding.base64url(long)"}:            false,
+		{"8: encoding.url", "local s = encoding.url(long)", "x = s:len()"}: false,
+		{"8: encoding.hex", "", "x = encoding.hex(encoding.url(long))"}:    false,
+	} {
+		if got := p.tries("encoding.url"); got != want {
+			t.Errorf("%v: got %t, want %t", p, got, want)
 		}
 	}
 }
@@ -277,7 +306,7 @@ func wantEveryFunctionPriced(t testing.TB) {
 func reachable(t testing.TB) (names []string) {
 	s := newInterpreter(lua.RulesOf(audited[len(audited)-1]))
 	s.defineLibrary(nil)
-	source := "return {"
+	source := "return { random = state.random(), "
 	for _, name := range reflect.ValueOf(s.vm).Elem().FieldByName("libraries").MapKeys() {
 		source += name.String() + " = " + name.String() + ", "
 	}
@@ -306,7 +335,7 @@ func reachable(t testing.TB) (names []string) {
 	add("map:", s.maps.Methods)
 	add("service:", s.services.Methods)
 	add("value:", s.values.Methods)
-	return append(names, "random:token", "random:bytes", "random:integer")
+	return names
 }
 
 // libraryFunctions returns how a script names each function of the built-in libraries.
