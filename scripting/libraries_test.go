@@ -98,6 +98,18 @@ func TestCallsOfLibraries(t *testing.T) {
 	}
 }
 
+// TestArgumentsOfLibrariesCountAsMemory passes one string many times, which costs no memory in Lua.
+func TestArgumentsOfLibrariesCountAsMemory(t *testing.T) {
+	const head = loadsProbe + ` local t = {("x"):rep(4096)} for i = 2, 1000 do t[i] = t[1] end`
+	m := machineIn(t, probing(1, head, `p.answer(t)`), 8)
+	for index := range core.Index(2) { // the second call could find the buffer of the first
+		apply(t, m, []core.Entry{commandEntry(index+1, encode(t, "run"))})
+		if _, memory := m.Spent(); memory < 999*4096 || memory > 1001*4096 {
+			t.Errorf("got %d bytes, want about %d", memory, 1000*4096)
+		}
+	}
+}
+
 // TestPricesOfLibrariesAreFrozen holds what logs and the programs of users rely on.
 func TestPricesOfLibrariesAreFrozen(t *testing.T) {
 	m := machineIn(t, probing(1, loadsProbe, `p.answer(1, "a"), p.twice(("x"):rep(1024))`), 8)

@@ -139,14 +139,17 @@ func (c *libraryCall) encode(f *lua.Frame, args []lua.Value) []byte {
 	if len(buf) > maxLibraryBytes { // a table that was never filled is not measured exactly
 		f.Raisef("%s: the arguments have %s", c.name, script.SizeError(maxLibraryBytes))
 	}
-	buf = slices.Grow(buf, resultRoom)
-	s.Buf = buf
+	f.Charge(0, max(0, len(buf)-freeArguments)) // not by the capacity, which differs between nodes
+	if buf = slices.Grow(buf, resultRoom); len(buf) <= script.MaxKeptBuffer {
+		s.Buf = buf
+	}
 	return buf
 }
 
 const (
-	callLibrarySteps = 4   // the price of a call, besides its arguments, results and Price
-	resultRoom       = 256 // bytes
+	callLibrarySteps = 4       // the price of a call, besides its arguments, results and Price
+	resultRoom       = 256     // bytes
+	freeArguments    = 4 << 10 // the bytes of encoded arguments that do not count as memory
 )
 
 // decode returns the results of a call. It copies them, as strings share their memory.
