@@ -10,11 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
-// The limits of fireRemaining, as a timer can set the next one without end.
-const (
-	maxLateEntries = 200
-	maxLateMs      = 10 * 365 * 24 * 3600 * 1000 // ten years
-)
+// maxLateMs limits fireRemaining to ten years, as a timer can set the next one without end.
+const maxLateMs = 10 * 365 * 24 * 3600 * 1000
 
 // failedTimers is the name of the timers among the tallies.
 const failedTimers = "@timer"
@@ -77,7 +74,7 @@ func fireRemaining(m *scripting.Machine, start int64) (crash error) {
 		}
 	})
 	entry := core.Entry{Kind: core.EntryCommand, Time: start * 1e6, Data: scripting.Fire()}
-	for i := range core.Index(maxLateEntries) {
+	for i := range core.Index(luatest.TimesToFollow(m)) {
 		due, ok := m.NextTimer()
 		if !ok || due > start+maxLateMs {
 			break

@@ -52,3 +52,22 @@ func TestVersionsAndLateTimers(t *testing.T) {
 		}
 	}
 }
+
+func TestTimersBehindManyOthersAreFollowed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const script = `local armed = state.value("armed") return { name = "m", version = 1,
+  commands = { arm = function()
+    for i = 1, armed:get() and 0 or 300 do timer.at(ctx.time() + 864e5 + i, "first") end
+    armed:set(true)
+  end },
+  internal = { first = function() timer.at(ctx.time() + 864e5, "last") end,
+    last = function() error("x") end } }`
+	if err := os.WriteFile("m.lua", []byte(script), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields("--seeds 1 --nodes 1 --faults none --no-shrink m.lua")
+	code, out, err := command(t.Context(), words...)
+	if code != exit.Failed || !strings.Contains(out, "the timer of last crashed") {
+		t.Errorf("got %d %s%s", code, out, err)
+	}
+}

@@ -123,6 +123,10 @@ func TestTimersAreFollowed(t *testing.T) {
 		{name: "invariant", commands: with("1"), fields: allCents, test: start, code: exit.Failed,
 			want: "the invariant does not hold"},
 		{name: "expected", commands: with("n.x"), test: start + `t.advance(3e8) t.events("@timer")`},
+		{name: "behind many others", code: exit.Failed, want: "the timer of last crashed",
+			test: `t.call("arm")`, commands: `last = function() error("x") end,
+			  arm = function() for i = 1, 300 do timer.at(ctx.time() + i, "first") end end,
+			  first = function() timer.at(ctx.time() + 864e5, "last") end`},
 		{name: "endless", commands: with(`print("late")`), test: start, flags: "-v", wantNever: "late"},
 	} {
 		t.Run(c.name, c.run)

@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // StartTime is the first result of ctx.time(), in milliseconds: the first of January 2026. Only
@@ -152,14 +154,25 @@ func (w *world) advanceBy(to int64, fire func() error) error {
 
 // The limits of following timers after a test or a workload, as each can set the next one.
 const (
-	maxDrained   = 200                         // different times, and responses
-	maxDrainedMs = 10 * 365 * 24 * 3600 * 1000 // ten years
+	maxDrained    = 200                         // responses, and times in any case
+	maxDrainedMs  = 10 * 365 * 24 * 3600 * 1000 // ten years
+	timesPerTimer = 5                           // with its successors or its retries
+	maxFollowed   = 10_000                      // timers that add their times
 )
+
+// TimesToFollow returns at how many times the timers of a machine fire after a test or a workload.
+// It grows with the pending timers, so that these leave times for the timers that they set.
+func TimesToFollow(m *scripting.Machine) int {
+	query, _ := scripting.EncodeCall(reserved.Timers, 0) // a number can be encoded
+	list, _ := queryAs[map[string]any](m, query)         // it fails only for wrong arguments
+	pending, _ := strconv.Atoi(fmt.Sprint(list["count"]))
+	return maxDrained + timesPerTimer*min(pending, maxFollowed)
+}
 
 // dueTimes yields the time of the next timer, within these limits. The caller advances to it.
 func (w *world) dueTimes(yield func(int64) bool) {
 	end := w.now + maxDrainedMs
-	for range maxDrained {
+	for range TimesToFollow(w.machine) {
 		due, ok := w.machine.NextTimer()
 		if !ok || due > end || !yield(max(due, w.now)) {
 			return
