@@ -124,6 +124,10 @@ func (v *recovery) canVote(id core.NodeID, before core.Membership) bool {
 	if m, _ := before.Find(id); before.Placed && m.Disk != s.owner.Disk {
 		return false
 	}
+	// An empty log has no membership that names disks, so the test above cannot see a new one.
+	if s.Last.Index == 0 && v.best.Last.Index > 0 {
+		return false
+	}
 	return !s.hasLostEnd()
 }
 

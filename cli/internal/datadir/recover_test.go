@@ -31,9 +31,9 @@ func survivorForTest(t *testing.T, node core.NodeID, cluster string, terms ...co
 	for id := core.NodeID(1); id <= 5; id++ {
 		members.Members = append(members.Members, core.Member{ID: id, Role: core.Voter, Addr: "h:1"})
 	}
-	u := core.Update{Group: core.DefaultGroup, Install: &core.SnapshotMeta{Membership: members},
-		Hard: core.HardState{Term: terms[len(terms)-1], Commit: 2}}
+	u := core.Update{Group: core.DefaultGroup, Install: &core.SnapshotMeta{Membership: members}}
 	for i, term := range terms {
+		u.Hard = core.HardState{Term: term, Commit: 2}
 		at := core.Position{Term: term, Index: core.Index(i + 1)}
 		u.Entries = append(u.Entries, core.Entry{Position: at, Kind: core.EntryNoop, Time: 1 << 62})
 	}
@@ -328,5 +328,17 @@ func TestPlanOfAnotherHostIsCarriedOut(t *testing.T) {
 	r.Confirm = (&recovery{Recovery: refused}).code()
 	if done, err := Recover(r); err != nil || !done.Done || done.Start != 3 {
 		t.Errorf("got %+v, %v", done, err)
+	}
+}
+
+// TestHostOfAnEmptySurvivorMakesThePlan: a node that has rejoined has no vote until it catches up.
+func TestHostOfAnEmptySurvivorMakesThePlan(t *testing.T) {
+	at := core.Position{Term: 1, Index: 2}
+	plan, err := Recover(RecoverRequest{
+		Dirs: []string{survivorForTest(t, 1, "c")}, Survivors: []core.NodeID{1, 3, 4},
+		Held: map[core.NodeID]core.Position{3: at, 4: at},
+	})
+	if err != nil || plan.Start != 3 {
+		t.Fatalf("got %+v, %v; want a plan that starts node 3", plan, err)
 	}
 }
