@@ -303,6 +303,21 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+// TestEachRemedyForOtherEntriesNamesItsLoss: both sides may have acknowledged writes.
+func TestEachRemedyForOtherEntriesNamesItsLoss(t *testing.T) {
+	nodes := healthyNodes()
+	groupOf(&nodes[0]).Members[1].Differs = true
+	found, advice := adviceOn(NewView(nodes), "other_entries")
+	if len(found) != 1 || len(found[0].Remedies) != 2 || !strings.Contains(advice, "--survivors 2") {
+		t.Fatalf("got %+v, want a remedy for each side", found)
+	}
+	for _, r := range found[0].Remedies {
+		if r.If == nil || r.Loses == nil {
+			t.Errorf("got %+v, want a condition and a loss", r)
+		}
+	}
+}
+
 func TestHeadlines(t *testing.T) {
 	for want, change := range map[string]func(w []Node){
 		"3 voters, 2 answer, tolerates 0 failures": func(w []Node) { silent(w, 3) },

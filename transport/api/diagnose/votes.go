@@ -152,6 +152,30 @@ func (r *Replica) differs() bool {
 		func(m core.MemberStatus) bool { return m.ID == r.ID && m.Differs })
 }
 
+// adviseToKeepOneSide adds the remedies for a member whose entries differ from the leader's. Each
+// gives up data: both sides may have acknowledged writes, and no copy of a directory has them all.
+func (v *View) adviseToKeepOneSide(f *Finding, r *Replica) {
+	keeping := func(id core.NodeID) *Condition {
+		return when(ifChosen, []core.NodeID{id}, "the data of node %d are to be kept", id)
+	}
+	recoverFrom := func(id core.NodeID) {
+		var others []core.NodeID
+		for _, o := range v.Replicas {
+			if o.Member != nil && o.ID != id {
+				others = append(others, o.ID)
+			}
+		}
+		f.adviseLoss(keeping(id), Loss{Nodes: others}, do(actStop, "stop all nodes"),
+			run("tidelock recover DIR --survivors %d --plan", id).as(actPlan).at(id))
+	}
+	if len(noQuorum(v)) == 0 {
+		v.adviseToEmpty(f, keeping(v.Leader.ID), r.ID)
+	} else {
+		recoverFrom(v.Leader.ID)
+	}
+	recoverFrom(r.ID)
+}
+
 // otherEntries detects members whose committed entries differ from the leader's. This happens if a
 // disk is replaced by an older copy of itself while the nodes that could detect that are down, or
 // if the nodes were not all restored from the same backup.
@@ -161,13 +185,8 @@ func otherEntries(v *View) (list []Finding) {
 			continue
 		}
 		cause := "the data directory of a node was replaced by an older copy"
-		remedy := Remedy{Steps: []Step{
-			do(actPutBack, "stop all nodes, put back the newest copy of that directory, and start them"),
-		}}
 		if r.holdsOnlyABackup() {
 			cause = "the nodes were not all restored from the same backup"
-			remedy = Remedy{when(ifChosen, nil, "nothing written since the restore is needed"), &Loss{},
-				[]Step{restoreCluster()}}
 		}
 		f := r.finding(Error, "other_entries", "node %d does not count, because its committed entries "+
 			"differ from those of node %d, the leader: %s",
@@ -176,17 +195,11 @@ func otherEntries(v *View) (list []Finding) {
 			f.saw("node %d knows entries up to %d to be committed, node %d up to %d",
 				r.ID, r.Group.CommitIndex, v.Leader.ID, v.Leader.Group.CommitIndex)
 		}
-		f.Advise(remedy)
-		if len(noQuorum(v)) == 0 {
-			v.adviseToEmpty(&f, when(ifChosen, f.Nodes, "there is no such copy"), r.ID)
-		} else {
-			for _, sides := range [][2]*Replica{{v.Leader, r}, {r, v.Leader}} {
-				keeps, loses := sides[0].ID, sides[1].ID
-				f.adviseLoss(when(ifChosen, []core.NodeID{keeps}, "the data of node %d are to be kept", keeps),
-					Loss{Nodes: []core.NodeID{loses}}, do(actStop, "stop all nodes"),
-					run("tidelock recover DIR --survivors %d --plan", keeps).as(actPlan).at(keeps))
-			}
+		if r.holdsOnlyABackup() {
+			f.adviseLoss(when(ifChosen, nil, "nothing written since the restore is needed"), Loss{},
+				restoreCluster())
 		}
+		v.adviseToKeepOneSide(&f, r)
 		list = append(list, f)
 	}
 	return list
