@@ -110,6 +110,10 @@ func (c *change) build(ctx context.Context) error {
 	data, err := scripting.EncodePrepareIn(c.src, c.from, c.language)
 	status, err := c.command(ctx, data, err)
 	begun := status.list("builds")
+	if c.src.Text == nil && len(begun) > 0 && len(status.list("conversions")) > 0 {
+		fmt.Fprintln(c.options.Err, "warning: this rollback has to build an index, which waits for the "+
+			"running conversion; it does not stop the conversion")
+	}
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	for err == nil && len(begun) > 0 {

@@ -115,3 +115,27 @@ func TestPushWaitsForConversions(t *testing.T) {
 		})
 	}
 }
+
+func TestRollbackWarnsThatItsBuildWaitsForAConversion(t *testing.T) {
+	builds := []any{map[string]any{"target": "a", "complete": true}}
+	for _, conversions := range [][]any{nil, {map[string]any{"collection": "a"}}} {
+		cluster := cluster(nil, false)
+		others := cluster.Answer
+		cluster.Answer = func(call string) (any, error) {
+			switch nameOf(call) {
+			case "@script":
+				return map[string]any{"version": 2, "hash": hash1, "language": 8}, nil
+			case "@trial":
+				return map[string]any{"replaces": hash1, "builds": 1, "language": 8}, nil
+			case "@prepare":
+				return map[string]any{"builds": builds, "conversions": conversions}, nil
+			}
+			return others(call)
+		}
+		got := cluster.Run(t, New, "", "script", "rollback")
+		if warns := strings.Contains(got.Err, "does not stop the conversion"); got.Code != exit.OK ||
+			warns != (conversions != nil) {
+			t.Errorf("with the conversions %v: got %+v", conversions, got)
+		}
+	}
+}
