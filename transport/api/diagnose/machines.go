@@ -283,16 +283,32 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 						"this prints"))
 				}
 				f.advise(describe(name), askAgain("later; the log of the node has its replicas' errors"))
-				if v.isMember(id) && v.room() > len(v.machine(name).group.Replicas) {
-					f.adviseIf(persists(), run("raft-client cluster drain %d", id).
-						saying("move its replicas away"))
-				} else {
+				drain := run("raft-client cluster drain %d", id).saying("move its replicas away")
+				switch forked := v.forkedOn(id); {
+				case !v.isMember(id) || v.room() <= len(v.machine(name).group.Replicas):
 					f.adviseIf(persists(), do(actSeeOthers, "see the other findings: a machine replaces a "+
 						"replica only while it has a majority"))
+				case forked != nil:
+					f.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
+						Loss{forked, []core.NodeID{id}}, drain)
+				default:
+					f.adviseIf(persists(), drain)
 				}
 			})...)
 	}
 	return list
+}
+
+// forkedOn returns the machines of which a node has committed entries that their leaders lack.
+func (v *View) forkedOn(id core.NodeID) (names []string) {
+	for _, m := range v.machines {
+		for _, r := range m.Replicas {
+			if r.ID == id && m.Leader != nil && r.Member != nil && r.differs() {
+				names = append(names, m.group.Name)
+			}
+		}
+	}
+	return names
 }
 
 // absence returns why a voter of a machine takes no part, or nothing. isOwnFault says that the
