@@ -25,7 +25,7 @@ type definition struct {
 	help   string
 }
 
-// definitions are all metrics. A test compares them with the table in docs/monitoring.md.
+// definitions are all metrics. A test compares them with the table in docs/metrics.md.
 var definitions = []definition{
 	{"build_info", gauge, "version go_version", "Always 1."},
 	{"requests_total", counter, "kind",

@@ -57,9 +57,9 @@ func TestManualListsAllMetrics(t *testing.T) {
 		}
 		want += fmt.Sprintf("| `%s` | %s | %s |\n", name, d.kind, d.help)
 	}
-	page, err := os.ReadFile("../../docs/monitoring.md")
+	page, err := os.ReadFile("../../docs/metrics.md")
 	if err != nil || !strings.Contains(string(page), want+"\n") {
-		t.Errorf("docs/monitoring.md (error: %v) lacks these rows:\n%s", err, want)
+		t.Errorf("docs/metrics.md (error: %v) lacks these rows:\n%s", err, want)
 	}
 }
 

@@ -35,7 +35,7 @@ var notAdvised = map[string]string{
 
 // documentedCauses returns the causes in the tables of findings in the manual.
 func documentedCauses(t *testing.T) (causes []string) {
-	page, err := os.ReadFile("../../../../docs/operations.md")
+	page, err := os.ReadFile("../../../../docs/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

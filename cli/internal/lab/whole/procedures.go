@@ -13,7 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// procedures are what an operator does, as docs/operations.md describes it. Each begins and ends
+// procedures are what an operator does, as the manual describes it. Each begins and ends
 // without a fault, and has to be completed in time.
 var procedures = []fault{
 	{"transfer leadership", 1, (*world).transfer},
