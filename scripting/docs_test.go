@@ -9,12 +9,16 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// TestExamplesOfTheManualRun: every example of Lua in docs/lua.md is a machine or a test file that
+// TestExamplesOfTheManualRun: every example of Lua in these pages is a machine or a test file that
 // loads, commands of a machine, or the body of a command that runs. Those with … are left out.
 func TestExamplesOfTheManualRun(t *testing.T) {
-	manual, err := os.ReadFile("../docs/lua.md")
-	if err != nil {
-		t.Fatal(err)
+	var manual []byte
+	for _, page := range []string{"lua", "modelling", "script-tests", "script-changes"} {
+		text, err := os.ReadFile("../docs/" + page + ".md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		manual = append(manual, text...)
 	}
 	const machine = "local kv = state.map(\"kv\")\nreturn { name = \"m\", version = 1, commands = {\n"
 	ran := 0

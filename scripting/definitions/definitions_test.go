@@ -78,9 +78,13 @@ func TestReferenceIsGenerated(t *testing.T) {
 }
 
 func TestFunctionsOfTheManualAreDefined(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/lua.md")
-	if err != nil {
-		t.Fatal(err)
+	var manual []byte
+	for _, page := range []string{"lua", "modelling", "script-tests", "script-changes"} {
+		text, err := os.ReadFile("../../docs/" + page + ".md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		manual = append(manual, text...)
 	}
 	mention := regexp.MustCompile(`\b((?:[mv]:|(?:t|ctx|timer|state|json|msgpack)\.)\w+)[({]`)
 	for _, found := range mention.FindAllStringSubmatch(string(manual), -1) {
