@@ -20,6 +20,19 @@ type Description struct {
 
 	Language  uint32 `json:",omitzero"` // the script's language version; zero: unknown
 	Installed Index  `json:",omitzero"` // the entry that installed the script; zero: unknown
+
+	Routes []Route `json:",omitzero"` // sorted by pattern
+}
+
+// Route is a function of a script that answers requests on the port for routes.
+type Route struct {
+	Pattern string   // a method and a path, such as "GET /items/{id}"
+	IsQuery bool     // the method is GET, HEAD or OPTIONS
+	Webhook string   // the webhook whose signature the node checks; empty: none
+	Headers []string // those that the function gets besides content-type
+	File    string   // the source file that defines it
+	Line    int      // zero: unknown
+	Doc     string   // what it does
 }
 
 // Function is a command or a query.

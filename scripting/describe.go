@@ -87,6 +87,9 @@ func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptE
 	for _, name := range slices.Sorted(maps.Keys(s.Queries)) {
 		d.Functions = append(d.Functions, r.function(script.Query, name, s.Queries[name]))
 	}
+	for _, pattern := range slices.Sorted(maps.Keys(s.Routes.ByPattern)) {
+		d.Routes = append(d.Routes, r.route(s.Routes.ByPattern[pattern]))
+	}
 	return d, r.problems
 }
 
@@ -122,6 +125,14 @@ func (r *describer) function(kind script.Kind, name string, g script.Signature) 
 	}
 	f.Name, f.IsQuery = name, kind == script.Query
 	return f
+}
+
+func (r *describer) route(spec *names.RouteSpec) core.Route {
+	var f core.Function
+	f.File, f.Line, f.Parameters = r.script.Declared(script.Route, spec.Pattern)
+	r.file(f.File).Annotate(&f) // the types of a route are for editors alone
+	return core.Route{Pattern: spec.Pattern, IsQuery: spec.IsQuery(), Webhook: spec.Webhook,
+		Headers: slices.Clone(spec.Headers), File: f.File, Line: f.Line, Doc: f.Doc}
 }
 
 func (r *describer) file(name string) comments.File {

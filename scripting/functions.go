@@ -8,7 +8,8 @@ import (
 )
 
 // Functions returns the paths of the script's entry points in the table that it returns, in this
-// order: commands.NAME, queries.NAME, internal.NAME, convert.NAME, migrate and rollback.
+// order: commands.NAME, queries.NAME, internal.NAME, routes.PATTERN, convert.NAME, migrate and
+// rollback.
 func (m *Machine) Functions() (paths []string) {
 	s := m.writer
 	add := func(field string, functions map[string]script.Signature) {
@@ -19,6 +20,9 @@ func (m *Machine) Functions() (paths []string) {
 	add("commands", s.Commands)
 	add("queries", s.Queries)
 	add("internal", s.Internal)
+	for _, pattern := range slices.Sorted(maps.Keys(s.Routes.ByPattern)) {
+		paths = append(paths, "routes."+pattern)
+	}
 	for _, c := range s.Collections {
 		if c.Converts {
 			paths = append(paths, "convert."+c.Name)

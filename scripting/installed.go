@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The limits of the history that rollbacks can return to.
@@ -50,12 +51,13 @@ type installedScript struct {
 	text     []byte
 	types    *typeTable
 	services []string
-	draws    bool            // it uses state.random
-	links    *links          // nil: it has only built-in libraries
-	previous []scriptVersion // versions that a rollback can return to, newest first
-	label    string          // the Identity as text
-	head     []byte          // the beginning of snapshots; see appendHead
-	digest   uint64          // the digest of head
+	routes   *names.RouteTable // nil: none
+	draws    bool              // it uses state.random
+	links    *links            // nil: it has only built-in libraries
+	previous []scriptVersion   // versions that a rollback can return to, newest first
+	label    string            // the Identity as text
+	head     []byte            // the beginning of snapshots; see appendHead
+	digest   uint64            // the digest of head
 
 	allowsSameVersion bool            // see Machine.AllowSameVersion
 	onLostKeys        func(LostKeys)  // may be nil
@@ -91,7 +93,7 @@ func newInstalledScript(
 		Identity: Identity{Name: s.Name, Version: s.Version, Hash: sha256.Sum256(src.Text),
 			Language: language},
 		program: p, text: src.Text, readers: readers, types: types, services: s.Services,
-		draws: s.Draws,
+		draws: s.Draws, routes: s.Routes.Table,
 	}
 }
 

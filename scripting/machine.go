@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // ScriptError is why a script was refused; every error of New is one.
@@ -327,6 +328,9 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	}
 	m.effects.Begin(e.Index)
 	o := &m.ahead.others[n]
+	if m.isRoute(o) {
+		return m.route(e, o), nil
+	}
 	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
 		m.executing.set(e.Index, name, m.user)
 		m.spent = script.Usage{}
@@ -368,7 +372,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
 	result, done := m.bulk.storeAll(o, e.Index)
-	if !done {
+	if o.route.RouteSpec != nil {
+		result = s.AnswerRoute(o.route, &o.Call)
+	} else if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}
 	if room != 0 && result.Failure == nil {
@@ -434,13 +440,16 @@ func (m *Machine) reloadBroken(index core.Index) error {
 
 // Query answers from the current state; see core.StateMachine.
 func (m *Machine) Query(request []byte) core.Result {
-	if name, a, ok := reserved(request); ok {
-		if q := queryOf(name); q != nil {
-			return q(m.liveView(), a)
-		}
+	name, a, _ := reserved(request)
+	if q := queryOf(name); q != nil && name != names.Route {
+		return q(m.liveView(), a)
 	}
-	m.writer.Clock = queryClock(&m.last, m.wall, 0)
-	result := m.installed.Load().query(m.writer, m.live, request, m.caller())
+	var result core.Result
+	if m.writer.Clock = queryClock(&m.last, m.wall, 0); name == names.Route {
+		result = queryRoute(m.writer, m.live, &a.c)
+	} else {
+		result = m.installed.Load().query(m.writer, m.live, request, m.caller())
+	}
 	m.spent = m.writer.Used()
 	m.writer.FlushCounts()
 	if m.writer.Broken() {

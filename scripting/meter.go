@@ -101,7 +101,8 @@ func (m *Meter) find(s *script.Script, name string) *metered {
 	if c := m.byName[name]; c != nil {
 		return c
 	}
-	if _, ok := s.Commands[name]; name != OtherCommands && (!ok || len(m.byName) >= MaxMetered) {
+	_, ok := s.Commands[name]
+	if ok = ok || s.HasRoute(name); name != OtherCommands && (!ok || len(m.byName) >= MaxMetered) {
 		return m.find(s, OtherCommands)
 	}
 	unused := CommandUsage{Name: strings.Clone(name)}

@@ -33,8 +33,8 @@ func EncodeProgress() ([]byte, error) { return EncodeCall(progressQuery) }
 // a map of rows (how many it has tried), total, next (the cursor of the next page, if there is
 // one), builds (the number of orders that the command of EncodePrepare would build), and replaces
 // and language (the hash of the running script, and its version of the language). It has building
-// if builds exist already, and services, with spaces between them, if the new version has any. A
-// zero Source stands for the version that a rollback returns to, which converts nothing.
+// if builds exist already, and services and webhooks, with spaces between them, if the new version
+// has any. A zero Source stands for the version that a rollback returns to, which converts nothing.
 func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
 	return EncodeCall(trialQuery, src.Name, string(src.Text), language, cursor)
 }
@@ -124,6 +124,9 @@ func (v *view) tryRows(a *arguments) core.Result {
 	}
 	if len(s.Services) > 0 {
 		answer["services"] = strings.Join(s.Services, " ")
+	}
+	if len(s.Routes.Webhooks) > 0 {
+		answer["webhooks"] = strings.Join(s.Routes.Webhooks, " ")
 	}
 	if t.next != "" {
 		answer["next"] = t.next

@@ -101,6 +101,10 @@ func queryOf(name string) query {
 		return (*view).losses
 	case followQuery:
 		return (*view).follow
+	case names.Route:
+		return (*view).route
+	case names.Routes:
+		return (*view).listRoutes
 	case names.Outdated:
 		return (*view).outdated
 	case describeQuery:

@@ -31,6 +31,8 @@ type opened struct {
 	err  error // from OpenCall
 	data []byte
 	all  *script.Store // the command, if it is a store of many items
+
+	route script.Routed // set while Machine.route runs
 }
 
 // decode decodes the calls of the next entries. The interpreter executes a store whose key is not a

@@ -64,10 +64,10 @@ func callerOf(r *core.Request) script.Caller {
 	return script.Caller{User: r.User, Claims: r.Claims}
 }
 
-// IsPublic reports whether a command needs no user: nodes fire timers and propose seeds by
-// themselves.
+// IsPublic reports whether a command needs no user: nodes fire timers, propose seeds and pass on
+// the requests of routes by themselves.
 func (m *Machine) IsPublic(command []byte) bool {
-	return bytes.Equal(command, Fire()) || isSeed(command)
+	return bytes.Equal(command, Fire()) || isSeed(command) || names.IsRoute(command)
 }
 
 // ActionOf returns what a user must be allowed to do for a command or a query, and a note if it
@@ -114,6 +114,8 @@ func (m *Machine) PartsOf(data []byte) (parts []core.Action) {
 func reservedAction(name string, a *arguments) core.Action {
 	switch name {
 	case describeQuery, names.Receivers: // any user who may publish gets the count
+		return access.Operation(access.Describe)
+	case names.Routes:
 		return access.Operation(access.Describe)
 	case names.Outdated: // streams send it for any one of their clients
 		return access.Operation(access.Describe)

@@ -39,6 +39,14 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 			}
 		}
 	}
+	for pattern, f := range s.routes {
+		for _, use := range lua.Uses(f) {
+			problem, _, _ := strings.Cut(notInQuery(use), ";")
+			if problem != "" && s.Routes.ByPattern[pattern].IsQuery() {
+				warn(use.File, use.Line, "the route "+pattern+" is a query, and "+problem+"; use POST")
+			}
+		}
+	}
 	for _, use := range s.vm.Undefined() {
 		warn(use.File, use.Line, undefined(use, absentIn(s.Rules)))
 	}

@@ -19,10 +19,13 @@ import (
 type interpreter struct {
 	*script.Script
 	vm         *lua.VM
-	functions  [2]map[string]lua.Value        // commands and queries
-	others     [script.Rollback + 1]lua.Value // invariant, migrate, rollback
-	allow      lua.Value                      // nil: the script has none
+	functions  [2]map[string]lua.Value     // commands and queries
+	others     [script.Route + 1]lua.Value // invariant, migrate, rollback
+	allow      lua.Value                   // nil: the script has none
 	internal   map[string]lua.Value
+	routes     map[string]lua.Value // by pattern
+	response   response
+	isRoute    bool // the invoked function is a route
 	services   *lua.Class
 	linker     linker
 	kind       script.Kind        // the kind of function
@@ -94,6 +97,11 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 	if kind <= script.Query {
 		f = s.functions[kind][name]
 	}
+	if s.isRoute = kind == script.Route; s.isRoute { // in all else it is a command or a query
+		if f, kind = s.routes[name], script.Command; s.IsQuery {
+			kind = script.Query
+		}
+	}
 	if f.IsNil() {
 		f = s.internal[name] // Answer has checked the caller
 	}
@@ -128,7 +136,7 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 // run calls allow and then a function, with the decoded arguments.
 func (s *interpreter) run(f lua.Value) core.Result {
 	name := s.function
-	if !s.allow.IsNil() && s.kind == script.Command && !s.IsTimer {
+	if !s.allow.IsNil() && s.kind == script.Command && !s.IsTimer && !s.isRoute {
 		if f := s.checkAllowed(name); f != nil {
 			s.trace(f)
 			return core.Result{Failure: f}
@@ -149,6 +157,9 @@ func (s *interpreter) run(f lua.Value) core.Result {
 
 // result encodes what a function has returned.
 func (s *interpreter) result(name string, v lua.Value) core.Result {
+	if s.isRoute {
+		return s.respond(name, v)
+	}
 	if v.IsNil() {
 		return core.Result{Value: s.Nothing}
 	}

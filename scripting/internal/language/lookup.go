@@ -68,6 +68,10 @@ func (s *interpreter) isStorable(c *script.Collection) bool {
 
 // Declared implements script.Interpreter.
 func (s *interpreter) Declared(kind script.Kind, name string) (string, int, []string) {
-	file, line := lua.Declared(s.functions[kind][name])
-	return file, line, lua.ParameterNames(s.functions[kind][name])
+	f := s.routes[name]
+	if kind != script.Route {
+		f = s.functions[kind][name]
+	}
+	file, line := lua.Declared(f)
+	return file, line, lua.ParameterNames(f)
 }

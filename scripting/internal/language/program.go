@@ -128,7 +128,11 @@ func (d *definition) read() error {
 	if t.Field("version").IsNil() {
 		d.refuse("the returned table has no version; add version = 1")
 	}
-	if t.Field("commands").IsNil() || d.s.Commands != nil && len(d.s.Commands) == 0 {
+	if len(d.s.routes) > 0 && d.s.Commands == nil {
+		d.s.Commands = map[string]script.Signature{}
+	}
+	lacksCommands := t.Field("commands").IsNil() || d.s.Commands != nil && len(d.s.Commands) == 0
+	if lacksCommands && len(d.s.routes) == 0 {
 		d.refuse("the returned table has no commands; add commands = {name = function(...) ... end}")
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.s.Internal)) {
@@ -153,6 +157,10 @@ func (d *definition) field(k, v lua.Value) {
 	}
 	if d.s.Rules.Additions8 && name == "schedules" {
 		d.schedules(v)
+		return
+	}
+	if d.s.Rules.Additions8 && name == "routes" {
+		d.routes(v)
 		return
 	}
 	switch name {
@@ -189,7 +197,7 @@ func (d *definition) field(k, v lua.Value) {
 			added = "internal, convert, "
 		}
 		if d.s.Rules.Additions8 {
-			added += "schedules, "
+			added += "schedules, routes, "
 		}
 		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, "+
 			"%slimits, allow, invariant, migrate and rollback", shownValue(k), added)

@@ -71,7 +71,8 @@ func (s *Script) FindCompanions() {
 }
 
 // Names returns the names of the declared collections, then those of their companions,
-// OutboxName if the script has a service, and RandomName if it draws.
+// OutboxName if the script has a service, DeliveriesName if it has a webhook, and RandomName if it
+// draws.
 func (s *Script) Names() []string {
 	names := make([]string, len(s.Collections), len(s.Collections)+1)
 	for i, c := range s.Collections {
@@ -84,6 +85,9 @@ func (s *Script) Names() []string {
 	}
 	if len(s.Services) > 0 {
 		names = append(names, OutboxName)
+	}
+	if len(s.Routes.Webhooks) > 0 {
+		names = append(names, DeliveriesName)
 	}
 	if s.Draws {
 		names = append(names, RandomName)

@@ -19,7 +19,7 @@ func (s *Script) Declares(kind stats.Kind, name string) (ok bool) {
 	default:
 		_, ok = s.Callable(name)
 	}
-	return ok
+	return ok || s.HasRoute(name)
 }
 
 // Count ends the call that Counter has begun. f is its failure, or nil.

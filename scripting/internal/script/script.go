@@ -37,6 +37,7 @@ type Script struct {
 	Draws             bool                 // it uses state.random
 	Libraries         []core.LibraryStatus // all that it has loaded, without their hashes
 	Schedules         []effects.Schedule   // by name
+	Routes            Routes
 	Scopes            int                  // see batch.Item; zero: the script has declared none
 	Internal          map[string]Signature // commands that clients cannot call
 	Lookups           map[string]int       // queries that only look up a key, and its collection
@@ -137,6 +138,7 @@ const (
 	Invariant
 	Migrate  // its argument is the previous version
 	Rollback // its argument is the version that it returns to
+	Route    // its name is the pattern, and its argument the request
 )
 
 // Signature is the number of parameters of a command or query.

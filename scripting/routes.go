@@ -1,0 +1,64 @@
+package scripting
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// The functions of this file get only whole commands and queries. Within a batch, @wait, @follow or
+// a timer, @route is a name that the script lacks.
+
+// route executes the command @route.
+func (m *Machine) route(e *core.Entry, o *opened) core.Result {
+	routed, f := m.writer.OpenRoute(script.Command, &o.Call)
+	if f != nil {
+		m.spent = script.Usage{}
+		return core.Result{Failure: f}
+	}
+	user := m.user
+	m.user, o.route = "", routed
+	result := m.execute(e, o, 0)
+	m.user, o.route = user, script.Routed{}
+	return result
+}
+
+// route answers the query @route.
+func (v *view) route(a *arguments) core.Result {
+	if err := v.acquire(); err != nil {
+		return script.Failed(Error, err.Error())
+	}
+	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
+	result := queryRoute(v.s, v.v, &a.c)
+	v.steps = v.s.Used().Steps
+	return result
+}
+
+// queryRoute runs the query @route in an interpreter.
+func queryRoute(s *script.Script, v *state.View, c *script.Call) core.Result {
+	routed, f := s.OpenRoute(script.Query, c)
+	if f != nil {
+		s.Reset()
+		return core.Result{Failure: f}
+	}
+	return s.QueryRoute(v, routed, c)
+}
+
+// listRoutes answers the query @routes.
+func (v *view) listRoutes(a *arguments) core.Result {
+	if f := a.end(); f != nil {
+		return core.Result{Failure: f}
+	}
+	if v.installed.routes == nil {
+		return core.Result{Value: value.AppendArray(nil, 0)}
+	}
+	return core.Result{Value: v.installed.routes.Encoded()}
+}
+
+// isRoute reports whether a call is the command @route. Older logs may have that name as an unknown
+// command.
+func (m *Machine) isRoute(o *opened) bool {
+	return string(o.Name) == names.Route && o.err == nil && m.writer.Rules.Additions8
+}
