@@ -179,6 +179,10 @@ chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, al
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
+.PHONY: test-sync
+test-sync: build ## let the device under a node's log fail and hang, with both kinds of sync; needs root
+	persist/wal/devices.sh '$(CURDIR)/tidelock'
+
 .PHONY: fill
 fill: ## let one of twelve machines fill small disks, measure the others, drop it, and restore all: STORE=wal
 	go run ./cli/internal/lab/chaos -fill -store $(or $(STORE),wal)

@@ -19,6 +19,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -36,6 +37,13 @@ const (
 // maxFile is the maximum size of IdentityName and RunsName, in bytes.
 const maxFile = 4096
 
+// A killed process holds its locks until the kernel has freed its memory and its asynchronous I/O.
+// Lock waits for that, so that a node can be started right after a kill.
+const (
+	lockRetries = 25
+	lockPause   = 10 * time.Millisecond
+)
+
 // Snapshots returns the directory of the snapshots in a data directory. Stores that keep snapshots
 // themselves do not use it.
 func Snapshots(dir string) string { return filepath.Join(dir, "snapshots") }
@@ -44,6 +52,10 @@ func Snapshots(dir string) string { return filepath.Join(dir, "snapshots") }
 // uses the directory, core.ErrCorrupt.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(dir, lockName))
+	for n := 0; n < lockRetries && errors.Is(err, vfs.ErrLocked); n++ {
+		time.Sleep(lockPause)
+		lock, err = fsys.Lock(filepath.Join(dir, lockName))
+	}
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%s is in use: stop the node first, or copy the directory (%w)", dir, err)
 	}

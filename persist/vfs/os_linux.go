@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"syscall"
+
+	"github.com/tidelock-raft/tidelock/persist/internal/aio"
 )
 
 // Sync implements File by fdatasync, which writes the content and the length, but not the time
@@ -18,6 +20,9 @@ func (f osFile) Sync() error {
 	}
 	return nil
 }
+
+// SyncBy implements aio.File.
+func (f osFile) SyncBy(s *aio.Syncer) error { return s.Sync(f.File) }
 
 // Preallocate implements File by fallocate, or with zeros if the file system does not support it.
 func (f osFile) Preallocate(off, n int64) error {

@@ -44,6 +44,9 @@ type Config struct {
 	// Inline creates and removes segments within Write, which is deterministic. Default: a
 	// goroutine does it, and Write does not wait for it.
 	Inline bool
+	// BlockingSync calls fdatasync from the goroutine of Write. Default: on Linux the kernel runs it
+	// (io_submit), so that no thread blocks; if the system refuses that, the Log logs it and blocks.
+	BlockingSync bool
 	// Salt makes the checksums of this log unique, so that a copy of a record in an old segment or in
 	// a user's data does not verify. Default: random.
 	Salt uint64

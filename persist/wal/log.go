@@ -28,6 +28,7 @@ type Log struct {
 	builder builder
 	end     end
 	cleaner cleaner
+	syncer  syncer
 	proved  uint64 // the sequence in the proof of the active segment
 	failed  error
 
@@ -68,6 +69,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 		return nil, fmt.Errorf("open log: %w", err)
 	}
 	l := &Log{fs: fsys, dir: dir, config: c.withDefaults(), lock: lock}
+	l.syncer = syncer{blocking: c.BlockingSync, log: l.config.Logger}
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open log: %w", err), lock.Close())
 	}
@@ -233,6 +235,7 @@ func (l *Log) Close() error {
 		close(l.wake)
 		<-l.ended
 	}
+	l.syncer.close()
 	var errs []error
 	if l.failed == nil && l.syncFailure == nil {
 		errs = append(errs, l.prove())

@@ -12,6 +12,8 @@ import (
 type options struct {
 	Segment   plugins.Bytes `help:"size of a segment file" default:"64MiB"`
 	MaxRecord plugins.Bytes `help:"maximum size of an entry" default:"64MiB"`
+
+	BlockingSync bool `help:"call fdatasync directly, not through io_submit of Linux"`
 }
 
 // Validate checks the options; package plugins calls it.
@@ -31,6 +33,7 @@ func init() {
 	plugins.RegisterStore("wal", func(e plugins.Env, o options) (core.Store, error) {
 		return Open(vfs.Tracked(e.FS), e.Dir, Config{
 			SegmentBytes: int64(o.Segment), MaxRecordBytes: int(o.MaxRecord), Logger: e.Log,
+			BlockingSync: o.BlockingSync,
 		})
 	})
 }

@@ -113,7 +113,7 @@ func (l *Log) append(kind frameKind) error {
 		s.revoke(off)
 		return fmt.Errorf("write to the log: %w", err)
 	}
-	if err := s.file.Sync(); err != nil {
+	if err := l.syncer.sync(s.file); err != nil {
 		s.revoke(off)
 		return fmt.Errorf("sync the log: %w", err)
 	}
