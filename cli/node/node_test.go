@@ -156,7 +156,7 @@ func TestLinesThatCannotBe(t *testing.T) {
 		"--id 1 --tick -1s":     `--tick must not be negative, got -1s`,
 		"--id 1 --procs -1":     `--procs must not be negative, got -1`,
 		"--id 1 --store.wal.x 1": `unknown flag --store.wal.x; flags: ` +
-			`--store.wal.max-record, --store.wal.segment`,
+			`--store.wal.blocking-sync, --store.wal.max-record, --store.wal.segment`,
 		"--id 1 --snapshot-bytes lots": `--snapshot-bytes: must be a size such as 4096, 512KiB, ` +
 			`64MiB or 2GiB, got "lots"`,
 	} {
