@@ -199,6 +199,8 @@ type GroupStatus struct {
 	// MaxSize is no limit. Earlier versions report neither.
 	Size    int64 `json:"size,omitempty"`
 	MaxSize int64 `json:"max_size,omitempty"`
+	// EventBytes is the size of the events that the machine keeps beside Size.
+	EventBytes int64 `json:"event_bytes,omitempty"`
 
 	// Installed is the entry that has installed the running script; zero: unknown, or no script.
 	Installed Index `json:"installed_index,omitempty"`

@@ -292,11 +292,12 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 			return dst, err
 		}
 		if dst = append(dst, result); m.users != nil {
-			m.reportCommand(len(entries[i].Data)+len(result.Value), i == 0)
+			m.reportCommand(len(entries[i].Data)+len(result.Value)+m.effects.TakeEmitted(), i == 0)
 		}
 	}
 	m.ahead.clear()
 	m.effects.Trim()
+	m.effects.TakeEmitted() // of entries without users
 	m.writer.FlushCounts()
 	if m.meter != nil {
 		m.meter.publish(m.writer.Limits())
@@ -393,7 +394,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.effects.Rollback(0)
 	}
 	if isWatched {
-		m.growth.add(o.Name, m.size()-before)
+		m.growth.add(o.Name, m.size()-before+m.effects.Growth())
 	}
 	if s.IsTimer && m.onOwnCall != nil {
 		m.onOwnCall(script.Text(o.Name))

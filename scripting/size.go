@@ -23,22 +23,28 @@ type sizeLimit struct {
 }
 
 // sizes publishes the size and its limit to other goroutines.
-type sizes struct{ bytes, limit atomic.Int64 }
+type sizes struct{ bytes, limit, events atomic.Int64 }
 
 // Size returns the size of the state and its limit, in bytes; a limit of zero is none. The size is
 // that of the rows, the indexes and the timers, and is equal on all replicas. It may be called from
 // any goroutine.
 func (m *Machine) Size() (bytes, limit int64) { return m.sizes.bytes.Load(), m.sizes.limit.Load() }
 
+// EventBytes returns the bytes of the events that the machine keeps. They are in its snapshots, but
+// not in Size. It may be called from any goroutine.
+func (m *Machine) EventBytes() int64 { return m.sizes.events.Load() }
+
 // SetMaxSize limits the size of the state; zero removes the limit. A command then fails with Full
 // if it leaves the state larger than the limit, and larger than before. The failure has the name of
-// the machine, of at most 255 bytes. Conversions that have stopped are tried again.
+// the machine, of at most 255 bytes. Conversions that have stopped are tried again. The oldest
+// events are dropped beyond a quarter of the limit, or beyond about 1 MiB if that is more.
 //
 // The limit is part of the state: all replicas must call SetMaxSize between the same two entries.
 func (m *Machine) SetMaxSize(machine string, bytes int64) {
 	if m.limit = (sizeLimit{}); bytes > 0 {
 		m.limit = sizeLimit{bytes, machine[:min(len(machine), 255)]}
 	}
+	m.effects.SetSizeLimit(m.limit.bytes)
 	m.builder.resumeConversions()
 	m.notify()
 }
@@ -46,6 +52,9 @@ func (m *Machine) SetMaxSize(machine string, bytes int64) {
 func (m *Machine) publishSize() {
 	if size := m.size(); size != m.sizes.bytes.Load() {
 		m.sizes.bytes.Store(size)
+	}
+	if events := m.effects.EventBytes(); events != m.sizes.events.Load() {
+		m.sizes.events.Store(events)
 	}
 	if m.limit.bytes != m.sizes.limit.Load() {
 		m.sizes.limit.Store(m.limit.bytes)

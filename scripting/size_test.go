@@ -163,3 +163,64 @@ func TestLimitBoundsTheMemory(t *testing.T) {
 		runtime.KeepAlive(l)
 	}
 }
+
+const herald = `return { name = "herald", version = 1, commands = {
+  tell = function(size) emit("news", string.rep("x", size)) end } }`
+
+func TestSizeLimitBoundsTheEvents(t *testing.T) {
+	const size = 100_000
+	l := installedIn(t, Source{Name: "herald.lua", Text: []byte(herald)}, NewestLanguage)
+	want := func(n int64) {
+		t.Helper()
+		if got := l.EventBytes() / size; got != n {
+			t.Errorf("got %d events, want %d", got, n)
+		}
+	}
+	tell := func(n int) {
+		for range n {
+			l.call("tell", size)
+		}
+	}
+	tell(30)
+	want(30)
+	l.SetMaxSize("shop", 4*(20*size+size/2))
+	want(20)
+	l.restart()
+	tell(3)
+	want(20)
+	l.SetMaxSize("shop", 1024)
+	want(10)
+	l.SetMaxSize("shop", 0)
+	tell(3)
+	want(13)
+}
+
+func TestEventsAreGrowthUntilTheyReplaceOthers(t *testing.T) {
+	l := installedIn(t, Source{Name: "herald.lua", Text: []byte(herald)}, NewestLanguage)
+	tell := encode(t, "tell", 100)
+	for _, grows := range []bool{true, false} {
+		l.WatchGrowth(true)
+		for range 4200 {
+			l.do(tell)
+		}
+		if got := l.ExpectedGrowth(tell); got > 0 != grows {
+			t.Errorf("got %d, want growth: %t", got, grows)
+		}
+		l.WatchGrowth(false)
+	}
+}
+
+func TestEventsCostTheirUserTime(t *testing.T) {
+	l := installedIn(t, Source{Name: "herald.lua", Text: []byte(herald)}, NewestLanguage)
+	got := map[string]int{}
+	l.ReportCosts(func(user string, _ int64, bytes int) { got[user] += bytes })
+	l.call("tell", 100_000)
+	entries := []core.Entry{{Data: encode(t, "tell", 1)}, {Data: encode(t, "tell", 100_000)}}
+	entries[0].Index, entries[1].Index = 100, 101
+	if _, err := l.ApplyAs(nil, entries, []string{"ann", "bob"}); err != nil {
+		t.Fatal(err)
+	}
+	if got["ann"] > 100 || got["bob"] < 100_000 {
+		t.Errorf("got the bytes %v", got)
+	}
+}

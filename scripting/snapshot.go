@@ -132,6 +132,7 @@ func (m *Machine) Restore(r io.Reader) error {
 		return err
 	}
 	m.limit = limit
+	m.effects.SetSizeLimit(limit.bytes)
 	m.activate(next, s, space)
 	m.last = core.Entry{}
 	m.time.Store(0)

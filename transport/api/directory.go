@@ -29,6 +29,7 @@ type listedMachine struct {
 	FeatureLevel core.FeatureLevel `json:"feature_level,omitempty"`
 	Size         int64             `json:"size,omitempty"`
 	MaxSize      int64             `json:"max_size,omitempty"`
+	EventBytes   int64             `json:"event_bytes,omitempty"`
 
 	applied core.Index // of Size
 	term    core.Term  // the term of Leader
@@ -106,6 +107,7 @@ func (m *listedMachine) add(node core.NodeID, g core.GroupStatus) {
 func (m *listedMachine) measure(g core.GroupStatus) {
 	if g.AppliedIndex > m.applied {
 		m.applied, m.FeatureLevel, m.Size, m.MaxSize = g.AppliedIndex, g.FeatureLevel, g.Size, g.MaxSize
+		m.EventBytes = g.EventBytes
 	}
 }
 

@@ -74,6 +74,7 @@ type machine struct {
 	FeatureLevel core.FeatureLevel `json:"feature_level,omitempty"`
 	Size         int64             `json:"size,omitempty"`
 	MaxSize      int64             `json:"max_size,omitempty"`
+	EventBytes   int64             `json:"event_bytes,omitempty"`
 
 	applied core.Index // of Size
 	term    core.Term  // the term of Leader
@@ -293,6 +294,7 @@ func (m *machine) add(row replica, s *core.GroupStatus) {
 		}
 		if s.AppliedIndex > m.applied {
 			m.applied, m.FeatureLevel, m.Size, m.MaxSize = s.AppliedIndex, s.FeatureLevel, s.Size, s.MaxSize
+			m.EventBytes = s.EventBytes
 		}
 	}
 	m.Nodes = append(m.Nodes, row)
@@ -365,14 +367,21 @@ func (m machine) leader() string {
 	return fmt.Sprint(m.Leader)
 }
 
-// size returns the size, and the limit if there is one. Machines in Go report neither, and nor do
-// earlier versions.
+// minShownEvents is the size from which the text shows the events of a machine, in bytes.
+const minShownEvents = 64 << 10
+
+// size returns the size, the limit if there is one, and the size of the events. Machines in Go
+// report none of them, and nor do earlier versions.
 func (m machine) size() string {
+	var events string
+	if m.EventBytes >= minShownEvents {
+		events = ", and " + sizeText(m.EventBytes) + " of events"
+	}
 	switch {
 	case m.MaxSize != 0:
-		return sizeText(m.Size) + " of " + maxSizeText(m.MaxSize)
-	case m.Size != 0:
-		return sizeText(m.Size)
+		return sizeText(m.Size) + " of " + maxSizeText(m.MaxSize) + events
+	case m.Size != 0 || events != "":
+		return sizeText(m.Size) + events
 	}
 	return "-"
 }

@@ -72,6 +72,7 @@ type Store struct {
 	space *state.Space
 	live  *state.View
 	most  limits
+	room  int // what the size limit of the machine leaves for the history, in bytes; zero: no limit
 
 	holds       bool // the space has holdingNames
 	heldChanges uint64
@@ -92,6 +93,7 @@ type Store struct {
 
 	kept, keptSize int // events in the history, and their bytes
 	weight         int // total weight of the kept events
+	emitted        int // bytes since the last TakeEmitted
 	page           []state.Pair
 	key            []byte
 
@@ -252,11 +254,11 @@ func (s *Store) Commit() {
 	}
 	last := s.lastMade()
 	s.kept, s.keptSize = s.kept+len(s.made), s.keptSize+last.size
-	s.weight, s.held = s.weight+last.weight, made{}
+	s.weight, s.held, s.emitted = s.weight+last.weight, made{}, s.emitted+last.size
 	s.space.Commit()
 	s.charges = s.charges[:0]
 	s.appendMade()
-	if s.excess() > pageSize || s.keptSize > s.most.keptSize {
+	if s.excess() > pageSize || s.keptSize > s.maxKeptSize() {
 		s.Trim()
 	}
 	if s.changed {
@@ -318,4 +320,4 @@ func (s *Store) Trim() {
 	s.space.Commit()
 }
 
-func (s *Store) isOverfull() bool { return s.excess() > 0 || s.keptSize > s.most.keptSize }
+func (s *Store) isOverfull() bool { return s.excess() > 0 || s.keptSize > s.maxKeptSize() }

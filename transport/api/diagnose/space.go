@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -52,10 +53,11 @@ func cannotGrow(v *View) []Finding {
 		canDelete = d.FreeBytes >= min(d.ReserveBytes/8, maxSnapshotFloor)
 	}
 	f.advise(look("df -h").at(full.ID), freeSpace(full.ID))
-	if canDelete {
+	hasEvents := adviseOnEvents(&f, g)
+	if canDelete && (!hasEvents || g.Size > g.EventBytes/8) {
 		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
 			do(actFixScript, "delete them; writes resume after the next snapshot"))
-	} else {
+	} else if !canDelete {
 		f.saw("with so little, deletions may be refused too, or lack the snapshot that frees their space")
 	}
 	if g.Name != "" {
@@ -65,4 +67,29 @@ func cannotGrow(v *View) []Finding {
 			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
 	}
 	return []Finding{f}
+}
+
+// A machine keeps events up to a quarter of its size limit, and up to 1 MiB under any limit.
+const eventShare, minEventLimit = 4, 4 << 20
+
+// adviseOnEvents reports whether a machine has many events, and then advises a size limit that
+// drops at least a third of them, if there is one that leaves its rows room to grow.
+func adviseOnEvents(f *Finding, g *core.GroupStatus) bool {
+	if g.EventBytes < max(g.Size/8, minEventLimit/eventShare) {
+		return false
+	}
+	f.saw("events that the script has emitted take %d KiB, and its rows and timers %d KiB; deleting "+
+		"keys frees no events", g.EventBytes>>10, g.Size>>10)
+	limit := max(2*g.Size, minEventLimit)>>20 + 1
+	if limit<<20/eventShare > g.EventBytes/3*2 {
+		return true
+	}
+	if g.FeatureLevel < core.LevelMaxSize {
+		f.saw("a size limit would drop them, but needs raft-client cluster upgrade")
+		return true
+	}
+	f.adviseIf(when(ifChosen, nil, "the older events are no longer needed"),
+		run("raft-client machine set %s --max-size %dMiB", cmp.Or(g.Name, core.DefaultMachine), limit).
+			saying("limit the size, of which events keep a quarter"))
+	return true
 }

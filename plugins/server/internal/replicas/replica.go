@@ -121,6 +121,9 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 		if m, ok := r.made.(session.Sized); ok {
 			g.Size, g.MaxSize = m.Size()
 		}
+		if m, ok := r.made.(interface{ EventBytes() int64 }); ok {
+			g.EventBytes = m.EventBytes()
+		}
 		g.Installed = installedIn(r.made)
 		if g.Name = r.name; !r.IsReady() && g.Leader != 0 && g.Unready == "" {
 			g.Unready = "no script is installed yet"

@@ -18,9 +18,13 @@ const youngRounds = 3
 // maxUnknownBytes bounds the commands that may be deletions, of a machine that is no Machine.
 const maxUnknownBytes = 256
 
+// minNamedEvents is the size from which a size limit can drop a good part of the events, in bytes.
+const minNamedEvents = 3 << 19
+
 // Machine is a state machine that tells deletions from growth; *scripting.Machine is one.
 type Machine interface {
 	Size() (bytes, limit int64)
+	EventBytes() int64
 	WatchGrowth(on bool)
 	ExpectedGrowth(command []byte) int
 }
@@ -126,6 +130,11 @@ func busy() *core.Failure { return &core.Failure{Code: engine.CodeBusy} }
 // refusal explains a demand that does not fit into a room.
 func refusal(machine string, g *group, r *room, d demand) *core.Failure {
 	remedy := fmt.Sprintf("Delete keys, or free space on node %d", r.node)
+	if g.events >= minNamedEvents && g.events > g.state/2 {
+		remedy = fmt.Sprintf("Events take %s, and a size limit drops those beyond a quarter of it: "+
+			"raft-client machine set %s --max-size SIZE; or free space on node %d", inUnits(g.events),
+			quote.Shell(machine), r.node)
+	}
 	what := "cannot grow"
 	if d.effect <= shrinks {
 		what = "cannot take this command, even if it deletes"

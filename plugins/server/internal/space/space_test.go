@@ -246,6 +246,7 @@ type sized struct {
 }
 
 func (m *sized) Size() (bytes, limit int64) { return m.bytes, 0 }
+func (m *sized) EventBytes() int64          { return 0 }
 func (m *sized) WatchGrowth(bool)           {}
 
 func TestSnapshotInTheMiddleOfDeletionsIsFollowedByAnother(t *testing.T) {

@@ -28,7 +28,8 @@ type group struct {
 	used    int64   // by its snapshot and its log
 	size    int64   // the estimate of its next snapshot
 	least   int64   // the same, if the log has not grown a machine that does not know its size
-	state   int64   // Machine.Size, which counts more for each row than a snapshot needs
+	state   int64   // Machine.Size, which counts more for each row than a snapshot needs, and events
+	events  int64   // Machine.EventBytes
 }
 
 // account is the part of a group that outlasts a round.
@@ -60,7 +61,9 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 	if m == nil {
 		return g
 	}
-	if g.state, _ = m.Size(); a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
+	size, _ := m.Size()
+	g.events = m.EventBytes()
+	if g.state = size + g.events; a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
 		// Deletions may have followed the snapshot before it was seen.
 		a.stale = min(a.statePeak, u.SnapshotBytes) - g.state
 		a.snapshotBytes, a.stateThen, a.statePeak = u.SnapshotBytes, g.state, a.stateLast
