@@ -66,6 +66,9 @@ var ways = []way{
 	}, {
 		name: "slow commands", protocols: allProtocols, takesTime: true,
 		begin: takingTime(invocation{function: "churn"}),
+	}, {
+		name: "too many slow calls", protocols: []string{byHTTP, byGRPC}, takesTime: true,
+		begin: exceedingTime,
 	},
 }
 
@@ -161,6 +164,23 @@ func takingTime(c invocation) func(*greedyWorld, context.Context) {
 			return 0
 		})
 	}
+}
+
+// exceedingTime sends more slow calls at once than can wait for their turns. Each has to be carried
+// out, or refused with a time.
+func exceedingTime(w *greedyWorld, ctx context.Context) {
+	c := invocation{function: "churn", argument: fmt.Sprint(2 * slowSteps)}
+	if w.r.IntN(2) == 0 {
+		c.function, c.isQuery = "spin", true
+	}
+	w.repeat(ctx, 10*takers, w.greedy, func(l link) time.Duration {
+		a := l.do(ctx, c)
+		if a.code != "" && ctx.Err() == nil && !w.hasFault {
+			w.judge.holds(returnRule, "refusals", a.code == "busy" && a.retryAfter > 0,
+				"%s %v: got %v, want busy with a time", c.function, w.greedy, a)
+		}
+		return max(a.retryAfter, 10*time.Millisecond)
+	})
 }
 
 // holding keeps n calls waiting. Protocols that can do so send many over one connection.

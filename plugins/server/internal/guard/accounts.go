@@ -31,6 +31,9 @@ const (
 	timeShare     = 16
 	freeCost      = 100 * time.Millisecond
 	crowdedWindow = 8
+	// crowdedBytes bounds the data of those commands, unless there is only one. Every replica has to
+	// sync it before the commands of others.
+	crowdedBytes = 256 << 10
 	// maxDebt is the debt that is paid in a minute.
 	maxDebt = freeCost + time.Minute/timeShare
 	// activeTime is how long a user counts as active. Streams send a query more often.
@@ -72,9 +75,11 @@ type account struct {
 	calls    int           // admitted and not answered
 	commands int           // of these
 	window   time.Duration // the expected cost of those commands
+	bytes    int           // their data
 
 	delayed     int           // calls that wait, or are on their way into waiting or out of it
 	delayedCost time.Duration // their fixed costs
+	delayedAt   core.Instant  // when the last of them arrived
 	waiting     []*call
 	wake        chan struct{} // of serve; nil: that is not running
 }
@@ -199,10 +204,12 @@ func (s *accounts) admit(c *call, now core.Instant) bool {
 		return false
 	}
 	if isCommand {
-		if a.commands > 0 && a.window+guess+c.dataCost() > windowCost ||
-			a.commands >= crowdedWindow && s.isCrowded(a, now) {
+		bytes := a.bytes + len(c.request.Data)
+		if a.commands > 0 && (a.window+guess+c.dataCost() > windowCost ||
+			(a.commands >= crowdedWindow || bytes > crowdedBytes) && s.isCrowded(a, now)) {
 			return false
 		}
+		a.bytes = bytes
 		a.commands, a.window = a.commands+1, a.window+guess+c.dataCost()
 	} else {
 		guess = max(guess, freeCost/crowdedWindow) // cheap queries say nothing about the next
@@ -220,6 +227,7 @@ func (s *accounts) settle(c *call, r *core.Reply) {
 	defer s.mu.Unlock()
 	if isCommand {
 		a.commands, a.window = a.commands-1, a.window-t.guess-c.dataCost()
+		a.bytes -= len(c.request.Data)
 	}
 	a.calls, a.debt, a.advanced = a.calls-1, max(a.debt-t.guess, 0)+cost, a.advanced-t.guess
 	a.guessFor(isCommand).answer(cost)

@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	// maxDelay is how long a call waits at most for the debt of its user to be paid.
-	maxDelay = 2 * time.Second
+	// maxDelay is how long a call waits at most for the debt of its user to be paid. It is
+	// well below client.DefaultAttemptTimeout, after which a gateway or a Go client gives the node
+	// up, and would never read the refusal.
+	maxDelay = 500 * time.Millisecond
 	// windowPause is how often the calls that wait for answers to others are checked for clients
 	// who have left.
 	windowPause = 100 * time.Millisecond
@@ -49,13 +51,35 @@ func (b *batch) takeTurn(c *call) error {
 		return nil
 	}
 	s.pay(a, b.now)
-	if wait := timeToPay(a.debt - a.advanced + a.delayedCost); wait > maxDelay &&
+	if wait := timeToPay(a.debt - a.advanced + a.delayedCost); wait > c.patience() &&
 		s.isCrowded(a, b.now) {
-		return a.refusal(wait)
+		return a.refusal(max(wait, a.expectedWait(c, a.delayed, b.now)))
 	}
+	a.delayedAt = b.now
 	a.delayed, a.delayedCost, b.delayed = a.delayed+1, a.delayedCost+t.fixed, append(b.delayed, c)
 	a.updateWatched()
 	return errDelayed
+}
+
+// patience returns how long a call may be expected to wait, and still be answered in time.
+func (c *call) patience() time.Duration {
+	if c.request.Deadline == 0 {
+		return maxDelay
+	}
+	return max(min(maxDelay, time.Until(time.Unix(0, c.request.Deadline))/2), 0)
+}
+
+// expectedWait returns the time after which a call would pass. It expects the user's unanswered
+// calls to cost what the recent ones have, and likewise those of the waiting others that will pass.
+func (a *account) expectedWait(c *call, others int, now core.Instant) time.Duration {
+	unanswered := time.Duration(a.commands)*a.commandGuess.cost +
+		time.Duration(a.calls-a.commands)*a.queryGuess.cost
+	debt := max(a.debt, a.debt-a.advanced+unanswered)
+	if left := maxDelay - time.Duration(now-a.delayedAt); others > 0 && timeToPay(debt) <= left {
+		each := a.guessFor(c.request.Kind.IsCommand()).cost + c.ticket.fixed
+		return min(timeToPay(debt+time.Duration(others)*each), left+each*timeShare)
+	}
+	return timeToPay(debt)
 }
 
 // timeToPay returns the time after which a debt no longer holds calls back.
@@ -132,7 +156,7 @@ func (g *Guard) takeDue(a *account, done int) (due []verdict, pause time.Duratio
 		case a.debt <= freeCost:
 			return due, windowPause
 		case time.Duration(now-t.since) >= maxDelay || timeToPay(a.debt-a.advanced) > maxDelay:
-			v.err = a.refusal(timeToPay(a.debt))
+			v.err = a.refusal(a.expectedWait(v.call, a.delayed-len(due)-1, now))
 		default:
 			return due, min(timeToPay(a.debt)+time.Microsecond, maxDelay-time.Duration(now-t.since))
 		}

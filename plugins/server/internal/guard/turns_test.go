@@ -180,3 +180,61 @@ func TestCommandOfAClientWhoHasLeftIsNotSubmitted(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusalForTimeCountsTheResultsOfUnansweredCalls(t *testing.T) {
+	large := core.Reply{Result: core.Result{Value: make([]byte, 16<<20)}}
+	withUsers(t, func(h *held, ann, eve *core.Credentials) {
+		h.send(ann, read, 1)
+		h.run(0)
+		h.send(eve, read, 3)
+		running := h.take()
+		running[0].Caller.Replied(0, large)
+		_, _ = <-h.replies, <-h.replies
+		h.send(eve, read, 1)
+		after := core.RetryAfter((<-h.replies).Err)
+		for _, r := range running[1:] {
+			r.Caller.Replied(0, large)
+			<-h.replies
+		}
+		pass(after - time.Second)
+		if h.send(eve, read, 1); len(h.take()) != 0 || len(h.replies) != 1 {
+			t.Errorf("a call is not refused a second before %v", after)
+		}
+		pass(time.Second + time.Millisecond)
+		if h.send(eve, read, 1); len(h.take()) != 1 {
+			t.Errorf("no call passes after %v", after)
+		}
+	})
+}
+
+func TestCallIsRefusedIfItCannotPassBeforeItsDeadline(t *testing.T) {
+	withUsers(t, func(h *held, ann, eve *core.Credentials) {
+		h.send(ann, read, 1)
+		h.run(0)
+		h.send(eve, write, 1)
+		h.run(int64((freeCost + maxDelay/timeShare/2) / stepCost))
+		_, _ = <-h.replies, <-h.replies
+		r := read
+		r.Deadline = time.Now().Add(maxDelay / 4).UnixNano()
+		if h.send(eve, r, 1); len(h.replies) != 1 || core.RetryAfter((<-h.replies).Err) < maxDelay/2 {
+			t.Error("the call is not refused at once, with its time")
+		}
+	})
+}
+
+func TestEndUserHasOneLargeCommandInTheLogBesideOthers(t *testing.T) {
+	large := callOf(core.RequestCommand, 0, "put", "x", string(make([]byte, 200_000)))
+	withUsers(t, func(h *held, ann, eve *core.Credentials) {
+		if h.send(eve, large, 3); len(h.run(0)) != 3 {
+			t.Error("a user who is alone is held back")
+		}
+		h.send(ann, read, 1)
+		h.run(0)
+		h.send(eve, large, 3)
+		for range 3 {
+			if n := len(h.run(0)); n != 1 {
+				t.Fatalf("got %d commands at once, want 1", n)
+			}
+		}
+	})
+}
