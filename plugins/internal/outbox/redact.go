@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 const (
 	redacted = "REDACTED"
 	// minSecretValue is the length from which a value in the query of a URL is redacted by itself.
+	// The only value of a query is redacted from two characters on.
 	minSecretValue = 8
 )
 
@@ -30,20 +32,39 @@ func newRedactor(u *url.URL) redactor {
 		parts = append(parts, u.Hostname())
 	}
 	parts = append(parts, u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery)
-	for _, values := range u.Query() {
-		isShort := func(v string) bool { return len(v) < minSecretValue }
-		parts = append(parts, slices.DeleteFunc(values, isShort)...)
+	values := valuesIn(u.RawQuery)
+	words := map[string]bool{u.Port(): true} // they are too short to look for within other words
+	for _, v := range values {
+		decoded, _ := url.QueryUnescape(v) // empty if it cannot be decoded
+		if len(v) >= minSecretValue {
+			parts = append(parts, v, decoded)
+		} else if len(values) == 1 {
+			words[v], words[decoded] = true, true
+		}
 	}
+	parts = slices.AppendSeq(parts, maps.Keys(words))
 	slices.SortFunc(parts, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	var patterns []string
 	for _, part := range slices.DeleteFunc(parts, func(p string) bool { return len(p) < 2 }) {
 		var pattern strings.Builder
+		if words[part] && isAlphanumeric(part[0]) {
+			pattern.WriteString(`\b`)
+		}
 		for _, r := range part {
 			pattern.WriteString(patternOf(r))
 		}
 		patterns = append(patterns, pattern.String())
 	}
 	return redactor{regexp.MustCompile("(?i)" + strings.Join(patterns, "|"))} // they are quoted
+}
+
+// valuesIn returns the values of a query as they are written. A name without one counts as a value.
+func valuesIn(query string) (values []string) {
+	for field := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
+		name, value, _ := strings.Cut(field, "=")
+		values = append(values, cmp.Or(strings.TrimRight(value, "="), name))
+	}
+	return values
 }
 
 // patternOf matches a character as it is, and as URLs, HTML, JSON and JavaScript escape it.

@@ -12,7 +12,12 @@ func TestErrorPagesLoseTheAddress(t *testing.T) {
 	const hook = "https://k.hooks.test:8443/v1/pay?a=1&key=0123456789"
 	for _, c := range [][3]string{
 		{hook, "no " + hook + ".", "no REDACTED."},
-		{hook, "Server at K.Hooks.Test Port 8443", "Server at REDACTED Port 8443"},
+		{hook, "Server at K.Hooks.Test Port 8443", "Server at REDACTED Port REDACTED"},
+		{hook, "bank:8443, order 18443 or 84431", "bank:REDACTED, order 18443 or 84431"},
+		{"http://bank/?key=s3cr", "bad key 's3cr', not xs3cr", "bad key 'REDACTED', not xs3cr"},
+		{"http://bank/?to%2Fken", "no to/ken, to%2Fken", "no REDACTED, REDACTED"},
+		{"http://bank/?a=1&0123456789", "no 0123456789", "no REDACTED"},
+		{"http://bank/?a=1&k=01234+6789;%z", "no 01234+6789;%z", "no REDACTED"},
 		{hook, "Cannot POST /v1/pay", "Cannot POST REDACTED"},
 		{hook, `{"path":"\/v1\/pay","key":"0123456789"}`, `{"path":"REDACTED","key":"REDACTED"}`},
 		{hook, "<a>/v1/pay?a=1&amp;key=0123456789</a>", "<a>REDACTED</a>"},
