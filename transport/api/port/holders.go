@@ -40,7 +40,7 @@ func (c *conn) Claim(from *core.Credentials) {
 	p := c.port
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.holder != nil {
+	if p.hasUsers = true; c.holder != nil {
 		p.release(c)
 		p.hold(c, from.Key())
 	}

@@ -40,7 +40,8 @@ const (
 	// handshake included. While slots are short, it is also the time for the first byte.
 	firstTime = 5 * time.Second
 	// maxRefused bounds the connections beyond MaxConns that are told why they are refused.
-	maxRefused = 64
+	// A large port keeps 1/excessShare of MaxConns, because they may still get a slot: see awaitSlot.
+	maxRefused, excessShare = 64, 16
 	// probeTime is how long a connection beyond MaxConns is served: see core.Protocol.Probes.
 	probeTime = 5 * time.Second
 	// linger is how long a client that was refused may take to read that and to hang up.
@@ -79,6 +80,8 @@ type Port struct {
 	holders map[core.Credentials]*holder // of the conns with a slot
 	large   map[*holder]bool             // those for which holdsMany is true
 	unknown list.List                    // the holders with a JWT whose owner is not known
+
+	hasUsers bool // a connection has sent credentials
 }
 
 // New returns a port that owns a listener. It accepts connections from Start on.
@@ -178,7 +181,8 @@ func (p *Port) Route(link net.Conn) {
 	if !c.isExcess {
 		p.hold(c, hostOf(c))
 	} else {
-		if len(p.excess) == maxRefused { // silent ones must not keep a probe out
+		// Silent ones must not keep a probe out.
+		if len(p.excess) >= max(maxRefused, p.config.MaxConns/excessShare) {
 			oldest := p.excess[0]
 			p.forget(oldest)
 			_ = oldest.Conn.Close()
@@ -197,6 +201,9 @@ func (p *Port) route(c *conn) {
 		p.config.Logger.Debug("set the timeout of a client", "from", c.from, "err", err)
 	}
 	link, s, err := p.open(c)
+	if err == nil && s != nil && c.isExcess {
+		p.awaitSlot(c)
+	}
 	switch {
 	case err != nil: // it has said nothing, or its handshake has failed
 		_ = c.Close()
