@@ -28,8 +28,11 @@ type Budget struct {
 	freeConnections int64        // how many connections do not count; see AddConnections
 	overhead        atomic.Int64 // the part of used that is for the others
 
-	overShare error // wraps refusal
-	*holdings       // a pointer keeps Budget comparable
+	hasMachines atomic.Bool  // a Hold was charged to a machine other than the default
+	ofDefault   atomic.Int64 // the part of used that is charged to the default machine
+
+	overShare, overMachineShare error // wrap refusal
+	*holdings                         // a pointer keeps Budget comparable
 }
 
 // holdings is what the users of a Budget hold.
@@ -38,6 +41,8 @@ type holdings struct {
 	held   map[Credentials]holding // by the Key of those that Hold.ChargeTo has named
 	owned  map[string]int64        // the sums of held by owner
 	owners TokenOwners             // may be nil
+
+	machines map[string]int64 // the bytes of each machine but the default
 
 	connections int64
 }
@@ -54,8 +59,11 @@ func NewBudget(limitBytes int) *Budget {
 		"%d bytes", ErrBusy, limit)
 	return &Budget{
 		limit: limit, refusal: refusal, freeConnections: memory / 4 / connectionBytes,
-		holdings:  &holdings{held: map[Credentials]holding{}, owned: map[string]int64{}},
-		overShare: fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
+		holdings: &holdings{
+			held: map[Credentials]holding{}, owned: map[string]int64{}, machines: map[string]int64{},
+		},
+		overMachineShare: fmt.Errorf("%w, less a reserve for other machines", refusal),
+		overShare:        fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
 	}
 }
 
@@ -85,6 +93,23 @@ func (b *Budget) tryAdd(n int, most int64) bool {
 			return true
 		}
 	}
+}
+
+// chargeMachine counts n more bytes for a machine, or fewer, and returns what it holds then.
+func (b *Budget) chargeMachine(name string, n int) int64 {
+	switch name {
+	case "":
+		return 0
+	case DefaultMachine:
+		return b.ofDefault.Add(int64(n))
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	own := b.machines[name] + int64(n)
+	if b.machines[name] = own; own == 0 {
+		delete(b.machines, name)
+	}
+	return own
 }
 
 // Refusal returns the ErrBusy for a client that is refused memory. It returns the same value each

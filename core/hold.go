@@ -20,10 +20,16 @@ const holdStep = 4 << 10
 //
 // Users share 6/8·limit as ExceedsShare says, and 7/8·limit for Overdraw. One user can thus neither
 // keep large requests from beginning, nor make the budget short.
+//
+// Once clients have used a machine other than the default, machines share 7/8·limit in the same
+// way, 1/8 more for small sizes, and 2/8 more for Overdraw. That is more than one user gets, so
+// such a user leaves room for the others on the machine.
 type Hold struct {
 	Budget *Budget
 	bytes  int
 	user   *Credentials // nil: anonymous
+
+	machine string // empty: it counts for none
 }
 
 // maxCopies is how often a request may be in memory at once, in all its forms.
@@ -50,8 +56,23 @@ func (h *Hold) ChargeTo(user *Credentials) error {
 	return nil
 }
 
-// Sibling returns an empty Hold with the same budget and user.
-func (h *Hold) Sibling() Hold { return Hold{Budget: h.Budget, user: h.user} }
+// ChargeToMachine counts what is held, now and later, in the share of a machine. The empty name
+// stands for none. Only further bytes are refused.
+func (h *Hold) ChargeToMachine(name string) {
+	if b := h.Budget; b != nil && name != h.machine {
+		if name != "" && name != DefaultMachine && !b.hasMachines.Load() {
+			b.hasMachines.Store(true)
+		}
+		if n := counted(h.bytes); n > 0 {
+			b.chargeMachine(h.machine, -n)
+			b.chargeMachine(name, n)
+		}
+	}
+	h.machine = name
+}
+
+// Sibling returns an empty Hold with the same budget, user and machine.
+func (h *Hold) Sibling() Hold { return Hold{Budget: h.Budget, user: h.user, machine: h.machine} }
 
 // Take counts n more bytes for a request or reply of the given size. If there is no room, it counts
 // nothing and returns an ErrBusy that names the limit.
@@ -80,13 +101,15 @@ func (h *Hold) take(n, size int, eighths int64) error {
 		if h.user != nil && !h.takeShare(more, max(n, size), eighths) {
 			return h.Budget.overShare
 		}
+		if !h.takeMachineShare(more, max(n, size), eighths) {
+			h.charge(-more)
+			return h.Budget.overMachineShare
+		}
 		if size <= SmallBytes {
 			eighths += 2
 		}
 		if !h.Budget.tryAdd(more, max(limit/8*eighths, limit/4+h.Budget.overhead.Load()+int64(own))) {
-			if h.user != nil {
-				h.Budget.charge(h.user, -more)
-			}
+			h.charge(-more)
 			return h.Budget.Refusal()
 		}
 	}
@@ -102,7 +125,7 @@ func (h *Hold) takeShare(n, size int, eighths int64) bool {
 		shared = b.limit / 8 * 7
 	}
 	own := b.charge(h.user, n)
-	isOnly := own <= 2*int64(size) || own == int64(counted(h.bytes)+n) && h.bytes/maxCopies <= size
+	isOnly := h.isOnly(own, n, size)
 	if !isOnly && ExceedsShare(own, b.Used()+int64(n), shared) {
 		b.charge(h.user, -n)
 		b.refusals.Add(1)
@@ -111,13 +134,42 @@ func (h *Hold) takeShare(n, size int, eighths int64) bool {
 	return true
 }
 
+// takeMachineShare counts n more bytes for the machine, and reports whether they fit its share.
+func (h *Hold) takeMachineShare(n, size int, eighths int64) bool {
+	b := h.Budget
+	own := b.chargeMachine(h.machine, n)
+	if !b.hasMachines.Load() || h.isOnly(own, n, size) {
+		return true
+	}
+	shared := 7 + max(eighths-8, 0)
+	if size <= SmallBytes {
+		shared++
+	}
+	if ExceedsShare(own, b.Used()+int64(n), b.limit/8*shared) {
+		b.refusals.Add(1)
+		return false
+	}
+	return true
+}
+
+// isOnly reports whether own, which includes n more bytes for h, may be for one request of a size.
+func (h *Hold) isOnly(own int64, n, size int) bool {
+	return own <= 2*int64(size) || own == int64(counted(h.bytes)+n) && h.bytes/maxCopies <= size
+}
+
+// charge counts n more bytes for the user and the machine, or fewer.
+func (h *Hold) charge(n int) {
+	if h.Budget.chargeMachine(h.machine, n); h.user != nil {
+		h.Budget.charge(h.user, n)
+	}
+}
+
 // Set counts n bytes from now on, whether there is room or not. It is for memory that was freed,
 // and for small amounts that exist already.
 func (h *Hold) Set(n int) {
 	if more := counted(n) - counted(h.bytes); more != 0 && h.Budget != nil {
-		if h.Budget.Add(more); h.user != nil {
-			h.Budget.charge(h.user, more)
-		}
+		h.Budget.Add(more)
+		h.charge(more)
 	}
 	h.bytes = n
 }

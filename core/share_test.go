@@ -75,6 +75,42 @@ func TestOneUserLeavesTheBudgetToOthers(t *testing.T) {
 	}
 }
 
+func TestOneMachineLeavesTheBudgetToOthers(t *testing.T) {
+	const limit, large = 64 << 20, 1 << 20
+	for _, names := range [][2]string{{core.DefaultMachine, "a"}, {"a", "b"}} {
+		b := core.NewBudget(limit)
+		other := core.Hold{Budget: b}
+		other.ChargeToMachine(names[1])
+		var holds []*core.Hold
+		for err := error(nil); err == nil; {
+			h := &core.Hold{Budget: b}
+			h.ChargeToMachine(names[0])
+			holds, err = append(holds, h), h.Take(large, large)
+		}
+		if err := other.Buffer(4*large, 4*large); err != nil || b.Used() < limit/8*5 {
+			t.Errorf("%v: got %v with %d bytes in use", names, err, b.Used())
+		}
+		for _, h := range holds {
+			h.Release()
+		}
+		for range 32 {
+			if again := holds[0].Sibling(); again.Take(large, large) != nil {
+				t.Fatalf("%v: the machine is charged for what was released", names)
+			}
+		}
+	}
+}
+
+func TestOnlyMachineHasTheWholeBudget(t *testing.T) {
+	b := core.NewBudget(64 << 20)
+	for range 64 {
+		h := core.Hold{Budget: b}
+		if h.ChargeToMachine(core.DefaultMachine); h.Take(1<<20, 1<<20) != nil {
+			t.Fatalf("refused with %d bytes in use", b.Used())
+		}
+	}
+}
+
 func TestRetryAfterSurvivesWrapping(t *testing.T) {
 	err := fmt.Errorf("ask: %w", core.WithRetryAfter(core.ErrBusy, time.Minute))
 	if got := core.RetryAfter(err); got != time.Minute || !errors.Is(err, core.ErrBusy) {

@@ -48,12 +48,16 @@ type account struct {
 	isWatched bool // dropIfSlow is scheduled
 }
 
-// add counts n more bytes that are unsent, or fewer.
-func (a *account) add(n int) {
+// add counts n more bytes that are unsent, or fewer. All count for the machine that has most
+// recently doubled them, so a few messages of another one do not move a backlog there.
+func (a *account) add(n int, machine string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.isClosed {
 		return
+	}
+	if n > a.unsent.Bytes() {
+		a.unsent.ChargeToMachine(machine)
 	}
 	if a.unsent.Set(a.unsent.Bytes() + n); n > 0 && !a.isWatched {
 		a.watch()
@@ -99,9 +103,9 @@ func (a *account) close() {
 }
 
 // queue returns a buffer with data, which counts with n more bytes until gRPC frees it.
-func (a *account) queue(data []byte, n int) mem.Buffer {
+func (a *account) queue(data []byte, n int, machine string) mem.Buffer {
 	q := &queued{account: a, bytes: cap(data) + n}
-	a.add(q.bytes)
+	a.add(q.bytes, machine)
 	// gRPC does not free a message whose call is cancelled while it is being queued.
 	q.cleanup = runtime.AddCleanup(&data, (*queued).release, q)
 	return mem.NewBuffer(&data, q)
@@ -126,7 +130,7 @@ func (q *queued) Put(*[]byte) {
 
 func (q *queued) release() {
 	if !q.isFree.Swap(true) {
-		q.account.add(-q.bytes)
+		q.account.add(-q.bytes, "")
 	}
 }
 

@@ -38,6 +38,7 @@ func (x *exchange) choose(name string) error {
 		}
 	}
 	if name == "" {
+		x.hold.ChargeToMachine(core.DefaultMachine)
 		return nil
 	}
 	m, err := x.server.machines.Use(x.ctx, name)
@@ -45,6 +46,7 @@ func (x *exchange) choose(name string) error {
 		return err
 	}
 	x.machine, x.named = m, cmp.Or(m.Name, core.DefaultMachine)
+	x.hold.ChargeToMachine(x.named)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package grpcapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -226,7 +227,8 @@ func (x *exchange) send(n, size int, build func(dst []byte) ([]byte, error)) err
 		x.hold.Set(before)
 		return err
 	}
-	message := x.call.account.queue(data, queuedBytes+x.call.metadata)
+	message := x.call.account.queue(data, queuedBytes+x.call.metadata,
+		cmp.Or(x.machine.Name, core.DefaultMachine))
 	x.hold.Set(before)
 	return x.ServerStream.SendMsg(message)
 }

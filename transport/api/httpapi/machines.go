@@ -77,6 +77,7 @@ func (r route) onMachine(x *exchange) (err error) {
 		return err
 	}
 	defer x.machine.Release()
+	x.hold.ChargeToMachine(cmp.Or(x.machine.Name, core.DefaultMachine))
 	return x.machine.Guarded(ctx, r.pattern, func() error { return r.handle(x) })
 }
 

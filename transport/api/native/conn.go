@@ -118,6 +118,7 @@ func newConn(s *Server, link net.Conn) *conn {
 		s.config.MaxRequestBytes+wire.MaxHeadBytes+wire.MaxLongCredentialsBytes)
 	c.frames.SetMeter(c)
 	c.held.Budget = s.budget.Budget
+	c.held.ChargeToMachine(core.DefaultMachine)
 	return c
 }
 

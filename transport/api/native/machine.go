@@ -40,6 +40,9 @@ func (c *conn) bind(welcome wire.Welcome) ([]byte, error) {
 	}
 	origin.History = machine.History()
 	c.machine, c.service, c.guard = machine, machine, machine
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held.ChargeToMachine(asked.Machine)
 	return origin.Append(nil), nil
 }
 

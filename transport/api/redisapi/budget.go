@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"cmp"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
@@ -24,8 +25,13 @@ type lasting struct {
 }
 
 func (s *Server) newLasting() lasting {
-	return lasting{core.Hold{Budget: s.budget}, core.Hold{Budget: s.lasting}}
+	l := lasting{core.Hold{Budget: s.budget}, core.Hold{Budget: s.lasting}}
+	l.all.ChargeToMachine(s.machineName())
+	return l
 }
+
+// machineName returns the machine in whose share of the budget the clients count.
+func (s *Server) machineName() string { return cmp.Or(s.config.Machine, core.DefaultMachine) }
 
 // chargeTo counts what l holds in the shares of a user. Only further bytes are refused.
 func (l *lasting) chargeTo(who *core.Credentials) {

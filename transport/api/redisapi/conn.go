@@ -73,6 +73,9 @@ func newConn(s *Server, link net.Conn, id int64) *conn {
 	}
 	c.in.hold.Budget, c.w.hold.Budget, c.work.Budget = s.budget, s.budget, s.budget
 	c.out.counted.Budget, c.out.wrote = s.budget, make(chan struct{}, 1)
+	for _, h := range [...]*core.Hold{&c.in.hold, &c.w.hold, &c.work, &c.out.counted} {
+		h.ChargeToMachine(s.machineName())
+	}
 	c.queued, c.subscribed, c.tracked = s.newLasting(), s.newLasting(), s.newLasting()
 	c.in.earlyHold = s.newLasting()
 	c.hangUp.in, c.hangUp.draining = &c.in, s.draining
