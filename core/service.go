@@ -159,6 +159,11 @@ type NodeStatus struct {
 	Issuers []IssuerStatus `json:"issuers,omitzero"`
 	// Libraries are those of the node's program that are not built in, by name and version.
 	Libraries []LibraryStatus `json:"libraries,omitempty"`
+
+	Routes   string          `json:"routes,omitempty"`   // the address for routes; empty: closed
+	Webhooks []WebhookStatus `json:"webhooks,omitempty"` // of the configuration, sorted by name
+	// ScriptWebhooks are the webhooks that the routes of the running script name, sorted.
+	ScriptWebhooks []string `json:"script_webhooks,omitempty"`
 }
 
 // Group returns the status of a group, and whether the node has a replica of it.

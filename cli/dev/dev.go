@@ -4,6 +4,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/prompt"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
+	"github.com/tidelock-raft/tidelock/cli/node"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
@@ -62,6 +64,8 @@ func New(env connect.Env) *cli.Command {
 				Usage: "machine `PLUGIN` of the three nodes"},
 			&cli.StringSliceFlag{Name: "option",
 				Usage: "`OPTION=VALUE` of a plugin, such as store.wal.segment=1MiB; repeatable"},
+			&cli.StringFlag{Name: "config",
+				Usage: "configuration `FILE` of a node, of which only [webhook.NAME] is used"},
 			&cli.BoolFlag{Name: "write", DisableDefaultText: true,
 				Usage: "with --endpoints, start with commands allowed"},
 			source.LanguageFlag(),
@@ -80,7 +84,7 @@ func New(env connect.Env) *cli.Command {
 			if o.Language, err = source.Language(c); err != nil {
 				return err
 			}
-			if err := o.choosePlugins(c); err != nil {
+			if err := cmp.Or(o.choosePlugins(c), o.readWebhooks(c.String("config"))); err != nil {
 				return err
 			}
 			if !o.IsLive && program.Said(c, args.OnMachine) {
@@ -93,6 +97,18 @@ func New(env connect.Env) *cli.Command {
 			return run(c.Context, o)
 		}),
 	}
+}
+
+// readWebhooks takes the webhooks from a configuration file, if path is not empty.
+func (o *Options) readWebhooks(path string) (err error) {
+	switch {
+	case path == "":
+	case o.IsLive:
+		err = exit.Usagef("--config is for the nodes of dev, and cannot be used with --endpoints")
+	default:
+		o.Webhooks, err = node.Webhooks(path)
+	}
+	return err
 }
 
 // isLive reports whether the command line names a cluster.
@@ -192,6 +208,8 @@ func (s *shell) greet() {
 	s.printf("%s version %d on %s. Type help for the commands.", d.Name, d.Version, where)
 	s.printf("pages: %s", strings.Join(pages, " "))
 	if !s.IsLive {
+		s.printf("routes: %s %s %s", s.cluster.RoutesAddress(1), s.cluster.RoutesAddress(2),
+			s.cluster.RoutesAddress(3))
 		s.printf("log: %s", s.cluster.LogFile())
 	}
 }

@@ -83,7 +83,7 @@ func flags() []cli.Flag {
 		},
 		number("procs", 0, "one per processor; 1 if nodes outnumber them",
 			"`NUMBER` of threads that run Go code"),
-	}, slices.Concat(monitored.Flags(), tlsflags.Transport(), tlsflags.Server())...)
+	}, slices.Concat(monitored.Flags(), tlsflags.Transport(), tlsflags.Server(), routeFlags())...)
 }
 
 // text returns a flag of a string. shown describes a default that is not a value.

@@ -147,5 +147,5 @@ func fileKeys() (names []string) {
 	}
 	add("", Flags())
 	add(gatewayPrefix, GatewayFlags())
-	return slices.Concat(names, serviceKeys, issuerKeys)
+	return slices.Concat(names, serviceKeys, issuerKeys, webhookKeys)
 }

@@ -116,6 +116,10 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if config.Services, err = c.services(); err != nil {
 		return config, err
 	}
+	if config.Routes, err = c.routes(); err != nil {
+		return config, err
+	}
+	config.Webhooks = webhooksOf(&c.file)
 	if config.Issuers, err = c.issuers(); err != nil {
 		return config, err
 	}

@@ -130,6 +130,8 @@ type Replica struct {
 	Crashing []core.CrashingFunction `json:"crashing,omitempty"`
 	Timers   core.TimerStatus        `json:"timers,omitzero"`
 
+	ScriptWebhooks []string `json:"script_webhooks,omitempty"`
+
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`
 }

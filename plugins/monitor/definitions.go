@@ -35,6 +35,11 @@ var definitions = []definition{
 	{"sampled_requests_total", counter, "kind outcome", "Outcomes of the sampled requests."},
 	{"client_connections", gauge, "", "Open client connections, on the port with the most."},
 	{"client_connections_limit", gauge, "", "Connection limit of a port."},
+	{"route_connections", gauge, "", "Open connections of the port for routes."},
+	{"route_responses_total", counter, "machine route status",
+		"Responses to requests that matched a route, by its pattern and 2xx to 5xx."},
+	{"route_refusals_total", counter, "code",
+		"Requests for routes that the node answered in place of the script."},
 	{"trace_spans_total", counter, "result", "Spans that were sent to the collector, or failed."},
 
 	{"node_info", gauge, "node cluster_name", "Always 1; a gateway has none."},

@@ -32,6 +32,9 @@ func (p *parts) watchCertificates() (stop func()) {
 			if p.tls != nil {
 				p.tls.Reload()
 			}
+			if s := p.routes.Load(); s != nil {
+				s.Reload()
+			}
 			return p.config.certificates(now)
 		})
 	})

@@ -21,7 +21,7 @@ func (p *parts) serveClients(service core.Service) (*clients.Server, error) {
 	apis := c.apis(&plugins.Clients{
 		MaxConns: c.APIConnections, MaxRequestBytes: engine.MaxLargeCommandBytes,
 		APIAddr: p.cluster.APIAddr, History: p.records.History, Guard: p.guard, Monitor: c.Monitor,
-		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt, Budget: c.Development.Budget,
+		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt, Budget: p.budget,
 	})
 	apis.TLS = p.tls
 	return clients.Serve(apis, service)

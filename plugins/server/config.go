@@ -67,6 +67,9 @@ type Config struct {
 	Services map[string]Service // what the script may call, by name; default none
 	Issuers  map[string]Issuer  // for end users, by the user whose roles they get; default none
 
+	Routes   Routes             // the port for the routes of scripts; default closed
+	Webhooks map[string]Webhook // the senders of signed requests, by name; default none
+
 	Transports []Plugin // default tcp; an address without TRANSPORT:// belongs to the first
 	Store      Plugin   // default wal
 	Machine    Plugin   // default lua
@@ -98,7 +101,8 @@ type Config struct {
 	AllowSameVersion bool
 	// Development holds further development settings; default none.
 	Development Development
-	// ListenAPI opens the client ports, for a program that has its own network; default net.Listen.
+	// ListenAPI opens the ports for clients and routes, for a program that has its own network;
+	// default net.Listen.
 	ListenAPI func(network, address string) (net.Listener, error)
 	// DialAPI connects to another node's client port to fetch its status; default TCP, and TLS
 	// according to APITLS.
@@ -155,6 +159,9 @@ func (c Config) complete() (Config, error) {
 		if err := c.Backup.Validate(); err != nil {
 			return c, invalid("Backup", ": %w", err)
 		}
+	}
+	if err := c.Routes.Validate(); err != nil {
+		return c, mismatch("Routes", "routes: %w", err)
 	}
 	var err error
 	if c, err = c.withAddresses(); err != nil {

@@ -17,6 +17,9 @@ type Development struct {
 	// access control is off, or empty strings. It is called from several goroutines; default no
 	// user.
 	UserOf func(token string) (user, claims string)
+	// UnsignedRoutes lets the program submit the call @route with Node.Do, as if its signature were
+	// checked, and lets scripts name webhooks that the configuration lacks.
+	UnsignedRoutes bool
 	// ShrinkTables divides the limits of sessions and idempotency keys, so that tests reach them
 	// soon. It must be the same on all nodes, at every start; default 1.
 	ShrinkTables int

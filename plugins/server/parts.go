@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -39,6 +41,8 @@ type parts struct {
 	ended     *records.Store // store, as the node has it
 	snapshots core.Snapshots
 	services  map[string]*outbox.Service // by name
+	webhooks  webhooks
+	budget    *core.Budget // of the clients and the routes
 	libraries []core.LibraryStatus
 	scheduler *archive.Scheduler // nil without Config.Backup
 	records   *records.Records
@@ -57,6 +61,7 @@ type parts struct {
 
 	tls    *secure.Server                  // for clients; nil: none
 	served atomic.Pointer[clients.Server]  // nil: not yet
+	routes atomic.Pointer[routes.Server]   // nil: closed
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
 }
 
@@ -70,20 +75,25 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err != nil {
 		return nil, err
 	}
+	clock := c.Clock
+	if clock == nil {
+		clock = node.NewClock()
+	}
+	hooks, err := c.openWebhooks(clock)
+	if err != nil {
+		return nil, err
+	}
 	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
 	if err != nil {
 		return nil, err
 	}
 	p := &parts{
-		config: c, clock: c.Clock, store: store, records: r, ending: make(chan error, 1),
+		config: c, clock: clock, store: store, records: r, ending: make(chan error, 1),
 		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk,
-		libraries: libraries,
+		libraries: libraries, webhooks: hooks, budget: cmp.Or(c.Development.Budget, core.NewBudget(0)),
 	}
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()
-	}
-	if p.clock == nil {
-		p.clock = node.NewClock()
 	}
 	if c.Backup != nil {
 		p.scheduler = archive.NewScheduler(*c.Backup, c.Log)
@@ -106,8 +116,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
-		Prepare: c.withLibraries,
-		Status:  p.status, BackupStatus: p.backupStatus,
+		Prepare: c.withLibraries, HasWebhook: p.hasWebhook,
+		Status: p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {

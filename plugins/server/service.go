@@ -29,6 +29,7 @@ import (
 type layers struct {
 	clients *route.Host // for the APIs
 	program *route.Host // for the program that runs the node, which needs no credentials
+	routes  *route.Host // for the port of routes
 
 	closers []io.Closer
 }
@@ -47,7 +48,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	p.machines = machines.New(machines.Config{
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
-		Seeds: p.seeds, Router: func() core.Service { return below },
+		Seeds: p.seeds, Router: func() core.Service { return below }, HasWebhook: p.hasWebhook,
 		Libraries: p.libraries, RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
@@ -59,15 +60,16 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
 		return l, err
 	}
-	clients, program := core.Service(p.guard), p.guard.Trusted()
+	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()
 	if m := c.Monitor; m != nil {
 		m.Attach(n, p.replicas.Default().Machine(), below.Status)
-		clients, program = m.Measure(clients), m.Measure(program)
+		clients, program, routes = m.Measure(clients), m.Measure(program), m.Measure(routes)
 	}
 	if m, ok := c.Monitor.(machineMonitor); ok {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
 	return layers{route.NewHost(clients, p.guard, below), route.NewHost(program, p.guard, below),
+		route.NewHost(routes, p.guard, below),
 		[]io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}}, nil
 }
 
@@ -75,6 +77,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 func (l layers) endDropped() {
 	l.clients.EndDropped()
 	l.program.EndDropped()
+	l.routes.EndDropped()
 }
 
 // Close answers the requests that wait in the layers, and ends their goroutines.
@@ -92,6 +95,7 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 			return nil
 		},
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
+		UnsignedRoutes: c.Development.UnsignedRoutes,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
 			return s == nil || s.IsOpen(address)
@@ -129,6 +133,9 @@ func (p *parts) admitFor(
 		if f := machines.AdmitRemoval(p.cluster.Directory(), data); f != nil {
 			return f
 		}
+	}
+	if f := p.guard.AdmitRoute(g, kind, data); f != nil {
+		return f
 	}
 	kind, data = p.guard.Unstamped(kind, data)
 	if f := r.Admit(level, kind, data); f != nil {

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,7 +53,7 @@ func (c Config) sharedFlags() map[string]string {
 }
 
 // certificates describes the certificates of the transports, each file once, and then those for
-// clients.
+// clients and routes.
 func (c Config) certificates(now time.Time) (list []core.CertificateStatus) {
 	seen := map[secure.Files]bool{}
 	for _, transport := range c.Transports {
@@ -61,7 +62,13 @@ func (c Config) certificates(now time.Time) (list []core.CertificateStatus) {
 			list = append(list, files.Inspect(c.ID, now)...)
 		}
 	}
-	return append(list, c.APITLS.Inspect(now)...)
+	list = append(list, c.APITLS.Inspect(now)...)
+	for _, ofRoutes := range c.Routes.TLS.Inspect(now) {
+		if !slices.Contains(list, ofRoutes) {
+			list = append(list, ofRoutes)
+		}
+	}
+	return list
 }
 
 // clientsAt returns the address at which clients on other hosts reach this node: --api-listen. If

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -47,11 +48,10 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	p.guard.Start()
 	p.keeper.Start(n, transport)
 	service := p.guard.Trusted()
-	api, err := p.serveClients(layers.clients)
+	api, err := p.serve(layers)
 	if err != nil {
 		return closeAll(err, layers, n)
 	}
-	p.served.Store(api)
 	first := replicas.OfGroup(n, core.DefaultGroup)
 	defer p.replicas.Start(service)()
 	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
@@ -83,11 +83,30 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		c.Log.Error("node cannot continue", "err", err)
 	}
 	stopBackups()
-	if err = closeAll(err, api, layers, n, follower); err != nil {
+	if err = closeAll(err, closeFunc(p.closeRoutes), api, layers, n, follower); err != nil {
 		return err
 	}
 	return p.ended.RecordEnd()
 }
+
+// serve opens the ports for clients and for routes.
+func (p *parts) serve(l layers) (*clients.Server, error) {
+	api, err := p.serveClients(l.clients)
+	if err != nil {
+		return nil, err
+	}
+	p.served.Store(api)
+	if err := p.serveRoutes(l.routes); err != nil {
+		return nil, closeAll(err, api)
+	}
+	return api, nil
+}
+
+// closeFunc is a function that closes something.
+type closeFunc func() error
+
+// Close implements io.Closer.
+func (f closeFunc) Close() error { return f() }
 
 // prepare checks the data directory, and begins an incarnation. Afterwards the records must be
 // released.

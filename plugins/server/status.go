@@ -37,6 +37,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), c.Insecure
 	}
 	s.Backup = p.backupStatus(r.ID())
+	p.addRoutes(&s)
 	for i := range s.Peers {
 		peer := &s.Peers[i]
 		heard := p.records.Heard(peer.Node)

@@ -70,6 +70,9 @@ func blanks(as *core.NodeStatus) (list []blank) {
 			sections = append(sections, "[service."+s.Name+"]")
 		}
 	}
+	for _, w := range as.Webhooks {
+		sections = append(sections, "[webhook."+w.Name+"]")
+	}
 	if sections != nil {
 		list = append(list, blank{"--config '<file>'",
 			fmt.Sprintf("<file> needs %s as on node %d", strings.Join(sections, ", "), as.Node)})

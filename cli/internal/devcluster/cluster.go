@@ -47,6 +47,8 @@ type Config struct {
 	Language uint32   // the script's language version; default: the newest
 	Services []string // services that the script may call; see Cluster.Respond
 
+	Webhooks map[string]server.Webhook // those whose requests the ports for routes accept
+
 	// The plugins, with names and options.
 	Transport, Store, Machine server.Plugin
 }
@@ -57,6 +59,7 @@ type Cluster struct {
 	dir      string
 	log      *os.File
 	peers    int // the peer port of node 1
+	routes   int // its port for routes
 	clock    *clock
 	members  map[core.NodeID]*member
 	output   output
@@ -83,6 +86,10 @@ func Start(config Config) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
+	routes, err := freePorts(defaults.Bind, routesBase(config.Port))
+	if err != nil {
+		return nil, err
+	}
 	services, err := startServices()
 	if err != nil {
 		return nil, err
@@ -92,7 +99,7 @@ func Start(config Config) (_ *Cluster, err error) {
 		services.close()
 		return nil, fmt.Errorf("make data directory: %w", err)
 	}
-	c := &Cluster{config: config, dir: dir, peers: peers, services: services,
+	c := &Cluster{config: config, dir: dir, peers: peers, routes: routes, services: services,
 		clock: &clock{Clock: node.NewClock()}, members: map[core.NodeID]*member{}}
 	for id := core.NodeID(1); id <= Size; id++ {
 		c.members[id] = &member{disk: disk{FS: vfs.OS()}}
@@ -109,6 +116,19 @@ func Start(config Config) (_ *Cluster, err error) {
 	}
 	c.config.Script = "" // the file may be broken at a restart; the log has the script
 	return c, nil
+}
+
+// routesBase returns where the search for ports for routes begins, given node 1's port for clients.
+func routesBase(port int) int {
+	if base := port + 100 - 1; base+10*maxPortTries < 1<<16 {
+		return base
+	}
+	return defaults.APIPort + 100
+}
+
+// RoutesAddress returns the address on which a node serves routes.
+func (c *Cluster) RoutesAddress(id core.NodeID) string {
+	return net.JoinHostPort(defaults.Bind, strconv.Itoa(c.routes+int(id)-1))
 }
 
 // with returns a plugin with one more option, unless its value is empty.
@@ -203,8 +223,10 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		Log:      slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
 		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true,
 		Services: c.services.configure(c.config.Services),
+		Routes:   server.Routes{Listen: c.RoutesAddress(id)}, Webhooks: c.config.Webhooks,
 		Development: server.Development{
-			Language: c.config.Language, Printer: &printer{output: &c.output}, UserOf: userOf,
+			UnsignedRoutes: true,
+			Language:       c.config.Language, Printer: &printer{output: &c.output}, UserOf: userOf,
 		},
 	}
 	for peer := core.NodeID(1); peer <= Size; peer++ {

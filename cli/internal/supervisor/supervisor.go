@@ -47,6 +47,7 @@ type Place struct {
 	ID            core.NodeID
 	Args          []string // the arguments of the program
 	Peers, Client string   // its addresses
+	Routes        string   // its address for routes; empty: none
 }
 
 // Status is the state of all processes.

@@ -42,6 +42,7 @@ type plan struct {
 	supervisor.Plan
 	settings settings
 	gateway  string   // the gateway's listen address
+	routes   string   // the configured address for routes; empty: none
 	changes  []string // changes since the last start, to warn about
 }
 
@@ -124,6 +125,7 @@ func (o options) planFor(c *cli.Context, last settings) (p plan, err error) {
 		return p, err
 	}
 	p.Dir, p.settings = o.dir, settings{Data: o.relative(first.Dir), Nodes: len(ids)}
+	p.routes = first.Routes.Listen
 	var configs []server.Config
 	for _, id := range ids {
 		words := slices.Concat([]string{fmt.Sprint("--id=", id)}, data(id), common)

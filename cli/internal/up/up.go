@@ -134,8 +134,8 @@ func (o options) up(ctx context.Context, c *cli.Context) error {
 	if err := o.printStatus(status); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(o.Out, "\nup: the gateway is at %s, and the page at /ui there\n",
-		status.Address)
+	_, err = fmt.Fprintf(o.Out, "\n%sup: the gateway is at %s, and the page at /ui there\n",
+		routesLine(status.Plan), status.Address)
 	return err
 }
 
@@ -144,6 +144,9 @@ func (o options) launch(ctx context.Context, c *cli.Context) (status supervisor.
 	p, err := o.plan(c)
 	if err == nil {
 		err = p.checkPorts()
+	}
+	if err == nil {
+		err = p.chooseRoutes()
 	}
 	if err == nil {
 		err = os.MkdirAll(o.dir, 0o700)
@@ -195,7 +198,7 @@ func (o options) complete(
 		if err != nil {
 			return status, err
 		}
-		if !reflect.DeepEqual(p.Plan, status.Plan) {
+		if p.keepRoutes(status.Plan); !reflect.DeepEqual(p.Plan, status.Plan) {
 			return status, exit.Usagef("the cluster in %s runs with other flags; stop it first with "+
 				"tidelock up down", o.dir)
 		}

@@ -56,6 +56,7 @@ var rules = []func(*View) []Finding{
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers,
 	openPeerPorts, optionalTLS,
+	missingWebhooks, failingWebhooks,
 	issuerKeys, differentIssuers, missingZones,
 }
 

@@ -23,7 +23,7 @@ var machineRules = []func(*View) []Finding{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
 	failedTimers,
-	crashingFunctions, failingCalls, cannotGrow,
+	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
 }
 
 // laggingVoter leaves out the replicas that a move is filling.
@@ -391,7 +391,7 @@ func mergeKey(f *Finding, name string) string {
 	switch f.Cause {
 	case "lagging", "no_snapshots", "backup_fails", "quarantined": // in a node
 		return fmt.Sprint(f.Cause, f.Nodes)
-	case "calls_fail", "calls_paused", "service_missing": // in a service
+	case "calls_fail", "calls_paused", "service_missing", "webhook_missing": // in a service
 		return f.Cause + f.Text
 	}
 	return name + " " + f.Cause + f.Text

@@ -25,6 +25,8 @@ type call struct {
 	isCurrent bool  // the node has applied all that was acknowledged when the call arrived
 	retried   uint8 // how often the node has tried to catch up for it
 
+	mayRoute bool // it may be reserved.Route
+
 	revocation access.Op // set for a change that the other groups may need; else empty
 	isListing  bool      // it only reads the directory
 	isRecorded bool      // its note is in the audit trail, or could not be put there

@@ -54,6 +54,11 @@ func (b *batch) submit() {
 
 // add checks a call. It answers it, makes it wait, or adds it to those that are allowed.
 func (b *batch) add(c *call) {
+	isRoute := b.guard.isRoute(c.request.Group, c.request.Kind, c.request.Data)
+	if isRoute && !c.mayRoute {
+		c.fail(routeRefusal(c.request.Kind))
+		return
+	}
 	in, malformed := b.guard.intentOf(&c.request)
 	if c.isTrusted && c.request.Credentials == nil && strings.HasPrefix(in.note, resumeNote) {
 		in.note = ""
@@ -64,6 +69,8 @@ func (b *batch) add(c *call) {
 	var err error
 	if b.policy.Enabled {
 		err = b.authorize(c, &in)
+	} else if isRoute && c.request.Kind.IsCommand() {
+		c.user = access.NodeUser
 	} else if userOf, r := b.guard.config.UserOf, &c.request; userOf != nil && r.Credentials != nil &&
 		isForMachine(r.Kind) {
 		c.user, c.claims = userOf(r.Credentials.Token)

@@ -46,6 +46,8 @@ type Config struct {
 	Issuers *issuer.Set                              // of end users
 	UserOf  func(token string) (user, claims string) // see server.Development
 
+	UnsignedRoutes bool // see server.Development
+
 	Directory func() *directory.Directory          // as of the newest applied entry
 	MachineOf func(core.GroupID) core.StateMachine // of another group; nil: no replica is here
 }
@@ -149,17 +151,18 @@ func (g *Guard) newestPolicy() (p *access.Policy, isApplied bool) {
 
 // Submit implements core.Service.
 func (g *Guard) Submit(requests []core.Request) {
-	if !g.policy().Enabled && areAnonymousCalls(requests) {
+	if !g.policy().Enabled && g.areAnonymousCalls(requests) {
 		g.submitUnchecked(requests) // the leader refuses them if access control is on by then
 		return
 	}
 	g.submit(requests, false)
 }
 
-func areAnonymousCalls(requests []core.Request) bool {
+func (g *Guard) areAnonymousCalls(requests []core.Request) bool {
 	for i := range requests {
 		r := &requests[i]
-		if r.Credentials != nil || r.User != "" || r.Claims != "" || !isForMachine(r.Kind) {
+		if r.Credentials != nil || r.User != "" || r.Claims != "" || !isForMachine(r.Kind) ||
+			g.isRoute(r.Group, r.Kind, r.Data) {
 			return false
 		}
 	}
@@ -170,6 +173,7 @@ func (g *Guard) submit(requests []core.Request, isTrusted bool) {
 	calls, b := make([]call, len(requests)), g.newBatch()
 	for i := range requests {
 		calls[i] = call{guard: g, request: requests[i], isTrusted: isTrusted}
+		calls[i].mayRoute = isTrusted && g.config.UnsignedRoutes
 		b.add(&calls[i])
 	}
 	b.submit()

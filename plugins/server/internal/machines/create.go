@@ -27,7 +27,7 @@ const announceTime = 3 * time.Second
 // createMachine implements directory.Create.
 func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	src := scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script}
-	install, services, err := o.installOf(src)
+	install, services, err := o.installOf(a.Name, src)
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
 	if err == nil && maxSize != 0 {
 		err = o.needLevel(core.LevelMaxSize, "a size limit")
@@ -64,7 +64,7 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 
 // installOf checks a script, and returns the command that installs it in the newest language
 // that the cluster has, and the services that it calls.
-func (o *Operations) installOf(src scripting.Source) ([]byte, []string, error) {
+func (o *Operations) installOf(name string, src scripting.Source) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
@@ -86,6 +86,11 @@ func (o *Operations) installOf(src scripting.Source) ([]byte, []string, error) {
 	for _, name := range outbox.Services {
 		if o.config.Services[name] == nil {
 			return nil, nil, replicas.LacksService(o.config.Node, name)
+		}
+	}
+	for _, webhook := range m.Webhooks() {
+		if !o.config.HasWebhook(webhook, name) {
+			return nil, nil, replicas.LacksWebhook(o.config.Node, webhook)
 		}
 	}
 	install, err := scripting.EncodeInstallIn(src, language)

@@ -36,6 +36,8 @@ type Replica struct {
 	stats       *scripting.Recorder // likewise
 	replayed    core.Index          // the last entry that the log had then
 
+	hasWebhook func(name, machine string) bool // nil: the machine is not a script
+
 	// Set by connect.
 	access  func() *access.State
 	service core.Service // takes real group ids
@@ -108,7 +110,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
 	if m, ok := r.made.(*scripting.Machine); ok {
 		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
-		s.Timers = m.TimerStatus()
+		s.Timers, s.ScriptWebhooks = m.TimerStatus(), m.Webhooks()
 	}
 	if r.id != core.DefaultGroup {
 		s.History = new(r.history())

@@ -93,6 +93,7 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		}
 		r.calls = outbox.NewRunner(g, lua, s.config.Services)
 		r.calls.UseLog(r.log)
+		r.hasWebhook = s.config.HasWebhook
 	}
 	return m, nil
 }

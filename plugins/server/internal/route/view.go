@@ -83,7 +83,7 @@ func (v *view) Status() core.NodeStatus {
 	s.Groups, s.History = []core.GroupStatus{g}, new(v.history)
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
 	s.Services, s.StoppedConversions, s.Backup = of.Services, of.StoppedConversions, of.Backup
-	s.Crashing, s.Timers = of.Crashing, of.Timers
+	s.Crashing, s.Timers, s.ScriptWebhooks = of.Crashing, of.Timers, of.ScriptWebhooks
 	return s
 }
 

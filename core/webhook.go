@@ -1,0 +1,17 @@
+package core
+
+// WebhookStatus describes a webhook in the configuration of a node.
+type WebhookStatus struct {
+	Name     string   `json:"name"`
+	Machines []string `json:"machines,omitempty"` // see access.Machines
+
+	// SecretError says why the file of secrets cannot be used. The node keeps the earlier secrets.
+	SecretError string `json:"secret_error,omitempty"`
+
+	// Failures counts the requests whose signature or timestamp was wrong since the last one that
+	// was right. FailingMS is the time from the first to the last of them, and Error the reason for
+	// the last. All are zero after an hour without a failure.
+	Failures  int    `json:"failures,omitempty"`
+	FailingMS int64  `json:"failing_ms,omitempty"`
+	Error     string `json:"error,omitempty"`
+}

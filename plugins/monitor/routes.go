@@ -1,0 +1,7 @@
+package monitor
+
+// AttachRoutes adds the metrics of the port for routes, which collect reports at each scrape. It is
+// called at most once.
+func (m *Monitor) AttachRoutes(collect func(put func(name string, value float64, labels ...string))) {
+	m.registry.MustRegister(collectFunc(func(s scrape) { collect(s.put) }))
+}

@@ -1,0 +1,246 @@
+package routes
+
+import (
+	"errors"
+	"log/slog"
+	"math"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+const (
+	// maxMatches bounds how often a request is matched while pushes change the routes.
+	maxMatches = 4
+	// attemptTime is the time that must remain for submitting a request again.
+	attemptTime = 100 * time.Millisecond
+	// callCopies is how often the call of a request is in memory: with and without its stamp.
+	callCopies = 2
+)
+
+// exchange serves one request at a time.
+type exchange struct {
+	server *Server
+	sender api.Sender
+	hold   core.Hold
+	current
+}
+
+// current is the part of an exchange that belongs to one request.
+type current struct {
+	w       http.ResponseWriter
+	request *http.Request
+	machine *machine
+	host    netip.Addr
+
+	pattern   string  // of the last match; empty: none
+	counts    *counts // of that route
+	body      []byte
+	hasBody   bool // all of it was read
+	isCharged bool // it was counted against a rate
+}
+
+// ServeHTTP implements http.Handler.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	x := s.exchanges.Get().(*exchange)
+	x.current = current{w: w, request: r, machine: s.machineOf(r.Host), host: s.proxies.hostOf(r)}
+	_ = x.hold.ChargeTo(&core.Credentials{User: "@routes " + x.host.String()}) // it holds nothing yet
+	response, f := x.serve()
+	if f != nil {
+		if f.reason != tooMany { // so that a host cannot make the node refuse without limit
+			if over := x.charge(noWork); over != nil {
+				f = over
+			}
+		}
+		s.refusals[f.reason].Add(1)
+		response = f.response()
+	}
+	x.log(response.Status, f)
+	x.write(&response)
+	x.hold.Release()
+	x.current = current{}
+	s.exchanges.Put(x)
+}
+
+// serve matches the request, and does so again with a newer table if the machine has other routes,
+// or if a table that is older than confirmTime refuses it.
+func (x *exchange) serve() (reserved.RouteResponse, *refusal) {
+	clock, since := x.server.node.Clock, core.Instant(math.MinInt64)
+	recent := clock.Now() - core.Instant(confirmTime)
+	for range maxMatches {
+		t, err := x.server.tableSince(x.request.Context(), x.machine, since)
+		if err != nil {
+			return reserved.RouteResponse{}, notServed(err)
+		}
+		switch response, f := x.serveBy(t, t.asked >= recent); {
+		case f == errChanged:
+			since = t.asked + 1
+		case f != nil && reasons[f.reason].isByTable && t.asked < recent:
+			since = recent
+		default:
+			return response, f
+		}
+	}
+	return reserved.RouteResponse{}, errChanged
+}
+
+// errChanged is the refusal of a request that was matched by an outdated table.
+var errChanged = notServed(reserved.ErrRoutesChanged)
+
+// serveBy serves the request by one table.
+func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse, f *refusal) {
+	r, origins := x.request, &x.server.origins
+	method, asked := r.Method, origins.preflight(r)
+	if asked != "" {
+		method = asked
+	}
+	m, allow, ok := t.Match(method, r.URL.EscapedPath())
+	x.pattern, x.counts = "", nil
+	switch {
+	case !ok && allow == "":
+		return none, refuse(notFound, "no such route")
+	case !ok:
+		return none, &refusal{reason: wrongMethod, message: "the route has other methods", allow: allow}
+	case asked != "" && !isRecent: // no machine would notice that the table is outdated
+		return none, errChanged
+	case asked != "":
+		return preflightResponse(asked, m.RouteSpec), x.charge(noWork)
+	}
+	x.pattern, x.counts = m.Pattern, t.counts[m.Pattern]
+	if !origins.mayWrite(r) {
+		return none, refuse(wrongOrigin, "a page of this origin may not write")
+	}
+	var delivery string
+	if m.Webhook != "" {
+		delivery, f = x.admitWebhook(m.Webhook)
+	} else {
+		f = x.admit(m.IsQuery())
+	}
+	if f != nil {
+		return none, f
+	}
+	return x.submit(t.service, &m, delivery)
+}
+
+// admit checks the rate of a request without a webhook, and then reads its body.
+func (x *exchange) admit(isQuery bool) *refusal {
+	w := commandWork
+	if isQuery {
+		w = queryWork
+	}
+	if f := x.charge(w); f != nil {
+		return f
+	}
+	return x.readBody(maxBodyBytes)
+}
+
+// charge counts the request against the rates of its host and its work, unless it was counted.
+func (x *exchange) charge(w work) *refusal {
+	if x.isCharged {
+		return nil
+	}
+	x.isCharged = true
+	return overRate(x.server.limiter.admit(x.host, w))
+}
+
+// admitWebhook reads and verifies a request, and returns the id of its delivery. The rate of its
+// host does not apply: others behind the same address could use that up.
+func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
+	hook := x.server.node.Webhooks[name]
+	if !hook.Serves(x.machine.name) {
+		return "", refuse(noWebhook, "the node is not configured for this webhook")
+	}
+	if f := x.readBody(maxWebhookBytes); f != nil {
+		return "", f
+	}
+	switch delivery, err := hook.Verify(x.request.Header, x.body); {
+	case errors.Is(err, webhook.ErrNoID):
+		return "", refuse(malformed, "%v", err)
+	case err != nil:
+		return "", refuse(unsigned, "%v", err)
+	default:
+		x.isCharged = true
+		return delivery, overRate(x.server.limiter.admitWebhook(name))
+	}
+}
+
+// submit sends the request to the machine.
+func (x *exchange) submit(
+	to core.Service, m *reserved.RouteMatch, delivery string,
+) (none reserved.RouteResponse, _ *refusal) {
+	size := len(x.body) + len(x.request.RequestURI)
+	if err := x.hold.Take(callCopies*size, size); err != nil {
+		return none, notServed(err)
+	}
+	r := core.Request{Group: core.DefaultGroup, Kind: core.RequestCommand}
+	if m.IsQuery() {
+		r.Kind, r.Level = core.RequestQuery, core.Linearizable
+	}
+	r.Data = m.Encode(reserved.RouteRequest{
+		Query: x.request.URL.RawQuery, Body: x.body, Header: x.header, Delivery: delivery,
+	})
+	reply, err := x.sender.Do(x.request.Context(), to, r,
+		api.Retry{NoLeader: true, Reserve: attemptTime, Timeout: api.DefaultTimeout})
+	if err != nil && api.OutcomeOf(err).HTTP == http.StatusInsufficientStorage {
+		return none, notServed(err)
+	}
+	switch response, err := reserved.DecodeResponse(reply.Result.Value, err); {
+	case err == nil:
+		return response, nil
+	case errors.Is(err, reserved.ErrRoutesChanged), errors.Is(err, core.ErrNoMachine):
+		return none, errChanged
+	default:
+		return none, refusalOf(err)
+	}
+}
+
+// header returns a header for the script. It withholds signatures, because a command is in the log.
+func (x *exchange) header(name string) string {
+	if name == "content-type" { // most routes have no other, and this spelling needs no allocation
+		name = "Content-Type"
+	}
+	switch name = http.CanonicalHeaderKey(name); {
+	case slices.Contains(x.server.signatures, name):
+		return ""
+	case name == "Host":
+		return x.request.Host
+	case name == "Cookie":
+		return strings.Join(x.request.Header[name], "; ")
+	}
+	return strings.Join(x.request.Header[name], ", ")
+}
+
+// log counts and logs a request by its pattern. A path may have a secret.
+func (x *exchange) log(status int, f *refusal) {
+	if x.counts != nil {
+		x.counts.add(status)
+	}
+	if log := x.server.node.Log; f != nil && log.Enabled(x.request.Context(), slog.LevelDebug) {
+		log.Debug("route refused", "machine", x.machine.name, "route", x.pattern, "from", x.host,
+			"status", status, "reason", f.message, "err", f.cause)
+	}
+}
+
+func (x *exchange) write(r *reserved.RouteResponse) {
+	h := x.w.Header()
+	for _, pair := range r.Headers {
+		h.Add(pair[0], pair[1])
+	}
+	x.server.origins.share(h, x.request)
+	if r.Status != http.StatusNoContent && r.Status != http.StatusNotModified {
+		h["Content-Length"] = []string{strconv.Itoa(len(r.Body))}
+	}
+	if x.hold.Budget.IsShort() {
+		_ = http.NewResponseController(x.w).SetWriteDeadline(hurried(len(r.Body)))
+	}
+	x.w.WriteHeader(r.Status)
+	_, _ = x.w.Write(r.Body) // the client may have left
+}

@@ -1,0 +1,167 @@
+// Package webhook checks the signatures of webhooks. No error of this package contains a secret or
+// any part of a request.
+//
+// Read next: Webhook.Verify, then schemes.go.
+package webhook
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+const (
+	rereadTime = time.Second // between two reads of the file of secrets
+	forgetTime = time.Hour   // after the last failure, until the status no longer has it
+)
+
+// Config describes a webhook. Scheme and SecretFile are required.
+type Config struct {
+	Scheme     string          // standard, stripe or body
+	SecretFile string          // has one secret, or two lines during a rotation; reread when it changes
+	Machines   access.Machines // the machines that may use it; default all
+
+	// For the scheme body only.
+	Header   string // has the signature; required
+	Prefix   string // precedes the signature, such as sha256=; default none
+	Encoding string // of the signature: hex or base64; default hex
+}
+
+// validate checks all but the file.
+func (c Config) validate() error {
+	isBody := c.Scheme == schemeBody
+	switch {
+	case schemes[c.Scheme] == nil:
+		return fmt.Errorf("scheme must be standard, stripe or body, got %q", c.Scheme)
+	case c.SecretFile == "":
+		return errors.New("secret_file is missing")
+	case !isBody && c.Header+c.Prefix+c.Encoding != "":
+		return errors.New("header, prefix and encoding are only for the scheme body")
+	case isBody && !reserved.IsHeaderName(c.Header):
+		return fmt.Errorf("header must name the header with the signature, got %q", c.Header)
+	case !slices.Contains([]string{"", "hex", "base64"}, c.Encoding):
+		return fmt.Errorf("encoding must be hex or base64, got %q", c.Encoding)
+	}
+	if err := c.Machines.Check(); err != nil {
+		return fmt.Errorf("machines: %w", err)
+	}
+	return nil
+}
+
+// Webhook checks the requests of one sender. Its methods may be called from several goroutines.
+type Webhook struct {
+	name   string
+	config Config
+	clock  core.Clock
+	log    *slog.Logger
+
+	mu          sync.Mutex
+	keys        [][]byte
+	readAt      core.Instant
+	secretError string
+
+	failures    int // since the last success
+	first, last core.Instant
+	reason      error
+}
+
+// New checks a configuration and reads its secrets.
+func New(name string, c Config, clock core.Clock, log *slog.Logger) (*Webhook, error) {
+	if err := c.validate(); err != nil {
+		return nil, err
+	}
+	keys, err := readSecrets(c)
+	if err != nil {
+		return nil, err
+	}
+	return &Webhook{
+		name: name, config: c, clock: clock, log: log, keys: keys, readAt: clock.Now(),
+	}, nil
+}
+
+// Serves reports whether a machine may use the webhook. A nil Webhook serves none.
+func (w *Webhook) Serves(machine string) bool {
+	return w != nil && w.config.Machines.Has(machine)
+}
+
+// SignatureHeader returns the canonical name of the header with the signature.
+func (w *Webhook) SignatureHeader() string {
+	return http.CanonicalHeaderKey(cmp.Or(w.config.Header, signatureHeaders[w.config.Scheme]))
+}
+
+// Verify checks a request, and returns the id of its delivery. Errors: ErrUnsigned, ErrSignature,
+// ErrTimestamp and ErrNoID.
+func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
+	c, ok := schemes[w.config.Scheme](&w.config, h)
+	if !ok {
+		return "", ErrUnsigned // not recorded: anyone who finds the port sends such requests
+	}
+	err = c.check(w.secrets(), body, time.Unix(0, w.clock.Wall()))
+	if w.record(err); err != nil {
+		return "", err
+	}
+	if id = c.id(body); id == "" || len(id) > reserved.MaxDeliveryID {
+		return "", ErrNoID
+	}
+	return id, nil
+}
+
+// secrets returns the keys. It reads the file again if it has not for rereadTime.
+func (w *Webhook) secrets() [][]byte {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.clock.Now()
+	if time.Duration(now-w.readAt) < rereadTime {
+		return w.keys
+	}
+	w.readAt = now
+	switch keys, err := readSecrets(w.config); {
+	case err == nil:
+		w.keys, w.secretError = keys, ""
+	case err.Error() != w.secretError:
+		w.secretError = err.Error()
+		w.log.Warn("the webhook keeps its earlier secrets", "webhook", w.name, "err", err)
+	}
+	return w.keys
+}
+
+// record notes the outcome of a check for Status.
+func (w *Webhook) record(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.clock.Now()
+	if err == nil || time.Duration(now-w.last) > forgetTime {
+		w.failures = 0
+	}
+	if err == nil {
+		return
+	}
+	if w.failures++; w.failures == 1 {
+		w.first = now
+	}
+	w.last, w.reason = now, err
+}
+
+// Status describes the webhook.
+func (w *Webhook) Status() core.WebhookStatus {
+	w.secrets()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := core.WebhookStatus{
+		Name: w.name, Machines: slices.Clone(w.config.Machines), SecretError: w.secretError,
+	}
+	if w.failures > 0 && time.Duration(w.clock.Now()-w.last) <= forgetTime {
+		s.Failures, s.Error = w.failures, w.reason.Error()
+		s.FailingMS = time.Duration(w.last - w.first).Milliseconds()
+	}
+	return s
+}

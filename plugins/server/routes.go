@@ -1,0 +1,105 @@
+package server
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
+)
+
+// Routes describes the port on which a node serves the routes of scripts; see docs/routes.md. It is
+// closed without Listen. Its other fields are TLS, Hosts, Origins, Proxies and Rate.
+type Routes = routes.Config
+
+// RouteRate limits the requests per second at that port. Its fields are Commands, Queries, Host and
+// Webhooks. Zero is the default, and a negative number is no limit.
+type RouteRate = routes.Rate
+
+// Webhook describes a sender of signed requests; see docs/routes.md. Scheme and SecretFile are
+// required. Its other fields are Machines, Header, Prefix and Encoding.
+type Webhook = webhook.Config
+
+// routesMonitor is a Monitor that also covers the port for routes.
+type routesMonitor interface {
+	AttachRoutes(collect func(put func(name string, value float64, labels ...string)))
+}
+
+// RoutesAddr returns the address on which the node serves routes, or an empty string.
+func (n *Node) RoutesAddr() string { return n.host.Status().Routes }
+
+// webhooks are those of the configuration, by name.
+type webhooks map[string]*webhook.Webhook
+
+// openWebhooks checks the webhooks and reads their secrets.
+func (c Config) openWebhooks(clock core.Clock) (all webhooks, err error) {
+	all = webhooks{}
+	for _, name := range slices.Sorted(maps.Keys(c.Webhooks)) {
+		if all[name], err = webhook.New(name, c.Webhooks[name], clock, c.Log); err != nil {
+			return nil, mismatch("Webhooks", "webhook %s: %w", name, err)
+		}
+	}
+	return all, nil
+}
+
+// hasWebhook reports whether a machine may have a script with a webhook.
+func (p *parts) hasWebhook(name, machine string) bool {
+	return p.config.Development.UnsignedRoutes || p.webhooks[name].Serves(machine)
+}
+
+func (w webhooks) status() (list []core.WebhookStatus) {
+	for _, name := range slices.Sorted(maps.Keys(w)) {
+		list = append(list, w[name].Status())
+	}
+	return list
+}
+
+// serveRoutes opens the port for routes, if it is configured.
+func (p *parts) serveRoutes(host core.Host) error {
+	c := &p.config
+	if c.Routes.Listen == "" {
+		return nil
+	}
+	_, isScripted := p.replicas.Default().Machine().(scripted)
+	s, err := routes.New(c.Routes, routes.Node{
+		Host: host, IsScripted: isScripted, Webhooks: p.webhooks, Budget: p.budget, Clock: p.clock,
+		Log: c.Log,
+	})
+	if err != nil {
+		return mismatch("Routes", "routes: %w", err)
+	}
+	listen := c.ListenAPI
+	if listen == nil {
+		listen = net.Listen
+	}
+	l, err := listen("tcp", c.Routes.Listen)
+	if err != nil {
+		return fmt.Errorf("serve routes: %w", err)
+	}
+	s.Start(l)
+	p.routes.Store(s)
+	if m, ok := c.Monitor.(routesMonitor); ok {
+		m.AttachRoutes(s.Collect)
+	}
+	c.Log.Info("serving routes", "routes", s.Addr())
+	return nil
+}
+
+// closeRoutes closes that port, if it is open.
+func (p *parts) closeRoutes() error {
+	if s := p.routes.Load(); s != nil {
+		return s.Close()
+	}
+	return nil
+}
+
+// addRoutes adds the port and the webhooks to a status.
+func (p *parts) addRoutes(s *core.NodeStatus) {
+	if port := p.routes.Load(); port != nil {
+		s.Routes = port.Addr()
+	}
+	s.Webhooks = p.webhooks.status()
+}
