@@ -14,7 +14,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/types/known/structpb"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -276,5 +276,6 @@ func TestNoOtherAPIAcceptsARoute(t *testing.T) {
 
 // waitingFor returns a command within @wait.
 func waitingFor(command []byte) []byte {
-	return must(scripting.EncodeWait(command, time.Second))
+	b := batch.Batch{MayWait: true, Items: []batch.Item{{Kind: batch.Command, Data: command}}}
+	return b.Append(nil)
 }
