@@ -21,6 +21,9 @@ x-service: &service
 
 x-node: &node
   RAFT_CLUSTER: ${TIDELOCK_CLUSTER:-tidelock}
+  # To serve the routes of a script, uncomment this, and add "127.0.0.1:820N:8200" to the ports of
+  # node N. For webhooks, mount a file with their sections as RAFT_CONFIG. See docs/routes.md.
+  # RAFT_ROUTES_LISTEN: ":8200"
 
 services:
   gateway:

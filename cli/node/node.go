@@ -113,18 +113,23 @@ func (o Options) config(c *settings) (server.Config, error) {
 	if _, err := monitored.Traces(c.Context); err != nil {
 		return config, err
 	}
-	if config.Services, err = c.services(); err != nil {
-		return config, err
+	if err = c.addSections(&config); err == nil {
+		config.Backup, err = parseBackup(c.String("backup"))
 	}
-	if config.Routes, err = c.routes(); err != nil {
-		return config, err
-	}
-	config.Webhooks = webhooksOf(&c.file)
-	if config.Issuers, err = c.issuers(); err != nil {
-		return config, err
-	}
-	config.Backup, err = parseBackup(c.String("backup"))
 	return config, err
+}
+
+// addSections sets the services, the routes, the webhooks and the issuers.
+func (s *settings) addSections(config *server.Config) (err error) {
+	if config.Services, err = s.services(); err != nil {
+		return err
+	}
+	if config.Routes, err = s.routes(); err != nil {
+		return err
+	}
+	config.Webhooks = webhooksOf(&s.file)
+	config.Issuers, err = s.issuers()
+	return err
 }
 
 // level returns the level of the log: debug with --trace-rpc, unless --log-level is set.

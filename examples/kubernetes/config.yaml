@@ -15,3 +15,11 @@ data:
     1 = tidelock-1.tidelock-peers:9000
     2 = tidelock-2.tidelock-peers:9000
     3 = tidelock-3.tidelock-peers:9000
+
+    # To serve the routes of a script, uncomment this and the Service tidelock-routes. Mount the
+    # secret of a webhook from a Secret. See docs/routes.md.
+    # [routes]
+    # listen = 0.0.0.0:8200
+    # [webhook.stripe]
+    # scheme = stripe
+    # secret_file = /webhooks/stripe

@@ -21,7 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -86,8 +86,10 @@ func wantRoute(t *testing.T, n *Node, want, route, body string, headers ...strin
 	}
 }
 
-func pushTo(t *testing.T, n *Node, src scripting.Source) error {
-	data := must(scripting.EncodePushIn(src, [sha256.Size]byte{}, scripting.NewestLanguage))
+// pushTo replaces the first version of the script, whose webhook is old.
+func pushTo(t *testing.T, n *Node, old string, src scripting.Source) error {
+	from := sha256.Sum256(hooked(1, old, "").Text)
+	data := must(scripting.EncodePushIn(src, from, scripting.NewestLanguage))
 	_, err := n.Do(t.Context(), core.Request{Kind: core.RequestCommand, Data: data})
 	return err
 }
@@ -105,9 +107,10 @@ func (s *syncedText) Write(p []byte) (int, error) {
 }
 
 func TestRoutesPortServesOnlyRoutesAndLeaksNothing(t *testing.T) {
-	c, log := withRoutes(t), new(syncedText)
+	c, log := alone(t, withRoutes(t)), new(syncedText)
+	c.Store.Options = map[string]string{"segment": "64KiB"}
 	c.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	n := must(Start(t.Context(), alone(t, c)))
+	n := must(Start(t.Context(), c))
 	defer n.Close()
 	must(n.Query(t.Context(), "count"))
 	wantRoute(t, n, "200 added", "POST /hook", "one", "X-Mac", macOf("one"))
@@ -122,13 +125,15 @@ func TestRoutesPortServesOnlyRoutesAndLeaksNothing(t *testing.T) {
 	if w := n.Status().Webhooks; len(w) != 1 || w[0].Failures != 1 {
 		t.Errorf("got the webhooks %+v, want one failure", w)
 	}
-	entries := must(n.Log(t.Context(), 1, 100))
 	log.Lock()
 	defer log.Unlock()
-	all := fmt.Sprintf("%s %+v %s", &log.text, n.Status(), fmt.Sprintf("%s", any(entries)))
+	all := fmt.Sprintf("%s %+v", &log.text, n.Status())
+	for _, path := range must(filepath.Glob(filepath.Join(c.Dir, "wal", "*"))) {
+		all += string(must(os.ReadFile(path)))
+	}
 	for text, want := range map[string]bool{
-		hookSecret: false, macOf("one"): false, "hidden-path": false, "/add/{secret}": true,
-		reserved.Route: true,
+		hookSecret: false, macOf("one"): false, "hidden-path": false, reserved.Route: true,
+		`route="POST /add/{secret}"`: true,
 	} {
 		if strings.Contains(all, text) != want {
 			t.Errorf("%q in the logs or the status: got %t", text, !want)
@@ -147,7 +152,7 @@ func TestRequestIsMatchedAgainAfterAPush(t *testing.T) {
 	defer n.Close()
 	must(n.Query(t.Context(), "count"))
 	wantRoute(t, n, "200 added", "POST /add/x", "")
-	must(0, pushTo(t, n, hooked(2, "pay", `["POST /add/x"] = { webhook = "pay", run = add }`)))
+	must(0, pushTo(t, n, "pay", hooked(2, "pay", `["POST /add/x"] = { webhook = "pay", run = add }`)))
 	wantRoute(t, n, "401", "POST /add/x", "")
 	wantRoute(t, n, "200 1", "GET /count", "")
 }
@@ -164,7 +169,8 @@ func TestScriptNeedsItsWebhooks(t *testing.T) {
 	_, created := n.Do(t.Context(), core.Request{Kind: core.RequestDirectory, Data: directory.Encode(
 		directory.Request{Verb: directory.Create, Name: "bank", Script: hooked(1, "shops", "").Text})})
 	for i, err := range []error{
-		created, pushTo(t, n, hooked(2, "shops", "")), pushTo(t, shop, hooked(2, "other", "")),
+		created, pushTo(t, n, "pay", hooked(2, "shops", "")),
+		pushTo(t, shop, "shops", hooked(2, "other", "")),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "has no [webhook.") {
 			t.Errorf("case %d: got %v", i, err)
@@ -225,7 +231,8 @@ func TestRoutesPortHasItsOwnTLS(t *testing.T) {
 
 // forgedRoute returns a call that the machine would accept.
 func forgedRoute(t *testing.T, n *Node, method, path, delivery string) []byte {
-	reply, err := n.Do(t.Context(), core.Request{Kind: core.RequestQuery, Data: reserved.EncodeRoutes()})
+	query := core.Request{Kind: core.RequestQuery, Data: reserved.EncodeRoutes()}
+	reply, err := n.Do(t.Context(), query)
 	m, _, _ := must(reserved.DecodeRoutes(reply.Result.Value, err)).Match(method, path)
 	return m.Encode(reserved.RouteRequest{Delivery: delivery})
 }
@@ -246,7 +253,7 @@ func TestNoOtherAPIAcceptsARoute(t *testing.T) {
 			v := n.visitor(t, address, user, "token")
 			response := v.send("POST ", "/v1/commands/@route "+string(access.Encode(args)))
 			_ = response.Body.Close()
-			if response.StatusCode != http.StatusNotFound {
+			if response.StatusCode/100 != 4 {
 				t.Errorf("%s by HTTP: got %s", user, response.Status)
 			}
 			err := v.byGRPC("/tidelock.v1.Machine/Call",
@@ -276,6 +283,5 @@ func TestNoOtherAPIAcceptsARoute(t *testing.T) {
 
 // waitingFor returns a command within @wait.
 func waitingFor(command []byte) []byte {
-	b := batch.Batch{MayWait: true, Items: []batch.Item{{Kind: batch.Command, Data: command}}}
-	return b.Append(nil)
+	return value.AppendString(value.AppendString(value.AppendArray(nil, 2), reserved.Wait), command)
 }

@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -86,7 +87,7 @@ func Start(config Config) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
-	routes, err := freePorts(defaults.Bind, routesBase(config.Port))
+	routes, err := freePorts(args.Loopback(config.Bind), routesBase(config.Port))
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func routesBase(port int) int {
 
 // RoutesAddress returns the address on which a node serves routes.
 func (c *Cluster) RoutesAddress(id core.NodeID) string {
-	return net.JoinHostPort(defaults.Bind, strconv.Itoa(c.routes+int(id)-1))
+	return net.JoinHostPort(args.Loopback(c.config.Bind), strconv.Itoa(c.routes+int(id)-1))
 }
 
 // with returns a plugin with one more option, unless its value is empty.

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/supervisor"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 const (
@@ -26,7 +26,7 @@ func (p *plan) chooseRoutes() error {
 		taken[portOf(n.Peers)], taken[portOf(n.Client)] = true, true
 	}
 	for i, n := range p.Nodes {
-		host, first := defaults.Bind, min(portOf(n.Client)+routesOffset, 1<<16-routesTries)
+		host, first := args.Loopback(n.Client), min(portOf(n.Client)+routesOffset, 1<<16-routesTries)
 		if p.routes != "" {
 			host, _, _ = net.SplitHostPort(p.routes)
 			first = cmp.Or(portOf(p.routes), first)

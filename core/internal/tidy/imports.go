@@ -125,6 +125,8 @@ var arrows = []arrow{
 	part("guard", "issuer", "core", "persist", "scripting", "transport/api"),
 	{inServer + "issuer", []string{"core!", "core/access", "transport/secure",
 		"transport/api/login", "plugins/internal/neterr"}, true},
+	part("routes", "webhook", "core", "scripting/value", "transport/api", "transport/secure"),
+	part("webhook", "", "core", "scripting/value"),
 	part("relay", "", "core", "transport/api!"),
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),

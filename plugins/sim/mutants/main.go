@@ -63,6 +63,7 @@ var lists = [][]Mutant{
 	operators,
 	settings, tasks,
 	nodeShares,
+	routesPort,
 	libraries,
 	advice,
 	timers,

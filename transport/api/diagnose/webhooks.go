@@ -87,7 +87,7 @@ func failingWebhook(v *View, name string) *Finding {
 				(time.Duration(w.FailingMS) * time.Millisecond).Round(time.Second), w.Error)
 		}
 	}
-	f.advise(do(actFixService, "put the sender's current secret into the secret_file of [webhook.%s], "+
+	f.advise(do(actFixService, "put the sender's secret into the secret_file of [webhook.%s], "+
 		"which is read without a restart; if the timestamp is wrong, set the clock",
 		name).at(f.Nodes...), askAgain("after the next delivery"))
 	return &f

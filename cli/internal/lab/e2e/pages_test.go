@@ -32,7 +32,7 @@ const statusTries = 100
 // print. The nodes have the usual ports, on a loopback address of their own, as several tests may
 // run at a time.
 func TestPagesAreTrue(t *testing.T) {
-	for _, page := range []string{"README.md", "docs/tutorial.md"} {
+	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/routes.md"} {
 		t.Run(page, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("../../../..", page))
 			if err != nil {

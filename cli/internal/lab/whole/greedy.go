@@ -94,6 +94,7 @@ func (w *greedyWorld) adjust(c *server.Config) {
 	w.world.adjust(c)
 	c.Development.ShrinkTables, c.APIConnections = w.shrink, w.way.connections
 	c.Development.Budget = w.newBudget()
+	openRoutes(c)
 	c.Issuers = map[string]server.Issuer{"app": {
 		URL: "http://" + loginAddr, KeysURL: "http://" + loginAddr, Audience: "counts", Dial: c.DialAPI,
 	}}

@@ -17,6 +17,10 @@ return {
     churn = spin,
     block = function() return wait({ "never" }, 60000) end,
   },
+  routes = {
+    ["POST /note"] = function() end,
+    ["GET /large"] = function() return { body = blob(300000) } end,
+  },
   queries = {
     counted = function(name) return counts:get(name) or 0 end,
     large = blob,

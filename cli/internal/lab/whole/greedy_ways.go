@@ -34,6 +34,7 @@ var ways = []way{
 		name: "keys everywhere", protocols: withOptions, begin: takingKeys(largeReply),
 		isEverywhere: true,
 	},
+	throughRoutes(),
 	{name: "sessions", protocols: onlyNative, begin: takingSessions(0)},
 	{name: "large replies in sessions", protocols: onlyNative, begin: takingSessions(largeReply)},
 	{

@@ -24,7 +24,7 @@ func TestSetsOfKinds(t *testing.T) {
 			return !(&call{request: r}).isForOther()
 		}, kinds{core.RequestAccess, core.RequestDirectory}},
 		"may skip the checks": {func(r core.Request) bool {
-			return areAnonymousCalls([]core.Request{r})
+			return new(Guard).areAnonymousCalls([]core.Request{r})
 		}, kinds{core.RequestCommand, core.RequestQuery, core.RequestSession, core.RequestKeyed}},
 	} {
 		for i := range 256 {

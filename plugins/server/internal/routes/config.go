@@ -78,7 +78,7 @@ func parseProxies(list []string) (p proxies, _ error) {
 			network, err = a.Unmap().Prefix(a.Unmap().BitLen())
 		}
 		if err != nil {
-			return nil, fmt.Errorf("proxies: %q must be an IP address, or a network such as 10.0.0.0/8", text)
+			return nil, fmt.Errorf("proxies: %q must be an address, or a network such as 10.0.0.0/8", text)
 		}
 		p = append(p, network)
 	}

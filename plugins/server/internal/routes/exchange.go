@@ -81,7 +81,7 @@ func (x *exchange) serve() (reserved.RouteResponse, *refusal) {
 			return reserved.RouteResponse{}, notServed(err)
 		}
 		switch response, f := x.serveBy(t, t.asked >= recent); {
-		case f == errChanged:
+		case f != nil && errors.Is(f.cause, reserved.ErrRoutesChanged):
 			since = t.asked + 1
 		case f != nil && reasons[f.reason].isByTable && t.asked < recent:
 			since = recent
@@ -89,11 +89,11 @@ func (x *exchange) serve() (reserved.RouteResponse, *refusal) {
 			return response, f
 		}
 	}
-	return reserved.RouteResponse{}, errChanged
+	return reserved.RouteResponse{}, outdated()
 }
 
-// errChanged is the refusal of a request that was matched by an outdated table.
-var errChanged = notServed(reserved.ErrRoutesChanged)
+// outdated returns the refusal of a request that was matched by an outdated table.
+func outdated() *refusal { return notServed(reserved.ErrRoutesChanged) }
 
 // serveBy serves the request by one table.
 func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse, f *refusal) {
@@ -110,7 +110,7 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 	case !ok:
 		return none, &refusal{reason: wrongMethod, message: "the route has other methods", allow: allow}
 	case asked != "" && !isRecent: // no machine would notice that the table is outdated
-		return none, errChanged
+		return none, outdated()
 	case asked != "":
 		return preflightResponse(asked, m.RouteSpec), x.charge(noWork)
 	}
@@ -196,7 +196,7 @@ func (x *exchange) submit(
 	case err == nil:
 		return response, nil
 	case errors.Is(err, reserved.ErrRoutesChanged), errors.Is(err, core.ErrNoMachine):
-		return none, errChanged
+		return none, outdated()
 	default:
 		return none, refusalOf(err)
 	}

@@ -222,7 +222,8 @@ func FuzzForwardedFor(f *testing.F) {
 			h := http.Header{"X-Forwarded-For": lines}
 			return p.hostOf(&http.Request{RemoteAddr: "10.0.0.1:1", Header: h})
 		}
-		if got := hostOf(claim, claim+", 2.2.2.2"); got.String() != "2.2.2.2" || !hostOf(claim).IsValid() {
+		got := hostOf(claim, claim+", 2.2.2.2")
+		if got.String() != "2.2.2.2" || !hostOf(claim).IsValid() {
 			t.Errorf("got %v and %v", got, hostOf(claim))
 		}
 	})

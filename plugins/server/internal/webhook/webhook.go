@@ -27,7 +27,7 @@ const (
 // Config describes a webhook. Scheme and SecretFile are required.
 type Config struct {
 	Scheme     string          // standard, stripe or body
-	SecretFile string          // has one secret, or two lines during a rotation; reread when it changes
+	SecretFile string          // one secret, or two lines during a rotation; it may change
 	Machines   access.Machines // the machines that may use it; default all
 
 	// For the scheme body only.

@@ -1,0 +1,8 @@
+package whole
+
+import "testing"
+
+func TestGreedyStranger(t *testing.T) {
+	result := runGreedy(t, 1, nil, greed{way: throughRoutes(), shrink: shrunk, nodes: 3})
+	judgeGreed(t, result, map[string]map[string]int{})
+}
