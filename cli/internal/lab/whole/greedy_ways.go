@@ -34,7 +34,6 @@ var ways = []way{
 		name: "keys everywhere", protocols: withOptions, begin: takingKeys(largeReply),
 		isEverywhere: true,
 	},
-	throughRoutes(),
 	{name: "sessions", protocols: onlyNative, begin: takingSessions(0)},
 	{name: "large replies in sessions", protocols: onlyNative, begin: takingSessions(largeReply)},
 	{
@@ -71,6 +70,7 @@ var ways = []way{
 		name: "too many slow calls", protocols: []string{byHTTP, byGRPC}, takesTime: true,
 		begin: exceedingTime,
 	},
+	throughRoutes(),
 }
 
 const (
