@@ -119,7 +119,7 @@ func (s *Server) Start(l net.Listener) {
 	s.port = port.New(l, c)
 	share := s.port.Share(core.Protocol{
 		Name: "HTTP/1.1", ALPN: []string{"http/1.1"},
-		Full:  rawResponse("503 Service Unavailable\r\nRetry-After: 1", "unavailable",
+		Full: rawResponse("503 Service Unavailable\r\nRetry-After: 1", "unavailable",
 			"too many connections"),
 		Plain: rawResponse("400 Bad Request", "tls_required", "use https"),
 	})
