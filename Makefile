@@ -160,6 +160,11 @@ whole-advised: ## have an operator cure faults by the remedies of cluster why: S
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestAdvisedSeeds -args \
 		-advised.first $(or $(SEED),1) -advised.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-forked
+whole-forked: ## have that operator cure a history that has forked: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestForkedSeeds -args \
+		-forked.first $(or $(SEED),1) -forked.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \

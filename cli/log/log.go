@@ -31,6 +31,8 @@ type Options struct {
 	Query      string // for replay
 	Save       string // for replay: the backup file to write; empty: none
 	Collection string // for blame
+
+	toEnd bool // for replay: include the entries that are not known to be committed
 }
 
 // New returns the group.
@@ -76,7 +78,9 @@ func New(env connect.Env) *cli.Command {
 				Flags: append(machine, connect.MachineFlag(), to, program.OutputFlag(), &cli.StringFlag{
 					Name:  "query",
 					Usage: "run this `QUERY` of the machine; its arguments follow DIR",
-				}, &cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"}),
+				}, &cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
+					&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
+						Usage: "replay all entries, even those not known to be committed"}),
 				Action: action(env, 1, connect.Any, replay),
 			},
 			{
@@ -121,7 +125,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 		o := Options{
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
-			Args: c.Args().Slice(), Save: c.String("save"),
+			Args: c.Args().Slice(), Save: c.String("save"), toEnd: c.Bool("to-end"),
 		}
 		o.Machine.Name = c.String("machine")
 		if local {
@@ -134,6 +138,8 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 			return exit.Usagef("log replay: arguments need --query")
 		case o.To > 0 && o.From > o.To:
 			return exit.Usagef("--from %d is greater than --to %d", o.From, o.To)
+		case o.To > 0 && o.toEnd:
+			return exit.Usagef("--to and --to-end both set the last entry; use only one of them")
 		case o.Last > 0 && o.From > 0:
 			return exit.Usagef("--from and --last both set the first entry; use only one of them")
 		case local:

@@ -150,7 +150,7 @@ func replay(o Options, h history) error {
 	if err := checkSave(o); err != nil {
 		return err
 	}
-	p, err := newPlayer(o, h, true)
+	p, err := newPlayer(o, h, !o.toEnd)
 	if err != nil {
 		return err
 	}

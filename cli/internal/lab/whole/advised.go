@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,9 @@ type advisedWorld struct {
 	start time.Time
 	story strings.Builder
 
+	source string // the script of all machines; empty: tally
+	fork   *fork  // nil: the history has not forked
+
 	hasTLS, hasAccess bool
 	authority         *authority // nil: no TLS
 	token             string     // the file of the operator's token; empty: no access control
@@ -110,16 +114,31 @@ type write struct {
 // RunAdvisedSeed injects faults into a cluster with several machines, and leaves the cure to an
 // operator who carries out the remedies of cluster why. log may be nil.
 func RunAdvisedSeed(t *testing.T, seed uint64, log slog.Handler) AdvisedResult {
-	r := rand.New(rand.NewPCG(seed, 46))
+	w := newAdvisedWorld(rand.New(rand.NewPCG(seed, 46)), tally)
+	voters, learners := pick(w.r, 3, 3, 3, 3, 3, 5), pick(w.r, 0, 0, 1)
+	return w.runSeed(t, seed, log, voters, learners, func() {
+		for i := 0; i < advisedEpisodes && w.Violations == nil && len(w.members()) >= 3; i++ {
+			w.episode()
+		}
+	})
+}
+
+func newAdvisedWorld(r *rand.Rand, source string) *advisedWorld {
 	w := &advisedWorld{
 		r: r, hasTLS: r.IntN(3) == 0, hasAccess: r.IntN(2) == 0, sites: map[core.NodeID]*site{},
-		acknowledged: map[string]int{}, written: map[string][]write{},
+		acknowledged: map[string]int{}, written: map[string][]write{}, source: source,
 	}
 	w.Faults, w.Raised, w.Cured, w.Acts = map[string]int{}, map[string]int{}, map[string]int{},
 		map[string]int{}
-	voters, learners := pick(r, 3, 3, 3, 3, 3, 5), pick(r, 0, 0, 1)
+	return w
+}
+
+// runSeed starts the cluster, and runs a scenario on it.
+func (w *advisedWorld) runSeed(
+	t *testing.T, seed uint64, log slog.Handler, voters, learners int, scenario func(),
+) AdvisedResult {
 	o := Options{
-		Seed: seed, Script: tally, Adjust: w.adjust, Latency: time.Millisecond,
+		Seed: seed, Script: w.source, Adjust: w.adjust, Latency: time.Millisecond,
 		Log: slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelError}),
 	}
 	if log != nil {
@@ -139,9 +158,7 @@ func RunAdvisedSeed(t *testing.T, seed uint64, log slog.Handler) AdvisedResult {
 		defer w.serve(rules.IssuerAddr, &w.issuer)()
 		defer w.serve(tallyHookAddr, http.HandlerFunc(w.answerHook))()
 		w.begin(voters, learners)
-		for i := 0; i < advisedEpisodes && w.Violations == nil && len(w.members()) >= 3; i++ {
-			w.episode()
-		}
+		scenario()
 	})
 	w.Story = w.story.String()
 	return w.AdvisedResult
@@ -224,8 +241,8 @@ func (w *advisedWorld) begin(voters, learners int) {
 		w.Pass(time.Second)
 	}
 	w.machines = []string{core.DefaultMachine, "all", "one"}
-	w.CreateMachine("all", tally, 3)
-	w.CreateMachine("one", tally, 1)
+	w.CreateMachine("all", cmp.Or(w.source, tally), 3)
+	w.CreateMachine("one", cmp.Or(w.source, tally), 1)
 	if w.hasAccess {
 		w.must("user", "add", "root", "--role", "admin", "--no-password")
 		token := w.must("token", "create", "root", "--expires", "0")

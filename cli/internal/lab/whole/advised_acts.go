@@ -20,6 +20,8 @@ import (
 var acts = map[string]func(*shift, diagnose.Step) error{
 	"run": (*shift).run, "restore": (*shift).run, "plan": (*shift).plan, "look": (*shift).look,
 	"wait":         func(*shift, diagnose.Step) error { return nil }, // as after each remedy
+	"stop_clients": func(*shift, diagnose.Step) error { return nil }, // none writes during a shift
+	"copy_data":    func(*shift, diagnose.Step) error { return nil }, // see takeAfterFork
 	"ask_there":    (*shift).askThere,
 	"log_in":       (*shift).logIn,
 	"follow_error": (*shift).followError,

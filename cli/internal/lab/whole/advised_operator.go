@@ -105,7 +105,10 @@ func (w *advisedWorld) askStruck() {
 // concludes that a problem persists only when nothing else is left to do.
 func (o *shift) follow(findings []diagnose.Finding, persists bool) bool {
 	for _, f := range findings {
-		for _, r := range f.Remedies {
+		for i, r := range f.Remedies {
+			if o.prefersLater(f.Remedies[i:]) {
+				continue
+			}
 			key := fmt.Sprint(f.Cause, f.Nodes, f.Machines, summary(r))
 			if o.tries[key] >= maxTries || !o.holds(r.If, persists) || !o.isPossible(r) {
 				continue
@@ -117,19 +120,28 @@ func (o *shift) follow(findings []diagnose.Finding, persists bool) bool {
 			} else if r.Loses != nil {
 				o.givenUp = append(o.givenUp, r.Loses.Machines...)
 			}
-			for i, s := range r.Steps {
-				if o.Acts[s.Act]++; s.Act == "wait" && i < len(r.Steps)-1 {
-					o.Pass(settleTime)
-				}
-				if err := acts[s.Act](o, s); err != nil {
-					o.tell("it fails: %.400v", err)
-					break
-				}
-			}
+			o.carryOut(r)
 			return true
 		}
 	}
 	return false
+}
+
+// carryOut takes the steps of a remedy, until one fails.
+func (o *shift) carryOut(r diagnose.Remedy) {
+	for i, s := range r.Steps {
+		if o.Acts[s.Act]++; s.Act == "wait" && i < len(r.Steps)-1 {
+			o.Pass(settleTime)
+		}
+		take := acts[s.Act]
+		if o.fork != nil {
+			take = func(o *shift, s diagnose.Step) error { return o.takeAfterFork(r, s) }
+		}
+		if err := take(o, s); err != nil {
+			o.tell("it fails: %.400v", err)
+			return
+		}
+	}
 }
 
 // summary describes a remedy without the flags that depend on the way of asking.

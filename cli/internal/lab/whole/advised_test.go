@@ -26,9 +26,27 @@ import (
 var (
 	advisedFirst = flag.Uint64("advised.first", 1, "the first seed with an operator")
 	advisedSeeds = flag.Uint64("advised.seeds", 12, "the number of seeds with an operator")
+	forkedFirst  = flag.Uint64("forked.first", 1, "the first seed with a forked history")
+	forkedSeeds  = flag.Uint64("forked.seeds", 8, "the number of seeds with a forked history")
 )
 
 func TestAdvisedSeeds(t *testing.T) {
+	cured, isCaught := runAdvised(t, "advised", *advisedFirst, *advisedSeeds, RunAdvisedSeed)
+	if *advisedSeeds >= coveringSeeds && !isCaught {
+		checkCoverage(t, cured)
+	}
+}
+
+func TestForkedSeeds(t *testing.T) {
+	runAdvised(t, "forked", *forkedFirst, *forkedSeeds, RunForkedSeed)
+}
+
+// runAdvised runs the seeds of a scenario. It returns the findings that were cured, and whether a
+// seed has broken the rule that ends the run.
+func runAdvised(
+	t *testing.T, scenario string, first, seeds uint64,
+	run func(*testing.T, uint64, slog.Handler) AdvisedResult,
+) (map[string]int, bool) {
 	var log slog.Handler
 	if *verbose {
 		log = slog.NewTextHandler(os.Stdout, nil)
@@ -36,9 +54,9 @@ func TestAdvisedSeeds(t *testing.T) {
 	faults, raised, cured, done := map[string]int{}, map[string]int{}, map[string]int{},
 		map[string]int{}
 	isCaught := false
-	for seed := *advisedFirst; seed < *advisedFirst+*advisedSeeds && !isCaught; seed++ {
+	for seed := first; seed < first+seeds && !isCaught; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := RunAdvisedSeed(t, seed, log)
+			r := run(t, seed, log)
 			add(faults, r.Faults)
 			add(raised, r.Raised)
 			add(cured, r.Cured)
@@ -46,20 +64,18 @@ func TestAdvisedSeeds(t *testing.T) {
 			for _, v := range r.Violations {
 				if t.Errorf("rule %s", v); strings.HasPrefix(v, *until+":") && !isCaught {
 					isCaught = true
-					fmt.Printf("caught by rule %s after %d seeds\n", *until, seed-*advisedFirst+1)
+					fmt.Printf("caught by rule %s after %d seeds\n", *until, seed-first+1)
 				}
 			}
 			if t.Failed() || *verbose {
-				t.Logf("%sagain: make whole-advised SEED=%d SEEDS=1", r.Story, seed)
+				t.Logf("%sagain: make whole-%s SEED=%d SEEDS=1", r.Story, scenario, seed)
 			}
 		})
 	}
 	show := func(counts map[string]int) string { return rules.Verdict{Judged: counts}.Summary() }
-	fmt.Printf("%d seeds from %d on\nfaults: %s\nraised: %s\ncured: %s\nacts: %s\n", *advisedSeeds,
-		*advisedFirst, show(faults), show(raised), show(cured), show(done))
-	if *advisedSeeds >= coveringSeeds && !isCaught {
-		checkCoverage(t, cured)
-	}
+	fmt.Printf("%d seeds from %d on\nfaults: %s\nraised: %s\ncured: %s\nacts: %s\n", seeds,
+		first, show(faults), show(raised), show(cured), show(done))
+	return cured, isCaught
 }
 
 // TestOlderCopyIsRefusedAtEveryStart does what a supervisor does, and the first remedy of down.

@@ -81,6 +81,8 @@ func (w *advisedWorld) judge(y asking, f diagnose.Finding) {
 	switch claim := claims[f.Cause]; {
 	case len(f.Remedies) == 0:
 		w.violate(ruleCured, "%s has no remedy", f.Cause)
+	case w.fork != nil && forkClaims[f.Cause] != nil:
+		isTrue = forkClaims[f.Cause](w, f)
 	case claim != nil:
 		isTrue = !slices.ContainsFunc(f.Nodes, func(id core.NodeID) bool {
 			return !claim(w, y, w.sites[id])
