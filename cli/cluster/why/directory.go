@@ -107,8 +107,8 @@ func repair(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *diagnose.Condition) {
 	r := diagnose.Remedy{If: c}
 	text := "fetch the missing data from the other nodes; nothing is deleted"
-	if e.lacks != nil {
-		r.Loses = &diagnose.Loss{Machines: e.lacks, Nodes: f.Nodes}
+	if lost := e.atRisk(); lost != nil {
+		r.Loses = &diagnose.Loss{Machines: lost, Nodes: f.Nodes}
 		text = "fetch what the other nodes have; replicas that cannot be read are set aside, and the " +
 			"others are kept"
 	}

@@ -15,13 +15,16 @@ import (
 type elsewhere struct {
 	isKnown bool     // they have a leader, and their machines were checked without this node
 	lacks   []string // the machines that are not known to work without it, ascending
+
+	hasDefault bool // the default machine has a leader without it
 }
 
 // elsewhereOf compares the replicas of a directory with the findings about the cluster.
 func elsewhereOf(
 	v *diagnose.View, findings []diagnose.Finding, id core.NodeID, dir string,
 ) (e elsewhere) {
-	e.isKnown = v.Leader != nil && !runs(v, id, dir)
+	e.hasDefault = v.Leader != nil && !runs(v, id, dir)
+	e.isKnown = e.hasDefault
 	listed, unlisted := nodedir.ReadReplicas(vfs.OS(), dir)
 	var stopped []string
 	for _, f := range findings {
@@ -43,6 +46,14 @@ func elsewhereOf(
 	slices.Sort(e.lacks)
 	e.lacks = slices.Compact(e.lacks)
 	return e
+}
+
+// atRisk returns lacks, and the default machine unless that is known to work without the node.
+func (e elsewhere) atRisk() []string {
+	if e.hasDefault {
+		return e.lacks
+	}
+	return append([]string{core.DefaultMachine}, e.lacks...)
 }
 
 // runs reports whether the node of a directory may run. id is zero if it is unknown.

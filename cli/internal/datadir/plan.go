@@ -171,8 +171,8 @@ func (v *recovery) commands() []string {
 	list = append(list, fmt.Sprintf("raft-node --id %d%s, as it was started before", v.Start, name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
-			list = append(list, fmt.Sprintf("raft-node --id %d%s --join %s, otherwise as before",
-				s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
+			list = append(list, fmt.Sprintf("raft-node --id %d%s --join %s in place of --peers, "+
+				"otherwise as before", s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
 		}
 	}
 	for range v.Lost {

@@ -16,6 +16,15 @@ func start(nodes ...core.NodeID) Step {
 		nodeNames(nodes)).at(nodes...)
 }
 
+// stop returns the act of stopping a node until a later step starts it.
+func stop(id core.NodeID) Step { return do(actStop, "stop node %d", id).at(id) }
+
+// copyData returns the act of saving all that a node has.
+func copyData(id core.NodeID) Step {
+	return do(actCopyData, "copy the data directory of node %d; tidelock log can read its writes "+
+		"from the copy", id).at(id)
+}
+
 // startEmpty returns the act of starting a member without its data. The flag keeps it from
 // beginning a cluster of its own.
 func (v *View) startEmpty(id core.NodeID) Step {

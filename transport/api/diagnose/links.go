@@ -38,6 +38,14 @@ func (v *View) areFollowers(a, b *Replica) bool {
 	return v.RemoteLeader != nil || v.Leader != nil && a != v.Leader && b != v.Leader
 }
 
+// leads reports whether a node leads any machine, by its own status or that of another node.
+func (v *View) leads(r *Replica) bool {
+	return r == v.RemoteLeader || r.Group.Role == "leader" ||
+		slices.ContainsFunc(v.machines, func(m *machine) bool {
+			return m.Leader != nil && m.Leader.ID == r.ID
+		})
+}
+
 // greets reports whether a replica has been sending greetings to another for longer than silence.
 func (r *Replica) greets(to *Replica) bool {
 	p := r.peer(to.ID)
@@ -315,7 +323,7 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 		f = finding(Error, "one_way", both, "what node %d sends does not reach node %d; the reverse "+
 			"direction works", b.ID, a.ID)
 	}
-	if v.areFollowers(a, b) {
+	if v.areFollowers(a, b) && !v.leads(a) && !v.leads(b) {
 		f.saw("neither leads; they need each other to elect the next leader")
 	}
 	var steps []Step

@@ -9,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// This file and rescue.go have all remedies that give up data. Each checks first that the rest of
-// the data is elsewhere, and that the command can succeed.
+// This file, forks.go and rescue.go have all remedies that give up data. Each checks first that the
+// rest of the data is elsewhere, and that the command can succeed.
 
 // hasData reports whether a replica answers, and has entries.
 func (r *Replica) hasData() bool { return r.Group != nil && r.Group.LastIndex > 0 }
@@ -198,17 +198,24 @@ func (v *View) worksWithout(id core.NodeID) bool {
 // adviseToEmpty adds the remedy that gives up the data directory of a member, if the cluster works
 // without it.
 func (v *View) adviseToEmpty(f *Finding, c *Condition, id core.NodeID) {
+	if r, ok := v.emptying(f, c, id); ok {
+		f.Advise(r)
+	}
+}
+
+// emptying returns the remedy of adviseToEmpty. If there is none, it advises to keep the directory.
+func (v *View) emptying(f *Finding, c *Condition, id core.NodeID) (_ Remedy, ok bool) {
 	if !v.worksWithout(id) || v.surveyErr != nil {
 		f.advise(do(actSeeOthers, "keep its data directory until the others are known to have a "+
 			"majority: see the other findings"))
-		return
+		return Remedy{}, false
 	}
 	all, dependent := v.placedOn(id)
 	if dependent != nil {
 		f.saw("node %d may have the only copy of %s", id, machineNames(dependent))
 	}
-	f.adviseLoss(c, Loss{append([]string{core.DefaultMachine}, all...), []core.NodeID{id}},
-		v.startEmpty(id))
+	loses := Loss{append([]string{core.DefaultMachine}, all...), []core.NodeID{id}}
+	return Remedy{c, &loses, []Step{v.startEmpty(id)}}, true
 }
 
 // adviseToRemove adds the remedy for a member that will never run again.

@@ -95,20 +95,3 @@ func TestReplacementAddsOneNode(t *testing.T) {
 		}
 	}
 }
-
-func TestDrainOfAForkedReplicaNamesItsLoss(t *testing.T) {
-	h := newHosting()
-	h.only(0, 1)
-	g, leader := h.Directory.Groups[0], h.replica(0, 1)
-	g.Replicas, g.Removed = []core.NodeID{1, 2}, []directory.Removal{{Node: 3}}
-	leader.Members = leader.Members[:2]
-	leader.Members[1].Differs = true
-	found, text := adviceOn(h.view(), "replica_fails")
-	if len(found) != 1 || !strings.Contains(text, "cluster drain 2") {
-		t.Fatalf("got %+v, want the advice to drain node 2", found)
-	}
-	last := found[0].Remedies[len(found[0].Remedies)-1]
-	if last.Loses == nil || !slices.Equal(last.Loses.Machines, []string{"m0"}) {
-		t.Errorf("got %+v, want a loss in m0", last)
-	}
-}

@@ -53,8 +53,8 @@ func (v *View) withMachines(own []Finding) []Finding {
 	}
 	weakened := v.weakened(own)
 	byMachine := mergeBackups(own, v.byMachine())
-	return slices.Concat(own, v.withoutQuorum(), v.withoutLeader(), weakened, v.notSurveyed(),
-		byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(), v.unknownReplicas(),
+	return slices.Concat(own, v.forkedMachines(), v.withoutQuorum(), v.withoutLeader(), weakened,
+		v.notSurveyed(), byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(), v.unknownReplicas(),
 		v.replacedReplicas(),
 		v.fullMachines(), v.notUpgraded(),
 		v.sharedZones(), v.missingBackups())
@@ -167,7 +167,7 @@ func (v *View) withoutQuorum() []Finding {
 	f := newMerged(Error, "machine_no_quorum")
 	for _, m := range v.machines {
 		away, text := m.lacksQuorum()
-		if away == nil {
+		if away == nil || m.forked() != nil { // see forkedMachines
 			continue
 		}
 		for _, r := range away {
@@ -283,32 +283,19 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 						"this prints"))
 				}
 				f.advise(describe(name), askAgain("later; the log of the node has its replicas' errors"))
-				drain := run("raft-client cluster drain %d", id).saying("move its replicas away")
-				switch forked := v.forkedOn(id); {
+				switch {
 				case !v.isMember(id) || v.room() <= len(v.machine(name).group.Replicas):
 					f.adviseIf(persists(), do(actSeeOthers, "see the other findings: a machine replaces a "+
 						"replica only while it has a majority"))
-				case forked != nil:
-					f.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
-						Loss{forked, []core.NodeID{id}}, drain)
+				case v.forkedOn(id) != nil: // a drain would delete writes
+					f.adviseIf(persists(), seeOthers())
 				default:
-					f.adviseIf(persists(), drain)
+					f.adviseIf(persists(), run("raft-client cluster drain %d", id).
+						saying("move its replicas away"))
 				}
 			})...)
 	}
 	return list
-}
-
-// forkedOn returns the machines of which a node has committed entries that their leaders lack.
-func (v *View) forkedOn(id core.NodeID) (names []string) {
-	for _, m := range v.machines {
-		for _, r := range m.Replicas {
-			if r.ID == id && m.Leader != nil && r.Member != nil && r.differs() {
-				names = append(names, m.group.Name)
-			}
-		}
-	}
-	return names
 }
 
 // absence returns why a voter of a machine takes no part, or nothing. isOwnFault says that the
@@ -320,8 +307,7 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 		return "its replica is not open: " + m.closed[r.ID].Error, true
 	case r.Group == nil && v.isSurveyed(r.ID):
 		return "it has no replica", true
-	case m.Leader != nil && r.differs():
-		return "its replica holds committed entries that differ from the leader's", true
+	case m.isForked(r): // see forkedMachines
 	case m.Leader != nil && r.Member.Alive && r.Member.Place != "":
 		return "its replica is new, and does not vote before it has caught up", true
 	case !v.isMember(r.ID):

@@ -82,6 +82,8 @@ const (
 	actDecideCalls = "decide_calls" // retry, answer or drop outside calls
 
 	actDecideTimers = "decide_timers" // retry or drop held timers
+	actCopyData     = "copy_data"     // keep a copy of its data directory
+	actStopClients  = "stop_clients"  // of a machine, until the remedy is finished
 )
 
 // The names of conditions.
@@ -277,14 +279,20 @@ func (s Step) asksCluster() bool {
 		len(s.Command) > 1 && s.Command[0] == "raft-client"
 }
 
-// onMachine makes the commands of a finding about the default machine act on another.
+// onMachine makes the commands of a finding about the default machine act on another, and its
+// losses name that.
 func (f *Finding) onMachine(name string) {
+	for i, r := range f.Remedies {
+		if r.Loses != nil && slices.Equal(r.Loses.Machines, []string{core.DefaultMachine}) {
+			f.Remedies[i].Loses = &Loss{[]string{name}, r.Loses.Nodes}
+		}
+	}
 	f.rewrite(func(c []string) []string {
 		switch line := strings.Join(c[1:], " "); {
 		case line == "cluster status":
 			c = []string{c[0], "status"}
 		case c[1] != "status" && c[1] != "script" && c[1] != "calls" && c[1] != "timers" &&
-			!strings.HasPrefix(line, "cluster resync "):
+			!strings.HasPrefix(line, "cluster resync ") && !strings.HasPrefix(line, "cluster transfer "):
 			return c
 		}
 		return append(c, "--on-machine", name)

@@ -12,14 +12,14 @@ import (
 
 func quarantined(v *View, r *Replica) *Finding {
 	q := r.Group.Quarantined
-	if q == nil {
+	if q == nil || v.isForked(r) { // a resync would keep its log
 		return nil
 	}
 	f := r.finding(Error, "quarantined", "the state of node %d has diverged: it is in quarantine, "+
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
-	f.advise(run("raft-client cluster resync %d", r.ID))
+	v.adviseToResync(&f, nil, r)
 	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
 		"machine in Go, check that with plugins verify --calls").at(r.ID))
 	return &f
@@ -30,7 +30,7 @@ func diverged(v *View) []Finding {
 	at := map[core.Index]*Replica{}
 	for _, r := range v.answered() {
 		g := r.Group
-		if g.Quarantined != nil || g.Digest == 0 || g.AppliedIndex == 0 {
+		if g.Quarantined != nil || g.Digest == 0 || g.AppliedIndex == 0 || v.isForked(r) {
 			continue
 		}
 		other := at[g.AppliedIndex]
@@ -42,8 +42,8 @@ func diverged(v *View) []Finding {
 			other.ID, r.ID)
 		f.saw("at index %d the digests are %d and %d", g.AppliedIndex, other.Group.Digest, g.Digest)
 		for _, wrong := range []*Replica{r, other} {
-			f.adviseIf(when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a backup show that "+
-				"node %d is wrong", wrong.ID), run("raft-client cluster resync %d", wrong.ID))
+			v.adviseToResync(&f, when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a backup "+
+				"show that node %d is wrong", wrong.ID), wrong)
 		}
 		return []Finding{f}
 	}
@@ -86,7 +86,7 @@ func lagging(v *View, r *Replica) *Finding {
 	entries, age, known := v.Lag(r)
 	behind := entries >= manyEntries || known && age >= oldState &&
 		(entries >= someEntries || v.settled() >= oldState)
-	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) {
+	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) || r.differs() {
 		return nil
 	}
 	f := r.finding(Error, "lagging", "node %d lags: %d committed entries are not applied there",

@@ -23,7 +23,7 @@ type View struct {
 	RemoteLeader *Replica // if Leader is nil: a leader that only other nodes reach, or nil
 	Voters       VoterSet
 	Outgoing     VoterSet   // the old voters of a joint membership
-	Commit       core.Index // the highest commit index in any status
+	Commit       core.Index // the highest commit index in any status of the leader's history
 	newest       *Replica   // the replica with the highest applied index
 	source       *Replica   // the replica that supplied the members; nil: no members
 	home         core.ClusterID
@@ -79,7 +79,7 @@ func (v *View) combine() *View {
 	v.findLeader()
 	v.findMembers()
 	for _, r := range v.Replicas {
-		if r.Group != nil {
+		if r.Group != nil && !v.isForked(r) {
 			v.Commit = max(v.Commit, r.Group.CommitIndex, r.Group.AppliedIndex)
 			if v.newest == nil || r.Group.AppliedIndex > v.newest.Group.AppliedIndex {
 				v.newest = r
@@ -192,6 +192,9 @@ func (r *Replica) peer(id core.NodeID) *core.PeerStatus {
 // Lag returns the number of committed entries that a replica has not applied, and the age of its
 // state relative to the newest, by the time of the entries. known is false if the age is unknown.
 func (v *View) Lag(r *Replica) (entries core.Index, age time.Duration, known bool) {
+	if v.isForked(r) {
+		return 0, 0, false
+	}
 	entries = v.Commit - r.Group.AppliedIndex
 	if entries == 0 {
 		return 0, 0, true

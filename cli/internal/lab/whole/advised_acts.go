@@ -326,7 +326,11 @@ func (o *shift) plan(step diagnose.Step) error {
 		Start   core.NodeID
 	}
 	o.check(json.Unmarshal([]byte(text), &plan))
-	if !o.holds(&diagnose.Condition{Name: "disks_lost", Nodes: plan.Lost}, false) {
+	if o.fork != nil && plan.Start != 0 { // the operator has chosen to set their directories aside
+		for _, id := range plan.Lost {
+			o.fork.save(o.marksOn(o.sites[id]))
+		}
+	} else if !o.holds(&diagnose.Condition{Name: "disks_lost", Nodes: plan.Lost}, false) {
 		return fmt.Errorf("the plan asks whether the disks of %v are destroyed", plan.Lost)
 	}
 	line = append(slices.DeleteFunc(line, func(word string) bool { return word == "--plan" }),

@@ -152,7 +152,7 @@ func TestRejoinNamesTheMachinesThatNoOtherNodeHas(t *testing.T) {
 		w.check(os.RemoveAll(filepath.Join(s.dir(), "wal")))
 		want("one")
 		w.killAll(nil)
-		want("all", "one")
+		want(core.DefaultMachine, "all", "one")
 	})
 }
 

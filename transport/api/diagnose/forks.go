@@ -1,0 +1,263 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// This file has the findings about a history that has forked. That happens if a disk is replaced by
+// an older copy of itself that no node detects, or if the nodes were not all restored from the same
+// backup. Both sides may have acknowledged writes, and nothing can merge them. So each remedy keeps
+// one side, names the other as its loss, and saves it first.
+
+// differs reports whether the leader or the member itself has found that their committed entries
+// differ.
+func (r *Replica) differs() bool {
+	return r.Member != nil && (r.Member.Differs || r.Group != nil && slices.ContainsFunc(
+		r.Group.Members, func(m core.MemberStatus) bool { return m.ID == r.ID && m.Differs }))
+}
+
+// isForked reports whether a member has committed entries that the leader lacks. Its indexes and
+// digests cannot be compared with those of the others.
+func (v *View) isForked(r *Replica) bool { return v.Leader != nil && r != v.Leader && r.differs() }
+
+// forked returns the members for which isForked holds, or nil.
+func (v *View) forked() (list []*Replica) {
+	for _, r := range v.Replicas {
+		if v.isForked(r) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// forkedOn returns the forked machines of which a node has a replica that the leader lacks.
+func (v *View) forkedOn(id core.NodeID) (names []string) {
+	for _, m := range v.machines {
+		if slices.Contains(ids(m.forked()), id) {
+			names = append(names, m.group.Name)
+		}
+	}
+	return names
+}
+
+// membersBut returns the members other than one.
+func (v *View) membersBut(id core.NodeID) (others []core.NodeID) {
+	for _, r := range v.Replicas {
+		if r.Member != nil && r.ID != id {
+			others = append(others, r.ID)
+		}
+	}
+	return others
+}
+
+// keeping returns the decision for the side of a node.
+func keeping(id core.NodeID) *Condition {
+	return when(ifChosen, []core.NodeID{id}, "the data of node %d are to be kept", id)
+}
+
+// otherEntries detects members whose committed entries differ from the leader's.
+func otherEntries(v *View) (list []Finding) {
+	for _, r := range v.forked() {
+		cause := "the data directory of a node was replaced by an older copy"
+		if r.holdsOnlyABackup() {
+			cause = "the nodes were not all restored from the same backup"
+		}
+		f := r.finding(Error, "other_entries", "node %d does not count, because its committed entries "+
+			"differ from those of node %d, the leader: %s", r.ID, v.Leader.ID, cause)
+		v.describeFork(&f, r)
+		if r.holdsOnlyABackup() {
+			f.adviseLoss(when(ifChosen, nil, "nothing written since the restore is needed"), Loss{},
+				restoreCluster())
+		}
+		v.adviseToKeepOneSide(&f, r)
+		list = append(list, f)
+	}
+	return list
+}
+
+// holdsOnlyABackup reports whether a replica was restored, and has committed nothing since.
+func (r *Replica) holdsOnlyABackup() bool {
+	if r.Group == nil {
+		return false
+	}
+	h := r.Node.Status.History
+	return h != nil && h.After != 0 && h.From == 0 && r.Group.CommitIndex == r.Group.SnapshotIndex
+}
+
+// describeFork adds the evidence about a forked replica.
+func (v *View) describeFork(f *Finding, r *Replica) {
+	if r.Group != nil {
+		f.saw("node %d knows entries up to %d to be committed, node %d up to %d",
+			r.ID, r.Group.CommitIndex, v.Leader.ID, v.Leader.Group.CommitIndex)
+	}
+	if v.spare(v.Answers) >= 0 {
+		f.saw("if clients keep writing, a snapshot of the leader will overwrite those of node %d", r.ID)
+	}
+}
+
+// adviseToKeepOneSide adds the remedies for a forked member of the default machine.
+func (v *View) adviseToKeepOneSide(f *Finding, r *Replica) {
+	recoverFrom := func(id core.NodeID) {
+		f.adviseLoss(keeping(id), Loss{Nodes: v.membersBut(id)},
+			do(actStop, "stop all nodes, and keep their data directories"),
+			run("tidelock recover DIR --survivors %d --plan", id).as(actPlan).at(id))
+	}
+	switch leader := v.Leader.ID; {
+	case v.spare(v.Answers) >= 0:
+		v.adviseToEmptyForked(f, r.ID)
+	case v.spare(v.isForked) >= 0: // they elect one of them, whose log is then the most recent
+		f.adviseLoss(keeping(r.ID), Loss{Nodes: []core.NodeID{leader}}, stop(leader), copyData(leader),
+			do(actWait, "wait a few seconds, until another node leads"), start(leader))
+		recoverFrom(leader)
+		return
+	default:
+		if silent := v.silent(); len(silent) > 0 {
+			f.advise(start(ids(silent)...))
+		}
+		recoverFrom(leader)
+	}
+	recoverFrom(r.ID)
+}
+
+// adviseToEmptyForked adds the remedy that gives up the data directory of a forked member. The
+// machines that have their only replica there are carried over.
+func (v *View) adviseToEmptyForked(f *Finding, id core.NodeID) {
+	r, ok := v.emptying(f, keeping(v.Leader.ID), id)
+	if !ok {
+		return
+	}
+	var saves, restores []Step
+	for _, m := range v.machines {
+		isOnly := slices.Equal(m.group.Replicas, []core.NodeID{id})
+		if isOnly || isHolder(m.group, id) && m.forked() != nil {
+			saves = append(saves, saveStopped(id, m.group.Name))
+		}
+		if isOnly {
+			restores = append(restores, v.replaceBySaved(m, id)...)
+		}
+	}
+	if saves != nil {
+		r.Steps = slices.Concat([]Step{stop(id)}, saves, r.Steps)
+	}
+	if restores != nil {
+		r.Steps = slices.Concat(v.makeRoom(), r.Steps, []Step{awaitNode(id)}, restores)
+	}
+	f.Advise(r)
+}
+
+// forkedMachines is otherEntries for the named machines.
+func (v *View) forkedMachines() (list []Finding) {
+	for _, m := range v.machines {
+		forked := m.forked()
+		if forked == nil {
+			continue
+		}
+		f := finding(Error, "other_entries", forked, "machine %s has two histories: the committed "+
+			"entries of %s differ from those of node %d, the leader, as after a data directory was "+
+			"replaced by an older copy", m.group.Name, names(forked), m.Leader.ID)
+		f.Machines = []string{m.group.Name}
+		for _, r := range forked {
+			m.describeFork(&f, r)
+		}
+		if len(list) < maxAdvised && v.canReplace(m) {
+			v.adviseOnForkedMachine(&f, m)
+		} else {
+			f.advise(seeOthers())
+			f.advise(askAgain("in a few seconds"))
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// canReplace reports whether all copies of a machine are known, and its nodes would follow a change
+// of the machine directory.
+func (v *View) canReplace(m *machine) bool {
+	return v.isLed() && v.Tolerance() >= 0 && v.forked() == nil && v.hasSeenAll(m) &&
+		!slices.ContainsFunc(m.Replicas, func(r *Replica) bool {
+			return v.isMember(r.ID) && !v.isSurveyed(r.ID)
+		})
+}
+
+// adviseOnForkedMachine adds a remedy for each side, first for the one that has a majority. A resync
+// would keep the forked log, and a recovery refuses a machine that has a leader.
+func (v *View) adviseOnForkedMachine(f *Finding, m *machine) {
+	name, forked, leader := m.group.Name, ids(m.forked()), m.Leader.ID
+	commits := m.spare(m.Answers) >= 0
+	if commits && len(forked) == 1 {
+		v.adviseToDrainForked(f, forked[0])
+	}
+	saves := append(v.makeRoom(), do(actStopClients, "stop the clients of machine %s until it is "+
+		"restored", name))
+	for _, id := range forked {
+		saves = append(saves, saveAndRestart(id, name)...)
+	}
+	if r := v.find(leader); commits && r != nil && r.Group != nil {
+		saves = append(saves, v.save(leader, name).saying("save the copy of node %d", leader))
+	} else { // it may not know which of its entries are committed
+		saves = append(saves, saveAndRestart(leader, name)...)
+	}
+	sides := append(slices.Clone(forked), leader)
+	if commits {
+		sides = append([]core.NodeID{leader}, forked...)
+	}
+	for _, id := range sides {
+		lost := m.membersBut(id)
+		if id == leader {
+			lost = forked
+		}
+		f.adviseLoss(keeping(id), Loss{[]string{name}, lost},
+			slices.Concat(saves, v.replaceBySaved(m, id))...)
+	}
+}
+
+// adviseToDrainForked adds the remedy that replaces the forked replicas of a node while their
+// machines keep working, if each has a majority and another node to move to.
+func (v *View) adviseToDrainForked(f *Finding, id core.NodeID) {
+	if !v.isMember(id) || slices.ContainsFunc(v.machines, func(m *machine) bool {
+		return isHolder(m.group, id) && (v.room() <= len(m.group.Replicas) || m.Tolerance() < 0)
+	}) {
+		return
+	}
+	lost := v.forkedOn(id)
+	f.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
+		Loss{lost, []core.NodeID{id}}, append(saveAndRestart(id, lost...),
+			run("raft-client cluster drain %d", id).saying("move its replicas away"))...)
+}
+
+// saveAndRestart returns the steps that save the replicas of some machines on a running node.
+func saveAndRestart(id core.NodeID, machines ...string) []Step {
+	steps := []Step{stop(id)}
+	for _, name := range machines {
+		steps = append(steps, saveStopped(id, name))
+	}
+	return append(steps, start(id), awaitNode(id))
+}
+
+// saveStopped returns the command that saves a replica on a stopped node. It saves the whole log,
+// because the node may not know that its last entries were acknowledged.
+func saveStopped(id core.NodeID, name string) Step {
+	return run("tidelock log replay DIR --on-machine %s --to-end --save %s", name, savedAs(name, id)).
+		at(id).saying("save its copy of machine %s, and bring the file here", name)
+}
+
+// awaitNode returns the act of waiting for a node that was just started.
+func awaitNode(id core.NodeID) Step {
+	return do(actWait, "wait until node %d follows the cluster again", id)
+}
+
+// adviseToResync adds the remedy for a replica whose state is wrong. c may be nil. Two histories
+// with equal terms look the same, and then that state has writes which no other has.
+func (v *View) adviseToResync(f *Finding, c *Condition, r *Replica) {
+	steps := []Step{copyData(r.ID)}
+	next := slices.IndexFunc(v.Voters, func(o *Replica) bool {
+		return o != r && o.Group != nil && v.Answers(o) && o.mayLead()
+	})
+	if r == v.Leader && next >= 0 { // a leader has no node to fetch from
+		steps = append(steps, run("raft-client cluster transfer %d", v.Voters[next].ID))
+	}
+	f.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
+		append(steps, run("raft-client cluster resync %d", r.ID))...)
+}
