@@ -207,6 +207,8 @@ func TestCommandsTellWhatTheLogHolds(t *testing.T) {
 		{whole, "log replay DIR --query get x", exit.OK, "(nil)"},
 		{whole, "log replay DIR --query get z", exit.OK, "(nil)"},
 		{whole, "log replay DIR --to 8 --query get z", exit.OK, "3"},
+		{whole, "log replay DIR --to-end --query get z", exit.OK, "3"},
+		{whole, "log replay DIR --to-end --to 8", exit.Usage, "use only one"},
 		{whole, "log replay DIR --to 8", exit.OK, "index=8 committed=unknown"},
 		{whole, "log replay DIR", exit.OK, "kv items=1"},
 		{cut, "log replay DIR --query get y --output json", exit.OK, `"2"`},
@@ -251,7 +253,7 @@ func TestDirectoryIsReadWhateverTheEnvironmentSaysOfNodes(t *testing.T) {
 		{"log show -- --target=2", exit.Usage, "is not the data directory"},
 		{"log show", exit.Usage, "no endpoint for node 2"},
 		{"log replay DIR --target 2", exit.Usage, "unknown flag --target of log replay; " +
-			"flags: --machine, --on-machine, --output, --query, --save, --to"},
+			"flags: --machine, --on-machine, --output, --query, --save, --to, --to-end"},
 	} {
 		code, out := run(dir, c.line)
 		if code != c.code || !strings.Contains(collapse(out), c.want) {

@@ -75,6 +75,9 @@ func TestNewestSurvivorGoesOnAndOthersJoin(t *testing.T) {
 		plan.Confirm + " --destroyed 2,4,5"; done.Commands[0] != want {
 		t.Errorf("got %s\nwant %s", done.Commands[0], want)
 	}
+	if got := done.Commands[2]; !strings.Contains(got, " in place of --peers") {
+		t.Errorf("got %s, want that --join replaces --peers", got)
+	}
 	elsewhere(one, 3, core.Position{Term: 2, Index: 3})
 	checkRecovered(t, three, plan)
 	if _, err := os.Stat(filepath.Join(one, "wal")); !errors.Is(err, os.ErrNotExist) {

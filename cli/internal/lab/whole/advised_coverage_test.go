@@ -18,11 +18,11 @@ var notAdvised = map[string]string{
 		"machine_not_upgraded",
 	"all nodes share these settings": "wrong_cluster other_machine wrong_transport tls_mismatch " +
 		"tls_optional issuers_differ zone_missing shared_zone script_mismatch",
-	"the network in memory has only addresses on loopback": "unresolved_name open_peer_port",
-	"it needs faulty memory":                               "quarantined diverged",
-	"it needs a copy of a directory that no node can tell from the original": "other_entries " +
-		"runs_twice",
-	"a script takes no virtual time": "long_command",
+	"the network in memory has only addresses on loopback":      "unresolved_name open_peer_port",
+	"the seeds of RunForkedSeed cure it":                        "other_entries quarantined",
+	"it needs faulty memory, or a fork while a replica is down": "diverged",
+	"it needs two processes on copies of one directory":         "runs_twice",
+	"a script takes no virtual time":                            "long_command",
 	"the remedy is a decision about the data of the script": "conversion_stopped machine_full " +
 		"calls_held timers_held timers_lost",
 	"the seeds have no gateway, and no scheduled backups":   "gateway backup_fails backup_missing",
