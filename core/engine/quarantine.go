@@ -21,6 +21,7 @@ type resync struct {
 	wanted  bool       // a snapshot has been requested from the leader
 	proving bool       // the new state is in place, but not confirmed by a checkpoint from until on
 	until   core.Index // the commit index when the new state was restored
+	suspect core.Index // the snapshot must be newer: the entries up to here may be the wrong ones
 	asked   int        // ticks since the last request, or message of the transfer
 }
 
@@ -130,6 +131,9 @@ func (g *group) startResync(q *core.Request, out *Effects) {
 	}
 	if !g.resync.wanted && !g.resync.proving {
 		g.resync.wanted, g.resync.asked = true, g.config.DigestTicks
+		if g.quarantine != nil { // after a fork, its log may differ although the terms are equal
+			g.resync.suspect = g.raft.Commit()
+		}
 		g.saving.wanted = false
 		g.finishSnapshot()
 	}
@@ -174,7 +178,7 @@ func (g *group) tickResync(out *Effects) {
 	switch {
 	case s.wanted && g.saving.at == 0:
 		g.raft.Rebuild(true)
-		newer = max(g.newestBody, g.raft.Snapshot().Index)
+		newer = max(g.newestBody, g.raft.Snapshot().Index, s.suspect)
 	case s.proving && g.lastHandedOut >= s.until && g.lastHandedOut > g.audit.requested:
 		newer = onlyCheckpoint
 	default:

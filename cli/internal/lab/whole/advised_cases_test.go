@@ -355,3 +355,12 @@ func TestKeptAdvisedSeeds(t *testing.T) {
 		}
 	}
 }
+
+// TestKeptForkedSeeds runs seeds in which a resync has replayed entries of the other side.
+func TestKeptForkedSeeds(t *testing.T) {
+	for _, seed := range []uint64{20, 27} {
+		if r := RunForkedSeed(t, seed, nil); r.Violations != nil {
+			t.Errorf("%q\n%s", r.Violations, r.Story)
+		}
+	}
+}

@@ -135,9 +135,12 @@ func (w *advisedWorld) live(s side, copied, other *site) {
 // forkClaims has the claims of the findings that a fork may cause, or must not.
 var forkClaims = map[string]func(*advisedWorld, diagnose.Finding) bool{
 	"other_entries": func(*advisedWorld, diagnose.Finding) bool { return true },
-	"quarantined":   blamesAway,
-	"diverged":      blamesAway,
-	"lagging":       func(*advisedWorld, diagnose.Finding) bool { return false }, // nobody writes
+	"no_quorum": func(w *advisedWorld, f diagnose.Finding) bool { // the node that was away leads
+		return !blamesAway(w, f) || w.fork.away.Node == nil
+	},
+	"quarantined": blamesAway,
+	"diverged":    blamesAway,
+	"lagging":     func(*advisedWorld, diagnose.Finding) bool { return false }, // nobody writes
 }
 
 // blamesAway reports whether a finding names the node whose state no other has.
