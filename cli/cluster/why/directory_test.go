@@ -10,7 +10,7 @@ import (
 )
 
 func TestCommandForADamagedDirectoryCanBePasted(t *testing.T) {
-	if got := badDirectory(1, "-rf", core.ErrCorrupt, elsewhere{}).Next; !strings.HasSuffix(
+	if got := badDirectory(1, "-rf", core.ErrCorrupt, elsewhere{hasDefault: true}).Next; !strings.HasSuffix(
 		got[0], ": tidelock rejoin ./-rf") {
 		t.Errorf("got %q", got)
 	}
@@ -27,7 +27,7 @@ func TestOnlyNodeIsToldToRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := badDirectory(1, dir, core.ErrCorrupt, elsewhere{}).Next
+	got := badDirectory(1, dir, core.ErrCorrupt, elsewhere{hasDefault: true}).Next
 	if len(got) != 3 || !strings.HasSuffix(got[2], "tidelock restore") {
 		t.Errorf("got %q", got)
 	}

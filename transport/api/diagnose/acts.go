@@ -1,7 +1,9 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -91,6 +93,18 @@ func renew(id core.NodeID, file string) Step {
 func trust(id core.NodeID, file string) Step {
 	return do(actTrust, "on the host of node %d: put the authority of the others into %s; it is read "+
 		"without a restart", id, file).at(id).into(file)
+}
+
+// resync returns the command that replaces the state of a replica. It names the endpoints, because
+// the command needs that of the node, which the reader may not have.
+func (v *View) resync(id core.NodeID, flags ...string) Step {
+	s, cluster := run("raft-client cluster resync %d", id), cmp.Or(v.cluster, v)
+	s.Command = append(s.Command, flags...)
+	if members := cluster.answeringMembers(); cluster.gateway() == nil &&
+		slices.Contains(ids(members), id) {
+		s.Command = append(s.Command, "--endpoints", endpoints(members))
+	}
+	return s
 }
 
 // askAtAll returns the act of asking all nodes.

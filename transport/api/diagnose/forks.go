@@ -259,5 +259,5 @@ func (v *View) adviseToResync(f *Finding, c *Condition, r *Replica) {
 		steps = append(steps, run("raft-client cluster transfer %d", v.Voters[next].ID))
 	}
 	f.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
-		append(steps, run("raft-client cluster resync %d --timeout 1m", r.ID))...)
+		append(steps, v.resync(r.ID, "--timeout", "1m"))...)
 }

@@ -103,8 +103,7 @@ func lagging(v *View, r *Replica) *Finding {
 		f.saw("its recent writes take %d ms each", d.MeanMS)
 	}
 	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("see the lag shrink"))
-	f.adviseIf(persists(), look("raft-client cluster resync %d --plan", r.ID),
-		run("raft-client cluster resync %d", r.ID))
+	f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
 	return &f
 }
 

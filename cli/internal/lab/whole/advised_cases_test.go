@@ -356,9 +356,10 @@ func TestKeptAdvisedSeeds(t *testing.T) {
 	}
 }
 
-// TestKeptForkedSeeds runs seeds in which a resync has replayed entries of the other side.
+// TestKeptForkedSeeds runs seeds in which a resync has replayed entries of the other side, and
+// has lacked the endpoint of its node.
 func TestKeptForkedSeeds(t *testing.T) {
-	for _, seed := range []uint64{20, 27} {
+	for _, seed := range []uint64{20, 27, 43} {
 		if r := RunForkedSeed(t, seed, nil); r.Violations != nil {
 			t.Errorf("%q\n%s", r.Violations, r.Story)
 		}

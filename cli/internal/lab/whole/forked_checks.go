@@ -40,7 +40,8 @@ func (w *advisedWorld) noteHolders() {
 			w.fork.holders[mark] = append(w.fork.holders[mark], s.ID)
 		}
 	}
-	if slices.ContainsFunc(w.fork.marks, func(mark string) bool { return w.fork.holders[mark] == nil }) {
+	isGone := func(mark string) bool { return w.fork.holders[mark] == nil }
+	if slices.ContainsFunc(w.fork.marks, isGone) {
 		w.Faults["overwritten before why"]++
 	}
 }
