@@ -10,8 +10,8 @@ import (
 )
 
 func TestCommandForADamagedDirectoryCanBePasted(t *testing.T) {
-	if got := badDirectory(1, "-rf", core.ErrCorrupt, elsewhere{hasDefault: true}).Next; !strings.HasSuffix(
-		got[0], ": tidelock rejoin ./-rf") {
+	got := badDirectory(1, "-rf", core.ErrCorrupt, elsewhere{hasDefault: true}).Next
+	if !strings.HasSuffix(got[0], ": tidelock rejoin ./-rf") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -181,8 +181,8 @@ func (v *View) canReplace(m *machine) bool {
 		})
 }
 
-// adviseOnForkedMachine adds a remedy for each side, first for the one that has a majority. A resync
-// would keep the forked log, and a recovery refuses a machine that has a leader.
+// adviseOnForkedMachine adds a remedy for each side, first for the one that has a majority. A
+// resync would keep the forked log, and a recovery refuses a machine that has a leader.
 func (v *View) adviseOnForkedMachine(f *Finding, m *machine) {
 	name, forked, leader := m.group.Name, ids(m.forked()), m.Leader.ID
 	commits := m.spare(m.Answers) >= 0

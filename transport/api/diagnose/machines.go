@@ -54,8 +54,8 @@ func (v *View) withMachines(own []Finding) []Finding {
 	weakened := v.weakened(own)
 	byMachine := mergeBackups(own, v.byMachine())
 	return slices.Concat(own, v.forkedMachines(), v.withoutQuorum(), v.withoutLeader(), weakened,
-		v.notSurveyed(), byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(), v.unknownReplicas(),
-		v.replacedReplicas(),
+		v.notSurveyed(), byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(),
+		v.unknownReplicas(), v.replacedReplicas(),
 		v.fullMachines(), v.notUpgraded(),
 		v.sharedZones(), v.missingBackups())
 }

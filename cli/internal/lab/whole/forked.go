@@ -14,12 +14,14 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// marked is tally with writes that stay distinct, because no count describes two histories.
-var marked = strings.NewReplacer(
-	"return { name", `local marks = state.value("marks", "")`+"\nreturn { name",
-	"commands = {", "commands = {\n    mark = function(text) marks:set(marks:get() .. text) end,",
-	"queries = {", "queries = { marks = function() return marks:get() end,",
-).Replace(tally)
+// marked returns tally with writes that stay distinct, because no count describes two histories.
+func marked() string {
+	return strings.NewReplacer(
+		"return { name", `local marks = state.value("marks", "")`+"\nreturn { name",
+		"commands = {", "commands = {\n    mark = function(text) marks:set(marks:get() .. text) end,",
+		"queries = {", "queries = { marks = function() return marks:get() end,",
+	).Replace(tally)
+}
 
 // fork is what the harness knows about a history that has forked.
 type fork struct {
@@ -42,7 +44,7 @@ type side struct {
 // That node and a stale one then acknowledge writes while the third is away. When all run again, an
 // operator carries out the remedies of cluster why. log may be nil.
 func RunForkedSeed(t *testing.T, seed uint64, log slog.Handler) AdvisedResult {
-	w := newAdvisedWorld(rand.New(rand.NewPCG(seed, 47)), marked)
+	w := newAdvisedWorld(rand.New(rand.NewPCG(seed, 47)), marked())
 	voters := pick(w.r, 3, 3, 5, 5) // of five, the default machine keeps a majority, and one history
 	return w.runSeed(t, seed, log, voters, 0, func() {
 		if w.checkQuiet(); w.Violations != nil {
