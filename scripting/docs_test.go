@@ -30,7 +30,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		case strings.Contains(text, "tests =") || strings.Contains(text, "workload ="):
 			text = strings.Replace(text, "return {", "return { name = \"m\", version = 1, "+
 				"commands = { f = function() end } }, {", 1) // the second value is dropped
-		case strings.Contains(text, "commands ="):
+		case strings.Contains(text, "commands =") || strings.Contains(text, "routes ="):
 		case regexp.MustCompile(`^\w+ = function`).MatchString(text):
 			text = machine + text + "}}"
 		default:

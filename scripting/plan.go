@@ -146,5 +146,6 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	answer["from"], answer["replaces"] = t.running.Version, hex.EncodeToString(t.running.Hash[:])
 	answer["before"], answer["after"], answer["hidden"] = before, after, hidden
 	answer["steps"], answer["memory"] = used.Steps, used.Bytes
+	addRouteChanges(answer, t.old, t.s)
 	return reply(answer)
 }

@@ -1,6 +1,9 @@
 package scripting
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -8,8 +11,8 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// The functions of this file get only whole commands and queries. Within a batch, @wait, @follow or
-// a timer, @route is a name that the script lacks.
+// Only a whole command or query can be @route. Within a batch, @wait, @follow or a timer, it is a
+// name that the script lacks.
 
 // route executes the command @route.
 func (m *Machine) route(e *core.Entry, o *opened) core.Result {
@@ -61,4 +64,24 @@ func (v *view) listRoutes(a *arguments) core.Result {
 // command.
 func (m *Machine) isRoute(o *opened) bool {
 	return string(o.Name) == names.Route && o.err == nil && m.writer.Rules.Additions8
+}
+
+// addRouteChanges adds routes_added and routes_removed to the report of a plan, unless they are
+// empty. A route whose webhook changes is in both.
+func addRouteChanges(report map[string]any, old, next *script.Script) {
+	add := func(field string, in, notIn script.Routes) {
+		for _, pattern := range slices.Sorted(maps.Keys(in.ByPattern)) {
+			webhook := in.ByPattern[pattern].Webhook
+			if other := notIn.ByPattern[pattern]; other != nil && other.Webhook == webhook {
+				continue
+			}
+			if webhook != "" {
+				pattern += " (webhook " + webhook + ")"
+			}
+			list, _ := report[field].([]any)
+			report[field] = append(list, pattern)
+		}
+	}
+	add("routes_added", next.Routes, old.Routes)
+	add("routes_removed", old.Routes, next.Routes)
 }

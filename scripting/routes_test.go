@@ -18,18 +18,22 @@ import (
 const routedScript = `local n, routes = state.value("n", 0), {}
 local function count() n:set(n:get() + 1) return n:get() end
 -- Shows the request.
-routes["GET /echo/{a}/{rest...}"] = { headers = { "X-Tag" }, run = function(r) return { body = r } end }
+local function echo(r) return { body = r } end
+routes["GET /echo/{a}/{rest...}"] = { headers = { "X-Tag" }, run = echo }
 routes["GET /n"] = function() return { body = tostring(n:get()) } end
 routes["GET /write"] = function() n:set(1) end
 routes["POST /who"] = function() return { body = tostring(ctx.user()) } end
 routes["POST /count"] = function(r) return { body = { n = count() } } end
 routes["POST /fail/{code}"] = function(r) count() fail(r.params.code, "why") end
-routes["POST /return"] = function(r) count() return compile("return " .. r.body, { string = string })() end
+routes["POST /return"] = function(r) count()
+  return compile("return " .. r.body, { string = string })()
+end
 routes["POST /hook/{x}"] = { webhook = "pay", run = function(r)
   count()
   if r.body == "fail" then fail("later") end
 end }
-return { name = "routed", version = 1, routes = routes, allow = function(_, c) return c == "count" end,
+return { name = "routed", version = 1, routes = routes,
+  allow = function(_, c) return c == "count" end,
   commands = { count = function(body) return { n = count() } end } }`
 
 // routed is a machine with a log, which gets requests as from a node.
@@ -336,4 +340,60 @@ func BenchmarkRoute(b *testing.B) {
 			}
 		}
 	})
+}
+
+// FuzzRouteCall shows that the guard's IsRoute recognizes every command that runs a route.
+func FuzzRouteCall(f *testing.F) {
+	m := newRouted(f, strings.Replace(routedScript, `c == "count"`, "false", 1))
+	for _, line := range []string{"POST /count", "POST /hook/a", "POST /return"} {
+		data, _ := m.encode(line, "{}", map[bool]string{true: "e"}[line == "POST /hook/a"])
+		f.Add(data)
+		f.Add(append([]byte("\xdd\x00\x00\x00\x06\xc6\x00\x00\x00\x06"), data[2:]...))
+	}
+	count, _ := m.encode("GET /n", "", "")
+	f.Fuzz(func(t *testing.T, data []byte) {
+		m.TB = t
+		if scripting.Needs(data) != 0 { // it may replace the script
+			return
+		}
+		before := bytes.Clone(m.Query(count).Value)
+		if m.submit(data); !bytes.Equal(m.Query(count).Value, before) && !reserved.IsRoute(data) {
+			t.Errorf("%q has run a route", data)
+		}
+	})
+}
+
+func TestRoutesAreCountedByPattern(t *testing.T) {
+	m := newRouted(t, routedScript)
+	recorder := m.Recorder()
+	m.request("POST /fail/one", "", "")
+	m.request("POST /fail/two", "", "")
+	m.request("POST /return", "1", "")
+	data, _ := m.encode("GET /echo/secret/", "", "")
+	m.Query(data)
+	got := ""
+	for _, f := range recorder.Functions() {
+		got += fmt.Sprintln(f.Name, f.Kind, f.Calls, f.Crashes, f.Codes)
+	}
+	const want = "GET /echo/{a}/{rest...} query 1 0 map[]\n" +
+		"POST /fail/{code} command 2 0 map[one:1 two:1]\nPOST /return command 1 1 map[]\n"
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestPlanAndCheckNameRoutes(t *testing.T) {
+	next := strings.NewReplacer("version = 1", "version = 2", `"pay"`, `"new"`).Replace(routedScript)
+	src := scripting.Source{Name: "r.lua", Text: []byte(next)}
+	data, _ := scripting.EncodePlan(src, 8)
+	report, _ := scripting.DecodeValue(newRouted(t, routedScript).submit(data).Value)
+	for _, want := range []string{
+		"routes_added:[POST /hook/{x} (webhook new)]", "routes_removed:[POST /hook/{x} (webhook pay)]",
+		"the route GET /write is a query, and must not write; use POST",
+	} {
+		got := fmt.Sprintf("%v %+v", report, scripting.CheckIn(src, 8))
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
 }

@@ -39,6 +39,7 @@ func Run(ctx context.Context, o connect.Options, name string) error {
 	d, err := Fetch(ctx, o)
 	if err == nil && name != "" {
 		d.Functions, err = Named(d, name)
+		d.Routes = nil
 	}
 	switch {
 	case err != nil:

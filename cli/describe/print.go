@@ -25,17 +25,36 @@ func PrintMachine(w io.Writer, d core.Description) error {
 			b.WriteString(map[bool]string{false: "\nCommands:\n", true: "\nQueries:\n"}[f.IsQuery])
 		}
 		fmt.Fprintf(&b, "  %s\n", f.Signature())
-		if f.Doc != "" {
-			fmt.Fprintf(&b, "      %s\n", strings.SplitAfter(strings.ReplaceAll(f.Doc, "\n", " "), ". ")[0])
-		}
+		printSummary(&b, f.Doc)
 		hasTypes = hasTypes ||
 			slices.ContainsFunc(f.Annotations, func(a core.Annotation) bool { return a.Type != "" })
 	}
+	printRoutes(&b, d.Routes)
 	if hasTypes && !d.ChecksTypes {
 		fmt.Fprintf(&b, "\nTypes are not checked. The line %q in the script turns that on.\n",
 			scripting.TypesDirective)
 	}
 	return write(w, b.String())
+}
+
+func printRoutes(b *strings.Builder, routes []core.Route) {
+	for i, r := range routes {
+		if i == 0 {
+			b.WriteString("\nRoutes:\n")
+		}
+		if b.WriteString("  " + r.Pattern); r.Webhook != "" {
+			b.WriteString(", signed by the webhook " + r.Webhook)
+		}
+		b.WriteString("\n")
+		printSummary(b, r.Doc)
+	}
+}
+
+// printSummary prints the first sentence of a comment, if there is one.
+func printSummary(b *strings.Builder, doc string) {
+	if doc != "" {
+		fmt.Fprintf(b, "      %s\n", strings.SplitAfter(strings.ReplaceAll(doc, "\n", " "), ". ")[0])
+	}
 }
 
 // PrintFunctions prints everything that is known of functions.

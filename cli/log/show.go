@@ -153,6 +153,9 @@ func describe(data []byte) string {
 	}
 	if value, err := scripting.DecodeValue(data); err == nil {
 		if call, ok := value.([]any); ok && len(call) > 0 {
+			if text, ok := describeRoute(call); ok {
+				return text
+			}
 			words := make([]string, len(call))
 			for i := range call {
 				words[i] = shorten(connect.Text(call[i]))
@@ -164,6 +167,22 @@ func describe(data []byte) string {
 		}
 	}
 	return shorten(string(data))
+}
+
+// describeRoute formats a decoded call if it is reserved.Route. It leaves out the path, the query
+// and the body, which may have secrets such as a link that cannot be guessed.
+func describeRoute(call []any) (text string, ok bool) {
+	request, ok := call[len(call)-1].(map[string]any)
+	if !ok || len(call) != 6 || call[0] != reserved.Route {
+		return "", false
+	}
+	text = reserved.Route + " " + shorten(connect.Text(call[1]))
+	if call[2] != "" {
+		text += " webhook=" + shorten(connect.Text(call[2])) + " id=" + shorten(connect.Text(call[4]))
+	}
+	body, _ := request["body"].(string)
+	raw, _ := request["body"].([]byte)
+	return fmt.Sprintf("%s (a body of %d bytes)", text, len(body)+len(raw)), true
 }
 
 func shorten(s string) string {

@@ -210,6 +210,12 @@ func printReport(o connect.Options, a answer) error {
 		a["name"], a["from"], a["version"], a["hash"], a["steps"], a["memory"]); err != nil {
 		return err
 	}
+	for _, verb := range []string{"removed", "added"} {
+		routes, _ := a["routes_"+verb].([]any)
+		for _, route := range routes {
+			quote.Fprintf(o.Out, "route %s: %v\n", verb, route)
+		}
+	}
 	before, after, hidden := a.counts("before"), a.counts("after"), a.counts("hidden")
 	names := maps.Clone(before)
 	maps.Copy(names, after)

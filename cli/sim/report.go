@@ -124,8 +124,8 @@ func inSeconds(t core.Instant) float64 { return float64(t) / float64(sim.Second)
 // callOf formats an operation as a call in a test.
 func callOf(op *sim.Operation) string {
 	call := luatest.Call{Command: op.Name, Args: op.Args}.String()
-	if op.Query {
-		call = "t.query" + strings.TrimPrefix(call, "t.call")
+	if args, ok := strings.CutPrefix(call, "t.call"); ok && op.Query {
+		call = "t.query" + args
 	}
 	return call
 }

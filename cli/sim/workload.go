@@ -177,7 +177,7 @@ func (l *workload) next(c *sim.Client) *sim.Operation {
 	}
 	if last != nil && last.Fate > sim.Acked && last.ID%2 == 0 && !last.Open {
 		op = &sim.Operation{Name: last.Name, Args: last.Args, Query: last.Query, Level: last.Level,
-			MaxStale: last.MaxStale, User: last.User, Claims: last.Claims}
+			MaxStale: last.MaxStale, User: last.User, Claims: last.Claims, Data: last.Data}
 		l.watcher.madeUp[op], l.records[op] = l.watcher.madeUp[last], record
 	} else {
 		op = l.draw()
@@ -204,6 +204,12 @@ func (l *workload) draw() *sim.Operation {
 	if err != nil {
 		l.w.Fail(ruleWorkload, "%v", err)
 		return nothing() // the world ends
+	}
+	if ok, isQuery := call.IsRequest(); ok {
+		op := &sim.Operation{Name: call.Command, Args: call.Args, Query: isQuery}
+		op.Data, _ = call.Encode() // Next has checked it
+		l.records[op], l.hasDrawn = l.calls.Recorder(), true
+		return op
 	}
 	for _, arg := range call.Args {
 		l.remember(arg)

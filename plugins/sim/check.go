@@ -36,6 +36,7 @@ func Checkers(w *World) []Observer {
 		newSentChecker(applied),
 		newAnswersChecker(applied),
 		newTimersChecker(applied),
+		newDeliveriesChecker(applied),
 		newResourcesChecker(s),
 	}
 }

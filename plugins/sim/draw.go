@@ -88,6 +88,8 @@ func drawMachine(o *Options, base Options) {
 		o.ChunkBytes = cmp.Or(base.ChunkBytes, max(o.ChunkBytes, 4<<10))
 	case o.Language >= timersLanguage && rng.IntN(2) == 0:
 		o.Script = new(timersIn(1, o.Language))
+	case o.Language >= routesLanguage && rng.IntN(2) == 0:
+		o.Script = new(routesIn(1))
 	default:
 		return
 	}

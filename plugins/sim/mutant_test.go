@@ -43,6 +43,9 @@ func untilViolated(t *testing.T) {
 	if slices.Contains(timerRules, *rule) {
 		draw = drawTimers
 	}
+	if slices.Contains(routeRules, *rule) {
+		draw = drawRoutes
+	}
 	for n, seed := 1, uint64(1); n <= *until; n++ {
 		o := Run(draw(seed, Options{}))
 		if seed = o.Options.Seed + 1; o.Rule() == *rule {

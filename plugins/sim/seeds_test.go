@@ -21,6 +21,7 @@ var (
 
 	applications = flag.Bool("sim.applications", false,
 		"with -sim.first, skip the seeds that do not run application.lua")
+	onlyRoutes = flag.Bool("sim.routes", false, "the same for routes.lua")
 	onlyTimers = flag.Bool("sim.timers", false, "the same for timers.lua")
 )
 
@@ -98,6 +99,9 @@ func runRange(t *testing.T, seed uint64) {
 		drawn := Draw(next, Options{Language: uint32(*language)})
 		if *applications {
 			drawn = drawApplication(next, Options{})
+		}
+		if *onlyRoutes {
+			drawn = drawRoutes(next, Options{})
 		}
 		if *onlyTimers {
 			drawn = drawTimers(next, Options{})

@@ -28,13 +28,16 @@ func (w *World) registers() bool {
 
 // DefaultWorkload draws operations on Registers. The mix of keys and operations is drawn once for
 // each world. If Draw has chosen the machine with collections, it draws operations on these too;
-// the machines with outside calls and with timers have their own operations.
+// the machines with outside calls, with timers and with routes have their own operations.
 func DefaultWorkload(w *World) func(c *Client) *Operation {
 	if w.application != nil {
 		return applicationWorkload(w)
 	}
 	if w.Options.hasTimers() {
 		return timersWorkload(w)
+	}
+	if w.Options.hasRoutes() {
+		return routesWorkload(w)
 	}
 	kinds := operationKinds
 	if w.hasCollections {
@@ -212,7 +215,8 @@ func rollback(m *mix, c *Client) *Operation {
 // running returns the script of a random host.
 func (c *Client) running() (id scripting.Identity, ok bool) {
 	h := c.w.Hosts[c.w.workload.IntN(len(c.w.Hosts))]
-	isOurs := c.w.registers() || c.w.application != nil || c.w.Options.hasTimers()
+	isOurs := c.w.registers() || c.w.application != nil || c.w.Options.hasTimers() ||
+		c.w.Options.hasRoutes()
 	if !h.Up() || !isOurs || !h.Machine.Ready() {
 		return id, false
 	}

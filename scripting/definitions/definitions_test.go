@@ -99,7 +99,7 @@ func TestDefinedFunctionsExist(t *testing.T) {
 		local random = state.random() `+loadLibraries(), ""
 	for _, found := range function.FindAllStringSubmatch(Lua(), -1) {
 		check := fmt.Sprintf("assert(%s, %[1]q)\n", strings.Replace(found[1], ":", ".", 1))
-		if strings.HasPrefix(found[1], "t.") {
+		if strings.HasPrefix(found[1], "t.") || found[1] == "request" {
 			test += check
 		} else {
 			machine += check

@@ -259,13 +259,34 @@ function s:call(body, command, ...) end
 
 -- # Commands
 
+---@class tidelock.RouteRequest
+---@field method string such as `GET`
+---@field path string as it was sent, with its escapes
+---@field params table<string,string> the segments that the pattern names, unescaped
+---@field query string as it was sent, without `?`
+---@field headers table<string,string> `content-type` and those that the route lists, in lower case
+---@field body string as it was sent
+
+---@class tidelock.RouteResponse
+---@field status? integer 200 to 599; default 200
+---@field headers? table<string,string|number|string[]> a list repeats a header
+---@field body? string|table a table is sent as JSON
+
+---@alias tidelock.Handler fun(request:tidelock.RouteRequest):tidelock.RouteResponse?
+
+---@class tidelock.Route
+---@field run tidelock.Handler answers a request
+---@field webhook? string the webhook whose signature the node checks
+---@field headers? string[] the headers that `run` gets besides `content-type`
+
 ---@class tidelock.Machine
 ---@field name string letters, digits, _ and -
 ---@field version integer increases with each push
----@field commands table<string,function> change the state, one at a time and atomically
+---@field commands? table<string,function> change the state, one at a time and atomically
 ---@field queries? table<string,function> read the state
 ---@field internal? table<string,function> commands that clients cannot call
 ---@field schedules? table<string,{[1]:string,zone?:string}> cron expressions, by the name of a function in internal
+---@field routes? table<string,tidelock.Handler|tidelock.Route> answer HTTP requests, by a pattern like `GET /items/{id}`
 ---@field limits? {steps?:integer,bytes?:integer} what one call may use
 ---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
 ---@field invariant? fun() raises an error if the state is wrong
@@ -844,6 +865,19 @@ function t.query(name, ...) end
 ---@param ... any
 ---@return string
 function t.fails(code, name, ...) end
+
+--- Sends a request like `POST /hooks/stripe` to a route, and returns the response. It counts as
+--- signed; a webhook needs `id`. The test fails if the route crashes.
+---@param line string
+---@param options? {body?:string|table,headers?:table<string,string>,id?:string}
+---@return {status:integer,headers:table<string,string|string[]>,body:string,repeated:boolean}
+function t.request(line, options) end
+
+--- Returns a request to a route, which a workload returns in place of a call. Test files only.
+---@param line string
+---@param options? {body?:string|table,headers?:table<string,string>,id?:string}
+---@return any
+function request(line, options) end
 
 --- Checks that two values are deeply equal.
 ---@param got any

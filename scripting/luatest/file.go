@@ -33,6 +33,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Suffix is the suffix of the names of test files.
@@ -75,6 +76,7 @@ type File struct {
 	workloadLine int
 	queries      []string // the machine's queries, except those that are also commands
 	declared     []string // the services of the machine
+	routes       *reserved.RouteTable
 	services     []string // the declared services that the file answers for, sorted
 }
 
@@ -136,7 +138,7 @@ func NewIn(machine, test scripting.Source, language uint32) (*File, error) {
 		return nil, err
 	}
 	outbox, _ := m.Outbox()
-	f.declared = outbox.Services
+	f.declared, f.routes = outbox.Services, routesOf(m)
 	s, err := f.open()
 	if err != nil {
 		return nil, err
@@ -185,7 +187,7 @@ type suite struct {
 }
 
 // laterGlobals are the globals that test files lack up to release 0.3, and so may define.
-var laterGlobals = []string{"compile", "library", "sha1", "strict"}
+var laterGlobals = []string{"compile", "library", "request", "sha1", "strict"}
 
 // open loads the file into a new interpreter.
 func (f *File) open() (*suite, error) {
@@ -193,6 +195,7 @@ func (f *File) open() (*suite, error) {
 	s := &suite{file: f, vm: vm, tests: map[string]lua.Value{}, services: map[string]lua.Value{}}
 	s.values = scripting.Attach(s.vm)
 	s.vm.Define("print", lua.FromNative(s.printed))
+	s.vm.Define("request", lua.FromNative(s.newRequest))
 	for _, name := range laterGlobals {
 		if f.program.Assigns(name) { // as in strict = strict or {}
 			s.vm.Define(name, lua.Value{})

@@ -56,7 +56,7 @@ func (s step) lines(user caller) (lines []string) {
 	case s.user != user:
 		lines = append(lines, s.user.statement())
 	}
-	if s.isQuery {
+	if s.isQuery && !isPattern(s.call.Command) {
 		lines = append(lines, "t.query"+showCall(s.call.Command, s.call.Args))
 	} else {
 		lines = append(lines, s.call.String())
@@ -219,7 +219,8 @@ func (p *planner) draw(w *Workload, n int, yield func(step) bool) bool {
 		if s.call, p.err = w.Next(p.now); p.err != nil {
 			return false
 		}
-		s.user, s.isQuery = w.user, slices.Contains(w.file.queries, s.call.Command)
+		_, isQuery := s.call.IsRequest()
+		s.user, s.isQuery = w.user, isQuery || slices.Contains(w.file.queries, s.call.Command)
 		if s.restore = p.rng.IntN(1+p.calls/16) == 0; !yield(s) {
 			return false
 		}

@@ -51,6 +51,8 @@ func (r *Reach) Watch(m *scripting.Machine) {
 // with a code by which the machine refuses calls before their function runs.
 func (r *Reach) Called(name string, isQuery bool, f *core.Failure) {
 	switch {
+	case isPattern(name):
+		r.note("routes." + name)
 	case f != nil && (f.Code == core.CodeForbidden || f.Code == scripting.BadArguments):
 	case isQuery:
 		r.note("queries." + name)

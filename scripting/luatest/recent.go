@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -24,7 +25,12 @@ func (w *Workload) Recorder() func(result []byte) {
 	}
 	call, user := w.last, w.user
 	return func(result []byte) {
-		args, _ := value.FromAny(nil, append([]any{}, call.Args...)) // Next has encoded them
+		given := call.Args
+		if r := call.request(); r != nil {
+			given = append([]any{r.line}, r.options...)
+			result = responseOf(core.Result{Value: result})
+		}
+		args, _ := value.FromAny(nil, append([]any{}, given...)) // Next has encoded them
 		fields := map[string]lua.Value{}
 		w.suite.vm.Reset()
 		for name, canonical := range map[string][]byte{

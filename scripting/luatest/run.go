@@ -131,7 +131,7 @@ const (
 func (r *run) methods() map[string]lua.Native {
 	methods := map[string]lua.Native{}
 	for name, f := range map[string]func() []lua.Value{
-		"call": r.call, "query": r.query, "fails": r.fails,
+		"call": r.call, "query": r.query, "fails": r.fails, "request": r.requests,
 		"equal": r.equal, "check": r.check, "as": r.as, "as_user": r.asUser,
 		"advance": r.advances, "time": r.time, "events": r.listEvents, "restore": r.restores,
 		"calls": r.listCalls, "answer": r.answers,

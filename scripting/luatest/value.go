@@ -11,6 +11,9 @@ import (
 
 // shown formats a Lua value for messages.
 func (s *suite) shown(v lua.Value) string {
+	if args, ok := requestIn(v); ok {
+		return "request(" + s.shown(args[0]) + ")"
+	}
 	b, err := s.values.Encode(v)
 	if err != nil {
 		return "a " + v.TypeName()

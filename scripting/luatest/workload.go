@@ -15,17 +15,28 @@ import (
 // ErrNoWorkload is returned for a file that has only tests.
 var ErrNoWorkload = errors.New("luatest: the file has no workload")
 
-// Call is a command with its arguments, as scripting.EncodeCall takes them.
+// Call is a command with its arguments, as scripting.EncodeCall takes them, or a request to a
+// route; see IsRequest.
 type Call struct {
 	Command string
 	Args    []any
 }
 
 // String formats the call as a test has it.
-func (c Call) String() string { return "t.call" + showCall(c.Command, c.Args) }
+func (c Call) String() string {
+	if r := c.request(); r != nil {
+		return "t.request" + showCall(r.line, r.options)
+	}
+	return "t.call" + showCall(c.Command, c.Args)
+}
 
 // Encode encodes the call as a command.
-func (c Call) Encode() ([]byte, error) { return scripting.EncodeCall(c.Command, c.Args...) }
+func (c Call) Encode() ([]byte, error) {
+	if r := c.request(); r != nil {
+		return r.data, nil
+	}
+	return scripting.EncodeCall(c.Command, c.Args...)
+}
 
 // Workload draws commands. It is not safe for concurrent use.
 type Workload struct {
@@ -83,10 +94,14 @@ func (w *Workload) User() string { return w.user.name }
 // Claims returns the field claims of that call as a JSON object, or an empty string.
 func (w *Workload) Claims() string { return w.user.claims }
 
-// toCall reads {command, arguments..., user = name, claims = table}. Arguments may be nil.
+// toCall reads {command, arguments..., user = name, claims = table}. Arguments may be nil. It also
+// reads the result of request.
 func (w *Workload) toCall(v lua.Value) (Call, error) {
 	s, t := w.suite, v.Table()
 	w.user = caller{}
+	if args, ok := requestIn(v); ok {
+		return s.toRequest(w.file.routes, args[0], args[1])
+	}
 	if t == nil {
 		return Call{}, errors.New("a call is a table of a command and its arguments")
 	}

@@ -22,6 +22,18 @@ type Description struct {
 	ChecksTypes bool       `json:"checks_types"`
 	Commands    []Function `json:"commands"`
 	Queries     []Function `json:"queries"`
+	Routes      []Route    `json:"routes,omitempty"`
+}
+
+// Route is a route in a Description.
+type Route struct {
+	Pattern string   `json:"pattern"`
+	IsQuery bool     `json:"query"`
+	Webhook string   `json:"webhook,omitempty"`
+	Headers []string `json:"headers,omitempty"`
+	File    string   `json:"file,omitempty"`
+	Line    int      `json:"line,omitempty"`
+	Doc     string   `json:"doc,omitempty"`
 }
 
 // Function is a command or a query in a Description.
@@ -45,7 +57,10 @@ type Parameter struct {
 
 // DescriptionOf converts the description of a machine.
 func DescriptionOf(d core.Description) Description {
-	out := Description{d.Name, d.Version, d.Doc, d.ChecksTypes, []Function{}, []Function{}}
+	out := Description{d.Name, d.Version, d.Doc, d.ChecksTypes, []Function{}, []Function{}, nil}
+	for _, r := range d.Routes {
+		out.Routes = append(out.Routes, Route(r))
+	}
 	for _, f := range d.Functions {
 		g := Function{Name: f.Name, Doc: f.Doc, IsVariadic: f.IsVariadic, File: f.File, Line: f.Line,
 			Result: Parameter{Type: f.Result.Type, Doc: f.Result.Doc}}

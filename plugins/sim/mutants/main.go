@@ -43,7 +43,7 @@ type Mutant struct {
 	// nodes run until it does.
 	Rule string
 	// Violates, if set, is the rule that a simulated cluster must violate: one of Package, or else
-	// one with application.lua or timers.lua.
+	// one with application.lua, timers.lua or routes.lua.
 	Violates string
 	// With is a second change, in another file, for a rule that is checked in two places. Only its
 	// File, Old and New are used.
@@ -67,6 +67,7 @@ var lists = [][]Mutant{
 	libraries,
 	advice,
 	timers,
+	deliveries,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

@@ -10,12 +10,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata/prices.golden anew")
@@ -157,6 +159,7 @@ func (t *trial) prepare() {
 		s.Collections[number].Converts = true
 	}
 	s.FindCompanions()
+	s.Routes.Webhooks = []string{"hook"}
 	s.Commands = map[string]script.Signature{"run": {}}
 	s.Internal = map[string]script.Signature{"back": {Variadic: true}}
 	s.Entry, s.Space, s.Effects = new(core.Entry), s.NewSpace(), effects.New()
@@ -187,7 +190,26 @@ func (t *trial) load() lua.Value {
 		t.s.Space.Set(at, t.s.Single, script.Conversion{}.Encode())
 		return nil
 	}))
+	t.defineRoutes()
 	return t.must(t.s.vm.Load(t.program))
+}
+
+// defineRoutes defines respond and deliver, which do what the machine does around a route.
+func (t *trial) defineRoutes() {
+	t.s.vm.Define("respond", lua.FromNative(func(f *lua.Frame, args []lua.Value) []lua.Value {
+		if failure := t.s.respond("GET /", args[0]).Failure; failure != nil {
+			f.Raisef("%v", failure)
+		}
+		return nil
+	}))
+	hook, _ := reserved.NewRouteSpec("POST /", "hook", nil)
+	t.s.vm.Define("deliver", lua.FromNative(func(*lua.Frame, []lua.Value) []lua.Value {
+		if t.texts++; t.texts%1000 == 0 {
+			t.s.Entry.Time += int64(7 * 24 * time.Hour)
+		}
+		t.s.Deliver(script.Routed{RouteSpec: hook, Delivery: fmt.Sprint(t.texts)})
+		return nil
+	}))
 }
 
 func (t *trial) must(v lua.Value, err error) lua.Value {

@@ -69,14 +69,19 @@ func (s *Script) HasRoute(pattern string) bool { return s.Routes.ByPattern[patte
 // AnswerRoute is Answer for the results of OpenRoute. It runs nothing for a delivery that is
 // stored, and stores any other. After a failure the caller rolls that back with the other writes.
 func (s *Script) AnswerRoute(r Routed, c *Call) core.Result {
-	if s.Reset(); r.Delivery == "" {
-		return s.Invoke(Route, r.Pattern, c)
+	if s.Reset(); r.Delivery != "" && !s.Deliver(r) {
+		return core.Result{Value: s.Nothing}
 	}
+	return s.Invoke(Route, r.Pattern, c)
+}
+
+// Deliver stores the id of a delivery, and reports whether it is new.
+func (s *Script) Deliver(r Routed) bool {
 	s.Take(deliverySteps, deliveryBytes) // no limit is lower
 	d, id := s.deliveries(), deliveryID(r)
 	if d.has(id) {
-		return core.Result{Value: s.Nothing}
+		return false
 	}
 	d.add(id)
-	return s.Invoke(Route, r.Pattern, c)
+	return true
 }

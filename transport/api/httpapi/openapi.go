@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -58,7 +59,7 @@ func (x *exchange) openAPI() error {
 	}
 	nameCollidingRoutes(paths)
 	answer := answerSchema(object{"description": "what the function returned"})
-	return x.sendJSON(http.StatusOK, object{
+	return x.sendJSON(http.StatusOK, withRoutes(d, object{
 		"openapi":  "3.1.0",
 		"info":     withDescription(object{"title": d.Name, "version": fmt.Sprint(d.Version)}, d.Doc),
 		"paths":    paths,
@@ -74,7 +75,16 @@ func (x *exchange) openAPI() error {
 				},
 			},
 		}},
-	})
+	}))
+}
+
+// withRoutes adds the routes of a script to a document. They are no paths of it, because another
+// port serves them.
+func withRoutes(d core.Description, document object) object {
+	if len(d.Routes) > 0 {
+		document["x-routes"] = api.DescriptionOf(d).Routes
+	}
+	return document
 }
 
 // nameCollidingRoutes gives an operationId to each route that generators would name like a function

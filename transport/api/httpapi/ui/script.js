@@ -1,4 +1,4 @@
-// Shows the timers and the source of the running script.
+// Shows the timers, the routes and the source of the running script.
 
 import { askOwn } from "./api.js";
 import { byId, h, update } from "./dom.js";
@@ -16,6 +16,7 @@ export function enter() {
 
 export function forget() {
   for (const id of ["timer-state", "timer-rows", "files"]) update(byId(id));
+  showRoutes();
 }
 
 export const refresh = () => Promise.all([showTimers(), showSource()]);
@@ -41,9 +42,19 @@ function timerRow({ call: [command, ...values], due }) {
     h("td", {}, h("code", {}, command)), h("td", {}, h("code", {}, json(values).textContent)));
 }
 
+function showRoutes(routes = []) {
+  byId("routes").hidden = routes.length === 0;
+  update(byId("route-rows"), routes.map(({ pattern, webhook = "", doc = "" }) => h("tr", {},
+    h("td", {}, h("a", { href: `#/functions?${new URLSearchParams({ name: pattern })}` },
+      h("code", {}, pattern))),
+    h("td", {}, webhook), h("td", {}, doc))));
+}
+
 async function showSource() {
   try {
-    const version = JSON.stringify((await askOwn("/openapi.json")).info);
+    const described = await askOwn("/openapi.json");
+    const version = JSON.stringify(described.info);
+    showRoutes(described["x-routes"]);
     if (shown?.version === version && performance.now() - shown.at < SOURCE_MS) return;
     const { value } = await askOwn("/v1/script");
     shown = { version, at: performance.now() };

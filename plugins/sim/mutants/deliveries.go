@@ -1,0 +1,24 @@
+package main
+
+// deliveries are the mutants of routes within the machine.
+var deliveries = []Mutant{
+	{
+		Name: "the id of a delivery is kept after a failure", File: "scripting/machine.go",
+		Old:      "\t\tresult = s.AnswerRoute(o.route, &o.Call)\n",
+		New:      "\t\tresult = s.AnswerRoute(o.route, &o.Call)\n\t\tmark = m.space.Mark()\n",
+		Violates: "no delivery is lost",
+	}, {
+		Name: "the id of a delivery is not stored", File: "scripting/internal/script/routes.go",
+		Old: "\td.add(id)\n", New: "",
+		Violates: "a delivery is applied once",
+	}, {
+		Name: "the id of a delivery is lost with its webhook",
+		File: "scripting/internal/script/deliveries.go",
+		Old:  `r.Shape() + "`, New: `r.Webhook + "`,
+		Violates: "a delivery is applied once",
+	}, {
+		Name: "a delivery for other routes is not refused", File: "scripting/internal/script/routes.go",
+		Old: " || table != s.Routes.Table.Hash():", New: ` || table == "":`,
+		Violates: "a request runs only under the routes that have matched it",
+	},
+}
