@@ -51,7 +51,7 @@ type stage struct {
 
 // stages are all stages. A sample belongs to the first one that matches.
 var stages = []stage{
-	{"log: syncs", []string{".Fdatasync"}},
+	{"log: syncs", []string{".Fdatasync", "/persist/internal/aio."}},
 	{"log: frames, checksums, writes", []string{"/persist/wal.", "/barewal."}},
 	{"garbage collection", []string{"runtime.gcBgMarkWorker", "runtime.gcAssist", "runtime.bgsweep"}},
 	{"snapshots", []string{"/core/node.(*Handler).save", "/persist/snapfile."}},
