@@ -12,7 +12,7 @@ var storage = []Mutant{
 		New: "\tif err != nil {\n\t\th.config.Log.Warn(fmt.Sprint(err))\n\t}\n",
 	}, {
 		Name: "the log is not synced", File: "persist/wal/write.go",
-		Old: "\tif err := s.file.Sync(); err != nil {\n\t\ts.revoke(off)\n",
+		Old: "\tif err := l.syncer.sync(s.file); err != nil {\n\t\ts.revoke(off)\n",
 		New: "\tif err := error(nil); err != nil {\n\t\ts.revoke(off)\n",
 	}, {
 		Name: "the directory is not synced after a segment is created", File: "persist/wal/segment.go",
