@@ -48,6 +48,17 @@ func collectorAnswering(t *testing.T, status int) string {
 	return s.URL
 }
 
+// getRoutes sends requests to a node's port for routes.
+func getRoutes(t *testing.T, n *server.Node, paths ...string) {
+	for _, path := range paths {
+		response, err := http.Get("http://" + n.RoutesAddr() + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+	}
+}
+
 func TestManualListsAllMetrics(t *testing.T) {
 	want := "|---|\n"
 	for _, d := range definitions {
@@ -68,6 +79,8 @@ func TestNodeHasAllMetrics(t *testing.T) {
 	n, err := server.Start(t.Context(), server.Config{
 		ID: 1, Dir: t.TempDir(), Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0", Monitor: m,
 		Tick: time.Millisecond, Heartbeat: 5 * time.Millisecond, Election: 20 * time.Millisecond,
+		Machine: server.Plugin{Options: map[string]string{"script": "testdata/routed.lua"}},
+		Routes:  server.Routes{Listen: "127.0.0.1:0"},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -78,6 +91,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	getRoutes(t, n, "/keys/k", "/absent")
 	if text, _ := m.Metrics(); strings.Count(string(text), "machine=") !=
 		strings.Count(string(text), `machine="default"`) ||
 		strings.Contains(string(text), prefix+"machines") {
@@ -105,6 +119,8 @@ func TestNodeHasAllMetrics(t *testing.T) {
 		`sampled_requests_total{kind="command",outcome="ok"} 3`,
 		`certificate_expiry_timestamp_seconds{file="?.pem",use="peers"} 60`,
 		`certificate_valid{file="?.pem",use="clients"} 0`,
+		`route_responses_total{machine="default",route="GET /keys/{key}",status="2xx"} 1`,
+		`route_refusals_total{code="not_found"} 1`,
 		`issuer_keys{issuer="app"} 2`, `issuer_failing_seconds{issuer="app"} 3`,
 		"backup_last_success_timestamp_seconds 5\n", "backup_interval_seconds 60\n")
 
