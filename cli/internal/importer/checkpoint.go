@@ -117,10 +117,10 @@ func isAt(open io.Closer, path string) bool {
 	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
-// begin returns the checkpoint to resume from, or that of a new import.
-func (o options) begin(ctx context.Context) (*checkpoint, error) {
+// load returns the checkpoint to resume from, or nil for a new import.
+func (o options) load() (*checkpoint, error) {
 	if o.checkpoint == "" {
-		return &checkpoint{ID: rand.Text()}, nil
+		return nil, nil
 	}
 	at, err := readCheckpoint(o.checkpoint)
 	switch isNew := errors.Is(err, fs.ErrNotExist); {
@@ -132,6 +132,15 @@ func (o options) begin(ctx context.Context) (*checkpoint, error) {
 	case !isNew && !o.resume:
 		return nil, exit.Usagef("an import of this file has not finished; continue it with --resume, or "+
 			"remove %s to begin again", o.checkpoint)
+	}
+	return at, nil
+}
+
+// begin checks that the result of load belongs to this cluster and user. If that is nil, it returns
+// the checkpoint of a new import.
+func (o options) begin(ctx context.Context, at *checkpoint) (*checkpoint, error) {
+	if o.checkpoint == "" {
+		return &checkpoint{ID: rand.Text()}, nil
 	}
 	now, err := o.origin(ctx)
 	switch {

@@ -169,12 +169,16 @@ func (o options) run(ctx context.Context) (imported, error) {
 		return imported{}, err
 	}
 	defer unlock()
-	at, err := o.begin(ctx)
+	at, err := o.load()
 	if err != nil {
 		return imported{}, err
 	}
+	// This query waits for nodes that are starting. begin asks for a status, which does not wait.
 	machine, err := describe.Fetch(ctx, o.Options)
 	if err != nil {
+		return imported{}, err
+	}
+	if at, err = o.begin(ctx, at); err != nil {
 		return imported{}, err
 	}
 	b, err := newBinder(machine, o.commands, o.ignored)

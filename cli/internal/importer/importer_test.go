@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,7 +37,8 @@ type cluster struct {
 	log   string // standard error of the last command
 	// around, if set, is called for each batch, with a function that sends it.
 	around      func(send func() error) error
-	lostBackups int // so many fail next, as if their node had stopped
+	lostBackups int         // so many fail next, as if their node had stopped
+	isStarting  atomic.Bool // Status fails until a request has waited for the nodes
 }
 
 func start(t testing.TB, script string) *cluster {
@@ -50,6 +52,7 @@ type intercepted struct {
 }
 
 func (c intercepted) Do(ctx context.Context, r client.Request) (reply client.Reply, err error) {
+	c.cluster.isStarting.Store(false)
 	if r.Kind != core.RequestKeyed || c.cluster.around == nil {
 		return c.Client.Do(ctx, r)
 	}
@@ -58,6 +61,13 @@ func (c intercepted) Do(ctx context.Context, r client.Request) (reply client.Rep
 		return err
 	})
 	return reply, err
+}
+
+func (c intercepted) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if c.cluster.isStarting.Load() {
+		return core.NodeStatus{}, client.ErrUnavailable
+	}
+	return c.Client.Status(ctx, endpoint)
 }
 
 func (c intercepted) Backup(ctx context.Context, endpoint string, w io.Writer) error {
@@ -130,6 +140,13 @@ func write(t testing.TB, path, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+func TestImportWaitsForNodesThatAreStarting(t *testing.T) {
+	t.Parallel()
+	c := start(t, "")
+	c.isStarting.Store(true)
+	c.fails(exit.OK, "OK rows=1", "import", write(t, "rows.csv", "key,value\na,1\n"))
 }
 
 func TestSummaryRowIsPointedOut(t *testing.T) {
