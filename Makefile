@@ -75,6 +75,7 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
 	go test -count=1 -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
+	go test -count=1 -tags redis -run GuidesToRedis ./cli/internal/lab/e2e
 
 matrix: ## a cluster on every transport and store, with writes/s and p99: TIME=of each run
 	MATRIX=$(or $(TIME),5s) go test -count=1 -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e

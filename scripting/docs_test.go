@@ -27,6 +27,8 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		switch {
 		case strings.Contains(text, "…") || strings.Contains(text, "require \""):
 			continue
+		case strings.HasPrefix(text, "-- A module"): // it is run with the script that requires it
+			continue
 		case strings.Contains(text, "tests =") || strings.Contains(text, "workload ="):
 			text = strings.Replace(text, "return {", "return { name = \"m\", version = 1, "+
 				"commands = { f = function() end } }, {", 1) // the second value is dropped

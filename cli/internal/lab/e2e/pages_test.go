@@ -85,7 +85,7 @@ func follow(t *testing.T, page string) {
 		"RAFT_BIND="+address, "RAFT_ENDPOINTS="+endpoints, fmt.Sprint("RAFT_TIMEOUT=", Patience/2))
 	output, _ := shell.Output() // the shell ends as its last command does
 	got := strings.Split(string(output), "<next>\n")[1:]
-	if len(got) != len(commands) || len(got) < 5 {
+	if len(got) != len(commands) || len(got) == 0 {
 		t.Fatalf("%d of %d commands ran:\n%s", len(got), len(commands), output)
 	}
 	for i, command := range commands {

@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// ofThisRun matches output that differs from run to run, behind the name that stays: values in JSON
+// and after an equals sign, the ids and times of timers, dates, and the columns of latencies.
+var ofThisRun = regexp.MustCompile(`("(?:index|next|retry|revision|timer|digest)":)"?\[?[\w-]+"?|` +
+	`\b((?:revision|ttl|timer|memory)=)[\w.-]+|^(ID) +|^\d{13}-.*Z|^\d{4}-\S+Z|` +
+	`(P50) +P99 +|(?:[\d.]+µs +){2}`)
+
+// TestGuidesToScriptsAndClientsAreTrue is TestPagesAreTrue for the pages on writing and calling a
+// machine.
+func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
+	for _, page := range []string{
+		"data.md", "dev.md", "guarantees.md", "http.md", "kv.md", "lua.md", "modelling.md",
+		"script-changes.md", "script-tests.md", "statistics.md", "up.md",
+	} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			followGuide(t, page)
+		})
+	}
+}
+
+// followGuide runs the examples of a page of docs. It leaves out Lua that is not saved as a file,
+// which the tests of package scripting run.
+func followGuide(t *testing.T, page string) {
+	text, err := os.ReadFile("../../../../docs/" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	examples, err := filepath.Abs("../../../../examples")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = strings.NewReplacer(
+		"--script examples", "--script "+examples,
+		// follow replaces the address. redis-cli has no time limit of its own.
+		"$ redis-cli", fmt.Sprint("$ timeout ", Patience.Seconds(), " redis-cli -h 127.0.0.1"),
+		"curl ", "curl -H 'Raft-Timeout: 60s' ", // a busy machine may need more than the default
+	).Replace(string(text))
+	parts := strings.Split(page, "```") // text and examples by turns
+	for i := 1; i < len(parts); i += 2 {
+		if strings.HasPrefix(parts[i], "lua\n") && !fileName.MatchString(parts[i-1]) {
+			parts[i] = ""
+		}
+		lines := strings.Split(parts[i], "\n")
+		for j, line := range lines {
+			if lines[0] == "console" && !strings.HasPrefix(line, "$ ") {
+				lines[j] = ofThisRun.ReplaceAllString(line, "$1$2$3$4…")
+			}
+		}
+		parts[i] = strings.Join(lines, "\n")
+	}
+	follow(t, strings.Join(parts, "```"))
+}
