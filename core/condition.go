@@ -146,6 +146,11 @@ type ServiceStatus struct {
 	IsPaused     bool   `json:"paused,omitempty"` // after a restore or a recovery
 	Pending      int    `json:"pending"`
 	Held         int    `json:"held"`
+	Forbidden    int    `json:"forbidden,omitempty"` // among Held
+
+	// Machines is the list machines of the node's configuration, joined by commas; empty: all. For
+	// a machine that it excludes, IsConfigured is false.
+	Machines string `json:"machines,omitempty"`
 
 	// Set only on the leader: why the last attempt failed, and how long attempts have been failing.
 	Error     string `json:"error,omitempty"`

@@ -134,6 +134,8 @@ type NodeStatus struct {
 	Transport   string `json:"transport,omitempty"`    // plugin name; a list if there are several
 
 	Access bool `json:"access,omitempty"` // access control is on
+	// HasMachineGrants is set if access control is on, and a user has a role for only some machines.
+	HasMachineGrants bool `json:"machine_grants,omitempty"`
 
 	// Unreached says why the status of a gateway has no groups, unless the gateway is stopping; or
 	// why a node waits to start.

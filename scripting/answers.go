@@ -16,7 +16,7 @@ func (a *arguments) answer() (id string, status int, body *string) {
 	if a.problem == "" && (status < 100 || status > 599) {
 		a.problem = fmt.Sprintf("the status is %d, want 100 to 599", status)
 	}
-	if r := a.c.R; a.left == 1 {
+	if r := a.c.R; a.left >= 1 {
 		if t, err := r.Next(); err == nil && t.Kind == value.Nil {
 			a.next(value.Nil)
 			return id, status, nil
@@ -28,6 +28,7 @@ func (a *arguments) answer() (id string, status int, body *string) {
 // answer executes answerCommand.
 func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 	id, status, body := a.answer()
+	headers := a.headers()
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -37,6 +38,7 @@ func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 		ok = ok && c.Status == 0
 	}
 	if ok {
+		c.AnswerHeaders = headers
 		o.deliver(e, c, status, body)
 	}
 	return reply(ok)
@@ -79,10 +81,18 @@ func callbackOf(c *OutsideCall) []byte {
 	r := value.NewReader([]byte(c.Arguments))
 	more, _ := r.Next() // the interpreter has encoded an array
 	dst := value.AppendString(value.AppendArray(nil, 2+more.Len), c.Command)
-	if c.Answer == nil {
-		dst = value.AppendMap(dst, 1)
-	} else {
-		dst = value.AppendString(value.AppendString(value.AppendMap(dst, 2), "body"), *c.Answer)
+	fields := 1
+	if c.Answer != nil {
+		fields++
+	}
+	if !c.Request.IsZero() {
+		fields++
+	}
+	if dst = value.AppendMap(dst, fields); c.Answer != nil {
+		dst = value.AppendString(value.AppendString(dst, "body"), *c.Answer)
+	}
+	if !c.Request.IsZero() {
+		dst = appendHeaders(value.AppendString(dst, "headers"), c.AnswerHeaders)
 	}
 	dst = value.AppendNumber(value.AppendString(dst, "status"), float64(c.Status))
 	return append(dst, c.Arguments[r.Pos():]...)
@@ -94,6 +104,9 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	var status int
 	var body *string
 	verb := a.text(state.MaxName)
+	if verb == "forbid" && a.left == 2 {
+		return o.forbidCall(a)
+	}
 	if verb == "answer" {
 		id, status, body = a.answer()
 	} else {
@@ -138,7 +151,7 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	default:
 		o.box().Remove(&c)
 		c.ID, c.Queued = script.CallID(c.Service, o.effects.NewID()), e.Time/1e6
-		c.Held, c.Status, c.Answer = "", 0, nil
+		c.Held, c.Status, c.Answer, c.AnswerHeaders = "", 0, nil, ""
 		o.box().Add(&c)
 		return reply(c.ID)
 	}
@@ -148,6 +161,23 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 		}
 		return core.Result{Failure: failure}
 	}
+	return core.Result{Value: o.writer.Nothing}
+}
+
+// forbidCall holds a pending request that the leader may not send.
+func (o *outside) forbidCall(a *arguments) core.Result {
+	id, reason := a.text(maxCallID), a.text(maxReason)
+	if failure := a.end(); failure != nil {
+		return core.Result{Failure: failure}
+	}
+	c, ok := o.box().Find(script.PendingCalls, id)
+	if !ok || c.Request.IsZero() {
+		return script.Failed(NoCall, fmt.Sprintf("there is no pending request %q", id))
+	}
+	o.box().Remove(&c)
+	c.Held = script.Forbidden + reason
+	o.box().Add(&c)
+	o.space.Commit()
 	return core.Result{Value: o.writer.Nothing}
 }
 

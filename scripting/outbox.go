@@ -17,7 +17,7 @@ import (
 // never sends them, so replays and plans cannot. A caller on the leader reads them by callsQuery,
 // sends them, and proposes answerCommand.
 const (
-	answerCommand = "@answer" // id, status, body or nil. Leaders take it only from their own caller
+	answerCommand = "@answer" // id, status, body or nil, [headers]. Only from the leader's caller
 	callsCommand  = "@calls"  // what to do, and its arguments; see the functions that encode it
 	callsQuery    = "@calls"  // kind, service, id to begin after, limit, further ids
 )

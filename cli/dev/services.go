@@ -62,12 +62,12 @@ func (s *shell) loadServices() error {
 		return err
 	}
 	for _, name := range f.ServiceNames() {
-		s.responders[name] = func(key, request string) (int, []byte) {
-			status, body, err := services.Answer(name, key, request)
+		s.responders[name] = func(c luatest.Received) luatest.Response {
+			response, err := services.Respond(name, c)
 			if err != nil {
 				s.printf("error: the service %s: %v", name, err)
 			}
-			return status, body
+			return response
 		}
 	}
 	return nil

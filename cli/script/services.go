@@ -29,7 +29,8 @@ func checkServices(ctx context.Context, o connect.Options, services, webhooks []
 		for _, name := range services {
 			if r.Member != nil && r.Group != nil && !r.Node.Status.HasService(name) {
 				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script "+
-					"calls the service %s, and the configuration of node %d has no [service.%[1]s]", name, r.ID)}}
+					"calls the service %s, and the configuration of node %d has no [service.%[1]s]%[3]s",
+					name, r.ID, forThisMachine(r.Node.Status, name))}}
 			}
 		}
 		for _, name := range webhooks {
@@ -41,4 +42,14 @@ func checkServices(ctx context.Context, o connect.Options, services, webhooks []
 		}
 	}
 	return nil
+}
+
+// forThisMachine ends the refusal if a node has the service for other machines.
+func forThisMachine(status *core.NodeStatus, name string) string {
+	for _, s := range status.Services {
+		if s.Name == name && s.Machines != "" {
+			return " for this machine: it has machines = " + s.Machines
+		}
+	}
+	return ""
 }

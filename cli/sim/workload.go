@@ -152,12 +152,14 @@ func serve(w *sim.World, f *luatest.File) error {
 		return err
 	}
 	for _, name := range f.ServiceNames() {
-		w.Serve(name, func(key, body string) (int, []byte) {
-			status, response, err := services.Answer(name, key, body)
+		w.ServeRequests(name, func(
+			key, body string, parts scripting.OutsideRequest,
+		) (int, []byte, scripting.HeaderLines) {
+			r, err := services.Respond(name, luatest.Received{Key: key, Body: body, Request: parts})
 			if err != nil {
 				w.Fail(ruleWorkload, "%v", err)
 			}
-			return status, response
+			return r.Status, r.Body, r.Headers
 		})
 	}
 	return nil

@@ -29,3 +29,8 @@ func (m Machines) Check() error {
 	}
 	return nil
 }
+
+// HasMachineGrants reports whether access control is on, and limits a user to some machines.
+func (p *Policy) HasMachineGrants() bool { return p.Enabled && p.limited > 0 }
+
+func (g Grant) isForSomeMachines() bool { return g.Machine != "" && g.Machine != "*" }

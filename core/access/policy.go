@@ -38,6 +38,7 @@ type Policy struct {
 	owners  *trie[string] // user names by token ID
 	count   int           // number of users
 	admins  int           // users whose Admin role is not limited to actions or machines
+	limited int           // users who have a grant for some machines only
 	digest  uint64        // the XOR of the digests of the users
 }
 
@@ -139,6 +140,9 @@ func (p *Policy) tally(u *User, n int) (ids []string) {
 	p.count, p.digest = p.count+n, p.digest^strictjson.Digest(u)
 	if slices.Contains(u.Grants, Grant{Role: Admin}) {
 		p.admins += n
+	}
+	if slices.ContainsFunc(u.Grants, Grant.isForSomeMachines) {
+		p.limited += n
 	}
 	for _, t := range u.Tokens {
 		ids = append(ids, t.ID())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
@@ -11,7 +12,7 @@ import (
 )
 
 // application is what surrounds the machine of applicationIn: its outside service, and an operator
-// who holds, retries and resumes calls.
+// who holds, retries, drops and resumes calls.
 type application struct {
 	w         *World
 	rng       *rand.Rand
@@ -44,7 +45,7 @@ func (a *application) start() error {
 		}
 		a.isPaused, a.restoredAt = true, w.Leader().Status().LastIndex
 	}
-	w.Serve(paymentService, a.respond)
+	w.serve(paymentService, a.respond)
 	a.operate()
 	return nil
 }
@@ -69,16 +70,34 @@ func (a *application) historyOf(h *Host) core.History {
 	return core.History{ID: h.history.ID, After: restoredHistory, From: a.restoredAt}
 }
 
-// respond is the service. Like a real one, it repeats its final response to a request.
-func (a *application) respond(key, body string) (status int, response []byte) {
-	if !a.isHealing && a.rng.IntN(15) == 0 {
-		return []int{0, 429, 503}[a.rng.IntN(3)], []byte("later")
+// config returns the configuration of the service. a may be nil.
+func (a *application) config() outbox.Config {
+	if a == nil {
+		return outbox.Config{Allow: []string{"*"}, Headers: []string{"*"}}
 	}
-	if status = 200; key[0] < '4' {
+	return outbox.Config{
+		Allow: []string{"POST charges/*"}, Parallel: []int{0, 4, 8, 40}[a.w.Options.Seed%4],
+	}
+}
+
+// respond is the service. Like a real one, it repeats its final response to a request.
+func (a *application) respond(r outbox.Request) outbox.Response {
+	if !a.isHealing && a.rng.IntN(15) == 0 {
+		later := outbox.Response{Status: []int{0, 429, 503}[a.rng.IntN(3)], Body: []byte("later")}
+		if later.Status == 429 {
+			later.Pause = time.Second / 2
+		}
+		return later
+	}
+	status := 200
+	if r.Key[0] < '4' {
 		status = 402
 	}
-	a.responses[body] = fmt.Sprint(status, " ", key)
-	return status, []byte(key)
+	a.responses[r.Body] = fmt.Sprint(status, " ", r.Key)
+	if !r.Parts.IsZero() { // the script reads the key from a header
+		return outbox.Response{Status: status, Headers: scripting.HeaderLines("key: " + r.Key + "\n")}
+	}
+	return outbox.Response{Status: status, Body: []byte(r.Key)}
 }
 
 // operate checks the calls of the leader twice a second.
@@ -99,6 +118,10 @@ func (a *application) operate() {
 		return
 	}
 	for _, c := range a.calls(h, scripting.CallsQuery{IsHeld: true, Limit: 64}) {
+		if c.IsForbidden() && c.Request.Method == "DELETE" {
+			a.submit(h, scripting.EncodeDropCall(c.ID))
+			continue
+		}
 		a.submit(h, scripting.EncodeRetryCall(c.ID))
 		a.w.countFeature(featureRetried)
 	}

@@ -12,13 +12,35 @@ import (
 )
 
 // service is an outside service; see World.Serve.
-type service func(key, body string) (status int, response []byte)
+type service func(outbox.Request) outbox.Response
 
 // Serve adds an outside service to the configuration of all hosts. answer is called with the
 // idempotency key and the body of each request that arrives, and returns the status and the body of
 // the response; the status zero stands for none. While faults happen, some requests and responses
 // are lost or late. Hosts send calls only once their votes belong to disks; see Options.Votes.
 func (w *World) Serve(name string, answer func(key, body string) (status int, response []byte)) {
+	w.serve(name, func(r outbox.Request) (response outbox.Response) {
+		response.Status, response.Body = answer(r.Key, r.Body)
+		return response
+	})
+}
+
+// ServeRequests is Serve for a service that also gets the parts of service:request, and returns
+// headers. The hosts allow every request.
+func (w *World) ServeRequests(name string, answer func(
+	key, body string, parts scripting.OutsideRequest,
+) (status int, response []byte, headers scripting.HeaderLines),
+) {
+	w.serve(name, func(r outbox.Request) (response outbox.Response) {
+		response.Status, response.Body, response.Headers = answer(r.Key, r.Body, r.Parts)
+		if r.Parts.IsZero() {
+			response.Headers = ""
+		}
+		return response
+	})
+}
+
+func (w *World) serve(name string, answer service) {
 	if w.services == nil {
 		w.services = map[string]service{}
 		w.outside = rand.New(rand.NewPCG(w.Options.Seed, streamOutside))
@@ -35,6 +57,8 @@ func (w *World) Serve(name string, answer func(key, body string) (status int, re
 type callObserver interface {
 	// calling is called when a host sends a request.
 	calling(h *Host, r outbox.Request)
+	// called is called when the host gets the outcome.
+	called(h *Host, r outbox.Response)
 }
 
 // callHost is the outbox.Host of one incarnation of a host, as outbox.Runner is that of a real
@@ -43,13 +67,14 @@ type callHost struct {
 	h           *Host
 	incarnation uint32
 	caller      *outbox.Caller
-	wakeAt      core.Instant // of the next Wake; zero: none is scheduled
-	isChanged   bool         // a call of Changed is scheduled
+	policies    map[string]*outbox.Policy // by service
+	wakeAt      core.Instant              // of the next Wake; zero: none is scheduled
+	isChanged   bool                      // a call of Changed is scheduled
 }
 
 // runCalls starts a caller for the machine.
 func (h *Host) runCalls() {
-	h.calls = &callHost{h: h, incarnation: h.incarnation}
+	h.calls = &callHost{h: h, incarnation: h.incarnation, policies: map[string]*outbox.Policy{}}
 	h.calls.caller = outbox.New(h.calls)
 	h.Machine.OnOutbox(h.calls.changed)
 	h.calls.changed()
@@ -97,8 +122,20 @@ func (c *callHost) Now() (since time.Duration, log int64) {
 	return time.Duration(c.h.Now()), max(c.h.Wall(), c.h.Machine.LastTime()) / 1e6
 }
 
-// Has implements outbox.Host.
-func (c *callHost) Has(service string) bool { return c.h.w.services[service] != nil }
+// Policy implements outbox.Host.
+func (c *callHost) Policy(service string) *outbox.Policy {
+	if c.policies[service] == nil && c.h.w.services[service] != nil {
+		var err error
+		now := func() time.Duration { return time.Duration(c.h.Now()) }
+		if c.policies[service], err = outbox.NewPolicy(c.h.w.application.config(), now); err != nil {
+			c.h.w.Fail("workload", "configure the service %s: %v", service, err)
+		}
+	}
+	return c.policies[service]
+}
+
+// Rouse implements outbox.Host.
+func (c *callHost) Rouse() { c.after(0, c.caller.Wake) }
 
 // WakeAfter implements outbox.Host.
 func (c *callHost) WakeAfter(d time.Duration) {
@@ -152,13 +189,20 @@ func (c *callHost) Send(r outbox.Request, done func(outbox.Response)) {
 	w.After(there, func() {
 		response := outbox.Response{}
 		if !isLost {
-			response.Status, response.Body = w.services[r.Service](r.Key, r.Body)
+			response = w.services[r.Service](r)
 		}
 		back, isLost := w.drawWay()
 		if isLost || response.Status == 0 {
 			response = outbox.Response{Err: errNoResponse}
 		}
-		c.after(back, func() { done(response) })
+		c.after(back, func() {
+			w.tell(func(o Observer) {
+				if o, ok := o.(callObserver); ok {
+					o.called(c.h, response)
+				}
+			})
+			done(response)
+		})
 	})
 }
 

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
@@ -12,16 +14,28 @@ const (
 	ruleOneKey    = "a call has one key"
 	ruleCommitted = "only committed calls are sent"
 	ruleHistory   = "no call in another history"
+	ruleAllowed   = "only allowed requests are sent"
+	ruleParallel  = "a host keeps to parallel"
+	rulePause     = "a host keeps a pause"
 )
 
 // sentChecker checks the requests of machines/application.lua. All attempts of a call have the same
 // key, whichever host makes them, and no other call has it. A request is that of a command which
 // has been applied and has succeeded. While the outbox is of another history, nothing is sent.
+// A host sends only what its configuration allows, no more at once than that allows, and nothing
+// during a pause that the service has asked it for.
 type sentChecker struct {
 	Bystander
 	applied *appliedChecker
 	first   map[string]attempt // by body, which identifies a call
 	bodies  map[string]string  // by key
+	senders map[*callHost]sender
+}
+
+// sender is the state of one incarnation of a host.
+type sender struct {
+	open  int          // requests
+	until core.Instant // the end of the pause, by the host's clock
 }
 
 type attempt struct {
@@ -30,7 +44,10 @@ type attempt struct {
 }
 
 func newSentChecker(a *appliedChecker) Observer {
-	return &sentChecker{applied: a, first: map[string]attempt{}, bodies: map[string]string{}}
+	return &sentChecker{
+		applied: a, first: map[string]attempt{}, bodies: map[string]string{},
+		senders: map[*callHost]sender{},
+	}
 }
 
 // calling implements callObserver.
@@ -42,6 +59,7 @@ func (c *sentChecker) calling(h *Host, r outbox.Request) {
 	if w.application.isPaused {
 		w.Fail(ruleHistory, "host %d sends %s, but the calls were not resumed", h.ID, r.Body)
 	}
+	c.checkPolicy(h, r)
 	var index core.Index
 	var number int
 	_, err := fmt.Sscanf(r.Body, `"%d.%d"`, &index, &number)
@@ -60,6 +78,30 @@ func (c *sentChecker) calling(h *Host, r outbox.Request) {
 	case first.host != h.ID:
 		w.countFeature(featureSentByTwo)
 	}
+}
+
+// checkPolicy checks a request against the configuration and the pauses of the service.
+func (c *sentChecker) checkPolicy(h *Host, r outbox.Request) {
+	s := c.senders[h.calls]
+	s.open++
+	c.senders[h.calls] = s
+	switch limit := cmp.Or(h.w.application.config().Parallel, outbox.Parallel); {
+	case !r.Parts.IsZero() && r.Parts.String() != "POST charges/"+strings.Trim(r.Body, `"`):
+		h.w.Fail(ruleAllowed, "host %d sends %v with the body %q", h.ID, r.Parts, r.Body)
+	case s.open > limit:
+		h.w.Fail(ruleParallel, "host %d has %d open requests, want at most %d", h.ID, s.open, limit)
+	case h.Now() < s.until:
+		h.w.Fail(rulePause, "host %d sends %s %v too early", h.ID, r.Body, s.until-h.Now())
+	}
+}
+
+// called implements callObserver.
+func (c *sentChecker) called(h *Host, r outbox.Response) {
+	s := c.senders[h.calls]
+	if s.open--; r.Pause > 0 {
+		s.until = max(s.until, h.Now()+core.Instant(r.Pause))
+	}
+	c.senders[h.calls] = s
 }
 
 // callsOf returns the number of calls that an entry has stored. The entry may be nil.

@@ -245,6 +245,16 @@ function service(name) end
 ---@class tidelock.Answer
 ---@field status integer the HTTP status
 ---@field body? string nil above 64 KiB
+---@field headers? table<string,string> of a `request`: those that the configuration lists
+
+---@class tidelock.ServiceRequest
+---@field method? "GET"|"HEAD"|"POST"|"PUT"|"PATCH"|"DELETE" default POST with a body, otherwise GET
+---@field path? (string|integer)[] up to 16 segments, which follow the service's `url`
+---@field query? table|string a table is encoded like `form`
+---@field headers? table<string,string|integer> up to 16, with names in lower case
+---@field json? any a body in JSON
+---@field form? table a body as a form
+---@field body? string a body that is sent unchanged
 
 ---@class tidelock.Service
 local s = {}
@@ -256,6 +266,14 @@ local s = {}
 ---@param ... any
 ---@return string
 function s:call(body, command, ...) end
+
+--- Like `call`, with a method, path, query and headers. The node sends only what `allow` lists in
+--- its configuration. Language 8.
+---@param request tidelock.ServiceRequest
+---@param command? string
+---@param ... any
+---@return string
+function s:request(request, command, ...) end
 
 -- # Commands
 
@@ -835,8 +853,12 @@ function decimal.cmp(a, b) end
 ---@field claims? table<string,any> of that user
 
 ---@class tidelock.Request
----@field body string JSON
+---@field body string JSON, or the encoded body of a `request`
 ---@field key string the idempotency key
+---@field method? string of a `request`, as are the following
+---@field path? string the escaped segments, joined by slashes
+---@field query? string encoded
+---@field headers? table<string,string>
 
 ---@class tidelock.Tests
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
@@ -917,9 +939,9 @@ function t.events(topic) end
 --- Continues with a machine restored from a snapshot.
 function t.restore() end
 
---- Returns the pending calls to one service or all. `body` is JSON.
+--- Returns the pending calls to one service or all. `body`, `path` and `query` are encoded.
 ---@param service? string
----@return {id:string,service:string,body:string,command:string?}[]
+---@return {id:string,service:string,body:string,command:string?,method:string?,path:string?,query:string?,headers:table?}[]
 function t.calls(service) end
 
 --- Answers a call or its id. A body other than a string is sent as JSON. The test fails if the call
@@ -927,7 +949,8 @@ function t.calls(service) end
 ---@param call table|string
 ---@param status integer
 ---@param body? any
-function t.answer(call, status, body) end
+---@param headers? table<string,string> for a `request`
+function t.answer(call, status, body, headers) end
 
 --- Starts with another version of the script, from a file beside the test.
 ---@param file string

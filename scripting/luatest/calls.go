@@ -2,6 +2,7 @@ package luatest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -10,7 +11,7 @@ import (
 )
 
 // listCalls is t.calls(service): the pending calls to a service, or to all without one, each {id,
-// service, body, command}. The body is JSON text.
+// service, body, command}, and the fields of requestFields. The body is encoded.
 func (r *run) listCalls() []lua.Value {
 	list, q := r.frame.NewTable(0, 0), scripting.CallsQuery{Limit: 1000}
 	outbox, _ := r.machine.Outbox()
@@ -27,6 +28,10 @@ func (r *run) listCalls() []lua.Value {
 			if field[1] != "" {
 				r.frame.RawSet(call, lua.String(field[0]), lua.String(field[1]))
 			}
+		}
+		fields := r.requestFields(c.Request)
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			r.frame.RawSet(call, lua.String(name), fields[name])
 		}
 		r.frame.Append(list, lua.FromTable(call))
 	}
@@ -47,16 +52,19 @@ func (r *run) calls(q scripting.CallsQuery) (all []scripting.OutsideCall) {
 	}
 }
 
-// answers is t.answer(call, status, body). It raises an error if that leaves the call held.
+// answers is t.answer(call, status, body, headers). It raises an error if that leaves the call
+// held.
 func (r *run) answers() []lua.Value {
 	id := r.arg(0)
 	if call := id.Table(); call != nil {
 		id = call.Field("id")
 	}
 	status, whole := value.Integer(r.arg(1).Float())
+	isRequest := id.IsString() && r.isRequest(id.Text())
 	switch {
 	case !id.IsString():
 		r.raise("t.answer: the call must be one of t.calls(), or its id, got %s", r.shown(r.arg(0)))
+	case isRequest && whole && status >= 200 && status <= 599: // the key final can list any
 	case !r.arg(1).IsNumber() || !whole || !scripting.IsFinalStatus(int(status)):
 		r.raise("t.answer: the status must be 2xx, or 4xx other than 401, 403, 408, 409 and 429, got "+
 			"%s; after others a call is sent again", r.shown(r.arg(1)))
@@ -65,7 +73,12 @@ func (r *run) answers() []lua.Value {
 	if err != nil {
 		r.raise("t.answer: the body: %s", err)
 	}
-	wasPending := r.enter("t.answer", scripting.EncodeAnswer(id.Text(), int(status), body))
+	headers, err := headersOf(r.arg(3), isRequest)
+	if err != nil {
+		r.raise("t.answer: the headers: %s", err)
+	}
+	command := scripting.EncodeAnswerWith(id.Text(), int(status), body, headers)
+	wasPending := r.enter("t.answer", command)
 	if !wasPending.Truth() {
 		r.raise("t.answer: the call %s is not pending", id.Text())
 	}

@@ -36,36 +36,47 @@ func (f *File) Services(source rand.Source) (*Services, error) {
 // The status is zero if there is no response. The error is a *Failure if the function of the
 // service raises an error or returns no status of HTTP.
 func (s *Services) Answer(service, key, request string) (status int, body []byte, err error) {
+	r, err := s.Respond(service, Received{Key: key, Body: request})
+	return r.Status, r.Body, err
+}
+
+// Respond is Answer for any call, also one of service:request.
+func (s *Services) Respond(service string, c Received) (r Response, err error) {
 	file := s.suite.file
 	function, ok := s.suite.services[service]
 	if !ok {
-		return 0, nil, fmt.Errorf("%s has no service '%s'", file.Path, service)
+		return r, fmt.Errorf("%s has no service '%s'", file.Path, service)
 	}
-	call := s.suite.record(map[string]lua.Value{"key": lua.String(key), "body": lua.String(request)})
-	var first, second lua.Value
+	fields := s.suite.requestFields(c.Request)
+	fields["key"], fields["body"] = lua.String(c.Key), lua.String(c.Body)
+	call := s.suite.record(fields)
+	var first, second, third lua.Value
 	_, err = s.suite.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
 		results := f.Call(function, call, randomOf(s.rng))
-		first, second = lua.Arg(results, 0), lua.Arg(results, 1)
+		first, second, third = lua.Arg(results, 0), lua.Arg(results, 1), lua.Arg(results, 2)
 		return nil
 	}))
 	_, line := lua.Declared(function)
 	if err != nil {
-		return 0, nil, s.suite.failure(file, err, line)
+		return r, s.suite.failure(file, err, line)
 	}
 	n, whole := value.Integer(first.Float())
 	switch {
 	case first.IsNil():
-		return 0, nil, nil
+		return r, nil
 	case !first.IsNumber() || !whole || n < 100 || n > 599:
 		err = fmt.Errorf("got %s, want a status from 100 to 599 or nil", s.suite.shown(first))
 	default:
-		body, err = s.suite.bodyOf(second)
+		if r.Body, err = s.suite.bodyOf(second); err == nil && !c.Request.IsZero() {
+			r.Headers, err = headersOf(third, true)
+		}
 	}
 	if err != nil {
-		return 0, nil, &Failure{fmt.Sprintf("%s:%d", file.Path, line),
+		return Response{}, &Failure{fmt.Sprintf("%s:%d", file.Path, line),
 			fmt.Sprintf("the answer of the service %s: %v", service, err)}
 	}
-	return int(n), body, nil
+	r.Status = int(n)
+	return r, nil
 }
 
 // readServices reads the field services of the table that the file returned.
@@ -130,14 +141,14 @@ func (w *world) drawAnswer(seed uint64) (a answer, ok bool, err error) {
 	}
 	i := rng.IntN(len(calls))
 	w.services.rng = rng
-	status, body, err := w.services.Answer(service, calls[i].Key(), calls[i].Body)
-	if err != nil || !scripting.IsFinalStatus(status) {
+	r, err := w.services.Respond(service, Received{calls[i].Key(), calls[i].Body, calls[i].Request})
+	if err != nil || !scripting.IsFinalStatus(r.Status) {
 		return a, true, err
 	}
 	return answer{
-		scripting.EncodeAnswer(calls[i].ID, status, body),
-		fmt.Sprintf("t.answer(t.calls(%q)[%d], %d, %s)", service, i+1, status,
-			show(value.AppendString(nil, body))),
+		scripting.EncodeAnswerWith(calls[i].ID, r.Status, r.Body, r.Headers),
+		fmt.Sprintf("t.answer(t.calls(%q)[%d], %d, %s%s)", service, i+1, r.Status,
+			show(value.AppendString(nil, r.Body)), headersArgument(r.Headers)),
 	}, true, nil
 }
 

@@ -66,7 +66,7 @@ func blanks(as *core.NodeStatus) (list []blank) {
 		sections = append(sections, "[issuer."+i.Name+"]")
 	}
 	for _, s := range as.Services {
-		if s.IsConfigured {
+		if s.IsConfigured || s.Machines != "" {
 			sections = append(sections, "[service."+s.Name+"]")
 		}
 	}

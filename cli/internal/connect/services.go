@@ -3,8 +3,10 @@ package connect
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -43,7 +45,7 @@ func (o Options) warnOfServices(
 		for _, m := range moves {
 			g := census.Directory.Group(m.Group)
 			for _, name := range called[m.Group] {
-				if m.To == r.ID && g != nil && r.Group != nil && !r.Node.Status.HasService(name) {
+				if m.To == r.ID && g != nil && r.Group != nil && !serves(r.Node.Status, name, g.Name) {
 					quote.Fprintf(o.Err, "warning: machine %s calls the service %s, and the configuration of "+
 						"node %d has no [service.%[2]s]: these calls wait while it leads\n", g.Name, name, r.ID)
 				}
@@ -51,6 +53,17 @@ func (o Options) warnOfServices(
 		}
 	}
 	return nil
+}
+
+// serves reports whether the configuration of a node has a service for a machine. The status is
+// that of any of its machines.
+func serves(status *core.NodeStatus, service, machine string) bool {
+	for _, s := range status.Services {
+		if s.Name == service && s.Machines != "" {
+			return access.Machines(strings.Split(s.Machines, ",")).Has(machine)
+		}
+	}
+	return status.HasService(service)
 }
 
 // calledServices returns the services that the script of each group declares.

@@ -13,10 +13,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
 // Responder returns the response of a service to a request; the status zero stands for none.
-type Responder func(key, request string) (status int, body []byte)
+type Responder func(luatest.Received) luatest.Response
 
 // services is a server on the loopback interface that stands in for all outside services. A request
 // waits until its service has a Responder, so that nodes do not back off meanwhile.
@@ -52,26 +54,36 @@ func (s *services) close() {
 	s.serving.Wait()
 }
 
-// configure returns the configuration of a node for some services.
+// configure returns the configuration of a node for some services. It allows every request.
 func (s *services) configure(names []string) map[string]server.Service {
 	all := map[string]server.Service{}
 	for _, name := range names {
-		all[name] = server.Service{URL: "http://" + s.address + "/" + name, Timeout: requestTime}
+		all[name] = server.Service{
+			URL: "http://" + s.address + "/" + name, Timeout: requestTime,
+			Allow: []string{"*"}, Headers: []string{"*"},
+		}
 	}
 	return all
 }
 
 func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequest))
+	name, path, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
+	call := luatest.Received{
+		Key: r.Header.Get("Idempotency-Key"), Body: string(request), Request: partsOf(r, path),
+	}
 	for err == nil {
-		status, body, changed := s.respond(strings.TrimPrefix(r.URL.Path, "/"),
-			r.Header.Get("Idempotency-Key"), string(request))
-		if changed == nil && status < http.StatusOK {
+		response, changed := s.respond(name, call)
+		if changed == nil && response.Status < http.StatusOK {
 			break
 		}
 		if changed == nil {
-			w.WriteHeader(status)
-			_, _ = w.Write(body) // otherwise the node sends the request again
+			w.Header()["Date"], w.Header()["Content-Type"] = nil, nil // the server adds none
+			for name, text := range response.Headers.All() {
+				w.Header().Set(name, text)
+			}
+			w.WriteHeader(response.Status)
+			_, _ = w.Write(response.Body) // otherwise the node sends the request again
 			return
 		}
 		select {
@@ -83,15 +95,31 @@ func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusGatewayTimeout)
 }
 
+// partsOf returns what the script has set in a request. A call of service:call looks like a POST
+// of JSON without a path.
+func partsOf(r *http.Request, path string) scripting.OutsideRequest {
+	headers := map[string]string{}
+	for name := range r.Header {
+		headers[strings.ToLower(name)] = r.Header.Get(name)
+	}
+	for own := range strings.FieldsSeq("accept-encoding content-length idempotency-key user-agent") {
+		delete(headers, own)
+	}
+	return scripting.OutsideRequest{
+		Method: r.Method, Path: path, Query: r.URL.RawQuery, Headers: scripting.JoinHeaders(headers),
+	}
+}
+
 // respond calls the Responder of a service. If there is none, it returns a channel to wait for.
-func (s *services) respond(name, key, request string) (int, []byte, <-chan struct{}) {
+func (s *services) respond(
+	name string, c luatest.Received,
+) (luatest.Response, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.responders[name] == nil {
-		return 0, nil, s.changed
+		return luatest.Response{}, s.changed
 	}
-	status, body := s.responders[name](key, request)
-	return status, body, nil
+	return s.responders[name](c), nil
 }
 
 // Respond replaces the functions that answer for services, by name. Calls of them do not overlap.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -35,6 +36,13 @@ type listed struct {
 
 	Attempts int    `json:"attempts,omitempty"` // that have failed under the current leader
 	Outcome  string `json:"outcome,omitempty"`  // of the last of them
+
+	// Set only for service:request.
+	Method        string            `json:"method,omitempty"`
+	Path          string            `json:"path,omitempty"`
+	Query         string            `json:"query,omitempty"`
+	Headers       map[string]string `json:"headers,omitempty"`
+	AnswerHeaders map[string]string `json:"answer_headers,omitempty"`
 }
 
 func listCommand(env connect.Env) *cli.Command {
@@ -131,7 +139,13 @@ func printCall(
 	attempts map[string]core.FailingCall,
 ) error {
 	l := listed{c.ID, "pending", time.UnixMilli(c.Time).UTC(), c.Key(), c.Body,
-		c.Command, c.Held, c.Status, c.Answer, attempts[c.ID].Attempts, attempts[c.ID].Outcome}
+		c.Command, c.Held, c.Status, c.Answer, attempts[c.ID].Attempts, attempts[c.ID].Outcome,
+		c.Request.Method, c.Request.Path, c.Request.Query, maps.Collect(c.Request.Headers.All()),
+		maps.Collect(c.AnswerHeaders.All())}
+	body := c.Body
+	if !c.Request.IsZero() {
+		body = strings.TrimSpace(c.Request.String() + " " + body)
+	}
 	count, last := "-", cmp.Or(l.Outcome, "-")
 	if attempts != nil {
 		count = fmt.Sprint(l.Attempts)
@@ -146,7 +160,7 @@ func printCall(
 		return connect.PrintJSON(o.Out, l)
 	}
 	_, err := quote.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.ID, l.State,
-		l.Made.Format(time.RFC3339), l.Key, cmp.Or(l.Command, "-"), fmt.Sprintf("%.60s", l.Body),
+		l.Made.Format(time.RFC3339), l.Key, cmp.Or(l.Command, "-"), fmt.Sprintf("%.60s", body),
 		cmp.Or(l.Reason, "-"), count, last)
 	return err
 }

@@ -8,6 +8,7 @@
 package outbox
 
 import (
+	"cmp"
 	"container/heap"
 	"fmt"
 	"slices"
@@ -18,11 +19,12 @@ import (
 )
 
 const (
-	// Parallel is the maximum number of concurrent calls to one service.
+	// Parallel is the number of concurrent calls of a machine to a service without Config.Parallel.
 	Parallel = 16
 	// MaxAge is how long a call is sent. Providers forget idempotency keys after a day.
 	MaxAge = 23 * time.Hour
 
+	maxDue     = 32          // the limit of scripting.CallsQuery.IDs
 	firstRetry = time.Second // the pause doubles with each attempt
 	lastRetry  = 5 * time.Minute
 	pause      = 200 * time.Millisecond // after a node has refused a request, or does not lead
@@ -40,19 +42,22 @@ type Host interface {
 	Now() (since time.Duration, log int64)
 	// Submit submits a command or a linearizable query to this node, which does not forward it.
 	Submit(kind core.RequestKind, data []byte, done func(core.Reply))
-	// Has reports whether the configuration has a service.
-	Has(service string) bool
+	// Policy returns that of a service, or nil if the configuration has none for this machine.
+	Policy(service string) *Policy
 	// Send sends a request.
 	Send(r Request, done func(Response))
 	// WakeAfter schedules a call of Caller.Wake within the given time.
 	WakeAfter(time.Duration)
+	// Rouse schedules a call of Caller.Wake. It may be called from any goroutine, and does not block.
+	Rouse()
 }
 
 // Request is one attempt of a call.
 type Request struct {
 	Service string
-	Key     string // the same for all attempts, and unique to the call
-	Body    string // JSON
+	Key     string                   // the same for all attempts, and unique to the call
+	Body    string                   // JSON, unless Parts is set
+	Parts   scripting.OutsideRequest // zero for service:call
 }
 
 // Response is the outcome of a Request.
@@ -60,15 +65,18 @@ type Response struct {
 	Status int    // zero: no response arrived
 	Body   []byte // at most scripting.MaxAnswer + 1 bytes of it
 	Err    error  // why no response arrived; its text has no address and no secret
-}
 
-// IsFinal reports whether the script gets the response.
-func (r Response) IsFinal() bool { return scripting.IsFinalStatus(r.Status) }
+	Headers scripting.HeaderLines // those that the script gets; none for service:call
+	Pause   time.Duration         // what Retry-After asks for
+}
 
 // String describes the response for an operator, without its body.
 func (r Response) String() string {
 	if r.Err != nil {
 		return r.Err.Error()
+	}
+	if r.Pause > 0 {
+		return fmt.Sprintf("status %d, retry after %v", r.Status, r.Pause.Round(time.Second))
 	}
 	return fmt.Sprint("status ", r.Status)
 }
@@ -86,6 +94,7 @@ type Caller struct {
 	host   Host
 	term   core.Term // the term in which the queues were created
 	queues map[string]*queue
+	turns  map[string]*turn // by service; they outlast terms, as requests do
 
 	notBefore time.Duration // the node is not asked earlier
 	resuming  bool
@@ -98,11 +107,14 @@ type Caller struct {
 // retries, or have ended.
 type queue struct {
 	service   string
+	policy    *Policy
+	turn      *turn
 	after     string // an id
 	hasMore   bool   // there may be calls beyond after
 	retries   retries
 	busy      int // calls in progress, until their answer is committed
 	isReading bool
+	rounds    int           // reads with hasMore; retries get an odd place in every other one
 	notBefore time.Duration // nothing is read earlier
 
 	failing time.Duration // since when all attempts have failed; valid if trouble is set
@@ -131,7 +143,15 @@ func (h *retries) Pop() any {
 }
 
 // New returns a Caller.
-func New(host Host) *Caller { return &Caller{host: host} }
+func New(host Host) *Caller { return &Caller{host: host, turns: map[string]*turn{}} }
+
+// Close returns the Caller's places to the other machines. Its requests must have ended.
+func (c *Caller) Close() {
+	for _, t := range c.turns {
+		t.settle()
+		t.give(t.held)
+	}
+}
 
 // Changed is called after the outbox may have changed.
 func (c *Caller) Changed() {
@@ -143,6 +163,13 @@ func (c *Caller) Changed() {
 
 // Wake starts whatever is due.
 func (c *Caller) Wake() {
+	c.wake()
+	for _, t := range c.turns {
+		t.settle()
+	}
+}
+
+func (c *Caller) wake() {
 	o, ok := c.host.Outbox()
 	isPending := func(l scripting.ServiceLoad) bool { return l.Pending > 0 }
 	if !ok || o.History != 0 && !slices.ContainsFunc(o.Loads, isPending) {
@@ -170,14 +197,21 @@ func (c *Caller) Wake() {
 	}
 	c.forget(o)
 	for _, load := range o.Loads {
-		if load.Pending == 0 || !c.host.Has(load.Service) {
-			continue
+		if p := c.host.Policy(load.Service); load.Pending > 0 && p != nil {
+			c.read(c.queueOf(load.Service, p), now)
 		}
-		if c.queues[load.Service] == nil {
-			c.queues[load.Service] = &queue{service: load.Service, hasMore: true}
-		}
-		c.read(c.queues[load.Service], now)
 	}
+}
+
+// queueOf returns the queue of a service in this term.
+func (c *Caller) queueOf(service string, p *Policy) *queue {
+	if c.turns[service] == nil {
+		c.turns[service] = &turn{gate: &p.gate, wake: c.host.Rouse}
+	}
+	if c.queues[service] == nil {
+		c.queues[service] = &queue{service: service, policy: p, turn: c.turns[service], hasMore: true}
+	}
+	return c.queues[service]
 }
 
 // forget drops the retries and the trouble of services that have no pending calls.
@@ -208,44 +242,47 @@ func (c *Caller) recordHistory(id core.HistoryID) {
 
 // read reads as many due and new calls as may be sent, and starts them.
 func (c *Caller) read(q *queue, now time.Duration) {
-	free := Parallel - q.busy
+	free := cmp.Or(q.policy.gate.limit, Parallel) - q.busy
+	wait := max(q.notBefore-now, q.policy.gate.paused())
+	if !q.hasMore && len(q.retries) > 0 {
+		wait = max(wait, q.retries[0].at-now)
+	}
 	switch {
-	case q.isReading || free == 0:
+	case q.isReading || free == 0 || !q.hasMore && len(q.retries) == 0:
 		return
-	case now < q.notBefore:
-		c.host.WakeAfter(q.notBefore - now)
+	case wait > 0:
+		c.host.WakeAfter(wait)
+		return
+	}
+	if free = q.turn.take(free); free == 0 {
 		return
 	}
 	query := scripting.CallsQuery{Service: q.service, After: q.after}
 	var due []retry
 	most := free
 	if q.hasMore { // retries must not starve new calls
-		most = (free + 1) / 2
+		q.rounds++
+		most = (free + q.rounds%2) / 2
 	}
-	for len(q.retries) > 0 && len(due) < most && q.retries[0].at <= now {
+	for len(q.retries) > 0 && len(due) < min(most, maxDue) && q.retries[0].at <= now {
 		r := heap.Pop(&q.retries).(retry)
 		due, query.IDs = append(due, r), append(query.IDs, r.id)
-	}
-	if len(due) == 0 && !q.hasMore {
-		if len(q.retries) > 0 {
-			c.host.WakeAfter(q.retries[0].at - now)
-		}
-		return
 	}
 	query.Limit, q.isReading, q.hasMore = free-len(due), true, false
 	c.host.Submit(core.RequestQuery, scripting.EncodeCallsQuery(query), func(r core.Reply) {
 		q.isReading = false
-		c.started(q, due, r)
+		q.turn.give(free - c.started(q, due, r))
 		c.Wake()
 	})
 }
 
-// started starts the calls of a page. due has the retries that were asked for.
-func (c *Caller) started(q *queue, due []retry, r core.Reply) {
+// started starts the calls of a page. due has the retries that were asked for. It returns the
+// number of requests that it has sent.
+func (c *Caller) started(q *queue, due []retry, r core.Reply) (sent int) {
 	now, _ := c.host.Now()
 	calls, more, err := scripting.DecodeCalls(r.Result.Value)
 	term, _ := c.host.Leads()
-	isLost := term != c.term || c.queues[q.service] != q || err != nil
+	isLost := term != c.term || c.queues[q.service] != q || err != nil || q.policy.gate.paused() > 0
 	if isLost {
 		calls, more, q.notBefore = nil, true, now+pause
 	}
@@ -259,15 +296,18 @@ func (c *Caller) started(q *queue, due []retry, r core.Reply) {
 			c.ended(due)
 			q.after, due = calls[i].ID, nil
 		}
-		c.start(q, &calls[i], attempts)
+		if c.start(q, &calls[i], attempts) {
+			sent++
+		}
 	}
 	if !isLost && (!more || len(calls) == 0) {
 		c.ended(due)
-		return
+		return sent
 	}
 	for _, r := range due {
 		heap.Push(&q.retries, r)
 	}
+	return sent
 }
 
 // ended forgets the attempts of calls that are no longer pending.
@@ -277,26 +317,33 @@ func (c *Caller) ended(calls []retry) {
 	}
 }
 
-// start sends a call, or holds it if it is too old.
-func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) {
+// start sends a call, or holds it if it is too old or not allowed.
+func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isSent bool) {
 	q.busy++
 	again := retry{id: call.ID, attempts: attempts}
 	now, log := c.host.Now()
 	if log-call.Queued >= MaxAge.Milliseconds() {
 		c.attempts.end(call.ID)
 		c.propose(q, again, scripting.EncodeHoldCall(call.ID))
-		return
+		return false
+	}
+	if _, err := q.policy.admit(call.Request); err != nil {
+		c.propose(q, again, scripting.EncodeForbidCall(call.ID, err.Error()))
+		return false
 	}
 	if call.Queued < c.ledSince-inheritedAge.Milliseconds() {
 		c.attempts.begin(q.service, call.ID, now-time.Duration(log-call.Queued)*time.Millisecond, true)
 	} else {
 		c.attempts.begin(q.service, call.ID, now, false)
 	}
-	c.host.Send(Request{q.service, call.Key(), call.Body}, func(r Response) {
-		if r.IsFinal() {
+	c.host.Send(Request{q.service, call.Key(), call.Body, call.Request}, func(r Response) {
+		if r.Pause > 0 {
+			q.policy.gate.pause(r.Pause)
+		}
+		if q.turn.give(1); q.policy.IsFinal(r.Status) {
 			q.trouble = ""
 			c.attempts.end(call.ID)
-			c.propose(q, again, scripting.EncodeAnswer(call.ID, r.Status, r.Body))
+			c.propose(q, again, scripting.EncodeAnswerWith(call.ID, r.Status, r.Body, r.Headers))
 			return
 		}
 		if now, _ := c.host.Now(); q.trouble == "" {
@@ -306,6 +353,7 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) {
 		c.attempts.fail(call.ID, q.trouble)
 		c.end(q, &again)
 	})
+	return true
 }
 
 // propose proposes the command that ends or holds a call. If that may have failed, the call is read

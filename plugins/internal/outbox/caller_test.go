@@ -26,6 +26,7 @@ type world struct {
 	rng     *rand.Rand
 	machine *scripting.Machine
 	caller  *Caller
+	policy  *Policy
 	now     time.Duration
 	wakeAt  time.Duration
 	events  []event // by time
@@ -58,6 +59,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), machine: m, term: 1, index: 1,
 		history: core.History{ID: 1, From: 1}, sent: map[string][]attempt{}, open: map[string]int{}}
 	w.caller, w.respond = New(w), func(Request) *Response { return &Response{Status: 200} }
+	w.policy = &Policy{gate: gate{now: func() time.Duration { return w.now }}}
 	m.OnOutbox(func() { w.after(0, w.caller.Changed) })
 	data, _ := scripting.EncodeInstallIn(src, scripting.NewestLanguage)
 	w.apply(data)
@@ -105,7 +107,8 @@ func (w *world) answers(n int) string {
 func (w *world) Outbox() (scripting.Outbox, bool) { return w.machine.Outbox() }
 func (w *world) Leads() (core.Term, core.History) { return w.term, w.history }
 func (w *world) Now() (time.Duration, int64)      { return w.now, w.now.Milliseconds() }
-func (w *world) Has(string) bool                  { return true }
+func (w *world) Policy(string) *Policy            { return w.policy }
+func (w *world) Rouse()                           { w.after(0, w.caller.Wake) }
 
 func (w *world) WakeAfter(d time.Duration) {
 	if at := w.now + d; w.wakeAt <= w.now || at < w.wakeAt {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,9 +19,11 @@ const logEvery = time.Minute
 // Runner runs a Caller in a node. It is its Host.
 type Runner struct {
 	id       core.GroupID
+	name     string // of the machine
 	machine  *scripting.Machine
 	services map[string]*Service
 	changed  chan struct{} // capacity 1
+	roused   chan struct{} // capacity 1
 	log      *slog.Logger
 
 	// Set by Start.
@@ -52,11 +55,14 @@ type trouble struct {
 
 // NewRunner returns a Runner for a machine that has not been used yet. It does nothing before
 // Start.
-func NewRunner(group core.GroupID, m *scripting.Machine, services map[string]*Service) *Runner {
+func NewRunner(
+	group core.GroupID, name string, m *scripting.Machine, services map[string]*Service,
+) *Runner {
 	r := &Runner{
-		id: group, machine: m, services: services, own: map[string]int{},
+		id: group, name: name, machine: m, services: services, own: map[string]int{},
 		log: slog.New(slog.DiscardHandler), logged: map[string]time.Time{},
 		changed: make(chan struct{}, 1), posted: make(chan struct{}, 1),
+		roused: make(chan struct{}, 1),
 	}
 	r.caller = New(r)
 	m.OnDroppedCall(r.caller.attempts.end)
@@ -87,6 +93,7 @@ func (r *Runner) Start(
 		cancel()
 		r.running.Wait()
 		r.timer.Stop()
+		r.caller.Close()
 		for _, s := range r.services {
 			s.Close()
 		}
@@ -100,6 +107,8 @@ func (r *Runner) run() {
 			return
 		case <-r.changed:
 			r.caller.Changed()
+		case <-r.roused:
+			r.caller.Wake()
 		case <-r.timer.C:
 			r.wakeAt = time.Time{}
 			r.caller.Wake()
@@ -116,7 +125,8 @@ func (r *Runner) run() {
 	}
 }
 
-// post schedules f on the goroutine of the Caller. It does not block. Parallel bounds the events.
+// post schedules f on the goroutine of the Caller. It does not block. The calls in progress bound
+// the events.
 func (r *Runner) post(f func()) {
 	r.shared.Lock()
 	r.events = append(r.events, f)
@@ -175,6 +185,10 @@ func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
 			Name: name, IsConfigured: r.Has(name), IsDeclared: slices.Contains(o.Services, name),
 			IsPaused: ok && history.ID != 0 && IsPaused(o, history),
 			Pending:  loads[name].Pending, Held: loads[name].Held,
+			Forbidden: loads[name].Forbidden,
+		}
+		if service := r.services[name]; service != nil {
+			s.Machines = strings.Join(service.machines, ",")
 		}
 		if t, ok := r.troubles[name]; ok {
 			s.Error, s.FailingMS = t.last, time.Since(t.since).Milliseconds()
@@ -217,8 +231,24 @@ func (r *Runner) Now() (since time.Duration, log int64) {
 	return time.Since(r.began), log / 1e6
 }
 
-// Has implements Host.
-func (r *Runner) Has(service string) bool { return r.services[service] != nil }
+// Has reports whether the configuration has a service for this machine.
+func (r *Runner) Has(service string) bool { return r.Policy(service) != nil }
+
+// Excludes reports whether the configuration has a service only for other machines.
+func (r *Runner) Excludes(service string) bool {
+	return r.services[service] != nil && !r.Has(service)
+}
+
+// Policy implements Host.
+func (r *Runner) Policy(service string) *Policy {
+	if s := r.services[service]; s != nil && s.Serves(r.name) {
+		return s.Policy
+	}
+	return nil
+}
+
+// Rouse implements Host.
+func (r *Runner) Rouse() { signal(r.roused) }
 
 // WakeAfter implements Host.
 func (r *Runner) WakeAfter(d time.Duration) {
@@ -241,7 +271,8 @@ func (r *Runner) Send(request Request, done func(Response)) {
 
 // logFailure logs an attempt without a final answer, but only one in logEvery for a service.
 func (r *Runner) logFailure(request Request, response Response) {
-	if response.IsFinal() || r.ctx.Err() != nil || time.Since(r.logged[request.Service]) < logEvery {
+	if r.services[request.Service].IsFinal(response.Status) ||
+		r.ctx.Err() != nil || time.Since(r.logged[request.Service]) < logEvery {
 		return
 	}
 	r.logged[request.Service] = time.Now()

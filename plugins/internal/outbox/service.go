@@ -23,6 +23,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/internal/neterr"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
@@ -40,6 +41,12 @@ type Config struct {
 	CAFile      string        // root certificates for the server's; default the system's
 	Timeout     time.Duration // per attempt, including the response body; default 30s
 
+	Allow    []string        // the requests, each as "GET charges/*", or *; default none
+	Headers  []string        // those of requests and their answers, or *; default none
+	Machines access.Machines // those that may use the service; default all
+	Parallel int             // concurrent calls of the node, up to 256; default 16 a machine
+	Final    []int           // further statuses that end a call; default none
+
 	// Dial connects to host:port, for a program that has its own network; default TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
@@ -55,7 +62,9 @@ const (
 type Service struct {
 	config Config
 	client *http.Client
+	url    *url.URL
 	redactor
+	*Policy
 }
 
 // NewService checks a configuration and reads its files. Errors never include their contents or the
@@ -76,13 +85,19 @@ func NewService(c Config) (*Service, error) {
 	case c.Timeout < 0:
 		return nil, fmt.Errorf("timeout must be positive, got %v", c.Timeout)
 	}
+	began := time.Now()
+	policy, err := NewPolicy(c, func() time.Duration { return time.Since(began) })
+	if err != nil {
+		return nil, err
+	}
 	authorities, err := secure.ReadAuthorities(c.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("ca_file: %w", err)
 	}
 	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: Parallel,
-		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxFile,
+		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true,
+		MaxIdleConnsPerHost: cmp.Or(c.Parallel, Parallel),
+		IdleConnTimeout:     time.Minute, MaxResponseHeaderBytes: maxFile,
 		TLSClientConfig: &tls.Config{RootCAs: authorities},
 	}
 	if c.Dial != nil {
@@ -93,7 +108,7 @@ func NewService(c Config) (*Service, error) {
 	s := &Service{c, &http.Client{
 		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}, newRedactor(u)}
+	}, u, newRedactor(u), policy}
 	if _, err := s.header(Request{}, nil, 0); err != nil {
 		return nil, err
 	}
@@ -105,16 +120,21 @@ func (s *Service) Close() { s.client.CloseIdleConnections() }
 
 // Send makes one attempt. Only the body of a success can have the address of the service.
 func (s *Service) Send(ctx context.Context, r Request) Response {
-	body := []byte(r.Body)
-	if s.config.Encoding == "form" {
+	method, target, body := s.config.Method, s.config.URL, []byte(r.Body)
+	if !r.Parts.IsZero() {
+		path, err := s.admit(r.Parts)
+		if err != nil {
+			return Response{Err: err}
+		}
+		method, target = r.Parts.Method, s.target(path, r.Parts.Query)
+	} else if s.config.Encoding == "form" {
 		body = formOf(r.Body)
 	}
 	header, err := s.header(r, body, time.Now().Unix())
 	if err != nil {
 		return Response{Err: err}
 	}
-	request, err := http.NewRequestWithContext(ctx, s.config.Method, s.config.URL,
-		bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	var response *http.Response
 	if err == nil {
 		request.Header, request.Host = header, header.Get("Host")
@@ -130,7 +150,11 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 	if response.StatusCode/100 != 2 && len(body) <= scripting.MaxAnswer { // a longer one is dropped
 		body = s.redact(body)
 	}
-	return Response{Status: response.StatusCode, Body: body}
+	answer := Response{Status: response.StatusCode, Body: body}
+	if answer.Pause = retryAfter(answer.Status, response.Header, time.Now()); !r.Parts.IsZero() {
+		answer.Headers = s.answerHeaders(response.Header)
+	}
+	return answer
 }
 
 // header returns the header of a request at a Unix time.
@@ -148,10 +172,16 @@ func (s *Service) header(r Request, body []byte, now int64) (http.Header, error)
 		}
 		h.Add(name, text)
 	}
-	if h.Get("Content-Type") == "" && s.config.Encoding == "form" {
-		h.Set("Content-Type", "application/x-www-form-urlencoded")
+	for name, text := range r.Parts.Headers.All() {
+		if h.Values(name) == nil { // those of the file prevail
+			h.Set(name, text)
+		}
 	}
-	h.Set("Content-Type", cmp.Or(h.Get("Content-Type"), "application/json"))
+	if h.Get("Content-Type") == "" && r.Parts.IsZero() {
+		if h.Set("Content-Type", "application/json"); s.config.Encoding == "form" {
+			h.Set("Content-Type", "application/x-www-form-urlencoded")
+		}
+	}
 	h.Set("User-Agent", cmp.Or(h.Get("User-Agent"), "tidelock"))
 	h.Set("Idempotency-Key", r.Key)
 	if s.config.SecretFile == "" {

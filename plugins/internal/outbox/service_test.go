@@ -58,7 +58,7 @@ func TestRequestHasKeyHeadersAndSignatures(t *testing.T) {
 		}
 		_, _ = w.Write([]byte("done"))
 	})
-	if !r.IsFinal() || string(r.Body) != "done" {
+	if !scripting.IsFinalStatus(r.Status) || string(r.Body) != "done" {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -70,7 +70,7 @@ func TestResponsesOfABadService(t *testing.T) {
 		}
 		http.Redirect(w, r, "/other", http.StatusTemporaryRedirect)
 	})
-	if r.IsFinal() || r.Status != http.StatusTemporaryRedirect {
+	if scripting.IsFinalStatus(r.Status) || r.Status != http.StatusTemporaryRedirect {
 		t.Errorf("got %+v for a redirect", r)
 	}
 	r = send(t, Config{}, "1", func(w http.ResponseWriter, _ *http.Request) {
@@ -78,7 +78,7 @@ func TestResponsesOfABadService(t *testing.T) {
 			_, err = w.Write(make([]byte, 4096))
 		}
 	})
-	if !r.IsFinal() || len(r.Body) != scripting.MaxAnswer+1 {
+	if !scripting.IsFinalStatus(r.Status) || len(r.Body) != scripting.MaxAnswer+1 {
 		t.Errorf("got %v and %d bytes for an endless body", r, len(r.Body))
 	}
 	for _, handler := range []http.HandlerFunc{
@@ -86,7 +86,7 @@ func TestResponsesOfABadService(t *testing.T) {
 		func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "5") },
 	} {
 		r = send(t, Config{}, "1", handler)
-		if r.IsFinal() || r.Err == nil || strings.Contains(r.String(), "secret") {
+		if scripting.IsFinalStatus(r.Status) || r.Err == nil || strings.Contains(r.String(), "secret") {
 			t.Errorf("got %v for a broken connection", r)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 )
 
 // Facts are what the nodes report beside the directory. With the zero value, all nodes are alike.
@@ -16,13 +17,16 @@ type Facts struct {
 type Offer struct {
 	RoomBytes int64    `json:"room_bytes"` // free on its disk, beyond its reserve
 	Services  []string `json:"services,omitempty"`
+	// Machines has those of Services that only some machines may use.
+	Machines map[string]access.Machines `json:"machines,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
 }
 
 // Need is what a replica of a machine needs. Nodes send it to each other in JSON.
 type Need struct {
-	Bytes    int64    `json:"bytes,omitempty"` // on the disk
+	Machine  string   `json:"machine,omitempty"` // its name; empty: not known
+	Bytes    int64    `json:"bytes,omitempty"`   // on the disk
 	Services []string `json:"services,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
@@ -50,7 +54,7 @@ func (n *node) lack(need Need) int {
 	case len(need.Services) > 0 && !n.hasAnswered:
 		return 1
 	case slices.ContainsFunc(need.Services, func(s string) bool {
-		return !slices.Contains(n.Services, s)
+		return !slices.Contains(n.Services, s) || need.Machine != "" && !n.Machines[s].Has(need.Machine)
 	}):
 		return 2
 	}

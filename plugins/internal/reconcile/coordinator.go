@@ -115,6 +115,7 @@ type Wanted struct {
 func NewGroup(
 	d *directory.Directory, f placement.Facts, w Wanted, cluster core.HistoryID, random func() uint64,
 ) (*directory.Group, error) {
+	w.Need.Machine = w.Name
 	on, leader, err := placement.New(d, f, w.Replicas, w.Need)
 	if err != nil {
 		return nil, err

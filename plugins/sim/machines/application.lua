@@ -54,7 +54,14 @@ end
 function commands.order(count, keep, mark)
   for i = 1, count do
     local id = ctx.index() .. "." .. i
-    payments:call(id, "settled", id)
+    if state.random and (ctx.index() + i) % 2 == 0 then
+      payments:request({ path = { "charges", id }, json = id }, "settled", id)
+    else
+      payments:call(id, "settled", id)
+    end
+  end
+  if state.random and ctx.index() % 4 == 0 then -- no host may send this
+    payments:request({ method = "DELETE", path = { "charges", ctx.index() } })
   end
   if not keep then fail("undone", "these calls must not be sent") end
 end
@@ -87,7 +94,7 @@ function queries.twice() return twice:get() end
 
 local function settled(answer, id)
   if answers:has(id) then twice:set(id) end
-  answers:set(id, answer.status .. " " .. answer.body)
+  answers:set(id, answer.status .. " " .. (answer.headers and answer.headers.key or answer.body))
 end
 
 -- f is the form of a row. c changes with each form, so it shows every step that was left out or

@@ -40,7 +40,7 @@ var applications = []Mutant{
 		Violates: "a call has one key",
 	}, {
 		Name: "a command that fails leaves its calls", File: "scripting/internal/language/services.go",
-		Old: "\tbox.Add(&c)\n", New: "\tbox.Add(&c)\n\ts.Space.Commit()\n",
+		Old: "\tbox.Add(c)\n", New: "\tbox.Add(c)\n\ts.Space.Commit()\n",
 		Violates: "only committed calls are sent",
 	}, {
 		Name: "a caller resumes the calls of another history", File: "plugins/internal/outbox/caller.go",
@@ -50,5 +50,29 @@ var applications = []Mutant{
 		Name: "a call is not sent again after an error", File: "plugins/internal/outbox/caller.go",
 		Old: "q.trouble)\n\t\tc.end(q, &again)", New: "q.trouble)\n\t\tc.end(q, nil)",
 		Violates: "every call is answered",
+	}, {
+		Name: "requests: allow is ignored", File: "plugins/internal/outbox/policy.go",
+		Old: "if p.allowsAll {", New: "if true {",
+		Violates: "only allowed requests are sent",
+	}, {
+		Name: "requests: a pause is ignored", File: "plugins/internal/outbox/caller.go",
+		Old: "q.policy.gate.pause(r.Pause)", New: "",
+		Violates: "a host keeps a pause",
+	}, {
+		Name: "requests: parallel is ignored", File: "plugins/internal/outbox/policy.go",
+		Old: "limit: c.Parallel, ", New: "",
+		Violates: "a host keeps to parallel",
+	}, {
+		Name: "requests: each machine has all of parallel", File: "plugins/internal/outbox/caller.go",
+		Old: "&turn{gate: &p.gate,", New: "&turn{gate: &gate{limit: p.gate.limit},",
+		Test: "TestMachinesShareParallelAndPauses", Package: "plugins/internal/outbox",
+	}, {
+		Name: "requests: machines is ignored", File: "plugins/internal/outbox/runner.go",
+		Old: " && s.Serves(r.name)", New: "",
+		Test: "TestOtherMachinesLackAService", Package: "plugins/internal/outbox",
+	}, {
+		Name: "requests: the key lacks the path", File: "scripting/internal/script/outbox.go",
+		Old: "part := range []string{r.Method, r.Path,", New: "part := range []string{r.Method,",
+		Test: "TestKeyCoversEveryPartOfARequest", Package: "scripting",
 	},
 }

@@ -22,7 +22,11 @@ type serviceName string
 
 // defineServices defines the global function service.
 func (s *interpreter) defineServices() {
-	s.services = &lua.Class{Methods: s.vm.Library(map[string]lua.Native{"call": s.call})}
+	methods := map[string]lua.Native{"call": s.call}
+	if s.Rules.Additions8 {
+		methods["request"] = s.request
+	}
+	s.services = &lua.Class{Methods: s.vm.Library(methods)}
 	s.vm.Define("service", lua.FromNative(s.declareService))
 }
 
@@ -52,6 +56,13 @@ func (s *interpreter) declareService(f *lua.Frame, args []lua.Value) []lua.Value
 
 // call is service:call(body, command, ...). It returns the id of the call.
 func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
+	c := s.newCall(f, "call", args)
+	c.Body = s.bodyOf(f, "call", lua.Arg(args, 1))
+	return s.queueCall(f, "call", &c, args)
+}
+
+// newCall returns an empty call to the service whose method was called.
+func (s *interpreter) newCall(f *lua.Frame, method string, args []lua.Value) script.OutsideCall {
 	var service serviceName
 	if o := lua.Arg(args, 0).Object(); o != nil {
 		service, _ = o.Value.(serviceName)
@@ -59,15 +70,23 @@ func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
 	if service == "" {
 		f.Raisef("call methods with a colon, as in payments:call(body)")
 	}
-	effects := s.outside(f, "call")
-	c := script.OutsideCall{Service: string(service), Made: s.Entry.Position, Time: s.Entry.Time / 1e6}
-	c.Group, c.Body = s.Group, s.bodyOf(f, lua.Arg(args, 1))
-	if len(args) > 2 {
-		c.Command, c.Arguments = s.callbackOf(f, args[2], args[3:])
+	s.outside(f, method)
+	return script.OutsideCall{
+		Service: string(service), Group: s.Group, Made: s.Entry.Position, Time: s.Entry.Time / 1e6,
 	}
-	size := len(c.Body) + len(c.Arguments)
+}
+
+// queueCall stores a call with the command that args name, and returns its id.
+func (s *interpreter) queueCall(
+	f *lua.Frame, method string, c *script.OutsideCall, args []lua.Value,
+) []lua.Value {
+	effects := s.Effects
+	if len(args) > 2 {
+		c.Command, c.Arguments = s.callbackOf(f, method, args[2], args[3:])
+	}
+	size := len(c.Body) + len(c.Arguments) + c.Request.Size()
 	if size > script.MaxOutsideCall {
-		f.Raisef("call: body and arguments have %d bytes, at most %d are allowed", size,
+		f.Raisef("%s: body and arguments have %d bytes, at most %d are allowed", method, size,
 			script.MaxOutsideCall)
 	}
 	f.Charge(callSteps+size/16, 512+2*size)
@@ -82,12 +101,12 @@ func (s *interpreter) call(f *lua.Frame, args []lua.Value) []lua.Value {
 	number := effects.NewID()
 	c.ID, c.Number = script.CallID(c.Service, number), binary.BigEndian.Uint32(number[8:])
 	c.Queued, s.Wrote = c.Time, true
-	box.Add(&c)
+	box.Add(c)
 	return f.Give(lua.String(c.ID))
 }
 
 // bodyOf returns the body of a call as JSON.
-func (s *interpreter) bodyOf(f *lua.Frame, v lua.Value) string {
+func (s *interpreter) bodyOf(f *lua.Frame, method string, v lua.Value) string {
 	if v.IsNil() {
 		f.Raisef("call: the body is missing; json.object() is an empty one")
 	}
@@ -100,14 +119,14 @@ func (s *interpreter) bodyOf(f *lua.Frame, v lua.Value) string {
 		text, err = jsontext.Append(nil, &r)
 	}
 	if err != nil {
-		s.raise(f, "call: the body: ", err)
+		s.raise(f, method+": the body: ", err)
 	}
 	return script.Text(text)
 }
 
 // callbackOf checks the command that gets the answer, and encodes its further arguments.
 func (s *interpreter) callbackOf(
-	f *lua.Frame, command lua.Value, args []lua.Value,
+	f *lua.Frame, method string, command lua.Value, args []lua.Value,
 ) (name, arguments string) {
 	if command.IsNil() && len(args) == 0 {
 		return "", ""
@@ -117,16 +136,16 @@ func (s *interpreter) callbackOf(
 	}
 	switch signature, ok := s.Internal[name]; {
 	case !ok:
-		f.Raisef("call: internal has no function '%s'; clients could forge the answer for a command",
-			shownValue(command))
+		f.Raisef("%s: internal has no function '%s'; clients could forge the answer for a command",
+			method, shownValue(command))
 	case len(args) >= script.MaxArguments || len(args) >= signature.Parameters && !signature.Variadic:
-		f.Raisef("call: the answer and %d arguments are too many for %s", len(args), name)
+		f.Raisef("%s: the answer and %d arguments are too many for %s", method, len(args), name)
 	}
 	encoded := value.AppendArray(s.Buf[:0], len(args))
 	for i, v := range args {
 		var err error
 		if encoded, err = s.encodeAt(f, encoded, v, 1); err != nil {
-			s.raise(f, fmt.Sprintf("call: argument %d of %s: ", i+2, name), err)
+			s.raise(f, fmt.Sprintf("%s: argument %d of %s: ", method, i+2, name), err)
 		}
 	}
 	s.Buf = encoded

@@ -66,6 +66,9 @@ func NextCron(version int, expression string, afterMS int64, zone string) (int64
 	return nextCron([]byte(expression), afterMS, z)
 }
 
+// Form returns the function form of version 1 of the library encoding.
+func Form() core.LibraryFunction { return function(formPrice, encodingForm) }
+
 // function returns a library function that reads its arguments through an *arguments.
 func function(price func([]byte) int64, call caller) core.LibraryFunction {
 	return core.LibraryFunction{

@@ -20,6 +20,7 @@ import (
 //	""                       [index of the entry that made it, history that may send]
 //	"n" service              [pending calls, held calls, bytes of both]
 //	"u" service 00 user      the same for the calls that are charged to a user
+//	"f" service              the same for the requests that are held as forbidden
 //	"p" service 00 number    a pending call; see OutsideCall.encode
 //	"h" service 00 number    a held call
 //
@@ -43,7 +44,7 @@ const OutboxFull = "outbox_full"
 type OutsideCall struct {
 	ID      string // SERVICE:INDEX-NUMBER; a retry by an operator changes it
 	Service string
-	Body    string // JSON
+	Body    string // JSON, unless Request is set
 	Command string // the internal command that gets the answer; empty: none
 
 	Group  core.GroupID  // the group that made it; zero: core.DefaultGroup
@@ -58,11 +59,19 @@ type OutsideCall struct {
 
 	Arguments string // passed to Command after the answer: an array of package value
 	User      string // the user to whose share it is charged; empty: none
+
+	Request       OutsideRequest // zero: service:call has made the call
+	AnswerHeaders HeaderLines    // those of Answer, for a request
+}
+
+// IsForbidden reports whether the call is held because a node was not allowed to send it.
+func (c *OutsideCall) IsForbidden() bool {
+	return c.Status == 0 && strings.HasPrefix(c.Held, Forbidden)
 }
 
 // Key returns the idempotency key of the call. It depends only on the stored call, so it stays the
 // same when a restore or a recovery moves the state to another group. Indexes and terms repeat
-// after a restore of core.DefaultGroup, so it hashes the time and the body too.
+// after a restore of core.DefaultGroup, so it hashes the time and the whole request too.
 func (c *OutsideCall) Key() string {
 	var b []byte
 	group := cmp.Or(c.Group, core.DefaultGroup)
@@ -70,20 +79,30 @@ func (c *OutsideCall) Key() string {
 		uint64(c.Time), uint64(c.Number)} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
+	if r := c.Request; !r.IsZero() {
+		for _, part := range []string{r.Method, r.Path, r.Query, string(r.Headers)} {
+			b = value.AppendString(b, part)
+		}
+	}
 	sum := sha256.Sum256(append(b, c.Body...))
 	return hex.EncodeToString(sum[:16])
 }
 
 // encode returns the row of the call: an array of 11 fields, then Group and User up to the last
-// that is set.
+// that is set. A request has both, and then an array of its four parts, AnswerHeaders and Queued.
+// Its first Queued is zero, so release 0.3, which reads 13 fields, would hold it for its age.
 func (c *OutsideCall) encode() []byte {
 	fields := 11 + int(min(c.Group, 1))
 	if c.User != "" {
 		fields = 13
 	}
+	queued := c.Queued
+	if !c.Request.IsZero() {
+		fields, queued = 14, 0
+	}
 	b := value.AppendArray(nil, fields)
 	for _, n := range []float64{float64(c.Made.Index), float64(c.Made.Term), float64(c.Number),
-		float64(c.Time), float64(c.Queued), float64(c.Status)} {
+		float64(c.Time), float64(queued), float64(c.Status)} {
 		b = value.AppendNumber(b, n)
 	}
 	for _, s := range []string{c.Body, c.Command, c.Arguments, c.Held} {
@@ -99,6 +118,14 @@ func (c *OutsideCall) encode() []byte {
 	}
 	if fields > 12 {
 		b = value.AppendString(b, c.User)
+	}
+	if r := c.Request; fields > 13 {
+		b = value.AppendArray(b, 6)
+		for _, s := range []string{r.Method, r.Path, r.Query, string(r.Headers),
+			string(c.AnswerHeaders)} {
+			b = value.AppendString(b, s)
+		}
+		b = value.AppendNumber(b, float64(c.Queued))
 	}
 	return b
 }
@@ -125,6 +152,12 @@ func DecodeOutsideCall(p state.Pair) (c OutsideCall) {
 	if fields > 12 {
 		c.User = Text(next().Bytes)
 	}
+	if r := &c.Request; fields > 13 {
+		next() // the head of the array
+		r.Method, r.Path, r.Query = Text(next().Bytes), Text(next().Bytes), Text(next().Bytes)
+		r.Headers, c.AnswerHeaders = HeaderLines(next().Bytes), HeaderLines(next().Bytes)
+		c.Queued = int64(next().Number)
+	}
 	service, number, _ := strings.Cut(p.Key[min(2, len(p.Key)):], "\x00")
 	if c.Service = strings.Clone(service); len(number) == state.RowIDSize {
 		c.ID = CallID(service, Raw(number))
@@ -140,10 +173,11 @@ func CallID(service string, number []byte) string {
 
 // The kinds of rows of the outbox.
 const (
-	PendingCalls = "p"
-	HeldCalls    = "h"
-	callCounts   = "n"
-	userCounts   = "u"
+	PendingCalls    = "p"
+	HeldCalls       = "h"
+	callCounts      = "n"
+	userCounts      = "u"
+	forbiddenCounts = "f"
 )
 
 // CallsKey returns the prefix of the keys of pending or held calls, of all services if service is
@@ -170,6 +204,7 @@ func CallKey(kind, id string) (key []byte, ok bool) {
 type ServiceLoad struct {
 	Service              string
 	Pending, Held, Bytes int
+	Forbidden            int // among Held; set only by Outbox.Loads
 }
 
 // Outbox is the collection OutboxName of a state.
@@ -216,14 +251,18 @@ func (o Outbox) LoadOf(service, user string) ServiceLoad {
 func (o Outbox) loadIn(row, service string) ServiceLoad {
 	val, _ := o.View.Get(o.At, state.StringKey(nil, row))
 	n, _ := numbers(val)
-	return ServiceLoad{service, n[0], n[1], n[2]}
+	return ServiceLoad{Service: service, Pending: n[0], Held: n[1], Bytes: n[2]}
 }
 
 // Loads returns the loads of the services that have calls, by name.
 func (o Outbox) Loads() (all []ServiceLoad) {
 	lo := CallsKey(callCounts, "")
 	for _, p := range o.View.Page(nil, o.At, lo, lo+state.BehindRank, state.MaxCollections) {
-		all = append(all, o.Load(strings.Clone(p.Key[len(lo):])))
+		load := o.Load(strings.Clone(p.Key[len(lo):]))
+		if load.Held > 0 {
+			load.Forbidden = o.loadIn(forbiddenCounts+load.Service, "").Held
+		}
+		all = append(all, load)
 	}
 	return all
 }
@@ -262,6 +301,9 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 	o.Space.Set(o.At, key, val)
 	if o.count(callCounts+c.Service, change); c.User != "" {
 		o.count(userCounts+c.Service+"\x00"+c.User, change)
+	}
+	if c.IsForbidden() {
+		o.count(forbiddenCounts+c.Service, change)
 	}
 }
 

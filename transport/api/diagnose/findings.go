@@ -55,7 +55,7 @@ var rules = []func(*View) []Finding{
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers,
-	openPeerPorts, optionalTLS,
+	openPeerPorts, optionalTLS, sharedServices,
 	missingWebhooks, failingWebhooks,
 	issuerKeys, differentIssuers, missingZones,
 }

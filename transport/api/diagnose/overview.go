@@ -47,7 +47,7 @@ var ofDefault = []string{
 	"long_command", "quarantined", "diverged", "lagging", "no_snapshots", "backup_fails",
 	"conversion_stopped", "calls_paused", "calls_fail", "call_fails", "calls_held",
 	"service_missing", "function_crashes", "lost_keys", "script_mismatch", "no_quorum",
-	"timers_held", "timers_lost", "webhook_missing",
+	"timers_held", "timers_lost", "calls_forbidden", "webhook_missing",
 }
 
 // findingsOf returns the findings that name a machine, or are about the cluster or one of its

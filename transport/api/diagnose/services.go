@@ -35,9 +35,12 @@ func services(v *View) (list []Finding) {
 				s.Name, v.Leader.ID))
 			list = append(list, f)
 		}
-		if s.Held > 0 {
+		if f := forbiddenRequests(v, s); f != nil {
+			list = append(list, *f)
+		}
+		if s.Held > s.Forbidden {
 			f := finding(Warning, "calls_held", leader, "the service %s has %s", s.Name,
-				count(s.Held, "held call"))
+				count(s.Held-s.Forbidden, "held call"))
 			f.advise(look("raft-client calls list"),
 				do(actDecideCalls, "use calls retry, answer or drop for each"))
 			list = append(list, f)
@@ -64,6 +67,11 @@ func missingService(v *View, s core.ServiceStatus) *Finding {
 		s.Name, count(len(about), "node"))
 	for _, r := range about {
 		f.saw("node %d sends no such calls while it leads", r.ID)
+	}
+	if s.Machines != "" {
+		f.advise(do(actReconfigure, "give these nodes a [service.%s] whose key machines lists this "+
+			"machine, and restart them", s.Name).at(f.Nodes...))
+		return &f
 	}
 	f.advise(do(actReconfigure, "add [service.%s] to the configuration file, and restart these nodes",
 		s.Name).at(f.Nodes...))

@@ -23,8 +23,9 @@ var notAdvised = map[string]string{
 	"it needs faulty memory, or a fork while a replica is down": "diverged",
 	"it needs two processes on copies of one directory":         "runs_twice",
 	"a script takes no virtual time":                            "long_command",
+	"no user of these seeds is limited to some machines":        "service_shared",
 	"the remedy is a decision about the data of the script": "conversion_stopped machine_full " +
-		"calls_held timers_held timers_lost",
+		"calls_held calls_forbidden timers_held timers_lost",
 	"the seeds have no gateway, and no scheduled backups":   "gateway backup_fails backup_missing",
 	"the seeds have no port for routes":                     "webhook_missing webhook_fails",
 	"the tests may read every file that exists":             "unreadable",

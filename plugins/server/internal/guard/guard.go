@@ -182,7 +182,8 @@ func (g *Guard) submit(requests []core.Request, isTrusted bool) {
 // Status implements core.Service.
 func (g *Guard) Status() core.NodeStatus {
 	s := g.config.Service.Status()
-	s.Access = g.policy().Enabled
+	p := g.policy()
+	s.Access, s.HasMachineGrants = p.Enabled, p.HasMachineGrants()
 	return s
 }
 

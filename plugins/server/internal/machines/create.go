@@ -64,7 +64,7 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 
 // installOf checks a script, and returns the command that installs it in the newest language
 // that the cluster has, and the services that it calls.
-func (o *Operations) installOf(name string, src scripting.Source) ([]byte, []string, error) {
+func (o *Operations) installOf(machine string, src scripting.Source) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
@@ -84,12 +84,12 @@ func (o *Operations) installOf(name string, src scripting.Source) ([]byte, []str
 	defer m.Close()
 	outbox, _ := m.Outbox()
 	for _, name := range outbox.Services {
-		if o.config.Services[name] == nil {
-			return nil, nil, replicas.LacksService(o.config.Node, name)
+		if s := o.config.Services[name]; s == nil || !s.Serves(machine) {
+			return nil, nil, replicas.LacksService(o.config.Node, name, s != nil)
 		}
 	}
 	for _, webhook := range m.Webhooks() {
-		if !o.config.HasWebhook(webhook, name) {
+		if !o.config.HasWebhook(webhook, machine) {
 			return nil, nil, replicas.LacksWebhook(o.config.Node, webhook)
 		}
 	}

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
@@ -28,12 +30,17 @@ type nodeFacts struct {
 func (o *Operations) ownFacts() nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: o.config.RoomBytes(), Services: slices.Sorted(maps.Keys(o.config.Services)),
-		Libraries: o.config.Libraries,
+		Libraries: o.config.Libraries, Machines: map[string]access.Machines{},
 	}}
+	for name, s := range o.config.Services {
+		if machines := s.Machines(); len(machines) > 0 {
+			f.Offer.Machines[name] = machines
+		}
+	}
 	for _, r := range o.config.Replicas.Others() {
 		f.Needs[r.ID()] = placement.Need{
 			Bytes: o.config.ReplicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
-			Libraries: replicas.LibrariesOf(r.Machine()),
+			Libraries: replicas.LibrariesOf(r.Machine()), Machine: r.Name(),
 		}
 	}
 	return f
@@ -76,6 +83,7 @@ func (o *Operations) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 			f.Needs[g] = placement.Need{
 				Bytes: max(f.Needs[g].Bytes, need.Bytes), Services: slices.Compact(services),
 				Libraries: append(f.Needs[g].Libraries, libraries...),
+				Machine:   cmp.Or(need.Machine, f.Needs[g].Machine),
 			}
 		}
 	}

@@ -113,7 +113,7 @@ func (r *Replica) admitServices(command []byte) *core.Failure {
 		return nil
 	}
 	if name := r.calls.Lacks(command); name != "" {
-		return LacksService(r.node, name)
+		return LacksService(r.node, name, r.calls.Excludes(name))
 	}
 	return nil
 }
@@ -137,8 +137,13 @@ func LacksWebhook(node core.NodeID, name string) *core.Failure {
 		"configuration of node %d has no [webhook.%[1]s] for this machine", name, node)
 }
 
-// LacksService returns the refusal of a script that calls a service which a node does not have.
-func LacksService(node core.NodeID, name string) *core.Failure {
+// LacksService returns the refusal of a script that calls a service which a node does not have,
+// or has only for other machines.
+func LacksService(node core.NodeID, name string, isExcluded bool) *core.Failure {
+	if isExcluded {
+		return answer.Refusal(scripting.Refused, "the script calls the service %s, and machines in "+
+			"[service.%[1]s] of node %d does not list this machine", name, node)
+	}
 	return answer.Refusal(scripting.Refused,
 		"the script calls the service %s, and the configuration of "+
 			"node %d has no [service.%[1]s]", name, node)

@@ -91,7 +91,7 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		if g != core.DefaultGroup {
 			s.config.Meter(g, lua)
 		}
-		r.calls = outbox.NewRunner(g, lua, s.config.Services)
+		r.calls = outbox.NewRunner(g, r.name, lua, s.config.Services)
 		r.calls.UseLog(r.log)
 		r.hasWebhook = s.config.HasWebhook
 	}

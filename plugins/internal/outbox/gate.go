@@ -1,0 +1,101 @@
+package outbox
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// MaxPause is the longest pause that a service gets by Retry-After.
+const MaxPause = time.Hour
+
+// gate limits the requests of all machines of a node to one service. A Caller takes places before
+// it reads calls, so a request never waits between its read and its attempt. Callers that find no
+// free place are served in the order of their arrival. It is safe for concurrent use.
+type gate struct {
+	limit int // of the places; zero: none
+	now   func() time.Duration
+
+	mu      sync.Mutex
+	taken   int
+	waiting []*turn
+	until   time.Duration // the end of the pause
+}
+
+// turn is one Caller's use of a gate. Its methods are called on the Caller's goroutine.
+type turn struct {
+	gate     *gate
+	wake     func() // Host.Rouse
+	held     int    // places
+	hasAsked bool   // take was called since the last call of settle
+}
+
+// pause lets no request start for a time.
+func (g *gate) pause(d time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.until = max(g.until, g.now()+min(d, MaxPause))
+}
+
+// paused returns what is left of the pause.
+func (g *gate) paused() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.until == 0 {
+		return 0
+	}
+	return max(0, g.until-g.now())
+}
+
+// wakeFirst wakes the Caller whose turn it is, if it can get a place.
+func (g *gate) wakeFirst() {
+	if len(g.waiting) > 0 && g.taken < g.limit {
+		g.waiting[0].wake()
+	}
+}
+
+// take takes up to want places, but only an equal share of the free ones while others wait. If it
+// returns zero, the Caller is woken in its turn.
+func (t *turn) take(want int) int {
+	g := t.gate
+	if g.limit == 0 {
+		return want
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t.hasAsked = true; !slices.Contains(g.waiting, t) {
+		g.waiting = append(g.waiting, t)
+	}
+	if g.taken == g.limit || g.waiting[0] != t {
+		return 0
+	}
+	n := min(want, max(1, (g.limit-g.taken)/len(g.waiting)))
+	g.waiting, g.taken, t.held = slices.Delete(g.waiting, 0, 1), g.taken+n, t.held+n
+	g.wakeFirst()
+	return n
+}
+
+// give returns n places.
+func (t *turn) give(n int) {
+	if g := t.gate; g.limit > 0 && n > 0 {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.taken, t.held = g.taken-n, t.held-n
+		g.wakeFirst()
+	}
+}
+
+// settle gives up the turn unless the Caller has just asked for a place. Otherwise one that no
+// longer leads would block the others.
+func (t *turn) settle() {
+	g, hasAsked := t.gate, t.hasAsked
+	if t.hasAsked = false; hasAsked || g.limit == 0 {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if at := slices.Index(g.waiting, t); at >= 0 {
+		g.waiting = slices.Delete(g.waiting, at, at+1)
+		g.wakeFirst()
+	}
+}

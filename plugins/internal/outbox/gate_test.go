@@ -1,0 +1,109 @@
+package outbox
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// sharing returns machines of one node, which share a policy, and a function that advances them.
+func sharing(t *testing.T, seed uint64, c Config) (all []*world, run func(time.Duration)) {
+	var now time.Duration
+	policy, err := NewPolicy(c, func() time.Duration { return now })
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range uint64(3) {
+		all = append(all, newWorld(t, 3*seed+i))
+		all[i].policy = policy
+	}
+	return all, func(d time.Duration) {
+		for end := now + d; now < end; {
+			next := end
+			for _, w := range all {
+				if len(w.events) > 0 {
+					next = min(next, w.events[0].at)
+				}
+			}
+			now = next
+			for _, w := range all {
+				w.now = now
+			}
+			for _, w := range all {
+				w.run(0)
+			}
+		}
+	}
+}
+
+func TestMachinesShareParallelAndPauses(t *testing.T) {
+	for seed := range uint64(12) {
+		rng, limit := rand.New(rand.NewPCG(seed, 2)), []int{1, 2, 5, 50}[seed%4]
+		all, run := sharing(t, seed, Config{Parallel: limit, Final: []int{409}})
+		var from, until time.Duration // of the pause; a response takes at most 20 µs
+		for _, w := range all {
+			w.loses, w.respond = 10, func(Request) *Response {
+				if open := all[0].open["a"] + all[1].open["a"] + all[2].open["a"]; open > limit {
+					t.Fatalf("seed %d: got %d requests at once, want at most %d", seed, open, limit)
+				}
+				if from < w.now && w.now < until {
+					t.Fatalf("seed %d: a request was sent %v too early", seed, until-w.now)
+				}
+				if w.now > until && rng.IntN(20) == 0 {
+					from, until = w.now+20*time.Microsecond, w.now+3*time.Second
+					return &Response{Status: 429, Pause: 3 * time.Second}
+				}
+				return &Response{Status: []int{200, 409, 409, 500}[rng.IntN(4)]}
+			}
+		}
+		for n := range 300 {
+			if all[n%3].pay("a", n); rng.IntN(20) == 0 {
+				all[rng.IntN(3)].term = core.Term(n * rng.IntN(2))
+			}
+			run(time.Duration(rng.IntN(4)/3) * 100 * time.Millisecond)
+		}
+		all[1].term, all[2].term = 1000, 1000 // the first one may never lead again
+		run(2 * time.Hour)
+		for n := range 300 {
+			if got := all[n%3].answers(n); got != "1" && all[n%3].term != 0 {
+				t.Fatalf("seed %d: the call %d has %s answers, want 1", seed, n, got)
+			}
+		}
+	}
+}
+
+func TestMachinesTakeTurns(t *testing.T) {
+	all, run := sharing(t, 0, Config{Parallel: 2})
+	for n := range 400 {
+		all[0].pay("a", n)
+	}
+	run(200 * time.Microsecond)
+	for n := range 10 {
+		all[1].pay("a", n)
+	}
+	before := len(all[0].sent)
+	for len(all[1].sent) < 10 && all[1].now < time.Second {
+		run(10 * time.Microsecond)
+	}
+	if got := len(all[0].sent) - before; got > 30 || len(all[1].sent) < 10 {
+		t.Errorf("a busy machine sent %d calls while another sent %d", got, len(all[1].sent))
+	}
+}
+
+func TestClosedCallerReturnsItsPlaces(t *testing.T) {
+	all, run := sharing(t, 0, Config{Parallel: 1})
+	all[0].respond = func(Request) *Response { return nil }
+	for _, w := range all {
+		w.pay("a", 1)
+		run(time.Second)
+	}
+	for _, w := range []*world{all[1], all[0]} { // one waits, and one has the place
+		w.caller.Close()
+		w.events = nil
+	}
+	if run(time.Second); all[2].answers(1) != "1" {
+		t.Error("the last machine still waits")
+	}
+}

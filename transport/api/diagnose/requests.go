@@ -1,0 +1,43 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// forbiddenRequests detects requests that a leader was not allowed to send.
+func forbiddenRequests(v *View, s core.ServiceStatus) *Finding {
+	if s.Forbidden == 0 {
+		return nil
+	}
+	f := finding(Warning, "calls_forbidden", []*Replica{v.Leader}, "the service %s has %s that its "+
+		"configuration does not allow", s.Name, count(s.Forbidden, "held request"))
+	f.advise(look("raft-client calls list").saying("REASON says what is not allowed"),
+		do(actDecideCalls, "to send them, extend allow or headers in [service.%s] on all nodes, restart "+
+			"these one by one, and use calls retry; otherwise use calls drop", s.Name))
+	return &f
+}
+
+// sharedServices detects services that every machine may call, although some users have rights for
+// only some machines.
+func sharedServices(v *View) (list []Finding) {
+	var names []string
+	about := map[string][]*Replica{}
+	for _, r := range v.answered() {
+		for _, s := range r.Node.Status.Services {
+			if r.Node.Status.HasMachineGrants && s.IsConfigured && s.Machines == "" {
+				names, about[s.Name] = append(names, s.Name), append(about[s.Name], r)
+			}
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		f := finding(Warning, "service_shared", about[name], "every machine may call the service %s with "+
+			"the credentials of the nodes, although some users are limited to some machines", name)
+		f.advise(do(actReconfigure, "list the machines that need it in [service.%s], as in machines = "+
+			"default, or allow all by machines = *; restart these nodes one by one", name).at(f.Nodes...))
+		list = append(list, f)
+	}
+	return list
+}
