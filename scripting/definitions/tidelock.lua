@@ -858,7 +858,7 @@ function decimal.cmp(a, b) end
 ---@field method? string of a `request`, as are the following
 ---@field path? string the escaped segments, joined by slashes
 ---@field query? string encoded
----@field headers? table<string,string>
+---@field headers? table<string,string> by their names in lower case
 
 ---@class tidelock.Tests
 ---@field tests? table<string,fun(t:tidelock.Test)> by name; each has a new machine
