@@ -19,12 +19,13 @@ return { name = "api", version = %d,
 
 func TestMachineEncodesRequests(t *testing.T) {
 	for options, want := range map[string]string{
-		`{}`:                                `GET  "" `,
-		`{"path":["a b",7,"x?y#z:%"]}`:      `GET a%20b/7/x%3Fy%23z%3A%25 "" `,
-		`{"query":{"b":"x y","a":[1]}}`:     `GET ?a[0]=1&b=x+y "" `,
-		`{"query":"i=1&i=2","path":["p"]}`:  `GET p?i=1&i=2 "" `,
-		`{"json":false}`:                    `POST  "content-type: application/json\n" false`,
-		`{"method":"PUT","form":{"a":"&"}}`: `PUT  "content-type: application/x-www-form-urlencoded\n" a=%26`,
+		`{}`:                               `GET  "" `,
+		`{"path":["a b",7,"x?y#z:%"]}`:     `GET a%20b/7/x%3Fy%23z%3A%25 "" `,
+		`{"query":{"b":"x y","a":[1]}}`:    `GET ?a[0]=1&b=x+y "" `,
+		`{"query":"i=1&i=2","path":["p"]}`: `GET p?i=1&i=2 "" `,
+		`{"json":false}`:                   `POST  "content-type: application/json\n" false`,
+		`{"method":"PUT","form":{"a":"&"}}`: `PUT  ` +
+			`"content-type: application/x-www-form-urlencoded\n" a=%26`,
 
 		`{"body":"x","headers":{"content-type":"t/p","a":1,"a-b":""}}`: `POST  ` +
 			`"a: 1\na-b: \ncontent-type: t/p\n" x`,
