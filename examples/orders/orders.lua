@@ -42,9 +42,9 @@ local function set_status(order, status)
   orders:set(order.id, order)
 end
 
-local function page(by, value, after, limit)
+local function page(by, value, after, limit, through)
   local rows, next = orders:page {
-    by = by, prefix = { me().tenant, value }, reverse = true, after = after,
+    by = by, prefix = { me().tenant, value }, reverse = true, after = after, through = through,
     limit = math.max(1, math.min(limit or 20, 100)),
   }
   for i, row in ipairs(rows) do rows[i] = row[2] end
@@ -103,7 +103,8 @@ function queries.find(ref) return visible(page("ref", ref, nil, 1).orders[1]) en
 --- Lists your orders, the newest first.
 ---@param after? string `next` of the page before
 ---@param limit? integer default 20, at most 100
-function queries.mine(after, limit) return page("customer", ctx.user(), after, limit) end
+---@param through? string `after` of the page behind, at which this one ends
+function queries.mine(after, limit, through) return page("customer", ctx.user(), after, limit, through) end
 
 --- Lists the orders of your tenant that have a status. For staff.
 ---@param status "open"|"paying"|"paid"|"cancelled"

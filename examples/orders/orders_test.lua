@@ -75,6 +75,16 @@ return {
       t.equal(last.next, nil)
     end,
 
+    ["a page grows between its cursors"] = function(t)
+      as(t, "ann")
+      for i = 1, 3 do place(t, "r" .. i) end
+      local cursor = t.query("mine", nil, 2).next
+      place(t, "r4")
+      local first, last = t.query("mine", nil, 100, cursor), t.query("mine", cursor, 2)
+      t.equal({ #first.orders, first.orders[3].ref, last.orders[1].ref }, { 3, "r2", "r1" })
+      t.equal(first.next, nil)
+    end,
+
     ["version 2 adds a currency, and a payment outlasts push and rollback"] = function(t)
       as(t, "ann")
       local early, late = place(t, "a"), place(t, "b")

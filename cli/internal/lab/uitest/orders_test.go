@@ -89,6 +89,9 @@ func TestPageOfOrders(t *testing.T) {
 	b.see("#rows", "^first 7.50 EUR paid$")
 	b.press("#newer", "\r")
 	b.see("#rows", "^dear")
+	b.press("[name=ref]", "late\r")
+	b.see("#rows", "^late .* r2 ") // the page still ends where the next one begins
+	b.await(`document.querySelector("[name=ref]").value`, "^$")
 
 	b.press("#logout", "\r")
 	b.press("[name=name]", "bob\r")
