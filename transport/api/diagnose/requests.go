@@ -33,8 +33,8 @@ func sharedServices(v *View) (list []Finding) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		f := finding(Warning, "service_shared", about[name], "every machine may call the service %s with "+
-			"the credentials of the nodes, although some users are limited to some machines", name)
+		f := finding(Warning, "service_shared", about[name], "every machine may call the service %s "+
+			"with the credentials of the nodes, although some users are limited to some machines", name)
 		f.advise(do(actReconfigure, "list the machines that need it in [service.%s], as in machines = "+
 			"default, or allow all by machines = *; restart these nodes one by one", name).at(f.Nodes...))
 		list = append(list, f)
