@@ -12,6 +12,8 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/bench"
@@ -50,20 +52,21 @@ func Main() {
 
 func command(s program.Streams) *cli.Command {
 	start, stop := up.New(s)
+	env := connect.Env{Streams: s, Connect: connect.Dial}
 	return &cli.Command{
 		Name: "tidelock", Usage: "run a replicated Lua script on a cluster",
-		Subcommands: []*cli.Command{
-			node.New("node", s), client.New("client", s), gateway.New(s), plugins.New(s),
-			start, stop,
-			create.New(s), dev.New(connect.Env{Streams: s, Connect: connect.Dial}), profile.New(s),
-			check.New(s), test.New(s), run.New(s), sim.New(s), migratestore.New(s),
-			restore.New(s), rejoin.New(s), wal.New(s), certs.New(s),
-			log.New(connect.Env{Streams: s, Connect: connect.Dial}),
-			diag.New(connect.Env{Streams: s, Connect: connect.Dial}),
-			recover.New(connect.Env{Streams: s, Connect: connect.Dial}),
-			bench.New(connect.Env{Streams: s, Connect: connect.Dial}), version.New(s),
-			ready.New(s), completion.New(s, programs), man.New(s, programs),
-		},
+		Subcommands: slices.Concat(
+			program.Commands("run a cluster", node.New("node", s), client.New("client", s),
+				gateway.New(s), start, stop, certs.New(s)),
+			program.Commands("write scripts", create.New(s), dev.New(env), check.New(s), test.New(s),
+				run.New(s), profile.New(s), sim.New(s)),
+			program.Commands("inspect", ready.New(s), log.New(env), wal.New(s), diag.New(env),
+				bench.New(env)),
+			program.Commands("repair", restore.New(s), rejoin.New(s), recover.New(env),
+				migratestore.New(s)),
+			program.Commands("other", plugins.New(s), version.New(s), completion.New(s, programs),
+				man.New(s, programs)),
+		),
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -63,7 +64,7 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock bench --clients 64 --reads 90 --output json\n" +
 			"  tidelock bench --rate 5000 --clients 256\n" +
 			"  tidelock bench --call 'incr {key} 1' --query 'range {key} null 10' --reads 20",
-		Flags: append(loadFlags(),
+		Flags: append(loadFlags(), program.Flags("load",
 			&cli.IntSliceFlag{Name: "clients", Value: cli.NewIntSlice(1, 64, 256),
 				Usage: "`LIST` of client counts, one run for each"},
 			&cli.IntFlag{Name: "in-flight", Value: 1,
@@ -76,7 +77,7 @@ func New(env connect.Env) *cli.Command {
 				Usage: "`WORDS` of the command: name and arguments as for raft-client call; {key} is a " +
 					"random key and {value} the value"},
 			&cli.StringFlag{Name: "query", DefaultText: "get {key}", Usage: "`WORDS` of the query"},
-		),
+		)...),
 		Action: func(c *cli.Context) error {
 			o, err := parse(env, c)
 			if err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -33,7 +34,7 @@ func newCheck(env connect.Env) *cli.Command {
 			"remain. For a script without put, use bench --call.\n\n" +
 			"  tidelock bench check --rate 2000 --duration 30s\n" +
 			"  tidelock bench check --max-p99 20ms --max-sync 5ms",
-		Flags: append(loadFlags(),
+		Flags: append(loadFlags(), program.Flags("load and limits",
 			&cli.IntSliceFlag{Name: "clients", Value: cli.NewIntSlice(256),
 				Usage: "maximum `NUMBER` of concurrent requests"},
 			&cli.IntFlag{Name: "in-flight", Value: 1, Hidden: true},
@@ -44,7 +45,7 @@ func newCheck(env connect.Env) *cli.Command {
 				Usage: "maximum mean `TIME` of a synced log write on any node"},
 			&cli.DurationFlag{Name: "max-skew", Value: 250 * time.Millisecond,
 				Usage: "maximum `TIME` by which the clocks of two nodes differ"},
-		),
+		)...),
 		Action: func(c *cli.Context) error {
 			o, err := parse(env, c)
 			if err == nil {

@@ -2,6 +2,8 @@
 package client
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/batch"
@@ -42,11 +44,15 @@ func New(name string, s program.Streams) *cli.Command {
 			"Exit codes: 0 success, 1 refused by the machine, 2 no answer in time, 3 not the\n" +
 			"leader, 4 damaged data, 5 unhealthy, 64 usage error, 65 invalid script. Errors are\n" +
 			"printed as a line of JSON on standard output.",
-		Subcommands: append([]*cli.Command{
-			put.New(env), get.New(env), del.New(env), call.New(env), call.NewQuery(env), describe.New(env),
-			batch.New(env), watch.New(env), log.New(env), status.New(env), script.New(env), cluster.New(env),
-			outside.New(env), timers.New(env), keys.New(env), txn.New(env), lock.New(env),
-			export.New(env), importer.New(env), contexts.New(env), machine.New(env),
-		}, users.New(env)...),
+		Subcommands: slices.Concat(
+			program.Commands("keys", put.New(env), get.New(env), del.New(env), keys.New(env),
+				txn.New(env), lock.New(env)),
+			program.Commands("calls", call.New(env), call.NewQuery(env), describe.New(env),
+				batch.New(env), watch.New(env), export.New(env), importer.New(env)),
+			program.Commands("scripts", script.New(env), timers.New(env), outside.New(env)),
+			program.Commands("cluster", status.New(env), cluster.New(env), machine.New(env),
+				log.New(env), contexts.New(env)),
+			program.Commands("access", users.New(env)...),
+		),
 	}
 }

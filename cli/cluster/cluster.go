@@ -3,6 +3,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/cluster/admit"
@@ -18,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/cluster/why"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/moves"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 
 // New returns the group.
@@ -33,8 +36,12 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client cluster remove 1 --plan\n" +
 			"  raft-client cluster resync 3\n" +
 			"  raft-client cluster snapshot save monday.snap",
-		Subcommands: append(append(change.New(env), status.New(env), health.New(env), why.New(env),
-			members.New(env), transfer.New(env), resync.New(env), recover.New(env), snapshot.New(env),
-			upgrade.New(env), admit.New(env)), moves.New(env)...),
+		Subcommands: slices.Concat(
+			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
+			program.Commands("change the members", change.New(env)...),
+			program.Commands("move leaders and replicas", append(moves.New(env), transfer.New(env))...),
+			program.Commands("back up and upgrade", snapshot.New(env), upgrade.New(env)),
+			program.Commands("repair", resync.New(env), recover.New(env), admit.New(env)),
+		),
 	}
 }

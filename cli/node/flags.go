@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/monitored"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
@@ -21,50 +22,77 @@ import (
 
 // flags are the flags of every node. Each has an environment variable: RAFT_ and its name.
 func flags() []cli.Flag {
-	return append([]cli.Flag{
+	return slices.Concat(
+		program.Flags("identity and peers", identityFlags()...),
+		program.Flags("addresses", addressFlags()...),
+		program.Flags("script and data", dataFlags()...),
+		tlsflags.Transport(), tlsflags.Server(),
+		program.Flags("routes", routeFlags()...),
+		program.Flags("timing", timingFlags()...),
+		program.Flags("logs", append(logFlags(), monitored.Flags()...)...),
+	)
+}
+
+func identityFlags() []cli.Flag {
+	return []cli.Flag{
 		&cli.Uint64Flag{
 			Name: "id", EnvVars: variable("id"), DefaultText: "required",
 			Usage: "`ID` of this node: a positive number, never reused",
 		},
-		text("config", "", "none", "configuration `FILE`; flags and environment variables override it"),
 		text("peers", "", "none", "the other nodes of a new cluster: a `LIST` of id or id=host:port"),
 		text("join", "", "none", "nodes of a running cluster to join: a `LIST` as for --peers"),
-		text("data", "", "data/node<id>", "data `DIRECTORY`"),
 		text("cluster", defaults.Cluster, "",
 			"`NAME` of the cluster; messages from other clusters are refused"),
 		text("zone", "", "none", "`NAME` of the failure zone; replicas are spread over zones"),
+		text("config", "", "none", "configuration `FILE`; flags and environment variables override it"),
+	}
+}
+
+func addressFlags() []cli.Flag {
+	return []cli.Flag{
 		text("bind", defaults.Bind, "", "`HOST` to listen on"),
 		number("base-port", defaults.BasePort, "", "node N listens for peers on `PORT` plus N"),
 		text("listen", "", "bind and base-port",
 			"`ADDRESS` to listen on for peers; for several transports, a list of TRANSPORT://host:port"),
 		text("advertise", "", "listen", "`ADDRESS` that peers connect to"),
-		text("api-listen", "", "bind, 8100 plus id", "`ADDRESS` to listen on for clients"),
-		number("api-connections", 0, "16384", "maximum `NUMBER` of client connections"),
-		text("peer-apis", "", "their host, 8100 plus id",
-			"API addresses of the peers: a `LIST` of id=host:port"),
 		text("transport", defaults.Transport, "", "transport `PLUGIN`, or a list; addresses without "+
 			"TRANSPORT:// use the first"),
-		text("store", defaults.Store, "", "`PLUGIN` that stores the log"),
-		text("machine", defaults.Machine, "", "machine `PLUGIN` to replicate"),
+		text("api-listen", "", "bind, 8100 plus id", "`ADDRESS` to listen on for clients"),
+		text("peer-apis", "", "their host, 8100 plus id",
+			"API addresses of the peers: a `LIST` of id=host:port"),
 		text("api", "", "all", "API `PLUGIN` that serves clients, or a list"),
+		number("api-connections", 0, "16384", "maximum `NUMBER` of client connections"),
+	}
+}
+
+func dataFlags() []cli.Flag {
+	return []cli.Flag{
 		text("script", "", "kv", "Lua `FILE` of the machine, or redis; same as --machine.lua.script"),
+		text("machine", defaults.Machine, "", "machine `PLUGIN` to replicate"),
+		text("data", "", "data/node<id>", "data `DIRECTORY`"),
+		text("store", defaults.Store, "", "`PLUGIN` that stores the log"),
 		number("snapshot-entries", 0, "1000000",
 			"`NUMBER` of entries between snapshots; more while the log is smaller than the state"),
 		text("snapshot-bytes", "", "64MiB", "`BYTES` of entries between snapshots"),
 		text("disk-reserve", "", "an eighth of the disk, at most 512MiB",
 			"free `BYTES` that large machines must leave on the disk"),
 		text("backup", "", "none", "`URL` for backups: s3://bucket/prefix?every=1h&keep=30, file:///dir"),
+	}
+}
+
+func timingFlags() []cli.Flag {
+	return []cli.Flag{
 		&cli.DurationFlag{
-			Name: "tick", Value: defaults.Tick, EnvVars: variable("tick"),
-			Usage: "`TIME` between ticks, the unit of --heartbeat and --election",
+			Name: "election", Value: defaults.Election, EnvVars: variable("election"),
+			Usage: "minimum `TIME` without a heartbeat before an election",
 		},
 		&cli.DurationFlag{
 			Name: "heartbeat", DefaultText: "a fifth of election, at most 100ms",
 			EnvVars: variable("heartbeat"), Usage: "`TIME` between heartbeats of the leader",
 		},
 		&cli.DurationFlag{
-			Name: "election", Value: defaults.Election, EnvVars: variable("election"),
-			Usage: "minimum `TIME` without a heartbeat before an election",
+			Name: "tick", Value: defaults.Tick, EnvVars: variable("tick"),
+			Usage: "`TIME` between ticks, the unit of --heartbeat and --election",
 		},
 		number("priority", 0, "",
 			"election priority `NUMBER`; leadership moves to the node with the lowest"),
@@ -75,15 +103,20 @@ func flags() []cli.Flag {
 			Name: "seed", EnvVars: variable("seed"), DefaultText: "random",
 			Usage: "`NUMBER` that seeds all random choices",
 		},
+		number("procs", 0, "one per processor; 1 if nodes outnumber them",
+			"`NUMBER` of threads that run Go code"),
+	}
+}
+
+func logFlags() []cli.Flag {
+	return []cli.Flag{
 		text("log-level", "info", "", "`LEVEL`: debug, info, warn or error"),
 		text("log-format", "text", "", "`FORMAT`: text or json"),
 		&cli.BoolFlag{
 			Name: "trace-rpc", EnvVars: variable("trace-rpc"),
 			Usage: "log every message between nodes, at level debug",
 		},
-		number("procs", 0, "one per processor; 1 if nodes outnumber them",
-			"`NUMBER` of threads that run Go code"),
-	}, slices.Concat(monitored.Flags(), tlsflags.Transport(), tlsflags.Server(), routeFlags())...)
+	}
 }
 
 // text returns a flag of a string. shown describes a default that is not a value.
@@ -109,7 +142,7 @@ func pluginFlags() []cli.Flag {
 				name := flagName(kind, p.Name, o.Name)
 				list = append(list, &cli.StringFlag{
 					Name: name, DefaultText: o.Default, EnvVars: variable(name),
-					Category: fmt.Sprintf("%s %s:", kind, p.Name),
+					Category: fmt.Sprintf("%s %s", kind, p.Name),
 					Usage:    fmt.Sprintf("%s (`%s`)", o.Help, strings.ToUpper(o.Type)),
 				})
 			}

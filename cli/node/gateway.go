@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
@@ -45,6 +46,11 @@ func GatewayFlags() []cli.Flag {
 			"config", "api", "api-connections", "insecure", "trace-endpoint", "trace-ratio",
 		}, name)
 	})
+	for _, f := range shared {
+		if slices.Contains([]string{"config", "api", "api-connections"}, f.Names()[0]) {
+			program.Flags("", f) // their headings are those of a node
+		}
+	}
 	return slices.Concat(own, tlsflags.Client(), shared)
 }
 

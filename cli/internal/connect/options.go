@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,7 +72,7 @@ const defaultEndpoints = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103"
 
 // Flags are the flags of every command. Those that act on one machine have MachineFlags.
 func Flags() []cli.Flag {
-	return append([]cli.Flag{
+	nodes := []cli.Flag{
 		&cli.StringFlag{
 			Name: "endpoints", Value: defaultEndpoints, EnvVars: []string{"RAFT_ENDPOINTS"},
 			Usage: "API addresses of nodes: a `LIST` of host:port or id=host:port",
@@ -92,13 +93,14 @@ func Flags() []cli.Flag {
 			Name: "timeout", Value: client.DefaultTimeout, EnvVars: []string{"RAFT_TIMEOUT"},
 			Usage: "`TIME` limit, retries included",
 		},
-		program.OutputFlag(),
-	}, append(credentialFlags(), tlsflags.Client()...)...)
+	}
+	return slices.Concat(program.Flags(program.Connection, append(nodes, credentialFlags()...)...),
+		[]cli.Flag{program.OutputFlag()}, tlsflags.Client())
 }
 
 // QueryFlags are the flags of commands that read.
 func QueryFlags() []cli.Flag {
-	return append(MachineFlags(), &cli.StringFlag{
+	return append(MachineFlags(), program.Flags("consistency", &cli.StringFlag{
 		Name: "read", Value: "linearizable", EnvVars: []string{"RAFT_READ"},
 		Usage: "consistency `LEVEL`: linearizable (sees every acknowledged write), lease (the same " +
 			"while clocks stay within --clock-drift), bounded (at most --max-stale old) or stale (any " +
@@ -112,7 +114,7 @@ func QueryFlags() []cli.Flag {
 	}, &cli.BoolFlag{
 		Name: "applied", EnvVars: []string{"RAFT_APPLIED"},
 		Usage: "also print the applied index at the time of the read",
-	})
+	})...)
 }
 
 // CommandFlags are the flags of commands that write.

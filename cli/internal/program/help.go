@@ -14,9 +14,12 @@ type helpFlag struct{ *cli.BoolFlag }
 // Apply implements cli.Flag.
 func (f helpFlag) Apply(set *flag.FlagSet) error { return new(*f.BoolFlag).Apply(set) }
 
-func init() { registerHelpFlag() }
+func init() { registerHelp() }
 
-func registerHelpFlag() { cli.HelpFlag = helpFlag{cli.HelpFlag.(*cli.BoolFlag)} }
+func registerHelp() {
+	cli.HelpFlag = helpFlag{cli.HelpFlag.(*cli.BoolFlag)}
+	cli.HelpPrinter = printHelp
+}
 
 // WithArgumentHelp makes the action of a command run if it has both arguments and --help. The
 // action must call WantsHelp first.

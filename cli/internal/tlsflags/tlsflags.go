@@ -8,12 +8,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Server returns the flags of a command that serves clients.
 func Server() []cli.Flag {
-	return []cli.Flag{
+	return program.Flags("TLS",
 		text("api.tls.cert", "no TLS", "certificate `FILE` presented to clients"),
 		text("api.tls.key", "", "private key `FILE` of the certificate"),
 		text("api.tls.ca", "none", "CA `FILE` for verifying clients"),
@@ -23,7 +24,7 @@ func Server() []cli.Flag {
 			Name: "insecure", EnvVars: []string{"RAFT_INSECURE"},
 			Usage: "do not warn about ports without access control or TLS",
 		},
-	}
+	)
 }
 
 // API returns the values of the flags for TLS among those of Server.
@@ -33,14 +34,14 @@ func API(c *cli.Context) secure.API {
 
 // Transport returns the flags of a node for TLS with its peers.
 func Transport() []cli.Flag {
-	return []cli.Flag{
+	return program.Flags("TLS",
 		text("transport.tls.cert", "no TLS",
 			"certificate `FILE` for node-ID, presented to peers"),
 		text("transport.tls.key", "", "private key `FILE` of the certificate"),
 		text("transport.tls.ca", "", "CA `FILE` for verifying nodes"),
 		text("transport.tls.mode", "required", "TLS `MODE`: required, optional (also accepts "+
 			"plain text) or off (lets a node give up TLS)"),
-	}
+	)
 }
 
 // Peers returns the values of the flags of Transport.
@@ -50,7 +51,7 @@ func Peers(c *cli.Context) secure.Peers {
 
 // Client returns the flags of a command that connects to nodes.
 func Client() []cli.Flag {
-	return []cli.Flag{
+	return program.Flags(program.Connection+" over TLS",
 		&cli.BoolFlag{
 			Name: "tls", EnvVars: []string{"RAFT_TLS"},
 			Usage: "connect over TLS; any --tls.* flag implies it",
@@ -59,7 +60,7 @@ func Client() []cli.Flag {
 		text("tls.cert", "none", "certificate `FILE` of this client"),
 		text("tls.key", "", "private key `FILE` of the certificate"),
 		text("tls.name", "that of the endpoint", "`HOST` name expected in node certificates"),
-	}
+	)
 }
 
 // Dialer reads the files that the flags of Client name. It returns nil without TLS. log may be nil.
