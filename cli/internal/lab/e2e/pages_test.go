@@ -22,11 +22,10 @@ var (
 	omitted = regexp.MustCompile(`(?m)^…$`)
 	// running matches the row of a running node in the output of cluster status. Any of them can lead.
 	running = regexp.MustCompile(`(?m)^(\d+) +(leader|follower) .*$`)
+	// settling matches a command that is repeated until its output is as expected, since nodes need
+	// some time to catch up or to notice a failure.
+	settling = regexp.MustCompile(`(cluster (status|why|members)|--read stale|/metrics .*)$`)
 )
-
-// statusTries bounds how often cluster status is run until its first line is as expected, since the
-// leader needs some time to notice a failure.
-const statusTries = 100
 
 // TestPagesAreTrue saves the files of a page, runs its commands in a shell, and compares what they
 // print. The nodes have the usual ports, on a loopback address of their own, as several tests may
@@ -66,10 +65,8 @@ func follow(t *testing.T, page string) {
 			for _, one := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, output, _ := strings.Cut(one, "\n")
 				commands, want = append(commands, command), append(want, strings.TrimSpace(output))
-				if strings.HasSuffix(command, "cluster status") {
-					first, _, _ := strings.Cut(output, "\n")
-					command = fmt.Sprintf("for _ in {1..%d}; do %s >got; grep -qxF '%s' got && break; done; "+
-						"cat got", statusTries, command, first)
+				if settling.MatchString(command) {
+					command = repeated(command, patternOf(output))
 				}
 				if strings.HasPrefix(command, "raft-client watch") { // it has no time limit of its own
 					command = fmt.Sprint("timeout ", Patience.Seconds(), " ", command)
@@ -89,14 +86,26 @@ func follow(t *testing.T, page string) {
 		t.Fatalf("%d of %d commands ran:\n%s", len(got), len(commands), output)
 	}
 	for i, command := range commands {
-		pattern := omitted.ReplaceAllString(regexp.QuoteMeta(want[i]), "(?s:.*)")
-		pattern = strings.ReplaceAll(pattern, "…", ".*")
-		pattern = varying.ReplaceAllString(pattern, `$1=\d+`)
-		pattern = running.ReplaceAllString(pattern, `$1 +(leader|follower) .*`)
+		pattern := patternOf(want[i])
 		if !regexp.MustCompile("^" + pattern + "$").MatchString(strings.TrimSpace(got[i])) {
 			t.Errorf("$ %s\ngot\n%s\nwant\n%s", command, got[i], want[i])
 		}
 	}
+}
+
+// patternOf returns a regular expression for the output that a page shows.
+func patternOf(output string) string {
+	pattern := omitted.ReplaceAllString(regexp.QuoteMeta(strings.TrimSpace(output)), "(?s:.*)")
+	pattern = strings.ReplaceAll(pattern, "…", ".*")
+	pattern = varying.ReplaceAllString(pattern, `$1=\d+`)
+	return running.ReplaceAllString(pattern, `$1 +(leader|follower) .*`)
+}
+
+// repeated returns commands that repeat one until its output matches, and print the last output.
+func repeated(command, pattern string) string {
+	pattern = strings.NewReplacer("\n", `\n`, "'", `'\''`).Replace(pattern)
+	return fmt.Sprintf(`SECONDS=0; until %s >got; printf %%s "$(<got)" | grep -qzP '\A%s\z' || `+
+		`((SECONDS > %.0f)); do sleep 0.1; done; cat got`, command, pattern, Patience.Seconds()/4)
 }
 
 // saving returns commands that write a file, or that apply a diff of one hunk to it.

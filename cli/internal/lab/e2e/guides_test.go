@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	// transcript matches an example with commands and their output.
+	transcript = regexp.MustCompile("(?s)```console\n.*?```")
+	// incidental matches output that depends on the run: digests, dates, times, sizes and positions.
+	incidental = regexp.MustCompile(`\b([0-9a-f]{16,}|\d{4}-\d\d-\d\dT[\d:.]+Z|[\d.]+[µm]?s|` +
+		`\d+ bytes|(term|bytes|node)=\d+)\b`)
+	// confirmed matches a recovery with the code of its plan.
+	confirmed = regexp.MustCompile(`(?m)^\$ (tidelock recover .*) (--destroyed \S+ --confirm) \w+$`)
+)
+
+// TestGuidesToClustersAreTrue is TestPagesAreTrue for the pages on running a cluster. They show
+// real output, of which it ignores what is incidental.
+func TestGuidesToClustersAreTrue(t *testing.T) {
+	for _, page := range []string{
+		"access.md", "backups.md", "configuration.md", "deploy.md", "diagnose.md", "machines.md",
+		"membership.md", "monitoring.md", "plugins.md", "recover.md", "space.md", "tls.md", "ui.md",
+		"upgrade.md",
+	} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			text, err := os.ReadFile("../../../../docs/" + page)
+			if err != nil {
+				t.Fatal(err)
+			}
+			follow(t, transcript.ReplaceAllStringFunc(string(text), repeatable))
+		})
+	}
+}
+
+// repeatable returns a transcript that holds for every run.
+func repeatable(example string) string {
+	var text strings.Builder
+	for line := range strings.Lines(example) {
+		if !strings.HasPrefix(line, "$ ") {
+			line = incidental.ReplaceAllString(line, "…")
+		}
+		text.WriteString(confirmed.ReplaceAllString(line,
+			`$$ $1 $2 $$($1 --plan | grep -oPm1 -e '--confirm \K\w+')`))
+	}
+	return text.String()
+}
+
+// TestLibraryOfTheGuideKeepsItsContract runs the test that writing-plugins.md shows on the library
+// that it shows.
+func TestLibraryOfTheGuideKeepsItsContract(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../../docs/writing-plugins.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?s)```go\n((?://[^\n]*\n)?package luhn\n.*?)```").
+		FindAllSubmatch(page, -1)
+	if len(blocks) != 2 {
+		t.Fatalf("got %d files of package luhn, want the library and its test", len(blocks))
+	}
+	dir := t.TempDir()
+	files := []string{filepath.Join(dir, "luhn.go"), filepath.Join(dir, "luhn_test.go")}
+	for i, file := range files {
+		if err := os.WriteFile(file, blocks[i][1], 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if output, err := exec.Command("go", "test", files[0], files[1]).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+}
