@@ -49,7 +49,7 @@ func TestHelpListsEverythingInShortLists(t *testing.T) {
 func TestHelpBeginsWithWhatIsUsedMost(t *testing.T) {
 	for command, words := range map[string][]string{
 		"tidelock":        {"run a cluster:", "write scripts:", "inspect:", "repair:", "other:"},
-		"raft-client":     {"keys:", "put ", "get ", "keys ", "calls:", "cluster:", "access:"},
+		"raft-client":     {"keys:", "put,", "get ", "keys ", "calls:", "cluster:", "access:"},
 		"raft-client get": {"--prefix", "--read", "connection:", "--endpoints", "--tls "},
 		"raft-node":       {"identity and peers:", "--id ", "addresses:", "logs:", "store wal:"},
 	} {
