@@ -13,8 +13,12 @@ var (
 	// transcript matches an example with commands and their output.
 	transcript = regexp.MustCompile("(?s)```console\n.*?```")
 	// incidental matches output that depends on the run: digests, dates, times, sizes and positions.
-	incidental = regexp.MustCompile(`\b([0-9a-f]{16,}|\d{4}-\d\d-\d\dT[\d:.]+Z|[\d.]+[µm]?s|` +
+	incidental = regexp.MustCompile(`\b([0-9a-f]{8,}|\d{4}-\d\d-\d\dT[\d:.]+Z|[\d.]+[µm]?s|` +
 		`\d+ bytes|(term|bytes|node)=\d+)\b`)
+	// listed matches a row of machine list. Any node can lead.
+	listed = regexp.MustCompile(`^(\S+ +ready) +\d .*`)
+	// excerpt matches the start of an example that is not saved as a file.
+	excerpt = regexp.MustCompile("([^`].\n\n```)(ini|lua)\n")
 	// confirmed matches a recovery with the code of its plan.
 	confirmed = regexp.MustCompile(`(?m)^\$ (tidelock recover .*) (--destroyed \S+ --confirm) \w+$`)
 )
@@ -33,6 +37,7 @@ func TestGuidesToClustersAreTrue(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			text = excerpt.ReplaceAll(text, []byte("${1}text\n"))
 			follow(t, transcript.ReplaceAllStringFunc(string(text), repeatable))
 		})
 	}
@@ -43,7 +48,7 @@ func repeatable(example string) string {
 	var text strings.Builder
 	for line := range strings.Lines(example) {
 		if !strings.HasPrefix(line, "$ ") {
-			line = incidental.ReplaceAllString(line, "…")
+			line = listed.ReplaceAllString(incidental.ReplaceAllString(line, "…"), "$1 …")
 		}
 		text.WriteString(confirmed.ReplaceAllString(line,
 			`$$ $1 $2 $$($1 --plan | grep -oPm1 -e '--confirm \K\w+')`))

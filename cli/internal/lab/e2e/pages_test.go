@@ -24,7 +24,8 @@ var (
 	running = regexp.MustCompile(`(?m)^(\d+) +(leader|follower) .*$`)
 	// settling matches a command that is repeated until its output is as expected, since nodes need
 	// some time to catch up or to notice a failure.
-	settling = regexp.MustCompile(`(cluster (status|why|members)|--read stale|/metrics .*)$`)
+	settling = regexp.MustCompile(
+		`(cluster (status|why|members)|machine (list|describe .*)|--read stale|/metrics .*)$`)
 )
 
 // TestPagesAreTrue saves the files of a page, runs its commands in a shell, and compares what they
