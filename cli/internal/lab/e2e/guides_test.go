@@ -14,7 +14,7 @@ var (
 	transcript = regexp.MustCompile("(?s)```console\n.*?```")
 	// incidental matches output that depends on the run: digests, dates, times, sizes and positions.
 	incidental = regexp.MustCompile(`\b([0-9a-f]{8,}|\d{4}-\d\d-\d\dT[\d:.]+Z|[\d.]+[µm]?s|` +
-		`\d+ bytes|(term|bytes|node)=\d+)\b`)
+		`\d{3,} bytes|(term|bytes|node)=\d+)\b`)
 	// listed matches a row of machine list. Any node can lead.
 	listed = regexp.MustCompile(`^(\S+ +ready) +\d .*`)
 	// excerpt matches the start of an example that is not saved as a file.
@@ -49,6 +49,7 @@ func repeatable(example string) string {
 	for line := range strings.Lines(example) {
 		if !strings.HasPrefix(line, "$ ") {
 			line = listed.ReplaceAllString(incidental.ReplaceAllString(line, "…"), "$1 …")
+			line = strings.Replace(line, " --join", "… --join", 1) // --bind, for the test's address
 		}
 		text.WriteString(confirmed.ReplaceAllString(line,
 			`$$ $1 $2 $$($1 --plan | grep -oPm1 -e '--confirm \K\w+')`))
