@@ -14,7 +14,7 @@ var (
 	transcript = regexp.MustCompile("(?s)```console\n.*?```")
 	// incidental matches output that depends on the run: digests, dates, times, sizes and positions.
 	incidental = regexp.MustCompile(`\b([0-9a-f]{8,}|\d{4}-\d\d-\d\dT[\d:.]+Z|[\d.]+[µm]?s|` +
-		`\d{3,} bytes|(term|bytes|node)=\d+)\b`)
+		`\d{3,} bytes|(term|bytes|node|files)=\d+)\b`)
 	// listed matches a row of machine list. Any node can lead.
 	listed = regexp.MustCompile(`^(\S+ +ready) +\d .*`)
 	// excerpt matches the start of an example that is not saved as a file.

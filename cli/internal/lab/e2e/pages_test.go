@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -24,8 +25,10 @@ var (
 	running = regexp.MustCompile(`(?m)^(\d+) +(leader|follower) .*$`)
 	// settling matches a command that is repeated until its output is as expected, since nodes need
 	// some time to catch up or to notice a failure.
-	settling = regexp.MustCompile(
-		`(cluster (status|why|members)|machine (list|describe .*)|--read stale|/metrics .*)$`)
+	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|` +
+		`machine (list|describe .*)|log blame .*|client status .*|^curl .*/(put|get\?.*|metrics .*))$`)
+	// followed counts the pages, so that each has another address.
+	followed atomic.Uint32
 )
 
 // TestPagesAreTrue saves the files of a page, runs its commands in a shell, and compares what they
@@ -47,7 +50,8 @@ func TestPagesAreTrue(t *testing.T) {
 func follow(t *testing.T, page string) {
 	var script strings.Builder
 	var commands, want []string
-	address := fmt.Sprintf("127.%d.%d.30", 1+rand.IntN(250), 1+rand.IntN(250))
+	address := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), 1+rand.IntN(250),
+		100+followed.Add(1)%100)
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p); tidelock down >&2' EXIT\nln -s %s/* .\n",
 		programs.dir)
 	page = strings.ReplaceAll(page, "127.0.0.1", address)
@@ -66,13 +70,7 @@ func follow(t *testing.T, page string) {
 			for _, one := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, output, _ := strings.Cut(one, "\n")
 				commands, want = append(commands, command), append(want, strings.TrimSpace(output))
-				if settling.MatchString(command) {
-					command = repeated(command, patternOf(output))
-				}
-				if strings.HasPrefix(command, "raft-client watch") { // it has no time limit of its own
-					command = fmt.Sprint("timeout ", Patience.Seconds(), " ", command)
-				}
-				fmt.Fprintf(&script, "echo '<next>'\n%s\n", command+typedInput(output))
+				fmt.Fprintf(&script, "echo '<next>'\n%s\n", repeated(command, output)+typedInput(output))
 			}
 		}
 	}
@@ -102,11 +100,26 @@ func patternOf(output string) string {
 	return running.ReplaceAllString(pattern, `$1 +(leader|follower) .*`)
 }
 
-// repeated returns commands that repeat one until its output matches, and print the last output.
-func repeated(command, pattern string) string {
-	pattern = strings.NewReplacer("\n", `\n`, "'", `'\''`).Replace(pattern)
-	return fmt.Sprintf(`SECONDS=0; until %s >got; printf %%s "$(<got)" | grep -qzP '\A%s\z' || `+
-		`((SECONDS > %.0f)); do sleep 0.1; done; cat got`, command, pattern, Patience.Seconds()/4)
+// repeated returns commands that repeat one as a reader would, and print its last output. A reader
+// asks again until the cluster has settled, and repeats a request that fails, as in an election.
+// Once a command has used up its time, the page has failed, and no other is repeated.
+func repeated(command, output string) string {
+	done := "false"
+	switch {
+	case strings.HasPrefix(command, "raft-client watch"): // it has no time limit of its own
+		return fmt.Sprint("timeout ", Patience.Seconds(), " ", command)
+	case strings.TrimSpace(output) == "" || strings.HasSuffix(command, "&"):
+		return command
+	case settling.MatchString(command):
+	case strings.HasPrefix(command, "raft-client "):
+		done = "(($? == 0))"
+	default:
+		return command
+	}
+	pattern := strings.NewReplacer("\n", `\n`, "'", `'\''`).Replace(patternOf(output))
+	return fmt.Sprintf(`SECONDS=0; until { %s
+		} >.got; %s || printf %%s "$(<.got)" | grep -qzP '\A\s*%s\s*\z' || ((late |= SECONDS > %.0f))
+		do sleep 0.1; done; cat .got`, command, done, pattern, Patience.Seconds()/2)
 }
 
 // saving returns commands that write a file, or that apply a diff of one hunk to it.
