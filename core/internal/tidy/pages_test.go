@@ -20,6 +20,11 @@ var (
 	quoted  = regexp.MustCompile("`((?:cli|core|persist|plugins|scripting|transport)/[\\w./*-]+)`")
 	mention = regexp.MustCompile(`\bdocs/[\w-]+\.md\b`)
 	noWord  = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
+	span    = regexp.MustCompile("`[^`]*`")
+
+	// number matches a whole number with its unit, and older those that name an earlier version.
+	number = regexp.MustCompile(`(?i)\b((language|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
+	older  = regexp.MustCompile(`^(\w+\s+[5-7]|v?0\.[1-3](\.\d+)?)$`)
 )
 
 // read returns the text of all files with an extension, by their path below the module's root.
@@ -100,6 +105,40 @@ func TestSourcesNamePagesThatExist(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(root, page)); err != nil {
 				t.Errorf("%s: %v", path, err)
 			}
+		}
+	}
+}
+
+// olderVersions returns the earlier releases and language versions that the prose of a page names.
+func olderVersions(page string) (names []string) {
+	prose := span.ReplaceAllString(block.ReplaceAllString(page, ""), "")
+	for _, found := range number.FindAllString(prose, -1) {
+		if older.MatchString(found) {
+			names = append(names, found)
+		}
+	}
+	return names
+}
+
+// TestPagesForUsersDescribeThisRelease keeps what differs in earlier releases on two pages.
+func TestPagesForUsersDescribeThisRelease(t *testing.T) {
+	const sample = "Since 0.2, v0.3.1 and 0.1. Language\n6 or version 7, not language 8, 0.4, " +
+		"0.1 s, 0.3 ms, 0.2%, 0.25, 10.1, 127.0.0.1 or `0.1`."
+	want := []string{"0.2", "v0.3.1", "0.1", "Language\n6", "version 7"}
+	if got := olderVersions(sample); !slices.Equal(got, want) {
+		t.Fatalf("the sample names %q, want %q", got, want)
+	}
+	exempt := []string{
+		"older-versions.md", "upgrade.md",
+		"architecture.md", "contributing.md", "dependencies.md", "testing.md", // for contributors
+	}
+	for path, page := range read(t, ".md") {
+		isManual := path == "README.md" || filepath.Dir(path) == "docs"
+		if !isManual || slices.Contains(exempt, filepath.Base(path)) {
+			continue
+		}
+		if names := olderVersions(page); names != nil {
+			t.Errorf("%s names %q; move that to docs/older-versions.md", path, names)
 		}
 	}
 }
