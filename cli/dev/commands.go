@@ -35,6 +35,8 @@ func yielding() []command {
 		{"as", "[USER [CLAIMS…]|off]", 0, many, true, (*shell).as, "make calls as a user"},
 		{"state", "[NAME [PREFIX]]", 0, 2, false, (*shell).showState,
 			"show the collections, or the rows of one"},
+		{"request", "METHOD PATH [K=V]", 2, many, true, (*shell).sendRequest,
+			"call a route, with body=, id= or a header"},
 		{"timers", "", 0, 0, false, (*shell).showTimers, "show the timers that fire next"},
 		{"events", "[TOPIC]", 0, 1, false, (*shell).showEvents, "show the newest events"},
 		{"calls", "[SERVICE]", 0, 1, false, (*shell).listCalls, "show the calls to outside services"},
@@ -132,7 +134,7 @@ func (s *shell) help(ctx context.Context, args []string) error {
 		if _, ok := s.commandFor(name); !ok {
 			usage = "." + usage
 		}
-		s.printf("  %-26s%s", usage, c.help)
+		s.printf("  %-25s %s", usage, c.help)
 	}
 	return nil
 }

@@ -43,6 +43,16 @@ type load struct {
 type loadCall struct {
 	client.Request
 	succeeded func(result []byte) // may be nil
+	cluster   *devcluster.Cluster // set for a request to a route, which no client may send
+}
+
+// send makes the call.
+func (r *loadCall) send(ctx context.Context, c connect.Client) ([]byte, error) {
+	if r.cluster != nil {
+		return r.cluster.Do(ctx, r.Kind, r.Data)
+	}
+	reply, err := c.Do(ctx, r.Request)
+	return reply.Value, err
 }
 
 // generator returns the next request of a load.
@@ -124,7 +134,13 @@ func (s *shell) workload() (generator, error) {
 		if err != nil {
 			return r, err
 		}
-		if _, isCommand := s.machine.Load().Find(call.Command, false); !isCommand {
+		_, isCommand := s.machine.Load().Find(call.Command, false)
+		if ok, isQuery := call.IsRequest(); ok && s.IsLive {
+			return r, exit.Usagef("a live cluster takes requests only at its port for routes")
+		} else if ok {
+			r.cluster, isCommand = s.cluster, !isQuery
+		}
+		if r.Kind = core.RequestCommand; !isCommand {
 			r.Kind = core.RequestQuery
 		}
 		if r.Credentials = devcluster.As(user, claims); w.User() != "" && !s.IsLive {
@@ -159,10 +175,10 @@ func (l *load) run(ctx context.Context, c connect.Client, next generator) error 
 		calls.Go(func() { // ends with the answer, or with ctx
 			defer func() { <-inFlight }()
 			start := time.Now()
-			switch reply, err := c.Do(ctx, r.Request); exit.Of(err) {
+			switch result, err := r.send(ctx, c); exit.Of(err) {
 			case exit.OK:
 				if l.record("ok", time.Since(start)); r.succeeded != nil {
-					r.succeeded(reply.Value)
+					r.succeeded(result)
 				}
 			case exit.Failed:
 				l.record(exit.BodyOf(err).Error, time.Since(start))

@@ -54,7 +54,7 @@ type Config struct {
 	Transport, Store, Machine server.Plugin
 }
 
-// Cluster is a running cluster. Only Now may be called concurrently with other methods.
+// Cluster is a running cluster. Only Now and Do may be called concurrently with other methods.
 type Cluster struct {
 	config   Config
 	dir      string
@@ -68,7 +68,8 @@ type Cluster struct {
 }
 
 type member struct {
-	node    *server.Node // nil: killed
+	node    *server.Node                // nil: killed
+	running atomic.Pointer[server.Node] // node, for other goroutines
 	disk    disk
 	side    atomic.Int64 // its side of a partition
 	isDying atomic.Bool  // it is cut off from all other nodes
@@ -202,6 +203,7 @@ func (c *Cluster) Kill(id core.NodeID) error {
 	}
 	m.isDying.Store(true)
 	defer m.isDying.Store(false)
+	m.running.Store(nil)
 	err := m.node.Close()
 	m.node = nil
 	return err
@@ -241,6 +243,7 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		return err
 	}
 	m.node, err = server.Start(context.Background(), config)
+	m.running.Store(m.node)
 	return err
 }
 
