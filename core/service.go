@@ -164,6 +164,9 @@ type NodeStatus struct {
 
 	Routes   string          `json:"routes,omitempty"`   // the address for routes; empty: closed
 	Webhooks []WebhookStatus `json:"webhooks,omitempty"` // of the configuration, sorted by name
+
+	// UnsignedRoutes is set by the nodes of tidelock dev, whose scripts may name any webhook.
+	UnsignedRoutes bool `json:"unsigned_routes,omitempty"`
 	// ScriptWebhooks are the webhooks that the routes of the running script name, sorted.
 	ScriptWebhooks []string `json:"script_webhooks,omitempty"`
 }

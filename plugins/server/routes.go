@@ -101,5 +101,5 @@ func (p *parts) addRoutes(s *core.NodeStatus) {
 	if port := p.routes.Load(); port != nil {
 		s.Routes = port.Addr()
 	}
-	s.Webhooks = p.webhooks.status()
+	s.Webhooks, s.UnsignedRoutes = p.webhooks.status(), p.config.Development.UnsignedRoutes
 }

@@ -15,7 +15,8 @@ const fewFailures = 2
 // HasWebhook reports whether the configuration of a node that has answered has a webhook for a
 // machine. The empty name is core.DefaultMachine.
 func (r *Replica) HasWebhook(name, machine string) bool {
-	return slices.ContainsFunc(r.Node.Status.Webhooks, func(w core.WebhookStatus) bool {
+	s := r.Node.Status
+	return s.UnsignedRoutes || slices.ContainsFunc(s.Webhooks, func(w core.WebhookStatus) bool {
 		return w.Name == name && access.Machines(w.Machines).Has(machine)
 	})
 }
