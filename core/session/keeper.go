@@ -13,7 +13,7 @@ const relievePause = 1e9
 // Keeper applies the rules that cannot be replicated, in the groups that a node leads: the limits
 // for all machines of the node together, and the shares of users below core.LevelShares. It refuses
 // new keys before they get into the log, and makes entries that close sessions. It sees only what
-// is applied, so commands that are on their way may exceed a limit.
+// is applied, so commands that are on their way may exceed a limit; see excess.go.
 //
 // One goroutine uses a Keeper. That may be another than the one that applies entries.
 type Keeper struct {
@@ -156,27 +156,24 @@ func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
 		clear(k.waits)
 		k.waitsSince = now
 	}
-	hasRoom := func(then int64) bool { return k.hasRoom(who, then) }
-	if k.waits[who] == 0 && !hasRoom(now) {
+	if k.waits[who] != 0 {
+		return k.waits[who]
+	}
+	if own, all := k.held(who, now); access.IsWithinShare(own, all, k.maxBytes) {
+		return 0
+	}
+	heaviest, newest := k.heaviest()
+	hasRoom := func(then int64) bool {
+		own, all := k.held(who, then)
+		if who != heaviest {
+			all -= k.excess(heaviest, newest, then)
+		}
+		return access.IsWithinShare(own, all, k.maxBytes)
+	}
+	if !hasRoom(now) {
 		k.waits[who] = secondsUntil(now, hasRoom)
 	}
 	return k.waits[who]
-}
-
-// hasRoom reports whether a claimant is within its share of the node at a time.
-func (k *Keeper) hasRoom(who claimant, then int64) bool {
-	own, all := 0, 0
-	for m := range k.loads {
-		m.keysMu.Lock()
-		held := m.keys.all.at(then).bytes
-		if all += held; m == who.machine {
-			own += held
-		} else {
-			own += m.keys.byUser[who.user].at(then).bytes
-		}
-		m.keysMu.Unlock()
-	}
-	return access.IsWithinShare(own, all, k.maxBytes)
 }
 
 // IsShort reports whether Relieve may return requests for some machine.

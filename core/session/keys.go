@@ -56,6 +56,10 @@ type keyTable struct {
 	large   largeResults
 	all     tally
 	byUser  map[string]*tally
+
+	// heaviest is the user who last got more bytes than the previous such user. It is a hint for the
+	// Keeper, and may differ between replicas.
+	heaviest string
 }
 
 // Keys returns the number of keys that are remembered.

@@ -78,7 +78,9 @@ func (t *keyTable) charge(k *key) {
 			own = new(tally)
 			t.byUser[user] = own
 		}
-		own.add(k)
+		if own.add(k); user != t.heaviest && own.held().bytes > t.byUser[t.heaviest].held().bytes {
+			t.heaviest = user
+		}
 	}
 }
 

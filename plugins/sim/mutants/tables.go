@@ -63,6 +63,16 @@ var tables = []Mutant{
 		Old: "known != nil && !known.hasWaited()",
 		New: "known != nil && known.hasWaited()",
 	}, {
+		Name: "tables: keys on their way take the reserve", File: "core/session/keeper.go",
+		Test: "TestKeysThatWereOnTheirWayLeaveTheReserveToOthers", Package: "core/session",
+		Old: "if who != heaviest {",
+		New: "if who == heaviest {",
+	}, {
+		Name: "tables: a share that has shrunk counts as excess", File: "core/session/excess.go",
+		Test: "TestKeysWithinTheirShareCountAgainstTheLimitOfANode", Package: "core/session",
+		Old: "all - own - (allSince - ownSince)",
+		New: "all - own - 0*(allSince-ownSince)",
+	}, {
 		Name: "tables: sessions have no limit on a node", File: "core/session/keeper.go",
 		Test: "TestLeaderClosesTheSessionsOfWhoeverHoldsMost", Package: "core/session",
 		Old: "case k.replyBytes > k.maxBytes && k.hasMostReplies(l):",
