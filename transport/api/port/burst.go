@@ -29,9 +29,10 @@ func (p *Port) seekSlot(c *conn) (again bool) {
 	if _, isOpen := p.conns[c]; !isOpen || p.closed || !p.hasUsers {
 		return false
 	}
+	p.findOwners(ownersWhenFull / burstLooks) // many connections may be looking, each under mu
 	host := p.holders[hostOf(c)]
 	isCrowded := p.large[host]
-	if len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.displace(c) &&
+	if len(p.conns)-len(p.excess) >= p.config.MaxConns && !p.displaceKnown(c) &&
 		!(isCrowded && p.evictOf(host)) {
 		return isCrowded
 	}

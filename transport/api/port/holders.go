@@ -102,6 +102,11 @@ func (p *Port) holdsMany(h *holder) bool {
 // whether it has. That holder must have more than the host of c will.
 func (p *Port) displace(c *conn) bool {
 	p.findOwners(ownersWhenFull)
+	return p.displaceKnown(c)
+}
+
+// displaceKnown is displace without looking up tokens.
+func (p *Port) displaceKnown(c *conn) bool {
 	var victim *conn
 	most := 1
 	if own := p.holders[hostOf(c)]; own != nil {
