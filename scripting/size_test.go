@@ -195,6 +195,28 @@ func TestSizeLimitBoundsTheEvents(t *testing.T) {
 	want(13)
 }
 
+func TestBoundOfEventsDependsOnNeitherBatchesNorSnapshots(t *testing.T) {
+	source := Source{Name: "herald.lua", Text: []byte(herald)}
+	batched, restored := installedIn(t, source, NewestLanguage), installedIn(t, source, NewestLanguage)
+	for round, limit := range []int64{0, 8 << 20, 1, 0, 5 << 20, 64 << 20, 1} {
+		batched.SetMaxSize("shop", limit)
+		restored.SetMaxSize("shop", limit)
+		var batch []core.Entry
+		for i := range 30 {
+			tell := encode(t, "tell", (round+i*i)%7*40_000)
+			if restored.do(tell); i%10 == 0 {
+				restored.restart()
+			}
+			batch = append(batch, commandEntry(restored.index, tell))
+		}
+		apply(t, batched.Machine, batch)
+		if batched.Digest() != restored.Digest() || batched.EventBytes() != restored.EventBytes() {
+			t.Fatalf("round %d: the replicas differ, with %d and %d bytes of events", round,
+				batched.EventBytes(), restored.EventBytes())
+		}
+	}
+}
+
 func TestEventsAreGrowthUntilTheyReplaceOthers(t *testing.T) {
 	l := installedIn(t, Source{Name: "herald.lua", Text: []byte(herald)}, NewestLanguage)
 	tell := encode(t, "tell", 100)
