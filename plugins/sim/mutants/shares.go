@@ -63,6 +63,21 @@ var nodeShares = []Mutant{
 		New:  "",
 		Test: "TestWhoHoldsMostConnectionsGivesOneUp", Package: "transport/api/port",
 	}, {
+		Name: "a burst keeps out the other users of its host", File: "transport/api/port/burst.go",
+		Old:  "return isCrowded",
+		New:  "return false",
+		Test: "TestBurstOfOneUserLeavesRoomForOthersOnItsHost", Package: "transport/api/port",
+	}, {
+		Name: "one machine takes all memory for clients", File: "core/hold.go",
+		Old:  "b.hasMachines.Store(true)",
+		New:  "b.hasMachines.Store(false)",
+		Test: "TestOneMachineLeavesTheBudgetToOthers", Package: "core",
+	}, {
+		Name: "a refusal for time ignores unanswered calls", File: guardPackage + "/turns.go",
+		Old:  "a.debt-a.advanced+unanswered",
+		New:  "a.debt-a.advanced-unanswered",
+		Test: "TestRefusalForTimeCountsTheResultsOfUnansweredCalls", Package: guardPackage,
+	}, {
 		Name: "dead connections stay", File: "transport/api/port/port.go",
 		Old:  "err := endWhenDead(c.Conn)",
 		New:  "err := error(nil)",

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"cmp"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )

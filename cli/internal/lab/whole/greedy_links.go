@@ -63,8 +63,9 @@ func (c invocation) within(ctx context.Context) (context.Context, context.Cancel
 
 // options returns the headers of a call, which are its metadata in gRPC.
 func (c invocation) options(token string) map[string]string {
-	o := map[string]string{
-		"authorization": "Bearer " + token, "raft-timeout": cmp.Or(c.timeout, 3*time.Second).String(),
+	o := map[string]string{"raft-timeout": cmp.Or(c.timeout, 3*time.Second).String()}
+	if token != "" {
+		o["authorization"] = "Bearer " + token
 	}
 	if c.key != "" {
 		o["idempotency-key"] = c.key
