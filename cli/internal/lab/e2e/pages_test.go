@@ -41,17 +41,45 @@ func TestPagesAreTrue(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			follow(t, string(text))
+			follow(t, t.TempDir(), ownAddress(), string(text))
 		})
 	}
 }
 
+// TestBillingGuideIsTrue follows the guide in a copy of the example, from where its programs are
+// built. The transcript of tidelock dev is checked with those of the other examples.
+func TestBillingGuideIsTrue(t *testing.T) {
+	const example = "../../../../examples/billing"
+	dir, address := t.TempDir(), ownAddress()
+	build := exec.Command("go", "build", "-o", filepath.Join(dir, "provider"), example)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	var text []byte
+	for _, name := range []string{
+		"billing.lua", "config.ini", "stripe.headers", "stripe.secret", "README.md",
+	} {
+		var err error
+		if text, err = os.ReadFile(filepath.Join(example, name)); err == nil {
+			own := strings.ReplaceAll(string(text), "127.0.0.1", address)
+			err = os.WriteFile(filepath.Join(dir, name), []byte(own), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	guide, _, _ := strings.Cut(string(text), "## Test it")
+	follow(t, dir, address, guide)
+}
+
+func ownAddress() string {
+	return fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), 1+rand.IntN(250), 100+followed.Add(1)%100)
+}
+
 // follow runs the examples of a page, from the first to the last, in one directory.
-func follow(t *testing.T, page string) {
+func follow(t *testing.T, dir, address, page string) {
 	var script strings.Builder
 	var commands, want []string
-	address := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), 1+rand.IntN(250),
-		100+followed.Add(1)%100)
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p); tidelock down >&2' EXIT\nln -s %s/* .\n",
 		programs.dir)
 	page = strings.ReplaceAll(page, "127.0.0.1", address)
@@ -76,7 +104,7 @@ func follow(t *testing.T, page string) {
 	}
 	endpoints := fmt.Sprintf("%[1]s:8101,%[1]s:8102,%[1]s:8103", address)
 	shell := exec.Command("bash", "-c", script.String())
-	shell.Dir = t.TempDir()
+	shell.Dir = dir
 	shell.Env = append(os.Environ(), "PATH="+programs.dir+":"+os.Getenv("PATH"),
 		"RAFT_BIND="+address, "RAFT_ENDPOINTS="+endpoints, fmt.Sprint("RAFT_TIMEOUT=", Patience/2))
 	output, _ := shell.Output() // the shell ends as its last command does

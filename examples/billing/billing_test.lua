@@ -1,0 +1,104 @@
+local encoding = library("encoding", 1)
+local DAY = 24 * 3600 * 1000
+
+local function subscribe(t) return t.call("subscribe", "cus_ann", "pro", { "ann", "bo" }, "pm_card") end
+
+local function status(t, id) return json.decode(t.request("GET /invoices/" .. id).body).status end
+
+-- Returns the webhook about an attempt.
+local function event(id, attempt, paid)
+  return { id = "evt_" .. id .. attempt .. tostring(paid), body = {
+    type = paid and "payment_intent.succeeded" or "payment_intent.payment_failed",
+    data = { object = { id = "pi_" .. attempt, metadata = { invoice = id, attempt = tostring(attempt) } } },
+  } }
+end
+
+local function tell(t, ...) return t.request("POST /hooks/stripe", event(...)) end
+
+---@type tidelock.Tests
+return {
+  tests = {
+    ["a subscription is charged by a form, and the answer pays its invoice"] = function(t)
+      local id = subscribe(t)
+      local call = t.calls()[1]
+      local form = encoding.from_form(call.body)
+      t.equal({ call.path, form.amount, form["metadata[invoice]"] }, { "payment_intents", "2975", id })
+      t.equal(status(t, id), "charging")
+      t.answer(call, 200, { id = "pi_1", status = "succeeded" })
+      t.equal(status(t, id), "paid")
+      t.equal({ t.query("is_member", "bo"), t.query("is_member", "cy") }, { true, false })
+      t.fails("bad_status", "pay", id, "pm_card")
+    end,
+
+    ["a webhook may come before the answer, and twice"] = function(t)
+      local id = subscribe(t)
+      t.equal(tell(t, id, 1, true).status, 204)
+      t.equal(tell(t, id, 1, true).repeated, true)
+      t.answer(t.calls()[1], 200, { id = "pi_1", status = "succeeded" })
+      t.equal(#t.events("paid"), 1)
+    end,
+
+    ["a debit is paid only by its webhook"] = function(t)
+      local id = subscribe(t)
+      t.answer(t.calls()[1], 200, { id = "pi_1", status = "processing" })
+      t.equal(status(t, id), "charging")
+      tell(t, id, 1, true)
+      t.equal(status(t, id), "paid")
+    end,
+
+    ["a late webhook about a declined attempt does not end the next one"] = function(t)
+      local id = subscribe(t)
+      t.answer(t.calls()[1], 402, {})
+      t.call("pay", id, "pm_other")
+      tell(t, id, 1, false)
+      t.equal(status(t, id), "charging")
+      t.equal(encoding.from_form(t.calls()[1].body).payment_method, "pm_other")
+    end,
+
+    ["a declined invoice is charged again on two working days, and then ends the subscription"] = function(t)
+      local id = subscribe(t)
+      t.answer(t.calls()[1], 402, {})
+      for _ = 1, 2 do
+        t.equal(status(t, id), "declined")
+        t.advance(3 * DAY)
+        t.answer(t.calls()[1], 402, {})
+      end
+      t.equal({ status(t, id), t.query("is_member", "ann") }, { "unpaid", false })
+    end,
+
+    ["each month has an invoice, until the subscription is cancelled"] = function(t)
+      subscribe(t)
+      t.fails("subscribed", "subscribe", "cus_ann", "basic", { "ann" }, "pm_card")
+      t.advance(60 * DAY)
+      t.call("cancel", "cus_ann")
+      t.advance(60 * DAY)
+      t.equal(#t.calls(), 3)
+    end,
+
+    ["other events and invoices are ignored"] = function(t)
+      local body = { type = "customer.created", data = { object = { id = "cus_bo" } } }
+      t.equal(t.request("POST /hooks/stripe", { id = "evt_1", body = body }).status, 204)
+      t.equal(tell(t, "unknown", 1, true).status, 204)
+      t.equal(t.request("GET /invoices/unknown").status, 404)
+    end,
+  },
+
+  workload = function(random, now, recent)
+    local customer = "cus_" .. random(30)
+    if not recent.subscribe or random(4) == 1 then
+      return { "subscribe", customer, random { "basic", "pro" }, { "ann", "m" .. random(9) }, "pm_card" }
+    end
+    local id, what = random(recent.subscribe).result, random(7)
+    if what == 1 then return { "cancel", customer } end
+    if what == 2 then return { "pay", id, "pm_other" } end
+    if what == 3 then return { "is_member", "m" .. random(9) } end
+    if what == 4 then return request("GET /invoices/" .. id) end
+    return request("POST /hooks/stripe", event(id, random(2), random(2) == 1))
+  end,
+
+  services = {
+    stripe = function(call, random)
+      return random { 200, 200, 402, 503 }, { id = "pi_" .. call.key, status = random { "succeeded", "processing" } }
+    end,
+  },
+}
