@@ -54,7 +54,7 @@ type Mutant struct {
 var lists = [][]Mutant{
 	damage, alarms,
 	web,
-	functions,
+	functions, providers,
 	space,
 	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,

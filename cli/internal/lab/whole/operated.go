@@ -181,12 +181,17 @@ func (w *operatedWorld) fillDisk() (before *directory.Directory, free func()) {
 	w.faults["fill a disk"]++
 	w.tell(fmt.Sprint("fill the disk of node ", w.full))
 	v := w.volumes[w.full]
-	v.fill()
-	v.disk.outside.Add(-operatedReserve * 5 / 8) // the ballast, a quarter, counts as free too
+	v.fillIntoReserve()
 	return before, func() {
 		v.disk.outside.Store(0)
 		w.full = 0
 	}
+}
+
+// fillIntoReserve lets another program leave less free than operatedReserve.
+func (v *volume) fillIntoReserve() {
+	v.fill()
+	v.disk.outside.Add(-operatedReserve * 5 / 8) // the ballast, a quarter, counts as free too
 }
 
 // outcome is the end of a command line.

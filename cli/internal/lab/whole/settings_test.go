@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	loadFirst = flag.Uint64("load.first", 1, "the first seed of TestTasksSeeds and TestSettingsSeeds")
+	loadFirst = flag.Uint64("load.first", 1, "the first seed of the tests that call runLoadSeeds")
 	loadSeeds = flag.Uint64("load.seeds", 8, "the number of their seeds")
 )
 
