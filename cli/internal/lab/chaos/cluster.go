@@ -107,7 +107,12 @@ func (c *cluster) program(name string) string { return filepath.Join(c.options.p
 
 // operate runs a command of raft-client as the admin, and returns its output.
 func (c *cluster) operate(words ...string) (string, error) {
-	command := exec.Command(c.program("tidelock"), append([]string{"client"}, words...)...)
+	return c.tidelock(append([]string{"client"}, words...)...)
+}
+
+// tidelock is operate for any command of that program.
+func (c *cluster) tidelock(words ...string) (string, error) {
+	command := exec.Command(c.program("tidelock"), words...)
 	command.Env = []string{
 		"RAFT_ENDPOINTS=" + testcluster.Endpoints(c.Places()), "RAFT_TOKEN=" + c.token,
 		"RAFT_TIMEOUT=30s",
@@ -134,6 +139,9 @@ func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Pl
 		"--store.wal.segment", "1MiB", "--clock-drift", "1000", "--procs", fmt.Sprint(1+p.ID%3))
 	if c.options.orders || c.options.moves {
 		flags = append(flags, "--config", filepath.Join(c.dir, ordersConfig))
+	}
+	if c.options.billing {
+		flags = append(flags, "--config", filepath.Join(c.dir, billingConfig(p.ID)))
 	}
 	if c.options.machines || c.options.moves {
 		flags = append(flags, "--zone", zoneOf(p.ID))

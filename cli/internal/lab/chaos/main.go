@@ -6,6 +6,7 @@
 //	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
 //	go run ./cli/internal/lab/chaos -rules               a gateway, and the checkers of package rules
 //	go run ./cli/internal/lab/chaos -orders              examples/orders, with restores
+//	go run ./cli/internal/lab/chaos -billing             examples/billing, with webhooks and moves
 //	go run ./cli/internal/lab/chaos -machines            four machines, whose replicas move
 //	go run ./cli/internal/lab/chaos -moves               twelve machines, and no random faults
 //	go run ./cli/internal/lab/chaos -disks               -machines on small disks, which fill up
@@ -22,6 +23,9 @@
 // as a restore. One round of these phases takes about ten minutes.
 //
 // With -orders, end users place and pay orders, and the lanes alternate with restores.
+//
+// With -billing, customers subscribe, the example's mock provider charges them and sends webhooks,
+// and the administrator moves the machine.
 //
 // With -machines, the keys are spread over several machines, and the administrator drains, replaces
 // and rebalances nodes, and creates and drops a machine. With -moves, a node is added, one drained
@@ -65,6 +69,7 @@ type options struct {
 	redis    bool
 	rules    bool
 	orders   bool
+	billing  bool
 	machines bool
 	moves    bool
 	disks    bool
@@ -84,16 +89,17 @@ func main() {
 	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
 	flag.BoolVar(&o.rules, "rules", false, "check the rules above the core, through all APIs")
 	flag.BoolVar(&o.orders, "orders", false, "pay orders of examples/orders, and restore backups")
+	flag.BoolVar(&o.billing, "billing", false, "charge invoices of examples/billing, with webhooks")
 	flag.BoolVar(&o.machines, "machines", false, "spread the keys over machines, and move replicas")
 	flag.BoolVar(&o.moves, "moves", false, "add, drain and destroy a node, and measure the pauses")
 	flag.BoolVar(&o.disks, "disks", false, "-machines on small disks, which fill up")
 	flag.BoolVar(&o.fill, "fill", false, "let a machine fill the disks, drop it, restore the others")
 	flag.StringVar(&o.store, "store", "", "the store of the nodes; empty: wal")
 	flag.Parse()
-	modes := []bool{o.rules, o.redis, o.orders, o.machines, o.moves, o.disks, o.fill}
+	modes := []bool{o.rules, o.redis, o.orders, o.billing, o.machines, o.moves, o.disks, o.fill}
 	if at := slices.Index(modes, true); at >= 0 && slices.Contains(modes[at+1:], true) {
 		fmt.Fprintln(os.Stderr,
-			"chaos: choose one of -rules, -redis, -orders, -machines, -moves, -disks and -fill")
+			"chaos: choose one of -rules, -redis, -orders, -billing, -machines, -moves, -disks and -fill")
 		os.Exit(2)
 	}
 	o.machines = o.machines || o.disks
@@ -149,6 +155,9 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 	fmt.Fprintf(o.out, "seed %d: %d nodes, %s, %v\n", o.seed, nodes, clients, o.duration)
 	if o.orders {
 		return runOrders(ctx, dir, o)
+	}
+	if o.billing {
+		return runBilling(ctx, dir, o)
 	}
 	c, err := newCluster(ctx, dir, o)
 	if err != nil {

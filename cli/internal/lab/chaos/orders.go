@@ -74,15 +74,24 @@ func runOrders(ctx context.Context, dir string, o options) (passed bool, err err
 	return verdicts.Print(o.out), err
 }
 
+// exampleDir returns the directory of an example.
+func exampleDir(name string) (string, error) {
+	dir, err := exec.Command("go", "list", "-f", "{{.Dir}}",
+		"github.com/tidelock-raft/tidelock/examples/"+name).Output()
+	if err != nil {
+		return "", fmt.Errorf("find examples/%s: %w", name, err)
+	}
+	return string(bytes.TrimSpace(dir)), nil
+}
+
 // copyScripts copies both versions of the example into a directory.
 func copyScripts(dir string) error {
-	example, err := exec.Command("go", "list", "-f", "{{.Dir}}",
-		"github.com/tidelock-raft/tidelock/examples/orders").Output()
+	example, err := exampleDir("orders")
 	if err != nil {
-		return fmt.Errorf("find examples/orders: %w", err)
+		return err
 	}
 	for _, name := range []string{firstOrders, secondOrders} {
-		text, err := os.ReadFile(filepath.Join(string(bytes.TrimSpace(example)), name))
+		text, err := os.ReadFile(filepath.Join(example, name))
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name), text, 0o600)
 		}
