@@ -29,6 +29,13 @@ type deployment struct {
 // deploy starts a deployment in a new directory, with further flags for the nodes. It has to be
 // closed even after an error.
 func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*deployment, error) {
+	return deployEach(program, dir, withTLS, withAccess, func(int) []string { return flags })
+}
+
+// deployEach is deploy with flags that depend on the node.
+func deployEach(
+	program, dir string, withTLS, withAccess bool, flags func(id int) []string,
+) (*deployment, error) {
 	d := &deployment{program: program, dir: dir}
 	addresses, err := freeAddresses(7)
 	if err := errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
@@ -50,7 +57,7 @@ func deploy(program, dir string, withTLS, withAccess bool, flags ...string) (*de
 				" --%[2]s.cert %[3]s.pem --%[2]s.key %[3]s.key",
 				"transport.tcp.tls", "api.tls", fmt.Sprint("certs/node-", id))
 		}
-		err = d.start(line, flags...)
+		err = d.start(line, flags(id)...)
 	}
 	if err != nil {
 		return d, err

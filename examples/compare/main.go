@@ -7,6 +7,7 @@
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
 //	compare recover    failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis       HTTP, gRPC and the gateway beside etcd; TLS and access control
+//	compare routes     routes beside the same functions in the HTTP API: one minute
 //	compare budget     processor time of a request in each process, by stage and by function
 //	compare shards     processor time of a write to one of many groups, beside dragonboat
 //	compare lap        one system, once; prints JSON
@@ -42,7 +43,7 @@ const (
 )
 
 var errUsage = errors.New(
-	"compare run|table|release|tarantool|recover|apis|budget|shards|lap|node [flags]; " +
+	"compare run|table|release|tarantool|recover|apis|routes|budget|shards|lap|node [flags]; " +
 		"-h lists the flags of each")
 
 func command(words []string) error {
@@ -75,6 +76,8 @@ func command(words []string) error {
 			return err
 		}
 		return a.run()
+	case "routes":
+		return compareRoutes(flags, words[1:])
 	case "budget":
 		b := budgetFlags(flags)
 		if err := flags.Parse(words[1:]); err != nil {

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+var routesPart = part{
+	"<!-- routes: begin; written by `make route-speed` -->", "<!-- routes: end -->",
+}
+
+// routesScript has each function as a route, and as a command or query.
+const routesScript = `local hits = state.map("hits")
+local function hit(page) return { hits = hits:add(page, 1) } end
+local function count(page) return { hits = hits:get(page) or 0 } end
+return {
+  name = "hits", version = 1, commands = { hit = hit }, queries = { count = count },
+  routes = {
+    ["POST /hits/{page}"] = function(request) return { body = hit(request.params.page) } end,
+    ["GET /hits/{page}"] = function(request) return { body = count(request.params.page) } end,
+  },
+}`
+
+// leastRouteRatio is the rate that a route must reach, relative to a command.
+const leastRouteRatio = 0.9
+
+// routeSpeed measures routes beside the same functions in the HTTP API.
+type routeSpeed struct {
+	program, dir, docs string
+	pairs              int
+	duration           time.Duration
+}
+
+// routeRow is a function that is called in both ways.
+type routeRow struct {
+	ratioRow            // ours is the route
+	route, api []string // arguments of h2load
+	ratios     []float64
+}
+
+// compareRoutes is `compare routes`.
+func compareRoutes(f *flag.FlagSet, words []string) error {
+	s := new(routeSpeed)
+	f.StringVar(&s.program, "program", "tidelock", "absolute path of the program, or its name")
+	f.StringVar(&s.dir, "dir", "", "where data go and are removed; a temporary directory")
+	f.StringVar(&s.docs, "docs", "", "file whose part between markers is written; none")
+	f.IntVar(&s.pairs, "pairs", 7, "pairs of laps of each row")
+	f.DurationVar(&s.duration, "duration", 2*time.Second, "of each lap")
+	if err := f.Parse(words); err != nil {
+		return err
+	}
+	if s.pairs < 1 || s.duration < time.Millisecond {
+		return errors.New("-pairs must be positive, and -duration at least 1ms")
+	}
+	return inTemporary(s.dir, s.run)
+}
+
+func (s *routeSpeed) run(dir string) error {
+	began := time.Now()
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	script, body := filepath.Join(dir, "hits.lua"), filepath.Join(dir, "body")
+	if err := errors.Join(os.WriteFile(script, []byte(routesScript), 0o600),
+		os.WriteFile(body, []byte(`["home"]`), 0o600)); err != nil {
+		return err
+	}
+	d, routes, err := deployRoutes(s.program, filepath.Join(dir, "nodes"), script)
+	defer d.Close()
+	if err != nil {
+		return err
+	}
+	route, api := "http://"+routes+"/hits/home", "http://"+d.leader+"/v1/"
+	rows := []*routeRow{
+		{route: []string{route, "-d", body}, api: []string{api + "commands/hit", "-d", body}},
+		{route: []string{route}, api: []string{api + "queries/count?page=home"}},
+	}
+	rows[0].name, rows[1].name = "POST, a command", "GET, a query"
+	for n := range s.pairs {
+		for _, row := range rows {
+			if err := s.pair(d, row, n%2 == 0); err != nil {
+				return fmt.Errorf("%s: %w", row.name, err)
+			}
+		}
+	}
+	return s.write(rows, measuredIn(time.Since(began), dir))
+}
+
+// pair runs one lap of each side.
+func (s *routeSpeed) pair(d *deployment, row *routeRow, isRouteFirst bool) error {
+	for _, isRoute := range []bool{isRouteFirst, !isRouteFirst} {
+		f, args := &row.theirs, row.api
+		if isRoute {
+			f, args = &row.ours, row.route
+		}
+		o, err := metered(d.pids(), func() (float64, error) {
+			n, err := h2load(s.duration, append([]string{"--h1"}, args...)...)
+			return float64(n) / s.duration.Seconds(), err
+		})
+		if err != nil {
+			return err
+		}
+		f.add(o)
+		fmt.Fprintf(os.Stderr, "%-60s %v\n", args[0], o)
+	}
+	last := len(row.ratios)
+	row.ratios = append(row.ratios, row.ours.rates[last]/row.theirs.rates[last])
+	return nil
+}
+
+// write prints the table, and returns an error if commands are too slow as routes.
+func (s *routeSpeed) write(rows []*routeRow, measured string) error {
+	var w strings.Builder
+	w.WriteString("\nThousands of requests a second ± half the range of the laps:\n\n" +
+		"| function | route | `/v1` | ratio | range of the ratio | busy processors |\n" +
+		"|---|---|---|---|---|---|\n")
+	for _, r := range rows {
+		fmt.Fprintf(&w, "| %s | %v | %v | %.2f | %.2f to %.2f | %s |\n", r.name, r.ours, r.theirs,
+			medianOf(r.ratios), slices.Min(r.ratios), slices.Max(r.ratios), r.busy())
+	}
+	fmt.Fprintf(&w, "\n%s. Medians of %d pairs of laps of %v.\n", measured, s.pairs, s.duration)
+	_, err := fmt.Print(w.String())
+	if s.docs != "" {
+		err = errors.Join(err, routesPart.replace(s.docs, w.String()))
+	}
+	if ratio := medianOf(rows[0].ratios); ratio < leastRouteRatio {
+		err = errors.Join(err, fmt.Errorf("a route has %.2f of the rate of a command, want %v", ratio,
+			leastRouteRatio))
+	}
+	return err
+}
+
+// deployRoutes is deploy with an open port for routes at the leader, whose rates have no limit. It
+// also returns the address of that port.
+func deployRoutes(program, dir, script string) (*deployment, string, error) {
+	addresses, err := freeAddresses(1)
+	if err != nil {
+		return new(deployment), "", err
+	}
+	d, err := deployEach(program, dir, false, false, func(id int) []string {
+		if id > 1 {
+			return []string{"--script", script}
+		}
+		return []string{"--script", script, "--routes.listen", addresses[0], "--routes.rate", "off"}
+	})
+	return d, addresses[0], err
+}
