@@ -136,6 +136,11 @@ whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSettingsSeeds -args \
 		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
+.PHONY: whole-deliveries
+whole-deliveries: ## send webhooks twice, late and altered, and call routes under faults: SEED=first SEEDS=number LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDeliveriesSeeds -args \
+		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+
 .PHONY: whole-libraries
 whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestLibrarySeeds -args \
@@ -177,11 +182,12 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)
 
-chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, machines, small disks: FOR=10m SEED=number
+chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, webhooks, machines, small disks: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -rules -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -orders -for $(or $(FOR),10m) -seed $(or $(SEED),0)
+	go run ./cli/internal/lab/chaos -billing -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
@@ -260,6 +266,11 @@ compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or direc
 compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	cd examples/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp)
+
+.PHONY: route-speed
+route-speed: build ## fail if a route has less than 0.9 of the rate of a command, into docs/performance.md: PAIRS=7; needs h2load
+	cd examples/compare && go run . routes -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+		-pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp)
 
 compare-recovery: ## the same for deaths, snapshots and restarts, ten minutes: SYSTEMS=with,commas
 	cd examples/compare && go run . recover -docs ../../docs/performance.md \
