@@ -41,7 +41,7 @@ func TestPagesAreTrue(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			follow(t, t.TempDir(), ownAddress(), string(text))
+			follow(t, string(text))
 		})
 	}
 }
@@ -69,7 +69,7 @@ func TestBillingGuideIsTrue(t *testing.T) {
 		}
 	}
 	guide, _, _ := strings.Cut(string(text), "## Test it")
-	follow(t, dir, address, guide)
+	followIn(t, dir, address, guide)
 }
 
 func ownAddress() string {
@@ -77,7 +77,10 @@ func ownAddress() string {
 }
 
 // follow runs the examples of a page, from the first to the last, in one directory.
-func follow(t *testing.T, dir, address, page string) {
+func follow(t *testing.T, page string) { followIn(t, t.TempDir(), ownAddress(), page) }
+
+// followIn is follow for a directory that has files, which may name the address of the nodes.
+func followIn(t *testing.T, dir, address, page string) {
 	var script strings.Builder
 	var commands, want []string
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p); tidelock down >&2' EXIT\nln -s %s/* .\n",
