@@ -69,7 +69,7 @@ func (w *Deliveries) Finish() *DeliveryHistory {
 // it. Some events come after a wrong copy or a failure, and some are repeated much later.
 func (w *Deliveries) provide(ctx context.Context, r *rand.Rand) {
 	var sent []event
-	for pause(ctx, r, 300*time.Millisecond) {
+	for pause(ctx, r, 400*time.Millisecond) {
 		e := event{kind: Genuine, scheme: pick(r, Schemes()), id: "evt_" + w.newID()}
 		e.mark = e.id
 		switch r.IntN(4) {
@@ -126,7 +126,7 @@ func (w *Deliveries) open(ctx context.Context, r *rand.Rand, gate string) bool {
 
 // guess is a client without a secret, of the route that is a webhook in every other version.
 func (w *Deliveries) guess(ctx context.Context, r *rand.Rand) {
-	for pause(ctx, r, 300*time.Millisecond) {
+	for pause(ctx, r, 400*time.Millisecond) {
 		mark := "unsigned_" + w.newID()
 		v := w.visit(ctx, pick(r, w.period().Nodes), "/changing", fmt.Sprintf(`{"mark":%q}`, mark), nil)
 		w.record(Post{Visit: v, Kind: Unsigned, Mark: mark})

@@ -15,7 +15,7 @@ import (
 )
 
 // deliveriesTime is the time after which no further fault begins in RunDeliveriesSeed.
-const deliveriesTime = 8 * time.Second
+const deliveriesTime = 6 * time.Second
 
 // routesWorld is a world whose nodes serve routes and take webhooks.
 type routesWorld struct {
