@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -25,7 +26,8 @@ var (
 	ErrUnsigned  = errors.New("the request lacks the headers of a signature")
 	ErrSignature = errors.New("the signature does not match")
 	ErrTimestamp = errors.New("the timestamp is more than 5 minutes from the clock of the node")
-	ErrNoID      = fmt.Errorf("the delivery needs an id of 1 to %d bytes", reserved.MaxDeliveryID)
+	ErrNoID      = fmt.Errorf("the delivery needs an id of 1 to %d bytes, with no dot in webhook-id",
+		reserved.MaxDeliveryID)
 )
 
 // The values of Config.Scheme.
@@ -100,7 +102,12 @@ func parseStandard(_ *Config, h http.Header) (c claim, ok bool) {
 			c.add(base64.StdEncoding.DecodeString(text))
 		}
 	}
-	c.prefix, c.id = id+"."+timestamp+".", func([]byte) string { return id }
+	c.prefix, c.id = id+"."+timestamp+".", func([]byte) string {
+		if strings.Contains(id, ".") { // the signed text could be split into another id and body
+			return ""
+		}
+		return id
+	}
 	ok = c.setTime(timestamp) && id != "" && list != ""
 	return c, ok
 }
@@ -125,13 +132,15 @@ func parseStripe(_ *Config, h http.Header) (c claim, ok bool) {
 
 // idInBody returns the field id of a JSON object, or an empty string.
 func idInBody(body []byte) string {
-	var event struct {
-		ID string `json:"id"`
-	}
-	if json.Unmarshal(body, &event) != nil {
+	var event map[string]json.RawMessage // the field of a struct would also match ID and Id
+	var id string
+	if json.Unmarshal(body, &event) != nil || json.Unmarshal(event["id"], &id) != nil {
 		return ""
 	}
-	return event.ID
+	if strings.ContainsRune(id, utf8.RuneError) { // different invalid ids decode to the same text
+		return ""
+	}
+	return id
 }
 
 // parseBody reads the header that the configuration names.

@@ -35,14 +35,14 @@ func readSecrets(c Config) ([][]byte, error) {
 	return keys, nil
 }
 
-// parseSecrets returns a key for each line. It ignores a byte order mark, empty lines, and white
-// space around a secret.
+// parseSecrets returns a key for each line. It ignores a byte order mark, empty lines, lines that
+// begin with #, and white space around a secret.
 func parseSecrets(text, scheme string) (keys [][]byte, err error) {
 	if len(text) > maxFileBytes {
 		return nil, fmt.Errorf("the file has more than %d bytes", maxFileBytes)
 	}
 	for line := range strings.Lines(strings.ReplaceAll(text, "\r", "\n")) {
-		if line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff")); line == "" {
+		if line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff")); line == "" || line[0] == '#' {
 			continue
 		}
 		if !utf8.ValidString(line) || strings.ContainsFunc(line, unicode.IsControl) {
@@ -58,7 +58,8 @@ func parseSecrets(text, scheme string) (keys [][]byte, err error) {
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 || len(keys) > maxSecrets {
-		return nil, fmt.Errorf("the file has %d secrets, want 1 or %d lines", len(keys), maxSecrets)
+		return nil, fmt.Errorf("the file has %d secrets, want 1 or %d lines that do not begin with #",
+			len(keys), maxSecrets)
 	}
 	return keys, nil
 }

@@ -24,6 +24,9 @@ const (
 	forgetTime = time.Hour   // after the last failure, until the status no longer has it
 )
 
+// errOtherHeaders is ErrUnsigned with advice for the operator.
+var errOtherHeaders = fmt.Errorf("%w; check the keys scheme and header, and any proxy", ErrUnsigned)
+
 // Config describes a webhook. Scheme and SecretFile are required.
 type Config struct {
 	Scheme     string          // standard, stripe or body
@@ -103,7 +106,8 @@ func (w *Webhook) SignatureHeader() string {
 func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
 	c, ok := schemes[w.config.Scheme](&w.config, h)
 	if !ok {
-		return "", ErrUnsigned // not recorded: anyone who finds the port sends such requests
+		w.record(errOtherHeaders)
+		return "", ErrUnsigned
 	}
 	err = c.check(w.secrets(), body, time.Unix(0, w.clock.Wall()))
 	if w.record(err); err != nil {

@@ -151,6 +151,59 @@ func TestSecretsAreReadAgainAndFailuresReported(t *testing.T) {
 	}
 }
 
+func TestSignedTextCannotBeSplitElsewhere(t *testing.T) {
+	w, _ := open(t, schemeStandard, secretOf(schemeStandard, "key"))
+	at := fmt.Sprint(start)
+	mac := hmac.New(sha256.New, []byte("key"))
+	mac.Write([]byte("a." + at + "." + at + "." + body))
+	h := http.Header{
+		"Webhook-Id": {"a"}, "Webhook-Timestamp": {at},
+		"Webhook-Signature": {"v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))},
+	}
+	if id, err := w.Verify(h, []byte(at+"."+body)); id != "a" {
+		t.Errorf("as it was signed: got %q and %v", id, err)
+	}
+	h.Set("Webhook-Id", "a."+at)
+	if id, err := w.Verify(h, []byte(body)); !errors.Is(err, ErrNoID) {
+		t.Errorf("split at the next dot: got %q and %v", id, err)
+	}
+}
+
+func TestIDInABodyHasExactlyThatKey(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"id":"a.b","ID":"c"}`: "a.b", `{"Id":"a"}`: "", `{"id":1}`: "", `{"id":"\ud800"}`: "",
+		`{"data":{"id":"a"}}`: "", `null`: "",
+	} {
+		if got := idInBody([]byte(text)); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestCommentIsNoSecret(t *testing.T) {
+	for scheme := range schemes {
+		w, _ := open(t, scheme, "\ufeff # GitHub\n"+secretOf(scheme, "k#y"))
+		for key, want := range map[string]error{"# GitHub": ErrSignature, "k#y": nil} {
+			if _, err := w.Verify(signed(key, start), []byte(body)); !errors.Is(err, want) {
+				t.Errorf("%s, key %q: got %v, want %v", scheme, key, err, want)
+			}
+		}
+		if _, err := parseSecrets("#key\n", scheme); err == nil {
+			t.Errorf("%s: a file with only a comment is accepted", scheme)
+		}
+	}
+}
+
+func TestMissingSignatureIsAFailure(t *testing.T) {
+	for scheme := range schemes {
+		w, _ := open(t, scheme, secretOf(scheme, "key"))
+		_, err := w.Verify(http.Header{}, []byte(body))
+		if s := w.Status(); s.Failures != 1 || !strings.Contains(s.Error, "scheme and header") {
+			t.Errorf("%s: got %+v after %v", scheme, s, err)
+		}
+	}
+}
+
 // FuzzVerify checks that no header passes without the key, and that no secret breaks the parser.
 func FuzzVerify(f *testing.F) {
 	for _, list := range signed("other", start) {
