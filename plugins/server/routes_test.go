@@ -206,7 +206,7 @@ func TestEveryNodeServesTheRoutesOfEveryMachine(t *testing.T) {
 				wantRoute(t, n, "200", "POST /hook", body, "X-Mac", macOf(body), "Host", host)
 			}
 			wantRoute(t, n, fmt.Sprint("200 ", i+2), "GET /count", "", "Host", host)
-			wantRoute(t, n, "404", "GET /count", "", "Host", "none.example.com")
+			wantRoute(t, n, "503", "GET /count", "", "Host", "none.example.com")
 		}
 	}
 }

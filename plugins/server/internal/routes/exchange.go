@@ -46,6 +46,15 @@ type current struct {
 	body      []byte
 	hasBody   bool // all of it was read
 	isCharged bool // it was counted against a rate
+	verdict   verdict
+}
+
+// verdict is the result of Webhook.Verify. A request that is matched again keeps it, so that its
+// failure counts once.
+type verdict struct {
+	by       *webhook.Webhook // nil: the request was not verified
+	delivery string
+	err      error
 }
 
 // ServeHTTP implements http.Handler.
@@ -104,7 +113,12 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 	}
 	m, allow, ok := t.Match(method, r.URL.EscapedPath())
 	x.pattern, x.counts = "", nil
+	isMissing := t.service == nil && x.machine.name != core.DefaultMachine
 	switch {
+	case isMissing && !isRecent:
+		return none, outdated()
+	case isMissing: // it may yet be created or restored, and a sender may give up after a 404
+		return none, notServed(core.ErrNoMachine)
 	case !ok && allow == "":
 		return none, refuse(notFound, "no such route")
 	case !ok:
@@ -161,14 +175,18 @@ func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
 	if f := x.readBody(maxWebhookBytes); f != nil {
 		return "", f
 	}
-	switch delivery, err := hook.Verify(x.request.Header, x.body); {
+	if x.verdict.by != hook {
+		delivery, err := hook.Verify(x.request.Header, x.body)
+		x.verdict = verdict{by: hook, delivery: delivery, err: err}
+	}
+	switch err := x.verdict.err; {
 	case errors.Is(err, webhook.ErrNoID):
 		return "", refuse(malformed, "%v", err)
 	case err != nil:
 		return "", refuse(unsigned, "%v", err)
 	default:
 		x.isCharged = true
-		return delivery, overRate(x.server.limiter.admitWebhook(name))
+		return x.verdict.delivery, overRate(x.server.limiter.admitWebhook(name))
 	}
 }
 

@@ -8,12 +8,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -34,7 +37,7 @@ type stub struct {
 	reply    core.Reply // in place of 204, if it has an error or a failure
 	noLeader bool
 
-	tables, calls int // how many were asked for
+	tables, calls, machines int // how many were asked for
 }
 
 func newStub(t *testing.T, c Config) *stub {
@@ -51,6 +54,7 @@ func (s *stub) Wall() int64             { return 0 }
 func (s *stub) Status() core.NodeStatus { return core.NodeStatus{} }
 
 func (s *stub) OnMachine(context.Context, string) (core.MachineService, error) {
+	s.machines++
 	return nil, core.ErrNoMachine
 }
 
@@ -126,6 +130,33 @@ func TestOnlyARefusalNeedsARecentTable(t *testing.T) {
 		s.noLeader = false
 		s.want(204, "GET /b", nil)
 	})
+}
+
+func TestFailedSignatureCountsOnce(t *testing.T) {
+	s := newStub(t, Config{})
+	c := webhook.Config{Scheme: "body", Header: "x-mac", SecretFile: filepath.Join(t.TempDir(), "k")}
+	must(0, os.WriteFile(c.SecretFile, []byte("key"), 0o600))
+	hook := must(webhook.New("pay", c, s, s.node.Log))
+	s.node.Webhooks = map[string]*webhook.Webhook{"pay": hook}
+	for range 3 {
+		s.want(401, "POST /hook", nil, "X-Mac", "00")
+		s.now += core.Instant(2 * confirmTime) // the next request is matched twice
+	}
+	if got := hook.Status().Failures; got != 3 || s.tables != 3 {
+		t.Errorf("got %d failures and %d tables, want 3 of each", got, s.tables)
+	}
+}
+
+func TestMissingMachineIsUnavailable(t *testing.T) {
+	s := newStub(t, Config{Hosts: map[string]string{"example.com": "shop"}})
+	s.want(503, "POST /hook", nil)
+	if got := s.want(503, "GET /a", nil).Get("Retry-After"); got != "1" || s.machines != 1 {
+		t.Errorf("got Retry-After: %s, after %d lookups", got, s.machines)
+	}
+	s.now += core.Instant(2 * confirmTime)
+	if s.want(503, "GET /a", nil); s.machines != 2 {
+		t.Errorf("the machine was looked up %d times, want 2", s.machines)
+	}
 }
 
 func TestStatusSaysWhetherARequestWasCarriedOut(t *testing.T) {
