@@ -3,8 +3,10 @@ package outbox
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -14,16 +16,62 @@ import (
 
 const (
 	redacted = "REDACTED"
-	// minSecretValue is the length from which a value in the query of a URL is redacted by itself.
+	// minSecretValue is the length from which a value of a query or a header is redacted by itself.
 	// The only value of a query is redacted from two characters on.
 	minSecretValue = 8
+	// minSecretWord is the length from which a segment of a path is redacted by itself although it
+	// has no digit or capital. Shorter ones, such as transfers, also occur in the codes of errors.
+	minSecretWord = 20
 )
 
-// redactor removes the parts of a service's URL from a text. The error pages of servers and proxies
-// quote them, and a script may show an answer to anyone.
-type redactor struct{ parts *regexp.Regexp }
+// publicHeader matches the names of headers whose values are no secrets, and which scripts read.
+var publicHeader = regexp.MustCompile(`(?i)^(content-type|user-agent|accept(-.*)?|.*version)$`)
 
-func newRedactor(u *url.URL) redactor {
+// redactor removes the parts of a service's URL and the values of its headers from a text. The
+// error pages of servers and proxies quote them, and a script may show an answer to anyone.
+type redactor struct {
+	secrets []string // of the headers
+	parts   *regexp.Regexp
+}
+
+// redactorFor returns the redactor for a request with the headers of the file. It keeps the last
+// one, because the file seldom changes.
+func (s *Service) redactorFor(h http.Header) (*redactor, error) {
+	secrets := secretsIn(h)
+	if last := s.redactor.Load(); last != nil && slices.Equal(last.secrets, secrets) {
+		return last, nil
+	}
+	r, err := newRedactor(s.url, secrets)
+	if err == nil {
+		s.redactor.Store(r)
+	}
+	return r, err
+}
+
+// secretsIn returns the values of headers, also without a scheme such as Bearer, in sorted order.
+func secretsIn(h http.Header) (secrets []string) {
+	for name, values := range h {
+		if publicHeader.MatchString(name) {
+			continue
+		}
+		for _, v := range values {
+			_, credentials, _ := strings.Cut(v, " ")
+			secrets = append(secrets, v, strings.TrimSpace(credentials))
+		}
+	}
+	slices.Sort(secrets)
+	return slices.DeleteFunc(secrets, func(v string) bool { return len(v) < minSecretValue })
+}
+
+// tokensIn returns the segments of a path that may be secrets.
+func tokensIn(path string) []string {
+	return slices.DeleteFunc(strings.Split(path, "/"), func(segment string) bool {
+		isWord := segment == strings.ToLower(segment) && !strings.ContainsAny(segment, "0123456789")
+		return len(segment) < minSecretValue || isWord && len(segment) < minSecretWord
+	})
+}
+
+func newRedactor(u *url.URL, secrets []string) (*redactor, error) {
 	parts := []string{u.Scheme + "://" + u.Host + u.RequestURI(), u.Scheme + "://" + u.Host}
 	if strings.ContainsAny(u.Host, ".:") { // a host such as bank is also a word
 		parts = append(parts, u.Host)
@@ -32,6 +80,7 @@ func newRedactor(u *url.URL) redactor {
 		parts = append(parts, u.Hostname())
 	}
 	parts = append(parts, u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery)
+	parts = slices.Concat(parts, tokensIn(u.Path), secrets)
 	values := valuesIn(u.RawQuery)
 	words := map[string]bool{u.Port(): true} // they are too short to look for within other words
 	for _, v := range values {
@@ -55,7 +104,11 @@ func newRedactor(u *url.URL) redactor {
 		}
 		patterns = append(patterns, pattern.String())
 	}
-	return redactor{regexp.MustCompile("(?i)" + strings.Join(patterns, "|"))} // they are quoted
+	all, err := regexp.Compile("(?i)" + strings.Join(patterns, "|"))
+	if err != nil { // they are quoted, so only their size can be wrong; err has the secrets
+		return nil, errors.New("url and headers_file are too long to be redacted in answers")
+	}
+	return &redactor{secrets: secrets, parts: all}, nil
 }
 
 // valuesIn returns the values of a query as they are written. A name without one counts as a value.
@@ -94,7 +147,7 @@ var entities = map[rune]string{
 }
 
 // redact replaces each part that is not the beginning of a longer word.
-func (r redactor) redact(text []byte) []byte {
+func (r *redactor) redact(text []byte) []byte {
 	var clean bytes.Buffer
 	from := 0
 	for _, at := range r.parts.FindAllIndex(text, -1) {

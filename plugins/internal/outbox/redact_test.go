@@ -3,7 +3,9 @@ package outbox
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 )
@@ -28,10 +30,17 @@ func TestErrorPagesLoseTheAddress(t *testing.T) {
 		{"http://bank/gr%C3%BC%20n", "%2Fgr%C3%BC+n /gr\\u00fc n", "REDACTED REDACTED"},
 		{hook, "see /v1/payments, 1 time", "see /v1/payments, 1 time"},
 		{"http://bank", "the bank at http://bank says 1/2", "the bank at REDACTED says 1/2"},
+		{"http://bank/v1/T0KEN123/x", "bad key T0KEN123 for v1", "bad key REDACTED for v1"},
+		{"http://bank/abcdefghijklmnopqrst", "no abcdefghijklmnopqrst", "no REDACTED"},
+		{"http://bank/v1/transfers", "transfers_not_allowed", "transfers_not_allowed"},
 		{"http://[::1]:80/%ff", "at ::1", "at REDACTED"},
 	} {
 		u, _ := url.Parse(c[0])
-		if got := string(newRedactor(u).redact([]byte(c[1]))); got != c[2] {
+		r, err := newRedactor(u, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := string(r.redact([]byte(c[1]))); got != c[2] {
 			t.Errorf("got %q, want %q", got, c[2])
 		}
 	}
@@ -47,6 +56,39 @@ func TestOnlyASuccessMayQuoteTheAddress(t *testing.T) {
 		got := r.String() + string(r.Body)
 		if strings.Contains(got, "127.0.0.1") != (status == http.StatusCreated) {
 			t.Errorf("got %s for the status %d", got, status)
+		}
+	}
+}
+
+func TestAnswersLoseTheCurrentValuesOfTheHeadersFile(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := r.Header
+		w.Header().Set("Content-Type", h.Get("Content-Type"))
+		w.Header().Set("Echo", h.Get("X-Key"))
+		w.WriteHeader(http.StatusBadRequest)
+		_, token, _ := strings.Cut(h.Get("Authorization"), " ")
+		fmt.Fprintf(w, "%s, %s, %s, %s", h.Get("Authorization"), url.QueryEscape(token),
+			h.Get("Api-Version"), h.Get("Echo"))
+	}))
+	defer server.Close()
+	path := file(t, "")
+	s, err := NewService(Config{
+		URL: server.URL, HeadersFile: path, Allow: []string{"*"}, Headers: []string{"echo"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for _, key := range []string{"first/key", "second+key="} {
+		text := fmt.Sprintf("Authorization: Bearer %s\nX-Key: x%[1]sx\nApi-Version: 2020-01-01\n"+
+			"Content-Type: application/json\n", key)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r := s.Send(t.Context(), Request{Parts: parts{Method: "GET", Headers: "echo: of the script\n"}})
+		if string(r.Body) != "REDACTED, REDACTED, 2020-01-01, of the script" ||
+			r.Headers != "content-type: application/json\necho: REDACTED\n" {
+			t.Errorf("got %v with %q and %q", r, r.Headers, r.Body)
 		}
 	}
 }

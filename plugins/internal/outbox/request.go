@@ -23,16 +23,16 @@ func (s *Service) target(path, query string) string {
 	return text
 }
 
-// answerHeaders returns the headers of a response that the script gets, without the address of the
-// service. A header that does not fit into scripting.MaxAnswerHeaders is left out.
-func (s *Service) answerHeaders(h http.Header) scripting.HeaderLines {
+// answerHeaders returns the headers of a response that the script gets, redacted. A header that
+// does not fit into scripting.MaxAnswerHeaders is left out.
+func (s *Service) answerHeaders(h http.Header, clean *redactor) scripting.HeaderLines {
 	kept, size := map[string]string{}, 0
 	for _, key := range slices.Sorted(maps.Keys(h)) {
 		name := strings.ToLower(key)
 		if !s.lists(name) {
 			continue
 		}
-		text := string(s.redact([]byte(strings.ReplaceAll(strings.Join(h[key], ", "), "\t", " "))))
+		text := string(clean.redact([]byte(strings.ReplaceAll(strings.Join(h[key], ", "), "\t", " "))))
 		line := len(name) + len(": \n") + len(text)
 		if size+line <= scripting.MaxAnswerHeaders && scripting.CheckHeader(name, text) == nil {
 			kept[name], size = text, size+line

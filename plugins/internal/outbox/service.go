@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -60,10 +61,10 @@ const (
 
 // Service sends requests to one outside service. It is safe for concurrent use.
 type Service struct {
-	config Config
-	client *http.Client
-	url    *url.URL
-	redactor
+	config   Config
+	client   *http.Client
+	url      *url.URL
+	redactor atomic.Pointer[redactor] // see redactorFor
 	*Policy
 }
 
@@ -105,11 +106,11 @@ func NewService(c Config) (*Service, error) {
 			return c.Dial(ctx, address)
 		}
 	}
-	s := &Service{c, &http.Client{
+	s := &Service{config: c, url: u, Policy: policy, client: &http.Client{
 		Transport: transport, Timeout: cmp.Or(c.Timeout, defaultTimeout),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}, u, newRedactor(u), policy}
-	if _, err := s.header(Request{}, nil, 0); err != nil {
+	}}
+	if _, _, err := s.header(Request{}, nil, 0); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -118,7 +119,7 @@ func NewService(c Config) (*Service, error) {
 // Close closes idle connections.
 func (s *Service) Close() { s.client.CloseIdleConnections() }
 
-// Send makes one attempt. Only the body of a success can have the address of the service.
+// Send makes one attempt. Only the body of a success can have the address or a key of the service.
 func (s *Service) Send(ctx context.Context, r Request) Response {
 	method, target, body := s.config.Method, s.config.URL, []byte(r.Body)
 	if !r.Parts.IsZero() {
@@ -130,7 +131,7 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 	} else if s.config.Encoding == "form" {
 		body = formOf(r.Body)
 	}
-	header, err := s.header(r, body, time.Now().Unix())
+	header, clean, err := s.header(r, body, time.Now().Unix())
 	if err != nil {
 		return Response{Err: err}
 	}
@@ -140,37 +141,43 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 		request.Header, request.Host = header, header.Get("Host")
 		response, err = s.client.Do(request)
 	}
+	var pause time.Duration // it also counts if the body is cut short
 	if err == nil {
 		defer response.Body.Close()
+		pause = retryAfter(response.StatusCode, response.Header, time.Now())
 		body, err = io.ReadAll(io.LimitReader(response.Body, scripting.MaxAnswer+1))
 	}
 	if err != nil {
-		return Response{Err: errors.New(neterr.Reason(err))}
+		return Response{Err: errors.New(neterr.Reason(err)), Pause: pause}
 	}
 	if response.StatusCode/100 != 2 && len(body) <= scripting.MaxAnswer { // a longer one is dropped
-		body = s.redact(body)
+		body = clean.redact(body)
 	}
-	answer := Response{Status: response.StatusCode, Body: body}
-	if answer.Pause = retryAfter(answer.Status, response.Header, time.Now()); !r.Parts.IsZero() {
-		answer.Headers = s.answerHeaders(response.Header)
+	answer := Response{Status: response.StatusCode, Body: body, Pause: pause}
+	if !r.Parts.IsZero() {
+		answer.Headers = s.answerHeaders(response.Header, clean)
 	}
 	return answer
 }
 
-// header returns the header of a request at a Unix time.
-func (s *Service) header(r Request, body []byte, now int64) (http.Header, error) {
+// header returns the header of a request at a Unix time, and the redactor for its response.
+func (s *Service) header(r Request, body []byte, now int64) (http.Header, *redactor, error) {
 	h := http.Header{}
 	lines, err := readLines(s.config.HeadersFile)
 	if err != nil {
-		return nil, fmt.Errorf("headers_file: %w", err)
+		return nil, nil, fmt.Errorf("headers_file: %w", err)
 	}
 	for _, line := range lines {
 		name, text, ok := strings.Cut(line.text, ":")
 		name, text = strings.TrimSpace(name), strings.TrimSpace(text)
 		if !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(text) {
-			return nil, fmt.Errorf("%s:%d: want Name: value", s.config.HeadersFile, line.number)
+			return nil, nil, fmt.Errorf("%s:%d: want Name: value", s.config.HeadersFile, line.number)
 		}
 		h.Add(name, text)
+	}
+	clean, err := s.redactorFor(h)
+	if err != nil {
+		return nil, nil, err
 	}
 	for name, text := range r.Parts.Headers.All() {
 		if h.Values(name) == nil { // those of the file prevail
@@ -185,13 +192,13 @@ func (s *Service) header(r Request, body []byte, now int64) (http.Header, error)
 	h.Set("User-Agent", cmp.Or(h.Get("User-Agent"), "tidelock"))
 	h.Set("Idempotency-Key", r.Key)
 	if s.config.SecretFile == "" {
-		return h, nil
+		return h, clean, nil
 	}
 	signature, err := sign(s.config.SecretFile, fmt.Appendf(nil, "%s.%d.%s", r.Key, now, body))
 	h.Set("Webhook-Id", r.Key)
 	h.Set("Webhook-Timestamp", strconv.FormatInt(now, 10))
 	h.Set("Webhook-Signature", signature)
-	return h, err
+	return h, clean, err
 }
 
 // sign returns the signatures of a message by the secrets of a file.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -89,6 +90,17 @@ func TestResponsesOfABadService(t *testing.T) {
 		if scripting.IsFinalStatus(r.Status) || r.Err == nil || strings.Contains(r.String(), "secret") {
 			t.Errorf("got %v for a broken connection", r)
 		}
+	}
+}
+
+func TestRetryAfterCountsIfTheBodyIsCutShort(t *testing.T) {
+	r := send(t, Config{}, "1", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "3")
+		w.Header().Set("Content-Length", "50")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	if r.Err == nil || r.Status != 0 || r.Pause != 3*time.Second {
+		t.Errorf("got %+v", r)
 	}
 }
 

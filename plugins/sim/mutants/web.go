@@ -19,8 +19,8 @@ var web = []Mutant{
 		Test: "TestWebSeeds", Package: wholeNodes,
 	}, {
 		Name: "a script gets the address in an error page", File: "plugins/internal/outbox/service.go",
-		Old:  "body = s.redact(body)",
-		New:  "_ = s.redact(body)",
+		Old:  "body = clean.redact(body)",
+		New:  "_ = clean.redact(body)",
 		Test: "TestOnlyASuccessMayQuoteTheAddress", Package: "plugins/internal/outbox",
 	}, {
 		Name: "an EventSource gets 503", File: httpAPI + "/eventsource.go",
