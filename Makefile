@@ -176,8 +176,9 @@ whole-backups: ## save and restore all machines of whole nodes under faults: SEE
 	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \
 		-saving.first $(or $(SEED),1) -saving.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
 
-prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp
-	go test -run '^$$' -bench Prices -benchtime 1x ./scripting/internal/language -args -entries '$(RUN)'
+prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp FROM=language
+	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \
+		-entries '$(RUN)' -language $(or $(FROM),0)
 
 mutants: ## break production code on purpose, see the simulator notice: RUN=regexp SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -seeds $(or $(SEEDS),100)

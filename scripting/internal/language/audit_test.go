@@ -18,7 +18,10 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
-var auditOnly = flag.String("entries", "", "BenchmarkPrices: measure only entries that match")
+var (
+	auditOnly = flag.String("entries", "", "BenchmarkPrices: measure only entries that match")
+	auditFrom = flag.Uint("language", 0, "BenchmarkPrices: the oldest language to measure")
+)
 
 const (
 	auditTime  = 8 * time.Millisecond // of one run, at least
@@ -43,6 +46,9 @@ func BenchmarkPrices(b *testing.B) {
 	defer runtime.KeepAlive(ballast)
 	only := regexp.MustCompile(*auditOnly)
 	for _, version := range audited {
+		if uint(version) < *auditFrom {
+			continue
+		}
 		findings := map[string]finding{}
 		var names []string
 		entries := append(readPriced(b), emptiedEntries(b)...)
