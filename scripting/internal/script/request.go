@@ -93,7 +93,7 @@ func CheckSegment(segment string) error {
 	name, _, _ := strings.Cut(segment, ";")
 	switch {
 	case name == "" || name == "." || name == "..":
-		return errors.New("is empty, . or ..")
+		return errors.New("is ., .. or empty")
 	case strings.ContainsAny(segment, `/\`) || hasControl(segment):
 		return errors.New("has a slash, a backslash or a control character")
 	}
