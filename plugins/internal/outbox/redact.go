@@ -82,7 +82,11 @@ func newRedactor(u *url.URL, secrets []string) (*redactor, error) {
 	parts = append(parts, u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery)
 	parts = slices.Concat(parts, tokensIn(u.Path), secrets)
 	values := valuesIn(u.RawQuery)
-	words := map[string]bool{u.Port(): true} // they are too short to look for within other words
+	words := map[string]bool{} // they are too short to look for within other words
+	// A default port is no secret, and an answer may well have such a number.
+	if port := u.Port(); port != "80" && port != "443" {
+		words[port] = true
+	}
 	for _, v := range values {
 		decoded, _ := url.QueryUnescape(v) // empty if it cannot be decoded
 		if len(v) >= minSecretValue {

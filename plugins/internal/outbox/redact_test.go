@@ -15,6 +15,7 @@ func TestErrorPagesLoseTheAddress(t *testing.T) {
 	for _, c := range [][3]string{
 		{hook, "no " + hook + ".", "no REDACTED."},
 		{hook, "Server at K.Hooks.Test Port 8443", "Server at REDACTED Port REDACTED"},
+		{"http://bank:80/pay", "order 80 is unknown", "order 80 is unknown"},
 		{hook, "bank:8443, order 18443 or 84431", "bank:REDACTED, order 18443 or 84431"},
 		{"http://bank/?key=s3cr", "bad key 's3cr', not xs3cr", "bad key 'REDACTED', not xs3cr"},
 		{"http://bank/?to%2Fken", "no to/ken, to%2Fken", "no REDACTED, REDACTED"},
