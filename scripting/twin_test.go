@@ -37,6 +37,7 @@ func must[T any](v T, err error) T {
 
 func newTwins(t *testing.T, src scripting.Source, language uint32) *twins {
 	w := &twins{t: t, src: src, config: scripting.Config{Readers: 1, Language: language}}
+	w.config.Seed = scripting.Seed{1} // for scripts that use state.random
 	var err error
 	if w.old, err = scripting.New(src, w.config); err != nil {
 		t.Fatalf("%v\n%s", err, src.Text)
