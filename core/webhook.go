@@ -8,8 +8,8 @@ type WebhookStatus struct {
 	// SecretError says why the file of secrets cannot be used. The node keeps the earlier secrets.
 	SecretError string `json:"secret_error,omitempty"`
 
-	// Failures counts the requests whose signature or timestamp was wrong since the last one that
-	// was right. FailingMS is the time from the first to the last of them, and Error the reason for
+	// Failures counts the requests with a missing or wrong signature or timestamp since the last
+	// valid one. FailingMS is the time from the first to the last of them, and Error the reason for
 	// the last. All are zero after an hour without a failure.
 	Failures  int    `json:"failures,omitempty"`
 	FailingMS int64  `json:"failing_ms,omitempty"`

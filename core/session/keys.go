@@ -57,8 +57,8 @@ type keyTable struct {
 	all     tally
 	byUser  map[string]*tally
 
-	// heaviest is the user who last got more bytes than the previous such user. It is a hint for the
-	// Keeper, and may differ between replicas.
+	// heaviest estimates which user holds most bytes. It is updated only when a key is added, and may
+	// differ between replicas, so only the Keeper's admission may use it.
 	heaviest string
 }
 

@@ -12,7 +12,7 @@ import (
 type syncer struct {
 	blocking bool // by Config.BlockingSync, or after a refusal
 	log      *slog.Logger
-	kernel   *aio.Syncer // made at the first sync, so that a Log that is only read has none
+	kernel   *aio.Syncer // nil until the first sync
 }
 
 // sync is f.Sync. It never repeats a sync that the kernel has begun.
