@@ -20,7 +20,7 @@ DIST := dist
 export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: build test race differential arm64 sim sim-machines whole mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
+.PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: crowd-users test-slow test-all race-compile
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
 .PHONY: compare-release compare-tarantool
@@ -102,79 +102,56 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
+# $(call whole,TEST,SEEDS) runs a seeded test of whole nodes; SEEDS is the default number of seeds.
+whole = cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run '^$1$$' -args \
+	-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),$2) $(if $(LOG),-whole.log)
+
+.PHONY: whole rot whole-web whole-greedy whole-operated whole-tasks whole-settings whole-deliveries
+.PHONY: whole-libraries whole-functions whole-secrets space whole-advised whole-forked whole-backups
 whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEEDS=number LOG=1 NAMED=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSeeds -args \
-		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log) \
-		$(if $(NAMED),-whole.named)
+	$(call whole,TestSeeds,100) $(if $(NAMED),-whole.named)
 
-.PHONY: rot
 rot: ## run whole nodes whose disks get flipped bits, lose files and are set back: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDamagedDisks -args \
-		-rot.first $(or $(SEED),1) -rot.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestDamagedDisks,100)
 
-.PHONY: whole-web
 whole-web: ## run whole nodes with browsers, and an issuer and a service that fail: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestWebSeeds -args \
-		-web.first $(or $(SEED),1) -web.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestWebSeeds,100)
 
-.PHONY: whole-greedy
 whole-greedy: ## run whole nodes with a greedy user beside modest ones: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run 'TestGreedyUser$$' -args \
-		-greedy.first $(or $(SEED),1) -greedy.seeds $(or $(SEEDS),120) $(if $(LOG),-whole.log)
+	$(call whole,TestGreedyUser,120)
 
-.PHONY: whole-operated
 whole-operated: ## run whole nodes whose operator draws commands under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestOperatedSeeds -args \
-		-operated.first $(or $(SEED),1) -operated.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestOperatedSeeds,100)
 
-.PHONY: whole-tasks whole-settings
 whole-tasks: ## hold locks, wait for jobs and import files under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestTasksSeeds -args \
-		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestTasksSeeds,100)
 
 whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSettingsSeeds -args \
-		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestSettingsSeeds,100)
 
-.PHONY: whole-deliveries
 whole-deliveries: ## send webhooks twice, late and altered, and call routes under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestDeliveriesSeeds -args \
-		-load.first $(or $(SEED),1) -load.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestDeliveriesSeeds,100)
 
-.PHONY: whole-libraries
-whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestLibrarySeeds -args \
-		-libraries.first $(or $(SEED),1) -libraries.seeds $(or $(SEEDS),100)
+whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number LOG=1
+	$(call whole,TestLibrarySeeds,100)
 
-.PHONY: whole-functions
 whole-functions: ## check statistics, lines and findings of a crashing script under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFunctionSeeds -args \
-		-functions.first $(or $(SEED),1) -functions.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestFunctionSeeds,100)
 
-.PHONY: whole-secrets
-whole-secrets: ## check the tokens and the key of state.random under faults: SEED=first SEEDS=number
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSecretSeeds -args \
-		-secrets.first $(or $(SEED),1) -secrets.seeds $(or $(SEEDS),100)
+whole-secrets: ## check the tokens and the key of state.random under faults: SEED=first SEEDS=number LOG=1
+	$(call whole,TestSecretSeeds,100)
 
-.PHONY: space
 space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number STORE=wal LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestFullDisks -args \
-		-space.first $(or $(SEED),1) -space.seeds $(or $(SEEDS),100) -space.store $(or $(STORE),wal) $(if $(LOG),-whole.log)
+	$(call whole,TestFullDisks,100) -space.store $(or $(STORE),wal)
 
-.PHONY: whole-advised
 whole-advised: ## have an operator cure faults by the remedies of cluster why: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestAdvisedSeeds -args \
-		-advised.first $(or $(SEED),1) -advised.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestAdvisedSeeds,100)
 
-.PHONY: whole-forked
 whole-forked: ## have that operator cure a history that has forked: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestForkedSeeds -args \
-		-forked.first $(or $(SEED),1) -forked.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestForkedSeeds,100)
 
-.PHONY: whole-backups
 whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run TestSavingSeeds -args \
-		-saving.first $(or $(SEED),1) -saving.seeds $(or $(SEEDS),100) $(if $(LOG),-whole.log)
+	$(call whole,TestSavingSeeds,100)
 
 prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp FROM=language
 	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \

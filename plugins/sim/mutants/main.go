@@ -169,17 +169,9 @@ func (m *Mutant) catch(dir string, seeds int) (string, error) {
 	if m.Test != "" {
 		args = []string{"-test.run", "^" + strings.ReplaceAll(m.Test, "/", "$/^") + "$"}
 	}
-	if m.Rule != "" {
-		args = []string{"-test.run", "^TestSeeds$", "-whole.seeds", fmt.Sprint(seeds), "-whole.until",
-			m.Rule}
-	}
-	if m.Test == operated {
-		args = []string{"-test.run", "^" + operated + "$", "-operated.seeds", fmt.Sprint(seeds),
-			"-whole.until", m.Rule}
-	}
-	if m.Rule != "" && m.Test == advised {
-		args = []string{"-test.run", "^" + advised + "$", "-advised.seeds", fmt.Sprint(seeds),
-			"-whole.until", m.Rule}
+	if m.Rule != "" || m.Test == operated {
+		args = []string{"-test.run", "^" + cmp.Or(m.Test, "TestSeeds") + "$",
+			"-whole.seeds", fmt.Sprint(seeds), "-whole.until", m.Rule}
 	}
 	out, err := output(folder, runLimit, binary, args...)
 	needsRule := m.Rule != "" || m.Violates != ""

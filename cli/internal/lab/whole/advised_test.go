@@ -2,7 +2,6 @@ package whole
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -16,66 +15,42 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-var (
-	advisedFirst = flag.Uint64("advised.first", 1, "the first seed with an operator")
-	advisedSeeds = flag.Uint64("advised.seeds", 12, "the number of seeds with an operator")
-	forkedFirst  = flag.Uint64("forked.first", 1, "the first seed with a forked history")
-	forkedSeeds  = flag.Uint64("forked.seeds", 8, "the number of seeds with a forked history")
-)
-
 func TestAdvisedSeeds(t *testing.T) {
-	cured, isCaught := runAdvised(t, "advised", *advisedFirst, *advisedSeeds, RunAdvisedSeed)
-	if *advisedSeeds >= coveringSeeds && !isCaught {
+	s := newSeries(t, 12)
+	cured := runAdvised(s, "whole-advised", RunAdvisedSeed)
+	if s.seeds >= coveringSeeds && !s.isCaught {
 		checkCoverage(t, cured)
 	}
 }
 
 func TestForkedSeeds(t *testing.T) {
-	runAdvised(t, "forked", *forkedFirst, *forkedSeeds, RunForkedSeed)
+	runAdvised(newSeries(t, 8), "whole-forked", RunForkedSeed)
 }
 
-// runAdvised runs the seeds of a scenario. It returns the findings that were cured, and whether a
-// seed has broken the rule that ends the run.
+// runAdvised runs the seeds of a scenario, and returns the findings that were cured.
 func runAdvised(
-	t *testing.T, scenario string, first, seeds uint64,
-	run func(*testing.T, uint64, slog.Handler) AdvisedResult,
-) (map[string]int, bool) {
-	var log slog.Handler
-	if *verbose {
-		log = slog.NewTextHandler(os.Stdout, nil)
-	}
-	faults, raised, cured, done := map[string]int{}, map[string]int{}, map[string]int{},
-		map[string]int{}
-	isCaught := false
-	for seed := first; seed < first+seeds && !isCaught; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := run(t, seed, log)
-			add(faults, r.Faults)
-			add(raised, r.Raised)
-			add(cured, r.Cured)
-			add(done, r.Acts)
-			for _, v := range r.Violations {
-				if t.Errorf("rule %s", v); strings.HasPrefix(v, *until+":") && !isCaught {
-					isCaught = true
-					fmt.Printf("caught by rule %s after %d seeds\n", *until, seed-first+1)
-				}
-			}
-			if t.Failed() || *verbose {
-				t.Logf("%sagain: make whole-%s SEED=%d SEEDS=1", r.Story, scenario, seed)
-			}
-		})
-	}
-	show := func(counts map[string]int) string { return rules.Verdict{Judged: counts}.Summary() }
-	fmt.Printf("%d seeds from %d on\nfaults: %s\nraised: %s\ncured: %s\nacts: %s\n", seeds,
-		first, show(faults), show(raised), show(cured), show(done))
-	return cured, isCaught
+	s *series, target string, run func(*testing.T, uint64, slog.Handler) AdvisedResult,
+) map[string]int {
+	raised, cured, done := map[string]int{}, map[string]int{}, map[string]int{}
+	s.runAll(target, func(t *testing.T, seed uint64, log slog.Handler) Result {
+		r := run(t, seed, log)
+		add(raised, r.Raised)
+		add(cured, r.Cured)
+		add(done, r.Acts)
+		for _, v := range r.Violations {
+			rule, violation, _ := strings.Cut(v, ": ")
+			s.fail(t, rule, violation)
+		}
+		return Result{Story: r.Story, Faults: r.Faults}
+	})
+	fmt.Printf("raised: %s\ncured: %s\nacts: %s\n", listed(raised), listed(cured), listed(done))
+	return cured
 }
 
 // TestOlderCopyIsRefusedAtEveryStart does what a supervisor does, and the first remedy of down.

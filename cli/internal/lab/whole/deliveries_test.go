@@ -3,6 +3,7 @@ package whole
 import "testing"
 
 func TestDeliveriesSeeds(t *testing.T) {
-	runLoadSeeds(t, "whole-deliveries", RunDeliveriesSeed, "repetitions at other nodes",
+	s := runSeeds(t, "whole-deliveries", 8, RunDeliveriesSeed)
+	s.require(8, "repetitions at other nodes",
 		"deliveries after a failure", "unknown outcomes", "altered", "late", "reads", "pushes")
 }

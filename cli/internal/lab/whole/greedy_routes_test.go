@@ -4,5 +4,5 @@ import "testing"
 
 func TestGreedyStranger(t *testing.T) {
 	result := runGreedy(t, 1, nil, greed{way: throughRoutes(), shrink: shrunk, nodes: 3})
-	judgeGreed(t, result, map[string]map[string]int{})
+	newSeries(t, 1).judge(t, result)
 }

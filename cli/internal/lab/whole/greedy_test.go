@@ -2,63 +2,22 @@ package whole
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"log/slog"
-	"maps"
-	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
-)
-
-var (
-	greedyFirst = flag.Uint64("greedy.first", 1, "the first seed with a greedy user")
-	greedySeeds = flag.Uint64("greedy.seeds", uint64(len(ways)), "the number of such seeds")
 )
 
 func TestGreedyUser(t *testing.T) {
-	var log slog.Handler
-	if *verbose {
-		log = slog.NewTextHandler(os.Stdout, nil)
-	}
-	judged, injected := map[string]map[string]int{}, map[string]int{}
-	for seed := *greedyFirst; seed < *greedyFirst+*greedySeeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			result := RunGreedySeed(t, seed, log)
-			add(injected, result.Faults)
-			if judgeGreed(t, result, judged); t.Failed() || *verbose {
-				t.Logf("%sagain: make whole-greedy SEED=%d SEEDS=1", result.Story, seed)
-			}
-		})
-	}
-	fmt.Printf("%d seeds from %d on\nways and faults: %s\n", *greedySeeds, *greedyFirst,
-		rules.Verdict{Judged: injected}.Summary())
-	for _, rule := range slices.Sorted(maps.Keys(judged)) {
-		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
-	}
-}
-
-func judgeGreed(t *testing.T, result Result, judged map[string]map[string]int) {
-	for _, v := range result.Verdicts {
-		if judged[v.Rule] == nil {
-			judged[v.Rule] = map[string]int{}
-		}
-		if add(judged[v.Rule], v.Judged); v.Err() != nil {
-			t.Errorf("rule %s: %v", v.Rule, v.Err())
-		}
-	}
+	runSeeds(t, "whole-greedy", uint64(len(ways)), RunGreedySeed)
 }
 
 // TestGreedyUserAtTheRealLimits fills the keys with replies of 4 MB.
 func TestGreedyUserAtTheRealLimits(t *testing.T) {
-	judged := map[string]map[string]int{}
+	s := newSeries(t, 1)
 	large := way{name: "large replies", protocols: onlyNative, begin: takingKeys(largeReply)}
-	judgeGreed(t, runGreedy(t, 1, nil, greed{way: large, shrink: 1, nodes: 1}), judged)
-	if judged["return"]["returns"] == 0 {
+	s.judge(t, runGreedy(t, 1, nil, greed{way: large, shrink: 1, nodes: 1}))
+	if s.judged["return"]["returns"] == 0 {
 		t.Error("the greedy user was not refused")
 	}
 }
@@ -98,5 +57,5 @@ func TestKeysOnTheirWayLeaveTheReserve(t *testing.T) {
 	}
 	at := way{name: "keys at once", protocols: onlyNative, begin: overrun, isEverywhere: true}
 	result := runGreedy(t, 1, nil, greed{way: at, shrink: shrunk, nodes: 3})
-	judgeGreed(t, result, map[string]map[string]int{})
+	newSeries(t, 1).judge(t, result)
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -18,11 +18,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-)
-
-var (
-	librariesFirst = flag.Uint64("libraries.first", 1, "the first seed of TestLibrarySeeds")
-	librariesSeeds = flag.Uint64("libraries.seeds", 12, "the number of seeds of TestLibrarySeeds")
 )
 
 func init() { plugins.RegisterLibrary("stamp", 1, stampLibrary("right")) }
@@ -84,33 +79,23 @@ type libraryWorld struct {
 }
 
 func TestLibrarySeeds(t *testing.T) {
-	judged := map[string]int{}
-	for seed := *librariesFirst; seed < *librariesFirst+*librariesSeeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runLibrarySeed(t, seed, judged) })
-	}
-	fmt.Printf("%d seeds from %d on\njudged: %s\n", *librariesSeeds, *librariesFirst,
-		rules.Verdict{Judged: judged}.Summary())
-	for _, kind := range []string{"comparisons", "refusals", "stops"} {
-		if judged[kind] == 0 && *librariesSeeds > 1 {
-			t.Errorf("no %s were judged", kind)
-		}
-	}
+	runSeeds(t, "whole-libraries", 12, runLibrarySeed).require(2, "comparisons", "refusals", "stops")
 }
 
-func runLibrarySeed(t *testing.T, seed uint64, judged map[string]int) {
+func runLibrarySeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	r := rand.New(rand.NewPCG(seed, 8))
 	w := &libraryWorld{
 		world: &world{r: r, snapshots: pick(r, 0, 5)}, machine: pick(r, core.DefaultMachine, "named"),
-		version: 1, states: map[core.Index]string{}, judged: judged,
+		version: 1, states: map[core.Index]string{}, judged: map[string]int{},
 	}
-	o := Options{Nodes: 3 + r.IntN(2), Seed: seed, Script: stamping(1, false),
+	o := Options{Nodes: 3 + r.IntN(2), Seed: seed, Script: stamping(1, false), Log: log,
 		Latency: pick(r, 100*time.Microsecond, 5*time.Millisecond),
 		Adjust:  func(c *server.Config) { w.world.adjust(c); w.programs.adjust(c) }}
 	w.odd = core.NodeID(1 + r.IntN(o.Nodes))
 	w.Store(w.odd, pick(r, "", "lacks", "wrong"))
 	defer func() {
-		if t.Failed() {
-			t.Logf("%sagain: make whole-libraries SEED=%d SEEDS=1", &w.story, seed)
+		if t.Failed() || *verbose {
+			t.Log(&w.story)
 		}
 	}()
 	Run(t, o, func(_ *testing.T, c *Cluster) {
@@ -126,6 +111,7 @@ func runLibrarySeed(t *testing.T, seed uint64, judged map[string]int) {
 		}
 		w.finish()
 	})
+	return Result{Verdicts: []rules.Verdict{{Rule: "libraries", Judged: w.judged}}}
 }
 
 func second[T any](_ T, err error) error { return err }

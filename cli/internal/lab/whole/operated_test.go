@@ -1,57 +1,15 @@
 package whole
 
 import (
-	"flag"
-	"fmt"
-	"log/slog"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
-)
-
-var (
-	operatedFirst = flag.Uint64("operated.first", 1, "the first seed with an operator")
-	operatedSeeds = flag.Uint64("operated.seeds", 12, "the number of seeds with an operator")
 )
 
 func TestOperatedSeeds(t *testing.T) {
-	var log slog.Handler
-	if *verbose {
-		log = slog.NewTextHandler(os.Stdout, nil)
-	}
-	judged, drawn := map[string]map[string]int{}, map[string]int{}
-	isCaught := false
-	for seed := *operatedFirst; seed < *operatedFirst+*operatedSeeds && !isCaught; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			result := RunOperatedSeed(t, seed, log)
-			add(drawn, result.Faults)
-			for _, v := range result.Verdicts {
-				if judged[v.Rule] == nil {
-					judged[v.Rule] = map[string]int{}
-				}
-				if add(judged[v.Rule], v.Judged); v.Err() != nil {
-					t.Errorf("rule %s: %v", v.Rule, v.Err())
-					if v.Rule == *until {
-						isCaught = true
-						fmt.Printf("caught by rule %s after %d seeds\n", v.Rule, seed-*operatedFirst+1)
-					}
-				}
-			}
-			if t.Failed() || *verbose {
-				t.Logf("%sagain: make whole-operated SEED=%d SEEDS=1", result.Story, seed)
-			}
-		})
-	}
-	fmt.Printf("%d seeds from %d on\ndrawn: %s\n", *operatedSeeds, *operatedFirst,
-		rules.Verdict{Judged: drawn}.Summary())
-	for _, rule := range slices.Sorted(maps.Keys(judged)) {
-		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
-	}
+	runSeeds(t, "whole-operated", 12, RunOperatedSeed)
 }
 
 // notOperated says of each command that is not among the operations where it is drawn instead, or

@@ -2,13 +2,8 @@ package whole
 
 import (
 	"errors"
-	"flag"
 	"fmt"
-	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,36 +13,8 @@ import (
 	_ "github.com/tidelock-raft/tidelock/persist/pebble"
 )
 
-var (
-	rotFirst = flag.Uint64("rot.first", 1, "the first seed with damaged disks")
-	rotSeeds = flag.Uint64("rot.seeds", 6, "the number of seeds with damaged disks")
-)
-
 func TestDamagedDisks(t *testing.T) {
-	var log slog.Handler
-	if *verbose {
-		log = slog.NewTextHandler(os.Stdout, nil)
-	}
-	judged, injected := map[string]map[string]int{"writes": {}, "damage": {}}, map[string]int{}
-	for seed := *rotFirst; seed < *rotFirst+*rotSeeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			result := RunRotSeed(t, seed, log)
-			add(injected, result.Faults)
-			for _, v := range result.Verdicts {
-				if add(judged[v.Rule], v.Judged); v.Err() != nil {
-					t.Errorf("rule %s: %v", v.Rule, v.Err())
-				}
-			}
-			if t.Failed() || *verbose {
-				t.Logf("%sagain: make rot SEED=%d SEEDS=1", result.Story, seed)
-			}
-		})
-	}
-	fmt.Printf("%d seeds from %d on\nfaults: %s\n", *rotSeeds, *rotFirst,
-		rules.Verdict{Judged: injected}.Summary())
-	for _, rule := range slices.Sorted(maps.Keys(judged)) {
-		fmt.Printf("rule %s: %s\n", rule, rules.Verdict{Judged: judged[rule]}.Summary())
-	}
+	runSeeds(t, "rot", 6, RunRotSeed)
 }
 
 // TestLeaderReplacesItsDamagedReplicaWhileItRuns lets a follower need an entry that the leader has

@@ -3,23 +3,18 @@ package whole
 import (
 	"bytes"
 	"context"
-	"flag"
-	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
-)
-
-var (
-	secretsFirst = flag.Uint64("secrets.first", 1, "the first seed of TestSecretSeeds")
-	secretsSeeds = flag.Uint64("secrets.seeds", 6, "the number of seeds of TestSecretSeeds")
 )
 
 const raffleScript = `local random, tokens = state.random(), state.map("tokens")
@@ -36,21 +31,17 @@ type raffleWorld struct {
 // TestSecretSeeds holds state.random to three rules under faults: no token is drawn twice, any
 // replica has the token that a client got, and a new leader replaces the key within a second.
 func TestSecretSeeds(t *testing.T) {
-	judged := 0
-	for seed := *secretsFirst; seed < *secretsFirst+*secretsSeeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { judged += runSecretSeed(t, seed) })
-	}
-	fmt.Printf("%d seeds from %d on\njudged: %d tokens\n", *secretsSeeds, *secretsFirst, judged)
+	runSeeds(t, "whole-secrets", 6, runSecretSeed)
 }
 
-func runSecretSeed(t *testing.T, seed uint64) (tokens int) {
+func runSecretSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	r := rand.New(rand.NewPCG(seed, 49))
 	w := &raffleWorld{tokens: map[any]int{}, shopWorld: &shopWorld{
 		world:   &world{r: r, faults: map[string]int{}, snapshots: pick(r, 0, 10)},
 		machine: pick(r, core.DefaultMachine, "raffle"),
 	}}
-	o := Options{Nodes: 3, Seed: seed, Script: raffleScript, Adjust: w.adjust}
-	w.run(t, o, func(*Result) {
+	o := Options{Nodes: 3, Seed: seed, Script: raffleScript, Adjust: w.adjust, Log: log}
+	return w.run(t, o, func(result *Result) {
 		for _, id := range w.ids() {
 			w.awaitVoter(id)
 		}
@@ -70,8 +61,10 @@ func runSecretSeed(t *testing.T, seed uint64) (tokens int) {
 		}
 		stop()
 		w.checkTokens()
+		result.Verdicts = []rules.Verdict{
+			{Rule: "secrets", Judged: map[string]int{"tokens": len(w.tokens)}},
+		}
 	})
-	return len(w.tokens)
 }
 
 // draw draws tokens through a client of all nodes, until ctx ends.
