@@ -84,7 +84,7 @@ func TestReportShowsMediansAndSpread(t *testing.T) {
 	}
 	for _, want := range []string{
 		"| 1 clients | 3,000 ±317% / 3.2 |",
-		"| 16 clients, relative | 1.00 | 0.20 | see table 1 |",
+		"|  | tidelock | etcd |\n|---|---|---|\n| 16 clients | 1.00 | 0.20 |\n",
 		"redis (one node) could not be measured: it is away.",
 	} {
 		if !strings.Contains(string(text), want) {

@@ -92,14 +92,14 @@ func (r *report) printLayout(w *strings.Builder, layout string, isSummary bool) 
 	here := r.in(layout)
 	fmt.Fprintf(w, "\n%s. Requests a second ± half the range of the laps / p99 in ms; a batch of 64 "+
 		"puts counts as 64:\n\n", titles[layout])
-	printRow(w, "", here, func(c *contestant) string { return c.Name })
-	fmt.Fprintf(w, "|---|%s\n", strings.Repeat("---|", len(here)))
+	printHead(w, here)
+	var relative []string
 	for _, load := range load.Workloads() {
 		isMeasured := func(c *contestant) bool { return len(c.sample(load.Name).rates) > 0 }
 		switch {
 		case !slices.ContainsFunc(here, isMeasured):
 		case isSummary && isInTable(load.Name):
-			printRatios(w, load.Name, here)
+			relative = append(relative, load.Name)
 		default:
 			printRow(w, load.Name, here, func(c *contestant) string { return c.sample(load.Name).rate() })
 		}
@@ -111,6 +111,7 @@ func (r *report) printLayout(w *strings.Builder, layout string, isSummary bool) 
 		return number("%.1f", median(c.sample("1024 clients").cpus))
 	})
 	printRow(w, "GOMAXPROCS", here, func(c *contestant) string { return fmt.Sprint(c.Procs) })
+	printRatios(w, relative, here)
 	for _, c := range r.contestants {
 		if c.Layout != layout {
 			continue
@@ -132,21 +133,31 @@ func (s sample) rate() string {
 	return fmt.Sprintf("%s ±%.0f%% / %.1f", thousands(median(s.rates)), spread, median(s.p99s))
 }
 
-// printRatios prints the rate of each contestant as a fraction of Tidelock's. It omits the
-// libraries that `compare table` measures.
-func printRatios(w *strings.Builder, workload string, here []*contestant) {
-	ours := math.NaN()
-	for _, c := range here {
-		if c.Name == system.Tidelock.Name {
-			ours = median(c.sample(workload).rates)
-		}
+// printRatios prints a table of the rate of each contestant as a fraction of Tidelock's. It omits
+// the libraries that `compare table` measures.
+func printRatios(w *strings.Builder, workloads []string, here []*contestant) {
+	ours := slices.IndexFunc(here, func(c *contestant) bool { return c.Name == system.Tidelock.Name })
+	if len(workloads) == 0 || ours < 0 {
+		return
 	}
-	printRow(w, workload+", relative", here, func(c *contestant) string {
-		if slices.ContainsFunc(baselines, func(s system.System) bool { return s.Name == c.Name }) {
-			return "see table 1"
-		}
-		return number("%.2f", median(c.sample(workload).rates)/ours)
+	others := slices.DeleteFunc(slices.Clone(here), func(c *contestant) bool {
+		return slices.ContainsFunc(baselines, func(s system.System) bool { return s.Name == c.Name })
 	})
+	w.WriteString("\nRates as a fraction of Tidelock's. [Throughput](#throughput) has these loads " +
+		"for the other two libraries:\n\n")
+	printHead(w, others)
+	for _, workload := range workloads {
+		base := median(here[ours].sample(workload).rates)
+		printRow(w, workload, others, func(c *contestant) string {
+			return number("%.2f", median(c.sample(workload).rates)/base)
+		})
+	}
+}
+
+// printHead begins a table with a column for each contestant.
+func printHead(w *strings.Builder, here []*contestant) {
+	printRow(w, "", here, func(c *contestant) string { return c.Name })
+	fmt.Fprintf(w, "|---|%s\n", strings.Repeat("---|", len(here)))
 }
 
 // printRow prints a row with a cell for each contestant.
