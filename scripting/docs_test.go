@@ -13,7 +13,7 @@ import (
 // loads, commands of a machine, or the body of a command that runs. Those with … are left out.
 func TestExamplesOfTheManualRun(t *testing.T) {
 	var manual []byte
-	for _, page := range []string{"lua", "modelling", "script-tests", "script-changes"} {
+	for _, page := range []string{"lua", "functions", "modelling", "script-tests", "script-changes"} {
 		text, err := os.ReadFile("../docs/" + page + ".md")
 		if err != nil {
 			t.Fatal(err)
@@ -21,6 +21,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		manual = append(manual, text...)
 	}
 	const machine = "local kv = state.map(\"kv\")\nreturn { name = \"m\", version = 1, commands = {\n"
+	const inCommand = "-- In a command:\n" // declarations stand before it
 	ran := 0
 	for _, found := range regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllSubmatch(manual, -1) {
 		text := string(found[1])
@@ -35,6 +36,8 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		case strings.Contains(text, "commands =") || strings.Contains(text, "routes ="):
 		case regexp.MustCompile(`^\w+ = function`).MatchString(text):
 			text = machine + text + "}}"
+		case strings.Contains(text, inCommand):
+			text = strings.Replace(text, inCommand, machine+"f = function()\n", 1) + "end }}"
 		default:
 			text = machine + "f = function()\n" + text + "end }}"
 		}

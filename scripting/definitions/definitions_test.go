@@ -21,7 +21,10 @@ const (
 	head = "# Functions\n\n<!-- written by `go generate ./scripting/definitions` -->\n\n" +
 		"Scripts and tests can call these in addition to the " +
 		"[libraries of Lua 5.1](lua.md#the-language).\n" +
-		"`?` marks what is optional. [lua.md](lua.md) explains the concepts.\n"
+		"[lua.md](lua.md) explains the concepts.\n\n" +
+		"- An entry has the form `name(parameter: type): result`. `?` marks what is optional.\n" +
+		"- *Load time only*: call it at the top of the script, not within a command or query.\n" +
+		"- *Commands only*: a query cannot call it.\n"
 )
 
 var function = regexp.MustCompile(`(?m)^function ([\w.:]+)\(`)
@@ -36,16 +39,28 @@ func tagged(block, tag string) (list []string) {
 	return list
 }
 
-// section formats a section of the definitions: its functions, then its types.
+// signature formats the parameters and results of a function.
+func signature(name, block string) string {
+	parameters := tagged(block, "---@param")
+	for i, p := range parameters {
+		parameters[i] = strings.Replace(p, " ", ": ", 1)
+	}
+	text := fmt.Sprintf("%s(%s)", name, strings.Join(parameters, ", "))
+	if results := tagged(block, "---@return"); results != nil {
+		text += ": " + strings.Join(results, ", ")
+	}
+	return text
+}
+
+// section formats a section of the definitions: the comment below its title, its functions, and
+// then its types.
 func section(text string) string {
-	title, text, _ := strings.Cut(text, "\n")
-	functions, types := "\n## "+title+"\n\n", ""
+	comment, text, _ := strings.Cut(text, "\n\n")
+	comment = regexp.MustCompile(`(?m)^-- ?`).ReplaceAllString(comment, "")
+	functions, types := "", ""
 	for block := range strings.SplitSeq(text, "\n\n") {
 		if name := function.FindStringSubmatch(block); name != nil {
-			signature := fmt.Sprintf("%s(%s) %s", name[1],
-				strings.Join(tagged(block, "---@param"), ", "),
-				strings.Join(tagged(block, "---@return"), ", "))
-			functions += fmt.Sprintf("- `%s`: %s\n", strings.TrimSpace(signature),
+			functions += fmt.Sprintf("\n`%s`\\\n%s\n", signature(name[1], block),
 				strings.Join(tagged(block, "---"), " "))
 		}
 		for _, alias := range tagged(block, "---@alias") {
@@ -56,10 +71,10 @@ func section(text string) string {
 				types += "\nFields of `" + tagged(block, "---@class")[0] + "`:\n\n"
 			}
 			parts := strings.SplitN(field, " ", 3)
-			types += fmt.Sprintf("- `%s %s`: %s\n", parts[0], parts[1], parts[2])
+			types += fmt.Sprintf("- `%s: %s` – %s\n", parts[0], parts[1], parts[2])
 		}
 	}
-	return functions + types
+	return "\n## " + comment + "\n" + functions + types
 }
 
 func TestReferenceIsGenerated(t *testing.T) {

@@ -1,7 +1,48 @@
 ---@meta
 -- The functions of Tidelock for scripts and their tests. Editors read this file; it never runs.
 
+-- # The script
+--
+-- A script returns a `Machine`. [The script](lua.md#the-script) explains its fields.
+--
+-- ```lua
+-- local stock = state.map("stock")
+--
+-- return {
+--   name = "shop", version = 1,
+--   commands = { restock = function(item, count) return stock:add(item, count) end },
+--   queries = { left = function(item) return stock:get(item) or 0 end },
+-- }
+-- ```
+
+---@class tidelock.Machine
+---@field name string letters, digits, _ and -
+---@field version integer increases with each push
+---@field commands? table<string,function> change the state, one at a time and atomically
+---@field queries? table<string,function> read the state
+---@field internal? table<string,function> commands that clients cannot call
+---@field schedules? table<string,{[1]:string,zone?:string}> cron expressions, by the name of a function in internal
+---@field routes? table<string,tidelock.Handler|tidelock.Route> answer HTTP requests, by a pattern like `GET /items/{id}`
+---@field limits? {steps?:integer,bytes?:integer} what one call may use
+---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
+---@field invariant? fun() raises an error if the state is wrong
+---@field convert? table<string,fun(row:any,key:tidelock.Key):any> converts the rows of each named map
+---@field migrate? fun(from:integer) runs when this version is pushed
+---@field rollback? fun(to:integer) runs when this version is rolled back
+
 -- # State
+--
+-- A script declares its [collections](lua.md#state) while it loads. Below, `v` is a value, and
+-- `random` is a source of [random values](lua.md#random-values).
+--
+-- ```lua
+-- local users = state.map("users", { indexes = { email = { "email", unique = true } } })
+-- local last = state.value("last", 0)
+--
+-- -- In a command:
+-- last:set(last:get() + 1)
+-- users:set(last:get(), { email = "ann@example.com" })
+-- ```
 
 ---@alias tidelock.Key string|integer
 
@@ -32,8 +73,8 @@ function state.map(name, options) end
 ---@return tidelock.Value
 function state.value(name, initial) end
 
---- Declares up to 16 scopes, 0 to n-1, such as Redis databases. The result gets or sets the current
---- call's scope. Load time only.
+--- Declares up to 16 scopes, numbered 0 to n-1, such as the databases of Redis. Returns a function
+--- that gets or sets the scope of the current call. Load time only.
 ---@param n integer
 ---@return fun(scope?:integer):integer
 function state.scopes(n) end
@@ -72,6 +113,18 @@ function v:get() end
 function v:set(value) end
 
 -- # Maps
+--
+-- `m` is a map from `state.map`. [Modelling data](modelling.md) shows how to use its options.
+--
+-- ```lua
+-- local scores = state.map("scores", { order = "value" })
+--
+-- -- In a command:
+-- scores:set_all { ann = 30, bob = 10, eve = 20 }
+-- assert(scores:add("bob", 5) == 15)
+-- local best = scores:keys { by = "value", reverse = true, limit = 2 }
+-- assert(best[1] == "ann" and best[2] == "eve")
+-- ```
 
 ---@class tidelock.Rows
 ---@field by? string "key" (default), the declared order, or an index
@@ -106,7 +159,8 @@ function m:set_all(items) end
 ---@param key tidelock.Key
 function m:delete(key) end
 
---- Adds exactly, from 0 for a new key, and returns the sum. A decimal string stays a string.
+--- Adds `n` to a row exactly, and returns the sum. A new row starts at 0. A decimal string stays a
+--- string.
 ---@param key tidelock.Key
 ---@param n number|string
 ---@return any
@@ -192,7 +246,7 @@ function m:expire(key, ms) end
 ---@return integer?
 function m:expires(key) end
 
---- Counts the rows that have an expiry time; with bounds, by reading them.
+--- Counts the rows that have an expiry time. With `lo` or `hi`, it has to read those rows.
 ---@param lo? tidelock.Key
 ---@param hi? tidelock.Key
 ---@return integer
@@ -222,6 +276,16 @@ function m:changed(key) end
 function m:scan(cursor, limit) end
 
 -- # Libraries
+--
+-- [Libraries](libraries.md) describes the five that are built in. Their functions are listed below,
+-- from [crypto](#library-crypto) on.
+--
+-- ```lua
+-- local encoding = library("encoding", 1)
+--
+-- -- In a command:
+-- assert(encoding.hex("hi") == "6869")
+-- ```
 
 --- Returns the functions of a library: `crypto`, `decimal`, `encoding`, `time`, `utf8`, or one that
 --- a plugin registers. Load time only.
@@ -236,6 +300,16 @@ function m:scan(cursor, limit) end
 function library(name, version) end
 
 -- # Services
+--
+-- `s` is an [outside service](services.md). Its answer arrives as a later command.
+--
+-- ```lua
+-- local mail = service("mail")
+--
+-- -- In a command:
+-- mail:call({ to = "ann@example.com", text = "Welcome" })
+-- mail:request({ method = "DELETE", path = { "subscribers", 7 } })
+-- ```
 
 --- Declares an outside service from the nodes' configuration. Load time only.
 ---@param name string
@@ -268,7 +342,7 @@ local s = {}
 function s:call(body, command, ...) end
 
 --- Like `call`, with a method, path, query and headers. The node sends only what `allow` lists in
---- its configuration. Language 8.
+--- its configuration.
 ---@param request tidelock.ServiceRequest
 ---@param command? string
 ---@param ... any
@@ -276,41 +350,18 @@ function s:call(body, command, ...) end
 function s:request(request, command, ...) end
 
 -- # Commands
-
----@class tidelock.RouteRequest
----@field method string such as `GET`
----@field path string as it was sent, with its escapes
----@field params table<string,string> the segments that the pattern names, unescaped
----@field query string as it was sent, without `?`
----@field headers table<string,string> `content-type` and those that the route lists, in lower case
----@field body string as it was sent
-
----@class tidelock.RouteResponse
----@field status? integer 200 to 599; default 200
----@field headers? table<string,string|number|string[]> a list repeats a header
----@field body? string|table a table is sent as JSON
-
----@alias tidelock.Handler fun(request:tidelock.RouteRequest):tidelock.RouteResponse?
-
----@class tidelock.Route
----@field run tidelock.Handler answers a request
----@field webhook? string the webhook whose signature the node checks
----@field headers? string[] the headers that `run` gets besides `content-type`
-
----@class tidelock.Machine
----@field name string letters, digits, _ and -
----@field version integer increases with each push
----@field commands? table<string,function> change the state, one at a time and atomically
----@field queries? table<string,function> read the state
----@field internal? table<string,function> commands that clients cannot call
----@field schedules? table<string,{[1]:string,zone?:string}> cron expressions, by the name of a function in internal
----@field routes? table<string,tidelock.Handler|tidelock.Route> answer HTTP requests, by a pattern like `GET /items/{id}`
----@field limits? {steps?:integer,bytes?:integer} what one call may use
----@field allow? fun(user:string?,command:string,...):any decides whether a command runs
----@field invariant? fun() raises an error if the state is wrong
----@field convert? table<string,fun(row:any,key:tidelock.Key):any> converts the rows of each named map
----@field migrate? fun(from:integer) runs when this version is pushed
----@field rollback? fun(to:integer) runs when this version is rolled back
+--
+-- These are global functions. See [failures](lua.md#failures), [events](lua.md#events) and
+-- [waiting](lua.md#waiting).
+--
+-- ```lua
+-- local stock = state.map("stock")
+--
+-- -- In a command:
+-- if stock:has("tea") then fail("exists", "tea is listed already") end
+-- stock:set("tea", 0)
+-- emit("listed", "tea")
+-- ```
 
 --- Logs its arguments. It calls no metamethod and changes no result.
 ---@param ... any
@@ -326,7 +377,8 @@ function fail(code, message) end
 ---@param value any
 function emit(topic, value) end
 
---- Undoes the command, and runs it again after an event. Returns on timeout. Commands only.
+--- Undoes the command, and runs it again after an event on one of `topics`. It returns only once
+--- `ms` milliseconds have passed, or if the client does not wait. Commands only.
 ---@param topics string[]
 ---@param ms? integer
 ---@param arguments? any[]
@@ -353,6 +405,17 @@ function sha1(text) end
 ---@return integer
 ---@return boolean
 function strict(f) end
+
+-- # The current call
+--
+-- `ctx` describes the call that is running. In a command, every replica gets the same values.
+--
+-- ```lua
+-- local notes = state.map("notes")
+--
+-- -- In a command:
+-- notes:set("monday", { text = "shop", by = ctx.user(), at = ctx.time() })
+-- ```
 
 ctx = {}
 
@@ -392,9 +455,26 @@ function ctx.user() end
 ---@return table<string,any>?
 function ctx.claims() end
 
+-- # Timers
+--
+-- A [timer](modelling.md#timers) runs a command later.
+--
+-- ```lua
+-- local holds = state.map("holds")
+--
+-- return {
+--   name = "seats", version = 1,
+--   commands = { hold = function(seat)
+--     holds:set(seat, timer.at(ctx.time() + 60000, "release", seat)) -- in a minute
+--   end },
+--   internal = { release = function(seat) holds:delete(seat) end },
+-- }
+-- ```
+
 timer = {}
 
---- Schedules a command, and returns the timer's id. Commands only.
+--- Schedules a command for the time `ms`, in Unix milliseconds, and returns the timer's id.
+--- Commands only.
 ---@param ms integer
 ---@param command string
 ---@param ... any
@@ -406,7 +486,44 @@ function timer.at(ms, command, ...) end
 ---@return boolean
 function timer.cancel(id) end
 
+-- # Routes
+--
+-- A [route](lua.md#routes) gets a `RouteRequest`, and returns a `RouteResponse` or nil.
+--
+-- ```lua
+-- return { name = "hello", version = 1, routes = {
+--   ["GET /hello/{name}"] = function(request) return { body = { hello = request.params.name } } end,
+-- } }
+-- ```
+
+---@class tidelock.RouteRequest
+---@field method string such as `GET`
+---@field path string as it was sent, with its escapes
+---@field params table<string,string> the segments that the pattern names, unescaped
+---@field query string as it was sent, without `?`
+---@field headers table<string,string> `content-type` and those that the route lists, in lower case
+---@field body string as it was sent
+
+---@class tidelock.RouteResponse
+---@field status? integer 200 to 599; default 200
+---@field headers? table<string,string|number|string[]> a list repeats a header
+---@field body? string|table a table is sent as JSON
+
+---@alias tidelock.Handler fun(request:tidelock.RouteRequest):tidelock.RouteResponse?
+
+---@class tidelock.Route
+---@field run tidelock.Handler answers a request
+---@field webhook? string the webhook whose signature the node checks
+---@field headers? string[] the headers that `run` gets besides `content-type`
+
 -- # Formats
+--
+-- These functions convert values to [JSON and MessagePack](lua.md#json-and-messagepack), and back.
+--
+-- ```lua
+-- assert(json.encode { b = 2, a = 1 } == '{"a":1,"b":2}')
+-- assert(msgpack.unpack(msgpack.pack { 7, 8 })[2] == 8)
+-- ```
 
 ---@class tidelock.json
 ---@field null any stands for null in an array
@@ -448,6 +565,13 @@ function msgpack.unpack(data) end
 function table.unpack(list, i, j) end
 
 -- # Formats of Redis
+--
+-- These functions behave as they do in the scripts of Redis.
+--
+-- ```lua
+-- assert(cjson.encode {} == "{}")
+-- assert(struct.pack(">H", 258) == "\1\2")
+-- ```
 
 cjson = {}
 
@@ -524,6 +648,13 @@ function struct.unpack(format, data, position) end
 function struct.size(format) end
 
 -- # Bits
+--
+-- These functions work on 32-bit integers.
+--
+-- ```lua
+-- assert(bit.band(12, 10) == 8)
+-- assert(bit.tohex(255, 4) == "00ff")
+-- ```
 
 bit = {}
 
@@ -597,6 +728,15 @@ function bit.ror(x, n) end
 function bit.bswap(x) end
 
 -- # Library crypto
+--
+-- [`crypto`](libraries.md#crypto) computes hashes, and checks signatures.
+--
+-- ```lua
+-- local crypto, encoding = library("crypto", 1), library("encoding", 1)
+--
+-- -- In a command:
+-- assert(encoding.hex(crypto.sha256("abc")):sub(1, 8) == "ba7816bf")
+-- ```
 
 ---@class tidelock.Crypto
 local crypto = {}
@@ -633,6 +773,16 @@ function crypto.equal(a, b) end
 function crypto.verify(kind, key, s, signature) end
 
 -- # Library encoding
+--
+-- [`encoding`](libraries.md#encoding) converts bytes to text, and back.
+--
+-- ```lua
+-- local encoding = library("encoding", 1)
+--
+-- -- In a command:
+-- assert(encoding.base64("hi") == "aGk=")
+-- assert(encoding.from_form("q=green%20tea").q == "green tea")
+-- ```
 
 ---@class tidelock.Encoding
 local encoding = {}
@@ -693,6 +843,16 @@ function encoding.from_form(text) end
 function encoding.html(s) end
 
 -- # Library time
+--
+-- [`time`](libraries.md#time) computes with dates. A time is a number of milliseconds since 1970.
+--
+-- ```lua
+-- local time = library("time", 1)
+--
+-- -- In a command:
+-- local due = time.add(time.parse("2026-01-31T09:00:00Z"), { months = 1 })
+-- assert(time.format(due) == "2026-02-28T09:00:00.000Z")
+-- ```
 
 ---@class tidelock.Date
 ---@field year integer 1 to 9999
@@ -757,6 +917,15 @@ function time.parse(text) end
 function time.next(cron, ms, zone) end
 
 -- # Library utf8
+--
+-- [`utf8`](libraries.md#utf8) counts characters, where `string` counts bytes.
+--
+-- ```lua
+-- local utf8 = library("utf8", 1)
+--
+-- -- In a command:
+-- assert(#"café" == 5 and utf8.len("café") == 4)
+-- ```
 
 ---@class tidelock.UTF8
 local utf8 = {}
@@ -791,6 +960,15 @@ function utf8.char(...) end
 function utf8.codepoint(s, i, j) end
 
 -- # Library decimal
+--
+-- [`decimal`](libraries.md#decimal) computes exactly with decimal numbers, such as prices.
+--
+-- ```lua
+-- local decimal = library("decimal", 1)
+--
+-- -- In a command:
+-- assert(decimal.mul("19.99", "0.19", 2) == "3.80")
+-- ```
 
 ---@alias tidelock.Rounding "half_up"|"half_even"|"down"|"up"
 
@@ -843,6 +1021,17 @@ function decimal.round(a, places, mode) end
 function decimal.cmp(a, b) end
 
 -- # Tests
+--
+-- A [test file](script-tests.md) returns `Tests`, and each test gets `t`. This one tests
+-- [the first script](#the-script) of this page.
+--
+-- ```lua
+-- return { tests = { ["restocking adds up"] = function(t)
+--   t.call("restock", "tea", 2)
+--   t.call("restock", "tea", 3)
+--   t.equal(t.query("left", "tea"), 5)
+-- end } }
+-- ```
 
 ---@alias tidelock.Random fun(lo?:integer|any[],hi?:integer):any
 
@@ -944,12 +1133,12 @@ function t.restore() end
 ---@return {id:string,service:string,body:string,command:string?,method:string?,path:string?,query:string?,headers:table?}[]
 function t.calls(service) end
 
---- Answers a call or its id. A body other than a string is sent as JSON. The test fails if the call
---- is then held.
+--- Answers a call or its id. A body other than a string is sent as JSON. `headers` is for the
+--- answer to a `request`. The test fails if the call is then held.
 ---@param call table|string
 ---@param status integer
 ---@param body? any
----@param headers? table<string,string> for a `request`
+---@param headers? table<string,string>
 function t.answer(call, status, body, headers) end
 
 --- Starts with another version of the script, from a file beside the test.
