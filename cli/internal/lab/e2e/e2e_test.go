@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,6 +14,9 @@ import (
 var programs *Programs
 
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == grpcurlName {
+		os.Exit(grpcurl(os.Args[1:]))
+	}
 	os.Exit(run(m))
 }
 
@@ -23,7 +27,10 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	if programs, err = Build(dir); err != nil {
+	if programs, err = Build(dir); err == nil {
+		err = linkGRPCurl(dir)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

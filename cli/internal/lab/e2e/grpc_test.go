@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -28,64 +29,87 @@ type stranger struct {
 // meet asks a server for the description of the service Machine.
 func meet(t *testing.T, address string) stranger {
 	t.Helper()
-	c, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	ctx, cancel := context.WithTimeout(t.Context(), httpTime)
+	defer cancel()
+	s, err := discover(ctx, address, "tidelock.v1.Machine")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), httpTime)
-	defer cancel()
+	t.Cleanup(func() { _ = s.conn.Close() })
+	return s
+}
+
+// discover connects to a server, and gets the description of a service by reflection.
+func discover(ctx context.Context, address, service string) (stranger, error) {
+	c, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return stranger{}, err
+	}
+	found, err := describeService(ctx, c, service)
+	if err != nil {
+		return stranger{}, errors.Join(err, c.Close())
+	}
+	return stranger{c, found.(protoreflect.ServiceDescriptor)}, nil
+}
+
+func describeService(
+	ctx context.Context, c *grpc.ClientConn, name string,
+) (protoreflect.Descriptor, error) {
 	stream, err := reflectionpb.NewServerReflectionClient(c).ServerReflectionInfo(ctx,
 		grpc.WaitForReady(true))
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	const name = "tidelock.v1.Machine"
 	if err := stream.Send(&reflectionpb.ServerReflectionRequest{
 		MessageRequest: &reflectionpb.ServerReflectionRequest_FileContainingSymbol{
 			FileContainingSymbol: name,
 		},
 	}); err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	answer, err := stream.Recv()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	var described descriptorpb.FileDescriptorSet
 	for _, data := range answer.GetFileDescriptorResponse().GetFileDescriptorProto() {
 		file := new(descriptorpb.FileDescriptorProto)
 		if err := proto.Unmarshal(data, file); err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 		described.File = append(described.File, file)
 	}
 	files, err := protodesc.NewFiles(&described)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	found, err := files.FindDescriptorByName(name)
-	if err != nil {
-		t.Fatal(err)
+	return files.FindDescriptorByName(protoreflect.FullName(name))
+}
+
+// invoke calls a method with a message in JSON.
+func (s stranger) invoke(ctx context.Context, method, message string) (*dynamicpb.Message, error) {
+	m := s.service.Methods().ByName(protoreflect.Name(method))
+	if m == nil {
+		return nil, fmt.Errorf("%s has no method %s", s.service.FullName(), method)
 	}
-	return stranger{c, found.(protoreflect.ServiceDescriptor)}
+	request, answer := dynamicpb.NewMessage(m.Input()), dynamicpb.NewMessage(m.Output())
+	if err := protojson.Unmarshal([]byte(message), request); err != nil {
+		return nil, err
+	}
+	path := fmt.Sprintf("/%s/%s", s.service.FullName(), method)
+	return answer, s.conn.Invoke(ctx, path, request, answer)
 }
 
 // call calls a method with a message in JSON, and returns the value of the answer in JSON.
-func (s stranger) call(t *testing.T, method protoreflect.Name, message string) string {
+func (s stranger) call(t *testing.T, method, message string) string {
 	t.Helper()
-	m := s.service.Methods().ByName(method)
-	request, answer := dynamicpb.NewMessage(m.Input()), dynamicpb.NewMessage(m.Output())
-	if err := protojson.Unmarshal([]byte(message), request); err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), httpTime)
 	defer cancel()
-	path := fmt.Sprintf("/%s/%s", s.service.FullName(), method)
-	if err := s.conn.Invoke(ctx, path, request, answer); err != nil {
+	answer, err := s.invoke(ctx, method, message)
+	if err != nil {
 		t.Fatalf("%s %s: %v", method, message, err)
 	}
-	value := answer.Get(m.Output().Fields().ByName("value")).Message().Interface()
+	value := answer.Get(answer.Descriptor().Fields().ByName("value")).Message().Interface()
 	text, err := protojson.Marshal(value)
 	if err != nil {
 		t.Fatal(err)

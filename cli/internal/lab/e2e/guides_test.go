@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -23,14 +24,51 @@ var (
 	confirmed = regexp.MustCompile(`(?m)^\$ (tidelock recover .*) (--destroyed \S+ --confirm) \w+$`)
 )
 
-// TestGuidesToClustersAreTrue is TestPagesAreTrue for the pages on running a cluster. They show
-// real output, of which it ignores what is incidental.
-func TestGuidesToClustersAreTrue(t *testing.T) {
-	for _, page := range []string{
+// The pages of docs whose transcripts a test runs.
+var (
+	plainGuides  = []string{"routes.md", "tutorial.md"}
+	redisGuides  = []string{"job-queues.md", "redis.md"}
+	scriptGuides = []string{
+		"data.md", "dev.md", "grpc.md", "guarantees.md", "http.md", "kv.md", "lua.md", "modelling.md",
+		"script-changes.md", "script-tests.md", "services.md", "statistics.md", "up.md",
+	}
+	clusterGuides = []string{
 		"access.md", "backups.md", "configuration.md", "deploy.md", "diagnose.md", "machines.md",
 		"membership.md", "monitoring.md", "plugins.md", "recover.md", "space.md", "tls.md", "ui.md",
 		"upgrade.md",
-	} {
+	}
+)
+
+// TestEveryGuideHasAnExampleThatRuns checks the pages that the README lists before the reference.
+// A test of a transcript fails if its page has no command.
+func TestEveryGuideHasAnExampleThatRuns(t *testing.T) {
+	readme, err := os.ReadFile("../../../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, tables, _ := strings.Cut(string(readme), "\n## Manual\n")
+	tables, _, _ = strings.Cut(tables, "\n| Reference |")
+	guides := regexp.MustCompile(`\(docs/([\w-]+\.md)\)`).FindAllStringSubmatch(tables, -1)
+	if len(guides) == 0 {
+		t.Fatal("the README lists no guides")
+	}
+	covered := slices.Concat(plainGuides, redisGuides, scriptGuides, clusterGuides, []string{
+		"concepts.md",        // not a guide: it defines terms
+		"go.md",              // TestGoPageShowsCodeThatRuns of package examples
+		"writing-plugins.md", // TestLibraryOfTheGuideKeepsItsContract
+	})
+	for _, guide := range guides {
+		if !slices.Contains(covered, guide[1]) {
+			t.Errorf("no test runs an example of %s", guide[1])
+		}
+	}
+	t.Logf("%d pages", len(guides))
+}
+
+// TestGuidesToClustersAreTrue is TestPagesAreTrue for the pages on running a cluster. They show
+// real output, of which it ignores what is incidental.
+func TestGuidesToClustersAreTrue(t *testing.T) {
+	for _, page := range clusterGuides {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile("../../../../docs/" + page)

@@ -35,7 +35,11 @@ var (
 // print. The nodes have the usual ports, on a loopback address of their own, as several tests may
 // run at a time.
 func TestPagesAreTrue(t *testing.T) {
-	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/routes.md"} {
+	pages := []string{"README.md"}
+	for _, guide := range plainGuides {
+		pages = append(pages, "docs/"+guide)
+	}
+	for _, page := range pages {
 		t.Run(page, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("../../../..", page))
 			if err != nil {

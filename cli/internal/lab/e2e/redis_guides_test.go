@@ -6,7 +6,7 @@ import "testing"
 
 // TestGuidesToRedisAreTrue runs the pages whose examples need redis-cli.
 func TestGuidesToRedisAreTrue(t *testing.T) {
-	for _, page := range []string{"job-queues.md", "redis.md"} {
+	for _, page := range redisGuides {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			followGuide(t, page)

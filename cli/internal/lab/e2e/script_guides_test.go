@@ -11,17 +11,15 @@ import (
 
 // ofThisRun matches output that differs from run to run, behind the name that stays: values in JSON
 // and after an equals sign, the ids and times of timers, dates, and the columns of latencies.
-var ofThisRun = regexp.MustCompile(`("(?:index|next|retry|revision|timer|digest)":)"?\[?[\w-]+"?|` +
+var ofThisRun = regexp.MustCompile(`("(?:index|next|retry|revision|timer|digest)":)` +
+	` ?"?\[?[\w-]+"?|` +
 	`\b((?:revision|ttl|timer|memory)=)[\w.-]+|^(ID) +|^\d{13}-.*Z|^\d{4}-\S+Z|` +
 	`(P50) +P99 +|(?:[\d.]+µs +){2}`)
 
 // TestGuidesToScriptsAndClientsAreTrue is TestPagesAreTrue for the pages on writing and calling a
 // machine.
 func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
-	for _, page := range []string{
-		"data.md", "dev.md", "guarantees.md", "http.md", "kv.md", "lua.md", "modelling.md",
-		"script-changes.md", "script-tests.md", "statistics.md", "up.md",
-	} {
+	for _, page := range scriptGuides {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			followGuide(t, page)
@@ -29,8 +27,8 @@ func TestGuidesToScriptsAndClientsAreTrue(t *testing.T) {
 	}
 }
 
-// followGuide runs the examples of a page of docs. It leaves out Lua that is not saved as a file,
-// which the tests of package scripting run.
+// followGuide runs the examples of a page of docs. It leaves out configuration and Lua that are not
+// saved as a file; the tests of package scripting run such Lua.
 func followGuide(t *testing.T, page string) {
 	text, err := os.ReadFile("../../../../docs/" + page)
 	if err != nil {
@@ -48,7 +46,8 @@ func followGuide(t *testing.T, page string) {
 	).Replace(string(text))
 	parts := strings.Split(page, "```") // text and examples by turns
 	for i := 1; i < len(parts); i += 2 {
-		if strings.HasPrefix(parts[i], "lua\n") && !fileName.MatchString(parts[i-1]) {
+		language, _, _ := strings.Cut(parts[i], "\n")
+		if (language == "lua" || language == "ini") && !fileName.MatchString(parts[i-1]) {
 			parts[i] = ""
 		}
 		lines := strings.Split(parts[i], "\n")
