@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -9,7 +10,9 @@ import (
 )
 
 func TestGreedyUser(t *testing.T) {
-	runSeeds(t, "whole-greedy", uint64(len(ways)), RunGreedySeed)
+	s := newSeries(t, 1)
+	s.seeds = cmp.Or(*seeds, uint64(len(ways))) // also with -short, as each way has its own code
+	s.runAll("whole-greedy", RunGreedySeed)
 }
 
 // TestGreedyUserAtTheRealLimits fills the keys with replies of 4 MB.

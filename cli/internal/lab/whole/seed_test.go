@@ -25,19 +25,26 @@ var (
 // namedEvery selects the seeds that also run with a named machine: its multiples.
 const namedEvery = 6
 
+// shortSeeds limits the default number of seeds with -short, which make race sets. Some scenarios
+// differ between odd and even seeds.
+const shortSeeds = 2
+
 func TestSeeds(t *testing.T) {
-	s := newSeries(t, 10)
+	s, every := newSeries(t, 10), uint64(namedEvery)
+	if testing.Short() {
+		every = shortSeeds
+	}
 	for seed := range s.all() {
 		if !*named {
 			s.run(fmt.Sprint(seed), "whole", seed, RunSeed)
 		}
-		if *named || seed%namedEvery == 0 && !s.isCaught {
+		if *named || seed%every == 0 && !s.isCaught {
 			s.run(fmt.Sprint(seed, "-named"), "whole NAMED=1", seed, RunNamedSeed)
 		}
 	}
 	s.report()
 	for rule, judged := range s.judged {
-		if len(judged) == 0 {
+		if len(judged) == 0 && !testing.Short() {
 			t.Errorf("rule %s has judged nothing", rule)
 		}
 	}
@@ -56,6 +63,9 @@ type series struct {
 }
 
 func newSeries(t *testing.T, defaultSeeds uint64) *series {
+	if testing.Short() {
+		defaultSeeds = min(defaultSeeds, shortSeeds)
+	}
 	return &series{
 		t: t, seeds: cmp.Or(*seeds, defaultSeeds),
 		faults: map[string]int{}, judged: map[string]map[string]int{},
@@ -135,14 +145,15 @@ func (s *series) report() {
 	}
 }
 
-// require fails the test for each kind that no rule has judged, unless it ran fewer than minSeeds.
+// require fails the test for each kind that no rule has judged, unless it ran fewer than minSeeds
+// or with -short.
 func (s *series) require(minSeeds uint64, kinds ...string) {
 	judged := map[string]int{}
 	for _, counts := range s.judged {
 		add(judged, counts)
 	}
 	for _, kind := range kinds {
-		if judged[kind] == 0 && s.seeds >= minSeeds {
+		if judged[kind] == 0 && s.seeds >= minSeeds && !testing.Short() {
 			s.t.Errorf("no %s were judged", kind)
 		}
 	}
