@@ -37,8 +37,8 @@ release: ## build archives, .deb, .rpm and checksums: TARGETS='linux/amd64 …' 
 test: ## run the tests of all packages, except the slow ones that .ci/slow lists
 	.ci/test quick $$(go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)")
 
-test-slow: ## run the tests that .ci/slow lists
-	.ci/test slow $$(awk '/^[a-z]/ { print "./" $$1 }' .ci/slow | sort -u)
+test-slow: ## run the tests that .ci/slow lists: WITHOUT=directory of a package
+	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" { print "./" $$1 }' .ci/slow | sort -u)
 
 test-all: ## run the tests of both targets
 	.ci/test all ./...
@@ -46,9 +46,9 @@ test-all: ## run the tests of both targets
 # Packages that run on one goroutine, or whose tests start other programs.
 NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
 NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
-RACE = $$(go list ./... | grep -vE '/($(NO_RACE))$$')
+RACE = $$(go list ./... | grep -vE '/($(NO_RACE))$$' | grep -vxF '$(PACKAGE)/$(WITHOUT)')
 
-race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs
+race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs: WITHOUT=
 	.ci/test race $(RACE)
 	.ci/test race -run BesideApply ./scripting
 
@@ -85,11 +85,11 @@ differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRA
 	@command -v lua5.1 >/dev/null || { echo 'lua5.1 is not installed'; exit 1; }
 	GOGC=400 go test -count=1 -timeout 60m -run EqualsRealLua ./scripting/lua -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $(PROGRAMS)
-	go test -count=1 -timeout 20m -run EqualsRealLua ./scripting/sandbox -args \
+	go test -count=1 -timeout 60m -run EqualsRealLua ./scripting/sandbox -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $$(($(PROGRAMS) / 20))
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
-	CGO_ENABLED=0 GOARCH=arm64 go test -count=1 -exec qemu-aarch64-static \
+	CGO_ENABLED=0 GOARCH=arm64 go test -count=1 -timeout 60m -exec qemu-aarch64-static \
 		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting \
 		./scripting/internal/libraries
 
