@@ -20,12 +20,22 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 	l, first := layoutOf(t), f.r
 	f.dst = append(f.dst, msgpcode.Map32, 0, 0, 0, 0)
 	head, written, isFilled := len(f.dst)-4, uint32(0), false
-	var present []string      // fields that were looked for, and found
+	var present []string      // see checkUnknown
 	var named map[string]bool // see namedIn; nil: no json name has come
+	var apart []pairs         // for each of l.embedded; nil: no promoted name has come
 	for range n {
+		start := f.r.Pos()
 		key := f.next()
 		if err := value.CheckKey(key); err != nil {
 			return err
+		}
+		if i, ok := l.promoted[string(key.Bytes)]; ok && !f.isStrict {
+			if apart == nil {
+				apart, isFilled = make([]pairs, len(l.embedded)), true
+			}
+			_ = f.r.Skip() // run has checked it
+			apart[i] = pairs{append(apart[i].src, f.src[start:f.r.Pos()]...), apart[i].n + 1}
+			continue
 		}
 		field, isKnown := l.byName[string(key.Bytes)]
 		name := key.Bytes
@@ -39,6 +49,9 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 			}
 		}
 		if isFilled = isFilled || isKnown; isKnown && f.src[f.r.Pos()] != msgpack.CodeNil {
+			if field.isSealed && !f.isStrict {
+				return within(stepTo(key), errSealed(t))
+			}
 			f.dst, written = value.AppendString(f.dst, name), written+1
 			if err := f.value(field.typ, depth+1); err != nil {
 				return within(stepTo(key), err)
@@ -49,19 +62,71 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 		if isKnown {
 			continue
 		}
-		if field, name := f.similar(l, key.Bytes); name != "" && !slices.Contains(present, field.name) {
-			if !f.hasField(first, n, l, field) {
-				return refuse("%v has no field %q, but %q; mind the case, or add the tag `msgpack:%q`",
-					t, key.Bytes, name, key.Bytes)
-			}
-			present = append(present, field.name)
-		}
-		if f.isStrict {
-			return refuse("%v has no field %s", t, show(key))
+		if err := f.checkUnknown(t, key, first, n, &present); err != nil {
+			return err
 		}
 	}
-	binary.BigEndian.PutUint32(f.dst[head:], written)
+	more, err := f.embedded(t, apart, first, n, depth)
+	if err != nil {
+		return err
+	}
+	binary.BigEndian.PutUint32(f.dst[head:], written+more)
 	return f.noteFilled(t, isFilled, first, n)
+}
+
+// checkUnknown checks a key that names no field of t, among the n pairs that r reads next. present
+// has the names that were looked for there, and found.
+func (f *fitter) checkUnknown(
+	t reflect.Type, key value.Token, r value.Reader, n int, present *[]string,
+) error {
+	l := layoutOf(t)
+	if field, name := f.similar(l, key.Bytes); name != "" && !slices.Contains(*present, field.name) {
+		if !f.hasField(r, n, l, field) {
+			return refuse("%v has no field %q, but %q; mind the case, or add the tag `msgpack:%q`",
+				t, key.Bytes, name, key.Bytes)
+		}
+		*present = append(*present, field.name)
+	}
+	if f.isStrict {
+		return refuse("%v has no field %s", t, show(key))
+	}
+	return nil
+}
+
+// pairs is n keys and their values, without the head of a map.
+type pairs struct {
+	src []byte
+	n   int
+}
+
+// embedded writes the pairs of each embedded struct of t as a table under the name of that struct,
+// and returns the number of tables. The library keeps the fields that it has already filled. If one
+// of the n pairs that r reads next has that name, it counts instead.
+func (f *fitter) embedded(
+	t reflect.Type, apart []pairs, r value.Reader, n, depth int,
+) (written uint32, err error) {
+	defer func(src []byte, r value.Reader) { f.src, f.r = src, r }(f.src, f.r)
+	for i, p := range apart {
+		e := layoutOf(t).embedded[i]
+		if p.n == 0 || hasKey(r, n, e.name) {
+			continue
+		}
+		if e.isSealed {
+			return 0, errSealed(t)
+		}
+		f.dst, written = value.AppendString(f.dst, e.name), written+1
+		f.src = append(value.AppendMap(nil, p.n), p.src...)
+		f.r = value.NewReader(f.src)
+		if err := f.value(e.typ, depth); err != nil {
+			return 0, err
+		}
+	}
+	return written, nil
+}
+
+func errSealed(t reflect.Type) error {
+	return refuse("%v embeds a pointer to an unexported type, which cannot be set; embed the type "+
+		"itself, or export it", t)
 }
 
 // namedIn returns the fields that the n pairs which r reads next call by their own names.
@@ -89,12 +154,19 @@ func (f *fitter) similar(l *layout, key []byte) (field, string) {
 			return field, field.jsonName
 		}
 	}
+	for _, e := range l.embedded {
+		inner, name := f.similar(layoutOf(indirect(e.typ)), key)
+		if _, ok := l.promoted[name]; ok && !f.isStrict {
+			return inner, name
+		}
+	}
 	return field{}, ""
 }
 
 // hasJSONName reports whether the json tag of a field counts.
 func (f *fitter) hasJSONName(l *layout, of field) bool {
-	return !f.isStrict && of.jsonName != "" && l.byJSON[of.jsonName].name == of.name
+	_, isPromoted := l.promoted[of.jsonName]
+	return !f.isStrict && of.jsonName != "" && (isPromoted || l.byJSON[of.jsonName].name == of.name)
 }
 
 // hasField reports whether one of the n pairs that r reads next names a field.

@@ -42,6 +42,9 @@ type layout struct {
 	byName  map[string]field
 	byJSON  map[string]field // by the names in json tags, except those that byName has
 	isArray bool             // the struct has the option as_array
+
+	embedded []field        // the embedded structs whose fields count as its own
+	promoted map[string]int // see addPromoted; indexes of embedded
 }
 
 type field struct {
@@ -50,6 +53,11 @@ type field struct {
 	typ        reflect.Type
 	omitsEmpty bool
 	jsonName   string // empty: none
+	isSealed   bool   // it is, or lies behind, an embedded pointer that is not exported
+
+	// isHidden is set for an inlined field if its struct has a later one of that name, which the
+	// library fills instead. It stays in the layout, because arguments are checked against it.
+	isHidden bool
 }
 
 // layoutsRegistry has the *layout of each reflect.Type that was asked for.
@@ -65,6 +73,7 @@ func layoutOf(t reflect.Type) *layout {
 	if t.Kind() == reflect.Struct {
 		l.addFields(t)
 		l.addJSONNames()
+		l.addPromoted()
 		l.losesData = losesData(t, l)
 	}
 	layoutsRegistry.Store(t, l)
@@ -141,9 +150,16 @@ func (l *layout) addFields(t reflect.Type) {
 		f := field{
 			name: cmp.Or(tag.Name, s.Name), index: s.Index, typ: s.Type,
 			omitsEmpty: omitsAll || tag.HasOption("omitempty"), jsonName: jsonNameOf(s),
+			isSealed: !s.IsExported() && s.Type.Kind() == reflect.Pointer,
 		}
-		if !s.Anonymous || tag.HasOption("noinline") || !l.inline(f, tag.HasOption("inline")) {
+		isEmbedded := s.Anonymous && !tag.HasOption("noinline")
+		isInlined := isEmbedded && l.inline(f, tag.HasOption("inline"))
+		if !isInlined {
 			l.fields = append(l.fields, f)
+		}
+		if isEmbedded && (isInlined || tag.Name+f.jsonName == "") &&
+			!layoutOf(indirect(s.Type)).hasDecoder {
+			l.embedded = append(l.embedded, f)
 		}
 		l.byName[f.name] = f
 		if alias, ok := tag.Options["alias"]; ok {
@@ -164,7 +180,8 @@ func (l *layout) inline(embedded field, isForced bool) bool {
 	}
 	for _, f := range inner.fields {
 		if !isTaken(f) {
-			f.index = slices.Concat(embedded.index, f.index)
+			f.isHidden = f.isHidden || !slices.Equal(inner.byName[f.name].index, f.index)
+			f.index, f.isSealed = slices.Concat(embedded.index, f.index), f.isSealed || embedded.isSealed
 			l.fields, l.byName[f.name] = append(l.fields, f), f
 		}
 	}
@@ -177,10 +194,34 @@ func (l *layout) addJSONNames() {
 	for _, f := range slices.SortedFunc(maps.Values(l.byName), func(a, b field) int {
 		return cmp.Or(len(a.index)-len(b.index), slices.Compare(a.index, b.index))
 	}) {
-		if f.jsonName != "" && l.byName[f.jsonName].typ == nil && l.byJSON[f.jsonName].typ == nil {
+		if f.jsonName != "" && !f.isHidden && !l.has(f.jsonName) {
 			l.byJSON[f.jsonName] = f
 		}
 	}
+}
+
+// addPromoted fills promoted with the names of embedded structs that byName and byJSON lack. The
+// library inlines no field of a struct if one of its names is taken, and a field whose name is
+// taken may have a json name that is not. Of structs with the same name, the first gets it.
+func (l *layout) addPromoted() {
+	l.promoted = map[string]int{}
+	for i, e := range slices.Backward(l.embedded) {
+		if !slices.Equal(l.byName[e.name].index, e.index) { // a later field has taken its name
+			continue
+		}
+		inner := layoutOf(indirect(e.typ))
+		for _, name := range slices.Concat(slices.Collect(maps.Keys(inner.byName)),
+			slices.Collect(maps.Keys(inner.byJSON)), slices.Collect(maps.Keys(inner.promoted))) {
+			if !l.has(name) || l.byName[name].isHidden {
+				l.promoted[name] = i
+			}
+		}
+	}
+}
+
+// has reports whether byName or byJSON has a name.
+func (l *layout) has(name string) bool {
+	return l.byName[name].typ != nil || l.byJSON[name].typ != nil
 }
 
 func jsonNameOf(f reflect.StructField) string {

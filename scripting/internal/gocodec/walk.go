@@ -101,9 +101,12 @@ func toUTC(v reflect.Value) {
 			toUTC(v.Index(i))
 		}
 	case t.Kind() == reflect.Struct:
-		for _, f := range layoutOf(t).fields {
-			if inner, err := v.FieldByIndexErr(f.index); err == nil {
-				toUTC(inner)
+		l := layoutOf(t)
+		for _, fields := range [][]field{l.fields, l.embedded} {
+			for _, f := range fields {
+				if inner, err := v.FieldByIndexErr(f.index); err == nil {
+					toUTC(inner)
+				}
 			}
 		}
 	case t.Kind() == reflect.Map && v.CanSet() && v.Len() > 0 &&
