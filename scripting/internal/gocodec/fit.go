@@ -77,6 +77,10 @@ func (f *fitter) value(t reflect.Type, depth int) error {
 	switch {
 	case token.Kind == value.Nil:
 		return f.null(t)
+	case t == ignoredType && !f.isStrict:
+		f.r = start
+		f.dst = value.AppendMap(f.dst, 0)
+		return f.r.Skip()
 	case t.Kind() == reflect.Pointer:
 		f.r = start
 		if err := f.claim(t.Elem(), 1); err != nil {

@@ -19,6 +19,8 @@ var (
 	timeType   = reflect.TypeFor[time.Time]()
 	anyType    = reflect.TypeFor[any]()
 	numberType = reflect.TypeFor[json.Number]()
+
+	ignoredType = reflect.TypeFor[struct{}]() // takes any value of a result
 )
 
 // The interfaces by which a type encodes and decodes itself; the library's own come first.

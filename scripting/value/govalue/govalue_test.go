@@ -280,6 +280,21 @@ func TestJSONTagIsASecondName(t *testing.T) {
 	comesBack(t, account{7, 5, "s"}, `{"ID":7,"Secret":"s","balance":5}`)
 }
 
+func TestEmptyStructTakesAnyValue(t *testing.T) {
+	type row struct {
+		Value struct{}
+		Key   int
+	}
+	for _, v := range []any{"OK", 5, true, nil, []int{1, 2}, map[string]int{"a": 1}} {
+		if got := decode[struct{}](v); got != "{} <nil>" {
+			t.Errorf("%v: got %q, want no error", v, got)
+		}
+		if got, want := decode[row]([]any{v, 7}), "{{} 7} <nil>"; got != want {
+			t.Errorf("%v in a row: got %q, want %q", v, got, want)
+		}
+	}
+}
+
 func TestTableThatFillsNoFieldIsAnError(t *testing.T) {
 	type m = map[string]any
 	type lower struct{ cents int }
