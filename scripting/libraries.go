@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -61,9 +62,50 @@ func HashLibrary(l core.Library) (string, error) {
 	return hex.EncodeToString(sum[:8]), nil
 }
 
-// Libraries returns the libraries of the running script that are not built in. The caller must not
-// change them. It may be called from any goroutine.
-func (m *Machine) Libraries() []core.LibraryStatus { return m.installed.Load().links.libraries() }
+// Libraries returns the libraries that a new replica may need, besides the built-in ones. These are
+// those of the running script, and of the earlier scripts and plans that this replica knows of,
+// because a new one may replay their entries. It may be called from any goroutine.
+func (m *Machine) Libraries() []core.LibraryStatus {
+	return m.linked.with(m.installed.Load().links.libraries())
+}
+
+// linked is the set of libraries that a replica has linked. It is not replicated, and has at most
+// those of the program. One goroutine adds to it, and any may read it.
+type linked struct {
+	list atomic.Pointer[[]core.LibraryStatus]
+}
+
+// with returns a new list of some libraries, followed by the others of the set.
+func (s *linked) with(first []core.LibraryStatus) []core.LibraryStatus {
+	all := slices.Clone(first)
+	if list := s.list.Load(); list != nil {
+		for _, l := range *list {
+			if !slices.Contains(first, l) {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
+}
+
+func (s *linked) add(list []core.LibraryStatus) {
+	if len(list) > 0 {
+		s.list.Store(new(s.with(list)))
+	}
+}
+
+// addRestored adds the libraries of the scripts in a snapshot, since the log may still have the
+// entries before it. It leaves out a library of the history that the program no longer has.
+func (s *linked) addRestored(i *installedScript) {
+	s.add(i.links.libraries())
+	for _, past := range i.previous {
+		for _, l := range past.libraries {
+			if k, err := link([]core.LibraryStatus{l}, i.open); err == nil {
+				s.add(k.list)
+			}
+		}
+	}
+}
 
 // UseLibraries makes the machine get the libraries that its log names from open, instead of from
 // package plugins. An error of open says why the library is missing. UseLibraries is called before

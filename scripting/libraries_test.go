@@ -189,6 +189,9 @@ func TestReplicaWithoutLibraryStops(t *testing.T) {
 			if err := m.Restore(bytes.NewReader(c.state)); err != nil {
 				t.Fatal(err)
 			}
+			if got := m.Libraries(); got != nil {
+				t.Errorf("%s: a new replica needs %v, which this one does without", name, got)
+			}
 			if f := m.Admit(c.command); f == nil || !strings.Contains(f.Message, why) {
 				t.Errorf("%s: Admit returns %v, want %s", name, f, why)
 			}
@@ -208,6 +211,9 @@ func TestReplicaWithoutLibraryStops(t *testing.T) {
 	}
 	restored.index = l.index
 	for _, each := range []*living{l, restored} {
+		if got := each.Libraries(); len(got) != 1 {
+			t.Errorf("a new replica needs %v, want the library of the earlier script", got)
+		}
 		each.want(rollbackOf(t, each.Machine), `{"hash":`)
 		each.want(encode(t, "run"), "1")
 	}

@@ -53,6 +53,7 @@ type Machine struct {
 	outside   outside
 	builder   builder
 	growth    growth
+	linked    linked
 
 	config    Config
 	local     Source
@@ -338,6 +339,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		if err := m.installed.Load().linkCommand(e.Data, a); err != nil {
 			return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
 		}
+		m.linked.add(a.links.libraries())
 		if p, ok := openPlan(name, *a); ok {
 			return m.plan(e, &p), nil
 		}

@@ -134,6 +134,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.limit = limit
 	m.effects.SetSizeLimit(limit.bytes)
 	m.activate(next, s, space)
+	m.linked.addRestored(next)
 	m.last = core.Entry{}
 	m.time.Store(0)
 	m.observers.forget()

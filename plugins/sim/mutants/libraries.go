@@ -26,5 +26,10 @@ var libraries = []Mutant{
 		File: "plugins/internal/placement/facts.go", Package: wholeNodes,
 		Test: "TestOnlyNodesWithLibrariesVoteAndGetReplicas",
 		Old:  "if !slices.Contains(n.Libraries, l) {", New: "if false {",
+	}, {
+		Name: "libraries: a new replica needs only the libraries of the running script",
+		File: "scripting/machine.go", Package: wholeNodes,
+		Test: "TestNewReplicasNeedTheLibrariesOfEarlierScripts",
+		Old:  "\t\tm.linked.add(a.links.libraries())\n", New: "",
 	},
 }

@@ -90,3 +90,23 @@ func TestOnlyNodesWithLibrariesVoteAndGetReplicas(t *testing.T) {
 		o.says("1", "cluster promote 5", "OK")
 	})
 }
+
+func TestNewReplicasNeedTheLibrariesOfEarlierScripts(t *testing.T) {
+	p := new(programs)
+	withPrograms(t, p, stamping(1, false), func(o operator) {
+		o.check(os.WriteFile(o.Dir+"/3.lua", []byte(stamping(3, false)), 0o600))
+		o.CreateMachine("m", stamping(1, true), 3)
+		o.says("1", "script push DIR/3.lua --on-machine m", "OK")
+		o.says("1", "cluster add 4 "+o.Host(4).PeerAddr(), "--join")
+		p.Store(core.NodeID(4), "lacks")
+		h := o.Host(4)
+		h.Peers, h.Join = []core.NodeID{1, 2, 3}, true
+		h.Start()
+		o.Pass(5 * time.Second)
+		o.says("1", "cluster drain 3 --plan", "not known to have the library stamp v1")
+		p.replace(h, "")
+		o.says("1", "script push DIR/2.lua --plan", "OK")
+		o.Pass(time.Second)
+		o.says("1", "cluster add 5 "+o.Host(5).PeerAddr(), "add node 5 with --learner")
+	})
+}

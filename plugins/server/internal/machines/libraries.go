@@ -146,9 +146,10 @@ func (o *Operations) checkVoters(ctx context.Context, c core.Change) error {
 	for _, s := range c.Steps {
 		switch isMember := slices.Contains(o.members(), s.Node); {
 		case s.Op == core.ChangeAdd && !s.Learner && !isMember:
-			return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, and only a "+
-				"member can be asked whether it has it; add node %d with --learner, start it, and then "+
-				"run raft-client cluster promote %[3]d", list[0].Name, list[0].Version, s.Node)
+			return answer.Refusal(scripting.Refused, "the script or an earlier version uses the library "+
+				"%s v%d, and only a member can be asked whether it has it; add node %d with --learner, "+
+				"start it, and then run raft-client cluster promote %[3]d",
+				list[0].Name, list[0].Version, s.Node)
 		case s.Op == core.ChangePromote && isMember:
 			promoted = append(promoted, s.Node)
 		}

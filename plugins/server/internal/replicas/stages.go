@@ -122,7 +122,7 @@ func ServicesOf(m core.StateMachine) []string {
 	return o.Services
 }
 
-// LibrariesOf returns the libraries of the script of a machine that are not built in.
+// LibrariesOf returns the libraries that a new replica of a machine may need.
 func LibrariesOf(m core.StateMachine) []core.LibraryStatus {
 	if lua, ok := m.(*scripting.Machine); ok {
 		return lua.Libraries()

@@ -45,7 +45,7 @@ type Config struct {
 	FreeBytes  func() (n int64, isKnown bool)                // of the disk, beyond its reserve
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
 
-	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that its script loads
+	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that a replica needs
 }
 
 // Keeper holds the uploads and the initial states of a node. Its methods may be called from several
@@ -173,7 +173,7 @@ func (k *Keeper) Services(g core.GroupID) []string {
 	return k.seeds[g].services
 }
 
-// Libraries returns those that the script in the first snapshot of a group loads.
+// Libraries returns those that the scripts in the first snapshot of a group load.
 func (k *Keeper) Libraries(g core.GroupID) []core.LibraryStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
