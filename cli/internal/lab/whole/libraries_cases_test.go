@@ -110,3 +110,16 @@ func TestNewReplicasNeedTheLibrariesOfEarlierScripts(t *testing.T) {
 		o.says("1", "cluster add 5 "+o.Host(5).PeerAddr(), "add node 5 with --learner")
 	})
 }
+
+func TestSilentMemberDoesNotUseUpTheTimeOfAPush(t *testing.T) {
+	withPrograms(t, new(programs), stamping(1, false), func(o operator) {
+		o.CreateMachine("m", stamping(1, true), 3)
+		for _, other := range []core.NodeID{1, 2} {
+			o.Cut(o.Host(3).IP, o.Host(other).IP)
+			o.Cut(o.Host(other).IP, o.Host(3).IP)
+		}
+		o.Pass(2 * time.Second)
+		o.says("12", "script push DIR/2.lua --timeout 4s", "node 3 has not answered whether it has it")
+		o.says("12", "script push DIR/2.lua --timeout 4s --on-machine m", "OK version=2")
+	})
+}

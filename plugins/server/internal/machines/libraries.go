@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
@@ -19,6 +20,10 @@ import (
 // A replica stops at a script with a library that its program lacks; see scripting.ErrLibrary. So
 // replicas never differ. The checks in this file keep them from stopping, unless a program is
 // replaced afterwards.
+
+// librariesTime bounds the questions about libraries. It is below the 2 s of a client's second
+// attempt, because the third would not end within the default timeout of raft-client.
+const librariesTime = 1500 * time.Millisecond
 
 // NeedsLibraries reports whether a command may load a script with libraries that are not built in.
 func NeedsLibraries(command []byte) bool {
@@ -92,6 +97,8 @@ func (o *Operations) askLibraries(
 	if len(list) == 0 || level < core.LevelLanguage8 { // then the leader refuses the language
 		return nil, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, librariesTime)
+	defer cancel()
 	ids = slices.Sorted(slices.Values(ids))
 	for range 2 {
 		offers := o.factsOf(ctx, ids).Offers
