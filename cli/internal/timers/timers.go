@@ -96,9 +96,19 @@ func (c selection) operate(
 	}
 	var refused error // the first refusal, which was reported
 	err := withSession(o, func(s *connect.Session) error {
-		ids, err := c.resolve(ctx, s)
-		if err == nil && len(ids) == 0 {
-			quote.Fprintf(o.Err, "the command %s has no such timers\n", c.command)
+		ids, isScheduled, err := c.resolve(ctx, s)
+		switch {
+		case err != nil:
+		case isScheduled && len(ids) == 0:
+			return &core.Failure{Code: scripting.NoTimer, Message: c.command + " has only the next timer " +
+				"of its schedule; to end that, push a version without the schedule"}
+		case isScheduled:
+			quote.Fprintf(o.Err, "warning: the schedule %s goes on; to end it, push a version without it\n",
+				c.command)
+		case len(ids) == 0 && c.onlyHeld:
+			quote.Fprintf(o.Err, "the command %s has no held timers\n", c.command)
+		case len(ids) == 0:
+			quote.Fprintf(o.Err, "the command %s has no timers\n", c.command)
 		}
 		for _, id := range ids {
 			err := command(ctx, o, s, encode(id), id)
@@ -120,22 +130,26 @@ func (c selection) operate(
 	return refused
 }
 
-// resolve returns the ids. It lists all before any timer is changed, so that it ends although each
-// retry may set another timer.
-func (c selection) resolve(ctx context.Context, s *connect.Session) (ids []string, _ error) {
+// resolve returns the ids, and whether it has left out the next timer of a schedule. It lists all
+// before any timer is changed, so that it ends although each retry may set another timer.
+func (c selection) resolve(
+	ctx context.Context, s *connect.Session,
+) (ids []string, isScheduled bool, _ error) {
 	if c.command == "" {
-		return c.ids, nil
+		return c.ids, false, nil
 	}
 	err := c.each(ctx, s, func(t *listed) error {
-		if !t.IsSchedule {
+		if t.IsSchedule {
+			isScheduled = true
+		} else {
 			ids = append(ids, t.ID)
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return ids, nil
+	return ids, isScheduled, nil
 }
 
 // command runs the command for a timer, and prints its index.

@@ -47,7 +47,19 @@ func TestHeldTimersAreReportedAndResolved(t *testing.T) {
 		says("timers drop", "either the ids of timers or --command")
 		says("timers drop 1-1-0", "there is no timer 1-1-0")
 		says("timers drop --command remind --held", "OK index=")
-		says("timers drop --command remind", "has no such timers")
+		says("timers drop --command remind", "has no timers")
+		says("timers retry --command remind", "has no held timers")
 		operator(h).says("123", "cluster why", "nothing is wrong")
+	})
+}
+
+func TestDropSaysThatAScheduleGoesOn(t *testing.T) {
+	const script = `return { name = "s", version = 1, commands = {
+	soon = function() timer.at(ctx.time() + 60000, "tick") end },
+	internal = { tick = function() end }, schedules = { tick = { "0 0 29 2 *" } } }`
+	withHosting(t, Options{Nodes: 1, Script: script}, func(_ *testing.T, h hosting) {
+		operator(h).says("1", "call soon", "OK")
+		operator(h).says("1", "timers drop --command tick", "warning: the schedule tick goes on")
+		operator(h).says("1", "timers drop --command tick", `"no_timer","message":"tick has only`)
 	})
 }
