@@ -12,16 +12,16 @@ import (
 // members need not answer: they have announced the level to core.DefaultGroup, which it follows.
 func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, err error) {
 	if next = s.Membership; level <= next.FeatureLevel() {
-		return next, fmt.Errorf("%w: the feature level is already %d", errStep, next.FeatureLevel())
+		return next, fmt.Errorf("the feature level is already %d", next.FeatureLevel())
 	}
 	for _, p := range s.Peers {
 		switch {
 		case !p.Active && p.ID != s.ID && next.Epoch != 0:
 		case !p.Active && p.ID != s.ID:
-			return next, fmt.Errorf("%w: node %d does not answer", errStep, p.ID)
+			return next, fmt.Errorf("node %d does not answer", p.ID)
 		case p.Level < level:
-			return next, fmt.Errorf("%w: node %d runs an earlier version, without feature level %d",
-				errStep, p.ID, level)
+			return next, fmt.Errorf("node %d runs an earlier version, without feature level %d",
+				p.ID, level)
 		}
 	}
 	if !next.Placed {

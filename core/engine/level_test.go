@@ -43,7 +43,7 @@ func TestLevelRisesOnlyWhenAllMembersSupportIt(t *testing.T) {
 	for _, c := range []struct {
 		before core.FeatureLevel
 		want   string
-	}{{2, "ok"}, {3, "invalid: change of membership: the feature level is already 3"}} {
+	}{{2, "ok"}, {3, "invalid: the feature level is already 3"}} {
 		if got := said(p.do(leader, asking(t, upgrade))); got != c.want || admitted != c.before {
 			t.Errorf("got %s at level %d, want %s at %d", got, admitted, c.want, c.before)
 		}

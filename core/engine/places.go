@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -12,18 +13,18 @@ import (
 // to date: acknowledgements of its earlier disks would no longer count.
 func assignDisks(s raft.Status) (core.Membership, error) {
 	if s.Membership.Placed {
-		return s.Membership, fmt.Errorf("%w: voting by disk is already on", errStep)
+		return s.Membership, errors.New("voting by disk is already on")
 	}
 	disks := make(map[core.NodeID]core.DiskID)
 	for _, p := range s.Peers {
 		switch {
 		case !p.Active && p.ID != s.ID:
-			return s.Membership, fmt.Errorf("%w: node %d does not answer", errStep, p.ID)
+			return s.Membership, fmt.Errorf("node %d does not answer", p.ID)
 		case p.Disk == 0:
-			return s.Membership, fmt.Errorf("%w: node %d reports no disk: it runs an earlier version",
-				errStep, p.ID)
+			return s.Membership, fmt.Errorf("node %d reports no disk: it runs an earlier version",
+				p.ID)
 		case !p.Current && p.ID != s.ID:
-			return s.Membership, fmt.Errorf("%w: node %d has not caught up yet", errStep, p.ID)
+			return s.Membership, fmt.Errorf("node %d has not caught up yet", p.ID)
 		}
 		disks[p.ID] = p.Disk
 	}

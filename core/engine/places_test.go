@@ -58,7 +58,7 @@ func TestVotesBelongToDisksFromAnUpgradeOn(t *testing.T) {
 	if got := leader.membership(); got != "voters=1,2,3 places=1:b,2:c,3:d" {
 		t.Errorf("got %s", got)
 	}
-	want := "invalid: change of membership: voting by disk is already on"
+	want := "invalid: voting by disk is already on"
 	if got := said(p.do(leader, asking(t, upgrade))); got != want {
 		t.Errorf("got %s", got)
 	}
