@@ -183,15 +183,22 @@ func TestMachineOfNewDrawsOnlyWithASeed(t *testing.T) {
 func TestCheckWarnsOfPublicRandomNumbers(t *testing.T) {
 	src := Source{Name: "m.lua", Text: []byte(`local random = state.random()
 		local function code() return math.random(1e6) end
-		local function jitter() return math.random(100) -- public
+		local function jitter() return math.random(100), ctx.random(9) -- public
 		end
+		local function pin() return ctx.random(9999) end
 		return { name = "m", version = 1, commands = { c = function() return code(), jitter() end },
 		  queries = { q = function() return random:token() end } }`)}
 	var got []string
 	for _, f := range Check(src) {
 		got = append(got, fmt.Sprintf("%d %t %.21s", f.Line, f.Warning, f.Message))
 	}
-	if want := "[2 true math.random is public 6 true the query q must not ]"; fmt.Sprint(got) != want {
+	want := "[2 true math.random is public 5 true ctx.random is public: 7 true the query q must not ]"
+	if fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+	for _, f := range append(Check(NewestRedis()), Check(Redis())...) {
+		if strings.Contains(f.Message, "is public") {
+			t.Errorf("of a built-in machine: %v", f)
+		}
 	}
 }

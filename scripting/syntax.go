@@ -2,7 +2,9 @@ package scripting
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"reflect"
+	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
@@ -17,6 +19,11 @@ const publicMark = "-- public"
 // compiled, which limits their depth.
 func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 	files, _ := bundle.Unbundle(src.Text)
+	// The text of a built-in machine is frozen, so it cannot get a publicMark.
+	hash := sha256.Sum256(src.Text)
+	isBuiltIn := slices.ContainsFunc(builtIns(), func(b builtIn) bool {
+		return bytes.Equal(b.newest().Text, src.Text) || slices.Contains(b.earlierHashes(), hash)
+	})
 	for i, f := range files {
 		name, lines := f.Module+".lua", bytes.Split(f.Text, []byte("\n"))
 		if i == 0 {
@@ -31,9 +38,12 @@ func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 				warn(call.Func.Line(), "require within a function; call it at the top of the file, and "+
 					"keep what it returns in a local")
 			}
-			if line, ok := publicRandom(node); ok && language >= seedLanguage &&
+			if language < seedLanguage {
+				return
+			}
+			if table, line := randomOf(node); (table == "math" || table == "ctx" && !isBuiltIn) &&
 				!bytes.Contains(lines[min(line, len(lines))-1], []byte(publicMark)) {
-				warn(line, "math.random is public: a client can compute its results; draw secrets from "+
+				warn(line, table+".random is public: a client can compute its results; draw secrets from "+
 					"state.random(), or end the line with "+publicMark)
 			}
 		})
@@ -46,14 +56,17 @@ func isName(e ast.Expr, name string) bool {
 	return ok && ident.Value == name
 }
 
-// publicRandom returns the line of a node that is math.random.
-func publicRandom(node any) (line int, ok bool) {
+// randomOf returns NAME and the line of a node that is NAME.random, and else an empty name.
+func randomOf(node any) (name string, line int) {
 	get, ok := node.(*ast.AttrGetExpr)
-	if !ok || !isName(get.Object, "math") {
-		return 0, false
+	if !ok {
+		return "", 0
 	}
-	key, ok := get.Key.(*ast.StringExpr)
-	return max(get.Object.Line(), 1), ok && key.Value == "random"
+	table, isIdent := get.Object.(*ast.IdentExpr)
+	if key, ok := get.Key.(*ast.StringExpr); !ok || !isIdent || key.Value != "random" {
+		return "", 0
+	}
+	return table.Value, max(table.Line(), 1)
 }
 
 // walkSyntax calls visit for each node of a syntax tree.
