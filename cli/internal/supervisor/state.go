@@ -23,6 +23,7 @@ type State struct {
 	Problem string        // why it is not ready, or has ended; empty: it is ready
 	Code    exit.Code     // set for a process that exited by itself
 	Members []core.NodeID // set for a leader
+	Waiting []core.NodeID // the voters whose votes do not count yet, as far as the node knows
 	Script  string        // the running script, if the node was started with another
 }
 
@@ -44,6 +45,9 @@ func stateOf(status core.NodeStatus) State {
 	for _, m := range g.Members {
 		if g.Role == "leader" {
 			state.Members = append(state.Members, m.ID)
+		}
+		if m.Place != "" {
+			state.Waiting = append(state.Waiting, m.ID)
 		}
 	}
 	return state

@@ -169,7 +169,7 @@ func (o options) launch(ctx context.Context, c *cli.Context) (status supervisor.
 		case last := <-ended:
 			return status, endedError("the gateway", last)
 		case <-time.After(supervisor.Pause): // until the process has the lock, or has ended
-			status, err = o.await(ctx, pending)
+			status, err = o.await(ctx, settling)
 		}
 	}
 	if err == nil {
@@ -208,5 +208,5 @@ func (o options) complete(
 			return status, err
 		}
 	}
-	return o.await(ctx, pending)
+	return o.await(ctx, settling)
 }

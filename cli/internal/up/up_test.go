@@ -124,3 +124,16 @@ func TestRemovedNodeIsNotWaitedFor(t *testing.T) {
 		t.Errorf("of a removed node: got %v, %v", got, err)
 	}
 }
+
+func TestUpWaitsUntilVotesCount(t *testing.T) {
+	s := supervisor.Status{
+		Plan:  supervisor.Plan{Nodes: []supervisor.Place{{ID: 1}, {ID: 2}}},
+		Nodes: []supervisor.State{{PID: 7, Members: []core.NodeID{1, 2, 9}}, {PID: 8}},
+	}
+	for id, want := range map[core.NodeID]int{1: 1, 2: 1, 9: 0} { // up has not started node 9
+		s.Nodes[1].Waiting = []core.NodeID{id}
+		if got, err := settling(s); len(got) != want || err != nil {
+			t.Errorf("while node %d does not count: got %v, %v", id, got, err)
+		}
+	}
+}

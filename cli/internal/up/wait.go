@@ -59,6 +59,22 @@ func pending(s supervisor.Status) (problems []string, err error) {
 	return problems, nil
 }
 
+// settling is pending for a cluster that starts. It also waits until all nodes know that their
+// votes count, since only then can any of them be stopped.
+func settling(s supervisor.Status) (problems []string, err error) {
+	if problems, err = pending(s); len(problems) > 0 || err != nil {
+		return problems, err
+	}
+	for _, n := range s.Plan.Nodes {
+		if !isRemoved(s, n.ID) && slices.ContainsFunc(s.Nodes, func(other supervisor.State) bool {
+			return other.Problem == "" && slices.Contains(other.Waiting, n.ID)
+		}) {
+			problems = append(problems, fmt.Sprintf("node %d: its vote does not count yet", n.ID))
+		}
+	}
+	return problems, nil
+}
+
 // isRemoved reports whether a node leads, and does not have another as a member.
 func isRemoved(s supervisor.Status, id core.NodeID) bool {
 	return slices.ContainsFunc(s.Nodes, func(n supervisor.State) bool {
