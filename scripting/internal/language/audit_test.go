@@ -42,7 +42,11 @@ type finding struct {
 func BenchmarkPrices(b *testing.B) {
 	wantEveryFunctionPriced(b)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // idle processors would add work of the collector
-	ballast := make([]byte, 32<<20)                 // a node allows at least as much garbage
+	// Allow 32 MiB of garbage, as a node does at least, whatever GOGC and GOMEMLIMIT say. The tuner of
+	// package garbage would turn the collector on while memory measures.
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	ballast := make([]byte, 32<<20)
 	defer runtime.KeepAlive(ballast)
 	only := regexp.MustCompile(*auditOnly)
 	for _, version := range audited {
