@@ -215,6 +215,10 @@ func (s *sorter) unknown(name string) error {
 	if name == "machine" && find(s.flags, OnMachine) != nil {
 		return exit.Usagef("unknown flag --%s%s; did you mean --%s?", name, of(command), OnMachine)
 	}
+	if len(s.commands) == 0 && name != strings.ToLower(name) { // as in a random token
+		return exit.Usagef("unknown flag --%s%s; if it is an argument, put -- before it", name,
+			of(command))
+	}
 	if len(names) == 0 {
 		return exit.Usagef("unknown flag --%s%s", name, of(command))
 	}

@@ -73,6 +73,7 @@ func TestUnsortableWordsAreUsageErrors(t *testing.T) {
 		{"cluster x", `unknown command "x"; commands: add`},
 		{"put x --target", "--target needs a value"},
 		{"put x --colour red", "unknown flag --colour of put; flags: --target"},
+		{"put x -6FIt", "unknown flag --6FIt of put; if it is an argument, put -- before it"},
 		{"--colour", "unknown flag --colour; flags: --version"},
 		{"cluster --target 3", "unknown flag --target of cluster"},
 		{"node --stor wal", "unknown flag --stor of node; flags: --store"},
