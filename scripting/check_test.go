@@ -87,3 +87,18 @@ func TestCheckAgreesWithNew(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWarnsOfDeclarationsInFunctions(t *testing.T) {
+	found := Check(Source{Name: "x.lua", Text: []byte(`local function of(n) return library(n, 1) end
+return { name = "x", version = 1, commands = {
+  sum = function() return library("decimal", 1).add(1, 2) end,
+  draw = function() return state.random():token() end,
+} }`)})
+	var got []string
+	for _, f := range found {
+		got = append(got, fmt.Sprintf("%d %t %.14s", f.Line, f.Warning, f.Message))
+	}
+	if want := "[3 true library within 4 true state.random w]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}

@@ -41,6 +41,10 @@ func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 			if language < seedLanguage {
 				return
 			}
+			if call, ok := node.(*ast.FuncCallExpr); ok && inFunction && declares(call) != "" {
+				warn(call.Func.Line(), declares(call)+" within a function; it works only while the script "+
+					"loads, so keep what it returns in a local")
+			}
 			if table, line := randomOf(node); (table == "math" || table == "ctx" && !isBuiltIn) &&
 				!bytes.Contains(lines[min(line, len(lines))-1], []byte(publicMark)) {
 				warn(line, table+".random is public: a client can compute its results; draw secrets from "+
@@ -54,6 +58,20 @@ func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 func isName(e ast.Expr, name string) bool {
 	ident, ok := e.(*ast.IdentExpr)
 	return ok && ident.Value == name
+}
+
+// declares returns the function of a call like library("time", 1) or state.random(), or else "".
+func declares(call *ast.FuncCallExpr) string {
+	if name, _ := randomOf(call.Func); name == "state" && len(call.Args) == 0 {
+		return "state.random"
+	}
+	if isName(call.Func, "library") && len(call.Args) == 2 {
+		_, hasName := call.Args[0].(*ast.StringExpr)
+		if _, hasVersion := call.Args[1].(*ast.NumberExpr); hasName && hasVersion {
+			return "library"
+		}
+	}
+	return ""
 }
 
 // randomOf returns NAME and the line of a node that is NAME.random, and else an empty name.
