@@ -116,12 +116,15 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *dia
 		{Act: "run", Text: text, Command: []string{"tidelock", "rejoin", operand(dir)}},
 		start(id, "start it as before"),
 	}
-	f.Advise(r)
+	if f.Advise(r); !e.isKnown { // a removal needs a leader, and gives up the directory
+		return
+	}
+	remove := []string{"raft-client", "cluster", "remove", fmt.Sprint(id), "--force"}
 	r.Steps = []diagnose.Step{{
 		Act: "run", Text: "or add a node with a new id, and start it as this prints",
 		Command: strings.Fields("raft-client cluster add ID HOST:PORT"),
 		Fill:    []string{"ID", "HOST:PORT"},
-	}, {Act: "run", Command: []string{"raft-client", "cluster", "remove", fmt.Sprint(id)}}}
+	}, {Act: "run", Command: remove}}
 	f.Advise(r)
 }
 

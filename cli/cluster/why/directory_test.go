@@ -1,12 +1,15 @@
 package why
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 func TestCommandForADamagedDirectoryCanBePasted(t *testing.T) {
@@ -29,6 +32,27 @@ func TestOnlyNodeIsToldToRestore(t *testing.T) {
 	}
 	got := badDirectory(1, dir, core.ErrCorrupt, elsewhere{hasDefault: true}).Next
 	if len(got) != 3 || !strings.HasSuffix(got[2], "tidelock restore") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestDirectoryWithoutItsListMayHaveMachinesWithoutALeader(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "replicas.json"), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e := elsewhereOf(&diagnose.View{}, []diagnose.Finding{
+		{Cause: "machine_no_leader", Nodes: []core.NodeID{1, 3}, Machines: []string{"shop"}},
+		{Cause: "machine_no_quorum", Nodes: []core.NodeID{4}, Machines: []string{"other"}},
+	}, 2, dir)
+	if !slices.Equal(e.lacks, []string{"shop"}) {
+		t.Errorf("got %q, want shop", e.lacks)
+	}
+}
+
+func TestNoRemovalIsAdvisedWithoutALeader(t *testing.T) {
+	got := badDirectory(1, "d", core.ErrCorrupt, elsewhere{}).Next
+	if strings.Contains(strings.Join(got, "\n"), "cluster remove") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -33,7 +33,9 @@ func elsewhereOf(
 			e.isKnown = false
 		case "machine_no_quorum", "machine_no_leader":
 			stopped = append(stopped, f.Machines...)
-			if unlisted != nil && (id == 0 || slices.Contains(f.Nodes, id)) {
+			// machine_no_leader names the nodes that answer, so any other may have a replica.
+			if unlisted != nil && (id == 0 || f.Cause == "machine_no_leader" ||
+				slices.Contains(f.Nodes, id)) {
 				e.lacks = append(e.lacks, f.Machines...)
 			}
 		}

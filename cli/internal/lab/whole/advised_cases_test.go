@@ -156,6 +156,20 @@ func TestRejoinNamesTheMachinesThatNoOtherNodeHas(t *testing.T) {
 	})
 }
 
+func TestDamagedNodeCanBeRemovedAsAdvised(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s := except(w.members(), w.holders("one")...)[0]
+		w.end(s)
+		w.check(os.RemoveAll(filepath.Join(s.dir(), "wal")))
+		w.Pass(settleTime)
+		f := w.aboutDirectory(s)
+		remove := f.Remedies[len(f.Remedies)-1].Steps[1].Command
+		if out, err := w.command(remove); err != nil || !slices.Contains(remove, "remove") {
+			t.Errorf("%q: got %s, %v", remove, out, err)
+		}
+	})
+}
+
 // cure has the operator cure the faults, and returns the causes that were reported.
 func (w *advisedWorld) cure() map[string]bool {
 	kept := w.onDisks()
