@@ -128,7 +128,7 @@ func (g *group) addCheckpoint(w Work) Work {
 // snapshotWritten handles the result of writing a snapshot.
 func (g *group) snapshotWritten(s Saved) {
 	g.newestBody = max(g.newestBody, s.Meta.Index)
-	g.saving.written = &s
+	g.saving.written, g.relief.hasFailed = &s, !s.OK
 	*g.writing--
 	g.finishSnapshot()
 }

@@ -34,6 +34,7 @@ type Relief struct {
 // relief is the state of a group that Relief sets.
 type relief struct {
 	isShort, isBarred bool
+	hasFailed         bool       // the last snapshot could not be written
 	trimmed           core.Index // the newest snapshot before which the log has no entry
 	waits             int        // see maxTrimWaits
 }
@@ -52,8 +53,12 @@ func (g *group) logBytes() int64 {
 	return g.unsavedBytes + g.sinceBytes + int64(g.raft.Backlog().Uncommitted)
 }
 
-// relieve carries out a Relief.
+// relieve carries out a Relief. At the end of a shortage it repeats a snapshot that has failed,
+// because the next one of a group with few writes may be far away.
 func (g *group) relieve(r Relief, at moment) {
+	if g.relief.hasFailed && g.relief.isShort && !r.IsShort {
+		r.Snapshot, r.Checkpoint = true, true
+	}
 	if g.relief.isShort = r.IsShort; r.Bar != g.relief.isBarred {
 		g.relief.isBarred = r.Bar
 		g.bar()

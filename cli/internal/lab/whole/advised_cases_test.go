@@ -299,6 +299,25 @@ func TestWhyWithoutATokenHasARemedy(t *testing.T) {
 	})
 }
 
+func TestFailedSnapshotIsRepeatedOnceThereIsRoom(t *testing.T) {
+	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
+		s := w.sites[w.sites[1].Group().Leader%3+1]
+		for i := 0; s.Group().SnapshotFailure == nil; i++ {
+			if i == 100 {
+				t.Fatal("no snapshot fails")
+			}
+			s.fill()
+			_, _ = s.call(core.DefaultMachine, "write", 300*time.Millisecond, "0", "x")
+			w.Pass(100 * time.Millisecond)
+		}
+		s.freeSpace()
+		w.Pass(10 * time.Second) // an idle replica makes a checkpoint after 100 ticks
+		if f := s.Group().SnapshotFailure; f != nil {
+			t.Errorf("got %+v, want no failure", f)
+		}
+	})
+}
+
 func TestFullDiskIsCuredAndNotTakenForACut(t *testing.T) {
 	withAdvice(t, 1, 3, func(t *testing.T, w *advisedWorld) {
 		s := w.sites[w.sites[1].Group().Leader%3+1]
