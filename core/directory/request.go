@@ -112,6 +112,9 @@ type Holding struct {
 	Replicas []Replica   `json:"replicas,omitempty"`
 }
 
+// NoLog is the Replica.Error of a damaged replica whose log was set aside by a rejoin.
+const NoLog = "it has no log"
+
 // Replica is the status of a replica, with the fields of core.NodeStatus that are about a machine.
 // Name is the name under which the node created it, even if the directory does not know the group.
 type Replica struct {

@@ -49,7 +49,7 @@ func (v *View) adviseOnMachine(f *Finding, m *machine, away []*Replica) {
 			isSure = false
 		case !v.isMember(r.ID):
 			v.adviseToStartOutsider(f, m, r.ID)
-		case isClosed:
+		case isClosed && closed.Error != directory.NoLog: // an old log does not fit after a rejoin
 			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "an intact copy of the damaged file exists"),
 				replaceFile(r.ID))
 		case v.isSurveyed(r.ID):

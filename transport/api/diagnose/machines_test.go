@@ -201,6 +201,11 @@ var machineCases = map[string]struct {
 		h.replica(0, 1).Error, h.replica(0, 1).Damaged = "a wrong sum", true
 	}, "machine_no_quorum replica_fails", -1, []string{"gives up all data of machine m0",
 		"machine restore m0 FILE --replicas 1"}},
+	"the only replica has no log": {func(h *hosting) {
+		h.only(0, 1)
+		h.replica(0, 1).Error, h.replica(0, 1).Damaged = directory.NoLog, true
+	}, "machine_no_quorum replica_fails", -1, []string{"!damaged file", "put back the newest copy",
+		"gives up all data of machine m0"}},
 	"empty replicas": {func(h *hosting) {
 		for id := core.NodeID(1); id <= 3; id++ {
 			h.replica(1, id).Role, h.replica(1, id).LastIndex = "follower", 0

@@ -53,7 +53,7 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 			closed.Error, closed.Damaged = r.whyClosed(), r.damage.Load() != nil
 		}
 		if closed.Error == notOpenYet && s.lacksLog(record.Group) { // as after a rejoin
-			closed.Error, closed.Damaged = "it has no log", true
+			closed.Error, closed.Damaged = directory.NoLog, true
 		}
 		return closed
 	}
