@@ -102,6 +102,10 @@ func lagging(v *View, r *Replica) *Finding {
 	if d := r.Node.Status.Disk; d != nil {
 		f.saw("its recent writes take %d ms each", d.MeanMS)
 	}
+	if !v.isLed() { // no node sends it entries or a state
+		f.advise(seeOthers())
+		return &f
+	}
 	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("see the lag shrink"))
 	f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
 	return &f

@@ -26,3 +26,14 @@ func TestSnapshotsThatFailAreAFinding(t *testing.T) {
 		t.Errorf("got %q, want %q", f.Evidence, want)
 	}
 }
+
+func TestNoResyncIsAdvisedWithoutALeader(t *testing.T) {
+	w := healthyNodes()
+	for i := range w {
+		groupOf(&w[i]).Role, groupOf(&w[i]).Leader = "candidate", 0
+	}
+	groupOf(&w[0]).CommitIndex = 5000
+	if list, text := adviceOn(NewView(w), "lagging"); list == nil || strings.Contains(text, "resync") {
+		t.Errorf("got %s", text)
+	}
+}
