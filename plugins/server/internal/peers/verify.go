@@ -115,6 +115,12 @@ func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity) {
 		text += ", and keep it: the cluster was recovered or restored without this node, which may " +
 			"have the only copy of a machine"
 	}
+	if own.History == 0 && own.After != 0 && own.After == is.History {
+		text = fmt.Sprintf("%s was recovered or restored, but node %d still has the former history %v. "+
+			"If that node is a survivor, stop it, and finish tidelock recover on its host; if it is "+
+			"lost, it must not run. Keep this directory, which may have the only copy of a machine",
+			v.Dir, peer, is.History)
+	}
 	v.End(&JoinError{"Join", text})
 }
 

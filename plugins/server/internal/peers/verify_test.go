@@ -150,6 +150,15 @@ func TestRefusalEndsTheNode(t *testing.T) {
 	}
 }
 
+func TestSurvivorKeepsItsDirectoryWhileARecoveryIsUnfinished(t *testing.T) {
+	v, ended := verifierForTest(t, fsForTest(t))
+	v.stranger(2, core.PeerIdentity{After: 7}, core.PeerIdentity{History: 7})
+	if got := fmt.Sprint(*ended); !strings.Contains(got, "finish tidelock recover") ||
+		strings.Contains(got, "move the directory") {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestPeerWithAnotherMachineIsRefused(t *testing.T) {
 	v, ended := verifierForTest(t, fsForTest(t))
 	for _, id := range []core.MachineID{0, core.MachineIDOf("ticks")} {
