@@ -30,12 +30,13 @@ func (o Options) warnOfFlags(last core.Index) {
 	}
 }
 
-// warnIfMute says what to type instead if events are watched, and the script emits none.
+// warnIfMute says what to type instead if events are watched, and the script emits none. The
+// topics that begin with @ are those of the machine itself.
 func (o Options) warnIfMute(ctx context.Context, c connect.Client) {
-	if o.Query != reserved.Events || !o.isMute(ctx, c) {
+	prefix, _ := o.Topic.(string)
+	if o.Query != reserved.Events || strings.HasPrefix(prefix, "@") || !o.isMute(ctx, c) {
 		return
 	}
-	prefix, _ := o.Topic.(string)
 	if !shellWord.MatchString(prefix) {
 		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
 	}

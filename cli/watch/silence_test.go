@@ -39,6 +39,7 @@ func TestSilenceIsExplained(t *testing.T) {
 		{kv, Options{Query: reserved.Events, Topic: "app/x"}, "use: watch --keys app/x\n"},
 		{kv, Options{Query: reserved.Events}, "use: watch --keys ''\n"},
 		{secretive{kv}, Options{Query: reserved.Events, Topic: "a b"}, "watch --keys 'a b'\n"},
+		{kv, Options{Query: reserved.Events, Topic: "@timer"}, ""},
 		{kv, Options{Query: reserved.Changes, Topic: "x"}, ""},
 		{kv, Options{Query: reserved.Changes, Topic: "x*"}, "not a wildcard"},
 		{emits, Options{Query: reserved.Events, From: api.Place{Index: 8}}, ""},
