@@ -142,7 +142,8 @@ func TestSaveReplacesNothingUnlessForced(t *testing.T) {
 		!bytes.Equal(must(os.ReadFile(path)), cluster.Backups[0].Content) {
 		t.Errorf("got %+v", got)
 	}
-	if got := run(t, &connecttest.Cluster{}, "save", path+"2"); got.Code != exit.Unavailable {
+	got := run(t, &connecttest.Cluster{}, "save", path+"2", "--timeout=50ms")
+	if got.Code != exit.Unavailable {
 		t.Errorf("nobody there: got %+v", got)
 	}
 }

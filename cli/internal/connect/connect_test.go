@@ -3,10 +3,13 @@ package connect
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -132,6 +135,49 @@ func (s statuses) Status(_ context.Context, endpoint string) (core.NodeStatus, e
 	}
 	g.Group = core.DefaultGroup
 	return core.NodeStatus{Cluster: s.of[endpoint], Groups: []core.GroupStatus{g}}, nil
+}
+
+// late is a client whose nodes answer from some time on.
+type late struct {
+	statuses
+	from time.Time
+}
+
+func (l late) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
+	if time.Now().Before(l.from) {
+		return core.NodeStatus{}, client.ErrUnavailable
+	}
+	status, err := l.statuses.Status(ctx, endpoint)
+	status.Node = 1
+	return status, err
+}
+
+func (late) Do(context.Context, client.Request) (client.Reply, error) {
+	return client.Reply{Leader: 1}, nil
+}
+
+func (late) Backup(context.Context, string, io.Writer) error { return nil }
+
+func TestLogAndBackupWaitForANodeUntilTheTimeout(t *testing.T) {
+	for name, open := range map[string]func(context.Context, *Session) error{
+		"log": func(ctx context.Context, s *Session) error { _, err := s.Log(ctx); return err },
+		"backup": func(ctx context.Context, s *Session) error {
+			_, err := s.Backup(ctx, io.Discard, false)
+			return err
+		},
+	} {
+		for delay, want := range map[time.Duration]error{4: nil, 6: client.ErrUnavailable} {
+			synctest.Test(t, func(t *testing.T) {
+				start, by := time.Now(), map[string]core.GroupStatus{"a": {Role: "leader"}}
+				s := Session{client: late{statuses{by: by}, start.Add(delay * time.Second)}}
+				s.options.Endpoints, s.options.Timeout = []Endpoint{{Address: "a"}}, 5*time.Second
+				err := open(t.Context(), &s)
+				if took := time.Since(start); !errors.Is(err, want) || took > 5*time.Second {
+					t.Errorf("%s, node after %d s: got %v after %v, want %v", name, delay, err, took, want)
+				}
+			})
+		}
+	}
 }
 
 // TestBestIsTheNewestLeader has a deposed leader that does not know it yet.

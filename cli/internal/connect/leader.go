@@ -2,8 +2,10 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -11,13 +13,25 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// findSource returns the status of Options.Target, or else as findLeader does.
-func (s *Session) findSource(ctx context.Context) (core.NodeStatus, string, error) {
-	if s.options.Target == "" {
-		return s.findLeader(ctx)
+// findSource returns the status of Options.Target, or else as findLeader does. While no node
+// answers, it tries again until Options.Timeout.
+func (s *Session) findSource(ctx context.Context) (status core.NodeStatus, at string, err error) {
+	for end := time.Now().Add(s.options.Timeout); ; {
+		if at = s.options.Target; at == "" {
+			status, at, err = s.findLeader(ctx)
+		} else {
+			status, err = s.client.Status(ctx, at)
+		}
+		if !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrSplit) ||
+			core.IsDenied(err) || time.Until(end) < catchUpPause {
+			return status, at, err
+		}
+		select {
+		case <-ctx.Done():
+			return status, at, err
+		case <-time.After(catchUpPause):
+		}
 	}
-	status, err := s.client.Status(ctx, s.options.Target)
-	return status, s.options.Target, err
 }
 
 // findLeader asks all endpoints concurrently and returns the status of the leader in the newest

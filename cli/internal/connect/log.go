@@ -25,7 +25,7 @@ func (s *Session) Log(ctx context.Context) (*Log, error) {
 	}
 	endpoint := s.options.Target
 	if endpoint == "" {
-		status, found, err := s.findLeader(ctx)
+		status, found, err := s.findSource(ctx)
 		if err != nil {
 			return nil, err
 		}

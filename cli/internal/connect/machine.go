@@ -181,7 +181,7 @@ func (s *Session) checkReplica(ctx context.Context) error {
 	if s.options.OnMachine == "" || s.options.Target == "" {
 		return nil
 	}
-	status, err := s.client.Status(ctx, s.options.Target)
+	status, _, err := s.findSource(ctx)
 	if err != nil && !core.IsDenied(err) { // a refusal comes with enough of the status
 		return err
 	}
