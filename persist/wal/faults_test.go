@@ -3,7 +3,9 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -101,6 +103,23 @@ func TestErrorAtEveryCall(t *testing.T) {
 			return intact(t)(s, err, m, acked)
 		})
 	}
+}
+
+// TestErrorsNameTheFileAsItIsNamedNow has files that, like those of the OS, report the path by
+// which they were opened.
+func TestErrorsNameTheFileAsItIsNamedNow(t *testing.T) {
+	var now string
+	everyFault(t, func(op vfs.Op) bool {
+		return (writes(op) || fileSync(op)) && strings.HasSuffix(op.Path, ".wal")
+	}, func(op vfs.Op, _ *vfs.Memory) error {
+		now = op.Path
+		return &fs.PathError{Op: "write", Path: op.Path + temporary, Err: syscall.EIO}
+	}, func(_ *saga, err error, _ *vfs.Memory, _ int) error {
+		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Path != now {
+			return fmt.Errorf("got %v, want the path %s", err, now)
+		}
+		return nil
+	})
 }
 
 // TestShortWriteAtEveryCall cuts each write short at some byte.

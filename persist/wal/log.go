@@ -122,7 +122,7 @@ func (l *Log) begin() error {
 		return l.activate(s)
 	}
 	if err := l.active().file.Sync(); err != nil {
-		return fmt.Errorf("sync the log: %w", err)
+		return fmt.Errorf("sync the log: %w", l.active().named(err))
 	}
 	if l.end.kind != frameSeal {
 		return l.prove()

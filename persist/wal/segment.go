@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"sync/atomic"
 
@@ -23,9 +24,20 @@ type segment struct {
 
 func (s *segment) release() error {
 	if s.refs.Add(-1) == 0 {
-		return s.file.Close()
+		return s.named(s.file.Close())
 	}
 	return nil
+}
+
+// named gives an error of the file its present path. A file keeps the path by which it was opened,
+// which for most segments is a temporary one.
+func (s *segment) named(err error) error { return withPath(err, s.path) }
+
+func withPath(err error, path string) error {
+	if e, ok := err.(*fs.PathError); ok {
+		return &fs.PathError{Op: e.Op, Path: path, Err: e.Err}
+	}
+	return err
 }
 
 // proofAt returns the offset of the proof.
@@ -68,7 +80,7 @@ func (s *segment) fault(off int64, err error) error {
 	if errors.Is(err, io.EOF) {
 		return s.corrupt(off, fmt.Errorf("unexpected end of file: %w", err))
 	}
-	return fmt.Errorf("read segment: %w", err)
+	return fmt.Errorf("read segment: %w", s.named(err))
 }
 
 // readFull fills buf or returns an error.
@@ -151,9 +163,10 @@ func makeSegment(
 	sector, s.sum = s.encode()
 	if err == nil {
 		_, err = s.file.WriteAt(sector, 0)
+		err = withPath(err, from)
 	}
 	if err == nil {
-		err = syncError(s.file.Sync())
+		err = syncError(withPath(s.file.Sync(), from))
 	}
 	if err == nil {
 		err = fsys.Rename(from, s.path)

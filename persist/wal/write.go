@@ -111,11 +111,11 @@ func (l *Log) append(kind frameKind) error {
 	}
 	if _, err := s.file.WriteAt(l.builder.buf, off); err != nil {
 		s.revoke(off)
-		return fmt.Errorf("write to the log: %w", err)
+		return fmt.Errorf("write to the log: %w", s.named(err))
 	}
 	if err := l.syncer.sync(s.file); err != nil {
 		s.revoke(off)
-		return fmt.Errorf("sync the log: %w", err)
+		return fmt.Errorf("sync the log: %w", s.named(err))
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -147,10 +147,10 @@ func (l *Log) prove() error {
 	l.builder.reset(l.end.chain)
 	l.builder.frame(frameProof, sequence, s, s.proofAt())
 	if _, err := s.file.WriteAt(l.builder.buf, s.proofAt()); err != nil {
-		return fmt.Errorf("write the proof of the last batch: %w", err)
+		return fmt.Errorf("write the proof of the last batch: %w", s.named(err))
 	}
 	if err := s.file.Sync(); err != nil {
-		return fmt.Errorf("sync the proof of the last batch: %w", err)
+		return fmt.Errorf("sync the proof of the last batch: %w", s.named(err))
 	}
 	l.proved = sequence
 	return nil
