@@ -72,10 +72,10 @@ func (v *recovery) elsewhere() (list []core.Member) {
 // check checks that the survivors are members of one cluster and no majority, and that the plan has
 // not changed since it was confirmed.
 func (v *recovery) check(before core.Membership) error {
-	all := v.RecoverRequest.Survivors
+	all, shown := v.RecoverRequest.Survivors, core.Membership{Members: before.Members}
 	for _, id := range all {
 		if _, member := before.Find(id); !member {
-			return exit.Usagef("survivor %d is not a member; the members are %v", id, before)
+			return exit.Usagef("survivor %d is not a member; the members are %v", id, shown)
 		}
 	}
 	majority := func(role core.Role) bool {
@@ -97,7 +97,7 @@ func (v *recovery) check(before core.Membership) error {
 		if isSpread {
 			next += ". If cluster why says that the vote of one does not count, make the plan on its host"
 		}
-		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; %s", before,
+		return exit.Usagef("the survivors are a majority of %v: recovery is not necessary; %s", shown,
 			next)
 	}
 	for _, s := range v.Recovery.Survivors {
