@@ -160,12 +160,12 @@ func (c Config) complete() (Config, error) {
 			return c, invalid("Backup", ": %w", err)
 		}
 	}
-	if err := c.Routes.Validate(); err != nil {
-		return c, mismatch("Routes", "routes: %w", err)
-	}
 	var err error
 	if c, err = c.withAddresses(); err != nil {
 		return c, err
+	}
+	if err := c.checkRoutes(); err != nil {
+		return c, mismatch("Routes", "routes: %w", err)
 	}
 	if c, err = c.withHeartbeat(); err != nil {
 		return c, err

@@ -31,6 +31,23 @@ type routesMonitor interface {
 // RoutesAddr returns the address on which the node serves routes, or an empty string.
 func (n *Node) RoutesAddr() string { return n.host.Status().Routes }
 
+// checkRoutes checks the port for routes, once the other addresses are complete.
+func (c Config) checkRoutes() error {
+	listen := c.Routes.Listen
+	if err := c.Routes.Validate(); err != nil || listen == "" {
+		return err
+	}
+	if err := checkAddress(listen); err != nil {
+		return fmt.Errorf("listen: %q %w", listen, err)
+	}
+	for _, other := range append([]core.Addr{core.Addr(c.APIListen)}, c.listen...) {
+		if collide(listen, string(other)) {
+			return fmt.Errorf("listen: the node also listens on %s; routes need their own port", other)
+		}
+	}
+	return nil
+}
+
 // webhooks are those of the configuration, by name.
 type webhooks map[string]*webhook.Webhook
 

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -84,6 +85,9 @@ func checkPlugins(c Config) error {
 		return mismatch("APITLS", "TLS for clients: %w", err)
 	}
 	if _, err := c.openServices(); err != nil {
+		return err
+	}
+	if _, err := c.openWebhooks(node.NewClock()); err != nil {
 		return err
 	}
 	if _, err := c.openIssuers(c.Clock); err != nil {
