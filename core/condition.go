@@ -148,9 +148,9 @@ type ServiceStatus struct {
 	Held         int    `json:"held"`
 	Forbidden    int    `json:"forbidden,omitempty"` // among Held
 
-	// Machines is the list machines of the node's configuration, joined by commas; empty: all. For
-	// a machine that it excludes, IsConfigured is false.
-	Machines string `json:"machines,omitempty"`
+	// Machines is the list machines of the node's configuration; empty: all. For a machine that it
+	// excludes, IsConfigured is false.
+	Machines NameList `json:"machines,omitempty"`
 
 	// Set only on the leader: why the last attempt failed, and how long attempts have been failing.
 	Error     string `json:"error,omitempty"`

@@ -48,7 +48,7 @@ func checkServices(ctx context.Context, o connect.Options, services, webhooks []
 func forThisMachine(status *core.NodeStatus, name string) string {
 	for _, s := range status.Services {
 		if s.Name == name && s.Machines != "" {
-			return " for this machine: it has machines = " + s.Machines
+			return " for this machine: it has machines = " + string(s.Machines)
 		}
 	}
 	return ""

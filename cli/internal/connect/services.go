@@ -3,7 +3,6 @@ package connect
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -60,7 +59,7 @@ func (o Options) warnOfServices(
 func serves(status *core.NodeStatus, service, machine string) bool {
 	for _, s := range status.Services {
 		if s.Name == service && s.Machines != "" {
-			return access.Machines(strings.Split(s.Machines, ",")).Has(machine)
+			return access.Machines(s.Machines.Names()).Has(machine)
 		}
 	}
 	return status.HasService(service)

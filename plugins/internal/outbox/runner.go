@@ -188,7 +188,7 @@ func (r *Runner) Status(history core.History) (all []core.ServiceStatus) {
 			Forbidden: loads[name].Forbidden,
 		}
 		if service := r.services[name]; service != nil {
-			s.Machines = strings.Join(service.machines, ",")
+			s.Machines = core.NameList(strings.Join(service.machines, ","))
 		}
 		if t, ok := r.troubles[name]; ok {
 			s.Error, s.FailingMS = t.last, time.Since(t.since).Milliseconds()
