@@ -106,7 +106,12 @@ func (o *Options) readWebhooks(path string) (err error) {
 	case o.IsLive:
 		err = exit.Usagef("--config is for the nodes of dev, and cannot be used with --endpoints")
 	default:
-		o.Webhooks, err = node.Webhooks(path)
+		var services []string
+		o.Webhooks, services, err = node.Webhooks(path)
+		for _, name := range services {
+			fmt.Fprintf(o.Err, "warning: [service.%s] is not used: dev sends no outside calls; answer "+
+				"them at the prompt, or run tidelock up\n", name)
+		}
 	}
 	return err
 }

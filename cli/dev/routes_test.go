@@ -2,6 +2,7 @@ package dev
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -46,4 +47,16 @@ func TestLoadSendsTheRequestsOfAWorkload(t *testing.T) {
 	c.expect("request PUT /crash\r", `(?s)500.*broken`)
 	c.expect("load 50/s\r", `paid\W+t?3`)
 	c.expect("quit\r", "quit")
+}
+
+func TestServicesOfAConfigurationAreSaidToBeUnused(t *testing.T) {
+	var said strings.Builder
+	var o Options
+	o.Err = &said
+	err := o.readWebhooks(write(t, t.TempDir(), "c.ini",
+		"[service.pay]\nurl = http://a.test\nmethod = PUT\n[webhook.pay]\nscheme = stripe"))
+	if err != nil || len(o.Webhooks) != 1 ||
+		strings.Count(said.String(), "[service.pay] is not used") != 1 {
+		t.Errorf("got %v, %v and %q", o.Webhooks, err, &said)
+	}
 }

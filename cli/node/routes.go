@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -92,13 +93,18 @@ func items(list string) []string {
 	return strings.Split(list, ",")
 }
 
-// Webhooks returns the webhooks of a configuration file.
-func Webhooks(path string) (map[string]server.Webhook, error) {
+// Webhooks returns the webhooks of a configuration file, and the names of its services.
+func Webhooks(path string) (_ map[string]server.Webhook, services []string, _ error) {
 	file, err := configfile.Read(path, fileKeys())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return webhooksOf(file), nil
+	for _, setting := range file.Named {
+		if setting.Kind == "service" && !slices.Contains(services, setting.Section) {
+			services = append(services, setting.Section)
+		}
+	}
+	return webhooksOf(file), services, nil
 }
 
 func webhooksOf(file *configfile.File) (all map[string]server.Webhook) {
