@@ -63,15 +63,15 @@ func (m *Machine) Outbox() (Outbox, bool) {
 // install. It returns nil for other commands, and for those that will fail. It loads that script,
 // and may be called from any goroutine.
 func (m *Machine) ServicesAfter(command []byte) []string {
-	if next := m.installedAfter(command, "service"); next != nil {
+	if next := m.installedAfter(command); next != nil {
 		return next.services
 	}
 	return nil
 }
 
 // installedAfter returns the script for ServicesAfter, or nil. It does not load a pushed script
-// whose text lacks a word.
-func (m *Machine) installedAfter(command []byte, word string) *installedScript {
+// whose text lacks the word service.
+func (m *Machine) installedAfter(command []byte) *installedScript {
 	name, a, ok := reserved(command)
 	if !ok || name != pushCommand && name != rollbackCommand {
 		return nil
@@ -85,7 +85,7 @@ func (m *Machine) installedAfter(command []byte, word string) *installedScript {
 	if name == pushCommand {
 		src, language = a.source()
 		language, _ = planned(name, language)
-		if !knowsLanguage(language) || !bytes.Contains(src.Text, []byte(word)) {
+		if !knowsLanguage(language) || !bytes.Contains(src.Text, []byte("service")) {
 			return nil
 		}
 	}

@@ -1,12 +1,41 @@
 package scripting
 
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+)
+
+// noRows is the cursor of a trial in a map that no script has.
+const noRows = "@"
+
 // Webhooks returns the webhooks that the routes of the running script name, in ascending order. It
 // may be called from any goroutine.
 func (m *Machine) Webhooks() []string { return m.installed.Load().webhooks() }
 
-// WebhooksAfter is ServicesAfter for the webhooks of the script.
-func (m *Machine) WebhooksAfter(command []byte) []string {
-	return m.installedAfter(command, "webhook").webhooks()
+// TrialOfWebhooks returns a query of EncodeTrial that tries no rows, if a command is a push, a
+// rollback or their preparation, and its script may have webhooks. It also returns the hash of the
+// script that the command replaces; zero stands for any. For other commands, query is nil.
+func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
+	name, a, _ := reserved(command)
+	src, language := Source{}, uint32(NewestLanguage)
+	switch name {
+	case pushCommand:
+		src, language = a.source()
+		language, _ = planned(name, language)
+		from = a.hash()
+	case prepareCommand:
+		src, from = a.file(), a.hash()
+		language = cmp.Or(a.preparedLanguage(), language)
+	case rollbackCommand:
+		from = a.hash()
+	default:
+		return nil, from
+	}
+	if a.problem == "" && (len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))) {
+		query, _ = EncodeTrial(src, language, noRows) // the command had the same strings
+	}
+	return query, from
 }
 
 func (i *installedScript) webhooks() []string {

@@ -10,10 +10,10 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// checkServices refuses a script if the configuration of a member lacks one of its services or
-// webhooks. It warns of members that do not answer; cluster why reports those once they do.
-func checkServices(ctx context.Context, o connect.Options, services, webhooks []string) error {
-	if len(services)+len(webhooks) == 0 {
+// checkServices refuses a script if the configuration of a member lacks one of its services. It
+// warns of members that do not answer; cluster why reports those once they do.
+func checkServices(ctx context.Context, o connect.Options, services []string) error {
+	if len(services) == 0 {
 		return nil
 	}
 	o.Target = ""
@@ -31,13 +31,6 @@ func checkServices(ctx context.Context, o connect.Options, services, webhooks []
 				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script "+
 					"calls the service %s, and the configuration of node %d has no [service.%[1]s]%[3]s",
 					name, r.ID, forThisMachine(r.Node.Status, name))}}
-			}
-		}
-		for _, name := range webhooks {
-			if r.Member != nil && r.Group != nil && !r.HasWebhook(name, o.OnMachine) {
-				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the script "+
-					"receives the webhook %s, and the configuration of node %d has no [webhook.%[1]s] for "+
-					"this machine", name, r.ID)}}
 			}
 		}
 	}

@@ -93,9 +93,7 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 		if cursor == "" {
 			c.from = from // the last entry fails if it has changed
 			services, _ := page["services"].(string)
-			webhooks, _ := page["webhooks"].(string)
-			err := checkServices(ctx, c.options, strings.Fields(services), strings.Fields(webhooks))
-			if err != nil {
+			if err := checkServices(ctx, c.options, strings.Fields(services)); err != nil {
 				return nil, err
 			}
 		}

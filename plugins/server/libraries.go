@@ -35,7 +35,7 @@ func (p *parts) scriptIn(r *core.Request) []byte {
 		return nil
 	}
 	command, ok := replicas.CommandIn(p.guard.Unstamped(r.Kind, r.Data))
-	if !ok || !machines.NeedsLibraries(command) ||
+	if !ok || !machines.NeedsMembers(command) ||
 		p.cluster.Group(core.DefaultGroup).FeatureLevel < core.LevelLanguage8 {
 		return nil
 	}

@@ -116,8 +116,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
-		Prepare: c.withLibraries, HasWebhook: p.hasWebhook,
-		Status: p.status, BackupStatus: p.backupStatus,
+		Prepare: c.withLibraries,
+		Status:  p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
 )
@@ -62,9 +63,13 @@ func (c Config) openWebhooks(clock core.Clock) (all webhooks, err error) {
 	return all, nil
 }
 
-// hasWebhook reports whether a machine may have a script with a webhook.
-func (p *parts) hasWebhook(name, machine string) bool {
-	return p.config.Development.UnsignedRoutes || p.webhooks[name].Serves(machine)
+// webhookMachines returns the machines that may use each webhook.
+func (c Config) webhookMachines() map[string]access.Machines {
+	all := map[string]access.Machines{}
+	for name, w := range c.Webhooks {
+		all[name] = w.Machines
+	}
+	return all
 }
 
 func (w webhooks) status() (list []core.WebhookStatus) {

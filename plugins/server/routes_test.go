@@ -181,20 +181,73 @@ func TestScriptNeedsItsWebhooks(t *testing.T) {
 	}
 }
 
-func TestEveryNodeServesTheRoutesOfEveryMachine(t *testing.T) {
-	var nodes []*Node
+// threeWithRoutes starts a cluster. Node 3 has the webhook some only for the machine shop.
+func threeWithRoutes(t *testing.T) (nodes []*Node) {
 	for id := core.NodeID(1); id <= 3; id++ {
 		c := withRoutes(t)
+		some := c.Webhooks["pay"]
+		if id == 3 {
+			some.Machines = access.Machines{"shop"}
+		}
+		c.Webhooks["some"] = some
 		c.ID, c.Dir, c.Listen, c.APIListen = id, t.TempDir(), fmt.Sprint("n:", id), "127.0.0.1:0"
 		c.Transports = []Plugin{{Name: "memory", Options: map[string]string{"network": t.Name()}}}
 		c.Routes.Hosts = map[string]string{"shop.example.com": "shop", "none.example.com": "none"}
 		for _, peer := range []core.NodeID{id%3 + 1, (id+1)%3 + 1} {
 			c.Peers = append(c.Peers, Peer{ID: peer, Addr: fmt.Sprint("n:", peer), API: "127.0.0.1:0"})
 		}
-		nodes = append(nodes, must(Start(t.Context(), c)))
-		defer nodes[id-1].Close()
+		n := must(Start(t.Context(), c))
+		t.Cleanup(func() { _ = n.Close() })
+		nodes = append(nodes, n)
 	}
 	must(nodes[0].Query(t.Context(), "count"))
+	return nodes
+}
+
+func TestEveryMemberNeedsTheWebhooksOfAScript(t *testing.T) {
+	n, some := threeWithRoutes(t)[0], hooked(2, "some", "")
+	ask := func(r directory.Request) error {
+		_, err := n.Do(t.Context(), core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)})
+		return err
+	}
+	var backup bytes.Buffer
+	shop := createOn(t, n, "shop", some)
+	must(shop.Query(t.Context(), "count"))
+	must(0, shop.Backup(t.Context(), &backup))
+	must(0, ask(directory.Request{Verb: directory.Upload, Stream: 1, Data: backup.Bytes()}))
+	must(0, ask(directory.Request{
+		Verb: directory.Create, Name: "one", Script: hooked(1, "pay", "").Text, Replicas: 1,
+	}))
+	one, from := must(n.Machine(t.Context(), "one")), sha256.Sum256(hooked(1, "pay", "").Text)
+	_, prepared := one.Do(t.Context(), core.Request{Kind: core.RequestCommand,
+		Data: must(scripting.EncodePrepareIn(some, from, scripting.NewestLanguage))})
+	for what, err := range map[string]error{
+		"create":  ask(directory.Request{Verb: directory.Create, Name: "bank", Script: some.Text}),
+		"restore": ask(directory.Request{Verb: directory.Restore, Name: "copy", Stream: 1}),
+		"push":    pushTo(t, one, "pay", some), "prepare": prepared,
+	} {
+		if err == nil || !strings.Contains(err.Error(), "node 3 has no [webhook.some]") {
+			t.Errorf("%s: got %v", what, err)
+		}
+	}
+}
+
+func TestRollbackNeedsTheWebhooksOfItsScript(t *testing.T) {
+	c, next := withRoutes(t), hooked(2, "next", "")
+	c.Webhooks = map[string]Webhook{"next": c.Webhooks["pay"]}
+	n := must(Start(t.Context(), alone(t, c)))
+	defer n.Close()
+	must(n.Query(t.Context(), "count"))
+	must(0, pushTo(t, n, "pay", next))
+	_, err := n.Do(t.Context(), core.Request{Kind: core.RequestCommand,
+		Data: must(scripting.EncodeRollback(sha256.Sum256(next.Text)))})
+	if err == nil || !strings.Contains(err.Error(), "node 1 has no [webhook.pay]") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestEveryNodeServesTheRoutesOfEveryMachine(t *testing.T) {
+	nodes := threeWithRoutes(t)
 	must(nodes[0].Do(t.Context(), core.Request{Kind: core.RequestDirectory, Data: directory.Encode(
 		directory.Request{
 			Verb: directory.Create, Name: "shop", Script: hooked(1, "pay", "").Text, Replicas: 1,

@@ -48,7 +48,8 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	p.machines = machines.New(machines.Config{
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
-		Seeds: p.seeds, Router: func() core.Service { return below }, HasWebhook: p.hasWebhook,
+		Seeds: p.seeds, Router: func() core.Service { return below },
+		Webhooks: c.webhookMachines(), UnsignedRoutes: c.Development.UnsignedRoutes,
 		Libraries: p.libraries, RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)

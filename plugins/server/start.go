@@ -193,7 +193,7 @@ func (p *parts) openSeeds() (err error) {
 			return m, err
 		},
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
-		FreeBytes: p.disk.Spare,
+		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
 	})
 	return err
 }

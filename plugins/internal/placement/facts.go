@@ -19,6 +19,8 @@ type Offer struct {
 	Services  []string `json:"services,omitempty"`
 	// Machines has those of Services that only some machines may use.
 	Machines map[string]access.Machines `json:"machines,omitempty"`
+	// Webhooks has the machines that may use each webhook. Placement does not depend on them.
+	Webhooks map[string]access.Machines `json:"webhooks,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
 }

@@ -12,9 +12,9 @@ import (
 // fewFailures is how many signatures in a row may fail without a finding.
 const fewFailures = 2
 
-// HasWebhook reports whether the configuration of a node that has answered has a webhook for a
-// machine. The empty name is core.DefaultMachine.
-func (r *Replica) HasWebhook(name, machine string) bool {
+// hasWebhook reports whether the configuration of a node that has answered has a webhook for a
+// machine.
+func (r *Replica) hasWebhook(name, machine string) bool {
 	s := r.Node.Status
 	return s.UnsignedRoutes || slices.ContainsFunc(s.Webhooks, func(w core.WebhookStatus) bool {
 		return w.Name == name && access.Machines(w.Machines).Has(machine)
@@ -30,7 +30,7 @@ func missingWebhooks(v *View) (list []Finding) {
 	machine := cmp.Or(v.Leader.Group.Name, core.DefaultMachine)
 	for _, name := range v.Leader.Node.Status.ScriptWebhooks {
 		about := slices.DeleteFunc(cmp.Or(v.cluster, v).answeringMembers(), func(r *Replica) bool {
-			return r.HasWebhook(name, machine)
+			return r.hasWebhook(name, machine)
 		})
 		if len(about) == 0 {
 			continue

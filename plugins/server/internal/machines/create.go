@@ -27,7 +27,7 @@ const announceTime = 3 * time.Second
 // createMachine implements directory.Create.
 func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	src := scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script}
-	install, services, err := o.installOf(a.Name, src)
+	install, services, err := o.installOf(ctx, a.Name, src)
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
 	if err == nil && maxSize != 0 {
 		err = o.needLevel(core.LevelMaxSize, "a size limit")
@@ -64,7 +64,9 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 
 // installOf checks a script, and returns the command that installs it in the newest language
 // that the cluster has, and the services that it calls.
-func (o *Operations) installOf(machine string, src scripting.Source) ([]byte, []string, error) {
+func (o *Operations) installOf(
+	ctx context.Context, machine string, src scripting.Source,
+) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
@@ -88,10 +90,8 @@ func (o *Operations) installOf(machine string, src scripting.Source) ([]byte, []
 			return nil, nil, replicas.LacksService(o.config.Node, name, s != nil)
 		}
 	}
-	for _, webhook := range m.Webhooks() {
-		if !o.config.HasWebhook(webhook, machine) {
-			return nil, nil, replicas.LacksWebhook(o.config.Node, webhook)
-		}
+	if err := o.checkWebhooks(ctx, machine, m.Webhooks()); err != nil {
+		return nil, nil, err
 	}
 	install, err := scripting.EncodeInstallIn(src, language)
 	return install, slices.Clone(outbox.Services), err

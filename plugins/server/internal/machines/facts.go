@@ -31,6 +31,7 @@ func (o *Operations) ownFacts() nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
 		RoomBytes: o.config.RoomBytes(), Services: slices.Sorted(maps.Keys(o.config.Services)),
 		Libraries: o.config.Libraries, Machines: map[string]access.Machines{},
+		Webhooks: o.config.Webhooks,
 	}}
 	for name, s := range o.config.Services {
 		if machines := s.Machines(); len(machines) > 0 {

@@ -25,17 +25,30 @@ import (
 // attempt, because the third would not end within the default timeout of raft-client.
 const librariesTime = 1500 * time.Millisecond
 
-// NeedsLibraries reports whether a command may load a script with libraries that are not built in.
-func NeedsLibraries(command []byte) bool {
+// NeedsMembers reports whether a command may load a script that all members must be ready for: one
+// with webhooks, or with libraries that are not built in.
+func NeedsMembers(command []byte) bool {
+	trial, _ := scripting.TrialOfWebhooks(command)
+	return trial != nil || needsLibraries(command)
+}
+
+func needsLibraries(command []byte) bool {
 	_, list := reserved.CutLibraries(command)
 	return list != nil || reserved.LoadsPrevious(command)
 }
 
-// SubmitScript passes on a request with a command that NeedsLibraries, if all members have them.
-// Otherwise it answers the request.
+// SubmitScript passes on a request with a command that NeedsMembers, if they have what its script
+// needs. Otherwise it answers the request.
 func (o *Operations) SubmitScript(r core.Request, command []byte, submit func(core.Request)) {
 	o.tasks.run(r, func(ctx context.Context) {
-		if err := o.checkScript(ctx, r, command); err != nil {
+		var libraries error
+		var asking sync.WaitGroup
+		if needsLibraries(command) { // both checks wait for a silent member; see librariesTime
+			asking.Go(func() { libraries = o.checkScript(ctx, r, command) }) // ends with ctx
+		}
+		webhooks := o.checkWebhooksAfter(ctx, r, command)
+		asking.Wait()
+		if err := cmp.Or(libraries, webhooks); err != nil {
 			answer.With(&r, nil, err)
 			return
 		}
@@ -72,13 +85,20 @@ func (o *Operations) checkScript(ctx context.Context, r core.Request, command []
 // describeScript returns the answer of the machine of a request to reserved.Script, or nil if it
 // has no script.
 func (o *Operations) describeScript(ctx context.Context, r core.Request) ([]byte, error) {
-	r.Kind, r.Level, r.Data = core.RequestQuery, core.Linearizable, reserved.ScriptQuery()
-	reply, err := new(api.Sender).Do(ctx, o.config.Router(), r, api.Retry{})
-	switch f, isFailure := errors.AsType[*core.Failure](err); {
-	case isFailure && (f.Code == scripting.NoScript || f.Code == scripting.UnknownQuery):
+	described, err := o.queryFor(ctx, r, reserved.ScriptQuery())
+	if f, ok := errors.AsType[*core.Failure](err); ok &&
+		(f.Code == scripting.NoScript || f.Code == scripting.UnknownQuery) {
 		return nil, nil
-	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return nil, answer.Busy("timed out before the libraries of the script were known")
+	}
+	return described, err
+}
+
+// queryFor sends a query about a script to the machine of a request that is held back.
+func (o *Operations) queryFor(ctx context.Context, r core.Request, query []byte) ([]byte, error) {
+	r.Kind, r.Level, r.Data = core.RequestQuery, core.Linearizable, query
+	reply, err := new(api.Sender).Do(ctx, o.config.Router(), r, api.Retry{})
+	if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) {
+		return nil, answer.Busy("timed out before the libraries and webhooks of the script were known")
 	}
 	return reply.Result.Value, err
 }

@@ -32,8 +32,8 @@ type Config struct {
 	Language uint32                     // of the script of a new machine; default the newest
 	Services map[string]*outbox.Service // those that a script may call
 
-	// HasWebhook reports whether the configuration has a webhook for a machine.
-	HasWebhook func(name, machine string) bool
+	Webhooks       map[string]access.Machines // the machines that may use each
+	UnsignedRoutes bool                       // a script may name any webhook
 
 	Libraries    []core.LibraryStatus     // those of the program that are not built in
 	RoomBytes    func() int64             // see placement.Offer

@@ -98,6 +98,9 @@ func (o *Operations) placeSeeded(
 		if err := o.CheckLibraries(ctx, a.need.Libraries); err != nil { // a recovery has lost members
 			return err
 		}
+		if err := o.checkWebhooks(ctx, a.Name, o.config.Seeds.Webhooks(g.ID)); err != nil {
+			return err
+		}
 	}
 	if own, ok := a.facts.Offers[o.config.Node]; ok { // it has the state already
 		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size

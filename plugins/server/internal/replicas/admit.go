@@ -42,9 +42,6 @@ func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []b
 	if f = r.admitAnswer(command); f == nil {
 		f = r.admitServices(command)
 	}
-	if f == nil {
-		f = r.admitWebhooks(command)
-	}
 	if m, ok := r.made.(admitter); ok && f == nil {
 		f = m.Admit(command)
 	}
@@ -116,25 +113,6 @@ func (r *Replica) admitServices(command []byte) *core.Failure {
 		return LacksService(r.node, name, r.calls.Excludes(name))
 	}
 	return nil
-}
-
-// admitWebhooks is admitServices for the webhooks of the script.
-func (r *Replica) admitWebhooks(command []byte) *core.Failure {
-	if lua, ok := r.made.(*scripting.Machine); ok && r.hasWebhook != nil {
-		for _, name := range lua.WebhooksAfter(command) {
-			if !r.hasWebhook(name, r.name) {
-				return LacksWebhook(r.node, name)
-			}
-		}
-	}
-	return nil
-}
-
-// LacksWebhook returns the refusal of a script with a webhook that a node does not have for its
-// machine.
-func LacksWebhook(node core.NodeID, name string) *core.Failure {
-	return answer.Refusal(scripting.Refused, "the script receives the webhook %s, and the "+
-		"configuration of node %d has no [webhook.%[1]s] for this machine", name, node)
 }
 
 // LacksService returns the refusal of a script that calls a service which a node does not have,

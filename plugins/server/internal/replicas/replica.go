@@ -36,8 +36,6 @@ type Replica struct {
 	stats       *scripting.Recorder // likewise
 	replayed    core.Index          // the last entry that the log had then
 
-	hasWebhook func(name, machine string) bool // nil: the machine is not a script
-
 	// Set by connect.
 	access  func() *access.State
 	service core.Service // takes real group ids

@@ -42,8 +42,6 @@ type Config struct {
 	OpenDefault func() (core.StateMachine, error)
 	// Prepare is called with each new machine, before it is used; it may be nil.
 	Prepare func(core.StateMachine)
-	// HasWebhook reports whether the configuration has a webhook for a machine.
-	HasWebhook func(name, machine string) bool
 	// Meter gets the machine of a new replica of another group, or nil for one that was deleted.
 	Meter func(core.GroupID, *scripting.Machine)
 	// Charge gets the costs of the calls of users; see scripting.Machine.ReportCosts. It may be nil.

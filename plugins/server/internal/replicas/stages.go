@@ -93,7 +93,6 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 		}
 		r.calls = outbox.NewRunner(g, r.name, lua, s.config.Services)
 		r.calls.UseLog(r.log)
-		r.hasWebhook = s.config.HasWebhook
 	}
 	return m, nil
 }
@@ -120,6 +119,14 @@ func ServicesOf(m core.StateMachine) []string {
 		o, _ = lua.Outbox()
 	}
 	return o.Services
+}
+
+// WebhooksOf returns the webhooks that the script of a machine receives.
+func WebhooksOf(m core.StateMachine) []string {
+	if lua, ok := m.(*scripting.Machine); ok {
+		return lua.Webhooks()
+	}
+	return nil
 }
 
 // LibrariesOf returns the libraries that a new replica of a machine may need.

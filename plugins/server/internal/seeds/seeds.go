@@ -36,7 +36,7 @@ const (
 	seedSuffix = ".seed"
 )
 
-// Config configures a Keeper. All fields but ServicesOf and LibrariesOf are required.
+// Config configures a Keeper. The fields from ServicesOf on may be nil.
 type Config struct {
 	Dir        string // the directory, created on demand
 	Store      core.Store
@@ -44,6 +44,7 @@ type Config struct {
 	NewMachine func(core.GroupID) (core.StateMachine, error) // without a script
 	FreeBytes  func() (n int64, isKnown bool)                // of the disk, beyond its reserve
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
+	WebhooksOf func(core.StateMachine) []string              // those that its routes name
 
 	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that a replica needs
 }
@@ -78,6 +79,7 @@ type seed struct {
 	made  time.Time
 
 	services  []string // that its script calls
+	webhooks  []string
 	libraries []core.LibraryStatus
 }
 
@@ -171,6 +173,13 @@ func (k *Keeper) Services(g core.GroupID) []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.seeds[g].services
+}
+
+// Webhooks returns those that the script in the first snapshot of a group receives.
+func (k *Keeper) Webhooks(g core.GroupID) []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seeds[g].webhooks
 }
 
 // Libraries returns those that the scripts in the first snapshot of a group load.

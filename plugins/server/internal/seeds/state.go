@@ -209,7 +209,10 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	if err != nil {
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
-	made := seed{first, to.Key, time.Now(), nil, nil}
+	made := seed{first: first, key: to.Key, made: time.Now()}
+	if k.config.WebhooksOf != nil {
+		made.webhooks = k.config.WebhooksOf(m.Inner())
+	}
 	if k.config.ServicesOf != nil {
 		made.services = k.config.ServicesOf(m.Inner())
 	}

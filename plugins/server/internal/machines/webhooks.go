@@ -1,0 +1,62 @@
+package machines
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// checkWebhooks refuses the script of a machine if a member that answers lacks one of its webhooks.
+// Members without a replica count, too: the node that receives a delivery checks it. Cluster why
+// reports the others once they answer.
+func (o *Operations) checkWebhooks(ctx context.Context, machine string, webhooks []string) error {
+	if len(webhooks) == 0 || o.config.UnsignedRoutes {
+		return nil
+	}
+	offers := o.Facts(ctx).Offers
+	offers[o.config.Node] = placement.Offer{Webhooks: o.config.Webhooks}
+	for _, id := range slices.Sorted(maps.Keys(offers)) {
+		for _, name := range webhooks {
+			if machines, ok := offers[id].Webhooks[name]; !ok || !machines.Has(machine) {
+				return answer.Refusal(scripting.Refused, "the script receives the webhook %s, and the "+
+					"configuration of node %d has no [webhook.%[1]s] for this machine", name, id)
+			}
+		}
+	}
+	return nil
+}
+
+// checkWebhooksAfter is checkWebhooks for the script that a command loads. A command that the
+// machine will refuse passes, so one that is repeated after a crash gets its first result.
+func (o *Operations) checkWebhooksAfter(ctx context.Context, r core.Request, command []byte) error {
+	query, from := scripting.TrialOfWebhooks(command)
+	if query == nil {
+		return nil
+	}
+	data, err := o.queryFor(ctx, r, query)
+	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	decoded, err := scripting.DecodeValue(data)
+	trial, _ := decoded.(map[string]any)
+	if from != [sha256.Size]byte{} && trial["replaces"] != hex.EncodeToString(from[:]) {
+		return err
+	}
+	machine := core.DefaultMachine
+	if g := o.config.Cluster.Directory().Group(r.Group); g != nil {
+		machine = g.Name
+	}
+	webhooks, _ := trial["webhooks"].(string)
+	return o.checkWebhooks(ctx, machine, strings.Fields(webhooks))
+}
