@@ -2,14 +2,16 @@ package diagnose
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// fewFailures is how many signatures in a row may fail without a finding.
+// fewFailures is how many requests in a row may fail without a finding.
 const fewFailures = 2
 
 // hasWebhook reports whether the configuration of a node that has answered has a webhook for a
@@ -47,53 +49,87 @@ func missingWebhooks(v *View) (list []Finding) {
 	return list
 }
 
-// failingWebhooks detects webhooks whose signatures keep failing, or whose secrets cannot be read.
+// webhookAt is a webhook in the status of a member.
+type webhookAt struct {
+	*Replica
+	core.WebhookStatus
+}
+
+// failingWebhooks detects webhooks whose requests keep failing, or whose secrets cannot be read.
 func failingWebhooks(v *View) (list []Finding) {
-	var all []string
+	byName := map[string][]webhookAt{}
 	for _, r := range v.answeringMembers() {
 		for _, w := range r.Node.Status.Webhooks {
-			all = append(all, w.Name)
+			byName[w.Name] = append(byName[w.Name], webhookAt{r, w})
 		}
 	}
-	slices.Sort(all)
-	for _, name := range slices.Compact(all) {
-		if f := failingWebhook(v, name); f != nil {
-			list = append(list, *f)
-		}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = slices.Concat(list, unverifiedRequests(name, byName[name]),
+			refusedDeliveries(name, byName[name]))
 	}
 	return list
 }
 
-func failingWebhook(v *View, name string) *Finding {
-	var about []*Replica
-	var troubles []core.WebhookStatus
-	for _, r := range v.answeringMembers() {
-		for _, w := range r.Node.Status.Webhooks {
-			if w.Name == name && (w.SecretError != "" || keepsFailing(w)) {
-				about, troubles = append(about, r), append(troubles, w)
-			}
+// unverifiedRequests detects nodes that cannot verify the requests of a webhook.
+func unverifiedRequests(name string, all []webhookAt) []Finding {
+	f := finding(Warning, "webhook_fails", nil, "")
+	for _, w := range all {
+		isStranger := w.IsUnsigned && slices.ContainsFunc(all, func(o webhookAt) bool {
+			return o.HasVerified && o.Header == w.Header // so the sender does use this header
+		})
+		fails := keepsFailing(w.Failures, w.FailingMS) && !isStranger
+		if fails || w.SecretError != "" {
+			f.Nodes = append(f.Nodes, w.ID)
+		}
+		if w.SecretError != "" {
+			f.saw("node %d keeps its earlier secrets, and would not start: %s", w.ID, w.SecretError)
+		}
+		if fails && w.IsUnsigned {
+			f.saw("node %d has verified none since it started, and %d have come without the header %s; "+
+				"they may be a stranger's", w.ID, w.Failures, w.Header)
+		} else if fails {
+			f.saw("node %d has refused %d in a row, within %v: %s", w.ID, w.Failures,
+				inSeconds(w.FailingMS), w.Error)
 		}
 	}
-	if about == nil {
+	if len(f.Nodes) == 0 {
 		return nil
 	}
-	f := finding(Warning, "webhook_fails", about, "%s may refuse the deliveries of the webhook %s",
-		names(about), name)
-	for i, w := range troubles {
-		if w.SecretError != "" {
-			f.saw("node %d keeps its earlier secrets, and would not start: %s", about[i].ID, w.SecretError)
-		}
-		if keepsFailing(w) {
-			f.saw("node %d has refused %d in a row, within %v: %s", about[i].ID, w.Failures,
-				(time.Duration(w.FailingMS) * time.Millisecond).Round(time.Second), w.Error)
-		}
-	}
+	f.Text = quote.Sprintf("%s may refuse the deliveries of the webhook %s", nodeNames(f.Nodes), name)
 	f.advise(do(actFixService, "put the sender's secret into the secret_file of [webhook.%s], "+
-		"which is read without a restart; if the timestamp is wrong, set the clock",
-		name).at(f.Nodes...), askAgain("after the next delivery"))
-	return &f
+		"which is read without a restart; if the timestamp is wrong, set the clock; if the body is too "+
+		"large, have the sender send less", name).at(f.Nodes...), askAgain("after the next delivery"))
+	f.adviseIf(persists(), do(actReconfigure, "correct scheme, header, prefix or encoding in "+
+		"[webhook.%s], and restart these nodes one by one; a proxy must pass the headers and the body "+
+		"unchanged", name).at(f.Nodes...))
+	return []Finding{f}
 }
 
-func keepsFailing(w core.WebhookStatus) bool {
-	return w.Failures > fewFailures && w.FailingMS >= failingFor.Milliseconds()
+// refusedDeliveries detects nodes at which the verified deliveries of a webhook keep failing.
+func refusedDeliveries(name string, all []webhookAt) []Finding {
+	f := finding(Warning, "webhook_refused", nil,
+		"deliveries of the webhook %s keep being refused, although their signatures match", name)
+	for _, w := range all {
+		if keepsFailing(w.Refusals, w.RefusingMS) {
+			f.Nodes = append(f.Nodes, w.ID)
+			f.saw("node %d has refused %d within %v, the last with %s", w.ID, w.Refusals,
+				inSeconds(w.RefusingMS), w.Refusal)
+		}
+	}
+	if len(f.Nodes) == 0 {
+		return nil
+	}
+	f.advise(do(actFixScript, "if the status is from a route, push a script that accepts the "+
+		"deliveries; if they lack an id, have the sender add one"), askAgain("after the next delivery"))
+	f.adviseIf(persists(), do(actReconfigure, "for the status 429, raise webhooks in rate of "+
+		"[routes], and restart these nodes one by one").at(f.Nodes...))
+	return []Finding{f}
+}
+
+func keepsFailing(n int, ms int64) bool {
+	return n > fewFailures && ms >= failingFor.Milliseconds()
+}
+
+func inSeconds(ms int64) time.Duration {
+	return (time.Duration(ms) * time.Millisecond).Round(time.Second)
 }

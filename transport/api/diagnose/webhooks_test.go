@@ -21,12 +21,20 @@ func TestWebhooksThatAreMissingOrFail(t *testing.T) {
 		{hook{Name: "pay", Failures: 50, FailingMS: 9000}, ""},
 		{hook{Name: "pay", Failures: 3, FailingMS: 10_000, Error: "wrong"},
 			"webhook_fails[2] [node 2 has refused 3 in a row, within 10s: wrong]"},
+		{hook{Name: "pay", Failures: 3, FailingMS: 10_000, IsUnsigned: true, Header: "X-Mac"}, ""},
+		{hook{Name: "pay", Failures: 3, FailingMS: 10_000, IsUnsigned: true, Header: "X-Max"},
+			"webhook_fails[2] [node 2 has verified none since it started, and 3 have come without the " +
+				"header X-Max; they may be a stranger's]"},
+		{hook{Name: "pay", Refusals: 2, RefusingMS: 60_000}, ""},
+		{hook{Name: "pay", Refusals: 3, RefusingMS: 10_000, Refusal: "status 500"},
+			"webhook_refused[2] [node 2 has refused 3 within 10s, the last with status 500]"},
 		{hook{Name: "pay", SecretError: "empty"},
 			"webhook_fails[2] [node 2 keeps its earlier secrets, and would not start: empty]"},
 	} {
 		nodes := healthyNodes()
 		for _, n := range nodes {
-			n.Status.ScriptWebhooks, n.Status.Webhooks = []string{"pay"}, []hook{{Name: "pay"}}
+			n.Status.ScriptWebhooks = []string{"pay"}
+			n.Status.Webhooks = []hook{{Name: "pay", Header: "X-Mac", HasVerified: true}}
 		}
 		nodes[1].Status.Webhooks[0] = c.hook
 		var got []string

@@ -2,6 +2,7 @@ package routes
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"net/http"
@@ -44,8 +45,9 @@ type current struct {
 	pattern   string  // of the last match; empty: none
 	counts    *counts // of that route
 	body      []byte
-	hasBody   bool // all of it was read
-	isCharged bool // it was counted against a rate
+	hasBody   bool             // all of it was read
+	isCharged bool             // it was counted against a rate
+	hook      *webhook.Webhook // of the last match; nil: none
 	verdict   verdict
 }
 
@@ -63,6 +65,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x.current = current{w: w, request: r, machine: s.machineOf(r.Host), host: s.proxies.hostOf(r)}
 	_ = x.hold.ChargeTo(&core.Credentials{User: "@routes " + x.host.String()}) // it holds nothing yet
 	response, f := x.serve()
+	x.recordDelivery(response.Status, f)
 	if f != nil {
 		if f.reason != tooMany { // so that a host cannot make the node refuse without limit
 			if over := x.charge(noWork); over != nil {
@@ -112,7 +115,7 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 		method = asked
 	}
 	m, allow, ok := t.Match(method, r.URL.EscapedPath())
-	x.pattern, x.counts = "", nil
+	x.pattern, x.counts, x.hook = "", nil, nil
 	isMissing := t.service == nil && x.machine.name != core.DefaultMachine
 	switch {
 	case isMissing && !isRecent:
@@ -172,6 +175,7 @@ func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
 	if !hook.Serves(x.machine.name) {
 		return "", refuse(noWebhook, "the node is not configured for this webhook")
 	}
+	x.hook = hook
 	if f := x.readBody(maxWebhookBytes); f != nil {
 		return "", f
 	}
@@ -187,6 +191,26 @@ func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
 	default:
 		x.isCharged = true
 		return x.verdict.delivery, overRate(x.server.limiter.admitWebhook(name))
+	}
+}
+
+// recordDelivery tells the webhook of a request how it has ended. It leaves out the refusals that
+// are due to the state of the cluster.
+func (x *exchange) recordDelivery(status int, f *refusal) {
+	switch {
+	case x.hook == nil:
+	case x.verdict.by != x.hook:
+		if f.reason == tooLarge {
+			x.hook.RecordTooLarge(x.request.Header)
+		}
+	case f == nil && status < http.StatusBadRequest:
+		x.hook.RecordResponse(status, "")
+	case f == nil:
+		x.hook.RecordResponse(status, fmt.Sprintf("status %d from %s of the machine %s", status,
+			x.pattern, x.machine.name))
+	case f.reason == malformed || f.reason == tooLarge || f.reason == tooMany:
+		status = reasons[f.reason].status
+		x.hook.RecordResponse(status, fmt.Sprintf("status %d: %s", status, f.message))
 	}
 }
 

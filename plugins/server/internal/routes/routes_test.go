@@ -2,6 +2,9 @@ package routes
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"log/slog"
@@ -44,7 +47,7 @@ func newStub(t *testing.T, c Config) *stub {
 	s := &stub{t: t, patterns: []string{"GET /a", "POST /a", "POST /hook"}}
 	s.Server = must(New(c, Node{
 		Host: s, IsScripted: true, Budget: core.NewBudget(0), Clock: s,
-		Log: slog.New(slog.DiscardHandler),
+		Log: slog.New(slog.DiscardHandler), Webhooks: map[string]*webhook.Webhook{},
 	}))
 	return s
 }
@@ -132,12 +135,42 @@ func TestOnlyARefusalNeedsARecentTable(t *testing.T) {
 	})
 }
 
+// addWebhook adds a webhook whose secret is its name, and returns its signature of an empty body.
+func (s *stub) addWebhook(name string) (*webhook.Webhook, string) {
+	c := webhook.Config{Scheme: "body", Header: "x-mac", SecretFile: filepath.Join(s.t.TempDir(), "k")}
+	must(0, os.WriteFile(c.SecretFile, []byte(name), 0o600))
+	s.node.Webhooks[name] = must(webhook.New(name, c, s, s.node.Log))
+	return s.node.Webhooks[name], hex.EncodeToString(hmac.New(sha256.New, []byte(name)).Sum(nil))
+}
+
+func TestRefusedDeliveriesAreReported(t *testing.T) {
+	s := newStub(t, Config{Rate: Rate{Webhooks: 3}})
+	hook, mac := s.addWebhook("pay")
+	deliver := func(status, refusals int, reason string) {
+		t.Helper()
+		s.want(status, "POST /hook", nil, "X-Mac", mac)
+		if got := hook.Status(); got.Refusals != refusals || got.Refusal != reason {
+			t.Errorf("after the status %d: got %+v", status, got)
+		}
+	}
+	const failed = "status 500 from POST /hook of the machine default"
+	s.reply.Result.Failure = &core.Failure{Code: "error"}
+	deliver(500, 1, failed)
+	s.reply = core.Reply{Err: core.ErrUnknownOutcome}
+	deliver(504, 1, failed)
+	s.reply.Err = nil
+	deliver(204, 0, "")
+	deliver(429, 1, "status 429: too many requests")
+	large := strings.Repeat("x", maxWebhookBytes+1)
+	s.want(413, "POST /hook", strings.NewReader(large))
+	if s.want(413, "POST /hook", strings.NewReader(large), "X-Mac", mac); hook.Status().Failures != 1 {
+		t.Errorf("after a large request with a signature, and one without: got %+v", hook.Status())
+	}
+}
+
 func TestFailedSignatureCountsOnce(t *testing.T) {
 	s := newStub(t, Config{})
-	c := webhook.Config{Scheme: "body", Header: "x-mac", SecretFile: filepath.Join(t.TempDir(), "k")}
-	must(0, os.WriteFile(c.SecretFile, []byte("key"), 0o600))
-	hook := must(webhook.New("pay", c, s, s.node.Log))
-	s.node.Webhooks = map[string]*webhook.Webhook{"pay": hook}
+	hook, _ := s.addWebhook("pay")
 	for range 3 {
 		s.want(401, "POST /hook", nil, "X-Mac", "00")
 		s.now += core.Instant(2 * confirmTime) // the next request is matched twice

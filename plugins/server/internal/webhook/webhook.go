@@ -19,13 +19,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-const (
-	rereadTime = time.Second // between two reads of the file of secrets
-	forgetTime = time.Hour   // after the last failure, until the status no longer has it
-)
-
-// errOtherHeaders is ErrUnsigned with advice for the operator.
-var errOtherHeaders = fmt.Errorf("%w; check the keys scheme and header, and any proxy", ErrUnsigned)
+// rereadTime is the time between two reads of the file of secrets.
+const rereadTime = time.Second
 
 // Config describes a webhook. Scheme and SecretFile are required.
 type Config struct {
@@ -72,9 +67,10 @@ type Webhook struct {
 	readAt      core.Instant
 	secretError string
 
-	failures    int // since the last success
-	first, last core.Instant
-	reason      error
+	hasVerified bool   // a signature has matched
+	unverified  streak // since the last request that was verified
+	isUnsigned  bool   // none of those had the headers of a signature
+	refused     streak // verified deliveries, since the last that was accepted
 }
 
 // New checks a configuration and reads its secrets.
@@ -106,11 +102,11 @@ func (w *Webhook) SignatureHeader() string {
 func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
 	c, ok := schemes[w.config.Scheme](&w.config, h)
 	if !ok {
-		w.record(errOtherHeaders)
+		w.recordCheck(ErrUnsigned)
 		return "", ErrUnsigned
 	}
 	err = c.check(w.secrets(), body, time.Unix(0, w.clock.Wall()))
-	if w.record(err); err != nil {
+	if w.recordCheck(err); err != nil {
 		return "", err
 	}
 	if id = c.id(body); id == "" || len(id) > reserved.MaxDeliveryID {
@@ -136,36 +132,4 @@ func (w *Webhook) secrets() [][]byte {
 		w.log.Warn("the webhook keeps its earlier secrets", "webhook", w.name, "err", err)
 	}
 	return w.keys
-}
-
-// record notes the outcome of a check for Status.
-func (w *Webhook) record(err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now := w.clock.Now()
-	if err == nil || time.Duration(now-w.last) > forgetTime {
-		w.failures = 0
-	}
-	if err == nil {
-		return
-	}
-	if w.failures++; w.failures == 1 {
-		w.first = now
-	}
-	w.last, w.reason = now, err
-}
-
-// Status describes the webhook.
-func (w *Webhook) Status() core.WebhookStatus {
-	w.secrets()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s := core.WebhookStatus{
-		Name: w.name, Machines: slices.Clone(w.config.Machines), SecretError: w.secretError,
-	}
-	if w.failures > 0 && time.Duration(w.clock.Now()-w.last) <= forgetTime {
-		s.Failures, s.Error = w.failures, w.reason.Error()
-		s.FailingMS = time.Duration(w.last - w.first).Milliseconds()
-	}
-	return s
 }

@@ -194,12 +194,33 @@ func TestCommentIsNoSecret(t *testing.T) {
 	}
 }
 
-func TestMissingSignatureIsAFailure(t *testing.T) {
+func TestMissingSignatureCountsOnlyUntilOneIsSeen(t *testing.T) {
 	for scheme := range schemes {
 		w, _ := open(t, scheme, secretOf(scheme, "key"))
-		_, err := w.Verify(http.Header{}, []byte(body))
-		if s := w.Status(); s.Failures != 1 || !strings.Contains(s.Error, "scheme and header") {
-			t.Errorf("%s: got %+v after %v", scheme, s, err)
+		for i, c := range []struct {
+			header     http.Header
+			failures   int
+			isUnsigned bool
+		}{
+			{nil, 1, true}, {nil, 2, true}, {signed("other", start), 3, false}, {nil, 3, false},
+			{signed("key", start), 0, false}, {nil, 0, false}, {signed("other", start), 1, false},
+		} {
+			_, _ = w.Verify(c.header, []byte(body))
+			if s := w.Status(); s.Failures != c.failures || s.IsUnsigned != c.isUnsigned {
+				t.Errorf("%s, request %d: got %+v", scheme, i, s)
+			}
+		}
+	}
+}
+
+func TestSuccessEndsRefusalsUnlessTheRateIsExceeded(t *testing.T) {
+	w, now := open(t, schemeStripe, "key")
+	for i, c := range []struct{ status, want int }{
+		{500, 1}, {422, 2}, {204, 0}, {429, 1}, {200, 1}, {429, 2}, {200, 2}, {200, 2}, {200, 0},
+	} {
+		now.passed += 2 * time.Second
+		if w.RecordResponse(c.status, "why"); w.Status().Refusals != c.want {
+			t.Errorf("response %d: got %+v, want %d refusals", i, w.Status(), c.want)
 		}
 	}
 }
