@@ -165,6 +165,11 @@ type NodeStatus struct {
 	Routes   string          `json:"routes,omitempty"`   // the address for routes; empty: closed
 	Webhooks []WebhookStatus `json:"webhooks,omitempty"` // of the configuration, sorted by name
 
+	// RouteHosts has the machine for each host name at that address, unless it is DefaultMachine.
+	RouteHosts map[string]string `json:"route_hosts,omitempty"`
+	// HasRoutes reports that the running script has routes.
+	HasRoutes bool `json:"has_routes,omitempty"`
+
 	// UnsignedRoutes is set by the nodes of tidelock dev, whose scripts may name any webhook.
 	UnsignedRoutes bool `json:"unsigned_routes,omitempty"`
 	// ScriptWebhooks are the webhooks that the routes of the running script name, sorted.

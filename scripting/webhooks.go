@@ -9,6 +9,12 @@ import (
 // noRows is the cursor of a trial in a map that no script has.
 const noRows = "@"
 
+// HasRoutes reports whether the running script has routes. It may be called from any goroutine.
+func (m *Machine) HasRoutes() bool {
+	i := m.installed.Load()
+	return i != nil && i.routes != nil && len(i.routes.All()) > 0
+}
+
 // Webhooks returns the webhooks that the routes of the running script name, in ascending order. It
 // may be called from any goroutine.
 func (m *Machine) Webhooks() []string { return m.installed.Load().webhooks() }

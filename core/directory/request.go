@@ -133,6 +133,7 @@ type Replica struct {
 	Crashing []core.CrashingFunction `json:"crashing,omitempty"`
 	Timers   core.TimerStatus        `json:"timers,omitzero"`
 
+	HasRoutes      bool     `json:"has_routes,omitempty"`
 	ScriptWebhooks []string `json:"script_webhooks,omitempty"`
 
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.

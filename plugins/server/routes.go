@@ -121,7 +121,7 @@ func (p *parts) closeRoutes() error {
 // addRoutes adds the port and the webhooks to a status.
 func (p *parts) addRoutes(s *core.NodeStatus) {
 	if port := p.routes.Load(); port != nil {
-		s.Routes = port.Addr()
+		s.Routes, s.RouteHosts = port.Addr(), port.Hosts()
 	}
 	s.Webhooks, s.UnsignedRoutes = p.webhooks.status(), p.config.Development.UnsignedRoutes
 }

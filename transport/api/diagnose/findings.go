@@ -56,7 +56,7 @@ var rules = []func(*View) []Finding{
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers,
 	openPeerPorts, optionalTLS, sharedServices,
-	missingWebhooks, failingWebhooks,
+	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
 	issuerKeys, differentIssuers, missingZones,
 }
 

@@ -108,7 +108,7 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 	s.LongCommands, s.LostKeys = r.long.status(time.Now()), r.lostKeys.status(r.made)
 	if m, ok := r.made.(*scripting.Machine); ok {
 		s.StoppedConversions, s.Crashing = m.StoppedConversions(), r.crashing(s.Groups)
-		s.Timers, s.ScriptWebhooks = m.TimerStatus(), m.Webhooks()
+		s.Timers, s.ScriptWebhooks, s.HasRoutes = m.TimerStatus(), m.Webhooks(), m.HasRoutes()
 	}
 	if r.id != core.DefaultGroup {
 		s.History = new(r.history())

@@ -147,6 +147,17 @@ func rawResponse(head, code, message string) []byte {
 // Addr returns the address of a server that was started.
 func (s *Server) Addr() string { return s.port.Addr().String() }
 
+// Hosts returns the machine for each host name that is not for core.DefaultMachine.
+func (s *Server) Hosts() map[string]string {
+	hosts := map[string]string{}
+	for host, m := range s.hosts {
+		if m.name != core.DefaultMachine {
+			hosts[host] = m.name
+		}
+	}
+	return hosts
+}
+
 // Reload reads the certificate again, if there is one.
 func (s *Server) Reload() {
 	if s.tls != nil {
