@@ -83,10 +83,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // serve matches the request, and does so again with a newer table if the machine has other routes,
-// or if a table that is older than confirmTime refuses it.
+// or if a table that is older than confirmTime refuses it. A request that is signed for another
+// webhook needs a table that is no older than itself: a push may just have given the route to it.
 func (x *exchange) serve() (reserved.RouteResponse, *refusal) {
 	clock, since := x.server.node.Clock, core.Instant(math.MinInt64)
-	recent := clock.Now() - core.Instant(confirmTime)
+	arrived := clock.Now()
+	recent := arrived - core.Instant(confirmTime)
 	for range maxMatches {
 		t, err := x.server.tableSince(x.request.Context(), x.machine, since)
 		if err != nil {
@@ -97,6 +99,8 @@ func (x *exchange) serve() (reserved.RouteResponse, *refusal) {
 			since = t.asked + 1
 		case f != nil && reasons[f.reason].isByTable && t.asked < recent:
 			since = recent
+		case f != nil && f.reason == unsigned && t.asked < arrived && x.isSignedForOther():
+			since = arrived
 		default:
 			return response, f
 		}
@@ -192,6 +196,16 @@ func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
 		x.isCharged = true
 		return x.verdict.delivery, overRate(x.server.limiter.admitWebhook(name))
 	}
+}
+
+// isSignedForOther reports whether another webhook of the machine would verify the request.
+func (x *exchange) isSignedForOther() bool {
+	for _, hook := range x.server.node.Webhooks {
+		if hook != x.hook && hook.Serves(x.machine.name) && hook.Matches(x.request.Header, x.body) {
+			return true
+		}
+	}
+	return false
 }
 
 // recordDelivery tells the webhook of a request how it has ended. It leaves out the refusals that

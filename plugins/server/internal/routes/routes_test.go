@@ -37,6 +37,7 @@ type stub struct {
 	t        *testing.T
 	now      core.Instant
 	patterns []string
+	webhook  string     // of POST /hook
 	reply    core.Reply // in place of 204, if it has an error or a failure
 	noLeader bool
 
@@ -44,7 +45,7 @@ type stub struct {
 }
 
 func newStub(t *testing.T, c Config) *stub {
-	s := &stub{t: t, patterns: []string{"GET /a", "POST /a", "POST /hook"}}
+	s := &stub{t: t, webhook: "pay", patterns: []string{"GET /a", "POST /a", "POST /hook"}}
 	s.Server = must(New(c, Node{
 		Host: s, IsScripted: true, Budget: core.NewBudget(0), Clock: s,
 		Log: slog.New(slog.DiscardHandler), Webhooks: map[string]*webhook.Webhook{},
@@ -74,7 +75,7 @@ func (s *stub) Submit(requests []core.Request) {
 		s.tables++
 		var specs []*reserved.RouteSpec
 		for _, p := range s.patterns {
-			webhook := map[string]string{"POST /hook": "pay"}[p]
+			webhook := map[string]string{"POST /hook": s.webhook}[p]
 			specs = append(specs, must(reserved.NewRouteSpec(p, webhook, []string{"x-mine"})))
 		}
 		reply = core.Reply{Result: core.Result{Value: must(reserved.NewRouteTable(specs)).Encoded()}}
@@ -166,6 +167,20 @@ func TestRefusedDeliveriesAreReported(t *testing.T) {
 	if s.want(413, "POST /hook", strings.NewReader(large), "X-Mac", mac); hook.Status().Failures != 1 {
 		t.Errorf("after a large request with a signature, and one without: got %+v", hook.Status())
 	}
+}
+
+func TestDeliveryIsAcceptedRightAfterAPushOfItsWebhook(t *testing.T) {
+	s := newStub(t, Config{})
+	_, old := s.addWebhook("pay")
+	_, next := s.addWebhook("next")
+	s.want(204, "POST /hook", nil, "X-Mac", old)
+	s.webhook, s.now = "next", 1
+	if s.want(401, "POST /hook", nil, "X-Mac", "00"); s.tables != 1 {
+		t.Errorf("a stranger has the table read: %d times", s.tables)
+	}
+	s.want(204, "POST /hook", nil, "X-Mac", next)
+	s.now++
+	s.want(401, "POST /hook", nil, "X-Mac", old)
 }
 
 func TestFailedSignatureCountsOnce(t *testing.T) {

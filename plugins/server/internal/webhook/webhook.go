@@ -115,6 +115,12 @@ func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
 	return id, nil
 }
 
+// Matches reports whether a request has a valid signature. It does not count for Status.
+func (w *Webhook) Matches(h http.Header, body []byte) bool {
+	c, ok := schemes[w.config.Scheme](&w.config, h)
+	return ok && c.check(w.secrets(), body, time.Unix(0, w.clock.Wall())) == nil
+}
+
 // secrets returns the keys. It reads the file again if it has not for rereadTime.
 func (w *Webhook) secrets() [][]byte {
 	w.mu.Lock()
