@@ -96,6 +96,10 @@ type advisedWorld struct {
 	wasFlawed  string // the one whose function has crashed in this episode
 	hasCrashed bool   // in the last calls of callFlawed, each time
 
+	receiver   *site // of the deliveries of the webhook; nil: none are sent
+	deliveries int   // how many were sent
+	routeFails bool  // the script refuses them
+
 	acknowledged map[string]int     // by machine: the number of the newest write
 	written      map[string][]write // by machine: the writes of this episode, and the one before
 	isSetBack    bool               // a directory was set back in this episode
@@ -119,6 +123,9 @@ func RunAdvisedSeed(t *testing.T, seed uint64, log slog.Handler) AdvisedResult {
 	return w.runSeed(t, seed, log, voters, learners, func() {
 		for i := 0; i < advisedEpisodes && w.Violations == nil && len(w.members()) >= 3; i++ {
 			w.episode()
+		}
+		if w.Violations == nil && len(w.members()) >= 3 && w.r.IntN(2) == 0 {
+			w.routesEpisode()
 		}
 	})
 }
@@ -200,6 +207,7 @@ func (w *advisedWorld) adjust(c *server.Config) {
 	if s := w.sites[c.ID]; s != nil {
 		s.volume = s.disk.mount(c.Dir, c.Seed)
 		c.StoreFS = s.volume
+		w.configureRoutes(c, s)
 		if s.lacksService {
 			c.Services = nil
 		}
@@ -259,12 +267,18 @@ func (w *advisedWorld) backupOf(name string) string { return filepath.Join(w.Dir
 
 // episode checks the healthy cluster, injects faults, and has the operator cure them.
 func (w *advisedWorld) episode() {
+	w.episodeOf(func() {
+		for range pick(w.r, 1, 1, 2, 2, 3) {
+			w.strike()
+		}
+	})
+}
+
+func (w *advisedWorld) episodeOf(strike func()) {
 	if w.checkQuiet(); w.Violations != nil {
 		return
 	}
-	for range pick(w.r, 1, 1, 2, 2, 3) {
-		w.strike()
-	}
+	strike()
 	kept := w.onDisks()
 	raised, isCured := w.operate()
 	for cause := range raised {

@@ -65,7 +65,10 @@ func (w *advisedWorld) retire(s *site) {
 	s.isRetired, s.isDismissed = true, true
 }
 
-func (w *advisedWorld) repairServices(*site) {
+func (w *advisedWorld) repairServices(s *site) {
+	if s != nil {
+		w.setSecret(s, senderSecret)
+	}
 	w.isServiceDown.Store(false)
 	w.failsOneCall.Store(false)
 	w.issuer.Set(0, false)
@@ -147,7 +150,7 @@ func (o *shift) reconfigure(step diagnose.Step) error {
 		if slices.Contains(step.Flags, "--listen") {
 			o.listenAt(s, step.Flags[1])
 		} else {
-			s.lacksService = false
+			s.lacksService, s.routes = false, routeSettings{}
 		}
 		o.reboot(s)
 	}

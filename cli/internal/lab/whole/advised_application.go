@@ -70,6 +70,11 @@ func (w *advisedWorld) callFlawed() {
 
 // fixScript pushes a correct script to the machine that has the flaw.
 func (o *shift) fixScript(diagnose.Step) error {
+	if o.routeFails {
+		o.routeFails = false
+		o.must(o.push(core.DefaultMachine, withRoute(""))...)
+		return nil
+	}
 	if o.flawed == "" {
 		return errors.New("no script has a flaw")
 	}

@@ -26,9 +26,7 @@ var notAdvised = map[string]string{
 	"no user of these seeds is limited to some machines":        "service_shared",
 	"the remedy is a decision about the data of the script": "conversion_stopped machine_full " +
 		"calls_held calls_forbidden timers_held timers_lost",
-	"the seeds have no gateway, and no scheduled backups": "gateway backup_fails backup_missing",
-	"the seeds have no port for routes": "webhook_missing webhook_fails " +
-		"webhook_refused hosts_differ routes_unserved",
+	"the seeds have no gateway, and no scheduled backups":   "gateway backup_fails backup_missing",
 	"the tests may read every file that exists":             "unreadable",
 	"the cure is to wait ten times the error of the clocks": "log_ahead",
 	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +

@@ -40,7 +40,9 @@ func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 			if w.Pass(settleTime); round == 0 {
 				w.askStruck()
 			}
-			w.callFlawed()
+			if w.callFlawed(); w.receiver != nil && round > 0 {
+				w.deliver(w.receiver, senderSecret)
+			}
 			o.way = w.drawWay()
 		}
 		w.reap()

@@ -30,6 +30,9 @@ type site struct {
 	port         uint16 // for peers; zero: the usual one
 	clock        time.Duration
 
+	routes routeSettings
+	secret string // of the webhook
+
 	disk      disk
 	volume    *volume // the disk as the newest process sees it
 	leftBytes int64   // that another program leaves free; see isFilled
@@ -48,6 +51,7 @@ type cutLink struct{ from, to core.NodeID }
 func (w *advisedWorld) newSite() *site {
 	s := &site{Host: w.Host(core.NodeID(len(w.sites) + 1)), holds: map[string]core.Index{}}
 	w.sites[s.ID], s.disk.size = s, advisedDiskBytes
+	w.setSecret(s, senderSecret)
 	if w.authority != nil {
 		w.authority.install(s.Host)
 		w.certify(s, year)

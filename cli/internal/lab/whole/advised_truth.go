@@ -40,6 +40,17 @@ var claims = map[string]claim{
 	"no_room":          wasFilled,
 	"no_snapshots":     wasFilled,
 	"function_crashes": func(w *advisedWorld, _ asking, _ *site) bool { return w.wasFlawed != "" },
+	"webhook_missing":  func(_ *advisedWorld, _ asking, s *site) bool { return s.routes.lacksWebhook },
+	"webhook_fails": func(_ *advisedWorld, _ asking, s *site) bool {
+		return s.secret != senderSecret
+	},
+	"webhook_refused": func(w *advisedWorld, _ asking, _ *site) bool { return w.routeFails },
+	"hosts_differ": func(w *advisedWorld, _ asking, _ *site) bool {
+		return slices.ContainsFunc(w.members(), func(s *site) bool { return s.routes.shop != "" })
+	},
+	"routes_unserved": func(_ *advisedWorld, _ asking, s *site) bool {
+		return s.routes.isClosed || s.routes.shop == "none"
+	},
 	"wrong_certificate": func(w *advisedWorld, y asking, s *site) bool {
 		return s.hasBadTLS()
 	},
