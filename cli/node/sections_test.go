@@ -39,21 +39,3 @@ func TestCheckRefusesTheSectionsThatANodeRefuses(t *testing.T) {
 		}
 	}
 }
-
-func TestPrintHidesTheSecretsInTheURLOfAService(t *testing.T) {
-	for url, want := range map[string]string{
-		"https://a.test:8/v1/charges?a=1&b=2": "url = https://a.test:8/v1/charges?a=1&b=2 ",
-		"https://a.test/hooks/T0hidden/x":     "# url = https://a.test/hooks/REDACTED/x ",
-		"https://a.test/?v=2&key=hidden-key":  "# url = https://a.test/?v=2&key=REDACTED ",
-		"https://a.test/?hidden":              "# url = https://a.test/?REDACTED ",
-		"https://me:hidden@a.test":            "# url = https://REDACTED@a.test ",
-		"a.test/hidden":                       "# url = REDACTED ",
-	} {
-		saved(t, "[service.pay]\nurl = "+url)
-		out, _, said := runConfig("print c.ini --id 1")
-		if !strings.Contains(out, "\n"+want) || strings.Contains(out+said, "hidden") {
-			_, section, _ := strings.Cut(out, "[service.pay]")
-			t.Errorf("%s: got %s%s, want %s", url, section, said, want)
-		}
-	}
-}

@@ -84,13 +84,6 @@ func (p *printer) named() {
 			p.line(section, "")
 			last = section
 		}
-		key, shown := s.Name, s.Value
-		if s.Kind == "service" && key == "url" {
-			shown = server.Service{URL: s.Value}.RedactedURL()
-		}
-		if shown != s.Value { // a node must refuse the printed file, not call another address
-			key = "# " + key
-		}
-		p.line(key+" = "+configfile.Quote(shown), p.at(s.Line))
+		p.line(s.Name+" = "+configfile.Quote(s.Value), p.at(s.Line))
 	}
 }

@@ -71,40 +71,6 @@ func tokensIn(path string) []string {
 	})
 }
 
-// RedactedURL returns URL with REDACTED in place of each part that may be a secret: the user, a
-// token in the path, a long or the only value of the query, and the fragment.
-func (c Config) RedactedURL() string {
-	u, err := url.Parse(c.URL)
-	if err != nil || u.Host == "" {
-		return redacted
-	}
-	whole := u.String()
-	if u.User != nil {
-		u.User = url.User(redacted)
-	}
-	segments := strings.Split(u.Path, "/")
-	for i, segment := range segments {
-		if len(tokensIn(segment)) > 0 {
-			segments[i] = redacted
-		}
-	}
-	fields := strings.Split(u.RawQuery, "&")
-	isAlone := len(valuesIn(u.RawQuery)) == 1
-	for i, field := range fields {
-		if v := valuesIn(field); v != nil && (isAlone || len(v[0]) >= minSecretValue) {
-			fields[i] = field[:strings.LastIndex(field, v[0])] + redacted
-		}
-	}
-	u.Path, u.RawQuery = strings.Join(segments, "/"), strings.Join(fields, "&")
-	if u.Fragment != "" {
-		u.Fragment = redacted
-	}
-	if u.String() == whole {
-		return c.URL
-	}
-	return u.String()
-}
-
 func newRedactor(u *url.URL, secrets []string) (*redactor, error) {
 	parts := []string{u.Scheme + "://" + u.Host + u.RequestURI(), u.Scheme + "://" + u.Host}
 	if strings.ContainsAny(u.Host, ".:") { // a host such as bank is also a word
