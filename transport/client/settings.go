@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -57,53 +55,6 @@ func (c *Client) SetMachine(
 	return g, nil
 }
 
-// Upgrade raises the cluster to the feature level of this version, unless it has that, and waits
-// until every machine has followed. That cannot be undone. It can be repeated.
-//
-// With ErrUnfinished it returns the machines that were left; the cluster raises each as soon as
-// that has a leader. Other errors: those of Change and Machines.
-func (c *Client) Upgrade(ctx context.Context) (left []directory.Lag, err error) {
-	c, release := c.cluster()
-	defer release()
-	level := core.NewestFeatureLevel()
-	if !c.hasLevel(ctx, level) {
-		_, _, err := c.Change(ctx, core.Change{Level: level})
-		if err != nil && !c.hasLevel(ctx, level) { // an earlier request may have come first
-			return nil, err
-		}
-	}
-	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
-		var now []directory.Lag
-		_, err = c.ask(ctx, "", directory.Request{Verb: directory.Lagging}, &now)
-		if err == nil {
-			if left = now; len(left) == 0 {
-				return nil, nil
-			}
-		} else if !errors.Is(err, ErrUnavailable) && ctx.Err() == nil {
-			break
-		}
-		if end := wait(ctx, pause, c.life.Done()); end != errExpired {
-			if err = end; end == nil {
-				err = core.ErrClosed
-			}
-			break
-		}
-	}
-	return left, unfinished(stoppedError{err}, "the cluster has feature level %d; %s", level,
-		describeLags(left))
-}
-
-func describeLags(left []directory.Lag) string {
-	if len(left) == 0 {
-		return "its machines were not checked"
-	}
-	var list []string
-	for _, l := range left {
-		list = append(list, fmt.Sprintf("%s (%s)", l.Machine, l.Reason))
-	}
-	return "machines that have yet to follow: " + strings.Join(first(list), ", ")
-}
-
 // level returns the committed feature level of the cluster as a node knows it that has caught up,
 // or zero.
 func (c *Client) level(ctx context.Context) (core.FeatureLevel, error) {
@@ -116,12 +67,6 @@ func (c *Client) level(ctx context.Context) (core.FeatureLevel, error) {
 		return g.FeatureLevel, nil
 	}
 	return 0, err
-}
-
-// hasLevel reports whether the cluster is known to have a feature level.
-func (c *Client) hasLevel(ctx context.Context, level core.FeatureLevel) bool {
-	got, _ := c.level(ctx) // the request that follows reports the error
-	return got >= level
 }
 
 // needLevel returns a failure if the cluster is known to be below a level. A node of an earlier
