@@ -64,6 +64,19 @@ func (o Options) Open() (*Session, error) {
 // Close ends the session.
 func (s *Session) Close() { _ = s.client.Close() }
 
+// With opens a session, calls do, and reports its error.
+func (o Options) With(do func(*Session) error) error {
+	s, err := o.Open()
+	if err == nil {
+		defer s.Close()
+		err = do(s)
+	}
+	if err != nil {
+		return o.Report(err, 0)
+	}
+	return nil
+}
+
 // Run opens a session, makes one call and prints its result. It also prints an error, and returns
 // it marked by exit.Reported.
 func (o Options) Run(ctx context.Context, c Call) error {

@@ -26,15 +26,7 @@ type Session struct{ *connect.Session }
 
 // With opens a session, calls do, and reports its error.
 func With(o connect.Options, do func(Session) error) error {
-	s, err := o.Open()
-	if err == nil {
-		defer s.Close()
-		err = do(Session{s})
-	}
-	if err != nil {
-		return o.Report(err, 0)
-	}
-	return nil
+	return o.With(func(s *connect.Session) error { return do(Session{s}) })
 }
 
 // Do makes a call and returns its result. If the script lacks the function, the failure says what

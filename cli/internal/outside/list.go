@@ -62,7 +62,7 @@ func listCommand(env connect.Env) *cli.Command {
 
 // List prints the calls to a service, or to all if that is empty. It reports its errors.
 func List(ctx context.Context, o connect.Options, service string) error {
-	return withSession(o, func(s *connect.Session) error { return list(ctx, o, s, service) })
+	return o.With(func(s *connect.Session) error { return list(ctx, o, s, service) })
 }
 
 func list(ctx context.Context, o connect.Options, s *connect.Session, service string) error {

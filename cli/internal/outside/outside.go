@@ -101,7 +101,7 @@ func resumeCommand(env connect.Env) *cli.Command {
 			"  raft-client calls resume",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
-			return withSession(o, func(s *connect.Session) error {
+			return o.With(func(s *connect.Session) error {
 				status, err := s.Status(c.Context)
 				if err == nil && status.History == nil {
 					err = errors.New("the node does not know the history of its cluster yet; try again")
@@ -115,21 +115,8 @@ func resumeCommand(env connect.Env) *cli.Command {
 	}
 }
 
-// withSession opens a session, calls do, and reports its error.
-func withSession(o connect.Options, do func(*connect.Session) error) error {
-	s, err := o.Open()
-	if err == nil {
-		defer s.Close()
-		err = do(s)
-	}
-	if err != nil {
-		return o.Report(err, 0)
-	}
-	return nil
-}
-
 func operate(ctx context.Context, o connect.Options, data []byte) error {
-	return withSession(o, func(s *connect.Session) error { return command(ctx, o, s, data, "") })
+	return o.With(func(s *connect.Session) error { return command(ctx, o, s, data, "") })
 }
 
 // command runs a command, and prints its index and the new id of the call, if it has one. It

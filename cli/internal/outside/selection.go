@@ -34,7 +34,7 @@ func (c selection) operate(
 		return operate(ctx, o, encode(c.ids[0]))
 	}
 	var refused error // the first refusal, which was reported
-	err := withSession(o, func(s *connect.Session) error {
+	err := o.With(func(s *connect.Session) error {
 		ids, err := c.resolve(ctx, s)
 		if err == nil && len(ids) == 0 {
 			quote.Fprintf(o.Err, "the service %s has no such calls\n", c.service)

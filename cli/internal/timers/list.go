@@ -47,7 +47,7 @@ func listCommand(env connect.Env) *cli.Command {
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{Name: "held", Usage: "list only held timers"}),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
 			chosen := selection{command: c.Args().First(), onlyHeld: c.Bool("held")}
-			return withSession(o, func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
+			return o.With(func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
 		}),
 	}
 }

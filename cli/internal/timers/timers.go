@@ -66,19 +66,6 @@ func dropCommand(env connect.Env) *cli.Command {
 	}
 }
 
-// withSession opens a session, calls do, and reports its error.
-func withSession(o connect.Options, do func(*connect.Session) error) error {
-	s, err := o.Open()
-	if err == nil {
-		defer s.Close()
-		err = do(s)
-	}
-	if err != nil {
-		return o.Report(err, 0)
-	}
-	return nil
-}
-
 // selection is the timers with some ids, or those of a command, or all.
 type selection struct {
 	ids      []string
@@ -95,7 +82,7 @@ func (c selection) operate(
 		return exit.Usagef("give either the ids of timers or --command NAME")
 	}
 	var refused error // the first refusal, which was reported
-	err := withSession(o, func(s *connect.Session) error {
+	err := o.With(func(s *connect.Session) error {
 		ids, isScheduled, err := c.resolve(ctx, s)
 		switch {
 		case err != nil:
