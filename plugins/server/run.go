@@ -60,7 +60,7 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 	}
 	r, err := records.Open(records.Config{
 		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
-		Machine: c.Machine.Name, Log: c.Log, MakeRoom: disk.Release,
+		Machine: c.Machine.Name, MakeRoom: disk.Release,
 	})
 	if err != nil {
 		return advise(asConfigError(err), c.Dir)

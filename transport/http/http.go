@@ -258,7 +258,6 @@ func parseIdentity(header http.Header) (link.Hello, error) {
 
 // server handles the requests of peers.
 type server struct {
-	t      *Transport
 	config link.Config
 
 	mu      sync.Mutex
@@ -271,7 +270,7 @@ type connKey struct{}
 
 // serve serves connections until the listener is closed.
 func serve(t *Transport, l net.Listener) {
-	s := &server{t: t, config: t.Config()}
+	s := &server{config: t.Config()}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+helloPath, s.counted(s.hello))
 	mux.HandleFunc("POST "+appendPath, s.deliver(decodeAppend))

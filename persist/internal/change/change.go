@@ -23,7 +23,6 @@ const MaxIndex core.Index = 1 << 62
 type Plan struct {
 	batch   []core.Update
 	starts  []core.Position
-	lasts   []core.Index
 	states  []state
 	numbers map[core.GroupID]int // index into states
 }
@@ -31,7 +30,6 @@ type Plan struct {
 type state struct {
 	core.State
 	exists bool
-	last   core.Index // index of the last entry before the entries of the current update
 }
 
 // Make plans a batch. It returns an error that wraps core.ErrInvalidUpdate and names the update if
@@ -42,7 +40,7 @@ func (p *Plan) Make(h Holder, batch []core.Update) error {
 	}
 	clear(p.numbers)
 	clear(p.states)
-	p.batch, p.states, p.starts, p.lasts = batch, p.states[:0], p.starts[:0], p.lasts[:0]
+	p.batch, p.states, p.starts = batch, p.states[:0], p.starts[:0]
 	for i := range batch {
 		st := p.state(h, batch[i].Group)
 		if err := p.apply(h, st, i); err != nil {
@@ -50,17 +48,12 @@ func (p *Plan) Make(h Holder, batch []core.Update) error {
 				core.ErrInvalidUpdate, i, batch[i].Group, err)
 		}
 		p.starts = append(p.starts, st.Start)
-		p.lasts = append(p.lasts, st.last)
 	}
 	return nil
 }
 
 // Start returns the Start of the group after update number i.
 func (p *Plan) Start(i int) core.Position { return p.starts[i] }
-
-// Last returns the index of the last entry before update number i adds its own. The update replaces
-// the entries from its first one up to this index.
-func (p *Plan) Last(i int) core.Index { return p.lasts[i] }
 
 // State returns the state of a group of the batch after the batch, and whether the group then
 // exists.
@@ -98,7 +91,6 @@ func (p *Plan) apply(h Holder, st *state, i int) error {
 	if u.Hard.Term != 0 {
 		st.Hard = u.Hard
 	}
-	st.last = st.Last.Index
 	if err := st.put(u.Entries); err != nil {
 		return err
 	}

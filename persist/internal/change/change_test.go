@@ -109,11 +109,6 @@ func TestPlanTellsWhatABatchComesTo(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []core.Index{10, 9, 5} {
-		if got := p.Last(i); got != want {
-			t.Errorf("update %d: replaces up to %d, want %d", i, got, want)
-		}
-	}
 	st, exists := p.State(1)
 	start, last := core.Position{Term: 3, Index: 8}, core.Position{Term: 4, Index: 12}
 	if !exists || st.Start != start || st.Last != last || st.Snapshot.Index != 9 {

@@ -2,7 +2,6 @@ package records
 
 import (
 	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -13,7 +12,6 @@ import (
 func configForTest(fsys vfs.FS) Config {
 	return Config{
 		FS: fsys, Dir: "d", Node: 1, Cluster: "tidelock", Store: "wal", Machine: "lua",
-		Log: slog.New(slog.DiscardHandler),
 	}
 }
 

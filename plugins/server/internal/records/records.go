@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -26,7 +25,6 @@ type Config struct {
 	Cluster string
 	Store   string // the name of the plugin
 	Machine string // the name of the plugin
-	Log     *slog.Logger
 
 	// MakeRoom is called after a write has found the disk full. It reports whether it has freed space.
 	MakeRoom func() bool
@@ -42,8 +40,7 @@ type Records struct {
 	store string      // directory of the store's files, if it has any
 	files *storeFiles // those that the store uses
 
-	machine  string // the name of the running machine
-	log      *slog.Logger
+	machine  string      // the name of the running machine
 	makeRoom func() bool // may be nil
 
 	mu    sync.Mutex
@@ -64,7 +61,7 @@ type Records struct {
 // the store still has files: the store would create new ones. Errors: *OwnerError,
 // core.ErrCorrupt.
 func Open(c Config) (*Records, error) {
-	r := &Records{fs: c.FS, dir: c.Dir, log: c.Log, store: c.storeDir(), held: heldFiles{}}
+	r := &Records{fs: c.FS, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
 	r.files, r.machine, r.makeRoom = newStoreFiles(r.store), c.Machine, c.MakeRoom
 	var err error
 	if r.owner, err = claim(c); err != nil {
