@@ -29,10 +29,10 @@ type Options struct {
 		Options map[string]string
 	}
 	Query      string // for replay
-	Save       string // for replay: the backup file to write; empty: none
 	Collection string // for blame
 
-	toEnd bool // for replay: include the entries that are not known to be committed
+	save  string // for replay: the backup file to write; empty: none
+	toEnd bool   // for replay: include the entries that are not known to be committed
 }
 
 // New returns the group.
@@ -125,7 +125,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 		o := Options{
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
-			Args: c.Args().Slice(), Save: c.String("save"), toEnd: c.Bool("to-end"),
+			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
 		}
 		o.Machine.Name = c.String("machine")
 		if local {

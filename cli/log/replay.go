@@ -162,7 +162,7 @@ func replay(o Options, h history) error {
 	if err := p.play(); err != nil {
 		return err
 	}
-	if o.Save != "" {
+	if o.save != "" {
 		if err := p.save(o); err != nil {
 			return fmt.Errorf("save the state: %w", err)
 		}

@@ -19,17 +19,17 @@ import (
 
 // checkSave checks --save, before a replay that may take long.
 func checkSave(o Options) error {
-	if o.Save == "" {
+	if o.save == "" {
 		return nil
 	}
 	if o.OnMachine == "" {
 		return exit.Usagef("--save needs --on-machine with a named machine; tidelock recover continues " +
 			"the default one from its log")
 	}
-	_, err := os.Lstat(o.Save)
+	_, err := os.Lstat(o.save)
 	switch {
 	case err == nil:
-		return exit.Usagef("--save: %s exists", o.Save)
+		return exit.Usagef("--save: %s exists", o.save)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	}
@@ -47,7 +47,7 @@ func (p *player) save(o Options) error {
 		return err
 	}
 	defer state.Release()
-	return files.Replace(o.Save, func(to io.Writer) error {
+	return files.Replace(o.save, func(to io.Writer) error {
 		w, err := backup.NewWriter(to, meta)
 		if err != nil {
 			return err

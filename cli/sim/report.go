@@ -217,8 +217,8 @@ func (o *Options) flags() string {
 	if o.Language != 0 && (o.Script == "" || o.Language != scripting.NewestLanguage) {
 		text += fmt.Sprintf(" --language %d", o.Language)
 	}
-	if o.From != "" {
-		text += " --from " + quote.Path(o.From)
+	if o.from != "" {
+		text += " --from " + quote.Path(o.from)
 	}
 	if o.Faults == nil {
 		return text

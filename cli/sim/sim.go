@@ -27,7 +27,6 @@ import (
 type Options struct {
 	program.Streams
 	Script     string // path; empty: the machine of the simulator
-	From       string // the path of an earlier version; empty: as the test file says
 	Seed       uint64 // the first seed
 	Seeds      int    // zero: as many as run within Minutes
 	Minutes    float64
@@ -42,6 +41,7 @@ type Options struct {
 	Clock      func() time.Time
 	Language   uint32 // zero: drawn from the seed, for the machine of the simulator
 
+	from    string   // the path of an earlier version; empty: as the test file says
 	machine *machine // runs the script; nil: the machine of the simulator
 }
 
@@ -97,7 +97,7 @@ func New(s program.Streams) *cli.Command {
 				if o.machine, err = load(o.Script, o.Language); err != nil {
 					return err
 				}
-				if err := o.machine.loadEarlier(o.From); err != nil {
+				if err := o.machine.loadEarlier(o.from); err != nil {
 					return err
 				}
 			}
@@ -111,12 +111,12 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 		Streams: s, Script: c.Args().First(), Seed: c.Uint64("seed"), Seeds: c.Int("seeds"),
 		Minutes: c.Float64("minutes"), Workers: c.Int("workers"), KeepGoing: c.Bool("keep-going"),
 		WithShrink: !c.Bool("no-shrink"), Clock: time.Now,
-		Progress: isTerminal(s), From: c.String("from"),
+		Progress: isTerminal(s), from: c.String("from"),
 	}
 	if c.NArg() > 1 {
 		return o, fmt.Errorf("sim: wrong number of arguments: got %d, want [SCRIPT]", c.NArg())
 	}
-	if o.From != "" && o.Script == "" {
+	if o.from != "" && o.Script == "" {
 		return o, errors.New("sim: --from needs a SCRIPT")
 	}
 	var err error

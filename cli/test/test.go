@@ -32,11 +32,12 @@ type Options struct {
 	Only     *regexp.Regexp // names of the tests to run; nil: all
 	Random   int            // random commands per workload
 	Seed     uint64
-	From     string // the path of an earlier version of the machine; empty: as the test file says
 	Coverage bool
 	Verbose  bool
 	JSON     bool
 	Language uint32 // the language version of the machines
+
+	from string // the path of an earlier version of the machine; empty: as the test file says
 }
 
 // New returns the command.
@@ -81,7 +82,7 @@ func New(s program.Streams) *cli.Command {
 func parse(c *cli.Context, s program.Streams) (Options, error) {
 	o := Options{
 		Streams: s, Paths: c.Args().Slice(), Random: c.Int("random"), Seed: c.Uint64("seed"),
-		Verbose: c.Bool("verbose"), Coverage: c.Bool("coverage"), From: c.String("from"),
+		Verbose: c.Bool("verbose"), Coverage: c.Bool("coverage"), from: c.String("from"),
 	}
 	var err error
 	if o.JSON, err = program.WantsJSON(c); err != nil {
@@ -96,7 +97,7 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 	if o.Random < 0 || o.Random > luatest.MaxCommands {
 		return o, fmt.Errorf("--random must be from 0 to %d, got %d", luatest.MaxCommands, o.Random)
 	}
-	if o.From != "" && o.Random == 0 {
+	if o.from != "" && o.Random == 0 {
 		return o, errors.New("--from needs --random, such as --random 1000")
 	}
 	if pattern := c.String("run"); pattern != "" {
@@ -158,7 +159,7 @@ func run(ctx context.Context, o Options) error {
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	if o.From != "" && len(files) > 1 {
+	if o.from != "" && len(files) > 1 {
 		return exit.Usagef("test: --from needs one script, got %d test files", len(files))
 	}
 	r := &reporter{out: o.Out, quiet: o.JSON, verbose: o.Verbose, rows: []row{}}

@@ -13,7 +13,7 @@ const upgradeTest = "upgrade"
 
 // upgrade tests the upgrade to the machine of a file, if an earlier version is given.
 func (r *reporter) upgrade(o Options, f *luatest.File) error {
-	from := cmp.Or(o.From, f.From)
+	from := cmp.Or(o.from, f.From)
 	if from == "" {
 		return nil
 	}

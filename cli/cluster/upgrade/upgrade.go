@@ -24,10 +24,11 @@ import (
 type Options struct {
 	connect.Options
 	Plan bool
-	Wait time.Duration // for the other machines to follow
+
+	wait time.Duration // for the other machines to follow
 }
 
-// defaultWait is the default of Options.Wait.
+// defaultWait is the default of Options.wait.
 const defaultWait = 15 * time.Second
 
 // errLeft is the error of an upgrade that some machines have yet to follow.
@@ -51,8 +52,8 @@ func New(env connect.Env) *cli.Command {
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			o := Options{common, c.Bool("plan"), c.Duration("wait")}
-			if o.Wait < 0 {
-				return exit.Usagef("--wait must not be negative, got %v", o.Wait)
+			if o.wait < 0 {
+				return exit.Usagef("--wait must not be negative, got %v", o.wait)
 			}
 			out, err := run(c.Context, o)
 			if err = common.Print(out, err); err == nil && len(out.Left) > 0 && !o.Plan {
@@ -101,9 +102,9 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	return out, out.awaitMachines(ctx, s, o)
 }
 
-// awaitMachines sets Left, once that is empty or Options.Wait has passed. A plan does not wait.
+// awaitMachines sets Left, once that is empty or Options.wait has passed. A plan does not wait.
 func (out *outcome) awaitMachines(ctx context.Context, s *connect.Session, o Options) (err error) {
-	for end := time.Now().Add(o.Wait); ; {
+	for end := time.Now().Add(o.wait); ; {
 		if out.Left, err = s.Lagging(ctx); err != nil {
 			return connect.Summarize(err, fmt.Sprintf("the cluster has feature level %d, but its "+
 				"machines were not checked; repeat the command", out.FeatureLevel))
