@@ -7,7 +7,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Statistics has the calls of a machine in the whole cluster. Its JSON form is stable.
@@ -87,10 +86,13 @@ func (m *Machine) kindOfCall() stats.Kind {
 	return stats.Timer
 }
 
+// maxReportArgument is the length in bytes of the argument of @stats, @logs and @attempts.
+const maxReportArgument = 256 << 10
+
 // leaveToNode answers the queries whose result the node supplies. They pass the machine to be as
 // fresh as other queries, and to be checked against revocations.
 func (v *view) leaveToNode(a *arguments) core.Result {
-	a.text(names.MaxReportArgument)
+	a.text(maxReportArgument)
 	if f := a.end(); f != nil {
 		return core.Result{Failure: f}
 	}

@@ -49,7 +49,7 @@ type FailedTimer struct {
 	Fate    TimerFate
 	Retry   int64 // when a held timer runs again, in milliseconds; zero: after the next push
 
-	HasSetTimer bool // the failure has undone a call of timer.at
+	hasSetTimer bool // the failure has undone a call of timer.at
 }
 
 // Consequence says in a few words what has become of the timer.
@@ -59,7 +59,7 @@ func (t FailedTimer) Consequence() string {
 		return "it has ended"
 	case t.Fate == TimerHeld:
 		return "it is held"
-	case t.HasSetTimer:
+	case t.hasSetTimer:
 		return "it is lost with the timers that it set; version 8 of the language would hold it"
 	}
 	return "it is lost; version 8 of the language would hold it"
@@ -144,7 +144,7 @@ func (m *Machine) endFailed(
 ) *FailedTimer {
 	failed := &FailedTimer{
 		Entry: e.Position, ID: t.ID.String(), Command: t.Command(), Failure: *f, Fate: TimerEnded,
-		HasSetTimer: hasSetTimer,
+		hasSetTimer: hasSetTimer,
 	}
 	switch {
 	case !hasSetTimer && !slices.Contains(heldCodes, f.Code):

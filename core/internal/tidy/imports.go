@@ -115,7 +115,7 @@ var arrows = []arrow{
 	part("route", "replicas cluster guard relay answer", "core", "scripting", "transport/api!"),
 	part("machines", "replicas records cluster guard relay seeds answer background",
 		"core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!",
-		"transport/api/diagnose", "scripting/value/reserved"),
+		"transport/api/diagnose", "scripting/value"),
 	part("peers", "records cluster",
 		"core!", "persist", "plugins!", "transport/multi", "transport/secure", "transport/trace"),
 	part("replicas", "records cluster guard requests answer background",

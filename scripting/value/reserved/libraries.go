@@ -2,8 +2,6 @@ package reserved
 
 import (
 	"bytes"
-	"encoding/hex"
-	"encoding/json"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -102,35 +100,4 @@ func LoadsPrevious(command []byte) bool {
 	}
 	text, _ := r.Next()
 	return len(text.Bytes) == 0
-}
-
-// ScriptQuery returns the query Script.
-func ScriptQuery() []byte { return value.AppendString(value.AppendArray(nil, 1), Script) }
-
-// RunningLibraries returns the libraries of the running script, given the answer to Script.
-func RunningLibraries(answer []byte) []core.LibraryStatus {
-	script, _ := value.ToAny(answer)
-	return librariesIn(script)
-}
-
-// PreviousLibraries returns the libraries of the script that a command loads if it LoadsPrevious,
-// given the answer to Script. It returns nil if the command is not for the running script.
-func PreviousLibraries(answer, command []byte) []core.LibraryStatus {
-	decoded, _ := value.ToAny(answer)
-	script, _ := decoded.(map[string]any)
-	history, _ := script["history"].([]any)
-	text, _ := script["hash"].(string)
-	if hash, _ := hex.DecodeString(text); len(history) == 0 || !bytes.Contains(command, hash) {
-		return nil
-	}
-	return librariesIn(history[0])
-}
-
-func librariesIn(script any) (list []core.LibraryStatus) {
-	fields, _ := script.(map[string]any)
-	encoded, _ := json.Marshal(fields["libraries"]) // maps of strings and numbers
-	if json.Unmarshal(encoded, &list) != nil {
-		return nil
-	}
-	return list
 }

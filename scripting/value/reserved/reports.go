@@ -9,9 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// MaxReportArgument is the length in bytes of the argument of Stats, Logs and Attempts.
-const MaxReportArgument = 256 << 10
-
 // EncodeReport makes the query Stats, Logs or Attempts.
 func EncodeReport(name, argument string) []byte {
 	return value.AppendString(value.AppendString(value.AppendArray(nil, 2), name), argument)

@@ -66,14 +66,14 @@ func (o *Operations) checkScript(ctx context.Context, r core.Request, command []
 		if err != nil {
 			return err
 		}
-		list = reserved.PreviousLibraries(described, command)
+		list = previousLibraries(described, command)
 	}
 	lacking, silent := o.askLibraries(ctx, o.members(), list)
 	if lacking != nil || silent == nil {
 		return lacking
 	}
 	described, err := script()
-	running := reserved.RunningLibraries(described)
+	running := runningLibraries(described)
 	if err == nil && slices.ContainsFunc(list, func(l core.LibraryStatus) bool {
 		return !slices.Contains(running, l)
 	}) {
@@ -85,7 +85,8 @@ func (o *Operations) checkScript(ctx context.Context, r core.Request, command []
 // describeScript returns the answer of the machine of a request to reserved.Script, or nil if it
 // has no script.
 func (o *Operations) describeScript(ctx context.Context, r core.Request) ([]byte, error) {
-	described, err := o.queryFor(ctx, r, reserved.ScriptQuery())
+	query, _ := scripting.EncodeScript() // it has no arguments that could be refused
+	described, err := o.queryFor(ctx, r, query)
 	if f, ok := errors.AsType[*core.Failure](err); ok &&
 		(f.Code == scripting.NoScript || f.Code == scripting.UnknownQuery) {
 		return nil, nil
