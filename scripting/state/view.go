@@ -106,7 +106,7 @@ func (v *View) Get(number int, key []byte) (val string, ok bool) {
 // find returns the item of a key, or zero.
 func (v *View) find(c *collection, key []byte) cell {
 	items := &c.holder().items
-	if items.n == 0 || c.live == 0 && v.epoch == liveEpoch {
+	if items.n == 0 || v.epoch == liveEpoch && c.live == 0 { // only the writer may read c.live
 		return 0
 	}
 	if v.epoch == liveEpoch {
