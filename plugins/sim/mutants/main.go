@@ -24,8 +24,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 )
 
@@ -84,45 +84,49 @@ func main() {
 	seeds := flag.Int("seeds", 100, "the maximum number of simulated clusters for a mutant")
 	compile := flag.Bool("compile", false, "compile the mutants and run no tests")
 	flag.Parse()
-	check := func(m *Mutant, dir string) (string, error) { return m.catch(dir, *seeds) }
-	if *compile {
-		check = (*Mutant).compile
-	}
-	if err := run(*only, check); err != nil {
+	if err := run(*only, *seeds, *compile); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
 }
 
-func run(only string, check func(m *Mutant, dir string) (string, error)) error {
+func run(only string, seeds int, compileOnly bool) error {
 	chosen, err := regexp.Compile(only)
 	if err != nil {
 		return err
+	}
+	mutants := slices.DeleteFunc(slices.Concat(lists...), func(m Mutant) bool {
+		return !chosen.MatchString(m.Name)
+	})
+	if len(mutants) == 0 {
+		return fmt.Errorf("no mutant has a name that matches %q", only)
+	}
+	if compileOnly {
+		c, err := newTypeChecker(mutants)
+		if err != nil {
+			return err
+		}
+		return report(mutants, c.check)
 	}
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	return report(mutants, func(m *Mutant) (string, error) { return m.catch(dir, seeds) })
+}
+
+// report checks each mutant, and prints a line for it.
+func report(mutants []Mutant, check func(*Mutant) (string, error)) error {
 	failed := 0
-	for _, list := range lists {
-		for i := range list {
-			m := &list[i]
-			if !chosen.MatchString(m.Name) {
-				continue
-			}
-			began := time.Now()
-			caught, err := check(m, dir)
-			if err != nil {
-				failed++
-				caught = err.Error()
-			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%.0f s\n", m.Name, m.File, caught, time.Since(began).Seconds())
-			if err := table.Flush(); err != nil {
-				return err
-			}
+	for _, m := range mutants {
+		began := time.Now()
+		result, err := check(&m)
+		if err != nil {
+			failed++
+			result = err.Error()
 		}
+		fmt.Printf("%s  %s  %s  %.0f s\n", m.Name, m.File, result, time.Since(began).Seconds())
 	}
 	if failed > 0 {
 		return fmt.Errorf("%d failed the check", failed)
@@ -135,22 +139,6 @@ var (
 	errSurvived = errors.New("SURVIVED")
 	errLate     = errors.New("NOT CAUGHT IN TIME")
 )
-
-// compile builds the packages that the mutant changes.
-func (m *Mutant) compile(dir string) (string, error) {
-	overlay, err := m.overlay(dir)
-	if err != nil {
-		return "", err
-	}
-	build := []string{"build", "-overlay", overlay}
-	for piece := m; piece != nil; piece = piece.With {
-		build = append(build, "./"+filepath.Dir(piece.File))
-	}
-	if out, err := output(".", buildLimit, "go", build...); err != nil {
-		return "", fmt.Errorf("DOES NOT COMPILE: %s", out)
-	}
-	return "compiles", nil
-}
 
 // catch builds the tests with the mutant, runs them, and returns what noticed the mutant.
 func (m *Mutant) catch(dir string, seeds int) (string, error) {
@@ -192,23 +180,35 @@ func (m *Mutant) folder() string {
 	return filepath.FromSlash(cmp.Or(m.Package, "plugins/sim"))
 }
 
-// overlay writes the changed files and the overlay file for the compiler, and returns its path.
-func (m *Mutant) overlay(dir string) (string, error) {
-	broken := map[string]string{}
+// sources returns the changed text of the mutant's files, by absolute path.
+func (m *Mutant) sources() (map[string]string, error) {
+	changed := map[string]string{}
 	for piece := m; piece != nil; piece = piece.With {
 		source, err := os.ReadFile(piece.File)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		path, err := filepath.Abs(piece.File)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
-		if strings.Count(string(source), piece.Old) != 1 || broken[path] != "" {
-			return "", errStale
+		if strings.Count(string(source), piece.Old) != 1 || changed[path] != "" {
+			return nil, errStale
 		}
+		changed[path] = strings.Replace(string(source), piece.Old, piece.New, 1)
+	}
+	return changed, nil
+}
+
+// overlay writes the changed files and the overlay file for the compiler, and returns its path.
+func (m *Mutant) overlay(dir string) (string, error) {
+	changed, err := m.sources()
+	if err != nil {
+		return "", err
+	}
+	broken := map[string]string{}
+	for path, text := range changed {
 		broken[path] = filepath.Join(dir, fmt.Sprintf("broken%d.go", len(broken)))
-		text := strings.Replace(string(source), piece.Old, piece.New, 1)
 		if err := os.WriteFile(broken[path], []byte(text), 0o600); err != nil {
 			return "", err
 		}

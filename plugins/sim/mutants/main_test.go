@@ -16,7 +16,7 @@ func TestMutantsFitTheSource(t *testing.T) {
 	seen := map[string]bool{}
 	for _, list := range lists {
 		for _, m := range list {
-			if _, err := m.overlay(t.TempDir()); err != nil {
+			if _, err := m.sources(); err != nil {
 				t.Errorf("%s: %s: %v", m.Name, m.File, err)
 			}
 			if _, err := os.Stat(m.folder()); err != nil {
@@ -52,9 +52,17 @@ func TestStaleMutantsAreReported(t *testing.T) {
 
 func TestCompileErrorsAreReported(t *testing.T) {
 	t.Chdir(filepath.Join("..", "..", ".."))
-	for text, compiles := range map[string]bool{"package core;": true, "package core; x": false} {
-		m := Mutant{File: "core/store.go", Old: "package core", New: text}
-		if _, err := m.compile(t.TempDir()); (err == nil) != compiles {
+	const file, old = "core/store.go", "package core"
+	c, err := newTypeChecker([]Mutant{{File: file}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, compiles := range map[string]bool{
+		"package core;":                 true,
+		"package core; x":               false,
+		`package core; import _x "io";`: false, // not used
+	} {
+		if _, err := c.check(&Mutant{File: file, Old: old, New: text}); (err == nil) != compiles {
 			t.Errorf("%q: got %v", text, err)
 		}
 	}
