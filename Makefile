@@ -107,7 +107,8 @@ whole = cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run '^$1$$'
 	-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),$2) $(if $(LOG),-whole.log)
 
 .PHONY: whole rot whole-web whole-greedy whole-operated whole-tasks whole-settings whole-deliveries
-.PHONY: whole-libraries whole-functions whole-secrets space whole-advised whole-forked whole-backups
+.PHONY: whole-libraries whole-library-moves whole-functions whole-secrets space whole-advised
+.PHONY: whole-forked whole-backups
 whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEEDS=number LOG=1 NAMED=1
 	$(call whole,TestSeeds,100) $(if $(NAMED),-whole.named)
 
@@ -134,6 +135,9 @@ whole-deliveries: ## send webhooks twice, late and altered, and call routes unde
 
 whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number LOG=1
 	$(call whole,TestLibrarySeeds,100)
+
+whole-library-moves: ## move replicas while a new node lacks a library, under faults: SEED=first SEEDS=number LOG=1
+	$(call whole,TestLibraryMoveSeeds,100)
 
 whole-functions: ## check statistics, lines and findings of a crashing script under faults: SEED=first SEEDS=number LOG=1
 	$(call whole,TestFunctionSeeds,100)

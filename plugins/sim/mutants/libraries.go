@@ -1,7 +1,10 @@
 package main
 
-// librarySeeds is the test in which the program of one node lacks a library, or has another.
-const librarySeeds = "TestLibrarySeeds"
+// The tests in which the program of one node lacks a library, or has another.
+const (
+	librarySeeds     = "TestLibrarySeeds"
+	libraryMoveSeeds = "TestLibraryMoveSeeds"
+)
 
 // libraries breaks the checks that all replicas have the libraries of their script.
 var libraries = []Mutant{
@@ -24,12 +27,12 @@ var libraries = []Mutant{
 	}, {
 		Name: "libraries: a replica is placed on a node without its library",
 		File: "plugins/internal/placement/facts.go", Package: wholeNodes,
-		Test: "TestOnlyNodesWithLibrariesVoteAndGetReplicas",
+		Test: libraryMoveSeeds,
 		Old:  "if !slices.Contains(n.Libraries, l) {", New: "if false {",
 	}, {
 		Name: "libraries: a new replica needs only the libraries of the running script",
 		File: "scripting/machine.go", Package: wholeNodes,
-		Test: "TestNewReplicasNeedTheLibrariesOfEarlierScripts",
+		Test: libraryMoveSeeds,
 		Old:  "\t\tm.linked.add(a.links.libraries())\n", New: "",
 	},
 }

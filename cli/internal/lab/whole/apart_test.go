@@ -44,10 +44,17 @@ func withOperator(t *testing.T, source string, test func(o operator)) {
 	})
 }
 
-// says runs raft-client with the nodes in ids as endpoints, and checks a part of its output. DIR
-// stands for the directory of the test.
+// says checks a part of the output of run.
 func (o operator) says(ids, line, want string) {
 	o.t.Helper()
+	if got := o.run(ids, line); !strings.Contains(got, want) {
+		o.t.Errorf("%s at %s: got %s\nwant %q", line, ids, got, want)
+	}
+}
+
+// run runs raft-client with the nodes in ids as endpoints, and returns its output. DIR stands for
+// the directory of the test.
+func (o operator) run(ids, line string) string {
 	var endpoints []string
 	for _, digit := range ids {
 		endpoints = append(endpoints, fmt.Sprintf("%c=%s", digit, o.Host(core.NodeID(digit-'0')).API))
@@ -65,9 +72,7 @@ func (o operator) says(ids, line, want string) {
 		status.New(env), outside.New(env), timers.New(env), machine.New(env))}
 	program.Run(o.t.Context(), env.Streams, root, strings.Fields("raft-client "+
 		strings.ReplaceAll(line, "DIR", o.Dir)+" --endpoints "+strings.Join(endpoints, ",")))
-	if !strings.Contains(out.String(), want) {
-		o.t.Errorf("%s at %s: got %s\nwant %q", line, ids, out.String(), want)
-	}
+	return out.String()
 }
 
 // answers checks a part of the status and the body of an answer. A request with a body has an

@@ -84,15 +84,28 @@ func TestLibrarySeeds(t *testing.T) {
 
 func runLibrarySeed(t *testing.T, seed uint64, log slog.Handler) Result {
 	r := rand.New(rand.NewPCG(seed, 8))
-	w := &libraryWorld{
-		world: &world{r: r, snapshots: pick(r, 0, 5)}, machine: pick(r, core.DefaultMachine, "named"),
-		version: 1, states: map[core.Index]string{}, judged: map[string]int{},
-	}
-	o := Options{Nodes: 3 + r.IntN(2), Seed: seed, Script: stamping(1, false), Log: log,
-		Latency: pick(r, 100*time.Microsecond, 5*time.Millisecond),
-		Adjust:  func(c *server.Config) { w.world.adjust(c); w.programs.adjust(c) }}
+	w := newLibraryWorld(r, core.DefaultMachine, "named")
+	o := Options{Nodes: 3 + r.IntN(2), Seed: seed, Log: log}
 	w.odd = core.NodeID(1 + r.IntN(o.Nodes))
 	w.Store(w.odd, pick(r, "", "lacks", "wrong"))
+	return w.runWith(t, o, func() {
+		w.draw(30, w.push, w.push, w.push, w.rollback, w.rollback, w.add, w.disturb, w.swap, w.mend)
+		w.finish()
+	})
+}
+
+// newLibraryWorld returns a world whose scripts go to one of some machines.
+func newLibraryWorld(r *rand.Rand, machines ...string) *libraryWorld {
+	return &libraryWorld{
+		world: &world{r: r, snapshots: pick(r, 0, 5)}, machine: pick(r, machines...),
+		version: 1, states: map[core.Index]string{}, judged: map[string]int{},
+	}
+}
+
+// runWith starts the cluster and its machine, and runs a test on them.
+func (w *libraryWorld) runWith(t *testing.T, o Options, test func()) Result {
+	o.Script, o.Latency = stamping(1, false), pick(w.r, 100*time.Microsecond, 5*time.Millisecond)
+	o.Adjust = func(c *server.Config) { w.world.adjust(c); w.programs.adjust(c) }
 	defer func() {
 		if t.Failed() || *verbose {
 			t.Log(&w.story)
@@ -104,14 +117,18 @@ func runLibrarySeed(t *testing.T, seed uint64, log slog.Handler) Result {
 		if w.machine != core.DefaultMachine {
 			w.CreateMachine(w.machine, stamping(1, false), 3)
 		}
-		for range 30 {
-			pick(r, w.push, w.push, w.push, w.rollback, w.rollback, w.add, w.disturb, w.swap, w.mend)()
-			w.Pass(w.between(0, time.Second))
-			w.compare()
-		}
-		w.finish()
+		test()
 	})
 	return Result{Verdicts: []rules.Verdict{{Rule: "libraries", Judged: w.judged}}}
+}
+
+// draw takes n random steps, and compares the replicas after each.
+func (w *libraryWorld) draw(n int, steps ...func()) {
+	for range n {
+		pick(w.r, steps...)()
+		w.Pass(w.between(0, time.Second))
+		w.compare()
+	}
 }
 
 func second[T any](_ T, err error) error { return err }
