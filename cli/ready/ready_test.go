@@ -4,9 +4,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,6 +62,18 @@ func TestAddressIsThatOfTheNode(t *testing.T) {
 	expect(t, exit.OK, address, "--config", file)
 	own := serve(t, 200, "")
 	expect(t, exit.OK, own, "--config", file, "--api.http.listen", own)
+}
+
+// TestMissingSecretFilesDoNotMatter uses the id whose default address is that of the server.
+func TestMissingSecretFilesDoNotMatter(t *testing.T) {
+	address, file := serve(t, 200, ""), filepath.Join(t.TempDir(), "config.ini")
+	text := fmt.Sprintf("id = %d\n[webhook.pay]\nscheme = stripe\nsecret_file = none\n"+
+		"[service.pay]\nurl = https://pay.test\nca_file = none\n",
+		netip.MustParseAddrPort(address).Port()-8100)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exit.OK, address+" is ready", "--config", file)
 }
 
 func TestOnlyTheCertificateOfTheNodeIsTrusted(t *testing.T) {
