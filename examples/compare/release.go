@@ -20,7 +20,7 @@ import (
 const maxLoss = 0.05
 
 // defaultRows are the rows that guard a release.
-const defaultRows = "logic,queries,reads,puts,set,node-reads"
+const defaultRows = "logic,queries,reads,puts,set,node-reads,node-writes,user-reads,user-writes"
 
 var errLost = errors.New("lost more than 5 %")
 
@@ -74,7 +74,10 @@ func (r *release) allRows() (all []*releaseRow) {
 	add("reads", "reads, 256 clients", "reads, 256 clients", nil)
 	add("puts", "puts, 1024 clients", "1024 clients", nil)
 	add("set", "Redis `SET`, 50 connections", "", r.redisSet)
-	add("node-reads", "`tidelock bench`, reads, 256 clients", "", r.benchReads)
+	add("node-reads", "`tidelock bench`, reads, 256 clients", "", r.bench(100, false))
+	add("node-writes", "`tidelock bench`, writes, 256 clients", "", r.bench(0, false))
+	add("user-reads", "reads with access control", "", r.bench(100, true))
+	add("user-writes", "writes with access control", "", r.bench(0, true))
 	for _, l := range shopLoads {
 		add(l.key, "shop: "+l.key, "", func(program, dir string) (outcome, error) {
 			s, err := openTidelockShop(program, dir)
@@ -215,21 +218,23 @@ func (r *release) redisSet(program, dir string) (outcome, error) {
 	})
 }
 
-// benchReads reads through all that a node has around the library.
-func (r *release) benchReads(program, dir string) (outcome, error) {
+// bench returns a load that goes through all that a node has around the library.
+func (r *release) bench(percentReads int, withAccess bool) func(_, _ string) (outcome, error) {
 	const flags = "--keys 10000 --clients 256 --warm-up %v --duration %v --reads %d"
-	d, err := deploy(program, dir, false, false)
-	defer d.Close()
-	if err == nil {
-		_, err = d.benchWith(fmt.Sprintf(flags, 0, 2*r.WarmUp, 0)) // so that the keys exist
+	return func(program, dir string) (outcome, error) {
+		d, err := deploy(program, dir, false, withAccess)
+		defer d.Close()
+		if err == nil {
+			_, err = d.benchWith(fmt.Sprintf(flags, 0, 2*r.WarmUp, 0)) // so that the keys exist
+		}
+		if err != nil {
+			return outcome{}, err
+		}
+		return metered(d.pids(), func() (float64, error) {
+			n, err := d.benchWith(fmt.Sprintf(flags, r.WarmUp, r.Duration, percentReads))
+			return float64(n) / r.Duration.Seconds(), err
+		})
 	}
-	if err != nil {
-		return outcome{}, err
-	}
-	return metered(d.pids(), func() (float64, error) {
-		n, err := d.benchWith(fmt.Sprintf(flags, r.WarmUp, r.Duration, 100))
-		return float64(n) / r.Duration.Seconds(), err
-	})
 }
 
 // report prints the table. It returns errLost with the rows whose median ratio is too low.
