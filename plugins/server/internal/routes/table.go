@@ -74,6 +74,7 @@ func (s *Server) readTable(ctx context.Context, name string) (t *table, err erro
 		t.RouteTable, err = reserved.NewRouteTable(nil)
 		return t, err
 	case err == nil:
+		t.service = api.Batched(t.service)
 		reply, err = new(api.Sender).Do(ctx, t.service, core.Request{
 			Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable,
 			Data: reserved.EncodeRoutes(),
