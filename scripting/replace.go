@@ -49,9 +49,11 @@ func takeState(
 ) (undo func(), _ *core.Failure) {
 	for _, c := range s.Collections {
 		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
-			return nil, script.Failed(Refused, "'"+c.Name+"' is a map in one version and a value in "+
-				"the other; give it another name").Failure
+			return nil, script.Failed(Refused, otherKind(c.Name)).Failure
 		}
+	}
+	if why := misreadsHidden(s, other, space); why != "" {
+		return nil, script.Failed(Refused, why).Failure
 	}
 	if why := orphans(s, other, space); why != "" {
 		return nil, script.Failed(Refused, why).Failure
@@ -163,11 +165,19 @@ func orphans(s, other *script.Script, space *state.Space) string {
 			return "rows of '" + owner + "' may have rows in '" + c.Name + "'; declare that as before, " +
 				"or empty '" + owner + "' first"
 		case hasOwnedRows(other, live, number):
-			return "rows of '" + owner + "' have rows in '" + c.Name + "'; declare that as before, " +
-				"or delete those rows first"
+			return stillOwned(owner, c.Name)
 		}
 	}
 	return ""
+}
+
+func otherKind(name string) string {
+	return "'" + name + "' is a map in one version and a value in the other; give it another name"
+}
+
+func stillOwned(owner, inner string) string {
+	return "rows of '" + owner + "' have rows in '" + inner + "'; declare that as before, " +
+		"or delete those rows first"
 }
 
 // hasOwnedRows reports whether a map within rows has a row whose owner is not deleted.

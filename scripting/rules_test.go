@@ -130,7 +130,7 @@ func TestNullInAMapIsRestored(t *testing.T) {
 }
 
 // switchesOfPushes show only in a log with a push. Their tests run both versions of the language.
-var switchesOfPushes = []string{"ConvertsOnce", "EmptyInnerMaps"}
+var switchesOfPushes = []string{"ConvertsOnce", "EmptyInnerMaps", "ChecksHidden"}
 
 // TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it,
 // in the log of the version before the one that sets the switch.

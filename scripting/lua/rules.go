@@ -76,6 +76,11 @@ type Rules struct {
 	// EmptyInnerMaps lets a push or rollback drop a map within rows if no owner has a row in it.
 	// Otherwise any owner whose map was ever used refuses it. Package scripting implements it.
 	EmptyInnerMaps bool
+
+	// ChecksHidden also compares a new script with the collections that the running one does not
+	// declare. Otherwise it may read a value as a map, or lose the maps within rows. Package
+	// scripting implements it.
+	ChecksHidden bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -101,6 +106,7 @@ func RulesOf(version uint32) Rules {
 		PricedPrint:    since8,
 		ConvertsOnce:   since8,
 		EmptyInnerMaps: since8,
+		ChecksHidden:   since8,
 		HeldTimers:     since8,
 	}
 }

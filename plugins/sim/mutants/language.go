@@ -54,7 +54,7 @@ func flipped() (all []Mutant) {
 		name, before := field.Name, 6
 		tests := []string{"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog"}
 		switch {
-		case name == "ConvertsOnce" || name == "EmptyInnerMaps": // they need a push
+		case name == "ConvertsOnce", name == "EmptyInnerMaps", name == "ChecksHidden": // need a push
 			before, tests = 7, []string{"Test" + name + "FromVersion8On", "Test" + name + "FromVersion8On"}
 		case !reflect.ValueOf(lua.RulesOf(7)).FieldByName(name).Bool():
 			before = 7
