@@ -38,8 +38,13 @@ func unconverted(s, other *script.Script, space *state.Space) string {
 	for i, name := range space.Names() {
 		name, ok := strings.CutSuffix(name, script.Converting)
 		number := s.Number(name)
-		if ok && number >= 0 && !s.Collections[number].Converts && !isRollback(s, other) &&
-			space.Live().Len(i) > 0 {
+		switch {
+		case !ok || number < 0 || s.Collections[number].Converts || isRollback(s, other) ||
+			space.Live().Len(i) == 0:
+		case s.Rules.ChecksHidden && other.Number(name) < 0: // no step converts a hidden map
+			return fmt.Sprintf("the rows of '%s' were not all converted when a version dropped it; "+
+				"this version needs convert.%s", name, name)
+		default:
 			return fmt.Sprintf("the rows of '%s' are not all converted yet; wait until script show lists "+
 				"no conversion, or keep convert.%s in this version", name, name)
 		}

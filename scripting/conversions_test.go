@@ -224,3 +224,22 @@ func BenchmarkSteps(b *testing.B) {
 		})
 	}
 }
+
+func TestPushOverUnfinishedConversionWarns(t *testing.T) {
+	l := convertingLedger(t, 2500)
+	third := ledger(3, ledgerIndexes, converting(`row.d = true return row`))
+	without := Source{Name: "m.lua", Text: fmt.Appendf(nil,
+		`return {name = %q, version = 3, commands = {f = function() end}}`, l.installed.Load().Name)}
+	for want, src := range map[string]Source{
+		"must also do what the running one does": third, "so its conversion stops": without,
+	} {
+		l.wantAnswer(want, "@losses", src.Name, string(src.Text), NewestLanguage)
+	}
+	l.want(pushOver(t, l.Machine, without), "{")
+	l.wantNoTrace(pushOver(t, l.Machine, ledger(4, ledgerIndexes, "")),
+		"refused: the rows of 'rows' were not all converted when a version dropped it")
+	l.want(pushOver(t, l.Machine, ledger(4, ledgerIndexes, addC)), "{")
+	l.finish()
+	fifth := ledger(5, ledgerIndexes, addC)
+	l.wantAnswer(`{"warnings":[]}`, "@losses", fifth.Name, string(fifth.Text), NewestLanguage)
+}

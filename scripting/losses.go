@@ -31,7 +31,7 @@ func (v *view) losses(a *arguments) core.Result {
 	}
 	warnings := []any{}
 	for _, w := range slices.Concat(v.strandedTimers(next), endedSchedules(v.s, next),
-		v.strandedCalls(next), v.lostExpiries(next)) {
+		v.strandedCalls(next), v.lostExpiries(next), v.unfinishedConversions(next)) {
 		warnings = append(warnings, w)
 	}
 	return reply(map[string]any{"warnings": warnings})
@@ -118,6 +118,25 @@ func (v *view) lostExpiries(next *script.Script) (warnings []string) {
 		if !c.Expires && at >= 0 && v.v.Len(at) > 0 {
 			warnings = append(warnings, fmt.Sprintf("version %d declares '%s' without expires, so %s "+
 				"will never expire", next.Version, c.Name, counted(v.v.Len(at), "row")))
+		}
+	}
+	return warnings
+}
+
+// unfinishedConversions describes the conversions that a push of the next script takes over or
+// suspends.
+func (v *view) unfinishedConversions(next *script.Script) (warnings []string) {
+	for _, c := range v.s.Collections {
+		at, number := slices.Index(v.v.Names(), c.Name+script.Converting), next.Number(c.Name)
+		switch {
+		case at < 0 || v.v.Len(at) == 0 || next.Version <= v.s.Version:
+		case number < 0:
+			warnings = append(warnings, fmt.Sprintf("version %d does not declare '%s', so its "+
+				"conversion stops; a version that declares it again needs convert.%[2]s", next.Version,
+				c.Name))
+		case next.Collections[number].Converts:
+			warnings = append(warnings, fmt.Sprintf("the conversion of '%s' has not finished, so "+
+				"convert.%[1]s of version %d must also do what the running one does", c.Name, next.Version))
 		}
 	}
 	return warnings

@@ -8,10 +8,10 @@ func stoppedConversions(v *View) (list []Finding) {
 	}
 	for _, name := range v.Leader.Node.Status.StoppedConversions {
 		f := finding(Warning, "conversion_stopped", v.answered(),
-			"the conversion of %s has stopped, and calls that read its next row fail", name)
+			"the conversion of %s has stopped at a row that fails or does not fit", name)
 		f.advise(look("raft-client script show").saying("print the row and the error"),
 			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+
-				"accepts it", name))
+				"accepts it; if the error is machine-full, raise the size limit instead", name))
 		list = append(list, f)
 	}
 	return list
