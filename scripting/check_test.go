@@ -102,3 +102,18 @@ return { name = "x", version = 1, commands = {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+func TestCheckWarnsOfRepeatedKeys(t *testing.T) {
+	found := Check(Source{Name: "x.lua", Text: []byte(`return { name = "x", version = 1, commands = {
+  f = function() return { f = 1 } end,
+  ["f"] = function() end,
+  f = function() end,
+} }`)})
+	var got []string
+	for _, f := range found {
+		got = append(got, fmt.Sprintf("%d %t %.21s", f.Line, f.Warning, f.Message))
+	}
+	if want := "[3 true the table has the key 4 true the table has the key]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}

@@ -3,6 +3,7 @@ package scripting
 import (
 	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -38,6 +39,10 @@ func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 				warn(call.Func.Line(), "require within a function; call it at the top of the file, and "+
 					"keep what it returns in a local")
 			}
+			for _, key := range repeatedKeys(node) {
+				warn(key.Line(), fmt.Sprintf("the table has the key %q already; the last one counts",
+					key.Value))
+			}
 			if language < seedLanguage {
 				return
 			}
@@ -53,6 +58,24 @@ func syntaxWarnings(src Source, language uint32) (all []*ScriptError) {
 		})
 	}
 	return all
+}
+
+// repeatedKeys returns the string keys of a table constructor that it has had before.
+func repeatedKeys(node any) (keys []*ast.StringExpr) {
+	table, ok := node.(*ast.TableExpr)
+	if !ok {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, field := range table.Fields {
+		if key, ok := field.Key.(*ast.StringExpr); ok {
+			if seen[key.Value] {
+				keys = append(keys, key)
+			}
+			seen[key.Value] = true
+		}
+	}
+	return keys
 }
 
 func isName(e ast.Expr, name string) bool {
