@@ -62,6 +62,8 @@ func requestIn(v lua.Value) (args [2]lua.Value, ok bool) {
 	return args, ok
 }
 
+var errLargeBody = errors.New("the body is too large")
+
 // unrouted is the error for a request that no route matches. It has the methods that the path has.
 type unrouted string
 
@@ -93,6 +95,8 @@ func (s *suite) toRequest(table *reserved.RouteTable, line, options lua.Value) (
 	switch {
 	case !ok:
 		return c, unrouted(allow)
+	case len(r.Body) > m.MaxBody():
+		return c, fmt.Errorf("%w: %s accepts at most %d bytes", errLargeBody, m.Pattern, m.MaxBody())
 	case m.Webhook == "" && r.Delivery != "":
 		return c, fmt.Errorf("%s has no webhook, so a request has no id", m.Pattern)
 	case m.Webhook != "" && (r.Delivery == "" || len(r.Delivery) > reserved.MaxDeliveryID):
@@ -164,6 +168,8 @@ func (r *run) requests() []lua.Value {
 		return r.frame.Give(r.decoded(encodeResponse(reserved.RouteResponse{
 			Status: 405, Headers: [][2]string{{"allow", string(allow)}},
 		})))
+	} else if errors.Is(err, errLargeBody) {
+		return r.frame.Give(r.decoded(encodeResponse(reserved.RouteResponse{Status: 413})))
 	} else if err != nil {
 		r.raise("t.request: %s", err)
 	}

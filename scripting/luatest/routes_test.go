@@ -41,6 +41,9 @@ func TestRequestGetsTheResponseOfANode(t *testing.T) {
 	  local r = t.request("GET /n?q")
 	  t.equal({ r.status, r.body, r.headers.a }, { 200, "2q", { "b", "c" } })
 	  t.equal(t.request("GET /none").status, 404)
+	  local large = '{"n":1}' .. string.rep(" ", 65536)
+	  t.equal(t.request("PUT /crash", { body = large }).status, 413)
+	  t.equal(t.request("POST /hook", { body = large, id = "f" }).status, 200)
 	  t.equal(t.request("PUT /n").headers.allow, "GET, HEAD")
 	end }`)
 	if err := f.Run(f.Tests[0], nil); err != nil {

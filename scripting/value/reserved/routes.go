@@ -88,6 +88,14 @@ func NewRouteSpec(pattern, webhook string, headers []string) (*RouteSpec, error)
 // IsQuery reports whether the method is GET, HEAD or OPTIONS.
 func (r *RouteSpec) IsQuery() bool { return r.method < queryMethods }
 
+// MaxBody returns the size in bytes of the largest body that a node accepts for the route.
+func (r *RouteSpec) MaxBody() int {
+	if r.Webhook != "" {
+		return 1 << 20
+	}
+	return 64 << 10
+}
+
 // Shape returns the pattern without the names of its parameters.
 func (r *RouteSpec) Shape() string { return r.shape }
 

@@ -11,12 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// The limits of a body.
-const (
-	maxBodyBytes    = 64 << 10
-	maxWebhookBytes = 1 << 20
-	firstBytes      = 2 << 10 // the first size of its buffer
-)
+// firstBytes is the first size of the buffer of a body.
+const firstBytes = 2 << 10
 
 // readBody reads the rest of the body. Its buffer grows with the bytes that have arrived, not with
 // the length that the client claims, and counts in the budget before it is allocated.

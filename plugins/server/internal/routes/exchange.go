@@ -141,9 +141,9 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 	}
 	var delivery string
 	if m.Webhook != "" {
-		delivery, f = x.admitWebhook(m.Webhook)
+		delivery, f = x.admitWebhook(m.RouteSpec)
 	} else {
-		f = x.admit(m.IsQuery())
+		f = x.admit(m.RouteSpec)
 	}
 	if f != nil {
 		return none, f
@@ -152,15 +152,15 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 }
 
 // admit checks the rate of a request without a webhook, and then reads its body.
-func (x *exchange) admit(isQuery bool) *refusal {
+func (x *exchange) admit(route *reserved.RouteSpec) *refusal {
 	w := commandWork
-	if isQuery {
+	if route.IsQuery() {
 		w = queryWork
 	}
 	if f := x.charge(w); f != nil {
 		return f
 	}
-	return x.readBody(maxBodyBytes)
+	return x.readBody(route.MaxBody())
 }
 
 // charge counts the request against the rates of its host and its work, unless it was counted.
@@ -174,13 +174,13 @@ func (x *exchange) charge(w work) *refusal {
 
 // admitWebhook reads and verifies a request, and returns the id of its delivery. The rate of its
 // host does not apply: others behind the same address could use that up.
-func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
-	hook := x.server.node.Webhooks[name]
+func (x *exchange) admitWebhook(route *reserved.RouteSpec) (delivery string, _ *refusal) {
+	hook := x.server.node.Webhooks[route.Webhook]
 	if !hook.Serves(x.machine.name) {
 		return "", refuse(noWebhook, "the node is not configured for this webhook")
 	}
 	x.hook = hook
-	if f := x.readBody(maxWebhookBytes); f != nil {
+	if f := x.readBody(route.MaxBody()); f != nil {
 		return "", f
 	}
 	if x.verdict.by != hook {
@@ -194,7 +194,7 @@ func (x *exchange) admitWebhook(name string) (delivery string, _ *refusal) {
 		return "", refuse(unsigned, "%v", err)
 	default:
 		x.isCharged = true
-		return x.verdict.delivery, overRate(x.server.limiter.admitWebhook(name))
+		return x.verdict.delivery, overRate(x.server.limiter.admitWebhook(route.Webhook))
 	}
 }
 

@@ -99,7 +99,7 @@ func (s *stub) want(status int, route string, body io.Reader, headers ...string)
 
 func TestRefusalsDoNotReachTheMachine(t *testing.T) {
 	s := newStub(t, Config{})
-	large := strings.Repeat("x", maxBodyBytes+1)
+	large := strings.Repeat("x", 64<<10+1)
 	s.want(404, "GET /b", nil)
 	if got := s.want(405, "PUT /a", nil).Get("Allow"); got != "GET, HEAD, POST" {
 		t.Errorf("got Allow: %s", got)
@@ -162,7 +162,7 @@ func TestRefusedDeliveriesAreReported(t *testing.T) {
 	s.reply.Err = nil
 	deliver(204, 0, "")
 	deliver(429, 1, "status 429: too many requests")
-	large := strings.Repeat("x", maxWebhookBytes+1)
+	large := strings.Repeat("x", 1<<20+1)
 	s.want(413, "POST /hook", strings.NewReader(large))
 	if s.want(413, "POST /hook", strings.NewReader(large), "X-Mac", mac); hook.Status().Failures != 1 {
 		t.Errorf("after a large request with a signature, and one without: got %+v", hook.Status())
