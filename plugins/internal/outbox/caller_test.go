@@ -281,3 +281,24 @@ func TestAnotherHistorySendsNothingUntilItIsResumed(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsOfAnEarlierTermKeepTheirPlaces(t *testing.T) {
+	w := newWorld(t, 1)
+	w.respond = func(Request) *Response { return nil }
+	for n := range 2 * Parallel {
+		w.pay("a", n)
+	}
+	w.run(time.Second)
+	w.term += 2
+	w.caller.Wake()
+	if w.run(time.Second); w.open["a"] != Parallel {
+		t.Fatalf("got %d open requests in the new term, want %d", w.open["a"], Parallel)
+	}
+	w.respond = func(Request) *Response { return &Response{Status: 200} }
+	w.run(2 * time.Hour)
+	for n := range 2 * Parallel {
+		if got := w.answers(n); got != "1" {
+			t.Errorf("call %d has %s answers, want 1", n, got)
+		}
+	}
+}

@@ -13,7 +13,7 @@ const MaxPause = time.Hour
 // it reads calls, so a request never waits between its read and its attempt. Callers that find no
 // free place are served in the order of their arrival. It is safe for concurrent use.
 type gate struct {
-	limit int // of the places; zero: none
+	limit int // of the places; zero: Parallel for each Caller
 	now   func() time.Duration
 
 	mu      sync.Mutex
@@ -58,8 +58,10 @@ func (g *gate) wakeFirst() {
 // returns zero, the Caller is woken in its turn.
 func (t *turn) take(want int) int {
 	g := t.gate
-	if g.limit == 0 {
-		return want
+	if g.limit == 0 { // the requests of an earlier term may still have places
+		n := min(want, Parallel-t.held)
+		t.held += n
+		return n
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -77,10 +79,11 @@ func (t *turn) take(want int) int {
 
 // give returns n places.
 func (t *turn) give(n int) {
+	t.held -= n
 	if g := t.gate; g.limit > 0 && n > 0 {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.taken, t.held = g.taken-n, t.held-n
+		g.taken -= n
 		g.wakeFirst()
 	}
 }
