@@ -35,7 +35,8 @@ func TestHelpListsEverythingInShortLists(t *testing.T) {
 		for _, text := range section.Split(help(t, c.Path...), -1)[1:] {
 			for _, list := range heading.Split(text, -1) {
 				n := len(strings.FieldsFunc(list, func(r rune) bool { return r == '\n' }))
-				if listed += n; n > maxListed {
+				listed += n
+				if n > maxListed {
 					t.Errorf("%s --help lists %d entries without a heading:\n%s", c.Path, n, list)
 				}
 			}

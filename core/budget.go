@@ -106,7 +106,8 @@ func (b *Budget) chargeMachine(name string, n int) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	own := b.machines[name] + int64(n)
-	if b.machines[name] = own; own == 0 {
+	b.machines[name] = own
+	if own == 0 {
 		delete(b.machines, name)
 	}
 	return own

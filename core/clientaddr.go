@@ -19,7 +19,8 @@ func (m Membership) WithAPIs(api func(Member) string) Membership {
 	m.Members = slices.Clone(m.Members)
 	for i := range m.Members {
 		member := &m.Members[i]
-		if member.API = api(*member); m.checkAPI(*member) != nil {
+		member.API = api(*member)
+		if m.checkAPI(*member) != nil {
 			member.API = ""
 		}
 	}

@@ -26,7 +26,8 @@ func TestEachEntryReadsPageByPage(t *testing.T) {
 				if err != nil {
 					return got, err
 				}
-				if got = append(got, e.Index); e.Index == 10 {
+				got = append(got, e.Index)
+				if e.Index == 10 {
 					break
 				}
 			}

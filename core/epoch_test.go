@@ -59,7 +59,8 @@ func TestNodeReturnsToAGroupWithAnEpoch(t *testing.T) {
 	if err := errors.Join(back.Check(), back.Follows(left)); err != nil {
 		t.Error(err)
 	}
-	if left.Retired.IDs = []core.NodeID{3}; left.Check() == nil {
+	left.Retired.IDs = []core.NodeID{3}
+	if left.Check() == nil {
 		t.Errorf("%v is valid", left)
 	}
 }

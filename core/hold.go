@@ -40,7 +40,8 @@ const maxCopies = 8
 // exceeds the share; the bytes count in any case.
 func (h *Hold) ChargeTo(user *Credentials) error {
 	n, former := counted(h.bytes), h.user
-	if h.user = user; n == 0 || h.Budget == nil {
+	h.user = user
+	if n == 0 || h.Budget == nil {
 		return nil
 	}
 	if former != nil {
@@ -159,7 +160,8 @@ func (h *Hold) isOnly(own int64, n, size int) bool {
 
 // charge counts n more bytes for the user and the machine, or fewer.
 func (h *Hold) charge(n int) {
-	if h.Budget.chargeMachine(h.machine, n); h.user != nil {
+	h.Budget.chargeMachine(h.machine, n)
+	if h.user != nil {
 		h.Budget.charge(h.user, n)
 	}
 }

@@ -28,7 +28,8 @@ func TestHoldFillsTheBudgetByWhatItIsFor(t *testing.T) {
 		if err := c.take(&h, 1, c.size); !errors.Is(err, core.ErrBusy) || b.Refusals() != 1 {
 			t.Errorf("beyond %d eighths: got %v, want ErrBusy", c.eighths, err)
 		}
-		if h.Release(); b.Used() != int64(others) {
+		h.Release()
+		if b.Used() != int64(others) {
 			t.Errorf("%d bytes are left, want %d", b.Used(), others)
 		}
 	}
@@ -42,7 +43,8 @@ func TestHoldBeyondTheLimitWaitsForTheOthers(t *testing.T) {
 	if h.Take(2*limit, 2*limit) == nil {
 		t.Error("it was served beside others")
 	}
-	if b.Add(-1); h.Take(2*limit, 2*limit) != nil {
+	b.Add(-1)
+	if h.Take(2*limit, 2*limit) != nil {
 		t.Error("it is never served")
 	}
 }
@@ -54,7 +56,8 @@ func TestConnectionsBeyondTheirQuarterOfTheMemoryCount(t *testing.T) {
 	for _, step := range []struct{ connections, wantMiB int }{
 		{4096, 0}, {1024, 32}, {10_000, 64}, {-10_000, 32}, {-5120, 0},
 	} {
-		if b.AddConnections(step.connections); b.Used() != int64(step.wantMiB)<<20 {
+		b.AddConnections(step.connections)
+		if b.Used() != int64(step.wantMiB)<<20 {
 			t.Errorf("%+v: %d bytes are in use", step, b.Used())
 		}
 		h, size := core.Hold{Budget: b}, int(b.Limit())

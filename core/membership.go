@@ -220,7 +220,8 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 	}
 	for _, member := range m.Members {
 		dst = binary.AppendUvarint(dst, uint64(member.ID))
-		if dst = append(dst, byte(member.Role)); member.API != "" {
+		dst = append(dst, byte(member.Role))
+		if member.API != "" {
 			dst[len(dst)-1] |= apiFollows
 		}
 		dst = binary.AppendUvarint(dst, uint64(len(member.Addr)))
@@ -293,7 +294,8 @@ func decodeMember(src []byte, placed bool) (Member, []byte, error) {
 		return Member{}, nil, errors.New("cut short inside address")
 	}
 	member := Member{ID: NodeID(id), Role: role, Addr: Addr(src[:length])}
-	if src = src[length:]; hasAPI {
+	src = src[length:]
+	if hasAPI {
 		member.API, src, err = decodeAPI(src)
 	}
 	if err == nil && placed && role&seated != 0 {

@@ -44,7 +44,8 @@ func (m Membership) checkDisks() error {
 			if member.Role&half == 0 {
 				continue
 			}
-			if voters++; member.Disk != 0 {
+			voters++
+			if member.Disk != 0 {
 				filled++
 			}
 		}

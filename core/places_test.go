@@ -94,7 +94,8 @@ func majorities(m core.Membership, each func([]core.DiskID)) {
 				if member.Role&half == 0 {
 					continue
 				}
-				if of[half]++; set&(1<<i) != 0 && member.Disk != 0 {
+				of[half]++
+				if set&(1<<i) != 0 && member.Disk != 0 {
 					agreed[half]++
 					disks[member.ID] = member.Disk
 				}

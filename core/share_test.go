@@ -25,7 +25,8 @@ func TestGreedyUsersLeaveAReserve(t *testing.T) {
 	}
 	for n := range 32 {
 		own := fill(used, limit)
-		if used += own; own < limit/512 {
+		used += own
+		if own < limit/512 {
 			t.Fatalf("user %d gets %d", n, own)
 		}
 	}
@@ -105,7 +106,8 @@ func TestOnlyMachineHasTheWholeBudget(t *testing.T) {
 	b := core.NewBudget(64 << 20)
 	for range 64 {
 		h := core.Hold{Budget: b}
-		if h.ChargeToMachine(core.DefaultMachine); h.Take(1<<20, 1<<20) != nil {
+		h.ChargeToMachine(core.DefaultMachine)
+		if h.Take(1<<20, 1<<20) != nil {
 			t.Fatalf("refused with %d bytes in use", b.Used())
 		}
 	}

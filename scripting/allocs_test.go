@@ -66,7 +66,8 @@ func TestOutboxIsPublishedOnlyWhenItChanges(t *testing.T) {
 	if n := testing.AllocsPerRun(10, l.outside.publishOutbox); n != 0 || told != 0 {
 		t.Errorf("got %v allocations and %d notifications without a change", n, told)
 	}
-	if l.call("pay", 8); told != 1 {
+	l.call("pay", 8)
+	if told != 1 {
 		t.Errorf("got %d notifications of a new call", told)
 	}
 	l.wantLoad(2, 0)

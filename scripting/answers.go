@@ -88,7 +88,8 @@ func callbackOf(c *OutsideCall) []byte {
 	if !c.Request.IsZero() {
 		fields++
 	}
-	if dst = value.AppendMap(dst, fields); c.Answer != nil {
+	dst = value.AppendMap(dst, fields)
+	if c.Answer != nil {
 		dst = value.AppendString(value.AppendString(dst, "body"), *c.Answer)
 	}
 	if !c.Request.IsZero() {
@@ -130,7 +131,8 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	case !ok:
 		return script.Failed(NoCall, fmt.Sprintf("there is no call %q; it may have ended", id))
 	case verb == "drop":
-		if o.box().Remove(&c); o.onDrop != nil {
+		o.box().Remove(&c)
+		if o.onDrop != nil {
 			o.onDrop(id)
 		}
 	case verb == "hold" && c.Held == "":

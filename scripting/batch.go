@@ -82,12 +82,16 @@ func (b *batchRun) run(
 		}
 		if !s.Rules.LargeValues {
 			b.add(o)
-		} else if b.outcomes = o.Append(b.outcomes); b.IsTransaction {
-			if f := b.exceeded(o, n+1); f != nil {
-				return core.Result{Failure: f}
+		} else {
+			b.outcomes = o.Append(b.outcomes)
+			if b.IsTransaction {
+				if f := b.exceeded(o, n+1); f != nil {
+					return core.Result{Failure: f}
+				}
 			}
 		}
-		if n++; !b.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
+		n++
+		if !b.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
 			break
 		}
 	}
@@ -95,7 +99,8 @@ func (b *batchRun) run(
 }
 
 func (b *batchRun) release() {
-	if clear(b.Items); cap(b.outcomes) > script.MaxKeptBuffer {
+	clear(b.Items)
+	if cap(b.outcomes) > script.MaxKeptBuffer {
 		b.outcomes = nil
 	}
 }
@@ -152,11 +157,13 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	if f := m.exceeds(room); f != nil && result.Failure == nil {
 		result = core.Result{Failure: f}
 	}
-	if m.inTransaction = false; result.Failure != nil {
+	m.inTransaction = false
+	if result.Failure != nil {
 		m.space.Rollback(0)
 		m.effects.Abort()
 	}
-	if m.commit(e); result.Failure == nil && m.sweeper.isPaced() {
+	m.commit(e)
+	if result.Failure == nil && m.sweeper.isPaced() {
 		m.sweeper.freePaced(m.sweeper.ownedRows() - owned)
 	}
 	return result, nil

@@ -173,7 +173,8 @@ func TestCompiledTextSeesOnlyItsEnvironment(t *testing.T) {
 		for i := range steps {
 			r := apply(t, m, []core.Entry{commandEntry(m.last.Index+1, encode(t, "run", text))})[0]
 			got := fmt.Sprint(r.Failure)
-			if steps[i], _ = m.Spent(); r.Failure == nil {
+			steps[i], _ = m.Spent()
+			if r.Failure == nil {
 				got = show(t, r.Value)
 			}
 			if !strings.HasPrefix(got, want) || steps[i] != steps[0] {

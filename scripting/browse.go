@@ -117,12 +117,14 @@ func (p *rowPage) encode(limit int) []byte {
 	n, fields := 0, 1
 	for ; n < min(limit, len(p.pairs)) && len(rows)+len(owners) < maxListedSize; n++ {
 		rows = appendKey(value.AppendArray(rows, 2), itemKey(p.pairs[n].Key))
-		if rows = append(rows, p.pairs[n].Val...); p.owners != nil {
+		rows = append(rows, p.pairs[n].Val...)
+		if p.owners != nil {
 			owners = appendKey(owners, itemKey(p.owners[n]))
 		}
 	}
 	if n < len(p.pairs) {
-		if p.next = (&rowCursor{key: p.pairs[n].Key}); p.owners != nil {
+		p.next = (&rowCursor{key: p.pairs[n].Key})
+		if p.owners != nil {
 			p.next.owner = p.owners[n]
 		}
 	}

@@ -42,7 +42,8 @@ type chunk struct {
 
 // in returns the chunk with what is expected in a version of the language.
 func (c chunk) in(language uint32) chunk {
-	if c.language = language; language == OldestLanguage && len(c.old) > 0 {
+	c.language = language
+	if language == OldestLanguage && len(c.old) > 0 {
 		c.want = c.old
 	} else if language >= 8 && len(c.since8) > 0 {
 		c.want = c.since8

@@ -76,7 +76,8 @@ func beginConversions(s, other *script.Script, space *state.Space) {
 			n := len(was.Earlier) - 1
 			next = script.Conversion{Next: max(was.Next, was.Earlier[n]), Earlier: was.Earlier[:n]}.Encode()
 		}
-		if space.Set(c.At, s.Single, next); next == nil {
+		space.Set(c.At, s.Single, next)
+		if next == nil {
 			forgetMarks(s, space, c.Of, state.BehindRank)
 		} else if at, ok := s.Companion(c.Of, script.Written); ok && !isRollback(s, other) {
 			lowerMarks(space, at, min(other.Version, s.Version-1))
@@ -164,7 +165,8 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 			first := b.page[0] // only rows have changed
 			now.Next, now.Failure, now.Failed = first.Key, f.Error(), script.RowSum(first.Val)
 		}
-		if forgetMarks(b.writer, b.space, c.Of, now.Next); now.Next == state.BehindRank {
+		forgetMarks(b.writer, b.space, c.Of, now.Next)
+		if now.Next == state.BehindRank {
 			b.space.Set(c.At, b.writer.Single, nil)
 		} else {
 			b.space.Set(c.At, b.writer.Single, now.Encode())
@@ -206,7 +208,8 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 			now.Next, now.Failure, now.Failed = p.Key, failure.Error(), script.RowSum(p.Val)
 			break
 		}
-		if steps += s.Used().Steps; val != p.Val {
+		steps += s.Used().Steps
+		if val != p.Val {
 			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
 		}
 	}

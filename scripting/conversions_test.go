@@ -50,7 +50,8 @@ func TestScriptSeesOneFormAtEachStep(t *testing.T) {
 		}
 		before := l.stored("c")
 		l.restart()
-		if more = l.step(); l.stored("c") > before+stepRows {
+		more = l.step()
+		if l.stored("c") > before+stepRows {
 			t.Errorf("step %d converted %d rows", step, l.stored("c")-before)
 		}
 	}
@@ -126,7 +127,8 @@ func TestFailingRowStopsConversionUntilItChanges(t *testing.T) {
 		l.wantAnswer(`"done":1199,"failure":"error: bad row","key":"1200"`, scriptQuery)
 		l.wantAnswer(`"c":1300`, "get", 1300)
 		l.call("set", 1200, remedy)
-		if l.finish(); l.StoppedConversions() != nil || l.stored("c") < 1499 {
+		l.finish()
+		if l.StoppedConversions() != nil || l.stored("c") < 1499 {
 			t.Errorf("got %v and %d converted rows", l.StoppedConversions(), l.stored("c"))
 		}
 	}
@@ -146,12 +148,14 @@ func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
 		l.wantNoTrace(pushOver(t, l.Machine, ledger(3, ledgerIndexes, "")),
 			"refused: the rows of 'rows' are not all converted yet")
 		l.wantNoTrace(planOf(t, third), `{"after"`)
-		if l.do(rollbackOf(t, l.Machine)); l.finish() != 0 || l.stored("c") != steps*stepRows {
+		l.do(rollbackOf(t, l.Machine))
+		if l.finish() != 0 || l.stored("c") != steps*stepRows {
 			t.Errorf("got %d converted rows after a rollback at step %d", l.stored("c"), steps)
 		}
 
 		l = begin()
-		if l.do(pushOver(t, l.Machine, third)); l.finish() != 3 || l.stored("d") != 2500 {
+		l.do(pushOver(t, l.Machine, third))
+		if l.finish() != 3 || l.stored("d") != 2500 {
 			t.Errorf("got %d converted rows after a push at step %d", l.stored("d"), steps)
 		}
 
@@ -161,7 +165,8 @@ func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
 		l.do(rollbackOf(t, l.Machine)) // to a version whose conversion had not ended
 		l.restart()
 		want := 2500 - max(0, 1-steps)*stepRows // rows of the third version stay as they are
-		if l.finish(); l.stored("c") != want || l.stored("d") != stepRows {
+		l.finish()
+		if l.stored("c") != want || l.stored("d") != stepRows {
 			t.Errorf("got %d and %d converted rows", l.stored("c"), l.stored("d"))
 		}
 	}

@@ -30,7 +30,8 @@ func (m *Machine) reportCommand(bytes int, isFirst bool) {
 // reportQuery reports the query that was just answered.
 func (v *view) reportQuery() {
 	steps := max(v.steps, v.batches.steps)
-	if v.steps, v.batches.steps = 0, 0; steps < minReportedSteps {
+	v.steps, v.batches.steps = 0, 0
+	if steps < minReportedSteps {
 		return
 	}
 	if f := v.installed.onCost; f != nil && v.request.User != "" {

@@ -50,7 +50,8 @@ func (i *installedScript) catalogue(s *script.Script) *catalogue {
 			c.functions[kind][f.Name] = f
 		}
 		text, err := json.Marshal(d)
-		if c.answer.Value = value.AppendString(nil, text); err != nil {
+		c.answer.Value = value.AppendString(nil, text)
+		if err != nil {
 			c.answer = script.Failed(Error, err.Error())
 		}
 	})

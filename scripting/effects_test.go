@@ -234,7 +234,8 @@ func TestHistoryForgetsTheOldest(t *testing.T) {
 	total := 0
 	for next := []any{0, 0}; ; {
 		_, found, further := list(nil, next[0], 700, next[1])
-		if total += found; found == 0 {
+		total += found
+		if found == 0 {
 			break
 		}
 		next = further

@@ -88,7 +88,8 @@ func expectations(tb testing.TB, path string, real bool) (program string, all []
 				continue
 			}
 			plain := m[2] == ">"
-			if code[i] = ""; plain || !real {
+			code[i] = ""
+			if plain || !real {
 				code[i] = fmt.Sprintf("record(%d, pcall(function() return %s end))", line, m[1])
 				all, some = append(all, expected{line, m[3], m[4], m[5], plain}), true
 			}

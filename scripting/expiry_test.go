@@ -48,7 +48,8 @@ func TestRowsAreGoneForEveryEntryFromTheirTimeOn(t *testing.T) {
 		switch rng.IntN(6) {
 		case 0, 1:
 			ms := now + int64(rng.IntN(80))
-			if until[k] = ms; ms == now {
+			until[k] = ms
+			if ms == now {
 				delete(until, k)
 			}
 			call = encode(t, "put", k, k, ms)

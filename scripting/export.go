@@ -159,7 +159,8 @@ type exportedMap struct {
 func (e *export) open(name string) *exportedMap {
 	m := &exportedMap{Cursor: e.sections[name].Open(), script: e.script}
 	m.marks = e.sections[name+script.Written].Open()
-	if m.number = e.script.Number(name); e.hasTop {
+	m.number = e.script.Number(name)
+	if e.hasTop {
 		m.name = value.AppendString(nil, name)
 	}
 	conversion := e.sections[name+script.Converting].Open()

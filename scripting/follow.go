@@ -71,7 +71,8 @@ func (v *view) outdated(a *arguments) core.Result {
 			len(flags) == names.MaxTags {
 			return script.Failed(BadArguments, names.Outdated+": malformed tags, or too many")
 		}
-		if flags = append(flags, 0); !v.holds(tag.Bytes) {
+		flags = append(flags, 0)
+		if !v.holds(tag.Bytes) {
 			flags[len(flags)-1] = 1
 		}
 	}

@@ -85,7 +85,8 @@ func TestFollowedQueryRunsOnlyIfWhatItReadHasChanged(t *testing.T) {
 		t.Run(expression, func(t *testing.T) {
 			f := newFollowed(t, expression)
 			tag := f.follow("")
-			if f.add("b"); tag == "" || f.follow(tag) != "" {
+			f.add("b")
+			if tag == "" || f.follow(tag) != "" {
 				t.Error("it ran after a write to another collection")
 			}
 			if newFollowed(t, expression).follow(tag) != "" {
@@ -94,7 +95,8 @@ func TestFollowedQueryRunsOnlyIfWhatItReadHasChanged(t *testing.T) {
 			if newFollowed(t, "1").follow(tag) == "" {
 				t.Error("it did not run under another script")
 			}
-			if f.add("a"); f.follow(tag) == "" {
+			f.add("a")
+			if f.follow(tag) == "" {
 				t.Error("it did not run after a write to what it read")
 			}
 		})
@@ -121,10 +123,12 @@ func TestFollowedQueryIgnoresRowsThatItHasNotRead(t *testing.T) {
 			f := newFollowed(t, expression)
 			for range 2 { // without the row, and with it
 				tag := f.follow("")
-				if f.addKey("a", "other"); f.outdated(tag) != isWhole || (f.follow(tag) != "") != isWhole {
+				f.addKey("a", "other")
+				if f.outdated(tag) != isWhole || (f.follow(tag) != "") != isWhole {
 					t.Errorf("after a write to another row, it is outdated: %t", !isWhole)
 				}
-				if f.add("a"); !f.outdated(tag) || f.follow(tag) == "" {
+				f.add("a")
+				if !f.outdated(tag) || f.follow(tag) == "" {
 					t.Error("it is not outdated after a write to its row")
 				}
 			}
@@ -135,7 +139,8 @@ func TestFollowedQueryIgnoresRowsThatItHasNotRead(t *testing.T) {
 func TestTagNeitherShowsNorTestsRows(t *testing.T) {
 	f := newFollowed(t, `a:get("secret")`)
 	tag := f.follow("")
-	if f.add("a"); strings.Contains(tag, "secret") || f.outdated(tag) {
+	f.add("a")
+	if strings.Contains(tag, "secret") || f.outdated(tag) {
 		t.Fatalf("got the tag %q", tag)
 	}
 	for i := 16; i < len(tag); i++ {

@@ -93,7 +93,8 @@ func TestIdleMachineFreesRowsByFire(t *testing.T) {
 			t.Errorf("%s: OnTimer has called %d times, want 1", name, told)
 		}
 		before := l.Digest()
-		if l.enter(EncodeCall("fails")); l.Digest() != before {
+		l.enter(EncodeCall("fails"))
+		if l.Digest() != before {
 			t.Errorf("%s: a command that failed has changed the state", name)
 		}
 		if err := l.Restore(bytes.NewReader(snapshotOf(t, l.Machine))); err != nil {
@@ -123,7 +124,8 @@ func TestFreeingFollowsTheLanguage(t *testing.T) {
 		t.Helper()
 		had := l.items()
 		_, isDue := l.NextTimer()
-		if l.enter(Fire(), nil); isDue != wantDue || had-l.items() != wantFreed {
+		l.enter(Fire(), nil)
+		if isDue != wantDue || had-l.items() != wantFreed {
 			t.Errorf("%s: due is %t and %d rows are freed, want %t and %d", when, isDue, had-l.items(),
 				wantDue, wantFreed)
 		}

@@ -129,7 +129,8 @@ func TestChecksHiddenFromVersion8On(t *testing.T) {
 	changes, old := 0, ""
 	for seed := range uint64(seeds) {
 		violation, n := runSchemas(t, 8, seed)
-		if changes += n; violation != "" {
+		changes += n
+		if violation != "" {
 			t.Errorf("seed %d: %s", seed, violation)
 		}
 		if old == "" {

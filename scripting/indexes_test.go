@@ -163,7 +163,8 @@ func TestIndexesAgreeWithAPlainSort(t *testing.T) {
 			l.call("expire", key)
 			delete(model, key)
 		case n == 2:
-			if l.call("rename", key, other); model[key] != nil && key != other {
+			l.call("rename", key, other)
+			if model[key] != nil && key != other {
 				model[other] = model[key]
 				delete(model, key)
 			}
@@ -316,7 +317,8 @@ func TestRollbackCanSkipItsFunction(t *testing.T) {
 	l.do(pushOver(t, l.Machine, ledger(2, "", `rollback = function() fail("no") end`)))
 	l.wantNoTrace(rollbackOf(t, l.Machine), "no: rollback")
 	data, err := EncodeRollbackSkipping(l.installed.Load().Hash)
-	if l.do(must(t, data, err)); l.Version() != 1 {
+	l.do(must(t, data, err))
+	if l.Version() != 1 {
 		t.Errorf("got version %d, want 1", l.Version())
 	}
 }

@@ -161,7 +161,8 @@ func (i *installedScript) release(s *script.Script) {
 	s.FlushCounts()
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if s.View, s.Request = nil, nil; !s.Broken() && len(i.idle) < i.readers {
+	s.View, s.Request = nil, nil
+	if !s.Broken() && len(i.idle) < i.readers {
 		i.idle = append(i.idle, s)
 	}
 }

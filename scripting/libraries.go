@@ -53,7 +53,8 @@ func HashLibrary(l core.Library) (string, error) {
 		steps, err := script.PriceOf(f, args)
 		results, failure := script.CallLibrary(f, nil, args)
 		b = value.AppendBool(value.AppendNumber(b, float64(steps)), err == nil)
-		if b = value.AppendString(b, results); failure == nil {
+		b = value.AppendString(b, results)
+		if failure == nil {
 			failure = new(core.Failure)
 		}
 		b = value.AppendString(value.AppendString(b, failure.Code), failure.Message)

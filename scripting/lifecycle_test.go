@@ -444,7 +444,8 @@ return { name = said:match("^[^.]+") .. "1", version = 1, commands = { f = funct
 func TestLocalScriptIsOutdatedByAPush(t *testing.T) {
 	l := installedIn(t, shop(1, mapA, ""), NewestLanguage)
 	before := l.IsLocalOutdated()
-	if l.do(pushOver(t, l.Machine, shop(2, mapA, ""))); before || !l.IsLocalOutdated() {
+	l.do(pushOver(t, l.Machine, shop(2, mapA, "")))
+	if before || !l.IsLocalOutdated() {
 		t.Errorf("got %t before the push and %t after it", before, l.IsLocalOutdated())
 	}
 }

@@ -185,7 +185,8 @@ func TestStepOfABuildCountsEntries(t *testing.T) {
 	old, err := EncodePrepare(posts(2, tagIndex), l.installed.Load().Hash)
 	l.wantNoTrace(must(t, old, err), "refused: ")
 	data, err := EncodePrepareIn(posts(2, tagIndex), l.installed.Load().Hash, NewestLanguage)
-	if l.want(must(t, data, err), "{"); Needs(data) != NewestLanguage {
+	l.want(must(t, data, err), "{")
+	if Needs(data) != NewestLanguage {
 		t.Errorf("got that it needs version %d", Needs(data))
 	}
 	steps := 0

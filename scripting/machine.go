@@ -284,7 +284,8 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 			return dst, fmt.Errorf("command at index %d: %w", entries[i].Index, state.ErrFull)
 		}
 		if m.users != nil {
-			if m.user, m.spent.Steps, m.batches.steps = m.users[i], 0, 0; m.allClaims != nil {
+			m.user, m.spent.Steps, m.batches.steps = m.users[i], 0, 0
+			if m.allClaims != nil {
 				m.claims = m.allClaims[i]
 			}
 		}
@@ -292,7 +293,8 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		if err != nil {
 			return dst, err
 		}
-		if dst = append(dst, result); m.users != nil {
+		dst = append(dst, result)
+		if m.users != nil {
 			m.reportCommand(len(entries[i].Data)+len(result.Value)+m.effects.TakeEmitted(), i == 0)
 		}
 	}
@@ -385,7 +387,8 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 			result, s.Wait = core.Result{Failure: f}, nil
 		}
 	}
-	if m.spent = s.Used(); s.Counter != nil {
+	m.spent = s.Used()
+	if s.Counter != nil {
 		s.Count(m.spent.Steps, result.Failure)
 	}
 	if m.meter != nil {
@@ -448,7 +451,8 @@ func (m *Machine) Query(request []byte) core.Result {
 		return q(m.liveView(), a)
 	}
 	var result core.Result
-	if m.writer.Clock = queryClock(&m.last, m.wall, 0); name == names.Route {
+	m.writer.Clock = queryClock(&m.last, m.wall, 0)
+	if name == names.Route {
 		result = queryRoute(m.writer, m.live, &a.c)
 	} else {
 		result = m.installed.Load().query(m.writer, m.live, request, m.caller())

@@ -61,7 +61,8 @@ func (o *observers) observe(e *core.Entry) {
 			writes = append(writes, w)
 		}
 	})
-	if owners.reset(); len(writes) == 0 {
+	owners.reset()
+	if len(writes) == 0 {
 		return
 	}
 	if o.recent.on {

@@ -103,7 +103,8 @@ func (m *Machine) installedAfter(command []byte) *installedScript {
 // new call stores it, so that no two machines share an idempotency key. It is part of the digest:
 // every replica and every replay must name it. UseGroup is called before the machine is used.
 func (m *Machine) UseGroup(g core.GroupID) {
-	if m.group = g; g == core.DefaultGroup {
+	m.group = g
+	if g == core.DefaultGroup {
 		m.group = 0
 	}
 }

@@ -100,7 +100,8 @@ func TestHeldCallsWaitForAnOperator(t *testing.T) {
 	l.want(EncodeAnswerHeld("bank:3-1", 201, nil), "null")
 	l.wantAnswer(`"status":201`, "get", 7)
 	l.want(EncodeRetryCall("bank:4-1"), `"bank:`)
-	if l.wantLoad(1, 0); l.calls(false)[0].Key() != key {
+	l.wantLoad(1, 0)
+	if l.calls(false)[0].Key() != key {
 		t.Error("the retry has changed the key")
 	}
 }

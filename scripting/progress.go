@@ -108,7 +108,8 @@ func (v *view) tryRows(a *arguments) core.Result {
 		if !c.Converts || number < 0 || len(src.Text) == 0 {
 			continue
 		}
-		if total += v.v.Len(number); t.next == "" && (name == "" || name == c.Name) {
+		total += v.v.Len(number)
+		if t.next == "" && (name == "" || name == c.Name) {
 			if failure := t.try(i, number, string(from)); failure != nil {
 				return core.Result{Failure: failure}
 			}

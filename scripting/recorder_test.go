@@ -169,7 +169,8 @@ func TestRecorderCountsNoEntryTwice(t *testing.T) {
 	r.index = 20
 	r.Place(core.Position{Term: 1, Index: r.index})
 	r.repeat(1, "say", "c")
-	if r.wantCounts("command say 1 0"); r.stats.Report("").From != 21 {
+	r.wantCounts("command say 1 0")
+	if r.stats.Report("").From != 21 {
 		t.Errorf("got %+v, want counts from index 21 on", r.stats.Report(""))
 	}
 }

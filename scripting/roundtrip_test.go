@@ -80,7 +80,8 @@ func TestTablesComeBackEqual(t *testing.T) {
 	ways := map[string]int{}
 	roundTrips(t, m, true, func(want string, back map[string]any) {
 		for way, got := range back {
-			if ways[way]++; got != want {
+			ways[way]++
+			if got != want {
 				t.Fatalf("by %s: got %s, want %s", way, got, want)
 			}
 		}

@@ -221,7 +221,8 @@ func TestEachDeliveryDeletesFourExpiredOnes(t *testing.T) {
 	}
 	m.ms += 7 * 24 * 3600 * 1000
 	for i, want := range []int{7, 4, 3, 4} {
-		if m.expect("POST /hook/a", "", fmt.Sprint(i), "204 "); m.deliveries() != want {
+		m.expect("POST /hook/a", "", fmt.Sprint(i), "204 ")
+		if m.deliveries() != want {
 			t.Errorf("after delivery %d: %d are stored, want %d", i, m.deliveries(), want)
 		}
 	}
@@ -357,7 +358,8 @@ func FuzzRouteCall(f *testing.F) {
 			return
 		}
 		before := bytes.Clone(m.Query(count).Value)
-		if m.submit(data); !bytes.Equal(m.Query(count).Value, before) && !reserved.IsRoute(data) {
+		m.submit(data)
+		if !bytes.Equal(m.Query(count).Value, before) && !reserved.IsRoute(data) {
 			t.Errorf("%q has run a route", data)
 		}
 	})

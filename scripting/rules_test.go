@@ -58,7 +58,8 @@ func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines [
 		if err == nil {
 			m.writer, err = p.Load()
 		}
-		if m.effects.Replace(effects.New().Space()); err == nil { // New has used the other rules
+		m.effects.Replace(effects.New().Space())
+		if err == nil { // New has used the other rules
 			err = m.adoptTimers(0, nil)
 		}
 		if err != nil {
@@ -71,7 +72,8 @@ func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines [
 			Time: int64(i) * 1e6, Data: encode(t, strings.Trim(call, `[]"`)),
 		}})[0]
 		ran := ranCall{Digest: fmt.Sprintf("%016x", m.Digest())}
-		if ran.Gas, ran.Bytes = m.Spent(); r.Failure != nil {
+		ran.Gas, ran.Bytes = m.Spent()
+		if r.Failure != nil {
 			ran.Error = &ranFailure{r.Failure.Code, r.Failure.Message}
 		} else {
 			ran.Result, _ = json.Marshal(value.ToJSON(decoded(t, r)))

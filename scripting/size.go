@@ -41,7 +41,8 @@ func (m *Machine) EventBytes() int64 { return m.sizes.events.Load() }
 //
 // The limit is part of the state: all replicas must call SetMaxSize between the same two entries.
 func (m *Machine) SetMaxSize(machine string, bytes int64) {
-	if m.limit = (sizeLimit{}); bytes > 0 {
+	m.limit = (sizeLimit{})
+	if bytes > 0 {
 		m.limit = sizeLimit{bytes, machine[:min(len(machine), 255)]}
 	}
 	m.effects.SetSizeLimit(m.limit.bytes)

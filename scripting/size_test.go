@@ -76,7 +76,8 @@ func TestOnlyGrowthBeyondTheLimitFails(t *testing.T) {
 func TestRemovedLimitLeavesNoTrace(t *testing.T) {
 	l := installedIn(t, Default(), NewestLanguage)
 	before, digest := snapshotOf(t, l.Machine), l.Digest()
-	if l.SetMaxSize("shop", 1000); l.Digest() == digest {
+	l.SetMaxSize("shop", 1000)
+	if l.Digest() == digest {
 		t.Error("the digest lacks the limit")
 	}
 	limited := snapshotOf(t, l.Machine)
@@ -137,7 +138,8 @@ func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
 	l.wantAnswer(`"c":2500}`, "get", 2500)
 	l.restart()
 	l.limitTo(1 << 20)
-	if l.finish(); l.stored("c") != 2500 || l.StoppedConversions() != nil {
+	l.finish()
+	if l.stored("c") != 2500 || l.StoppedConversions() != nil {
 		t.Errorf("got %d converted rows, stopped %v", l.stored("c"), l.StoppedConversions())
 	}
 }
@@ -204,7 +206,8 @@ func TestBoundOfEventsDependsOnNeitherBatchesNorSnapshots(t *testing.T) {
 		var batch []core.Entry
 		for i := range 30 {
 			tell := encode(t, "tell", (round+i*i)%7*40_000)
-			if restored.do(tell); i%10 == 0 {
+			restored.do(tell)
+			if i%10 == 0 {
 				restored.restart()
 			}
 			batch = append(batch, commandEntry(restored.index, tell))

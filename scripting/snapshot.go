@@ -60,7 +60,8 @@ func (i *installedScript) appendHead(dst []byte) []byte {
 			dst = binary.LittleEndian.AppendUint32(dst, e.language)
 		}
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.text)))
-		if dst = append(dst, e.text...); e.libraries != nil {
+		dst = append(dst, e.text...)
+		if e.libraries != nil {
 			list := names.AppendLibraries(nil, e.libraries)
 			dst = append(binary.LittleEndian.AppendUint32(dst, uint32(len(list))), list...)
 		}
@@ -97,7 +98,8 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		return int64(n) + rest, err
 	}
 	last, err := s.effects.WriteTo(w)
-	if rest += int64(n) + last; err != nil || s.limit.bytes == 0 {
+	rest += int64(n) + last
+	if err != nil || s.limit.bytes == 0 {
 		return rest, err
 	}
 	n, err = w.Write(s.limit.append(nil))
@@ -184,7 +186,8 @@ func readHead(
 		if err := all[i].read(in, language); err != nil {
 			return nil, nil, err
 		}
-		if size += len(all[i].text); i == 0 {
+		size += len(all[i].text)
+		if i == 0 {
 			size = 0
 		}
 	}

@@ -55,7 +55,8 @@ func withModules(file string, text []byte, dir fs.FS) (Source, error) {
 			files, size = append(files, bundle.File{Module: name, Text: text}), size+len(text)
 		}
 	}
-	if src.Text = text; len(files) > 1 {
+	src.Text = text
+	if len(files) > 1 {
 		src.Text = bundle.Bundle(files)
 	}
 	return src, nil

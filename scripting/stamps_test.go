@@ -53,7 +53,8 @@ func TestStoresStampAsTheInterpreter(t *testing.T) {
 			e.Time = int64(i) * 1e6
 			var got [2][]any
 			for j, m := range []*Machine{fast, slow} {
-				if m.Observe(nil); i%3 == 0 {
+				m.Observe(nil)
+				if i%3 == 0 {
 					m.Observe(func(_ *core.Entry, w []Write) { got[j] = append(got[j], w) })
 				}
 				result := apply(t, m, []core.Entry{e})

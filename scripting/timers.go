@@ -77,7 +77,8 @@ func (m *Machine) notify() {
 		m.working.Store(is)
 	}
 	if next, _ := m.NextTimer(); next != m.nextTold || m.writer.Draws != m.drawTold {
-		if m.nextTold, m.drawTold = next, m.writer.Draws; m.onTimer != nil {
+		m.nextTold, m.drawTold = next, m.writer.Draws
+		if m.onTimer != nil {
 			m.onTimer()
 		}
 	}
@@ -147,7 +148,8 @@ func (m *Machine) runTimer(
 	before := m.effects.TimersSet()
 	m.timerRoom = room
 	f := m.execute(&nobody, open(m.writer, t.Call), salt).Failure
-	if m.timerRoom = 0; f == nil {
+	m.timerRoom = 0
+	if f == nil {
 		return nil
 	}
 	return m.endFailed(e, t, f, m.effects.TimersSet() != before)

@@ -150,7 +150,8 @@ func (m *Machine) endFailed(
 	case !hasSetTimer && !slices.Contains(heldCodes, f.Code):
 	case m.effects.Holds():
 		m.effects.HoldTimer(t, f, e.Time/1e6)
-		if failed.Fate = TimerHeld; t.RetryAt != effects.Never {
+		failed.Fate = TimerHeld
+		if t.RetryAt != effects.Never {
 			failed.Retry = t.RetryAt
 		}
 	default:

@@ -60,7 +60,8 @@ func (v *view) appendTimers(dst []byte, timers iter.Seq[effects.Timer], limit in
 		about := map[string]any{"due": t.ID.Due, "id": t.ID.String()}
 		if t.Failures > 0 {
 			about["code"], about["message"] = t.Failure.Code, t.Failure.Message
-			if about["failures"] = t.Failures; t.RetryAt != effects.Never {
+			about["failures"] = t.Failures
+			if t.RetryAt != effects.Never {
 				about["retry"] = t.RetryAt
 			}
 		} else if effects.IsScheduled(v.effects, &t) {

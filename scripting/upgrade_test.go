@@ -39,7 +39,8 @@ func TestUpgrade(t *testing.T) {
 		for _, m := range []*living{l, fresh} {
 			m.want(encode(t, "put", puts, true), want)
 		}
-		if puts++; l.Digest() != fresh.Digest() {
+		puts++
+		if l.Digest() != fresh.Digest() {
 			t.Error("a restored machine differs")
 		}
 	}

@@ -126,7 +126,8 @@ func (v *view) answer(request []byte) core.Result {
 		defer v.installed.large.Unlock()
 	}
 	result := v.interpret(request)
-	if v.reportQuery(); v.s != nil && v.s.Used().Bytes > maxKeptBytes {
+	v.reportQuery()
+	if v.s != nil && v.s.Used().Bytes > maxKeptBytes {
 		v.discard()
 	}
 	return result
@@ -149,7 +150,8 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
 	result := v.installed.query(v.s, on, request, callerOf(v.request))
-	if v.steps = v.s.Used().Steps; v.s.Broken() {
+	v.steps = v.s.Used().Steps
+	if v.s.Broken() {
 		v.discard()
 	}
 	return result

@@ -149,7 +149,8 @@ func (v verb) call(args []string) (connect.Call, error) {
 func (p *parser) parse(ctx context.Context, words []string) (_ connect.Call, err error) {
 	names := []string{"call", "query"}
 	for _, v := range verbs {
-		if names = append(names, v.name); v.name == words[0] {
+		names = append(names, v.name)
+		if v.name == words[0] {
 			return v.call(words[1:])
 		}
 	}

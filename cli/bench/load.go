@@ -156,7 +156,8 @@ func (l *load) failed(err error, n int) {
 	kind := exit.BodyOf(err).Error
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.errors += n; l.cause == "" {
+	l.errors += n
+	if l.cause == "" {
 		l.cause = err.Error()
 	}
 	if errors.Is(err, errNotBegun) {

@@ -77,7 +77,8 @@ func deletePrefix(ctx context.Context, o Options) error {
 			if err != nil {
 				return keyvalue.Unexpected("del_prefix", result)
 			}
-			if total += n; fields["more"] != true {
+			total += n
+			if fields["more"] != true {
 				return keyvalue.Print(o.Options, "deleted", total, reply)
 			}
 		}

@@ -56,7 +56,8 @@ func Run(ctx context.Context, o connect.Options, name string) error {
 func Named(d core.Description, name string, otherNames ...string) (list []core.Function, _ error) {
 	names := slices.Clone(otherNames)
 	for _, f := range d.Functions {
-		if names = append(names, f.Name); f.Name == name {
+		names = append(names, f.Name)
+		if f.Name == name {
 			list = append(list, f)
 		}
 	}

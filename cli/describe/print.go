@@ -42,7 +42,8 @@ func printRoutes(b *strings.Builder, routes []core.Route) {
 		if i == 0 {
 			b.WriteString("\nRoutes:\n")
 		}
-		if b.WriteString("  " + r.Pattern); r.Webhook != "" {
+		b.WriteString("  " + r.Pattern)
+		if r.Webhook != "" {
 			b.WriteString(", signed by the webhook " + r.Webhook)
 		}
 		b.WriteString("\n")

@@ -60,7 +60,8 @@ type generator func() (loadCall, error)
 
 func (s *shell) setLoad(ctx context.Context, args []string) error {
 	if len(args) == 0 || args[0] == "off" || args[0] == "0" {
-		if s.printf("%v", s.load); len(args) > 0 {
+		s.printf("%v", s.load)
+		if len(args) > 0 {
 			s.stopLoad()
 		}
 		return nil
@@ -140,10 +141,12 @@ func (s *shell) workload() (generator, error) {
 		} else if ok {
 			r.cluster, isCommand = s.cluster, !isQuery
 		}
-		if r.Kind = core.RequestCommand; !isCommand {
+		r.Kind = core.RequestCommand
+		if !isCommand {
 			r.Kind = core.RequestQuery
 		}
-		if r.Credentials = devcluster.As(user, claims); w.User() != "" && !s.IsLive {
+		r.Credentials = devcluster.As(user, claims)
+		if w.User() != "" && !s.IsLive {
 			r.Credentials = devcluster.As(w.User(), w.Claims())
 		}
 		record := w.Recorder()
@@ -177,7 +180,8 @@ func (l *load) run(ctx context.Context, c connect.Client, next generator) error 
 			start := time.Now()
 			switch result, err := r.send(ctx, c); exit.Of(err) {
 			case exit.OK:
-				if l.record("ok", time.Since(start)); r.succeeded != nil {
+				l.record("ok", time.Since(start))
+				if r.succeeded != nil {
 					r.succeeded(result)
 				}
 			case exit.Failed:
@@ -194,7 +198,8 @@ func (l *load) run(ctx context.Context, c connect.Client, next generator) error 
 func (l *load) record(outcome string, waited time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.outcomes[outcome]++; waited > 0 {
+	l.outcomes[outcome]++
+	if waited > 0 {
 		l.answered, l.waited = l.answered+1, l.waited+waited
 	}
 }

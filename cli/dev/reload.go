@@ -31,7 +31,8 @@ func readFiles(path string) (f files) {
 		return f
 	}
 	f.tests, f.err = scripting.ReadSource(luatest.Beside(path))
-	if f.hasTests = f.err == nil; errors.Is(f.err, fs.ErrNotExist) {
+	f.hasTests = f.err == nil
+	if errors.Is(f.err, fs.ErrNotExist) {
 		f.err = nil
 	}
 	return f
@@ -115,7 +116,8 @@ func (s *shell) test(ctx context.Context) error {
 	}
 	ran, failed := 0, 0
 	report := func(name string, err error) {
-		if ran++; err != nil {
+		ran++
+		if err != nil {
 			failed++
 			s.printf("FAIL  %s: %v", name, err)
 		}

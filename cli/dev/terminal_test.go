@@ -131,7 +131,8 @@ func TestTerminalPartitionHealReload(t *testing.T) {
 
 	c.enter("load 100/s", "100 calls a second.*")
 	for limit := time.Now().Add(time.Minute); !strings.Contains(c.enter("load", "load: .*"), " ok"); {
-		if c.expect("sleep 20ms\r", "\nshop> "); time.Now().After(limit) {
+		c.expect("sleep 20ms\r", "\nshop> ")
+		if time.Now().After(limit) {
 			t.Fatal("no call of the load has succeeded")
 		}
 	}

@@ -107,7 +107,8 @@ func (o Options) fetchNode(ctx context.Context, n diagnose.Node) []file {
 	}
 	routes := o.routes()
 	files := make([]file, 1+len(routes))
-	if files[0] = inJSON("status.json", n.Status); n.Err != nil {
+	files[0] = inJSON("status.json", n.Status)
+	if n.Err != nil {
 		files[0].err = errors.New(n.Error)
 	}
 	var group sync.WaitGroup

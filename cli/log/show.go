@@ -108,7 +108,8 @@ func rowOf(e *core.Entry, commit core.Index) row {
 		}
 	case core.EntryMembership:
 		members, _, err := core.DecodeMembership(e.Data)
-		if r.Command = members.String(); err != nil {
+		r.Command = members.String()
+		if err != nil {
 			r.Command = err.Error()
 		}
 	}

@@ -20,7 +20,8 @@ func addNotRun(o connect.Options, report answer, functions []string) {
 	if len(names) == 0 {
 		return
 	}
-	if report["not_run"] = names; !o.JSON {
+	report["not_run"] = names
+	if !o.JSON {
 		quote.Fprintf(o.Err, "note: the plan never ran %s; test that with tidelock test --random 1000 "+
 			"--from FILE\n", strings.Join(names, ", "))
 	}

@@ -69,7 +69,8 @@ func (c *change) run(
 	default:
 		err = c.build(ctx)
 	}
-	if c.meter.Clear(); err == nil {
+	c.meter.Clear()
+	if err == nil {
 		err = c.warnOfLosses(ctx)
 	}
 	if err != nil {

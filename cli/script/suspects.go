@@ -39,14 +39,16 @@ func suspectsCommand(env connect.Env) *cli.Command {
 func (s session) listSuspects(ctx context.Context, o connect.Options) error {
 	rows, suspects := 0, 0
 	err := s.eachRow(ctx, func(collection string, key, value, owner any) error {
-		if rows++; !hasHole(value) {
+		rows++
+		if !hasHole(value) {
 			return nil
 		}
 		row, text := map[string]any{"collection": collection, "key": key}, connect.JSON(key)
 		if owner != nil {
 			row["owner"], text = owner, text+" within "+connect.JSON(owner)
 		}
-		if suspects++; o.JSON {
+		suspects++
+		if o.JSON {
 			return connect.PrintValue(o.Out, true, row)
 		}
 		_, err := quote.Fprintf(o.Out, "%s\t%s\n", collection, text)

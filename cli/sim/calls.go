@@ -116,15 +116,18 @@ func (all tallies) of(f function) *tally {
 // count counts a call. The failure may be nil.
 func (all tallies) count(op *sim.Operation, f *core.Failure) {
 	t := all.of(function{name: op.Name, isQuery: op.Query})
-	if t.calls++; f == nil {
+	t.calls++
+	if f == nil {
 		t.results["ok"]++
 		return
 	}
-	if t.results[f.Code]++; t.failure == "" {
+	t.results[f.Code]++
+	if t.failure == "" {
 		t.failure = fmt.Sprintf("%s: %v", callOf(op), f)
 	}
 	if luatest.IsCrash(f) {
-		if t.crashes++; t.crash == "" {
+		t.crashes++
+		if t.crash == "" {
 			t.crash = fmt.Sprintf("%s: %v", callOf(op), f)
 		}
 	}

@@ -284,7 +284,8 @@ func (r *report) print(took time.Duration) error {
 	for _, why := range r.Untested {
 		fmt.Fprintf(&b, "failed: %s\n", why)
 	}
-	if fmt.Fprintf(&b, "%d seeds from %d on, ", r.Seeds, r.First); len(r.Untested) > 0 {
+	fmt.Fprintf(&b, "%d seeds from %d on, ", r.Seeds, r.First)
+	if len(r.Untested) > 0 {
 		fmt.Fprintf(&b, "but %s not tested\n", r.untested)
 	} else {
 		fmt.Fprintf(&b, "%d failed\n", r.Failed)

@@ -48,7 +48,8 @@ func (c *watcher) tryConvert(m *scripting.Machine) error {
 		return err
 	}
 	t := c.calls.of(function{name: "convert", isTrial: true})
-	if t.calls++; err != nil {
+	t.calls++
+	if err != nil {
 		t.crashes, t.crash = t.crashes+1, cmp.Or(t.crash, err.Error())
 	}
 	return nil

@@ -69,7 +69,8 @@ func load(path string, language uint32) (*machine, error) {
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrRefused)
 	}
-	if tests.Reach = m.reach; tests.HasWorkload() {
+	tests.Reach = m.reach
+	if tests.HasWorkload() {
 		m.tests = tests
 	}
 	if len(tests.ServiceNames()) > 0 {
@@ -224,7 +225,8 @@ func (l *workload) draw() *sim.Operation {
 		op = l.admitted(call.Command, call.Args)
 	}
 	l.user, l.claims, l.hasDrawn = l.calls.User(), l.calls.Claims(), true
-	if op.User, op.Claims = l.user, l.claims; op.Name == call.Command {
+	op.User, op.Claims = l.user, l.claims
+	if op.Name == call.Command {
 		l.records[op] = l.calls.Recorder()
 	}
 	return op

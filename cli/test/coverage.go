@@ -31,7 +31,8 @@ func (r *reporter) covered(ctx context.Context, o Options, f *luatest.File) erro
 			c.Missed = append(c.Missed, l)
 		}
 	}
-	if r.rows[len(r.rows)-1].Coverage = c; r.quiet {
+	r.rows[len(r.rows)-1].Coverage = c
+	if r.quiet {
 		return nil
 	}
 	_, err := io.WriteString(r.out, c.text(f.Machine.Name))

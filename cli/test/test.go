@@ -315,7 +315,8 @@ func (r *reporter) skip(ctx context.Context, f *luatest.File, why string) error 
 }
 
 func (x row) withResult(err error) row {
-	if x.Outcome = passed; err != nil {
+	x.Outcome = passed
+	if err != nil {
 		x.Outcome, x.Message = failed, err.Error()
 	}
 	return x

@@ -30,7 +30,8 @@ func (r *reporter) upgrade(o Options, f *luatest.File) error {
 // nameNotRun reports the functions of a machine that the tests in the last rows have not run.
 func (r *reporter) nameNotRun(f *luatest.File) error {
 	names := f.Reach.NotRun()
-	if r.rows[len(r.rows)-1].NotRun = names; r.quiet || len(names) == 0 {
+	r.rows[len(r.rows)-1].NotRun = names
+	if r.quiet || len(names) == 0 {
 		return nil
 	}
 	_, err := quote.Fprintf(r.out, "note  %s: never ran %s\n", f.Machine.Name,

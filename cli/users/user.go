@@ -128,7 +128,8 @@ func readPassword(o connect.Options) (string, error) {
 	for i, prompt := range []string{"New password: ", "Again: "} {
 		fmt.Fprint(o.Err, prompt)
 		line, err := term.ReadPassword(int(in.Fd()))
-		if fmt.Fprintln(o.Err); err != nil {
+		fmt.Fprintln(o.Err)
+		if err != nil {
 			return "", err
 		}
 		typed[i] = string(line)

@@ -137,7 +137,8 @@ func follow(ctx context.Context, o Options, c connect.Client, streams *api.Strea
 	explain := sync.OnceFunc(func() { o.warnIfMute(ctx, c) })
 	return api.Resume(ctx, func() error {
 		return streams.Watch(ctx, t, func(e api.Event) error {
-			if t.From = e.Next; e.Kind == api.Alive {
+			t.From = e.Next
+			if e.Kind == api.Alive {
 				explain() // not earlier, so that the stream begins without delay
 			}
 			return p.print(e)

@@ -83,7 +83,8 @@ func (s Stamp) Append(dst []byte) []byte {
 		content |= hasBorn
 	}
 	dst = append(append(dst, stampMark...), content)
-	if dst = binary.AppendUvarint(dst, uint64(s.Checked)); s.Born != 0 {
+	dst = binary.AppendUvarint(dst, uint64(s.Checked))
+	if s.Born != 0 {
 		dst = binary.AppendUvarint(dst, uint64(s.Born))
 	}
 	dst = append(binary.AppendUvarint(dst, uint64(len(s.User))), s.User...)

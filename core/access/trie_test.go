@@ -15,7 +15,8 @@ func TestEachVersionOfATrieEqualsAMap(t *testing.T) {
 	versions := map[*trie[int]]map[string]int{nil: {}}
 	for i := range 10 * keys {
 		key, value := fmt.Sprint(random.IntN(keys)), i*random.IntN(3)
-		if last, twin[key] = last.with(key, value), value; value == 0 {
+		last, twin[key] = last.with(key, value), value
+		if value == 0 {
 			delete(twin, key)
 		}
 		if i%997 == 0 {

@@ -180,7 +180,8 @@ func (d *Directory) IsAdvancing() bool {
 		if !g.IsMoving() {
 			continue
 		}
-		if waits[g.ID] = true; !g.Stalled {
+		waits[g.ID] = true
+		if !g.Stalled {
 			return true
 		}
 	}

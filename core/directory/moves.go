@@ -22,7 +22,8 @@ func (d *Directory) plan(c *Change, e *core.Entry) *core.Failure {
 		if f != nil {
 			return refusal(CodeOutdated, "%s", f.Message)
 		}
-		if isPlanned[g.ID] = true; m.From != 0 && !slices.Contains(g.Replicas, m.From) {
+		isPlanned[g.ID] = true
+		if m.From != 0 && !slices.Contains(g.Replicas, m.From) {
 			d.turnBack(&g, e)
 		}
 	}

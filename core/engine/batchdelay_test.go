@@ -26,14 +26,16 @@ func TestBatchDelay(t *testing.T) {
 			}
 			d.ask(n, command(1, 0))
 			d.ask(n, command(2, 0))
-			if p.step(); d.proposed() != 2 {
+			p.step()
+			if d.proposed() != 2 {
 				t.Fatalf("%d commands were proposed, want 2", d.proposed())
 			}
 			for _, token := range c.more {
 				d.ask(n, command(token, 0))
 			}
 			for i, want := range c.count {
-				if p.step(); d.proposed() != want {
+				p.step()
+				if d.proposed() != want {
 					t.Errorf("step %d: %d commands were proposed, want %d", i, d.proposed(), want)
 				}
 			}
@@ -153,7 +155,8 @@ func TestHungWriteHoldsNobodyUp(t *testing.T) {
 	stuck := p.desk(d.engine.config.Node%3 + 1)
 	p.paused[stuck.engine.config.Node] = true // it is stepped here
 	step := func(hangs bool) {
-		if stuck.in.Wrote = 0; hangs {
+		stuck.in.Wrote = 0
+		if hangs {
 			d.in.Wrote = 0
 		}
 		stuck.step()
@@ -176,11 +179,13 @@ func TestHungWriteHoldsNobodyUp(t *testing.T) {
 	for range 4 {
 		step(false)
 	}
-	if d.ask(n, command(3, 0)); !d.leads() || len(n) != 2 {
+	d.ask(n, command(3, 0))
+	if !d.leads() || len(n) != 2 {
 		t.Fatalf("leads: %t, %d answers, want 2", d.leads(), len(n))
 	}
 	for i := 0; d.proposed() == 0 || i == 0; i++ {
-		if step(false); i == 10 {
+		step(false)
+		if i == 10 {
 			t.Fatalf("a command waits for %d ticks", i)
 		}
 	}

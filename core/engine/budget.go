@@ -92,7 +92,8 @@ func (g *group) takeShare() {
 	b, l := g.budget, g.budget.limits
 	l.ApplyBytes = fair.Share(l.ApplyBytes, b.used.unapplied-g.used.unapplied, b.groups)
 	others := b.used.uncommitted - g.used.uncommitted
-	if l.UncommittedBytes = fair.Share(l.UncommittedBytes, others, b.groups); g.used.uncommitted == 0 {
+	l.UncommittedBytes = fair.Share(l.UncommittedBytes, others, b.groups)
+	if g.used.uncommitted == 0 {
 		l.UncommittedBytes = max(l.UncommittedBytes, b.limits.UncommittedBytes-others)
 	}
 	if b.groups > nodeCaches {

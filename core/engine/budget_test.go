@@ -62,7 +62,8 @@ func TestUncommittedEntriesShareOneLimit(t *testing.T) {
 			d.slow()
 		}
 		own := g.raft.Backlog().Uncommitted
-		if total += own; own < limit/groups/2-core.EntryOverhead || own > limit*2/3 {
+		total += own
+		if own < limit/groups/2-core.EntryOverhead || own > limit*2/3 {
 			t.Errorf("group %d has %d of %d bytes", g.id, own, limit)
 		}
 	}
@@ -83,7 +84,8 @@ func TestForwardsAndReadsShareOneLimit(t *testing.T) {
 		for token := range uint64(200) {
 			d.ask(n, core.Request{Group: 2, Kind: kind, Token: token, Data: data})
 		}
-		if d.step(); len(n) != 200-want || !errors.Is(n[199].Err, core.ErrBusy) {
+		d.step()
+		if len(n) != 200-want || !errors.Is(n[199].Err, core.ErrBusy) {
 			t.Errorf("kind %d: %d requests wait, want %d", kind, 200-len(n), want)
 		}
 	}
@@ -152,7 +154,8 @@ func TestLogsShareOneBudget(t *testing.T) {
 	const groups, budget, tails = 32, nodeDistances << 20, nodeTails << 20
 	l := newLogger(t, groups)
 	for range 30 {
-		if l.run(5, groups); l.logBytes() > 3*budget+tails {
+		l.run(5, groups)
+		if l.logBytes() > 3*budget+tails {
 			t.Fatalf("the logs hold %d bytes, the budget is %d", l.logBytes(), budget)
 		}
 	}
@@ -161,7 +164,8 @@ func TestLogsShareOneBudget(t *testing.T) {
 		t.Errorf("idle logs hold %d bytes, the budget is %d", got, budget)
 	}
 	clear(l.snapshots)
-	if l.run(4*64, 1); l.snapshots[1] < 2 || l.snapshots[1] > 5 {
+	l.run(4*64, 1)
+	if l.snapshots[1] < 2 || l.snapshots[1] > 5 {
 		t.Errorf("%d snapshots within four distances", l.snapshots[1])
 	}
 }
@@ -171,10 +175,12 @@ func TestCachesShareOneBudget(t *testing.T) {
 	const groups = 2 * nodeCaches
 	l := newLogger(t, groups)
 	first := l.engine.groups[0]
-	if l.run(3, groups); first.raft.Limits().CacheBytes != 32<<10 {
+	l.run(3, groups)
+	if first.raft.Limits().CacheBytes != 32<<10 {
 		t.Errorf("busy: got %+v, want half of a cache", first.raft.Limits())
 	}
-	if l.run(restAfter*10+20, 0); first.raft.Limits().CacheBytes != 0 || first.batch != nil {
+	l.run(restAfter*10+20, 0)
+	if first.raft.Limits().CacheBytes != 0 || first.batch != nil {
 		t.Errorf("idle: got %+v and room for %d commands", first.raft.Limits(), cap(first.batch))
 	}
 	for id := core.GroupID(2); id <= groups; id++ {

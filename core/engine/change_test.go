@@ -375,7 +375,8 @@ func TestNoLeaseWithoutABound(t *testing.T) {
 	leader.messages(core.MsgAppend)
 	clear(n)
 	leader.ask(n, query(core.Lease))
-	if leader.messages(core.MsgAppend); len(n) != 0 {
+	leader.messages(core.MsgAppend)
+	if len(n) != 0 {
 		t.Errorf("during a transfer: got %v", n)
 	}
 }

@@ -106,7 +106,8 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 	})
 	e.groups = slices.Insert(e.groups, at, g)
 	e.budget.limits = r.Limits()
-	if e.divide(); e.budget.isShared() {
+	e.divide()
+	if e.budget.isShared() {
 		g.takeShare()
 	}
 	e.touch(g)
@@ -175,7 +176,8 @@ func (e *Engine) wrote(batch uint64) bool {
 	for n < len(e.writes) && e.writes[n].batch <= batch {
 		g := e.writes[n].group
 		e.touch(g)
-		if g.raft.Wrote(e.writes[n].seq); !g.raft.Writing() {
+		g.raft.Wrote(e.writes[n].seq)
+		if !g.raft.Writing() {
 			g.delay.wrote(e.now)
 		}
 		n++

@@ -48,7 +48,8 @@ const (
 // recordCommit records the leader's commit index and, if the log fits it, when it was heard.
 func (g *group) recordCommit(m *core.Message, now moment) {
 	if m.From == g.raft.Leader() && m.Term == g.raft.Term() && m.Commit > 0 {
-		if g.fresh.commit = m.Commit; g.raft.Fits(m.Commit) {
+		g.fresh.commit = m.Commit
+		if g.raft.Fits(m.Commit) {
 			g.fresh.heard = now
 		}
 	}

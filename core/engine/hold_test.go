@@ -41,12 +41,14 @@ func TestCommandsGatherDuringAWrite(t *testing.T) {
 	wrote := d.in.Wrote
 	for token := range uint64(3) {
 		d.ask(n, command(2+token, 10))
-		if d.slow(); d.proposed() != 0 {
+		d.slow()
+		if d.proposed() != 0 {
 			t.Fatalf("command %d did not wait for the write under way", 2+token)
 		}
 	}
 	d.in.Wrote = wrote
-	if d.step(); d.proposed() != 3 {
+	d.step()
+	if d.proposed() != 3 {
 		t.Errorf("%d commands were written after the write, want 3", d.proposed())
 	}
 	d.until("answers", func() bool { return len(n) == 4 })
@@ -65,12 +67,14 @@ func TestOnlySoManyCommandsWait(t *testing.T) {
 		n := notes{}
 		d := writing(t, n)
 		for i := range c.count {
-			if d.slow(); d.proposed() != 0 {
+			d.slow()
+			if d.proposed() != 0 {
 				t.Fatalf("%s: %d commands did not wait", name, i)
 			}
 			d.ask(n, command(uint64(i)+2, c.size))
 		}
-		if d.slow(); d.proposed() != c.count {
+		d.slow()
+		if d.proposed() != c.count {
 			t.Errorf("%s: %d commands were written, want %d", name, d.proposed(), c.count)
 		}
 	}
@@ -125,7 +129,8 @@ func TestGroupsGatherDuringAWrite(t *testing.T) {
 	first := d.in.Wrote
 	d.ask(n, to(2, command(2, 0)))
 	d.ask(n, to(3, command(3, 0)))
-	if d.slow(); d.proposed() != 0 || !d.engine.Holds() {
+	d.slow()
+	if d.proposed() != 0 || !d.engine.Holds() {
 		t.Fatalf("%d commands did not wait for the write of another group", d.proposed())
 	}
 	for token := range uint64(MaxHeld) { // these do not wait, and form a second write
@@ -133,7 +138,8 @@ func TestGroupsGatherDuringAWrite(t *testing.T) {
 	}
 	d.slow()
 	d.in.Wrote = first
-	if d.step(); d.proposed() != 2 {
+	d.step()
+	if d.proposed() != 2 {
 		t.Errorf("%d commands were written after the first write, want 2", d.proposed())
 	}
 }
@@ -157,11 +163,13 @@ func TestCommitIndexWaitsForATick(t *testing.T) {
 			})
 		}
 		d.now -= 10e6 // no tick
-		if d.step(); n[1].Index == 0 || hasSent() == isBusy {
+		d.step()
+		if n[1].Index == 0 || hasSent() == isBusy {
 			t.Fatalf("busy %v: the command has index %d, and the commit index is sent wrongly", isBusy,
 				n[1].Index)
 		}
-		if d.step(); isBusy && !hasSent() {
+		d.step()
+		if isBusy && !hasSent() {
 			t.Error("the tick has not sent the commit index")
 		}
 	}

@@ -40,10 +40,12 @@ func TestQueriesShareAQuestion(t *testing.T) {
 	}
 	d.confirm(next[0])
 	d.confirm(next[0])
-	if d.step(); len(n) != 4 || len(d.out.Work) != 1 {
+	d.step()
+	if len(n) != 4 || len(d.out.Work) != 1 {
 		t.Errorf("got answers to %v by %d pieces of work, want all by one", n, len(d.out.Work))
 	}
-	if d.step(); d.engine.Asks() {
+	d.step()
+	if d.engine.Asks() {
 		t.Error("queries are to wait though there is nothing to wait for")
 	}
 }
@@ -78,7 +80,8 @@ func TestQueriesGatherBehindOthers(t *testing.T) {
 		t.Fatal("a question was asked for fewer queries than the machine had yet to answer")
 	}
 	d.in.Served = []Served{{Group: core.DefaultGroup, Queries: 5}}
-	if d.step(); len(d.take(core.MsgReadIndex)) != 1 {
+	d.step()
+	if len(d.take(core.MsgReadIndex)) != 1 {
 		t.Error("no question was asked when the machine had answered nearly all")
 	}
 }
@@ -95,7 +98,8 @@ func TestStaleQueriesHoldNobodyUp(t *testing.T) {
 	d.in.Served = nil // the answers are on their way
 	d.now -= 10e6
 	d.ask(n, linearizable(7))
-	if d.step(); n[7].Leader != 1 {
+	d.step()
+	if n[7].Leader != 1 {
 		t.Error("no answer to a linearizable query before the next tick")
 	}
 }
@@ -112,10 +116,12 @@ func TestSlowQueriesHoldOthersUpForATick(t *testing.T) {
 	d.in.Served = nil // for they take long
 	d.now -= 10e6
 	d.ask(n, linearizable(7))
-	if d.step(); len(d.take(core.MsgReadIndex)) != 0 {
+	d.step()
+	if len(d.take(core.MsgReadIndex)) != 0 {
 		t.Fatal("a question was asked for one query, while the machine had three")
 	}
-	if d.step(); len(d.take(core.MsgReadIndex)) != 1 {
+	d.step()
+	if len(d.take(core.MsgReadIndex)) != 1 {
 		t.Error("no question was asked though a tick has passed")
 	}
 }

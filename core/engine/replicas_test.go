@@ -116,7 +116,8 @@ func TestCloseEndsTheTurnOfASnapshot(t *testing.T) {
 	s.run(120, 2)
 	s.closeReplica(2)
 	s.finish(2)
-	if s.run(120, 3); len(s.taken) != 2 || s.engine.writing != 1 {
+	s.run(120, 3)
+	if len(s.taken) != 2 || s.engine.writing != 1 {
 		t.Errorf("snapshots of %v, %d in progress; want 2 and 3, and one", s.taken, s.engine.writing)
 	}
 }

@@ -345,7 +345,8 @@ func TestAnsweredForwardsAreForgotten(t *testing.T) {
 		}
 	}
 	var out Effects
-	if f.tick(0, &out); len(out.Answers) != 1 || out.Answers[0].Token != 1 {
+	f.tick(0, &out)
+	if len(out.Answers) != 1 || out.Answers[0].Token != 1 {
 		t.Errorf("gave up %v, want the first", out.Answers)
 	}
 }

@@ -55,11 +55,13 @@ func TestShareOfADistance(t *testing.T) {
 func TestNothingIsNotWorthASnapshot(t *testing.T) {
 	d := newDesk(t, Config{Node: 1, SnapshotEntries: 1, SnapshotBytes: 2}, 1, 2, 3)
 	g := d.engine.byID[core.DefaultGroup]
-	if d.step(); g.saving.wanted {
+	d.step()
+	if g.saving.wanted {
 		t.Error("a snapshot of nothing is asked for")
 	}
 	g.saving.wanted, g.saving.at = false, 1
-	if d.until("tick", func() bool { return g.audit.idle > 1 }); len(d.out.Hurry) > 0 {
+	d.until("tick", func() bool { return g.audit.idle > 1 })
+	if len(d.out.Hurry) > 0 {
 		t.Error("a snapshot is hurried though nothing was applied since it was taken")
 	}
 }
@@ -196,12 +198,14 @@ func TestSnapshotsOfANodeTakeTurns(t *testing.T) {
 	s := newSaver(t)
 	s.run(130, 1, 2, 3)
 	for n := 1; n <= 3; n++ {
-		if s.run(100); len(s.taken) != n || len(s.at) != 1 {
+		s.run(100)
+		if len(s.taken) != n || len(s.at) != 1 {
 			t.Fatalf("turn %d: taken %v, under way %v", n, s.taken, s.at)
 		}
 		s.finish(s.taken[n-1])
 	}
-	if s.run(100); len(s.taken) != 3 || len(s.at) > 0 {
+	s.run(100)
+	if len(s.taken) != 3 || len(s.at) > 0 {
 		t.Fatalf("after all turns: taken %v, under way %v", s.taken, s.at)
 	}
 	for _, g := range s.engine.Status() {
@@ -220,7 +224,8 @@ func TestSnapshotOutOfTurnIsHurried(t *testing.T) {
 	if !slices.Equal(s.taken, []core.GroupID{1}) {
 		t.Fatalf("taken %v", s.taken)
 	}
-	if s.run(30, 2); !slices.Equal(s.taken, []core.GroupID{1, 2}) {
+	s.run(30, 2)
+	if !slices.Equal(s.taken, []core.GroupID{1, 2}) {
 		t.Fatalf("after half of a distance: taken %v", s.taken)
 	}
 	g := s.engine.byID[3]
@@ -230,7 +235,8 @@ func TestSnapshotOutOfTurnIsHurried(t *testing.T) {
 		t.Fatalf("after a member has asked: taken %v", s.taken)
 	}
 	s.run(1)
-	if slices.Sort(s.out.Hurry); !slices.Equal(s.out.Hurry, []core.GroupID{2, 3}) {
+	slices.Sort(s.out.Hurry)
+	if !slices.Equal(s.out.Hurry, []core.GroupID{2, 3}) {
 		t.Errorf("haste for %v", s.out.Hurry)
 	}
 }
@@ -250,15 +256,18 @@ func TestShortRoomHurriesSnapshots(t *testing.T) {
 		if len(s.taken) > 0 {
 			t.Errorf("short %v: taken at %v", short, s.at)
 		}
-		if step(30); (len(s.taken) > 0) != short {
+		step(30)
+		if (len(s.taken) > 0) != short {
 			t.Errorf("short %v: taken at %v behind a quarter of the distance", short, s.at)
 		}
-		if s.run(80, 1); len(s.taken) == 0 {
+		s.run(80, 1)
+		if len(s.taken) == 0 {
 			t.Fatalf("short %v: none is taken", short)
 		}
 		at := s.at[1].Index
 		s.in.Short = short
-		if s.run(1); (len(s.out.Hurry) > 0) != short {
+		s.run(1)
+		if (len(s.out.Hurry) > 0) != short {
 			t.Errorf("short %v: haste for %v", short, s.out.Hurry)
 		}
 		s.finish(1)

@@ -59,7 +59,8 @@ func (g *group) relieve(r Relief, at moment) {
 	if g.relief.hasFailed && g.relief.isShort && !r.IsShort {
 		r.Snapshot, r.Checkpoint = true, true
 	}
-	if g.relief.isShort = r.IsShort; r.Bar != g.relief.isBarred {
+	g.relief.isShort = r.IsShort
+	if r.Bar != g.relief.isBarred {
 		g.relief.isBarred = r.Bar
 		g.bar()
 	}

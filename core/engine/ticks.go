@@ -70,7 +70,8 @@ func (e *Engine) catchUp(g *group) {
 
 // schedule determines the next tick that a group needs in time.
 func (e *Engine) schedule(g *group) {
-	if g.wakeAt = e.ticks + 1; g.isIdle() {
+	g.wakeAt = e.ticks + 1
+	if g.isIdle() {
 		g.wakeAt += g.raft.QuietTicks()
 	}
 	if g.wakeAt < e.nextBeat && !g.isAwake {

@@ -128,7 +128,8 @@ func TestLateTicksDoNotShortenALease(t *testing.T) {
 	d.in.Messages = append(d.in.Messages, core.Message{
 		Kind: core.MsgVote, Group: 2, From: 6 - leader - g.node, To: g.node, Term: g.raft.Term() + 1,
 	})
-	if d.step(); g.raft.Leader() != leader {
+	d.step()
+	if g.raft.Leader() != leader {
 		t.Error("the follower has left its leader within the election timeout")
 	}
 }

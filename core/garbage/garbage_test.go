@@ -48,7 +48,8 @@ func TestSettingFollowsWhatIsInUse(t *testing.T) {
 	collectUntil(t, func(percent int) bool { return percent <= 25 })
 	runtime.KeepAlive(held)
 	collectUntil(t, func(percent int) bool { return percent > 200 })
-	if stop(); setting() != was {
+	stop()
+	if setting() != was {
 		t.Errorf("got %d when it was stopped, want %d", setting(), was)
 	}
 }

@@ -112,7 +112,8 @@ func within(v any, replacements func(any) []any) (all []any) {
 		for _, key := range slices.Sorted(maps.Keys(table))[:min(len(table), maxMutated)] {
 			for _, next := range append(replacements(table[key]), within(table[key], replacements)...) {
 				changed := maps.Clone(table)
-				if changed[key] = next; next == nil {
+				changed[key] = next
+				if next == nil {
 					delete(changed, key)
 				}
 				all = append(all, changed)

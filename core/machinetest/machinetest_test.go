@@ -34,7 +34,8 @@ func (l *ledger) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, 
 		if err != nil {
 			return nil, err
 		}
-		if dst = append(dst, r); l.flaw == "Results" && len(entries) > 1 {
+		dst = append(dst, r)
+		if l.flaw == "Results" && len(entries) > 1 {
 			dst = append(dst, r)
 		}
 	}

@@ -64,7 +64,8 @@ func number(src []byte, width uint8) uint64 {
 func (h Head) signed(width uint8) Head {
 	shift := 64 - 8*max(width, 1)
 	v := int64(h.N<<shift) >> shift
-	if h.N = uint64(v); v >= 0 {
+	h.N = uint64(v)
+	if v >= 0 {
 		h.Kind = Uint
 	}
 	return h

@@ -203,7 +203,8 @@ func compare(t *testing.T, h Head, src []byte) {
 	default:
 		got = Head{Kind: Bytes, N: uint64(x.Len())}
 	}
-	if h.Size = 0; got != h {
+	h.Size = 0
+	if got != h {
 		t.Fatalf("%x: got %+v, the library %+v", src, h, got)
 	}
 }

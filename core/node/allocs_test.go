@@ -32,7 +32,8 @@ func TestCommandsAllocateLittle(t *testing.T) {
 				<-done
 			}
 		}) / batch
-		if t.Logf("%.2f allocations a command", per); per > 0.5 {
+		t.Logf("%.2f allocations a command", per)
+		if per > 0.5 {
 			t.Errorf("got %.2f allocations a command on three nodes together, want at most 0.5", per)
 		}
 	})

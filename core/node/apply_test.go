@@ -78,7 +78,8 @@ func TestSharesFollowTheLevelOfTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	meta, err := m.handler.write(m.group, m.frozenStates[0], m.handler.newPace())
-	if inner.level, meta.Membership = 0, raised; err == nil {
+	inner.level, meta.Membership = 0, raised
+	if err == nil {
 		err = m.restore(&meta)
 	}
 	if err != nil || inner.level != core.LevelShares {

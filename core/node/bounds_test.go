@@ -115,7 +115,8 @@ func TestQueriesThatWaitForTheMachineAreBounded(t *testing.T) {
 			}
 			b.handle(b.work(WorkerApply)...)
 			b.handle(b.work(WorkerApply)...)
-			if b.work(WorkerQuery); len(first) != 1 || len(then) != 3 || then[2].Err != nil {
+			b.work(WorkerQuery)
+			if len(first) != 1 || len(then) != 3 || then[2].Err != nil {
 				t.Fatalf("%s: got %v, %v, want answers", name, first, then)
 			}
 		}

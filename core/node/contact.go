@@ -33,7 +33,8 @@ func (h *Handler) announce() {
 		}
 	}
 	h.send(&greetings)
-	if h.started = h.config.Clock.Now(); h.config.Engine.Readiness {
+	h.started = h.config.Clock.Now()
+	if h.config.Engine.Readiness {
 		h.greetAt = h.started + greetPause
 	}
 }
@@ -59,7 +60,8 @@ func (h *Handler) greet() {
 		return m.Role != "voter" && !m.Outgoing && (m.Role != "learner" || len(h.machines) == 1)
 	})
 	at := slices.IndexFunc(voters, func(m core.MemberStatus) bool { return m.ID == self })
-	if h.greeted = nil; at < 0 || g.Term == 0 || g.Role == "removed" {
+	h.greeted = nil
+	if at < 0 || g.Term == 0 || g.Role == "removed" {
 		return
 	}
 	var greetings engine.Outbox
@@ -68,7 +70,8 @@ func (h *Handler) greet() {
 		if i := slices.IndexFunc(before, func(c contact) bool { return c.node == m.ID }); i >= 0 {
 			since = before[i]
 		}
-		if h.greeted = append(h.greeted, since); g.Leader != self && g.Leader != m.ID {
+		h.greeted = append(h.greeted, since)
+		if g.Leader != self && g.Leader != m.ID {
 			greetings.Add(m.Addr, core.Message{
 				Kind: core.MsgReadIndexReply, Group: g.Group, From: self, To: m.ID, Reject: true,
 			})

@@ -88,7 +88,8 @@ func TestDamageWhileRunningClosesOnlyItsGroup(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.remove(victim, 2)
-			if f.checkClosed(); r.reported.Load() != 1 {
+			f.checkClosed()
+			if r.reported.Load() != 1 {
 				t.Errorf("got %d reports, want 1", r.reported.Load())
 			}
 		})

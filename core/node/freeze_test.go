@@ -138,7 +138,8 @@ func TestDivergedStateIsNotFrozen(t *testing.T) {
 	}
 	odd.journal.flip()
 	w.run(2*second, "quarantine", func() bool { return odd.status().Quarantined != nil })
-	if freeze(); !errors.Is(err, core.ErrQuarantined) {
+	freeze()
+	if !errors.Is(err, core.ErrQuarantined) {
 		t.Errorf("got %v, want %v", err, core.ErrQuarantined)
 	}
 	w.resync(odd)

@@ -170,7 +170,8 @@ func (m *machine) done(err error) {
 	m.busy = false
 	m.count()
 	clear(m.running)
-	if m.check(err); h.err != nil || m.failed {
+	m.check(err)
+	if h.err != nil || m.failed {
 		m.failGathered()
 		return
 	}
@@ -182,7 +183,8 @@ func (m *machine) done(err error) {
 	m.noted = m.noted[:0]
 	m.reportServed(m.answered, nil)
 	m.answered = 0
-	if m.publish(); h.keeper.IsShort() {
+	m.publish()
+	if h.keeper.IsShort() {
 		m.relieve(h.config.Clock.Wall(), &h.completed.Requests)
 	}
 }

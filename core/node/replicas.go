@@ -133,7 +133,8 @@ func (h *Handler) endTransfers(g core.GroupID) {
 	}
 	h.receiving = slices.DeleteFunc(h.receiving, func(r *receiving) bool {
 		if r.group == g {
-			if r.over = true; !r.busy {
+			r.over = true
+			if !r.busy {
 				r.discard()
 			}
 		}

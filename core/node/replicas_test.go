@@ -56,7 +56,8 @@ type gatedMachine struct {
 }
 
 func (m *gatedMachine) pass(point string) {
-	if m.gates.pass(point, m.group); m.closed.Load() {
+	m.gates.pass(point, m.group)
+	if m.closed.Load() {
 		panic("the machine is closed at " + point)
 	}
 }
@@ -428,18 +429,21 @@ func TestIdleWorkersHaveNoGoroutines(t *testing.T) {
 		gate := make(chan struct{})
 		for id := range core.GroupID(200) {
 			g.Go(Worker{Kind: WorkerApply, Group: id}, func() func() {
-				if waiting.Add(1); id%2 == 1 {
+				waiting.Add(1)
+				if id%2 == 1 {
 					<-gate
 				}
 				return func() {}
 			})
 		}
-		if synctest.Wait(); waiting.Load() != 200 || completed.Load() != 100 || g.unreported {
+		synctest.Wait()
+		if waiting.Load() != 200 || completed.Load() != 100 || g.unreported {
 			t.Errorf("%d jobs have begun and %d ended, want 200 and 100, all reported", waiting.Load(),
 				completed.Load())
 		}
 		close(gate)
-		if synctest.Wait(); len(g.queues) > 0 || len(g.idle) != maxIdle {
+		synctest.Wait()
+		if len(g.queues) > 0 || len(g.idle) != maxIdle {
 			t.Errorf("%d queues and %d goroutines, want none and %d", len(g.queues), len(g.idle), maxIdle)
 		}
 	})

@@ -60,7 +60,8 @@ func (h *Handler) logRoleChange(r engine.RoleChange) {
 	}
 	if r.Term != s.term {
 		s.term = r.Term
-		if h.stats.LeaderChanges++; r.Group == core.DefaultGroup {
+		h.stats.LeaderChanges++
+		if r.Group == core.DefaultGroup {
 			h.stats.DefaultLeaderChanges++
 		}
 	}

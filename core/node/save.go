@@ -52,7 +52,8 @@ func (h *Handler) save(m *machine, t frozenState) {
 			if errors.Is(err, core.ErrClosed) { // the node stops
 				return
 			}
-			if m.recordSnapshotFailure(err); err != nil {
+			m.recordSnapshotFailure(err)
+			if err != nil {
 				h.stopOnSyncError(err)
 				h.config.Log.Error("no snapshot was taken; the log is not compacted", "group", g,
 					"at", meta.Position, "attempts", m.failure.Attempts, "err", err)

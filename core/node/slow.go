@@ -76,7 +76,8 @@ func (s *slowUsers) account(user string, n int, took core.Instant) {
 	for i := range s.slots {
 		names[i] = s.slots[i].user
 	}
-	if s.names.Store(&names); names == [slowSlots]string{} {
+	s.names.Store(&names)
+	if names == [slowSlots]string{} {
 		s.names.Store(nil)
 	}
 }
@@ -193,7 +194,8 @@ func (m *machine) answerTimed(
 		m.slow.account(user, n, now-began)
 		queries, began = queries[n:], now
 	}
-	if m.answer(queries, view, leader, index); slow == nil {
+	m.answer(queries, view, leader, index)
+	if slow == nil {
 		view.Release()
 		return
 	}

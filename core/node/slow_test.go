@@ -55,7 +55,8 @@ func TestSlowQueriesDelayOnlyTheirUser(t *testing.T) {
 				t.Fatalf("bob: %+v", r)
 			}
 		}
-		if synctest.Wait(); m.open.Load() != 0 {
+		synctest.Wait()
+		if m.open.Load() != 0 {
 			t.Errorf("%d views are open", m.open.Load())
 		}
 	})
@@ -64,10 +65,12 @@ func TestSlowQueriesDelayOnlyTheirUser(t *testing.T) {
 func TestUserWhoIsFastAgainLeavesTheSlot(t *testing.T) {
 	var s slowUsers
 	s.account("ann", 1, 11*slowQuery)
-	if s.account("ann", 9, 0); !s.has("ann") {
+	s.account("ann", 9, 0)
+	if !s.has("ann") {
 		t.Error("ann has left with a debt")
 	}
-	if s.account("ann", 1, 0); s.has("ann") || s.names.Load() != nil {
+	s.account("ann", 1, 0)
+	if s.has("ann") || s.names.Load() != nil {
 		t.Error("ann has stayed without a debt")
 	}
 }
@@ -80,11 +83,13 @@ func TestSlotWithJobsIsNotGivenAway(t *testing.T) {
 	s.begin("a", 2)
 	s.begin("b", 2)
 	_, end := s.begin("c", 2)
-	if s.account("ann", 1, maxDebt); s.has("ann") {
+	s.account("ann", 1, maxDebt)
+	if s.has("ann") {
 		t.Error("ann waits behind the jobs of another user")
 	}
 	end()
-	if s.account("ann", 1, maxDebt); !s.has("ann") || s.has("c") {
+	s.account("ann", 1, maxDebt)
+	if !s.has("ann") || s.has("c") {
 		t.Errorf("got the users %q", *s.names.Load())
 	}
 }

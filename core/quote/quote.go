@@ -75,7 +75,8 @@ func Sprintf(format string, args ...any) string {
 	}
 	escaped := make([]any, len(args))
 	for i, arg := range args {
-		if escaped[i] = arg; reflect.TypeOf(arg) != reflect.TypeFor[int]() { // it may be a width
+		escaped[i] = arg
+		if reflect.TypeOf(arg) != reflect.TypeFor[int]() { // it may be a width
 			escaped[i] = argument{arg}
 		}
 	}

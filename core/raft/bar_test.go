@@ -176,7 +176,8 @@ func TestSlowMachineIsNotWaitedForInMemory(t *testing.T) {
 	}
 	f.done = true
 	f.Applied(f.last())
-	if f.take(); f.last() != 5000 || len(f.applied) != 5000 {
+	f.take()
+	if f.last() != 5000 || len(f.applied) != 5000 {
 		t.Fatalf("%d entries up to %d were applied, want 5000", len(f.applied), f.last())
 	}
 	if want := 5000 / 156 / 2; f.reads < want {
@@ -191,7 +192,8 @@ func TestBarredLeaderStepsDown(t *testing.T) {
 		r.Tick()
 	}
 	var out raft.Output
-	if r.Take(&out); r.Role() != raft.Follower || !out.RoleChanged || out.Leader != 0 {
+	r.Take(&out)
+	if r.Role() != raft.Follower || !out.RoleChanged || out.Leader != 0 {
 		t.Errorf("got %v, %+v, want a follower of nobody", r.Role(), out)
 	}
 	r.Bar(false, false)
@@ -253,7 +255,8 @@ func TestRebuildGoesBackInTheLog(t *testing.T) {
 			Position: core.Position{Term: 2, Index: 105}, Membership: voters(1, 2, 3),
 		},
 	})
-	if f.take(); f.restore != nil {
+	f.take()
+	if f.restore != nil {
 		t.Errorf("restored %v, the log has term 1 there", f.restore.Position)
 	}
 }
@@ -356,7 +359,8 @@ func TestReportOfTheOldStateIsIgnoredAfterARewind(t *testing.T) {
 		},
 	})
 	f.Applied(100)
-	if f.take(); f.restored() != 60 || f.Status().Applied >= 60 {
+	f.take()
+	if f.restored() != 60 || f.Status().Applied >= 60 {
 		t.Errorf("restored %d, applied %d, want 60 and less", f.restored(), f.Status().Applied)
 	}
 }

@@ -137,7 +137,8 @@ func BenchmarkRead(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
-				if w.run(); w.reads != batch {
+				w.run()
+				if w.reads != batch {
 					b.Fatalf("%d reads confirmed, want %d", w.reads, batch)
 				}
 			}

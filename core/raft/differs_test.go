@@ -37,7 +37,8 @@ func talk(t *testing.T, a, b *follower) {
 		a.take()
 		b.take()
 		sent := append(a.sent, b.sent...)
-		if a.sent, b.sent = nil, nil; len(sent) == 0 {
+		a.sent, b.sent = nil, nil
+		if len(sent) == 0 {
 			return
 		}
 		for _, m := range sent {

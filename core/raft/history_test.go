@@ -75,7 +75,8 @@ func TestEmptyEntryStartsTheHistoryAfterAnUpgrade(t *testing.T) {
 		{[]core.Entry{{Kind: core.EntryNoop}}, core.History{ID: 5, From: 5}},
 	} {
 		err := r.Propose(c.entries)
-		if settle(t, r, disk, &out); err != nil || r.History() != c.want {
+		settle(t, r, disk, &out)
+		if err != nil || r.History() != c.want {
 			t.Errorf("at %d: got %+v, %v, want %+v", r.Commit(), r.History(), err, c.want)
 		}
 	}

@@ -87,7 +87,8 @@ func (r *Raft) recordDisk(p *peer, m *core.Message) bool {
 		if r.placed() && p.confirmedRound > 0 && m.Round <= p.confirmedRound {
 			return false
 		}
-		if p.disk = disk; r.placed() {
+		p.disk = disk
+		if r.placed() {
 			*p = peer{
 				id: p.id, member: p.member, disk: disk, diskActive: p.diskActive, next: r.log.last.Index + 1,
 			}

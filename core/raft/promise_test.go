@@ -92,7 +92,8 @@ func TestVoteWaitsForThePromise(t *testing.T) {
 			asked := p.act()
 			now := p.r.Status()
 			if now.Vote != 0 && (now.Vote != before.Vote || now.Term != before.Term) {
-				if votes++; p.quiet < promiseTicks && !asked {
+				votes++
+				if p.quiet < promiseTicks && !asked {
 					t.Fatalf("seed %d: vote for node %d in term %d, %d ticks after a leader was heard",
 						seed, now.Vote, now.Term, p.quiet)
 				}

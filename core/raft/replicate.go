@@ -107,7 +107,8 @@ func (r *Raft) append(entries []core.Entry) {
 func (r *Raft) tickLeader() {
 	r.reads.askAll = true
 	r.commitDue = true
-	if r.heartbeatElapsed++; r.ticks == 0 {
+	r.heartbeatElapsed++
+	if r.ticks == 0 {
 		r.heartbeatElapsed = 0
 		r.round++
 		for i := range r.peers {
@@ -130,7 +131,8 @@ func (r *Raft) tickLeader() {
 		p := &r.peers[i]
 		p.current, p.activeBefore, p.active = p.active && p.match >= r.catchUpIndex, p.active, false
 		p.replacesDisk, p.diskActive = p.current && !p.diskActive, false
-		if p.holdTicks += r.config.ElectionTicks; p.current {
+		p.holdTicks += r.config.ElectionTicks
+		if p.current {
 			p.hold = 0
 		}
 		r.tickSnapshot(p)
@@ -371,7 +373,8 @@ func (r *Raft) Unreachable(id core.NodeID) {
 		return
 	}
 	r.reads.askAll = r.reads.askAll || p.inReadQuorum
-	if p.inReadQuorum = false; p.state == Replicating {
+	p.inReadQuorum = false
+	if p.state == Replicating {
 		p.startProbing(p.match + 1)
 		p.probeSent = true
 	}

@@ -15,15 +15,18 @@ func TestLowerLimitShrinksTheCache(t *testing.T) {
 	for i := core.Index(1); i <= 1000; i++ {
 		r.log.append([]core.Entry{{Position: core.Position{Term: 1, Index: i}, Data: make([]byte, 100)}})
 		r.log.durable, r.applied = i, i-1
-		if r.trim(); r.log.bytes > 2*limit {
+		r.trim()
+		if r.log.bytes > 2*limit {
 			t.Fatalf("%d bytes are cached at entry %d, the limit is %d", r.log.bytes, i, limit)
 		}
 	}
-	if r.SetLimits(Limits{ApplyBytes: 1 << 20}); len(r.log.chunks) != 1 {
+	r.SetLimits(Limits{ApplyBytes: 1 << 20})
+	if len(r.log.chunks) != 1 {
 		t.Errorf("%d chunks, want that of the entry to apply", len(r.log.chunks))
 	}
 	r.applied = r.log.durable
-	if r.trim(); r.log.bytes != 0 {
+	r.trim()
+	if r.log.bytes != 0 {
 		t.Errorf("%d bytes are cached, want none", r.log.bytes)
 	}
 }
@@ -34,7 +37,8 @@ func TestDelayedCommitIsDueForAFollowersRead(t *testing.T) {
 		r := new(Raft)
 		r.reads.waiting.Push(read{from: from})
 		r.reads.confirming = 1
-		if r.releaseReads(1); r.commitDue != want {
+		r.releaseReads(1)
+		if r.commitDue != want {
 			t.Errorf("read from node %d: got %v, want %v", from, r.commitDue, want)
 		}
 	}

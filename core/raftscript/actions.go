@@ -346,7 +346,8 @@ func (in *interpreter) change(args []string) error {
 		return err
 	}
 	before := n.Raft.Status().Membership
-	if m = before.Succeeded(m.Members); enter {
+	m = before.Succeeded(m.Members)
+	if enter {
 		m = before.Enter(m.Members)
 	}
 	data, err := m.AppendBinary(nil)

@@ -68,7 +68,8 @@ func (m *Machine) DetachInto(to Destination, source core.HistoryID) (lost int) {
 		}
 	}
 	m.table, m.keys = newTable(), kept // sessions end with their history
-	if m.Detach(false); mayKeep {
+	m.Detach(false)
+	if mayKeep {
 		m.access.Store(guardedFromStart(source))
 	}
 	return lost

@@ -29,7 +29,8 @@ func (k *Keeper) heaviest() (who claimant, newest int64) {
 		if t.held().keys > 0 {
 			c := claims[each]
 			c = claim{c.bytes + t.held().bytes, max(c.newest, t.seconds[len(t.seconds)-1].start)}
-			if claims[each] = c; c.bytes > most.bytes {
+			claims[each] = c
+			if c.bytes > most.bytes {
 				who, most = each, c
 			}
 		}
@@ -54,7 +55,8 @@ func (k *Keeper) held(who claimant, then int64) (own, all int) {
 	for m := range k.loads {
 		m.keysMu.Lock()
 		held := m.keys.all.at(then).bytes
-		if all += held; m == who.machine {
+		all += held
+		if m == who.machine {
 			own += held
 		} else {
 			own += m.keys.byUser[who.user].at(then).bytes

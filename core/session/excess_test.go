@@ -67,7 +67,8 @@ func TestKeysThatWereOnTheirWayLeaveTheReserveToOthers(t *testing.T) {
 		if refusal == nil {
 			t.Fatalf("after %d users: bob is not refused", earlier)
 		}
-		if n.pass(core.RetryAfter(refusal)); n.take("app:bob", 1, 10) != nil {
+		n.pass(core.RetryAfter(refusal))
+		if n.take("app:bob", 1, 10) != nil {
 			t.Errorf("after %d users: bob is refused again after %v", earlier, refusal)
 		}
 	}

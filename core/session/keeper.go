@@ -208,7 +208,8 @@ func (k *Keeper) Relieve(m *Machine, now int64) (requests []core.Request) {
 	// Keys expire only when an entry of a session or a key is applied.
 	hasExpired := m.keys.all.at(now).bytes < m.keys.bytes-m.keys.bytes/freedBytes
 	if len(requests) == 0 && (len(closed) > 0 || hasExpired) {
-		if m.pausedAt = now; hasExpired {
+		m.pausedAt = now
+		if hasExpired {
 			r, _ := m.closing(MaxNumber, access.NodeUser) // there is no such session
 			requests = append(requests, r)
 		}
@@ -233,7 +234,8 @@ func (m *Machine) closing(id uint64, owner string) (r core.Request, ok bool) {
 	r.Kind, ok = core.RequestSession, true
 	if p.Enabled {
 		s := access.Stamp{Content: access.OfSession, User: userOf(owner), Born: bornOf(owner)}
-		if s.Checked = p.Index; p.Floor.History != 0 {
+		s.Checked = p.Index
+		if p.Floor.History != 0 {
 			s.Checked = p.Floor.Index
 		}
 		if access.IsEndUser(s.User) {

@@ -120,7 +120,8 @@ func (m *Machine) applyKeyed(
 	}
 	charged, held := user, usage{len(t.queue), t.bytes}
 	if !m.hasShares {
-		if charged = ""; !isNewBlock {
+		charged = ""
+		if !isNewBlock {
 			held.bytes = t.older
 		}
 	}
@@ -131,7 +132,8 @@ func (m *Machine) applyKeyed(
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
 	to := target{index: len(dst), key: k, staged: t.large.stage(), room: MaxValueBytes}
-	if k.staged = to.staged; charged != "" {
+	k.staged = to.staged
+	if charged != "" {
 		to.room = int32(max(smallResult, (m.most.keyBytes-t.bytes)/2))
 	}
 	m.keysMu.Lock()
@@ -181,7 +183,8 @@ func (t *keyTable) add(k *key) {
 	t.byName[k.name] = k
 	t.large.count(&k.result, 1)
 	t.bytes += k.size()
-	if t.digest ^= k.digest; !k.pending {
+	t.digest ^= k.digest
+	if !k.pending {
 		t.charge(k)
 	}
 }
@@ -212,7 +215,8 @@ func (t *keyTable) expire(now int64) {
 		}
 		t.bytes -= k.size()
 		t.digest ^= k.digest
-		if t.large.count(&k.result, -1); k.pending {
+		t.large.count(&k.result, -1)
+		if k.pending {
 			t.large.drop(k.staged)
 		} else {
 			t.release(k)

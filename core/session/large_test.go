@@ -67,7 +67,8 @@ func TestLargeResultsAreLimitedAtEachEntry(t *testing.T) {
 	digests := map[uint64]bool{}
 	for _, size := range []int{1, 2, 3, 5, len(entries)} {
 		got, m := withRoomForTwo(t, &bulkyReplier{inner}, entries, size)
-		if digests[m.Digest()] = true; !slices.Equal(got, want) || len(digests) > 1 {
+		digests[m.Digest()] = true
+		if !slices.Equal(got, want) || len(digests) > 1 {
 			t.Fatalf("batches of %d: got %v and %d digests, want %v", size, got, len(digests), want)
 		}
 		if size > 1 {

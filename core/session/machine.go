@@ -213,7 +213,8 @@ func (m *Machine) applyCommand(
 func (m *Machine) stage(e *core.Entry, command []byte, user string, t target) {
 	m.staged = append(m.staged, *e)
 	bare := &m.staged[len(m.staged)-1]
-	if bare.Kind, bare.Data = core.EntryCommand, command; t.session != nil {
+	bare.Kind, bare.Data = core.EntryCommand, command
+	if t.session != nil {
 		bare.Client = t.session.id
 	}
 	m.targets = append(m.targets, t)

@@ -61,7 +61,8 @@ func (f frozen) WriteTo(w io.Writer) (int64, error) {
 	var n int
 	for _, c := range f {
 		k, err := fmt.Fprintln(w, c)
-		if n += k; err != nil {
+		n += k
+		if err != nil {
 			return int64(n), err
 		}
 	}

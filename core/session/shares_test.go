@@ -131,7 +131,8 @@ func TestWithoutUsersAllKeysAreUsedAndNoMore(t *testing.T) {
 	for i := range 100 {
 		batch = append(batch, w.keyed(fmt.Sprint(i), fmt.Sprint(size)))
 	}
-	if apply(t, m, batch...); m.keys.bytes < 1<<20 || m.keys.bytes > 1<<20+size {
+	apply(t, m, batch...)
+	if m.keys.bytes < 1<<20 || m.keys.bytes > 1<<20+size {
 		t.Errorf("got %d bytes, want 1 MiB and a part of one result", m.keys.bytes)
 	}
 }
@@ -169,7 +170,8 @@ func TestRefusalOfAKeySaysWhenToComeBack(t *testing.T) {
 		for range 5 {
 			_, f := y.fill("app:bob", 0, 0)
 			wait := core.RetryAfter(f)
-			if y.now += int64(wait - 2*time.Second); wait > 2*time.Second &&
+			y.now += int64(wait - 2*time.Second)
+			if wait > 2*time.Second &&
 				y.key("app:bob", "early", 0) == nil {
 				t.Fatalf("level %d: there was room long before %v", level, f)
 			}
@@ -228,7 +230,8 @@ func TestSharesDependOnNeitherBatchesNorSnapshots(t *testing.T) {
 				twin = restored(t, twin, new(sizedReplies))
 			}
 			end := min(at+1+r.IntN(40), len(y.log))
-			if twin.Shrink(shrink); at < raised {
+			twin.Shrink(shrink)
+			if at < raised {
 				end = min(end, raised)
 			} else {
 				twin.SetLevel(core.LevelShares)
@@ -279,7 +282,8 @@ func (y *tenants) lead(k *Keeper, user, key string, size int) *core.Failure {
 
 // relieve applies the requests of a keeper.
 func (y *tenants) relieve(k *Keeper) {
-	if k.Note(y.Machine); k.IsShort() {
+	k.Note(y.Machine)
+	if k.IsShort() {
 		for _, r := range k.Relieve(y.Machine, y.now) {
 			y.do(y.w.entry(core.EntrySession, r.Data))
 		}

@@ -144,7 +144,8 @@ func (t *table) forget(s *session) {
 func (t *table) subtract(r *reply) {
 	t.bytes -= r.size()
 	t.digest ^= r.digest
-	if t.large.count(&r.result, -1); r.pending {
+	t.large.count(&r.result, -1)
+	if r.pending {
 		t.large.drop(r.staged)
 	}
 }

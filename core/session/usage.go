@@ -78,7 +78,8 @@ func (t *keyTable) charge(k *key) {
 			own = new(tally)
 			t.byUser[user] = own
 		}
-		if own.add(k); user != t.heaviest && own.held().bytes > t.byUser[t.heaviest].held().bytes {
+		own.add(k)
+		if user != t.heaviest && own.held().bytes > t.byUser[t.heaviest].held().bytes {
 			t.heaviest = user
 		}
 	}
@@ -89,7 +90,8 @@ func (t *keyTable) release(k *key) {
 	t.all.remove(k)
 	user := userOf(k.name.User)
 	if own := t.byUser[user]; own != nil {
-		if own.remove(k); own.held().keys == 0 {
+		own.remove(k)
+		if own.held().keys == 0 {
 			delete(t.byUser, user)
 		}
 	}

@@ -47,7 +47,8 @@ func (s *sender) announce(p *payment, isEarly bool) {
 	}
 	go func() { // ends after maxAttempts
 		for n := 0; left > 0 && n < maxAttempts; n++ {
-			if time.Sleep(s.late); s.attempt(id, body) {
+			time.Sleep(s.late)
+			if s.attempt(id, body) {
 				left--
 			}
 		}

@@ -137,7 +137,8 @@ func TestGoalsAreRatiosInOneRun(t *testing.T) {
 		t.Errorf("%d goals can be judged, want 4, in\n%s", got, w.String())
 	}
 	w.Reset()
-	if printGoals(&w, oneProcess, all[1:]); w.Len() > 0 {
+	printGoals(&w, oneProcess, all[1:])
+	if w.Len() > 0 {
 		t.Errorf("goals of nobody:\n%s", w.String())
 	}
 }

@@ -122,7 +122,8 @@ func (r *release) run(dir string) error {
 				err = v.provide(row.program())
 			}
 		}
-		if versions[i] = v; err != nil {
+		versions[i] = v
+		if err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,8 @@ func TestReleaseNamesTheRowsThatLostInMostPairs(t *testing.T) {
 	if laps := r.laps(); len(laps) != 2 || len(laps[0]) != 2 {
 		t.Errorf("got the laps %v, want one of two workloads, and one of nodes", laps)
 	}
-	if r.rows = r.rows[:1]; r.report(&w, "old", "new") != nil {
+	r.rows = r.rows[:1]
+	if r.report(&w, "old", "new") != nil {
 		t.Error("a loss of 4 % is reported")
 	}
 	if r.choose("reads,raeds") == nil {

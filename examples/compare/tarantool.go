@@ -78,7 +78,8 @@ func (s *shops) lap(dir string, isOurs bool) error {
 		row.name = l.name
 		f := &row.ours
 		if !isOurs {
-			if f = &row.theirs; l.request == nil {
+			f = &row.theirs
+			if l.request == nil {
 				continue
 			}
 		}

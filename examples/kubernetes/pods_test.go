@@ -61,7 +61,8 @@ func (p *pod) configure(
 	dirs := map[string]string{set.Spec.VolumeClaimTemplates[0].Name: t.TempDir()}
 	files := map[string]string{}
 	for _, v := range set.Spec.Template.Spec.Volumes {
-		if dirs[v.Name] = secret; v.Secret == nil {
+		dirs[v.Name] = secret
+		if v.Secret == nil {
 			dirs[v.Name] = t.TempDir()
 			for name, text := range find[*core.ConfigMap](t, v.ConfigMap.Name).Data {
 				files[filepath.Join(dirs[v.Name], name)] = text

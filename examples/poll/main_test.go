@@ -35,7 +35,8 @@ func TestRequestsOfThePage(t *testing.T) {
 		r.Header.Set("Idempotency-Key", c.path+c.body)
 		r.Header.Set("Raft-Timeout", "60s")
 		w := httptest.NewRecorder()
-		if web.ServeHTTP(w, r); !strings.Contains(w.Body.String(), c.want) {
+		web.ServeHTTP(w, r)
+		if !strings.Contains(w.Body.String(), c.want) {
 			t.Errorf("%s %s: got %s, want %s", c.path, c.body, w.Body, c.want)
 		}
 	}

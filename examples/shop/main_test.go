@@ -37,7 +37,8 @@ func TestProgram(t *testing.T) {
 	for _, want := range []string{
 		"placed order 1", "refused: sold_out: not enough tea", "event: {1 tea 2} <nil>",
 	} {
-		if lines.Scan(); lines.Text() != want {
+		lines.Scan()
+		if lines.Text() != want {
 			t.Fatalf("got %q, want %q", lines.Text(), want)
 		}
 	}

@@ -95,7 +95,8 @@ func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
 func sizesOf(ctx context.Context, bucket Bucket) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	err := bucket.List(ctx, func(name string, bytes int64) error {
-		if sizes[name] = bytes; len(sizes) > maxFiles {
+		sizes[name] = bytes
+		if len(sizes) > maxFiles {
 			return fmt.Errorf("more than %d files", maxFiles)
 		}
 		return nil

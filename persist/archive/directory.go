@@ -52,7 +52,8 @@ func (s *Scheduler) RunDirectory(
 		case <-time.After(wait):
 		}
 		at, list := current()
-		if wait = pause; at <= saved {
+		wait = pause
+		if at <= saved {
 			continue
 		}
 		status := n.Status()
@@ -61,8 +62,11 @@ func (s *Scheduler) RunDirectory(
 		}
 		if err := s.saveList(ctx, &status, at, list); err == nil {
 			saved = at
-		} else if wait = min(s.schedule.Every/4, maxPause); ctx.Err() == nil {
-			s.log.Warn("recording the list of machines beside the backups", "err", err)
+		} else {
+			wait = min(s.schedule.Every/4, maxPause)
+			if ctx.Err() == nil {
+				s.log.Warn("recording the list of machines beside the backups", "err", err)
+			}
 		}
 	}
 }
@@ -112,7 +116,8 @@ func findLists(
 		}
 		index, _ := strconv.ParseUint(parts[2], 10, 64) // 19 digits fit
 		l := machineList{name, core.Index(index), sizes[name+sumExtension] > 0}
-		if lists = append(lists, l); l.isVerified && l.index > newest.index {
+		lists = append(lists, l)
+		if l.isVerified && l.index > newest.index {
 			newest = l
 		}
 	}

@@ -59,7 +59,8 @@ func TestRetentionGoesByIndex(t *testing.T) {
 		pass(time.Minute)
 		wantBackups(t, dir, "15:00 by 3", "00:00 by 2")
 		want := plant(t, dir, -8*time.Hour, 1e6)
-		if pass(10 * time.Minute); s.Status().Name != want {
+		pass(10 * time.Minute)
+		if s.Status().Name != want {
 			t.Errorf("got %+v, want %s", s.Status(), want)
 		}
 	})

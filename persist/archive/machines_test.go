@@ -72,7 +72,8 @@ func TestEachMachineAndHistoryKeepsItsOwnBackups(t *testing.T) {
 		if err := os.RemoveAll(string(dir)); err != nil {
 			t.Fatal(err)
 		}
-		if pass(time.Hour); !strings.Contains(s.StatusOf(4).Error, "is gone; mount") {
+		pass(time.Hour)
+		if !strings.Contains(s.StatusOf(4).Error, "is gone; mount") {
 			t.Errorf("got %+v without the directory", s.StatusOf(4))
 		}
 	})

@@ -75,7 +75,8 @@ func (r *report) found(history string, list []Backup) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was, b := r.newest, newestOf(list)
-	if r.newest = b; b.Name != "" && b.Name != was.Name {
+	r.newest = b
+	if b.Name != "" && b.Name != was.Name {
 		r.renewed = time.Now()
 	}
 	if len(list) == 0 && was.History == history {

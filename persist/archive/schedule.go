@@ -112,7 +112,8 @@ func (s *Scheduler) Run(ctx context.Context, n Node) {
 			return
 		}
 		s.report.stepEnded(err)
-		if s.rest(ctx, min(pause, s.schedule.Every/4), err == nil); ctx.Err() != nil {
+		s.rest(ctx, min(pause, s.schedule.Every/4), err == nil)
+		if ctx.Err() != nil {
 			return
 		}
 	}

@@ -88,7 +88,8 @@ func (m Meta) head() ([]byte, error) {
 	}
 	format := uint32(version)
 	if h := m.History; h.ID != 0 {
-		if format = withHistory; m.Snapshot.Membership.Level != 0 {
+		format = withHistory
+		if m.Snapshot.Membership.Level != 0 {
 			format = withLevel
 		}
 		fields = little.AppendUint64(little.AppendUint64(fields, uint64(h.ID)), uint64(h.After))

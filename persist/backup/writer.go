@@ -48,7 +48,8 @@ func (b *Writer) Write(p []byte) (n int, err error) {
 	for n < len(p) && b.err == nil {
 		copied := copy(b.block[len(b.block):cap(b.block)], p[n:])
 		b.block = b.block[:len(b.block)+copied]
-		if n += copied; len(b.block) == cap(b.block) {
+		n += copied
+		if len(b.block) == cap(b.block) {
 			b.flush()
 		}
 	}

@@ -70,7 +70,8 @@ func TestFlippedBitsAreFound(t *testing.T) {
 		}
 		s.Close() // nothing was written
 	}
-	if t.Logf("%d of %d damaged files were found", found, used); found == 0 {
+	t.Logf("%d of %d damaged files were found", found, used)
+	if found == 0 {
 		t.Error("no damage was found")
 	}
 }

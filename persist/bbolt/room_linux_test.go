@@ -38,7 +38,8 @@ func TestWriteWaitsForRoom(t *testing.T) {
 		t.Errorf("got %v, short %v", err, s.Short())
 	}
 	check(errors.Join(syscall.Dup3(saved, fd, syscall.O_CLOEXEC), syscall.Close(saved)))
-	if check(s.Write(vote)); s.Short() {
+	check(s.Write(vote))
+	if s.Short() {
 		t.Error("still short")
 	}
 	check(s.Close())

@@ -114,7 +114,8 @@ func TestLargeWriteIsAtomic(t *testing.T) {
 	} {
 		after := &limited{keys: before.keys}
 		write(opened(t, after), u)
-		if opened(t, after); after.commits < 2 || after.keys[string(straysKey)] != nil {
+		opened(t, after)
+		if after.commits < 2 || after.keys[string(straysKey)] != nil {
 			t.Errorf("%s: %d commits, strays %x", name, after.commits, after.keys[string(straysKey)])
 		}
 		for at := 1; at <= after.commits; at++ {

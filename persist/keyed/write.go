@@ -146,7 +146,8 @@ func (s *Store) encode(batch []core.Update, before []span) (added, replacing []p
 			}
 		}
 	}
-	if s.pairs = added; len(added) > pieceKeys {
+	s.pairs = added
+	if len(added) > pieceKeys {
 		s.pairs = nil
 	}
 	return added, replacing

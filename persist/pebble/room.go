@@ -53,7 +53,8 @@ func (t *tree) checkRoom(b *db.Batch, deletes bool) error {
 		return nil
 	}
 	reserve := t.reserve(size)
-	if t.short.Store(free < 2*reserve); deletes {
+	t.short.Store(free < 2*reserve)
+	if deletes {
 		reserve = min(reserve, deletionReserve)
 	}
 	if need := reserve + 2*uint64(b.Len()); free < need { // once in the log, once in a table

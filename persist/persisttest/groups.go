@@ -28,7 +28,8 @@ const (
 func groupIDs(lo, n int) []core.GroupID {
 	ids := make([]core.GroupID, n)
 	for i := range ids {
-		if ids[i] = core.GroupID((lo+i)/2 + 1); (lo+i)%2 == 1 {
+		ids[i] = core.GroupID((lo+i)/2 + 1)
+		if (lo+i)%2 == 1 {
 			ids[i] = ids[i] * 0x9e3779b97f4a7c15 & maxGroupID
 		}
 	}

@@ -374,7 +374,8 @@ func checkBodyOnFullDisk(s *snapshotBench) error {
 		}
 		isArmed.Store(true)
 		err = keep(k, 1, at(2), body)
-		if isArmed.Store(false); full.left() == n {
+		isArmed.Store(false)
+		if full.left() == n {
 			return errOwnFiles
 		}
 		if err != nil && !errors.Is(err, core.ErrSync) {

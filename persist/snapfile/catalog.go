@@ -37,7 +37,8 @@ func (c *catalog) remove(n name) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	left := slices.DeleteFunc(c.groups[n.group], func(at core.Position) bool { return at == n.at })
-	if c.groups[n.group] = left; len(left) == 0 {
+	c.groups[n.group] = left
+	if len(left) == 0 {
 		delete(c.groups, n.group)
 	}
 }

@@ -49,7 +49,8 @@ func TestOtherGroupsAreListedWithoutReadingTheDirectory(t *testing.T) {
 	d, err = Open(fsys, "/s")
 	check(err)
 	check(d.SetAside(3, ".before"))
-	if want(4, 5); fsys.lists != 2 {
+	want(4, 5)
+	if fsys.lists != 2 {
 		t.Errorf("the directory was read %d times, want once for each Open", fsys.lists)
 	}
 	check(fsys.Remove(d.path(name{4, at})))

@@ -43,7 +43,8 @@ func (w *writer) Write(p []byte) (n int, err error) {
 		free := w.block[len(w.block):cap(w.block)]
 		copied := copy(free, p[n:])
 		w.block = w.block[:len(w.block)+copied]
-		if n += copied; len(w.block) == cap(w.block) {
+		n += copied
+		if len(w.block) == cap(w.block) {
 			w.flush()
 		}
 	}

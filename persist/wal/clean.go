@@ -84,7 +84,8 @@ func (l *Log) move(victim *segment, budget, room int64) (all bool) {
 		length := int64(r.slot.length)
 		if l.alive(victim, c.at, &r) {
 			written := int64(len(l.builder.buf))
-			if c.need = length; written > budget || written+length > room {
+			c.need = length
+			if written > budget || written+length > room {
 				return false
 			}
 			e := r.entry()

@@ -288,7 +288,8 @@ func TestDiskFullFailsBeforeAnythingIsAcknowledged(t *testing.T) {
 	warned := 0
 	for err = nil; err == nil; {
 		want := text(t, l)
-		if i++; l.Short() {
+		i++
+		if l.Short() {
 			warned++
 		}
 		if err = l.Write([]core.Update{{Group: 1, Entries: entries(1, i, i+1, 300)}}); err != nil {
@@ -305,7 +306,8 @@ func TestDiskFullFailsBeforeAnythingIsAcknowledged(t *testing.T) {
 	last := core.Update{Group: 1, Entries: entries(1, i, i+1, 300)}
 	wantErr(t, "the same once more", l.Write([]core.Update{last}), core.ErrFull)
 	full = false
-	if write(t, l, last); l.Short() { // there is space, and nothing was lost
+	write(t, l, last)
+	if l.Short() { // there is space, and nothing was lost
 		t.Error("the log is short of room although there is some")
 	}
 	full, i = true, i+1

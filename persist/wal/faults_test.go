@@ -244,7 +244,8 @@ func TestDiskFreedRecovers(t *testing.T) {
 	for at, done := 0, false; !done; at++ {
 		m, acked, hit := vfs.NewMemory(uint64(at)), 0, 0
 		err := s.play(fullFrom(m, at, &hit), &acked)
-		if done = hit == 0; (err == nil) != (acked == len(s.batches)) ||
+		done = hit == 0
+		if (err == nil) != (acked == len(s.batches)) ||
 			err != nil && !errors.Is(err, syscall.ENOSPC) {
 			t.Fatalf("full from operation %d on: %d batches, %v", at, acked, err)
 		}

@@ -69,7 +69,8 @@ func TestFlippedBitCostsItsGroupOrAll(t *testing.T) {
 				t.Fatalf("bit %d, group %d: got %+v, %v, %d entries, %v", bit, g, st, err, len(got), readErr)
 			}
 		}
-		if must(t, l.Close()); damaged != 1 {
+		must(t, l.Close())
+		if damaged != 1 {
 			t.Fatalf("bit %d costs %d groups", bit, damaged)
 		}
 	}
@@ -100,7 +101,8 @@ func TestDamagedEntryIsKeptUntilItsGroupIsRemoved(t *testing.T) {
 	}
 	churn()
 	write(t, l, core.Update{Group: 2, Remove: true}, install(2))
-	if churn(); l.index.segments[0].number <= uint64(slots[2].segment) {
+	churn()
+	if l.index.segments[0].number <= uint64(slots[2].segment) {
 		t.Errorf("%s is still in use", name)
 	}
 	want := text(t, l)

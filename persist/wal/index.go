@@ -149,7 +149,8 @@ func (x *index) applyCompact(g *group, r *record) error {
 func (x *index) checkpoint(body []byte, groups uint32, first bool) error {
 	do := x.adopt
 	if !first {
-		if do = x.compare; int(groups) != len(x.groups) {
+		do = x.compare
+		if int(groups) != len(x.groups) {
 			return fmt.Errorf("%w: checkpoint of %d groups, have %d", errRecord, groups, len(x.groups))
 		}
 	}

@@ -106,7 +106,8 @@ func (l *Log) begin() error {
 	if err := l.removeTemporary(); err != nil {
 		return err
 	}
-	if l.measure(); len(l.index.segments) == 0 {
+	l.measure()
+	if len(l.index.segments) == 0 {
 		size := alignUp(max(min(l.config.SegmentBytes/firstFraction, l.fitting.Load()), minSegmentBytes))
 		s, err := makeSegment(l.fs, l.dir, l.header(1, size), nil, true)
 		if err != nil {

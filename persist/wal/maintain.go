@@ -203,7 +203,8 @@ func (l *Log) recycle(s *segment) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.retired = l.retired[1:]; keep {
+	l.retired = l.retired[1:]
+	if keep {
 		l.spares = append(l.spares, s)
 	}
 	l.wanted = l.wanted || l.next == nil && l.short.Load()

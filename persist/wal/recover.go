@@ -131,7 +131,8 @@ func (r *recovery) run(open func(string) (vfs.File, error), dir string, list []u
 	if used > 1 && r.at == firstFrame {
 		used--
 	}
-	if r.segments = slices.Clip(all[:used]); used < len(all) {
+	r.segments = slices.Clip(all[:used])
+	if used < len(all) {
 		r.next = all[used]
 	}
 	if err := r.complete(); err != nil {

@@ -219,7 +219,8 @@ func TestStaleSectors(t *testing.T) {
 			stale := maps.Clone(all)
 			stale[name] = all[name][:off] + old + all[name][off+512:]
 			_, _, got, err := opened(t, stale)
-			if tried++; errors.Is(err, core.ErrCorrupt) {
+			tried++
+			if errors.Is(err, core.ErrCorrupt) {
 				found++
 			} else if err != nil || got != s.states[len(s.states)-1] {
 				t.Fatalf("%s at %d as it was: got %s, %v", name, off, got, err)

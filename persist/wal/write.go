@@ -83,7 +83,8 @@ func (l *Log) write(batch []core.Update, length int64) error {
 	b.reset(l.end.chain)
 	l.clean(l.room()-frameRoom(length), length)
 	for i := range batch {
-		if b.update(&batch[i], l.plan.Start(i)); batch[i].Remove {
+		b.update(&batch[i], l.plan.Start(i))
+		if batch[i].Remove {
 			l.cleaner.stuck = 0
 		}
 	}

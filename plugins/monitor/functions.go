@@ -115,7 +115,8 @@ func (s scrape) function(machine string, f *scripting.FunctionStatistics) {
 	}
 	buckets, total := map[float64]uint64{}, uint64(0)
 	for i, n := range f.Latency.Counts {
-		if total += n; i%3 == 2 && i < len(f.Latency.Counts)-1 { // 4 µs to 1 s
+		total += n
+		if i%3 == 2 && i < len(f.Latency.Counts)-1 { // 4 µs to 1 s
 			buckets[f.Latency.Bound(i).Seconds()] = total
 		}
 	}

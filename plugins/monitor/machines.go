@@ -118,7 +118,8 @@ func (s scrape) directory(d *directory.Directory) {
 	}
 	moves := len(d.Plan)
 	for _, g := range d.Groups {
-		if states[g.State]++; g.IsMoving() {
+		states[g.State]++
+		if g.IsMoving() {
 			moves++
 		}
 	}
@@ -153,7 +154,8 @@ func (s scrape) replica(name string, r *directory.Replica) {
 		if m.ID == r.Leader || m.Role != "voter" {
 			continue
 		}
-		if lag = max(lag, r.LastIndex-min(m.Match, r.LastIndex)); !m.Alive || m.Place != "" {
+		lag = max(lag, r.LastIndex-min(m.Match, r.LastIndex))
+		if !m.Alive || m.Place != "" {
 			away++
 		}
 	}

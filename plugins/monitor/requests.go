@@ -103,7 +103,8 @@ func (s *measured) Submit(requests []core.Request) {
 	var copied *[]core.Request // because the caller's requests must not change
 	for i := range requests {
 		k := kindOf(&requests[i])
-		if counts[k]++; requests[i].Group > core.DefaultGroup {
+		counts[k]++
+		if requests[i].Group > core.DefaultGroup {
 			s.monitor.machines.count(requests[i].Group, k)
 		}
 		isTimed := s.kinds[k].sampler.choose()

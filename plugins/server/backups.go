@@ -57,7 +57,8 @@ func machineLister(current func() *directory.Directory) func() (core.Index, []by
 			ready := slices.DeleteFunc(slices.Clone(d.Groups), func(g *directory.Group) bool {
 				return g.State != directory.Ready
 			})
-			if seen = d; listed.Index == 0 || !slices.EqualFunc(ready, listed.Groups, isSame) {
+			seen = d
+			if listed.Index == 0 || !slices.EqualFunc(ready, listed.Groups, isSame) {
 				listed = directory.Directory{Index: d.Index, Groups: ready}
 				list = directory.Encode(&listed)
 			}

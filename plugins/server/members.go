@@ -77,7 +77,8 @@ func membersChanged(store core.Store, state core.State) (bool, error) {
 		}
 		members = members.Place(func(core.Member) core.DiskID { return 0 })
 		members = members.WithAPIs(func(core.Member) string { return "" })
-		if members.Placed, members.Level = false, 0; !members.Equal(state.Snapshot.Membership) {
+		members.Placed, members.Level = false, 0
+		if !members.Equal(state.Snapshot.Membership) {
 			return true, nil
 		}
 	}

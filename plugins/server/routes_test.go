@@ -274,7 +274,8 @@ func TestRoutesPortHasItsOwnTLS(t *testing.T) {
 	must(n.Query(t.Context(), "count"))
 	wantRoute(t, n, `400 {"code":"tls_required"`, "GET /count", "")
 	response := newVisitor(t, n.RoutesAddr(), guarded.clientTLS(""), nil).send("GET /count", "")
-	if _ = response.Body.Close(); response.StatusCode != http.StatusOK {
+	_ = response.Body.Close()
+	if response.StatusCode != http.StatusOK {
 		t.Errorf("got %s", response.Status)
 	}
 	if list := n.Status().Certificates; len(list) == 0 || list[0].Ends == "" {

@@ -111,7 +111,8 @@ func (v *visitor) tryNatively(command []byte) {
 func (v *visitor) tryByName(name, id string) {
 	for _, body := range []string{`["` + id + `",200,"forged"]`, `{"id":"` + id + `"}`} {
 		response := v.send("POST ", "/v1/commands/"+name+" "+body)
-		if _ = response.Body.Close(); response.StatusCode/100 != 4 {
+		_ = response.Body.Close()
+		if response.StatusCode/100 != 4 {
 			v.t.Errorf("%s %s: got the status %d", name, body, response.StatusCode)
 		}
 	}

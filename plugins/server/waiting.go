@@ -58,7 +58,8 @@ func (w *waiting) serve() (err error) {
 // Close closes the ports, for the node or because it ends.
 func (w *waiting) Close() error {
 	server := w.server
-	if w.server, w.isOver = nil, true; server == nil {
+	w.server, w.isOver = nil, true
+	if server == nil {
 		return nil
 	}
 	return server.Close()

@@ -25,7 +25,8 @@ func TestWorldsWithRoutesMeetEveryOutcome(t *testing.T) {
 	}
 	for n, seed := 1, uint64(1); n <= 10 && len(missing) > 0; n++ {
 		out := Run(drawRoutes(seed, Options{Nodes: 3, Span: 4 * Second}))
-		if seed = out.Options.Seed + 1; out.Failed() {
+		seed = out.Options.Seed + 1
+		if out.Failed() {
 			t.Fatalf("seed %d: %v", out.Options.Seed, out.Err)
 		}
 		for _, op := range out.History {

@@ -29,7 +29,8 @@ func (c *durabilityChecker) Started(h *Host) {
 	}
 	next := want.copy()
 	for i := range want.writing {
-		if next.write(&want.writing[i]); same(found, next) {
+		next.write(&want.writing[i])
+		if same(found, next) {
 			return
 		}
 	}
@@ -73,7 +74,8 @@ func (c *acknowledgedChecker) Ended(op *Operation) {
 		return
 	}
 	c.index = op.Reply.Index
-	if c.at = c.s.committed(c.index); c.index > c.s.commit {
+	c.at = c.s.committed(c.index)
+	if c.index > c.s.commit {
 		c.s.w.Fail("acknowledged", "%s %v is acknowledged at %d; committed is %d",
 			op.Name, op.Args, c.index, c.s.commit)
 	}

@@ -52,7 +52,8 @@ func (c *indexesChecker) judge(m *applicationModel, call modelCall, r *core.Resu
 		}
 	case call.name != reserved.Push && call.name != reserved.Rollback:
 	case code == scripting.Duplicate:
-		if w.countFeature(featureDuplicate); !m.hasDuplicates() {
+		w.countFeature(featureDuplicate)
+		if !m.hasDuplicates() {
 			w.Fail(ruleUnique, "%s at index %d: got %v, but there are none", call.name, at, r.Failure)
 		}
 	case code == "" && hasUnique(integer(fieldsOf(r)["version"])) && m.hasDuplicates():
@@ -68,7 +69,8 @@ func (c *indexesChecker) judgeTagged(
 		slices.Reverse(rows)
 	}
 	isKey := func(got any, want modelRow) bool { return integer(got) == want.key }
-	if w.countFeature(featureTagged); !slices.EqualFunc(list, rows, isKey) {
+	w.countFeature(featureTagged)
+	if !slices.EqualFunc(list, rows, isKey) {
 		w.Fail(ruleTagged, "tag %v at index %d: got the keys %v, want %v", call.args, at, list,
 			keysOf(rows))
 	}

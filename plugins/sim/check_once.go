@@ -31,7 +31,8 @@ func (n *commandCount) add(op *Operation) {
 	switch {
 	case was == Acked:
 	case op.Fate == Acked:
-		if n.acked++; was == Unknown {
+		n.acked++
+		if was == Unknown {
 			n.maybe--
 		}
 		was = Acked

@@ -98,7 +98,8 @@ func (c *sentChecker) checkPolicy(h *Host, r outbox.Request) {
 // called implements callObserver.
 func (c *sentChecker) called(h *Host, r outbox.Response) {
 	s := c.senders[h.calls]
-	if s.open--; r.Pause > 0 {
+	s.open--
+	if r.Pause > 0 {
 		s.until = max(s.until, h.Now()+core.Instant(r.Pause))
 	}
 	c.senders[h.calls] = s

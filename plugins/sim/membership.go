@@ -17,7 +17,8 @@ const maxHosts = 16
 func (w *World) addHost(addr core.Addr) *Host {
 	id := core.NodeID(len(w.Hosts) + 1)
 	h := newHost(w, id)
-	if h.addr = addr; addr == "" {
+	h.addr = addr
+	if addr == "" {
 		h.addr = address(id, 0)
 	}
 	h.bootstrap = core.Membership{Retired: w.oracle.membership.Retired}

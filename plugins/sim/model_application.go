@@ -78,7 +78,8 @@ func judgeApplication(
 	m := &applicationModel{rows: map[int]modelRow{}}
 	c.replay(func(a *appliedEntry) {
 		call := decodeCall(a.entry.Data, "", &a.entry)
-		if judge(m, call, &a.result, a.entry.Index); a.result.Failure == nil {
+		judge(m, call, &a.result, a.entry.Index)
+		if a.result.Failure == nil {
 			m.apply(call, &a.result)
 		}
 	}, func(op *Operation) {
@@ -115,12 +116,14 @@ func (m *applicationModel) apply(c modelCall, r *core.Result) {
 	case "remove":
 		delete(m.rows, key)
 	case "move":
-		if delete(m.rows, key); exists {
+		delete(m.rows, key)
+		if exists {
 			row.key = integer(c.arg(1))
 			m.rows[row.key] = row
 		}
 	case "regroup":
-		if row.g = integer(c.arg(1)); exists {
+		row.g = integer(c.arg(1))
+		if exists {
 			m.rows[key] = row
 		}
 	}

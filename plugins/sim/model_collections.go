@@ -258,7 +258,8 @@ func (m *collectionsModel) rollback(c modelCall) string {
 		return "!" + scripting.NoHistory
 	}
 	m.count(featureRolledBack)
-	if m.scripts = m.scripts[:len(m.scripts)-1]; m.running().language < now.language {
+	m.scripts = m.scripts[:len(m.scripts)-1]
+	if m.running().language < now.language {
 		m.count(featureDowngraded)
 	}
 	return succeeded

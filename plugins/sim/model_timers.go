@@ -56,7 +56,8 @@ func (m *timersModel) remove(t *modelTimer) {
 func (m *timersModel) earliest() int64 {
 	first := int64(noTime)
 	for _, t := range m.timers {
-		if first = min(first, t.next); t.isOwed {
+		first = min(first, t.next)
+		if t.isOwed {
 			first = min(first, m.now)
 		}
 	}
@@ -76,7 +77,8 @@ func (m *timersModel) follow(topic string, about map[string]any, asked string) {
 		if about["had"] != (t != nil) {
 			m.w.Fail(ruleTimerOnce, "timer.cancel(%v) returns %v", about["timer"], about["had"])
 		}
-		if m.remove(t); t != nil && t.isHeld {
+		m.remove(t)
+		if t != nil && t.isHeld {
 			m.w.countFeature(featureHeldCancelled)
 		}
 	case "ran":
@@ -125,10 +127,12 @@ func (m *timersModel) failed(t *modelTimer, code string) {
 		m.remove(m.heldTick)
 		m.heldTick = t
 	}
-	if t.isHeld = true; t.next > m.now {
+	t.isHeld = true
+	if t.next > m.now {
 		return
 	}
-	if t.next = noTime; t.retries < len(retryPausesMS) {
+	t.next = noTime
+	if t.retries < len(retryPausesMS) {
 		t.next, t.retries = m.now+retryPausesMS[t.retries], t.retries+1
 	} else {
 		m.w.countFeature(featureRetriesUsed)

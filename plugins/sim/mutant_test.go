@@ -48,7 +48,8 @@ func untilViolated(t *testing.T) {
 	}
 	for n, seed := 1, uint64(1); n <= *until; n++ {
 		o := Run(draw(seed, Options{}))
-		if seed = o.Options.Seed + 1; o.Rule() == *rule {
+		seed = o.Options.Seed + 1
+		if o.Rule() == *rule {
 			t.Fatalf("caught by %s after %d seeds: %v", o.Rule(), n, o.Err)
 		}
 	}

@@ -30,7 +30,8 @@ func TestQueueAgainstTwin(t *testing.T) {
 			t.Fatalf("next: got %d, want %d", at, twin[0].at)
 		}
 		e := q.pop()
-		if e.run(); e.at != twin[0].at || ran != twin[0].number {
+		e.run()
+		if e.at != twin[0].at || ran != twin[0].number {
 			t.Fatalf("got event %d at %d, want %v", ran, e.at, twin[0])
 		}
 		twin = twin[1:]

@@ -66,7 +66,8 @@ func (c *accessCaller) Replied(_ uint64, r core.Reply) {
 
 // stamped returns a request with the stamp of a user, as the server of a real node makes it.
 func (w *World) stamped(q core.Request, user, claims string) core.Request {
-	if q.User, q.Claims = user, claims; user == "" || q.Kind == core.RequestQuery {
+	q.User, q.Claims = user, claims
+	if user == "" || q.Kind == core.RequestQuery {
 		return q
 	}
 	stamp := access.Stamp{Content: access.OfSession, Checked: w.policy, User: user, Claims: claims}

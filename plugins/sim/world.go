@@ -180,10 +180,12 @@ func (w *World) Until(limit core.Instant, what string, ok func() bool) error {
 		e := w.queue.pop()
 		w.Report.Events++
 		w.Report.Virtual = e.at
-		if standing++; e.at > w.now {
+		standing++
+		if e.at > w.now {
 			standing = 0
 		}
-		if w.now = e.at; standing > maxStanding {
+		w.now = e.at
+		if standing > maxStanding {
 			return fmt.Errorf("%w: %d events at one instant", ErrStuck, standing)
 		}
 		e.run()

@@ -342,7 +342,8 @@ func TestSharedPointersAreLoggedOnce(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
 	m := must(open())
-	if apply(m, "fill", 3); log.Len() > 0 {
+	apply(m, "fill", 3)
+	if log.Len() > 0 {
 		t.Errorf("without shared pointers: got %s", &log)
 	}
 	apply(m, "share")
@@ -440,7 +441,8 @@ func BenchmarkCommand(b *testing.B) {
 			apply(m, "fill", 10_000)
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				if must(m.Apply(nil, e)); i%256 == 0 { // as at a checkpoint
+				must(m.Apply(nil, e))
+				if i%256 == 0 { // as at a checkpoint
 					m.(core.Digester).Digest()
 				}
 			}

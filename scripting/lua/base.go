@@ -142,7 +142,8 @@ func unpack(f *Frame, args []Value) []Value {
 	if j-i >= maxUnpack {
 		f.Raisef("too many results to unpack")
 	}
-	if f.Charge(max(0, j-i)/stepItems, 0); i < 1 || j > t.Len() {
+	f.Charge(max(0, j-i)/stepItems, 0)
+	if i < 1 || j > t.Len() {
 		f.surcharge(max(0, j-i) / slowItems)
 	}
 	out := f.vm.out[:0]

@@ -188,7 +188,8 @@ func (f *Frame) Give(results ...Value) []Value {
 func (f *Frame) protected(fn Value, args []Value) (out []Value) {
 	vm, mark := f.vm, 0
 	caught := vm.pcallDepth
-	if vm.pcallDepth++; caught == MaxCaught {
+	vm.pcallDepth++
+	if caught == MaxCaught {
 		f.abort("stack overflow")
 	}
 	if vm.Mark != nil {
@@ -196,7 +197,8 @@ func (f *Frame) protected(fn Value, args []Value) (out []Value) {
 	}
 	line, nested := f.line, vm.nested
 	defer func() {
-		if vm.pcallDepth = caught; vm.exceeded != "" {
+		vm.pcallDepth = caught
+		if vm.exceeded != "" {
 			return // without recover: each new panic would walk the whole stack again
 		}
 		switch p := recover(); p.(type) {

@@ -51,12 +51,14 @@ func (f *Frame) chunk(key chunkKey) (*proto, error) {
 	vm := f.vm
 	for _, c := range vm.shared {
 		if c.size() == key.size() {
-			if f.Charge(key.size()/stepBytes, chunkOverhead); c.chunkKey == key {
+			f.Charge(key.size()/stepBytes, chunkOverhead)
+			if c.chunkKey == key {
 				return c.proto, nil
 			}
 		}
 	}
-	if f.Charge(key.size()*chunkSteps, key.size()*chunkBytes); vm.rules.WorstCasePrices {
+	f.Charge(key.size()*chunkSteps, key.size()*chunkBytes)
+	if vm.rules.WorstCasePrices {
 		f.Charge(compileSteps(key.text))
 	}
 	p, err := vm.chunks.get(key)

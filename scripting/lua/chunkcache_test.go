@@ -58,7 +58,8 @@ func TestChunkCacheLooksNewToEachCall(t *testing.T) {
 			rng.IntN(25))
 		c.endLoad()
 		for range 20 {
-			if call(loaded, rng.IntN(40)); c.allBytes > maxCached+2*MaxSource {
+			call(loaded, rng.IntN(40))
+			if c.allBytes > maxCached+2*MaxSource {
 				t.Fatalf("the cache has %d bytes", c.allBytes)
 			}
 		}

@@ -178,7 +178,8 @@ func (c *compiler) argTable() stmt {
 		t.list = append(t.list, f.vm.stack[f.base-f.varargCount:f.base]...)
 		t.trim()
 		t.set(f, String("n"), integer(f.varargCount))
-		if f.r[v.register] = FromTable(t); v.cell {
+		f.r[v.register] = FromTable(t)
+		if v.cell {
 			f.r[v.register] = f.newCell(FromTable(t))
 		}
 		return normal

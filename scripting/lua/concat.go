@@ -44,7 +44,8 @@ func (f *Frame) concat(parts []Value, s *location) Value {
 	}
 	copied, room := size-len(b), size
 	if cap(b) < size {
-		if copied = size; b != nil || size >= minTail {
+		copied = size
+		if b != nil || size >= minTail {
 			room = 2 * size
 		}
 		f.Charge(0, room+16)

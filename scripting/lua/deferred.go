@@ -52,7 +52,8 @@ func (t *Table) Reserve(keys int) {
 // Add is VM.Fill for a string key that the table does not have and has capacity for, and a value
 // that is not nil.
 func (t *Table) Add(k, v Value) {
-	if t.entries = append(t.entries, entry{k, v}); t.slots != nil {
+	t.entries = append(t.entries, entry{k, v})
+	if t.slots != nil {
 		t.insertSlot(len(t.entries)-1, hash(k))
 	}
 }

@@ -52,7 +52,8 @@ func (s *callSite) set(f *Frame) Value {
 	key := s.args[0].get(f)
 	v := s.args[1].get(f)
 	f.line = s.location.line
-	if o.Accessors.Set(f, key, v); s.location.literal != 0 {
+	o.Accessors.Set(f, key, v)
+	if s.location.literal != 0 {
 		f.vm.recycle(v.Table())
 	}
 	return Value{}
@@ -103,7 +104,8 @@ func (r *namedFields) make(f *Frame) Value {
 	for i := range r.fields {
 		field := &r.fields[i]
 		v := field.value.get(f)
-		if f.line = r.location.line; !v.IsNil() {
+		f.line = r.location.line
+		if !v.IsNil() {
 			made.entries = append(made.entries, entry{field.name, v})
 		}
 	}

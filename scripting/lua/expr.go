@@ -235,7 +235,8 @@ func (c *compiler) table(e *ast.TableExpr) node {
 		t.order = append(t.order, field{nil, n.eval})
 		t.listed++
 	}
-	if c.f.top = at; r.isAllOf(e) {
+	c.f.top = at
+	if r.isAllOf(e) {
 		return node{eval: r.make}
 	}
 	return node{eval: t.make}
@@ -264,7 +265,8 @@ func (t *constructor) make(f *Frame) Value {
 	}
 	if len(made.list) == 0 {
 		made.list = list
-		if made.trim(); t.keyed > 0 {
+		made.trim()
+		if t.keyed > 0 {
 			made.removeOverlap(f)
 		}
 		return FromTable(made)

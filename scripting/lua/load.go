@@ -103,7 +103,8 @@ func Assignments(v Value) (all []Writes) {
 	seen, writes := map[Value]bool{}, map[*proto][]write{}
 	for open := []Value{v}; len(open) > 0; {
 		v := open[len(open)-1]
-		if open = open[:len(open)-1]; seen[v] {
+		open = open[:len(open)-1]
+		if seen[v] {
 			continue
 		}
 		switch {

@@ -30,7 +30,8 @@ func (c *compiler) repeatLoop(s *ast.RepeatStmt) stmt {
 			} else if sig != normal {
 				return sig
 			}
-			if f.chargeSteps(cost); test(f) {
+			f.chargeSteps(cost)
+			if test(f) {
 				break
 			}
 		}
@@ -56,7 +57,8 @@ func (c *compiler) numericFor(s *ast.NumberForStmt) stmt {
 		by := f.loopNumber(step.eval(f), "step", start)
 		x = x - by + by // as Lua 5.1 does: it affects the rounding
 		for ; by > 0 && x <= end || by <= 0 && x >= end; x += by {
-			if f.r[r] = number(x); boxed {
+			f.r[r] = number(x)
+			if boxed {
 				f.r[r] = f.newCell(number(x))
 			}
 			if sig := body(f); sig == breaking {
@@ -124,7 +126,8 @@ func (l *genericLoop) run(f *Frame) signal {
 		case count:
 			slot++
 			v := table.Index(slot)
-			if f.r[l.first], f.r[l.first+1] = integer(slot), v; v.IsNil() {
+			f.r[l.first], f.r[l.first+1] = integer(slot), v
+			if v.IsNil() {
 				f.r[l.first] = v
 			}
 		default:

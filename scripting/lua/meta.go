@@ -48,7 +48,8 @@ func (f *Frame) field(o, k Value, h uint32, s *location) Value {
 // chargeRedirect charges for link i of a chain of __index or __newindex. The value itself and the
 // first link cost only their key.
 func (f *Frame) chargeRedirect(i int, k Value) {
-	if f.surchargeKey(k); i > 1 {
+	f.surchargeKey(k)
+	if i > 1 {
 		f.surcharge(2)
 	}
 }

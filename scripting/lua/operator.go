@@ -239,7 +239,8 @@ func (f *Frame) arith(event string, a, b Value, s *location) Value {
 	x, ok1 := f.toNumber(a)
 	y, ok2 := f.toNumber(b)
 	if ok1 && ok2 {
-		if f.Charge(1, 0); event == "__pow" {
+		f.Charge(1, 0)
+		if event == "__pow" {
 			f.surcharge(powSteps(x, y))
 		}
 		return Number(operators[event](x, y))

@@ -81,7 +81,8 @@ func Compile(script File, modules ...File) (*Program, error) {
 		named := &source{name: file.Name, module: file.Module, profile: file.Profile}
 		p.files = append(p.files, named)
 		made, last, err := compileFile(file, named, globals)
-		if problems = append(problems, err); i == 0 {
+		problems = append(problems, err)
+		if i == 0 {
 			p.main, p.end = made, last
 		} else {
 			p.modules[file.Module] = made

@@ -177,7 +177,8 @@ func stringGmatch(f *Frame, args []Value) []Value {
 			from = len(m.s) + 1
 			return f.Give(Value{})
 		}
-		if from = hi; hi == lo {
+		from = hi
+		if hi == lo {
 			from++
 		}
 		return f.Give(m.captures(lo, hi, true)...)

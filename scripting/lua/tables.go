@@ -21,7 +21,8 @@ func tableConcat(f *Frame, args []Value) []Value {
 		f.checkLength(len(b) + len(s) + len(separator))
 		f.Charge(1+len(s)/stepBytes, 2*(len(s)+len(separator)))
 		f.surcharge(len(separator) / stepBytes)
-		if b = append(b, s...); k < j {
+		b = append(b, s...)
+		if k < j {
 			b = append(b, separator...)
 		}
 	}

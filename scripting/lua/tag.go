@@ -26,7 +26,8 @@ func showFailure(v Value) (text string, ok bool) {
 	}
 	code, _ := toText(t.Field("code"))
 	message, _ := toText(t.Field("message"))
-	if text = code[:min(len(code), maxShown)]; message != "" {
+	text = code[:min(len(code), maxShown)]
+	if message != "" {
 		text += ": " + message[:min(len(message), maxShown)]
 	}
 	return text, true

@@ -111,7 +111,8 @@ func (r Rules) New(limits Limits) *VM {
 func (vm *VM) reset() {
 	vm.steps, vm.memory, vm.exceeded = vm.limits.Steps, vm.limits.Bytes, ""
 	vm.concatenated, vm.unlocated, vm.pcallDepth = concatBuffer{}, false, 0
-	if vm.paid = (stackSize{math.MaxInt64, math.MaxInt}); vm.rules.WorstCasePrices {
+	vm.paid = (stackSize{math.MaxInt64, math.MaxInt})
+	if vm.rules.WorstCasePrices {
 		vm.paid = stackSize{freeHeight, initialRegisters}
 	}
 	vm.chunks.beginCall()
@@ -192,7 +193,8 @@ func (f *Frame) Charge(steps, bytes int) {
 
 // exhaust ends the call with an error that pcall does not catch.
 func (f *Frame) exhaust() {
-	if f.vm.noteExceeded(f.where()); f.vm.unlocated {
+	f.vm.noteExceeded(f.where())
+	if f.vm.unlocated {
 		f.vm.exceeded, f.vm.unlocated = f.where()+f.vm.exceeded, false
 	}
 	f.vm.raised, f.vm.raisedIn = String(f.vm.exceeded), f

@@ -43,7 +43,8 @@ func (s *suite) callerOf(name, claims lua.Value) (c caller, err error) {
 	case !name.IsString() || !access.IsName(name.Text()) && !access.IsBuiltIn(name.Text()):
 		return c, fmt.Errorf("user must be the name of a user, got %s", s.shown(name))
 	}
-	if c.name = strings.Clone(name.Text()); claims.IsNil() {
+	c.name = strings.Clone(name.Text())
+	if claims.IsNil() {
 		return c, nil
 	}
 	canonical, err := s.values.Encode(claims)

@@ -45,7 +45,8 @@ func (r *run) calls(q scripting.CallsQuery) (all []scripting.OutsideCall) {
 		if err != nil {
 			r.raise("list calls: %s", err)
 		}
-		if all = append(all, page...); !more || q.Limit == 0 {
+		all = append(all, page...)
+		if !more || q.Limit == 0 {
 			return all
 		}
 		q.After = page[len(page)-1].ID

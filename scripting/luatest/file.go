@@ -290,7 +290,8 @@ func (s *suite) printed(f *lua.Frame, args []lua.Value) []lua.Value {
 	parts := make([]string, len(args))
 	size := 0
 	for i, v := range args {
-		if parts[i] = s.shown(v); v.IsString() {
+		parts[i] = s.shown(v)
+		if v.IsString() {
 			parts[i] = v.Text()
 		}
 		size += len(parts[i]) + 1

@@ -41,7 +41,8 @@ func (f *File) Lines(p *lua.Profile) (lines []Line) {
 			indexes[key], lines = len(lines), append(lines, key)
 		}
 		l := &lines[indexes[key]]
-		if l.Statements++; s.Runs == 0 {
+		l.Statements++
+		if s.Runs == 0 {
 			l.Missed++
 		}
 		l.Runs, l.Steps, l.Bytes = max(l.Runs, s.Runs), l.Steps+s.Used.Steps, l.Bytes+s.Used.Bytes

@@ -68,7 +68,8 @@ func measureTime(c *Cost, call func() (core.Result, lua.Limits)) {
 	start := time.Now()
 	result, used := call()
 	c.Time += time.Since(start)
-	if c.Calls++; result.Failure != nil {
+	c.Calls++
+	if result.Failure != nil {
 		c.Failed++
 	}
 	c.Steps, c.MaxSteps, c.Bytes = c.Steps+used.Steps, max(c.MaxSteps, used.Steps), c.Bytes+used.Bytes
@@ -120,7 +121,8 @@ func (m *measurement) run(ctx context.Context, f *File, p *planner) (err error) 
 func (m *measurement) step(s step, p *planner) error {
 	if s.answer != 0 {
 		a, _, err := m.drawAnswer(s.answer)
-		if m.user = (caller{}); a.command != nil {
+		m.user = (caller{})
+		if a.command != nil {
 			_, err = m.call("@answer", a.command, false)
 		}
 		return err

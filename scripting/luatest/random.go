@@ -162,7 +162,8 @@ func (f *File) unexercised(t *trial) *Failure {
 func linesOf(steps []step) (lines []string) {
 	var user caller
 	for _, s := range steps {
-		if lines = append(lines, s.lines(user)...); s.call.Command != "" {
+		lines = append(lines, s.lines(user)...)
+		if s.call.Command != "" {
 			user = s.user
 		}
 	}
@@ -221,7 +222,8 @@ func (p *planner) draw(w *Workload, n int, yield func(step) bool) bool {
 		}
 		_, isQuery := s.call.IsRequest()
 		s.user, s.isQuery = w.user, isQuery || slices.Contains(w.file.queries, s.call.Command)
-		if s.restore = p.rng.IntN(1+p.calls/16) == 0; !yield(s) {
+		s.restore = p.rng.IntN(1+p.calls/16) == 0
+		if !yield(s) {
 			return false
 		}
 		for len(w.file.services) > 0 && p.rng.IntN(2) == 0 {
@@ -271,7 +273,8 @@ func (f *File) shrink(first *trial, kind func(*trial) finding) ([]step, error) {
 		bare.pass, bare.restore, timed.restore, restored.pass = 0, false, false, 0
 		for _, simpler := range []step{bare, timed, restored} {
 			fewer := slices.Clone(steps)
-			if fewer[i] = simpler; !reflect.DeepEqual(simpler, steps[i]) && fails(fewer) {
+			fewer[i] = simpler
+			if !reflect.DeepEqual(simpler, steps[i]) && fails(fewer) {
 				break
 			}
 		}

@@ -70,7 +70,8 @@ func (f *File) Run(test Test, print func(line string)) error {
 	if err != nil {
 		return err
 	}
-	if s.print, w.output = print, print; print != nil {
+	s.print, w.output = print, print
+	if print != nil {
 		w.machine.UsePrinter(w.output)
 	}
 	r := &run{suite: s, world: w, commands: w.machine.Commands()}

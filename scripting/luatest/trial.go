@@ -242,11 +242,13 @@ func (t *trial) answer(seed uint64) (ok bool, err error) {
 // count records the outcome of a call.
 func (t *trial) count(s *step, r core.Result) {
 	f := r.Failure
-	if t.long.called(s.call.Command, s.isQuery, f); f == nil {
+	t.long.called(s.call.Command, s.isQuery, f)
+	if f == nil {
 		if t.record != nil {
 			t.record(r.Value)
 		}
-		if t.tally["ok"]++; !s.isQuery {
+		t.tally["ok"]++
+		if !s.isQuery {
 			t.succeeded++
 		}
 		return

@@ -84,7 +84,8 @@ func (w *world) use(m *scripting.Machine) {
 // count makes the machine count in a profile, unless that is nil or another script runs.
 func (w *world) count(p *lua.Profile) error {
 	running, _ := w.machine.Running()
-	if w.profile = p; p == nil || running.Hash != sha256.Sum256(w.file.Machine.Text) {
+	w.profile = p
+	if p == nil || running.Hash != sha256.Sum256(w.file.Machine.Text) {
 		return nil
 	}
 	return w.machine.Profile(p)

@@ -114,7 +114,8 @@ func TestColumnsAreCollections(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := &columnTwins{spaces: [2]*Space{columned(true), columned(false)}}
 		for i := range 1500 {
-			if w.step(rng); i%16 == 0 {
+			w.step(rng)
+			if i%16 == 0 {
 				w.compare(t, randomKey(rng))
 			}
 		}

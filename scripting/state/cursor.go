@@ -42,7 +42,8 @@ func (c *cursor) seek(key string, way int) bool {
 	if !found && way == backwards {
 		i--
 	}
-	if c.push(n, i); i < 0 || i == len(n.items) {
+	c.push(n, i)
+	if i < 0 || i == len(n.items) {
 		return c.move(way)
 	}
 	return true

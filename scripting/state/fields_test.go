@@ -18,7 +18,8 @@ func TestFaultDoesNotDependOnTheBuild(t *testing.T) {
 			for range 3 {
 				val := [][]byte{nil, value.AppendNumber(nil, float64(rng.IntN(12))),
 					value.AppendString(nil, make([]byte, MaxRanked+rng.IntN(8)/7))}[rng.IntN(7)%3]
-				if s.Set(0, IntegerKey(nil, rng.Int64N(12)), val); rng.IntN(4) == 0 {
+				s.Set(0, IntegerKey(nil, rng.Int64N(12)), val)
+				if rng.IntN(4) == 0 {
 					s.Rollback(0)
 				}
 			}

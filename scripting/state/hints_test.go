@@ -17,12 +17,14 @@ func TestKeysThatHintsCannotTellApart(t *testing.T) {
 		return key
 	}
 	for i := range 30_000 {
-		if x.toggle(draw()); i%1000 == 0 {
+		x.toggle(draw())
+		if i%1000 == 0 {
 			x.check(t, draw(), draw())
 		}
 	}
 	for key := range x.twin {
-		if x.toggle(key); len(x.twin)%200 == 0 {
+		x.toggle(key)
+		if len(x.twin)%200 == 0 {
 			x.check(t, key, draw())
 		}
 	}

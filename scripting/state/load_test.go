@@ -83,7 +83,8 @@ func TestDamageIsFoundWhereverItIs(t *testing.T) {
 			at = max(0, len(good)-1-n)
 		}
 		bad := bytes.Clone(good)
-		if bad[at] ^= byte(1 + random.IntN(255)); n%4 == 0 {
+		bad[at] ^= byte(1 + random.IntN(255))
+		if n%4 == 0 {
 			bad = good[:at]
 		}
 		_, quick := quickly(bad)

@@ -96,7 +96,8 @@ func RankOf(dst []byte, by, key, val string) ([]byte, bool) {
 		return hashRank(dst, key), true
 	}
 	row, key := splitRow(key)
-	if dst = append(dst, row...); isIndex(by) {
+	dst = append(dst, row...)
+	if isIndex(by) {
 		dst, fit := rankFields(dst, by, val)
 		return append(dst, key...), fit == fits
 	}

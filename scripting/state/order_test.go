@@ -16,7 +16,8 @@ func (s *Space) all() (all []*collection) {
 	for _, c := range s.collections {
 		all = append(all, c)
 		for _, o := range c.orders {
-			if all = append(all, o); o.faults != nil {
+			all = append(all, o)
+			if o.faults != nil {
 				all = append(all, o.faults)
 			}
 		}
@@ -63,7 +64,8 @@ func checkOrder(tb testing.TB, v *View, o Order, want []Pair, rng *rand.Rand) {
 	if back {
 		part = slices.Clone(want[:min(from+1, len(want))])
 		slices.Reverse(part)
-		if part = part[:min(n, len(part))]; from == len(want) {
+		part = part[:min(n, len(part))]
+		if from == len(want) {
 			part = nil
 		}
 	}
@@ -111,7 +113,8 @@ func TestReorder(t *testing.T) {
 			by = was
 		}
 		s.Commit()
-		if was = by; len(s.collections[0].orders) != len(by) || s.Digest() != digest {
+		was = by
+		if len(s.collections[0].orders) != len(by) || s.Digest() != digest {
 			t.Fatalf("%d orders, want %q; digest %x, want %x", len(s.collections[0].orders), by,
 				s.Digest(), digest)
 		}

@@ -40,7 +40,8 @@ func (s *Space) prune(p itemRef, it *item) {
 	for link := &it.past; *link != 0; {
 		older := s.past(*link)
 		needed := s.needed(older.epoch, hi)
-		if hi = older.epoch; needed {
+		hi = older.epoch
+		if needed {
 			link, newer = &older.older, older.val
 			continue
 		}
@@ -62,12 +63,14 @@ func (s *Space) sweep(steps int) {
 		if len(s.views) > 0 && s.views[0] < st.epoch {
 			break
 		}
-		if s.stale.pop(); st.in.order.entries {
+		s.stale.pop()
+		if st.in.order.entries {
 			s.slab.free(st.at)
 			continue
 		}
 		it := s.item(st.at)
-		if s.prune(st.itemRef, it); it.past != 0 {
+		s.prune(st.itemRef, it)
+		if it.past != 0 {
 			s.stale.push(stale{st.itemRef, s.epoch})
 			continue
 		}
@@ -100,7 +103,8 @@ func (q *queue) first() stale { return q.chunks[0][q.done] }
 
 func (q *queue) pop() {
 	q.done++
-	if q.n--; q.done == chunkSize {
+	q.n--
+	if q.done == chunkSize {
 		q.chunks[0] = nil
 		q.chunks, q.done = q.chunks[1:], 0
 	}

@@ -64,7 +64,8 @@ func (v *View) DigestOfRows(rows []byte) (digest uint64) {
 		number, n := binary.Uvarint(rows)
 		length, m := binary.Uvarint(rows[n:])
 		key := rows[n+m : n+m+int(length)]
-		if rows = rows[n+m+len(key):]; number < uint64(len(v.all)) { // else Arrange has dropped it
+		rows = rows[n+m+len(key):]
+		if number < uint64(len(v.all)) { // else Arrange has dropped it
 			c := v.all[number]
 			digest = scramble(digest + c.seed + v.hashOf(c, key))
 		}

@@ -21,14 +21,19 @@ func (s *Space) reorder(by [][]string, sorts bool) (undo func()) {
 	was, sorted := make([][]*collection, len(all)), map[*collection]string{}
 	for i, c := range all {
 		var want []string
-		if was[i], c.orders = c.orders, nil; i < len(by) {
+		was[i], c.orders = c.orders, nil
+		if i < len(by) {
 			want = by[i]
 		}
 		for _, o := range was[i] {
-			if sorted[o] = o.sorted; slices.Contains(want, o.by) {
+			sorted[o] = o.sorted
+			if slices.Contains(want, o.by) {
 				c.orders = append(c.orders, o)
-			} else if s.dropped = append(s.dropped, o); o.faults != nil {
-				s.dropped = append(s.dropped, o.faults)
+			} else {
+				s.dropped = append(s.dropped, o)
+				if o.faults != nil {
+					s.dropped = append(s.dropped, o.faults)
+				}
 			}
 		}
 		for _, name := range want {

@@ -115,7 +115,8 @@ func (s *slab) alloc(n int) cell {
 		at = b.free - 1
 		b.free = *(*uint32)(unsafe.Add(b.base, at*granule))
 	}
-	if b.used++; b.full() {
+	b.used++
+	if b.full() {
 		s.unlink(i)
 	}
 	return cell(i)<<(lengthBits+granuleBits) | cell(at)<<lengthBits | cell(n)

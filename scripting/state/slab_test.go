@@ -123,11 +123,13 @@ func TestSpaceIsFullBeforeItsBlocksAreSpent(t *testing.T) {
 	for i := range int64(2) {
 		s.Set(0, IntegerKey(nil, i), nil)
 	}
-	if s.Commit(); !s.Full() {
+	s.Commit()
+	if !s.Full() {
 		t.Error("what a view shows takes no room")
 	}
 	view.Release()
-	if s.Commit(); s.Full() {
+	s.Commit()
+	if s.Full() {
 		t.Error("there is no room for what was deleted")
 	}
 	s.Spend(s.slab.left() - 3)
@@ -146,7 +148,8 @@ func TestFullSpaceReadsNothing(t *testing.T) {
 	l, c := newLoader(s), s.add("a", 0)
 	s.Spend(maxBlocks - SpareBlocks)
 	in := &source{r: bufio.NewReader(strings.NewReader("\x02\x02k\x01\x07"))}
-	if s.Spend(1); in.item(l, c, "") != "" || !errors.Is(in.err, ErrFull) || c.order.count() > 0 {
+	s.Spend(1)
+	if in.item(l, c, "") != "" || !errors.Is(in.err, ErrFull) || c.order.count() > 0 {
 		t.Errorf("got %v, and %d items", in.err, c.order.count())
 	}
 }

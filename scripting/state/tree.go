@@ -54,7 +54,8 @@ func (t *tree) own(n *node) *node {
 		return n
 	}
 	c := &node{items: append(make([]cell, 0, fan), n.items...), size: n.size, epoch: t.space.epoch}
-	if c.hints = n.hints; n.kids != nil {
+	c.hints = n.hints
+	if n.kids != nil {
 		c.kids = append(make([]*node, 0, fan), n.kids...)
 	}
 	return c
@@ -140,7 +141,8 @@ func (t *tree) insert(n *node, key string, at cell, last bool) (right *node) {
 	i := t.kidFor(n, key)
 	kid := t.kid(n, i)
 	added := t.insert(kid, key, at, last && i == len(n.kids)-1)
-	if t.refresh(n, i); added == nil {
+	t.refresh(n, i)
+	if added == nil {
 		return nil
 	}
 	return t.add(n, i+1, added.items[0], added, last)
@@ -176,7 +178,8 @@ func (t *tree) add(n *node, i int, at cell, kid *node, last bool) (right *node) 
 		if last && i == fan {
 			half = fan
 		}
-		if right = n.split(half); i >= half {
+		right = n.split(half)
+		if i >= half {
 			into, i = right, i-half
 		}
 	}
@@ -248,7 +251,8 @@ func (t *tree) remove(n *node, key string) (at cell) {
 	}
 	i := t.kidFor(n, key)
 	kid := t.kid(n, i)
-	if at = t.remove(kid, key); len(kid.items) == 0 {
+	at = t.remove(kid, key)
+	if len(kid.items) == 0 {
 		n.drop(i)
 	} else {
 		t.refresh(n, i)
@@ -261,7 +265,8 @@ func (t *tree) remove(n *node, key string) (at cell) {
 // drop removes an item, and in a branch its kid.
 func (n *node) drop(i int) {
 	copy(n.next[i:], n.next[i+1:len(n.items)])
-	if n.items = slices.Delete(n.items, i, i+1); n.kids != nil {
+	n.items = slices.Delete(n.items, i, i+1)
+	if n.kids != nil {
 		n.kids = slices.Delete(n.kids, i, i+1)
 	}
 }

@@ -44,7 +44,8 @@ func (t *tree) valid(tb testing.TB) {
 			tb.Fatalf("a node has %d items below it and says %d", n.measure(), n.size)
 		}
 		for i, kid := range n.kids {
-			if check(kid, above+1); n.items[i] != kid.items[0] {
+			check(kid, above+1)
+			if n.items[i] != kid.items[0] {
 				tb.Fatalf("kid %d begins with %x, its branch says %x", i, kid.items[0], n.items[i])
 			}
 			if i > 0 && len(n.kids[i-1].items)+len(kid.items) <= fan/2 {
@@ -153,7 +154,8 @@ func TestTreeEqualsItsTwin(t *testing.T) {
 				if _, is := x.twin[orderedKey(n)]; is == grow && rng.IntN(8) > 0 {
 					continue
 				}
-				if x.toggle(orderedKey(n)); i%61 == 0 {
+				x.toggle(orderedKey(n))
+				if i%61 == 0 {
 					x.valid(t)
 				}
 			}
@@ -162,7 +164,8 @@ func TestTreeEqualsItsTwin(t *testing.T) {
 		for key := range x.twin {
 			x.toggle(key)
 		}
-		if x.check(t, orderedKey(1)); x.root != nil {
+		x.check(t, orderedKey(1))
+		if x.root != nil {
 			t.Fatal("an empty tree has a node")
 		}
 	}

@@ -201,7 +201,8 @@ func checkForgotten(t *testing.T, s *Space) {
 				t.Fatalf("%q still has a past", s.key(at))
 			}
 		}
-		if cells += 2 * c.live; c.order.entries { // an item has a value
+		cells += 2 * c.live
+		if c.order.entries { // an item has a value
 			cells += c.order.count()
 		}
 	}

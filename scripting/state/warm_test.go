@@ -126,7 +126,8 @@ func TestPutBesideReaders(t *testing.T) {
 		}
 		for i := range sought {
 			q, val := &sought[i], randomValue(rng)
-			if now.set(q.Number, string(q.Key), val); val != "" {
+			now.set(q.Number, string(q.Key), val)
+			if val != "" {
 				s.Put(q, []byte(val))
 			} else {
 				s.SetSought(q, nil)

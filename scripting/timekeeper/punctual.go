@@ -141,7 +141,8 @@ func (p *Punctual) wait(queries []core.Request) {
 	p.mu.Lock()
 	room := min(len(queries), maxWaiting-len(p.waiting)-len(p.later))
 	asked := p.asked
-	if p.asked = true; asked {
+	p.asked = true
+	if asked {
 		p.later = append(p.later, queries[:room]...)
 	} else {
 		p.waiting = append(p.waiting, queries[:room]...)

@@ -176,7 +176,8 @@ func cutPlan(arguments []byte) (rest []byte, isPlan bool, err error) {
 	if plan, ok := fields["plan"]; ok && json.Unmarshal(plan, &isPlan) != nil {
 		return nil, false, Malformed("plan must be true or false")
 	}
-	if delete(fields, "plan"); len(fields) > 0 {
+	delete(fields, "plan")
+	if len(fields) > 0 {
 		rest, err = marshal(fields)
 	}
 	return rest, isPlan, err

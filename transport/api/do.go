@@ -170,7 +170,8 @@ func (s *Sender) attempt(t limit, to core.Service, r core.Request) (core.Reply, 
 	if s.counted != nil {
 		s.counted.kind, s.counted.reply = r.Kind, s.Hold.Sibling()
 	}
-	if r.Caller = s.caller; !t.end.IsZero() {
+	r.Caller = s.caller
+	if !t.end.IsZero() {
 		r.Deadline = t.end.UnixNano()
 	}
 	s.request[0] = r
@@ -221,7 +222,8 @@ func (s *Sender) abandon(n int) bool {
 	if !s.answer.put(core.Reply{}) {
 		return false
 	}
-	if s.answer = nil; s.counted != nil {
+	s.answer = nil
+	if s.counted != nil {
 		s.counted.budget.Add(n)
 	}
 	return true

@@ -27,7 +27,8 @@ func TestDeadlineDoesNotMakeARefusalUnknown(t *testing.T) {
 		for limit := 40 * time.Millisecond; limit < time.Second; limit += 7 * time.Millisecond {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			_, err := api.Do(ctx, slowRefusals{}, core.Request{Kind: core.RequestCommand})
-			if cancel(); !errors.Is(err, api.ErrNoLeader) {
+			cancel()
+			if !errors.Is(err, api.ErrNoLeader) {
 				t.Errorf("within %v: got %v, want ErrNoLeader", limit, err)
 			}
 		}

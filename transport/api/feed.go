@@ -69,7 +69,8 @@ func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (
 		f.ctx, f.cancel = context.WithCancel(f.ctx)
 		f.held.Set(len(first.Value))
 		f.newest.Store(&update{tagged: first, replaced: make(chan struct{})})
-		if s.feeds[key] = f; !s.isSweeping && s.ctx.Err() == nil {
+		s.feeds[key] = f
+		if !s.isSweeping && s.ctx.Err() == nil {
 			s.isSweeping = true
 			s.running.Go(s.sweep) // ends with the last feed, and with Close
 		}
@@ -86,10 +87,12 @@ func (s *Streams) leave(key feedKey, f *feed) {
 	if f.clients--; f.clients > 0 {
 		return
 	}
-	if f.cancel(); s.feeds[key] == f {
+	f.cancel()
+	if s.feeds[key] == f {
 		delete(s.feeds, key)
 	}
-	if s.stir(); !f.isRunning {
+	s.stir()
+	if !f.isRunning {
 		f.held.Release()
 	}
 }
@@ -122,7 +125,8 @@ func (f *feed) run(s *Streams) {
 		f.known = next.Version.Index
 		close(last.replaced)
 	}
-	if f.isRunning = false; f.clients == 0 {
+	f.isRunning = false
+	if f.clients == 0 {
 		f.held.Release()
 	}
 	s.stir()

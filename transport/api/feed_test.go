@@ -69,7 +69,8 @@ func TestEqualQueriesRunOnceWhileTheyAreFollowed(t *testing.T) {
 		cancel()
 		n.after(time.Second)
 		n.do("put", "k", 3)
-		if n.expect(); runs.Load() != 1 {
+		n.expect()
+		if runs.Load() != 1 {
 			t.Errorf("the query ran %d times, want once", runs.Load())
 		}
 	})
@@ -108,7 +109,8 @@ func TestUsersShareNoAnswers(t *testing.T) {
 		isRevoked.Store(true)
 		n.do("put", "k", 2)
 		got := n.after(time.Second)
-		if slices.Sort(got); !slices.Equal(got, []string{"2", "denied"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"2", "denied"}) {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -131,7 +133,8 @@ func TestWriteRunsOnlyTheQueriesThatHaveReadItsRow(t *testing.T) {
 		n.after(time.Second)
 		requests.Store(0)
 		n.do("put", "7", 1)
-		if n.expect("1"); requests.Load() > 10 {
+		n.expect("1")
+		if requests.Load() > 10 {
 			t.Errorf("a write has caused %d requests", requests.Load())
 		}
 	})

@@ -111,7 +111,8 @@ type follower struct {
 // deliver yields an answer if it differs from the last one.
 func (c *follower) deliver(a tagged) error {
 	isNews := a.Version.Hash != c.last.Version.Hash
-	if c.last.Version, c.last.tag = a.Version, a.tag; isNews {
+	c.last.Version, c.last.tag = a.Version, a.tag
+	if isNews {
 		return c.yield(a.Answer)
 	}
 	return nil

@@ -42,7 +42,8 @@ func (o *Options) Set(name, text string) error {
 		want = "linearizable, lease, bounded or stale"
 	case "at-least", "target":
 		n, err := strconv.ParseUint(text, 10, 63)
-		if ok = err == nil && n > 0; name == "target" {
+		ok = err == nil && n > 0
+		if name == "target" {
 			o.Target = core.NodeID(n)
 		} else {
 			o.AtLeast = core.Index(n)

@@ -66,7 +66,8 @@ func TestWatchContinuesOnlyWithinItsHistory(t *testing.T) {
 	} {
 		withNode(t, func(n *node) {
 			n.restore(core.FeatureLevel3)
-			if n.watch(api.Topic{Name: "a", From: from}); lost == "" {
+			n.watch(api.Topic{Name: "a", From: from})
+			if lost == "" {
 				n.expect("alive " + now)
 			} else {
 				n.expect(lost+now, "alive "+now)
@@ -115,7 +116,8 @@ func TestWatchReadsItsBacklogWithoutALeader(t *testing.T) {
 		got := 0
 		err := n.streams.Watch(n.t.Context(), api.Topic{From: api.Place{Index: 1}},
 			func(e api.Event) error {
-				if got++; e.Kind != api.Happened {
+				got++
+				if e.Kind != api.Happened {
 					t.Errorf("got %+v, want events only", e)
 				}
 				return nil

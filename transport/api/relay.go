@@ -73,7 +73,8 @@ func (r *Relay) start(request core.Request, q changesQuery) {
 	answer := func() { // ends with the requests to the nodes, and with Close
 		reply, err := r.changes(request, q)
 		if _, isRefused := errors.AsType[*core.Failure](err); err != nil && !isRefused {
-			if reply = (core.Reply{Err: err, Leader: reply.Leader}); r.ctx.Err() != nil {
+			reply = (core.Reply{Err: err, Leader: reply.Leader})
+			if r.ctx.Err() != nil {
 				reply.Err = core.ErrClosed
 			}
 		}

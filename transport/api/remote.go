@@ -78,7 +78,8 @@ func (r *Remote) Err() error { return context.Cause(r.nodes.ctx) }
 // Close ends all streams. After it no goroutine of r runs. It does not close the client.
 func (r *Remote) Close() {
 	r.nodes.fail(core.ErrClosed)
-	if r.streams.Close(); r.relay != nil {
+	r.streams.Close()
+	if r.relay != nil {
 		r.relay.Close()
 	}
 	r.nodes.running.Wait()

@@ -73,7 +73,8 @@ func (s *Streams) oldestFeed() (oldest suspect, isDue, ok bool) {
 	}
 	oldest.known = math.MaxUint64
 	for _, f := range s.feeds {
-		if isDue = isDue || f.isIdle() && f.isDue; f.isIdle() && f.known < oldest.known {
+		isDue = isDue || f.isIdle() && f.isDue
+		if f.isIdle() && f.known < oldest.known {
 			oldest = suspect{feed: f, known: f.known}
 		}
 	}

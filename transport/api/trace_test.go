@@ -23,7 +23,8 @@ func TestOnlyValidTracesAreTaken(t *testing.T) {
 		"": nil,
 	} {
 		var o Options
-		if o.SetTrace([]string{header}); !reflect.DeepEqual(o.Trace, want) {
+		o.SetTrace([]string{header})
+		if !reflect.DeepEqual(o.Trace, want) {
 			t.Errorf("%q: got %+v, want %+v", header, o.Trace, want)
 		}
 	}

@@ -151,7 +151,8 @@ func (w *waiter) isDue(ctx context.Context, atLeast core.Index) (bool, error) {
 		r = linearizable(r)
 	}
 	reply, err := patiently(ctx, w.streams.service, r, stallTime)
-	if w.known = max(w.known, reply.Index); isProof && (err == nil || isRefusal(err)) {
+	w.known = max(w.known, reply.Index)
+	if isProof && (err == nil || isRefusal(err)) {
 		w.proofAt = time.Now().Add(AliveTime)
 	}
 	switch end, _ := ctx.Deadline(); {

@@ -119,7 +119,8 @@ func (w *watcher) step(ctx context.Context) error {
 		isProof = true
 	default:
 	}
-	if w.isDue = false; isProof {
+	w.isDue = false
+	if isProof {
 		r = linearizable(r)
 	}
 	p, err := w.ask(ctx, r)

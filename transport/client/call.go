@@ -63,7 +63,8 @@ func (a *call) retry() {
 
 func (a *call) end(r Reply, err error) {
 	c, done := a.client, a.done
-	if c.pending.Add(-1); a.isCounted {
+	c.pending.Add(-1)
+	if a.isCounted {
 		c.shares.release(cmp.Or(a.task.owner, a.task.user))
 	}
 	*a = call{}

@@ -207,7 +207,8 @@ func (c *Client) askAll(n *count, limit time.Duration) {
 		_ = wait(c.life, left, changed)
 		c.mu.Lock()
 	}
-	if c.endpoints.count = nil; c.isClosing {
+	c.endpoints.count = nil
+	if c.isClosing {
 		n.err = core.ErrClosed
 	}
 	if epoch != c.endpoints.epoch {

@@ -208,7 +208,8 @@ func (c *Client) prepare(ctx context.Context, t *task) error {
 	case t.op == wire.OpDirectory:
 		t.classify()
 	}
-	if r.Level = max(r.Level, core.Linearizable); t.op != wire.OpQuery {
+	r.Level = max(r.Level, core.Linearizable)
+	if t.op != wire.OpQuery {
 		r.Level, r.AtLeast = 0, 0
 	}
 	if r.Level != core.Bounded {

@@ -90,7 +90,8 @@ func dial(
 	ctx context.Context, config *Config, address string, version uint32,
 ) (*conn, error) {
 	link, err := config.Dial(ctx, address)
-	if link = socket.WrapClient(link); err == nil && config.TLS != nil {
+	link = socket.WrapClient(link)
+	if err == nil && config.TLS != nil {
 		link, err = secure.Handshake(ctx, link, address, config.TLS)
 	}
 	if err != nil {
@@ -380,7 +381,8 @@ func (c *conn) yield() {
 		c.mu.Unlock()
 		runtime.Gosched()
 		c.mu.Lock()
-		if idle++; c.flight.last > before {
+		idle++
+		if c.flight.last > before {
 			idle = 0
 		}
 	}
@@ -399,7 +401,8 @@ func (c *conn) read() {
 			if x != nil {
 				x.finish(&replies[i])
 			}
-			if settled[i] = nil; replies[i].ID != 0 {
+			settled[i] = nil
+			if replies[i].ID != 0 {
 				replies[i].Value = nil
 			}
 		}

@@ -23,7 +23,8 @@ func (c *Client) identify(t *task) (err error) {
 	case *from == core.Credentials{}:
 		t.credentials, t.user = anonymous, "@"
 	case access.IsJWT(from.Token): // only nodes know whose it is, so each token has its own sessions
-		if t.user = userOfJWT(from.Token); !c.isAccessOff.Load() {
+		t.user = userOfJWT(from.Token)
+		if !c.isAccessOff.Load() {
 			t.owner = c.owners.find(t.user)
 			t.isOwnerUnknown = t.owner == ""
 		}

@@ -209,7 +209,8 @@ func (c *Client) pick(t *task) (*endpoint, *conn, error) {
 	case e == nil || t.request.Level == core.Stale:
 		e = c.endpoints.rotation[c.endpoints.home]
 	}
-	if t.at = e; !c.endpoints.isChosen && t.op != wire.OpStatus && !t.isLocalRead() {
+	t.at = e
+	if !c.endpoints.isChosen && t.op != wire.OpStatus && !t.isLocalRead() {
 		return e, nil, errUndecided
 	}
 	if !e.connected() {

@@ -51,7 +51,8 @@ func TestLearnedEndpointsMakeRoom(t *testing.T) {
 	for _, e := range b.byAddress {
 		e.dialing = &dialing{}
 	}
-	if b.hint(9, "one more"); b.byAddress["one more"] != nil || b.find("one more") != nil {
+	b.hint(9, "one more")
+	if b.byAddress["one more"] != nil || b.find("one more") != nil {
 		t.Error("there was no room, and it is known")
 	}
 }

@@ -73,7 +73,8 @@ func TestCancelledExchanges(t *testing.T) {
 			c.cancel(open[i], errExpired)
 			open = slices.Delete(open, i, i+1)
 		case n < 8:
-			if c.removeDropped(); len(c.out) > 0 { // otherwise the writer would wait
+			c.removeDropped()
+			if len(c.out) > 0 { // otherwise the writer would wait
 				sent.Write(c.collect(nil))
 			}
 		case n < 9: // replies, also to requests that were not sent, as of a faulty server
@@ -132,7 +133,8 @@ func TestWaitingExchangeFollowsCancelledOnes(t *testing.T) {
 	}
 	last := all[len(all)-1]
 	for _, x := range all[:len(all)-1] {
-		if c.cancel(x, errExpired); x.sent() {
+		c.cancel(x, errExpired)
+		if x.sent() {
 			t.Fatal("sent by nobody")
 		}
 	}
@@ -156,14 +158,17 @@ func TestDirectEndsWithItsLeader(t *testing.T) {
 		"it is left":     func() { b.leave(1, a) },
 		"one is learned": func() { b.find("c"); b.forget() },
 	} {
-		if reset(); b.direct.Load() == nil {
+		reset()
+		if b.direct.Load() == nil {
 			t.Fatal("there is no direct way")
 		}
-		if change(); b.direct.Load() != nil {
+		change()
+		if b.direct.Load() != nil {
 			t.Errorf("%s: the direct way is left as it was", name)
 		}
 	}
-	if reset(); b.direct.Load() == nil {
+	reset()
+	if b.direct.Load() == nil {
 		t.Fatal("there is no direct way")
 	}
 	b.leads(1, a)
@@ -179,7 +184,10 @@ func TestDirectEndsWithItsLeader(t *testing.T) {
 	}
 	if own := (&task{request: Request{Group: 1}}); !b.direct.Load().serves(own) {
 		t.Error("does not go the direct way")
-	} else if c.fail(errServerClosed); b.direct.Load().serves(own) {
-		t.Error("goes by a connection that has failed")
+	} else {
+		c.fail(errServerClosed)
+		if b.direct.Load().serves(own) {
+			t.Error("goes by a connection that has failed")
+		}
 	}
 }

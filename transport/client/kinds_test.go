@@ -18,7 +18,8 @@ func TestOperationsThatAreSentOnce(t *testing.T) {
 		if got := x.isAboutCluster(); got != slices.Contains(ofCluster, x.op) {
 			t.Errorf("operation %d: is about the cluster: got %t", i, got)
 		}
-		if x.isChange = true; x.isAboutCluster() && !x.once() {
+		x.isChange = true
+		if x.isAboutCluster() && !x.once() {
 			t.Errorf("operation %d: a change is sent again", i)
 		}
 	}

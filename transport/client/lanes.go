@@ -103,7 +103,8 @@ func (c *conn) defers(x *exchange) bool {
 		l = &lane{user: x.user}
 		c.lanes.byUser[x.user] = l
 	}
-	if x.lane = l; len(l.deferred) == 0 && c.fits(l) {
+	x.lane = l
+	if len(l.deferred) == 0 && c.fits(l) {
 		l.admitted++
 		return false
 	}

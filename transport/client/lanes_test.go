@@ -38,7 +38,8 @@ func (c *conn) send() {
 		c.mu.Lock()
 		c.removeDropped()
 		isIdle := c.isIdle()
-		if c.mu.Unlock(); isIdle {
+		c.mu.Unlock()
+		if isIdle {
 			return
 		}
 		c.collect(nil)
@@ -55,7 +56,8 @@ func TestOneUserLeavesRoomInTheWindow(t *testing.T) {
 				start("bob", time.Second)
 			}
 			ann := start("ann", time.Second)
-			if c.send(); !ann.sent() || c.taken < window/4*3 || c.taken > window/8*7 {
+			c.send()
+			if !ann.sent() || c.taken < window/4*3 || c.taken > window/8*7 {
 				t.Fatalf("ann's query is sent: %v; the server has %d", ann.sent(), c.taken)
 			}
 			c.replyTo(ann.request.ID)
@@ -79,7 +81,8 @@ func TestLanesKeepOrderAndEndEmpty(t *testing.T) {
 				x := all[len(all)-1-random.IntN(min(len(all), 50))]
 				c.mu.Lock()
 				isOpen := !x.settled
-				if c.mu.Unlock(); isOpen {
+				c.mu.Unlock()
+				if isOpen {
 					c.cancel(x, errExpired)
 				}
 			case n < 14:

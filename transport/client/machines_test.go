@@ -60,7 +60,8 @@ func (h *host) replace(id core.HistoryID) *view {
 	if h.shop != nil {
 		close(h.shop.dropped)
 	}
-	if h.shop = nil; id != 0 {
+	h.shop = nil
+	if id != 0 {
 		h.shop = &view{id: id, dropped: make(chan struct{})}
 		h.shop.set(func(core.Request) *core.Reply { return valued([]byte(fmt.Sprint("shop ", int(id)))) })
 	}

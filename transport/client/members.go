@@ -37,7 +37,8 @@ func (c *Client) followMembers(s *core.NodeStatus) {
 		if e == nil {
 			continue
 		}
-		if e.member = m.ID; e.connected() {
+		e.member = m.ID
+		if e.connected() {
 			b.adopt(e)
 		} else if e.dialing == nil {
 			c.startDial(e)

@@ -80,7 +80,8 @@ func (c *Client) move(
 	}
 	last := new(directory.Directory)
 	err = c.poll(ctx, func(d *directory.Directory) (bool, error) {
-		if last = d; o.Progress != nil {
+		last = d
+		if o.Progress != nil {
 			o.Progress(d, moves)
 		}
 		return haveEnded(d, moves, r.Node), nil
@@ -110,7 +111,8 @@ func (c *Client) beginMoves(
 	}
 	var refused core.Index
 	mayBegin := func(d *directory.Directory) (bool, error) {
-		if last = d; o.Progress != nil {
+		last = d
+		if o.Progress != nil {
 			o.Progress(d, nil)
 		}
 		return !d.IsMoving() || !d.IsAdvancing() && d.Index > refused, nil
@@ -167,7 +169,8 @@ func describeMoves(d *directory.Directory) string {
 		}
 		moves = append(moves, text)
 	}
-	if moves = first(moves); len(d.Plan) > 0 {
+	moves = first(moves)
+	if len(d.Plan) > 0 {
 		moves = append(moves, fmt.Sprintf("%d not yet started", len(d.Plan)))
 	}
 	return strings.Join(moves, ", ")

@@ -70,7 +70,8 @@ func (c *Client) learnOwner(t *task, r *wire.Reply) {
 	if t.op == wire.OpStatus || !isVerified(r) || c.isAccessOff.Load() {
 		return
 	}
-	if t.isOwnerUnknown = false; c.owners.find(t.user) == "" {
+	t.isOwnerUnknown = false
+	if c.owners.find(t.user) == "" {
 		c.owners.add(t.user, subjectOf(t.request.Credentials.Token))
 	}
 }

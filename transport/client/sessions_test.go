@@ -56,7 +56,8 @@ func (l *replicated) carryOut(r core.Request) *core.Reply {
 	defer l.mu.Unlock()
 	l.index++
 	e := core.Entry{Position: core.Position{Term: 1, Index: l.index}, Data: r.Data}
-	if e.Kind = core.EntryCommand; r.Kind == core.RequestSession {
+	e.Kind = core.EntryCommand
+	if r.Kind == core.RequestSession {
 		e.Kind = core.EntrySession
 		switch h, _, err := session.Decode(r.Data); {
 		case err == nil && h.Op == session.OpOpen:

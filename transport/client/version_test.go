@@ -35,7 +35,8 @@ func (e *earlier) Read(p []byte) (int, error) {
 		return e.Conn.Read(p)
 	}
 	n := copy(p, e.answer)
-	if e.answer = e.answer[n:]; n == 0 {
+	e.answer = e.answer[n:]
+	if n == 0 {
 		return 0, io.EOF
 	}
 	return n, nil

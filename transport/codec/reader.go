@@ -55,7 +55,8 @@ func (r *Reader) Next(dst []core.Message) ([]core.Message, error) {
 	}
 	end := r.lo + headBytes + n
 	dst, aliased, err := r.limits.decode(dst, r.chunk[r.lo:end:end])
-	if r.lo = end; aliased {
+	r.lo = end
+	if aliased {
 		r.kept = end
 	}
 	r.reclaim()

@@ -120,7 +120,8 @@ func (c *Conn) accept(h Hello) (Status, error) {
 	if s, err := c.t.verifyIdentity(h); err != nil {
 		return s, err
 	}
-	if c.handshakeTimer.Stop(); !c.t.bind(c, h) {
+	c.handshakeTimer.Stop()
+	if !c.t.bind(c, h) {
 		return NotVerified, errors.New("link: the connection belongs to another node")
 	}
 	return Accepted, nil

@@ -76,7 +76,8 @@ func (c *Conn) encryptAccepted() error {
 		if _, err := io.ReadFull(conn, begin); err != nil {
 			return err
 		}
-		if conn = (&replayConn{conn, begin}); begin[0] != recordHandshake || begin[1] != recordVersion {
+		conn = (&replayConn{conn, begin})
+		if begin[0] != recordHandshake || begin[1] != recordVersion {
 			c.Conn = conn
 			return nil
 		}

@@ -189,7 +189,8 @@ func TestCloseClosesAll(t *testing.T) {
 	if err := both.Close(); err != core.ErrClosed {
 		t.Errorf("got %v, want %v", err, core.ErrClosed)
 	}
-	if both.Send("c://h:1", []core.Message{{To: 2}}); len(in.lost) > 0 {
+	both.Send("c://h:1", []core.Message{{To: 2}})
+	if len(in.lost) > 0 {
 		t.Errorf("after Close it told of %v", in.lost)
 	}
 }

@@ -200,7 +200,8 @@ func receive(t *Transport, conn *link.Conn) error {
 		if err != nil {
 			return err
 		}
-		if clear(msgs); cap(msgs) > maxSpare {
+		clear(msgs)
+		if cap(msgs) > maxSpare {
 			msgs = nil
 		}
 	}

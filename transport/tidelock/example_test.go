@@ -143,7 +143,8 @@ func ExampleFollow() {
 	defer stop()
 
 	for sold, err := range tidelock.Follow[int](ctx, c, "sold", "tea") {
-		if fmt.Println(sold, err); sold >= 2 {
+		fmt.Println(sold, err)
+		if sold >= 2 {
 			break
 		}
 		if _, err := tidelock.Call[any](ctx, c, "place", Order{Item: "tea", Count: 1}); err != nil {

@@ -100,7 +100,8 @@ func fillTable(t *rapid.T, v reflect.Value, n, depth int) {
 		isList := rapid.Bool().Draw(t, "keys from 1 on")
 		for i := range n {
 			key, element := reflect.New(typ.Key()).Elem(), reflect.New(typ.Elem()).Elem()
-			if fill(t, key, depth); isList && key.CanInt() {
+			fill(t, key, depth)
+			if isList && key.CanInt() {
 				key.SetInt(int64(i + 1))
 			} else if !key.Comparable() {
 				key.Set(reflect.ValueOf(int64(i + 1)))
@@ -161,7 +162,8 @@ func TestRandomValuesComeBackEqualOrAreNotSent(t *testing.T) {
 		equal++
 	})
 	counts := fmt.Sprintf("%d values came back equal, %d were refused", equal, refused)
-	if t.Log(counts); equal < refused/2 {
+	t.Log(counts)
+	if equal < refused/2 {
 		t.Errorf("%s: too few were sent", counts)
 	}
 }

@@ -42,7 +42,8 @@ func Watch[T any](ctx context.Context, c Conn, topic string) iter.Seq2[Event[T],
 			})
 		})
 	}, func(err error) error {
-		if stall = err; hasDeadline || ctx.Err() != nil {
+		stall = err
+		if hasDeadline || ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return err
@@ -98,7 +99,8 @@ func watch[T any](ctx context.Context, c Conn, start api.Topic) iter.Seq2[Event[
 		l, t := loop[Event[T]]{body: yield}, start
 		l.run(ctx, c, func(ctx context.Context, s *api.Streams) error {
 			return s.Watch(ctx, t, func(e api.Event) error {
-				if t.From, l.isStalled = e.Next, false; e.Kind == api.Alive {
+				t.From, l.isStalled = e.Next, false
+				if e.Kind == api.Alive {
 					return nil
 				}
 				return l.yield(eventOf[T](e))
@@ -109,7 +111,8 @@ func watch[T any](ctx context.Context, c Conn, start api.Topic) iter.Seq2[Event[
 
 // eventOf decodes a table {index, number, topic, value}.
 func eventOf[T any](e api.Event) (event Event[T], err error) {
-	if event.Next = e.Next.String(); e.IsForeign {
+	event.Next = e.Next.String()
+	if e.IsForeign {
 		return event, fmt.Errorf("%w: the position is of another machine or history, so entries %d to "+
 			"%d are skipped; watch from position \"%[2]d\" to read those that are kept",
 			ErrLost, e.First, e.Last)
@@ -156,7 +159,8 @@ func Follow[T any](ctx context.Context, c Conn, query string, args ...any) iter.
 		l := loop[T]{body: yield}
 		l.run(ctx, c, func(ctx context.Context, s *api.Streams) error {
 			return s.Follow(ctx, r, api.Version{}, func(a api.Answer) error {
-				if l.isStalled = false; a.Failure == nil && a.Value == nil {
+				l.isStalled = false
+				if a.Failure == nil && a.Value == nil {
 					return nil
 				}
 				return l.yield(resultOf[T](a, query))

@@ -92,7 +92,8 @@ func (r *Relay) accept() {
 			continue
 		}
 		r.mu.Lock()
-		if r.conns = append(r.conns, from, to); r.closed {
+		r.conns = append(r.conns, from, to)
+		if r.closed {
 			_, _ = from.Close(), to.Close()
 		}
 		r.running.Go(func() { r.forward(to, from) })

@@ -122,7 +122,8 @@ func (o Options) send(
 			continue
 		}
 		_, err := c.Do(ctx, client.Request{Kind: core.RequestAdmit, Data: data, Target: n.Endpoint})
-		if taken = taken || err == nil; err != nil {
+		taken = taken || err == nil
+		if err != nil {
 			refused = cmp.Or(refused, err)
 		}
 	}

@@ -107,7 +107,8 @@ func (c *collector) collect(ctx context.Context) (backupset.Manifest, error) {
 			break
 		}
 		for _, g := range todo {
-			if c.results[g.ID] = c.save(ctx, g.Name, g.History.ID); ctx.Err() != nil {
+			c.results[g.ID] = c.save(ctx, g.Name, g.History.ID)
+			if ctx.Err() != nil {
 				return backupset.Manifest{}, ctx.Err()
 			}
 		}
@@ -159,7 +160,8 @@ func (c *collector) manifest(
 // save saves a machine. Unless it is the default one, it must have this history.
 func (c *collector) save(ctx context.Context, name string, history core.HistoryID) collected {
 	o, m := c.options, backupset.Machine{Name: name, History: history}
-	if o.File = c.pathOf(m); name != core.DefaultMachine {
+	o.File = c.pathOf(m)
+	if name != core.DefaultMachine {
 		o.Options = o.OfMachine(name)
 	}
 	s, err := o.Open()

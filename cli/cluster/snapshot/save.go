@@ -114,7 +114,8 @@ func (o Save) run(ctx context.Context) error {
 				"use docker exec or ssh without -t, docker compose exec with -T")
 		}
 		out := o.Out
-		if o.Out = o.Err; o.all {
+		o.Out = o.Err
+		if o.all {
 			return o.runAll(ctx, out)
 		}
 		return o.Print(o.pipe(ctx, out))

@@ -61,7 +61,8 @@ func printOverview(w io.Writer, s diagnose.Overview) error {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	hasZones := slices.ContainsFunc(s.Nodes, func(r diagnose.Row) bool { return r.Zone != "" })
-	if fmt.Fprint(table, "NODE\t"); hasZones {
+	fmt.Fprint(table, "NODE\t")
+	if hasZones {
 		fmt.Fprint(table, "ZONE\t")
 	}
 	fmt.Fprintln(table, "ROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\tPROBLEM")

@@ -116,7 +116,8 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *dia
 		{Act: "run", Text: text, Command: []string{"tidelock", "rejoin", operand(dir)}},
 		start(id, "start it as before"),
 	}
-	if f.Advise(r); !e.isKnown { // a removal needs a leader, and gives up the directory
+	f.Advise(r)
+	if !e.isKnown { // a removal needs a leader, and gives up the directory
 		return
 	}
 	remove := []string{"raft-client", "cluster", "remove", fmt.Sprint(id), "--force"}

@@ -131,7 +131,8 @@ func (s *scanner) scan(set *Set) error {
 	if err != nil {
 		return err
 	}
-	if s.at = 0; !bytes.Equal(sum, sumOf(manifest)) {
+	s.at = 0
+	if !bytes.Equal(sum, sumOf(manifest)) {
 		return errors.New("checksum mismatch in " + manifestName)
 	}
 	if set.Manifest, err = decodeManifest(manifest); err != nil {
@@ -142,11 +143,13 @@ func (s *scanner) scan(set *Set) error {
 		if err != nil {
 			return err
 		}
-		if set.offsets[m.Name] = offset; size != m.Bytes {
+		set.offsets[m.Name] = offset
+		if size != m.Bytes {
 			return fmt.Errorf("%s has %d bytes, want %d", m.member(), size, m.Bytes)
 		}
 	}
-	if s.at = s.end; s.in.Size()-s.end < 2*blockBytes {
+	s.at = s.end
+	if s.in.Size()-s.end < 2*blockBytes {
 		return io.EOF
 	}
 	if _, err := s.members.Next(); err != io.EOF {

@@ -40,7 +40,8 @@ func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Clu
 	}
 	c.Meta, c.Machines = meta, backupset.Ready(d)
 	later, err := readList(ctx, bucket, meta.History.ID)
-	if c.Doubt = err; err == nil && later.Index > d.Index {
+	c.Doubt = err
+	if err == nil && later.Index > d.Index {
 		c.Dropped = slices.DeleteFunc(c.Machines, func(g *directory.Group) bool {
 			return later.Find(g.Name, directory.Ready) != nil
 		})

@@ -33,7 +33,8 @@ func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source 
 	if err != nil {
 		return secrets, "", err
 	}
-	if o.machineFrom = machineSourceOf(c, in); in != nil && in.appliesTo(c) {
+	o.machineFrom = machineSourceOf(c, in)
+	if in != nil && in.appliesTo(c) {
 		secrets, err = o.useInherited(c, *in)
 		return secrets, "the connection of lock", err
 	}

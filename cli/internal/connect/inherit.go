@@ -97,7 +97,8 @@ func (o *Options) useInherited(c *cli.Context, in inherited) (core.Credentials, 
 		if err != nil {
 			return core.Credentials{}, err
 		}
-		if in.Password = saved.Password; in.User == "" {
+		in.Password = saved.Password
+		if in.User == "" {
 			in.Password, in.Token = "", saved.Token
 		}
 	}

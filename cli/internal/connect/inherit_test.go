@@ -60,7 +60,8 @@ func TestChildInheritsTheConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	use := func(name string) {
-		if all.Current = name; all.Write(files.Contexts) != nil {
+		all.Current = name
+		if all.Write(files.Contexts) != nil {
 			t.Fatal("cannot write the contexts")
 		}
 	}

@@ -72,7 +72,8 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		if _, exists := all.ByName[name]; exists && !c.Bool("force") {
 			return exit.Usagef("the context %s exists; use --force to replace it", name)
 		}
-		if all.ByName[name] = x; c.Bool("use") {
+		all.ByName[name] = x
+		if c.Bool("use") {
 			all.Current = name
 		}
 		return nil
@@ -138,7 +139,8 @@ func readSecret(s program.Streams, what string) (secret string, err error) {
 	if f, ok := in.(*os.File); ok && program.IsTerminal(f) {
 		fmt.Fprintf(s.Err, "%s: ", what)
 		typed, err := term.ReadPassword(int(f.Fd()))
-		if fmt.Fprintln(s.Err); err != nil {
+		fmt.Fprintln(s.Err)
+		if err != nil {
 			return "", err
 		}
 		in = strings.NewReader(string(typed))

@@ -122,7 +122,8 @@ func change(path, name string, edit func(*connect.Contexts) error) (connect.Resu
 func use(c *cli.Context, path string) (connect.Result, error) {
 	name := c.Args().First()
 	return change(path, name, func(all *connect.Contexts) (err error) {
-		if all.Current = ""; name != connect.NoContext {
+		all.Current = ""
+		if name != connect.NoContext {
 			all.Current = name
 			_, err = all.Find(name)
 		}
@@ -134,7 +135,8 @@ func remove(c *cli.Context, path string) (connect.Result, error) {
 	name := c.Args().First()
 	return change(path, name, func(all *connect.Contexts) error {
 		_, err := all.Find(name)
-		if delete(all.ByName, name); all.Current == name {
+		delete(all.ByName, name)
+		if all.Current == name {
 			all.Current = ""
 		}
 		return err

@@ -47,7 +47,8 @@ func (v *recovery) plan() error {
 // onlyVoter returns the member whose log continues as a voter, with its disk if votes belong to
 // disks.
 func (v *recovery) onlyVoter(m core.Member) core.Member {
-	if m.Role = core.Voter; v.best.Dir != "" && v.best.members.Placed {
+	m.Role = core.Voter
+	if v.best.Dir != "" && v.best.members.Placed {
 		m.Disk = v.best.owner.Disk
 	}
 	return m

@@ -29,7 +29,8 @@ func TestRecoveryBeginsAHistory(t *testing.T) {
 	}
 	r := RecoverRequest{Dirs: dirs, Survivors: []core.NodeID{1, 3}}
 	plan, err := Recover(r)
-	if r.Confirm = plan.Confirm; err == nil {
+	r.Confirm = plan.Confirm
+	if err == nil {
 		_, err = Recover(r)
 	}
 	if err != nil {
@@ -92,7 +93,8 @@ func TestOnlyVoterThatLostItsEndIsRecovered(t *testing.T) {
 		t.Fatal(err)
 	}
 	plan, err := Recover(r)
-	if r.Confirm = plan.Confirm; err == nil {
+	r.Confirm = plan.Confirm
+	if err == nil {
 		_, err = Recover(r)
 	}
 	if err != nil {

@@ -46,7 +46,8 @@ func withReplicas(t *testing.T, dir string) string {
 		_, err = io.WriteString(w, "state")
 		noError(t, err)
 		first.Size, first.Checksum, err = w.Commit()
-		if noError(t, err); g != core.DefaultGroup {
+		noError(t, err)
+		if g != core.DefaultGroup {
 			noError(t, store.Write([]core.Update{{
 				Group: g, Install: &first, Hard: core.HardState{Term: 1, Vote: 2},
 				Entries: []core.Entry{{Position: core.Position{Term: 1, Index: 2}, Kind: core.EntryNoop}},
@@ -85,7 +86,8 @@ func TestRecoveryKeepsOtherMachines(t *testing.T) {
 	three := withReplicas(t, survivorForTest(t, 3, "c", 1, 1))
 	r := RecoverRequest{Dirs: []string{one, three}, Survivors: []core.NodeID{1, 3}}
 	plan, err := Recover(r)
-	if noError(t, err); !slices.Equal(plan.Survivors[1].Machines, []string{"locks", "orders"}) {
+	noError(t, err)
+	if !slices.Equal(plan.Survivors[1].Machines, []string{"locks", "orders"}) {
 		t.Errorf("got %+v", plan.Survivors[1])
 	}
 	for range 2 { // it can be repeated
@@ -113,7 +115,8 @@ func TestRecoveryEndsTheVotesOfAStoreThatHasLostItsEnd(t *testing.T) {
 	noError(t, err)
 	r.Confirm = plan.Confirm
 	_, err = Recover(r)
-	if noError(t, err); wantGroups(t, dir, 1, 7, 8) || !plan.Survivors[0].Renewed {
+	noError(t, err)
+	if wantGroups(t, dir, 1, 7, 8) || !plan.Survivors[0].Renewed {
 		t.Errorf("the replicas have kept their votes: %+v", plan.Survivors[0])
 	}
 }
@@ -126,7 +129,8 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 		t.Errorf("got %v without the snapshot of a machine, want damage", err)
 	}
 	done, err := Rejoin(dir)
-	if noError(t, err); !slices.Equal(done.Kept, []string{"orders"}) ||
+	noError(t, err)
+	if !slices.Equal(done.Kept, []string{"orders"}) ||
 		!slices.Equal(done.Emptied, []string{"locks"}) {
 		t.Errorf("got %+v", done)
 	}
@@ -155,7 +159,8 @@ func TestRejoinSetsAsideAMachineWithADamagedEntry(t *testing.T) {
 		t.Errorf("got %v, want the damage of a replica", err)
 	}
 	done, err := Rejoin(dir)
-	if noError(t, err); !slices.Equal(done.Emptied, []string{"locks"}) {
+	noError(t, err)
+	if !slices.Equal(done.Emptied, []string{"locks"}) {
 		t.Errorf("got %+v", done)
 	}
 	wantGroups(t, dir, 7)
@@ -164,7 +169,8 @@ func TestRejoinSetsAsideAMachineWithADamagedEntry(t *testing.T) {
 func TestMigrationKeepsOtherMachines(t *testing.T) {
 	from, to := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)), t.TempDir()
 	_, err := Migrate(t.Context(), Place{"wal", from}, Place{"wal", to}, false, nil)
-	if noError(t, err); !wantGroups(t, to, 1, 7, 8) {
+	noError(t, err)
+	if !wantGroups(t, to, 1, 7, 8) {
 		t.Error("the replicas have lost their votes")
 	}
 	if g, err := GroupOf(to, "locks"); g != 8 || err != nil {

@@ -167,7 +167,8 @@ func freePorts(host string, base int) (first int, err error) {
 func (c *Cluster) Close() error {
 	var stopping sync.WaitGroup
 	for _, m := range c.members {
-		if m.disk.delay.Store(0); m.node != nil {
+		m.disk.delay.Store(0)
+		if m.node != nil {
 			stopping.Go(func() { _ = m.node.Close() }) // ends with the node, whose data do not matter
 		}
 	}

@@ -130,7 +130,8 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	}
 	defer cancel()
 	o.Log.Info("gateway is running", "clients", server.Addr(), "nodes", config.Endpoints)
-	if members = logMembers(ctx, g, o.Log); ctx.Err() == nil {
+	members = logMembers(ctx, g, o.Log)
+	if ctx.Err() == nil {
 		o.Log.Warn("the cluster was restored or recovered; closing the connections of clients")
 		_ = closeGateway() // fails the requests under way, which would keep the port closed
 	} else {

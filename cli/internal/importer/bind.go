@@ -140,7 +140,8 @@ func (b *binder) appendCall(dst []byte, row *rowfile.Row) ([]byte, error) {
 	}
 	dst = value.AppendString(value.AppendArray(dst, 1+len(b.arguments)), c.Name)
 	for _, a := range b.arguments {
-		if dst = append(dst, a...); a == nil {
+		dst = append(dst, a...)
+		if a == nil {
 			dst = value.AppendNil(dst)
 		}
 	}

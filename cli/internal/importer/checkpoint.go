@@ -100,7 +100,8 @@ func (o options) lock() (unlock func(), err error) {
 	}
 	return func() {
 		stays := os.Remove(path) // Windows removes no open file
-		if _ = held.Close(); stays != nil {
+		_ = held.Close()
+		if stays != nil {
 			_ = os.Remove(path) // one that is left does no harm
 		}
 	}, nil
@@ -177,7 +178,8 @@ func (o options) origin(ctx context.Context) (from origin, err error) {
 	if err != nil && !core.IsDenied(err) {
 		return from, err
 	}
-	if from.Machine = o.OnMachine; status.History != nil {
+	from.Machine = o.OnMachine
+	if status.History != nil {
 		from.History = fmt.Sprint(status.History.ID)
 	}
 	if err == nil && !status.Access {

@@ -93,7 +93,8 @@ func (c *cluster) run(want exit.Code, words ...string) string {
 	if got := program.Run(c.t.Context(), s, root, line); got != want {
 		c.t.Fatalf("%v: got exit code %d, want %d\n%s%s", words, got, want, &out, &log)
 	}
-	if c.log = log.String(); want == exit.OK {
+	c.log = log.String()
+	if want == exit.OK {
 		return out.String() // a busy machine may log progress
 	}
 	return out.String() + log.String()
@@ -313,7 +314,8 @@ func TestEveryRowCountsOnceWhileTheLeaderChanges(t *testing.T) {
 		return errors.Join(send(), <-closed)
 	}
 	c.fails(exit.OK, "OK rows=600", "import", ones(t, "a", 600), "--command=count", "--batch=100")
-	if c.counts("a", 600); c.Leader() == stopped {
+	c.counts("a", 600)
+	if c.Leader() == stopped {
 		t.Error("the leader has not changed")
 	}
 }

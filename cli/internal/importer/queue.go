@@ -61,7 +61,8 @@ func (o options) prepare(
 	var sum uint64
 	rows := rowfile.NewReader(io.TeeReader(in, o.meter), o.format)
 	err := eachCall(rows, b, func(c call) error {
-		if q.total++; at.isDone(c.row) {
+		q.total++
+		if at.isDone(c.row) {
 			sum += c.sum()
 			return nil
 		}

@@ -153,7 +153,8 @@ func (s *sender) send(ctx context.Context, calls []call, isFirst bool) error {
 	}
 	// The machine ends a batch early that takes too many steps. The rest need not be sent again and
 	// again.
-	if s.index, s.size = reply.Index, min(s.size+s.size/4+1, s.batch); len(outcomes) < len(calls) {
+	s.index, s.size = reply.Index, min(s.size+s.size/4+1, s.batch)
+	if len(outcomes) < len(calls) {
 		s.size = len(outcomes)
 	}
 	return s.settle(calls, outcomes)

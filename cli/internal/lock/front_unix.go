@@ -124,7 +124,8 @@ func startKeeper(s program.Streams, line []string) (pid int, _ *os.File, _ error
 		}
 	}
 	err = keeper.Start()
-	if _ = syscall.Close(ends[1]); err != nil {
+	_ = syscall.Close(ends[1])
+	if err != nil {
 		socket.Close()
 		return 0, nil, err
 	}

@@ -108,7 +108,8 @@ func (l *lease) try(ctx context.Context, looks bool) error {
 		if err != nil {
 			return err
 		}
-		if l.token = connect.Text(token); l.until(renewAt) > 0 {
+		l.token = connect.Text(token)
+		if l.until(renewAt) > 0 {
 			return nil
 		}
 	}
@@ -121,7 +122,8 @@ func (l *lease) keep(ctx context.Context, sent time.Time, outcomes chan<- renewa
 	for next := sent.Add(l.TTL / 5 * renewAt); sleep(ctx, time.Until(next)); {
 		r := renewal{sent: time.Now()}
 		_, _, r.err = l.session.Do(ctx, connect.Command("renew", l.Name, l.owner, l.TTL.Milliseconds()))
-		if next = r.sent.Add(l.TTL / 5 * renewAt); r.err != nil {
+		next = r.sent.Add(l.TTL / 5 * renewAt)
+		if r.err != nil {
 			next = time.Now().Add(minPause)
 		}
 		select {

@@ -83,7 +83,8 @@ func restoreOne(c *cli.Context, o connect.Options) error {
 		}
 		meter.Step("uploading", files.Size(file), progress.Bytes)
 		g, err := to.RestoreMachine(ctx, m.Name, m.Replicas, io.TeeReader(whole, meter))
-		if meter.Clear(); err != nil {
+		meter.Clear()
+		if err != nil {
 			return nil, err
 		}
 		warnOfKeys(o.Err, g.LostKeys)

@@ -159,7 +159,8 @@ func (r *restorer) restore(ctx context.Context, m machineBackup) (*directory.Gro
 	meter.Step("uploading "+m.Name, m.Bytes, progress.Bytes)
 	replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))
 	g, err := r.to.RestoreMachine(ctx, m.Name, replicas, io.TeeReader(whole, meter))
-	if meter.Clear(); err != nil {
+	meter.Clear()
+	if err != nil {
 		return nil, err
 	}
 	quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", m.Name, clock(meta.Taken),

@@ -121,7 +121,8 @@ func (o options) move(ctx context.Context, c *client.Client) (connect.Result, er
 	} else {
 		moves, err = c.Drain(ctx, o.node, asked)
 	}
-	if w.meter.Clear(); err == nil && w.last == nil {
+	w.meter.Clear()
+	if err == nil && w.last == nil {
 		w.last, err = c.Machines(ctx)
 	}
 	if errors.Is(err, client.ErrUnfinished) {

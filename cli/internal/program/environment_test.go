@@ -31,7 +31,8 @@ func TestUnknownVariablesAreWarnedOf(t *testing.T) {
 			want = "p: warning: unknown environment variable " + name + "; did you mean " + nearest + "?\n"
 		}
 		var got strings.Builder
-		if warn(&got, root, []string{name + "=x"}); got.String() != want {
+		warn(&got, root, []string{name + "=x"})
+		if got.String() != want {
 			t.Errorf("%s: got %q, want %q", name, got.String(), want)
 		}
 	}

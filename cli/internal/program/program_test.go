@@ -119,10 +119,12 @@ func (keyboard) IsTerminal() bool { return true }
 
 func TestReadingFromATerminalIsAnnounced(t *testing.T) {
 	var log strings.Builder
-	if (Streams{In: strings.NewReader(""), Err: &log}).Input(); log.Len() > 0 {
+	(Streams{In: strings.NewReader(""), Err: &log}).Input()
+	if log.Len() > 0 {
 		t.Errorf("got %q for a pipe", &log)
 	}
-	if (Streams{In: keyboard{}, Err: &log}).Input(); !strings.Contains(log.String(), "end the input") {
+	(Streams{In: keyboard{}, Err: &log}).Input()
+	if !strings.Contains(log.String(), "end the input") {
 		t.Errorf("got %q for a terminal", &log)
 	}
 }

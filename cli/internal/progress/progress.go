@@ -68,7 +68,8 @@ func (m *Meter) Step(what string, total int64, unit Unit) {
 	if m == nil {
 		return
 	}
-	if m.total = total; what != m.what {
+	m.total = total
+	if what != m.what {
 		m.what, m.unit, m.done, m.since = what, unit, 0, time.Time{}
 	}
 }

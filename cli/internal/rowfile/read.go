@@ -94,7 +94,8 @@ func (r *Reader) IsEmpty() bool { return !r.hasLine && r.columns == nil }
 
 // scan returns the next line.
 func (r *Reader) scan() ([]byte, error) {
-	if r.line++; r.lines.Scan() && r.lines.Err() == nil { // after an error, the line is not whole
+	r.line++
+	if r.lines.Scan() && r.lines.Err() == nil { // after an error, the line is not whole
 		if text := r.lines.Bytes(); !utf8.Valid(text) {
 			return nil, plain.CheckUTF8(string(text))
 		}

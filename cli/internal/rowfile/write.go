@@ -101,7 +101,8 @@ func tableOf(rows Rows) (*table, error) {
 			if len(field) == 0 {
 				continue
 			}
-			if t.isUsed[i] = true; t.isJSON[i] || i == expiresAt {
+			t.isUsed[i] = true
+			if t.isJSON[i] || i == expiresAt {
 				continue
 			}
 			text, isString := TextOf(field)
@@ -182,7 +183,8 @@ func appendCell(dst, cell []byte, needsQuotes bool) []byte {
 	}
 	dst = append(dst, '"')
 	for _, c := range cell {
-		if dst = append(dst, c); c == '"' {
+		dst = append(dst, c)
+		if c == '"' {
 			dst = append(dst, c)
 		}
 	}

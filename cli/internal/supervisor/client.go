@@ -106,7 +106,8 @@ func (c contact) send(ctx context.Context, op Operation, id core.NodeID) (s Stat
 	if answer.Decode(&body) != nil {
 		return s, fmt.Errorf("the gateway answers %s", response.Status)
 	}
-	if err = errors.New(body.Message); body.Error == "invalid" {
+	err = errors.New(body.Message)
+	if body.Error == "invalid" {
 		err = exit.Mark(err, exit.ErrUsage)
 	}
 	return s, err

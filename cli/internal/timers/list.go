@@ -93,7 +93,8 @@ func (c selection) each(ctx context.Context, s *connect.Session, f func(*listed)
 				break
 			}
 			for i := range page {
-				if after = page[i].ID; c.command != "" && page[i].Command != c.command {
+				after = page[i].ID
+				if c.command != "" && page[i].Command != c.command {
 					continue
 				}
 				if err := f(&page[i]); err != nil {

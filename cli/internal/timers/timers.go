@@ -104,7 +104,8 @@ func (c selection) operate(
 			case !ok || f.Code != scripting.NoTimer && f.Code != scripting.TimerFailed:
 				return err
 			default:
-				if err = o.Report(f, 0); refused == nil {
+				err = o.Report(f, 0)
+				if refused == nil {
 					refused = err
 				}
 			}

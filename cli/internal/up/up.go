@@ -198,7 +198,8 @@ func (o options) complete(
 		if err != nil {
 			return status, err
 		}
-		if p.keepRoutes(status.Plan); !reflect.DeepEqual(p.Plan, status.Plan) {
+		p.keepRoutes(status.Plan)
+		if !reflect.DeepEqual(p.Plan, status.Plan) {
 			return status, exit.Usagef("the cluster in %s runs with other flags; stop it first with "+
 				"tidelock up down", o.dir)
 		}

@@ -9,7 +9,8 @@ func TestGreedyGroupsLeaveRoom(t *testing.T) {
 		used := 0
 		for range groups {
 			got := Share(limit, used, groups)
-			if used += got; got < limit/groups/2 || (got == limit) != (groups == 1) {
+			used += got
+			if got < limit/groups/2 || (got == limit) != (groups == 1) {
 				t.Errorf("one of %d groups gets %d of %d", groups, got, limit)
 			}
 		}

@@ -102,6 +102,13 @@ var badSources = []struct {
 	{31, "cli", "cli/x/x.go", imports(Module + "/core/node"), 0, ""},
 	{31, "new tree", "new/x.go", imports("fmt"), 1, "2: no arrow says what new may import"},
 
+	{24, "call", "", "package x\nfunc f() { if g(); ok {} }", 1, "2: the statement before"},
+	{24, "other variable", "", "package x\nfunc f() { if m.a = 1; m.b > 0 {} }", 1, "2: the state"},
+	{24, "test", "core/x/x_test.go", "package x\nfunc f() { if n++; ok {} }", 1, "2: the statement"},
+	{24, "operand", "", "package x\nfunc f() { if m.a, b = g(); m.a > 0 {} }", 0, ""},
+	{24, "declaration", "", "package x\nfunc f() { if a := g(); ok { h(a) } }", 0, ""},
+	{24, "frozen", "scripting/sandbox/x.go", "package x\nfunc f() { if g(); ok {} }", 0, ""},
+
 	{39, "sleep", "core/x/x_test.go", "package x\nfunc f() { time.Sleep(1) }", 1, "2: call of time."},
 	{39, "skip", "core/x/x_test.go", "package x\nfunc f(t T) { t.Skipf(\"\") }", 1, "2: call of t."},
 	{39, "no test", "", "package x\nfunc f() { time.Sleep(1) }", 0, ""},

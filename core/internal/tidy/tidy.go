@@ -57,6 +57,7 @@ var Rules = []Rule{
 	{17, "an error that may be nil is not wrapped", checkWrapped},
 	{22, "a file has at most 600 lines, a function at most 70", checkLengths},
 	{23, "a line has at most 100 columns", checkColumns},
+	{24, "an if hides no effect before its condition", checkStatements},
 	{25, "no condition lists three kinds of requests", checkKinds},
 	{28, "no package-level variables but errors, registries and tables", checkVariables},
 	{28, "init only registers", checkInit},

@@ -100,7 +100,8 @@ func pipeline(n, window int, ask func(int) system.Future) error {
 				return err
 			}
 		}
-		if *f = nil; i < n {
+		*f = nil
+		if i < n {
 			*f = started(ask(i))
 		}
 	}

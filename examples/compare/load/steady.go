@@ -33,7 +33,8 @@ func Steady(t system.Target, s Setting, rate int, done <-chan struct{}) Steadied
 	settling.Go(func() { // ends when open is closed
 		for d := range open {
 			err := d.future.Wait()
-			if times = append(times, time.Since(d.at)); err != nil {
+			times = append(times, time.Since(d.at))
+			if err != nil {
 				r.Errors++
 				r.Cause = cmp.Or(r.Cause, err)
 			}

@@ -75,7 +75,8 @@ func TestViewStays(t *testing.T) {
 		items := 0
 		for _, shard := range v {
 			for key, number := range shard.numbers {
-				if items++; string(shard.values[number]) != fmt.Sprint(n) {
+				items++
+				if string(shard.values[number]) != fmt.Sprint(n) {
 					t.Fatalf("view %d: %s is %s", n, key, shard.values[number])
 				}
 			}

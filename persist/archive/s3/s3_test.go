@@ -73,7 +73,8 @@ func TestFilesAreStoredUnderThePrefix(t *testing.T) {
 		r, err := b.Get(ctx, name)
 		check(t, err)
 		got, err := io.ReadAll(r)
-		if check(t, errors.Join(err, r.Close())); !bytes.Equal(got, want) {
+		check(t, errors.Join(err, r.Close()))
+		if !bytes.Equal(got, want) {
 			t.Errorf("%s: got %d other bytes", name, len(got))
 		}
 	}
@@ -91,7 +92,8 @@ func TestFolderIsALongerPrefix(t *testing.T) {
 	outer, err := list(ctx, b)
 	check(t, err)
 	inner, err := list(ctx, open("backups", "cluster/machines/orders"))
-	if check(t, err); len(outer) != 0 || inner["file"] != 1 {
+	check(t, err)
+	if len(outer) != 0 || inner["file"] != 1 {
 		t.Errorf("got %v, and %v in the folder", outer, inner)
 	}
 }

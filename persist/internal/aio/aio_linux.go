@@ -105,7 +105,8 @@ func (s *Syncer) collect(uintptr) bool {
 	for {
 		n, _, errno := syscall.RawSyscall6(unix.SYS_IO_GETEVENTS, s.context, 0, 1,
 			uintptr(unsafe.Pointer(&s.event)), uintptr(unsafe.Pointer(&now)), 0)
-		if s.errno = errno; errno != syscall.EINTR {
+		s.errno = errno
+		if errno != syscall.EINTR {
 			return n != 0
 		}
 	}

@@ -77,7 +77,8 @@ func (a *attempts) end(id string) {
 
 func (a *attempts) remove(e *list.Element) {
 	c := e.Value.(*sentCall)
-	if c.of.Remove(e); c.count > 0 {
+	c.of.Remove(e)
+	if c.count > 0 {
 		c.of.failing--
 	}
 	delete(a.byID, c.id)

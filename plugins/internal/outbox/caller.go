@@ -233,7 +233,8 @@ func (c *Caller) recordHistory(id core.HistoryID) {
 	}
 	c.resuming = true
 	c.host.Submit(core.RequestCommand, scripting.EncodeResumeCalls(id), func(r core.Reply) {
-		if c.resuming = false; r.Err == nil && r.Result.Failure == nil {
+		c.resuming = false
+		if r.Err == nil && r.Result.Failure == nil {
 			c.notBefore = 0
 			c.Wake()
 		}
@@ -340,7 +341,8 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, attempts int) (isS
 		if r.Pause > 0 {
 			q.policy.gate.pause(r.Pause)
 		}
-		if q.turn.give(1); q.policy.IsFinal(r.Status) {
+		q.turn.give(1)
+		if q.policy.IsFinal(r.Status) {
 			q.trouble = ""
 			c.attempts.end(call.ID)
 			c.propose(q, again, scripting.EncodeAnswerWith(call.ID, r.Status, r.Body, r.Headers))
@@ -370,7 +372,8 @@ func (c *Caller) propose(q *queue, again retry, command []byte) {
 
 // end ends an attempt, and schedules the next one unless again is nil.
 func (c *Caller) end(q *queue, again *retry) {
-	if q.busy--; again != nil {
+	q.busy--
+	if again != nil {
 		now, _ := c.host.Now()
 		again.at = now + min(firstRetry<<min(again.attempts, 16), lastRetry)
 		again.attempts++

@@ -157,7 +157,8 @@ func TestEachCallHasOneKeyAndOneAnswer(t *testing.T) {
 			return &Response{Status: []int{200, 402, 409, 429, 500, 0}[w.rng.IntN(6)]}
 		}
 		for n := range 200 {
-			if w.pay([]string{"a", "b"}[n%2], n); w.rng.IntN(40) == 0 {
+			w.pay([]string{"a", "b"}[n%2], n)
+			if w.rng.IntN(40) == 0 {
 				w.term = core.Term(n * w.rng.IntN(2))
 			}
 			w.run(time.Duration(w.rng.IntN(3)*w.rng.IntN(2)) * 100 * time.Millisecond)
@@ -231,7 +232,8 @@ func TestBadServiceDelaysNoOther(t *testing.T) {
 			w.pay("a", n)
 		}
 		w.pay("b", 100)
-		if w.run(30 * time.Microsecond); w.answers(100) != "1" || len(w.sent) <= Parallel {
+		w.run(30 * time.Microsecond)
+		if w.answers(100) != "1" || len(w.sent) <= Parallel {
 			t.Errorf("%s: got %s answers beside %d requests", name, w.answers(100), len(w.sent))
 		}
 	}
@@ -272,11 +274,13 @@ func TestAnotherHistorySendsNothingUntilItIsResumed(t *testing.T) {
 		w.pay("a", 0)
 		w.history, w.term = core.History{ID: 2, After: 1, From: w.index}, 2
 		w.pay("a", 1)
-		if w.run(time.Minute); len(w.sent) != 0 {
+		w.run(time.Minute)
+		if len(w.sent) != 0 {
 			t.Errorf("got the requests %v", w.sent)
 		}
 		w.apply(scripting.EncodeResumeCalls(2))
-		if w.run(time.Second); w.answers(0)+w.answers(1) != "11" {
+		w.run(time.Second)
+		if w.answers(0)+w.answers(1) != "11" {
 			t.Errorf("got the requests %v after the resumption", w.sent)
 		}
 	}
@@ -291,7 +295,8 @@ func TestRequestsOfAnEarlierTermKeepTheirPlaces(t *testing.T) {
 	w.run(time.Second)
 	w.term += 2
 	w.caller.Wake()
-	if w.run(time.Second); w.open["a"] != Parallel {
+	w.run(time.Second)
+	if w.open["a"] != Parallel {
 		t.Fatalf("got %d open requests in the new term, want %d", w.open["a"], Parallel)
 	}
 	w.respond = func(Request) *Response { return &Response{Status: 200} }

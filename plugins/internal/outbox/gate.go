@@ -65,7 +65,8 @@ func (t *turn) take(want int) int {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if t.hasAsked = true; !slices.Contains(g.waiting, t) {
+	t.hasAsked = true
+	if !slices.Contains(g.waiting, t) {
 		g.waiting = append(g.waiting, t)
 	}
 	if g.taken == g.limit || g.waiting[0] != t {
@@ -92,7 +93,8 @@ func (t *turn) give(n int) {
 // longer leads would block the others.
 func (t *turn) settle() {
 	g, hasAsked := t.gate, t.hasAsked
-	if t.hasAsked = false; hasAsked || g.limit == 0 {
+	t.hasAsked = false
+	if hasAsked || g.limit == 0 {
 		return
 	}
 	g.mu.Lock()

@@ -59,7 +59,8 @@ func TestMachinesShareParallelAndPauses(t *testing.T) {
 			}
 		}
 		for n := range 300 {
-			if all[n%3].pay("a", n); rng.IntN(20) == 0 {
+			all[n%3].pay("a", n)
+			if rng.IntN(20) == 0 {
 				all[rng.IntN(3)].term = core.Term(n * rng.IntN(2))
 			}
 			run(time.Duration(rng.IntN(4)/3) * 100 * time.Millisecond)
@@ -103,7 +104,8 @@ func TestClosedCallerReturnsItsPlaces(t *testing.T) {
 		w.caller.Close()
 		w.events = nil
 	}
-	if run(time.Second); all[2].answers(1) != "1" {
+	run(time.Second)
+	if all[2].answers(1) != "1" {
 		t.Error("the last machine still waits")
 	}
 }

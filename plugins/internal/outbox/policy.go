@@ -62,7 +62,8 @@ func NewPolicy(c Config, now func() time.Duration) (*Policy, error) {
 		if err := scripting.CheckHeader(name, ""); err != nil && name != "*" {
 			return nil, fmt.Errorf("headers: %w", err)
 		}
-		if p.headers = append(p.headers, name); slices.Contains(ownHeaders, name) {
+		p.headers = append(p.headers, name)
+		if slices.Contains(ownHeaders, name) {
 			return nil, fmt.Errorf("headers: only the node may set %s", name)
 		}
 	}

@@ -225,7 +225,8 @@ func (r *Runner) Leads() (core.Term, core.History) {
 
 // Now implements Host. It ignores the node's own clock, which the majority may overrule.
 func (r *Runner) Now() (since time.Duration, log int64) {
-	if log = r.machine.LastTime(); r.group != nil {
+	log = r.machine.LastTime()
+	if r.group != nil {
 		log = max(log, r.group.LogTime)
 	}
 	return time.Since(r.began), log / 1e6

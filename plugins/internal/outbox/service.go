@@ -185,7 +185,8 @@ func (s *Service) header(r Request, body []byte, now int64) (http.Header, *redac
 		}
 	}
 	if h.Get("Content-Type") == "" && r.Parts.IsZero() {
-		if h.Set("Content-Type", "application/json"); s.config.Encoding == "form" {
+		h.Set("Content-Type", "application/json")
+		if s.config.Encoding == "form" {
 			h.Set("Content-Type", "application/x-www-form-urlencoded")
 		}
 	}

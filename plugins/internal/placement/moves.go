@@ -117,7 +117,8 @@ func (l *layout) redirect(d *directory.Directory, g *group, drained *node) bool 
 	if g.on[at] != drained && to == nil {
 		return false
 	}
-	if l.assign(g, turnedBack(g.Group)); to != nil {
+	l.assign(g, turnedBack(g.Group))
+	if to != nil {
 		g.move(from, to)
 	}
 	return true

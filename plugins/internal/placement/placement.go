@@ -89,7 +89,8 @@ func (g *group) count(times int) {
 // turnedBack returns a group as it is once its move has returned to where it began.
 func turnedBack(g *directory.Group) *directory.Group {
 	back := *g
-	if back.Replicas = g.From; !slices.Contains(g.From, g.Leader) {
+	back.Replicas = g.From
+	if !slices.Contains(g.From, g.Leader) {
 		back.Leader = g.From[0]
 	}
 	return &back
@@ -203,7 +204,8 @@ func (l *layout) fill(
 	for _, n := range on {
 		ids = append(ids, n.ID)
 	}
-	if slices.Sort(ids); !slices.Contains(ids, leader) {
+	slices.Sort(ids)
+	if !slices.Contains(ids, leader) {
 		leader = bestLeader(on, need).ID
 	}
 	return ids, leader, nil

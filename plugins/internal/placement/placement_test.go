@@ -49,7 +49,8 @@ func follow(t *testing.T, d *directory.Directory, moves []directory.Move) (repli
 			g.Replicas[at] = m.To
 			replicas++
 		}
-		if g.Leader = m.Leader; !slices.Contains(g.Replicas, m.Leader) {
+		g.Leader = m.Leader
+		if !slices.Contains(g.Replicas, m.Leader) {
 			t.Fatalf("move %+v leaves the leader outside of %v", m, g.Replicas)
 		}
 	}

@@ -49,7 +49,8 @@ func (r *Reconciler) watch(n directory.Node, s *core.GroupStatus) {
 	case !isMember:
 		r.change(t, directory.Change{Op: directory.OpForget, Node: n.ID})
 	case m.Alive || n.ID == r.config.Node:
-		if delete(r.silent, n.ID); n.Down {
+		delete(r.silent, n.ID)
+		if n.Down {
 			r.change(t, directory.Change{Op: directory.OpDown, Node: n.ID})
 		}
 	case !wasSilent:
@@ -160,7 +161,8 @@ func (r *Reconciler) startMoves() {
 		if seen[g.ID] || starts == maxStarts {
 			continue
 		}
-		if seen[g.ID] = true; g.IsMoving() {
+		seen[g.ID] = true
+		if g.IsMoving() {
 			continue
 		}
 		on := g.Replicas

@@ -160,7 +160,8 @@ func (r *Reconciler) Step(now core.Instant) {
 		r.lead(g)
 	}
 	r.raiseFloors()
-	if r.raiseLevels(); isSweep {
+	r.raiseLevels()
+	if isSweep {
 		r.sweep()
 	}
 	r.coordinate()
@@ -248,7 +249,8 @@ func (r *Reconciler) submit(t task, request core.Request, done func(core.Reply))
 	r.tasks[t] = never
 	r.host.Submit(request, func(reply core.Reply) {
 		// After a change of the directory, the copy of this node may not have it yet.
-		if r.tasks[t] = r.now; !succeeded(reply) || request.Group == core.DefaultGroup {
+		r.tasks[t] = r.now
+		if !succeeded(reply) || request.Group == core.DefaultGroup {
 			r.tasks[t] += retryTime
 		}
 		r.logRefusal(t, reply)

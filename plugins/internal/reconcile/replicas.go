@@ -183,7 +183,8 @@ func (r *Reconciler) save(t task, g core.GroupID, record *Record) bool {
 
 // ended ends an operation on the disk, and reports whether it has succeeded.
 func (r *Reconciler) ended(t task, what string, err error) bool {
-	if r.tasks[t] = r.now; err != nil {
+	r.tasks[t] = r.now
+	if err != nil {
 		r.tasks[t] += failTime
 		r.config.Log.Error("cannot "+what, "group", t.group, "err", err)
 	}

@@ -55,8 +55,8 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: a restore loses the accounts of keys", File: "core/session/keys.go",
 		Test: "TestSharesDependOnNeitherBatchesNorSnapshots", Package: "core/session",
-		Old: "if t.digest ^= k.digest; !k.pending {",
-		New: "if t.digest ^= k.digest; false {",
+		Old: "t.digest ^= k.digest\n\tif !k.pending {",
+		New: "t.digest ^= k.digest\n\tif false {",
 	}, {
 		Name: "tables: a leader refuses a key that is known", File: "core/session/keeper.go",
 		Test: "TestLeaderKeepsTheReserveOfKeys", Package: "core/session",

@@ -16,7 +16,7 @@ var timers = []Mutant{
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer stays held after its retry", File: "scripting/internal/effects/held.go",
-		Old: "if s.setRound(r); ok {", New: "if s.setRound(r); false {",
+		Old: "s.setRound(r)\n\tif ok {", New: "s.setRound(r)\n\tif false {",
 		Violates: "a timer ends once",
 	}, {
 		Name: "a push retries no held timer", File: "scripting/timers_held.go",

@@ -124,7 +124,8 @@ func stranger(text []byte) (line int, what string) {
 		}
 		c, size := utf8.DecodeRune(text[i:])
 		if c > unicode.MaxASCII || unicode.IsControl(c) && !unicode.IsSpace(c) {
-			if what = plain.Describe(c); c == utf8.RuneError && size == 1 {
+			what = plain.Describe(c)
+			if c == utf8.RuneError && size == 1 {
 				what = fmt.Sprintf("byte %#x, which is not UTF-8; save the file as UTF-8", text[i])
 			}
 			return 1 + lineEnds(text[:i]), what

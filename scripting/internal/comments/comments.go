@@ -109,7 +109,8 @@ func annotation(text string, isOptional bool) (a core.Annotation, err error) {
 	if found := stated.FindStringSubmatch(doc); found != nil {
 		doc, a.Default = strings.TrimSuffix(doc, found[0]), toJSON(found[1])
 	}
-	if a.Doc = clip(strings.TrimLeft(doc, "# \t")); err != nil {
+	a.Doc = clip(strings.TrimLeft(doc, "# \t"))
+	if err != nil {
 		return a, err
 	}
 	if isOptional {

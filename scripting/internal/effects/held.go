@@ -243,7 +243,8 @@ func (s *Store) TakeRetry(now int64) (t Timer, ok bool) {
 		t, r.next = heldOf(s.page[0]), s.page[0].Key+"\x00"
 		ok = t.FailedAt < r.index
 	}
-	if s.setRound(r); ok {
+	s.setRound(r)
+	if ok {
 		s.writeHeld(&t, nil, -1)
 	}
 	s.Commit()

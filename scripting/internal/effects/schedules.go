@@ -97,7 +97,8 @@ func (s *Store) SetSchedules(all []Schedule, now int64, next NextTime) error {
 	for _, wanted := range all {
 		c, exists := findSchedule(s.live, wanted.Command)
 		keeps := exists && (c.Schedule == wanted || c.next.Due <= now)
-		if c.Schedule = wanted; keeps {
+		c.Schedule = wanted
+		if keeps {
 			s.writeSchedule(&c)
 			continue
 		}

@@ -8,7 +8,8 @@ const historyShare = 4
 // between commands, and before Replace.
 func (s *Store) SetSizeLimit(bytes int64) {
 	s.Trim() // by the old limit, as on a replica whose batch of entries has ended here
-	if s.room = 0; bytes > 0 {
+	s.room = 0
+	if bytes > 0 {
 		s.room = int(min(max(bytes/historyShare, maxLargeEvent), maxLargeKeptSize))
 	}
 	s.Trim()

@@ -130,10 +130,12 @@ func TestHistoryDoesNotDependOnWhenItIsTrimmed(t *testing.T) {
 			}
 			s.Commit()
 		}
-		if each.Trim(); i%333 > 0 {
+		each.Trim()
+		if i%333 > 0 {
 			continue
 		}
-		if seldom.Trim(); each.Digest() != seldom.Digest() || seldom.kept > MaxKept {
+		seldom.Trim()
+		if each.Digest() != seldom.Digest() || seldom.kept > MaxKept {
 			t.Fatalf("event %d: %d are kept, want the same %d", i, seldom.kept, each.kept)
 		}
 	}

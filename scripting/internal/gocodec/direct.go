@@ -62,7 +62,8 @@ func (d *direct) value(p *plan, v reflect.Value, depth int) bool {
 	case token.Kind == value.Nil:
 		return p.shape != shapePointer || p.element.shape != shapeOther
 	case p.shape == shapePointer:
-		if d.r = start; !d.claim(p.element.typ, 1) {
+		d.r = start
+		if !d.claim(p.element.typ, 1) {
 			return false
 		}
 		v.Set(reflect.New(p.element.typ))

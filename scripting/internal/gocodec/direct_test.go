@@ -152,7 +152,8 @@ func (d drawer) record(dst []byte, l *layout, n, depth int) []byte {
 	maps.Copy(fields, l.byJSON)
 	names := slices.Sorted(maps.Keys(fields))
 	d.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	if names = names[:min(n, len(names))]; d.IntN(20) == 0 {
+	names = names[:min(n, len(names))]
+	if d.IntN(20) == 0 {
 		names = append(names, names...)
 	}
 	dst = value.AppendMap(dst, len(names))
@@ -196,7 +197,8 @@ func isDirect(t *testing.T, src []byte, typ reflect.Type) bool {
 	t.Helper()
 	own := slices.Clone(src)
 	got, ok := decodeDirect(own, typ)
-	if clear(own); !ok { // the result shares no memory with the source
+	clear(own)
+	if !ok { // the result shares no memory with the source
 		return false
 	}
 	want, err := decodeFitted(src, typ, false)

@@ -21,13 +21,17 @@ func (d drawer) family(table map[string]any, last *int, depth int) reflect.Type 
 		f := reflect.StructField{Name: fieldNames[n], Type: reflect.TypeFor[int]()}
 		if depth > 0 && d.IntN(2) == 0 {
 			f.Name, f.Anonymous = fmt.Sprint("E", *last), true
-			if f.Type = d.family(table, last, depth-1); d.IntN(3) == 0 {
+			f.Type = d.family(table, last, depth-1)
+			if d.IntN(3) == 0 {
 				f.Type = reflect.PointerTo(f.Type)
 			} else if d.IntN(3) == 0 {
 				f.Tag = `msgpack:",inline"`
 			}
-		} else if f.Tag = reflect.StructTag(fmt.Sprintf(`json:"k%d"`, *last)); d.IntN(4) > 0 {
-			table[fmt.Sprint("k", *last)] = *last
+		} else {
+			f.Tag = reflect.StructTag(fmt.Sprintf(`json:"k%d"`, *last))
+			if d.IntN(4) > 0 {
+				table[fmt.Sprint("k", *last)] = *last
+			}
 		}
 		fields = append(fields, f)
 	}

@@ -48,7 +48,8 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 				continue
 			}
 		}
-		if isFilled = isFilled || isKnown; isKnown && f.src[f.r.Pos()] != msgpack.CodeNil {
+		isFilled = isFilled || isKnown
+		if isKnown && f.src[f.r.Pos()] != msgpack.CodeNil {
 			if field.isSealed && !f.isStrict {
 				return within(stepTo(key), errSealed(t))
 			}

@@ -152,7 +152,8 @@ func (e *pathError) Error() string {
 		return e.err.Error()
 	}
 	steps := slices.Clone(e.steps)
-	if slices.Reverse(steps); len(steps) > maxSteps {
+	slices.Reverse(steps)
+	if len(steps) > maxSteps {
 		steps = append(steps[:maxSteps], "…")
 	}
 	return strings.TrimPrefix(strings.Join(steps, ""), ".") + ": " + e.err.Error()

@@ -47,7 +47,8 @@ func (n *normalizer) value(dst []byte, depth int) (_ []byte, err error) {
 	case depth >= value.MaxDepth && !n.isExact:
 		return nil, refuse("tables nest deeper than %d", value.MaxDepth)
 	}
-	if n.rest = n.rest[h.Size:]; h.Kind == msgpack.Map {
+	n.rest = n.rest[h.Size:]
+	if h.Kind == msgpack.Map {
 		return n.table(dst, int(h.N), depth)
 	}
 	dst = value.AppendArray(dst, int(h.N))
@@ -86,7 +87,8 @@ func (n *normalizer) extension(dst []byte) ([]byte, error) {
 	if err != nil {
 		return nil, &pathError{err: err}
 	}
-	if n.rest = n.rest[len(raw):]; n.isExact {
+	n.rest = n.rest[len(raw):]
+	if n.isExact {
 		return append(dst, raw...), nil
 	}
 	if id, _, _ := decoderOf(raw).DecodeExtHeader(); id != timeExtension {
@@ -123,7 +125,8 @@ func (n *normalizer) table(dst []byte, count, depth int) (_ []byte, err error) {
 		if dst, err = n.value(dst, depth+1); err != nil {
 			return nil, within(stepTo(key), err)
 		}
-		if p.hi = len(dst); !n.dropsNil || dst[p.mid] != msgpack.CodeNil {
+		p.hi = len(dst)
+		if !n.dropsNil || dst[p.mid] != msgpack.CodeNil {
 			pairs = append(pairs, p)
 		}
 	}

@@ -109,7 +109,8 @@ func (s *interpreter) keyAt(f *lua.Frame, args []lua.Value, i int) []byte {
 
 // keyOf encodes a key of the current map. The result is valid until the next call.
 func (s *interpreter) keyOf(f *lua.Frame, k lua.Value) []byte {
-	if s.key = s.key[:0]; s.row != "" {
+	s.key = s.key[:0]
+	if s.row != "" {
 		s.key = append(s.key, s.row...)
 	}
 	s.key = s.appendKey(f, s.key, k)
@@ -205,7 +206,8 @@ func (s *interpreter) write(f *lua.Frame, number int, key, val []byte) {
 	}
 	if len(val) == 0 {
 		s.RemoveRow(s.Space, s.View, number, key)
-		if s.Wrote = true; s.within != nil {
+		s.Wrote = true
+		if s.within != nil {
 			s.touch(f, number, key)
 		}
 		return
@@ -278,7 +280,8 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 				return s.pair(f, number, s.page)
 			}
 			p, ok := s.View.Last(number)
-			if s.page = s.page[:0]; ok {
+			s.page = s.page[:0]
+			if ok {
 				s.page = append(s.page, p)
 			}
 			return s.pair(f, number, s.page)

@@ -53,7 +53,8 @@ func (s *interpreter) converted(f *lua.Frame, v *state.View, number int, key, va
 		return val
 	}
 	if c.MarksWrites {
-		if f.Charge(script.KeySteps(len(key)), 0); s.IsWritten(v, number, key) {
+		f.Charge(script.KeySteps(len(key)), 0)
+		if s.IsWritten(v, number, key) {
 			return val
 		}
 	}

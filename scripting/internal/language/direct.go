@@ -38,7 +38,8 @@ func (a *accessors) enter() {
 func (a *accessors) Get(f *lua.Frame, key lua.Value) lua.Value {
 	s := a.s
 	s.notInConvert(f, "state")
-	if a.enter(); key.IsString() {
+	a.enter()
+	if key.IsString() {
 		if val, ok := s.Fetcher.Next(a.number, key.Text()); ok {
 			f.Charge(script.KeySteps(len(key.Text())), 0)
 			return s.stored(f, val)

@@ -46,7 +46,8 @@ func (s *interpreter) expires(f *lua.Frame, args []lua.Value) []lua.Value {
 func (s *interpreter) countExpiring(f *lua.Frame, args []lua.Value) []lua.Value {
 	number, times := s.expiring(f, args, "expiring")
 	lo, hi := s.span(f, args)
-	if f.Charge(seekSteps, 0); lo == "" && hi == "" {
+	f.Charge(seekSteps, 0)
+	if lo == "" && hi == "" {
 		return f.Give(lua.Number(float64(s.View.Len(times))))
 	}
 	n := 0

@@ -75,7 +75,8 @@ func (s *interpreter) declareIndex(f *lua.Frame, name string, t *lua.Table) scri
 		}
 	}
 	isUnique, each := s.flag(f, t, "state.map", "unique"), t.Field("each")
-	if x.By = state.ByFields(x.Fields, isUnique); each.IsNil() {
+	x.By = state.ByFields(x.Fields, isUnique)
+	if each.IsNil() {
 		return x
 	}
 	if x.Each = 1 + slices.Index(x.Fields, shownValue(each)); x.Each == 0 || !each.IsString() {
@@ -201,7 +202,8 @@ func cursorSum(by string, key []byte) uint32 {
 
 // cursorOf returns the cursor of a row.
 func (s *interpreter) cursorOf(f *lua.Frame, c choice, row state.Pair) string {
-	if s.key = append(s.key[:0], row.Key...); c.order.By != "" {
+	s.key = append(s.key[:0], row.Key...)
+	if c.order.By != "" {
 		f.Charge(c.rankSteps(row.Val), 0)
 		s.key, _ = c.entryOf(s.key[:0], row.Key, row.Val)
 	}
@@ -225,7 +227,8 @@ func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, option string, cursor
 		s.raiseFailure(f, lua.String(script.BadArguments),
 			lua.String(option+" must be nil, or a cursor that page has returned for the same order"))
 	}
-	if s.key = append(append(s.key[:0], s.row...), b[cursorHead:]...); !c.back {
+	s.key = append(append(s.key[:0], s.row...), b[cursorHead:]...)
+	if !c.back {
 		s.key = append(s.key, 0)
 	}
 	rank, _ := s.View.Place(c.order, script.Text(s.key))

@@ -84,7 +84,8 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	} {
 		s.vm.Define(name, lua.FromTable(s.vm.Library(functions)))
 	}
-	if s.defineStateless(); rules.Additions {
+	s.defineStateless()
+	if rules.Additions {
 		s.vm.Define("print", lua.FromNative(s.print))
 		s.defineServices()
 	}
@@ -98,7 +99,8 @@ func (s *interpreter) Invoke(kind script.Kind, name string, c *script.Call) core
 		f = s.functions[kind][name]
 	}
 	if s.isRoute = kind == script.Route; s.isRoute { // in all else it is a command or a query
-		if f, kind = s.routes[name], script.Command; s.IsQuery {
+		f, kind = s.routes[name], script.Command
+		if s.IsQuery {
 			kind = script.Query
 		}
 	}

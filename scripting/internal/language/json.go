@@ -74,7 +74,8 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 		if err := d.s.spendMore(tableSteps); err != nil {
 			return lua.Value{}, err
 		}
-		if d.Take(c); c == '{' {
+		d.Take(c)
+		if c == '{' {
 			return d.object(depth + 1)
 		}
 		return d.array(depth + 1)
@@ -118,7 +119,8 @@ func (d *jsonReader) array(depth int) (lua.Value, error) {
 		if err := d.Spend(0, 2*script.ArrayCost); err != nil {
 			return lua.Value{}, err
 		}
-		if list = append(list, v); d.Take(']') {
+		list = append(list, v)
+		if d.Take(']') {
 			return lua.FromTable(lua.List(list)), nil
 		}
 		if !d.Take(',') {
@@ -158,7 +160,8 @@ func (d *jsonReader) object(depth int) (lua.Value, error) {
 		if err := d.s.spendMore(2); err != nil {
 			return lua.Value{}, err
 		}
-		if d.s.vm.Fill(t, lua.String(key), v); d.Take('}') {
+		d.s.vm.Fill(t, lua.String(key), v)
+		if d.Take('}') {
 			return lua.FromTable(t), nil
 		}
 		if !d.Take(',') {

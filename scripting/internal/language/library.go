@@ -101,7 +101,8 @@ func (c *libraryCall) call(f *lua.Frame, args []lua.Value) []lua.Value {
 	buf := c.encode(f, args)
 	encoded := buf[:len(buf):len(buf)]
 	steps, err := script.PriceOf(c.function, encoded)
-	if f.Charge(steps, 0); err != nil {
+	f.Charge(steps, 0)
+	if err != nil {
 		f.Raisef("%s: %s", c.name, err)
 	}
 	results, failure := script.CallLibrary(c.function, buf[len(buf):], encoded)
@@ -158,7 +159,8 @@ func (c *libraryCall) decode(f *lua.Frame, results []byte) []lua.Value {
 	var few [4]lua.Value
 	list := few[:0]
 	for r := value.NewReader(bytes.Clone(results)); r.More(); {
-		if f.Charge(1, 2*script.ArrayCost*min(len(list), 1)); len(list) == maxResults {
+		f.Charge(1, 2*script.ArrayCost*min(len(list), 1))
+		if len(list) == maxResults {
 			f.Raisef("%s: more than %d results", c.name, maxResults)
 		}
 		v, err := c.s.decode(&r, 0)

@@ -28,7 +28,8 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	o.Changes = s.flag(f, t, "state.map", "changes")
 	o.Scan = s.flag(f, t, "state.map", "scan")
 	if !t.Field("keep_expiry").IsNil() {
-		if o.SetForgetsExpiry = !s.flag(f, t, "state.map", "keep_expiry"); !o.Expires {
+		o.SetForgetsExpiry = !s.flag(f, t, "state.map", "keep_expiry")
+		if !o.Expires {
 			f.Raisef("state.map: keep_expiry needs expires = true")
 		}
 	}
@@ -66,7 +67,8 @@ func (s *interpreter) owner(f *lua.Frame, v lua.Value) int {
 		f.Raisef("state.map: of must be what another state.map has returned, one without of")
 	}
 	c := &s.Collections[number]
-	if c.Owns = true; len(c.Name) > maxAccompanied {
+	c.Owns = true
+	if len(c.Name) > maxAccompanied {
 		f.Raisef("state.map: the name of a map that owns others has at most %d letters", maxAccompanied)
 	}
 	return number

@@ -67,7 +67,8 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 	skip := min(c.n, s.amount(f, t, method, "skip", 0))
 	limit := s.amount(f, t, method, "limit", math.MaxInt)
 	c.n, c.more = min(c.n-skip, limit), c.n-skip > limit
-	if c.at = lo + skip; c.back {
+	c.at = lo + skip
+	if c.back {
 		c.at = hi - 1 - skip
 	}
 	return c
@@ -163,7 +164,8 @@ func (s *interpreter) each(f *lua.Frame, c choice, do func(p state.Pair) bool) {
 			}
 		}
 		c.n -= len(s.page)
-		if c.at += len(s.page); c.back {
+		c.at += len(s.page)
+		if c.back {
 			c.at -= 2 * len(s.page)
 		}
 	}
@@ -217,10 +219,12 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	f.Charge(rankLookupSteps, 0)
 	lo, hi := s.boundsOf(c.order, c.prefix)
-	if c.at = lo + int(i) - 1; c.back {
+	c.at = lo + int(i) - 1
+	if c.back {
 		c.at = hi - int(i)
 	}
-	if c.n = 1; c.at < lo || c.at >= hi {
+	c.n = 1
+	if c.at < lo || c.at >= hi {
 		c.n = 0
 	}
 	s.page = s.View.Slice(s.page[:0], c.order, c.at, c.n, false)

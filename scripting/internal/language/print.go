@@ -20,7 +20,8 @@ const (
 // print is the global function. Only some nodes format its arguments, so that must neither charge
 // nor call the script, nor fail.
 func (s *interpreter) print(f *lua.Frame, args []lua.Value) []lua.Value {
-	if f.Charge(oldPrintSteps, 0); s.Rules.PricedPrint {
+	f.Charge(oldPrintSteps, 0)
+	if s.Rules.PricedPrint {
 		f.Charge(printSteps-oldPrintSteps, 0)
 	}
 	if !s.isHeard() {
@@ -50,7 +51,8 @@ func (s *interpreter) isHeard() bool {
 }
 
 func (s *interpreter) output(o script.Output) {
-	if o.Function = strings.Clone(s.function); s.Entry != nil {
+	o.Function = strings.Clone(s.function)
+	if s.Entry != nil {
 		o.Entry = s.Entry.Position
 	}
 	switch s.Printer.Print(o); {

@@ -87,7 +87,8 @@ func (s *interpreter) pathOf(f *lua.Frame, v lua.Value) string {
 	for i := range head.Len {
 		t, _ := r.Next()
 		segment, ok := textOf(t)
-		if f.Charge(10, 0); !ok {
+		f.Charge(10, 0)
+		if !ok {
 			s.refuseRequest(f, "segment %d of path is not a string or an integer", i+1)
 		}
 		if err := script.CheckSegment(segment); err != nil {
@@ -117,7 +118,8 @@ func (s *interpreter) headersOf(f *lua.Frame, v lua.Value) map[string]string {
 		if err := script.CheckHeader(string(name.Bytes), text); err != nil {
 			s.refuseRequest(f, "headers: %s", err)
 		}
-		if headers[string(name.Bytes)] = text; !ok {
+		headers[string(name.Bytes)] = text
+		if !ok {
 			s.refuseRequest(f, "headers: the value of %s is not a string or an integer", name.Bytes)
 		}
 	}
@@ -132,7 +134,8 @@ func (s *interpreter) queryOf(f *lua.Frame, v lua.Value) string {
 	if !v.IsString() {
 		return s.formOf(f, "query", v)
 	}
-	if f.Charge(len(v.Text())/2, 0); !script.IsQuery(v.Text()) {
+	f.Charge(len(v.Text())/2, 0)
+	if !script.IsQuery(v.Text()) {
 		s.refuseRequest(f, "query has a character that must be escaped; pass a table")
 	}
 	return v.Text()

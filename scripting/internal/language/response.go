@@ -56,7 +56,8 @@ func (s *interpreter) respond(pattern string, v lua.Value) core.Result {
 }
 
 func (r *response) release() {
-	if clear(r.headers); cap(r.json) > script.MaxKeptBuffer {
+	clear(r.headers)
+	if cap(r.json) > script.MaxKeptBuffer {
 		r.json = nil
 	}
 	*r = response{headers: r.headers[:0], json: r.json}
@@ -64,7 +65,8 @@ func (r *response) release() {
 
 func (s *interpreter) readResponse(r *response, v lua.Value) error {
 	t := v.Table()
-	if r.status = 204; v.IsNil() {
+	r.status = 204
+	if v.IsNil() {
 		return nil
 	}
 	if t == nil {
@@ -190,7 +192,8 @@ func (s *interpreter) readBody(r *response, v lua.Value) (err error) {
 func (s *interpreter) appendJSON(dst []byte, v lua.Value) ([]byte, error) {
 	s.objects, s.largeSize = true, 2*maxResponseBody // a short fraction takes 9 bytes
 	canonical, err := s.encode(s.Buf[:0], v, 0)
-	if s.objects, s.largeSize = false, 0; err != nil {
+	s.objects, s.largeSize = false, 0
+	if err != nil {
 		return dst, err
 	}
 	s.Buf = canonical

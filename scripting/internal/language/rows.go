@@ -49,7 +49,8 @@ func (s *interpreter) of(f *lua.Frame, args []lua.Value) []lua.Value {
 		s.Wrote = true
 		id, _ = s.View.Get(ids, w.key)
 	}
-	if w.id, w.row = id, script.Text(script.AppendRowOf(w.key[len(w.key):], id)); s.Space != nil {
+	w.id, w.row = id, script.Text(script.AppendRowOf(w.key[len(w.key):], id))
+	if s.Space != nil {
 		s.Owners = append(s.Owners, script.Owner{Key: w.key, Row: w.row, IsNew: !ok})
 	}
 	w.object = lua.Object{Class: s.maps, Value: w, Name: s.ownedNames[number]}
@@ -67,7 +68,8 @@ func (s *interpreter) enter(f *lua.Frame, w *within) {
 		}
 		w.checked = s.Removals
 	}
-	if s.within, s.row = w, w.row; w.row == "" {
+	s.within, s.row = w, w.row
+	if w.row == "" {
 		s.row = string(state.AppendRow(nil, make([]byte, state.RowIDSize))) // which no row has
 	}
 }

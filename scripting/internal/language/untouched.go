@@ -233,7 +233,8 @@ func (g *storedPage) Fill(t *lua.Table) {
 	s.isPaid = true
 	for i, p := range g.pairs {
 		pair := values[2*i : 2*i+2 : 2*i+2]
-		if pair[0] = keyValue(p.Key); isMap(p.Val) {
+		pair[0] = keyValue(p.Key)
+		if isMap(p.Val) {
 			row := &storedRow{s: s, val: p.Val}
 			pair[1] = row.From(row)
 		} else {

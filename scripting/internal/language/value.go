@@ -65,7 +65,8 @@ func (s *interpreter) decodeArray(r *value.Reader, n, depth int) (lua.Value, err
 		if err != nil {
 			return lua.Value{}, err
 		}
-		if list[i] = v; v.IsNil() {
+		list[i] = v
+		if v.IsNil() {
 			list[i] = s.null
 		}
 	}

@@ -15,7 +15,8 @@ type Values struct{ s *interpreter }
 func Attach(vm *lua.VM, find script.FindLibrary) *Values {
 	s := &interpreter{Script: script.New(), vm: vm}
 	s.Rules = vm.Rules()
-	if s.defineStateless(); s.Rules.Additions8 {
+	s.defineStateless()
+	if s.Rules.Additions8 {
 		s.defineLibrary(find)
 	}
 	return &Values{s}
@@ -37,7 +38,8 @@ func (v *Values) Encode(x lua.Value) ([]byte, error) { return v.s.encode(nil, x,
 func (v *Values) JSON(x lua.Value) ([]byte, error) {
 	v.s.objects = true
 	encoded, err := v.s.encode(nil, x, 0)
-	if v.s.objects = false; err != nil {
+	v.s.objects = false
+	if err != nil {
 		return nil, err
 	}
 	return jsontext.Append(nil, new(value.NewReader(encoded)))

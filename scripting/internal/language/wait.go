@@ -15,7 +15,8 @@ const maxAwaited = 1024
 // wait is the global function: wait(topics, ms, arguments). If the caller can wait, it ends the
 // command by an error, which undoes it. Otherwise the time is up, and it returns.
 func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
-	if s.notInConvert(f, "wait"); !s.Poll.IsOn {
+	s.notInConvert(f, "wait")
+	if !s.Poll.IsOn {
 		s.outside(f, "wait")
 	}
 	topics, limit := f.TableArg(args, 0), lua.Arg(args, 1)
@@ -40,7 +41,8 @@ func (s *interpreter) wait(f *lua.Frame, args []lua.Value) []lua.Value {
 	if s.Rules.Additions && !lua.Arg(args, 2).IsNil() {
 		w.Call = s.nextCall(f, f.TableArg(args, 2))
 	}
-	if s.Poll.HasWaited = true; s.MayWait && !f.IsProtected() && (limit.IsNil() || w.MS > 0) {
+	s.Poll.HasWaited = true
+	if s.MayWait && !f.IsProtected() && (limit.IsNil() || w.MS > 0) {
 		s.Wait = w
 		f.Raisef("the command waits")
 	}

@@ -113,7 +113,8 @@ func (a *arguments) asChoice(t value.Token, what string, names []string) int {
 			return i
 		}
 	}
-	if a.expect(t, value.String); a.err == nil {
+	a.expect(t, value.String)
+	if a.err == nil {
 		a.err = fmt.Errorf("unknown %s %s, want one of %s", what, quote(t.Bytes),
 			strings.Join(names, ", "))
 	}

@@ -153,7 +153,8 @@ func TestCronEqualsItsTwinWhenClocksChange(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d calls", calls); calls < 10000 {
+	t.Logf("%d calls", calls)
+	if calls < 10000 {
 		t.Error("want at least 10000 calls")
 	}
 }

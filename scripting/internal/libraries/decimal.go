@@ -190,7 +190,8 @@ func (a *arguments) rounding(defaultPlaces int) rounding {
 		r.places = int(places)
 	}
 	if t := a.next(); t.Kind != value.Nil {
-		if r.mode = a.asChoice(t, "mode", modeNames); r.places == exact {
+		r.mode = a.asChoice(t, "mode", modeNames)
+		if r.places == exact {
 			a.fail(errors.New("a mode needs places"))
 		}
 	}

@@ -29,7 +29,8 @@ func twinDecimal(t *testing.T, name string, x, y *apd.Decimal, places int, mode 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if z.Reduce(z); places != exact {
+	z.Reduce(z)
+	if places != exact {
 		// Quantize loses a value far below the last place, even when it rounds up.
 		if tiny := apd.New(1, int32(-places-1)); !z.IsZero() && new(apd.Decimal).Abs(z).Cmp(tiny) < 0 {
 			z.Coeff, z.Exponent = tiny.Coeff, tiny.Exponent

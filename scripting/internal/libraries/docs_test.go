@@ -19,7 +19,8 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 	all := ""
 	for _, found := range regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllSubmatch(manual, -1) {
 		text := string(found[1])
-		if all += text; !strings.Contains(text, "commands =") {
+		all += text
+		if !strings.Contains(text, "commands =") {
 			text += `return { name = "m", version = 1, commands = { f = function() end } }`
 		}
 		source := scripting.Source{Name: "manual.lua", Text: []byte(text)}

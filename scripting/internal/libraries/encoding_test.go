@@ -84,7 +84,8 @@ func FuzzFromForm(f *testing.F) {
 			for _, v := range list {
 				all = append(all, v)
 			}
-			if fields[name] = all; len(all) == 1 {
+			fields[name] = all
+			if len(all) == 1 {
 				fields[name] = all[0]
 			}
 		}

@@ -75,7 +75,8 @@ func (m mutator) varyText(s string) string {
 		case 2:
 			middle = s[i:]
 		default:
-			if middle = s[m.below(len(s)):][:1]; strings.Contains(digits, s[i:i+1]) {
+			middle = s[m.below(len(s)):][:1]
+			if strings.Contains(digits, s[i:i+1]) {
 				middle = digits[m.below(10):][:1]
 			}
 		}

@@ -113,7 +113,8 @@ func readChanges(t *testing.T) (changes []change) {
 			c.zone = strings.Trim(name, `"`)
 			continue
 		}
-		if c.before, c.after = c.after, seconds(row[2][1:]); row[2][0] == '-' {
+		c.before, c.after = c.after, seconds(row[2][1:])
+		if row[2][0] == '-' {
 			c.after = -c.after
 		}
 		if day, err := time.Parse(time.DateOnly, row[0]); err == nil {

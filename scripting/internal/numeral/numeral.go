@@ -154,8 +154,10 @@ func scan(s string) (n number, rest string) {
 	i, first, last, point := 0, -1, -1, -1
 	for ; i < len(s); i++ {
 		if d := Digit(s[i]); d < base {
-			if n.valid = true; d > 0 {
-				if last = i; first < 0 {
+			n.valid = true
+			if d > 0 {
+				last = i
+				if first < 0 {
 					first = i
 				}
 			}

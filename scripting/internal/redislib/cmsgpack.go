@@ -112,7 +112,8 @@ func unpackValues(f *lua.Frame, data string, limit, offset int) []lua.Value {
 	if isAll {
 		return f.Give(results...)
 	}
-	if offset = len(data) - len(u.rest); u.rest == "" {
+	offset = len(data) - len(u.rest)
+	if u.rest == "" {
 		offset = -1
 	}
 	return f.Give(slices.Insert(results, 0, lua.Number(float64(offset)))...)
@@ -153,7 +154,8 @@ func (u *unpacker) value() lua.Value {
 }
 
 func (u *unpacker) table(n int, isMap bool) lua.Value {
-	if u.enter(u.f); u.depth > maxDepth {
+	u.enter(u.f)
+	if u.depth > maxDepth {
 		u.f.Raisef("more than %d tables within each other", maxDepth)
 	}
 	t := u.f.NewTable(0, 0)

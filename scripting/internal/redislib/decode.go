@@ -80,11 +80,13 @@ func (d *decoder) value() lua.Value {
 	v := d.v
 	switch {
 	case d.token == objectBegin || d.token == arrayBegin:
-		if d.enter(d.f); d.depth > d.maxDepth {
+		d.enter(d.f)
+		if d.depth > d.maxDepth {
 			d.f.Raisef("Found too many nested data structures (%d) at character %d", d.depth, d.at)
 		}
 		t := d.f.NewTable(0, 0)
-		if v = lua.FromTable(t); d.token == objectBegin {
+		v = lua.FromTable(t)
+		if d.token == objectBegin {
 			d.object(t)
 		} else {
 			d.array(t)
@@ -98,11 +100,13 @@ func (d *decoder) value() lua.Value {
 }
 
 func (d *decoder) array(t *lua.Table) {
-	if d.next(); d.token == arrayEnd {
+	d.next()
+	if d.token == arrayEnd {
 		return
 	}
 	for {
-		if d.f.Append(t, d.value()); d.token == arrayEnd {
+		d.f.Append(t, d.value())
+		if d.token == arrayEnd {
 			return
 		}
 		d.want(comma, "comma or array end")
@@ -110,14 +114,16 @@ func (d *decoder) array(t *lua.Table) {
 }
 
 func (d *decoder) object(t *lua.Table) {
-	if d.next(); d.token == objectEnd {
+	d.next()
+	if d.token == objectEnd {
 		return
 	}
 	for {
 		key := d.v
 		d.want(stringToken, "object key string")
 		d.want(colon, "colon")
-		if d.f.RawSet(t, key, d.value()); d.token == objectEnd {
+		d.f.RawSet(t, key, d.value())
+		if d.token == objectEnd {
 			return
 		}
 		d.want(comma, "comma or object end")

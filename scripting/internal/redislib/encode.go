@@ -135,7 +135,8 @@ func (e *encoder) string(s string) {
 }
 
 func (e *encoder) table(v lua.Value) {
-	if e.enter(e.f); e.depth > e.maxDepth {
+	e.enter(e.f)
+	if e.depth > e.maxDepth {
 		e.f.Raisef("Cannot serialise, excessive nesting (%d)", e.depth)
 	}
 	if n := e.arrayLength(v); n > 0 {

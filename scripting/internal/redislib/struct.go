@@ -160,7 +160,8 @@ func unpackStruct(f *lua.Frame, args []lua.Value) []lua.Value {
 	}
 	var results []lua.Value
 	for m.next() {
-		if at += m.padding(at); m.option == 'c' && m.size == 0 {
+		at += m.padding(at)
+		if m.option == 'c' && m.size == 0 {
 			results, m.size = takeSize(f, results)
 		}
 		if m.size > len(data)-at {
@@ -193,7 +194,8 @@ func (m *format) value(data string) lua.Value {
 		return lua.String(data[:m.size])
 	case 's':
 		s, _, ok := strings.Cut(data, "\x00")
-		if m.f.Charge(len(s)/copyBytes, 0); !ok {
+		m.f.Charge(len(s)/copyBytes, 0)
+		if !ok {
 			m.f.Raisef("unfinished string in data")
 		}
 		m.size = len(s) + 1

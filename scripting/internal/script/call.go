@@ -57,7 +57,8 @@ func OpenCallOf(data []byte, maxArguments int) (c Call, err error) {
 }
 
 func (c *Call) open(data []byte, maxArguments int) error {
-	if *c = (Call{}); len(data) > MaxLargeCall {
+	*c = (Call{})
+	if len(data) > MaxLargeCall {
 		return longCall(len(data), MaxLargeCall)
 	}
 	c.R = value.NewReader(data)
@@ -73,7 +74,8 @@ func (c *Call) open(data []byte, maxArguments int) error {
 	name, ok := c.R.Text()
 	if !ok {
 		token, err := c.R.Next()
-		if name = token.Bytes; err != nil || token.Kind != value.String {
+		name = token.Bytes
+		if err != nil || token.Kind != value.String {
 			return errors.New("a call begins with a name")
 		}
 	}

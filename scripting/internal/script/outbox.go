@@ -159,7 +159,8 @@ func DecodeOutsideCall(p state.Pair) (c OutsideCall) {
 		c.Queued = int64(next().Number)
 	}
 	service, number, _ := strings.Cut(p.Key[min(2, len(p.Key)):], "\x00")
-	if c.Service = strings.Clone(service); len(number) == state.RowIDSize {
+	c.Service = strings.Clone(service)
+	if len(number) == state.RowIDSize {
 		c.ID = CallID(service, Raw(number))
 	}
 	return c
@@ -299,7 +300,8 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 	}
 	key, _ := CallKey(kind, c.ID)
 	o.Space.Set(o.At, key, val)
-	if o.count(callCounts+c.Service, change); c.User != "" {
+	o.count(callCounts+c.Service, change)
+	if c.User != "" {
 		o.count(userCounts+c.Service+"\x00"+c.User, change)
 	}
 	if c.IsForbidden() {

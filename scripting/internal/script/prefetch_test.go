@@ -40,14 +40,16 @@ func TestPrefetchLearnsKeysOfCollectionsInUse(t *testing.T) {
 	if got := s.ahead.guesses["f"]; got == nil || *got != (guess{0, 2, 2}) || reads != 0 {
 		t.Fatalf("got the guess %v and recorded reads %b", got, reads)
 	}
-	if s.Prefetch(s.View, &c); string(s.ahead.keys) != "\x027\x028\x029" {
+	s.Prefetch(s.View, &c)
+	if string(s.ahead.keys) != "\x027\x028\x029" {
 		t.Errorf("got the keys %q", s.ahead.keys)
 	}
 	for n := range data { // calls that end early
 		c, _ := OpenCall(data[:n])
 		s.Prefetch(s.View, &c)
 	}
-	if s.EndPrefetch(s.View); s.ahead.n != 0 {
+	s.EndPrefetch(s.View)
+	if s.ahead.n != 0 {
 		t.Errorf("%d keys are left", s.ahead.n)
 	}
 }

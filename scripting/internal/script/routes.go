@@ -53,11 +53,13 @@ func (s *Script) OpenRoute(kind Kind, c *Call) (Routed, *core.Failure) {
 // QueryRoute is QueryCall for the results of OpenRoute.
 func (s *Script) QueryRoute(v *state.View, r Routed, c *Call) core.Result {
 	s.Entry, s.Space, s.View, s.IsQuery = nil, nil, v, true
-	if s.Seed(0, false); s.Counter != nil {
+	s.Seed(0, false)
+	if s.Counter != nil {
 		s.Counter.Begin(stats.Query, r.Pattern)
 	}
 	result := s.AnswerRoute(r, c)
-	if s.IsQuery = false; s.Counter != nil {
+	s.IsQuery = false
+	if s.Counter != nil {
 		s.Count(s.Used().Steps, result.Failure)
 	}
 	return result
@@ -69,7 +71,8 @@ func (s *Script) HasRoute(pattern string) bool { return s.Routes.ByPattern[patte
 // AnswerRoute is Answer for the results of OpenRoute. It runs nothing for a delivery that is
 // stored, and stores any other. After a failure the caller rolls that back with the other writes.
 func (s *Script) AnswerRoute(r Routed, c *Call) core.Result {
-	if s.Reset(); r.Delivery != "" && !s.Deliver(r) {
+	s.Reset()
+	if r.Delivery != "" && !s.Deliver(r) {
 		return core.Result{Value: s.Nothing}
 	}
 	return s.Invoke(Route, r.Pattern, c)

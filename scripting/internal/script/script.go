@@ -336,7 +336,8 @@ func (s *Script) Result(encoded []byte) core.Result {
 		s.Buf = nil // it belongs to the result
 		return core.Result{Value: encoded}
 	}
-	if s.Buf = encoded; !bytes.Equal(encoded, s.last) {
+	s.Buf = encoded
+	if !bytes.Equal(encoded, s.last) {
 		s.last = s.keep(Text(encoded))
 	}
 	return core.Result{Value: s.last}

@@ -55,7 +55,8 @@ func Copy(file File, r *bufio.Reader, wants func(name string) bool) (map[string]
 	for n := in.number(state.MaxCollections); n > 0 && in.Err == nil; n-- {
 		name := string(in.text(nil, state.MaxName))
 		count := int64(in.number(1 << 48))
-		if all[name] = nil; !wants(name) {
+		all[name] = nil
+		if !wants(name) {
 			for ; count > 0 && in.read(); count-- {
 			}
 			continue
@@ -191,7 +192,8 @@ func (c *Cursor) text(buf []byte, limit uint64) []byte {
 
 func (c *Cursor) number(limit uint64) uint64 {
 	n, err := binary.ReadUvarint(c.in)
-	if c.fail(err); n > limit {
+	c.fail(err)
+	if n > limit {
 		c.fail(fmt.Errorf("%w: number %d, at most %d", state.ErrFormat, n, limit))
 	}
 	if c.Err != nil {
@@ -205,7 +207,8 @@ func (c *Cursor) fail(err error) {
 	if err == nil || c.Err != nil {
 		return
 	}
-	if c.Err = err; errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	c.Err = err
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		c.Err = fmt.Errorf("%w: cut short", state.ErrFormat)
 	}
 }

@@ -18,7 +18,8 @@ func countBatch(c *Counter, e *core.Entry) {
 	for i := range 100 {
 		e.Index++
 		c.Enter(e)
-		if c.Begin(Command, names[i%len(names)]); i == 0 {
+		c.Begin(Command, names[i%len(names)])
+		if i == 0 {
 			c.Refused(1, "sold_out")
 		} else {
 			c.End(40)

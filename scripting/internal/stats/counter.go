@@ -162,7 +162,8 @@ func (c *Counter) Found(name string) { c.count(c.find(Query, name), 0).streak = 
 
 func (c *Counter) end(steps int64) *tally {
 	t := c.count(c.current, uint64(steps))
-	if c.current = nil; c.traceback != nil {
+	c.current = nil
+	if c.traceback != nil {
 		c.traceback = nil
 	}
 	if t.untimed > t.gap {

@@ -50,7 +50,8 @@ func (h *health) crashed(at int64) {
 }
 
 func (h *health) called(t *tally, at int64) {
-	if h.at(at).calls += t.calls; t.streak < t.calls {
+	h.at(at).calls += t.calls
+	if t.streak < t.calls {
 		h.streak = 0
 	}
 	h.streak += t.streak

@@ -84,7 +84,8 @@ func (l *lines) add(line *Line) {
 	for q.bytes > keptBytes {
 		oldest := q.lines[0]
 		q.lines[0], q.lines, q.bytes = nil, q.lines[1:], q.bytes-oldest.size()
-		if l.lostIndex = max(l.lostIndex, oldest.Index); oldest.Index == 0 {
+		l.lostIndex = max(l.lostIndex, oldest.Index)
+		if oldest.Index == 0 {
 			l.lostSequence = max(l.lostSequence, oldest.sequence)
 		}
 	}
@@ -92,7 +93,8 @@ func (l *lines) add(line *Line) {
 
 // lose records that a line of an entry was dropped, or one of a query if the index is zero.
 func (l *lines) lose(index core.Index) {
-	if l.lostIndex = max(l.lostIndex, index); index == 0 {
+	l.lostIndex = max(l.lostIndex, index)
+	if index == 0 {
 		l.sequence++
 		l.lostSequence = l.sequence
 	}
@@ -132,8 +134,11 @@ func (r *Recorder) Log(node core.NodeID, after Cursor) ReplicaLog {
 	for _, kept := range slices.Compact(all) {
 		if line := *kept; line.Index > after.Index {
 			log.Lines = append(log.Lines, line)
-		} else if line.Node = node; line.Index == 0 && line.sequence > sequence {
-			log.Lines = append(log.Lines, line)
+		} else {
+			line.Node = node
+			if line.Index == 0 && line.sequence > sequence {
+				log.Lines = append(log.Lines, line)
+			}
 		}
 	}
 	return log

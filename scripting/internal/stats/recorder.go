@@ -93,7 +93,8 @@ func (r *Recorder) Restore(at core.Index) {
 	if at <= r.through {
 		return
 	}
-	if r.through, r.lines.lostIndex = at, at; at > r.from {
+	r.through, r.lines.lostIndex = at, at
+	if at > r.from {
 		r.from, r.since = at, 0
 		maps.DeleteFunc(r.rows, func(k key, _ *row) bool { return k.kind.IsLogged() })
 	}
@@ -119,7 +120,8 @@ func (r *Recorder) take(c *Counter, isWhole bool) {
 func (r *Recorder) record(c *Counter) {
 	at, counts := r.now.Load(), c.index == 0 || c.index > r.replayed
 	if c.index != 0 {
-		if at = c.time; counts && r.since == 0 {
+		at = c.time
+		if counts && r.since == 0 {
 			r.since = c.first
 		}
 	}
@@ -136,7 +138,8 @@ func (r *Recorder) record(c *Counter) {
 		if e.line == nil || e.line.Code == "" || e.isNote {
 			continue
 		}
-		if w.lastError = e.line; isCurrent {
+		w.lastError = e.line
+		if isCurrent {
 			w.health.crashed(at)
 			r.lastCrash.Store(max(r.lastCrash.Load(), at))
 		}

@@ -53,7 +53,8 @@ func (c Call) Append(dst []byte) []byte {
 	dst = value.AppendMap(dst, len(c.Arguments))
 	texts := 0
 	for _, a := range c.Arguments {
-		if dst = append(value.AppendString(dst, a.Name), a.Value...); a.IsText {
+		dst = append(value.AppendString(dst, a.Name), a.Value...)
+		if a.IsText {
 			texts++
 		}
 	}

@@ -116,11 +116,13 @@ func (w *writer) key(dst []byte) ([]byte, error) {
 		if err != nil {
 			return dst, err
 		}
-		if key = t.Bytes; t.Kind != value.String {
+		key = t.Bytes
+		if t.Kind != value.String {
 			return dst, errKey
 		}
 	}
-	if dst = append(dst, '"'); len(key) > 0 && key[0] == '@' {
+	dst = append(dst, '"')
+	if len(key) > 0 && key[0] == '@' {
 		dst = append(dst, '@')
 	}
 	switch {

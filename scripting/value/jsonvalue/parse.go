@@ -46,7 +46,8 @@ func (l Limit) parse(dst, text []byte, depth int) ([]byte, error) {
 // all reads the one value of the text.
 func (p *parser) all(dst []byte, depth int) ([]byte, error) {
 	dst, err := p.value(dst, depth)
-	if p.peek(); err == nil && p.at < len(p.text) {
+	p.peek()
+	if err == nil && p.at < len(p.text) {
 		err = p.unexpected("the end of the text")
 	}
 	return dst, err

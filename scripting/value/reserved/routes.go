@@ -275,7 +275,8 @@ func (t *RouteTable) Match(method, path string) (m RouteMatch, allow string, ok 
 		if has == method || has == "GET" && method == "HEAD" {
 			return RouteMatch{r, t, method, path, parts}, "", true
 		}
-		if others = append(others, has); has == "GET" {
+		others = append(others, has)
+		if has == "GET" {
 			others = append(others, "HEAD")
 		}
 	}

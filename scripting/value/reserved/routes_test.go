@@ -50,14 +50,16 @@ func twin(table *reserved.RouteTable, method, path string) (pattern, allow strin
 		if !regexp.MustCompile("(?s)^" + expression + "$").MatchString(plain) {
 			continue
 		}
-		if allowed = append(allowed, has); has == "GET" {
+		allowed = append(allowed, has)
+		if has == "GET" {
 			allowed, rank = append(allowed, "HEAD"), rank+"0" // behind HEAD
 		}
 		if (has == method || has+method == "GETHEAD") && (best == "" || rank < best) {
 			pattern, best = r.Pattern, rank
 		}
 	}
-	if slices.Sort(allowed); pattern != "" {
+	slices.Sort(allowed)
+	if pattern != "" {
 		return pattern, ""
 	}
 	return "", strings.Join(slices.Compact(allowed), ", ")

@@ -52,7 +52,8 @@ func (t *Type) matches(r *value.Reader, problem *string) bool {
 		if !part.beginsWith(token) {
 			continue
 		}
-		if *r = start; part.matchesContents(r, problem) {
+		*r = start
+		if part.matchesContents(r, problem) {
 			return true
 		}
 		isExplained = true
@@ -102,7 +103,8 @@ func (t *Type) matchesContents(r *value.Reader, problem *string) bool {
 			}
 			return false
 		}
-		if seen |= 1 << n; !t.parts[n].matches(r, problem) {
+		seen |= 1 << n
+		if !t.parts[n].matches(r, problem) {
 			if problem != nil {
 				*problem = "[" + show(key) + "]" + *problem
 			}

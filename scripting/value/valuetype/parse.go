@@ -20,7 +20,8 @@ var (
 // Parse parses the type at the beginning of text, and returns the text after it.
 func Parse(text string) (t *Type, rest string, err error) {
 	p := &parser{rest: text}
-	if t = p.union(); p.err != nil {
+	t = p.union()
+	if p.err != nil {
 		return nil, text, p.err
 	}
 	return t, strings.TrimSpace(p.rest), nil

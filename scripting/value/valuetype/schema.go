@@ -51,7 +51,8 @@ func (t *Type) objectSchema(isResult bool) Schema {
 	}
 	properties, required := Schema{}, []string{}
 	for i, name := range t.names {
-		if properties[name] = t.parts[i].withoutNil().schema(isResult); !t.parts[i].IsOptional() {
+		properties[name] = t.parts[i].withoutNil().schema(isResult)
+		if !t.parts[i].IsOptional() {
 			required = append(required, name)
 		}
 	}

@@ -70,7 +70,8 @@ func (t *Type) String() string {
 		return t.parts[0].String() + "[]"
 	}
 	for i, part := range t.parts {
-		if list = append(list, part.String()); t.kind == record {
+		list = append(list, part.String())
+		if t.kind == record {
 			list[i] = t.names[i] + ": " + list[i]
 		}
 	}

@@ -48,7 +48,8 @@ func failedBackups(about []*Replica) Finding {
 	var last int64
 	for _, r := range about {
 		b := r.Node.Status.Backup
-		if last = max(last, b.Last); !f.hasSeen(quote.Sprintf("%s", b.Error)) {
+		last = max(last, b.Last)
+		if !f.hasSeen(quote.Sprintf("%s", b.Error)) {
 			f.saw("%s", b.Error)
 		}
 	}

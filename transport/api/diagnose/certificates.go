@@ -49,7 +49,8 @@ func ownCertificates(v *View) (list []Finding) {
 		for _, c := range r.Node.Status.Certificates {
 			if c.Clients {
 				shared := c
-				if shared.Clients = false; slices.Contains(r.peerCertificates(), shared) {
+				shared.Clients = false
+				if slices.Contains(r.peerCertificates(), shared) {
 					continue // peers and clients share the file
 				}
 			}

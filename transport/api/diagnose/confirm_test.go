@@ -25,7 +25,8 @@ func (c noticing) Status(_ context.Context, endpoint string) (core.NodeStatus, e
 			p.HeardMS = ago.Milliseconds()
 		}
 	}
-	if hide(w, c.id); c.hasStopped && ago > time.Second {
+	hide(w, c.id)
+	if c.hasStopped && ago > time.Second {
 		silent(w, c.id)
 	}
 	for _, n := range w {

@@ -89,7 +89,8 @@ func TestLinkOfTheLeaderOfAMachineIsNotBetweenFollowers(t *testing.T) {
 	if !saysNeither() {
 		t.Error("the finding does not say that neither leads")
 	}
-	if h.only(0, 2); saysNeither() {
+	h.only(0, 2)
+	if saysNeither() {
 		t.Error("the finding says that neither leads, but node 2 leads m0")
 	}
 }

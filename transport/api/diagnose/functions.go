@@ -16,7 +16,8 @@ func crashingFunctions(v *View) (list []Finding) {
 	for _, r := range v.answered() {
 		for _, c := range r.Node.Status.Crashing {
 			if name := c.Kind + " " + c.Name; v.isCurrent(r, c) {
-				if seenBy[name] = append(seenBy[name], r); c.Crashes > worst[name].Crashes {
+				seenBy[name] = append(seenBy[name], r)
+				if c.Crashes > worst[name].Crashes {
 					worst[name] = c
 				}
 			}

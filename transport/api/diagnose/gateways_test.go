@@ -47,7 +47,8 @@ func TestGatewayAnswersForItsCluster(t *testing.T) {
 func TestNodeWithoutANameMayBeStopped(t *testing.T) {
 	for _, isSilent := range []bool{true, false} {
 		nodes := healthyNodes()
-		if nodes[2].Status.Peers[0].HeardMS = 9000; isSilent {
+		nodes[2].Status.Peers[0].HeardMS = 9000
+		if isSilent {
 			silent(nodes, 3)
 		}
 		nodes[0].Status.Peers[1].Error = "dial tcp: lookup node3: no such host"

@@ -180,7 +180,8 @@ func (v *View) placedOn(id core.NodeID) (all, dependent []string) {
 		if !isHolder(m.group, id) {
 			continue
 		}
-		if all = append(all, m.group.Name); !m.worksWithout(id) {
+		all = append(all, m.group.Name)
+		if !m.worksWithout(id) {
 			dependent = append(dependent, m.group.Name)
 		}
 	}

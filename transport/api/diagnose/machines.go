@@ -125,7 +125,8 @@ func (f *merged) end(text string, advise func(name string)) []Finding {
 	if len(f.Machines) == 0 {
 		return nil
 	}
-	if f.Text = quote.Sprintf(text, machineNames(f.Machines)); advise != nil {
+	f.Text = quote.Sprintf(text, machineNames(f.Machines))
+	if advise != nil {
 		advise(f.Machines[0])
 	}
 	return []Finding{f.Finding}
@@ -180,7 +181,8 @@ func (v *View) withoutQuorum() []Finding {
 				text += fmt.Sprintf("; node %d runs, but has no replica", r.ID)
 			}
 		}
-		if f.add(m.group.Name, ids(away), "%s", text); len(f.Machines) <= maxAdvised {
+		f.add(m.group.Name, ids(away), "%s", text)
+		if len(f.Machines) <= maxAdvised {
 			v.adviseOnMachine(&f.Finding, m, away)
 		}
 	}

@@ -317,7 +317,8 @@ func TestFailedSurveyIsAnError(t *testing.T) {
 		var asked []string
 		v := NewView(newHosting().nodes)
 		v.Survey(t.Context(), func(endpoint string, _ []byte) ([]byte, error) {
-			if asked = append(asked, endpoint); reply == "" {
+			asked = append(asked, endpoint)
+			if reply == "" {
 				return nil, errors.New("busy")
 			}
 			return []byte(reply), nil

@@ -95,7 +95,8 @@ func (v *View) stuckMoves() []Finding {
 		return m.group.IsMoving() && !m.group.Cancelled && m.Leader != nil
 	})
 	return f.end("the move of %s is not finishing", func(name string) {
-		if f.advise(describe(name), fixTheseNodes()); mayCancel {
+		f.advise(describe(name), fixTheseNodes())
+		if mayCancel {
 			f.adviseIf(persists(), run("raft-client cluster rebalance --cancel"))
 		}
 	})

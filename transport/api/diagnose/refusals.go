@@ -135,14 +135,16 @@ func refused(v *View) (list []Finding) {
 				continue
 			}
 			f.saw("%s: %s", n.Endpoint, n.Error)
-			if who = append(who, n.Endpoint); n.ID != 0 {
+			who = append(who, n.Endpoint)
+			if n.ID != 0 {
 				f.Nodes, who[len(who)-1] = append(f.Nodes, n.ID), fmt.Sprint("node ", n.ID)
 			}
 			if kind == gotExpired || !v.vouchesFor(n.ID) {
 				f.Severity = Error
 			}
 		}
-		if slices.Sort(f.Nodes); who != nil {
+		slices.Sort(f.Nodes)
+		if who != nil {
 			f.Nodes = slices.Compact(f.Nodes)
 			v.explainRefusal(&f, kind, listed(who))
 			list = append(list, f)

@@ -89,7 +89,8 @@ func TestNodeThatHasMissedItsNewAddressIsMovedWithJoin(t *testing.T) {
 		w := healthyNodes()
 		electing(w)
 		for i := range w {
-			if groupOf(&w[i]).LastIndex = 50; i < 2 || !hasMissed {
+			groupOf(&w[i]).LastIndex = 50
+			if i < 2 || !hasMissed {
 				groupOf(&w[i]).LastIndex, groupOf(&w[i]).Members[2].Addr = 51, "new:1"
 			}
 		}

@@ -91,7 +91,8 @@ func (v *View) row(r *Replica) Row {
 		line.Member, line.Outgoing = r.Member.Role, r.Member.Outgoing
 	}
 	if r.Node == nil {
-		if line.Error = "its endpoint is unknown"; r.Member != nil && r.Member.Alive {
+		line.Error = "its endpoint is unknown"
+		if r.Member != nil && r.Member.Alive {
 			line.Error = "it answers its leader, and " + line.Error
 		}
 		return line

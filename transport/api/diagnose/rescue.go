@@ -153,7 +153,8 @@ func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCop
 		inside.add(r.ID, r.Group, m.lastTerms[r.ID], max(r.Group.CommitIndex, r.Group.AppliedIndex))
 	}
 	for _, c := range copies {
-		if p.stop = union(p.stop, c.node); c.Error == "" {
+		p.stop = union(p.stop, c.node)
+		if c.Error == "" {
 			// A backup has only what is applied.
 			outside.add(c.node, &c.GroupStatus, c.LastTerm, c.AppliedIndex)
 			p.isApplying = p.isApplying || c.AppliedIndex < c.CommitIndex

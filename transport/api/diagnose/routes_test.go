@@ -11,7 +11,8 @@ import (
 // serve opens the port of the first nodes, each with a machine for shop.test, or with none.
 func (h *hosting) serve(machines ...string) {
 	for i, name := range machines {
-		if h.nodes[i].Status.Routes = ":8200"; name != "" {
+		h.nodes[i].Status.Routes = ":8200"
+		if name != "" {
 			h.nodes[i].Status.RouteHosts = map[string]string{"shop.test": name}
 		}
 	}

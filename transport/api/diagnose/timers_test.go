@@ -23,7 +23,8 @@ func TestFailedTimersAreFound(t *testing.T) {
 		nodes := healthyNodes()
 		for i := range nodes {
 			g := groupOf(&nodes[i])
-			if nodes[i].Status.Timers, g.FeatureLevel = c.timers, core.LevelLanguage8; c.isOld {
+			nodes[i].Status.Timers, g.FeatureLevel = c.timers, core.LevelLanguage8
+			if c.isOld {
 				g.FeatureLevel--
 			}
 		}

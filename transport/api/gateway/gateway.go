@@ -196,7 +196,8 @@ func (g *Gateway) Leave() { g.isLeaving.Store(true) }
 
 // Close fails the requests in flight and closes the connections to the nodes.
 func (g *Gateway) Close() error {
-	if g.cancel(); g.machines != nil {
+	g.cancel()
+	if g.machines != nil {
 		g.machines.wait()
 	}
 	g.running.Wait()

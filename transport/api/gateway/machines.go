@@ -126,7 +126,8 @@ func (ms *machines) evict() bool {
 func (ms *machines) forget(name string, m *machine) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	if m.end(); ms.byName[name] == m {
+	m.end()
+	if ms.byName[name] == m {
 		delete(ms.byName, name)
 	}
 }
@@ -146,7 +147,8 @@ func (g *Gateway) runMachine(name string, m *machine, wrap func(core.Service) co
 		close(m.opened)
 		return
 	}
-	if m.service, m.history = m.gateway, m.gateway.History(); wrap != nil {
+	m.service, m.history = m.gateway, m.gateway.History()
+	if wrap != nil {
 		m.service = wrap(m.gateway)
 	}
 	close(m.opened)

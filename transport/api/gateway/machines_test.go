@@ -76,7 +76,8 @@ func TestPiecesOfAnUploadGoToOneNode(t *testing.T) {
 			for _, verb := range []directory.Verb{directory.Upload, directory.Upload, directory.Restore} {
 				data := directory.Encode(directory.Request{Verb: verb, Stream: stream + 1})
 				reply, err := api.Do(t.Context(), c, core.Request{Kind: core.RequestDirectory, Data: data})
-				if nodes[reply.Index], used[reply.Index] = true, true; err != nil || len(nodes) > 1 {
+				nodes[reply.Index], used[reply.Index] = true, true
+				if err != nil || len(nodes) > 1 {
 					t.Fatalf("stream %d: got the nodes %v, %v", stream+1, nodes, err)
 				}
 			}

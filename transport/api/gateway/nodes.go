@@ -107,7 +107,8 @@ func (p *poller) poll(ctx context.Context) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.polls++; p.missing != nil {
+	p.polls++
+	if p.missing != nil {
 		return false
 	}
 	p.origin, p.addresses = origin, p.client.Endpoints()
@@ -116,7 +117,8 @@ func (p *poller) poll(ctx context.Context) bool {
 	})
 	for _, address := range p.addresses {
 		n := cmp.Or(p.polled[address], new(polled))
-		if p.polled[address] = n; n.asked.IsZero() && p.isDue(n) {
+		p.polled[address] = n
+		if n.asked.IsZero() && p.isDue(n) {
 			n.asked = time.Now()
 			p.asking.Go(func() { p.ask(ctx, address, n) }) // ends within pollTime
 		}
@@ -150,9 +152,12 @@ func (p *poller) ask(ctx context.Context, address string, n *polled) {
 	*n = polled{took: time.Since(n.asked)}
 	if err == nil || status.Access { // a refusal comes with the public part, which is enough
 		n.status = &status
-	} else if p.failure = err; p.isOfMachine && errors.Is(err, core.ErrNoMachine) &&
-		!errors.Is(err, client.ErrUnavailable) {
-		p.missing = err
+	} else {
+		p.failure = err
+		if p.isOfMachine && errors.Is(err, core.ErrNoMachine) &&
+			!errors.Is(err, client.ErrUnavailable) {
+			p.missing = err
+		}
 	}
 	p.mu.Unlock()
 	p.publish()
@@ -192,7 +197,8 @@ func (p *poller) publish() *view {
 		}
 		v.add(n)
 	}
-	if v.isReplaced = v.isReplaced && len(v.ids) == 0; len(v.ids) == 0 {
+	v.isReplaced = v.isReplaced && len(v.ids) == 0
+	if len(v.ids) == 0 {
 		v.best.status = unreached(p.origin, stranger)
 	}
 	if err := p.mixed(v); err != nil {

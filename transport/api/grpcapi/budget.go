@@ -59,7 +59,8 @@ func (a *account) add(n int, machine string) {
 	if n > a.unsent.Bytes() {
 		a.unsent.ChargeToMachine(machine)
 	}
-	if a.unsent.Set(a.unsent.Bytes() + n); n > 0 && !a.isWatched {
+	a.unsent.Set(a.unsent.Bytes() + n)
+	if n > 0 && !a.isWatched {
 		a.watch()
 	}
 }

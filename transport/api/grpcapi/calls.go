@@ -66,7 +66,8 @@ func (e *encoder) request(message []byte) error {
 	}
 	i := 0
 	for argument := range repeated(message, requestArgs) {
-		if i++; err != nil {
+		i++
+		if err != nil {
 			break
 		}
 		err = e.argument(i, argument)

@@ -175,7 +175,8 @@ func (x *exchange) do(kind core.RequestKind, data []byte) (core.Reply, error) {
 		return core.Reply{}, fmt.Errorf("%w: the call has %d bytes, at most %d", core.ErrTooLarge,
 			len(data), most)
 	}
-	if x.kind = kind; o.Wait > 0 && kind == core.RequestCommand {
+	x.kind = kind
+	if o.Wait > 0 && kind == core.RequestCommand {
 		if end, ok := ctx.Deadline(); ok { // so that the client hears the outcome
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadline(ctx, end.Add(-min(time.Until(end)/10, maxMargin)))

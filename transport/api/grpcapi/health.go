@@ -75,7 +75,8 @@ func (h *health) Watch(
 	defer look.Stop()
 	for last := healthpb.HealthCheckResponse_UNKNOWN; ; {
 		if now := h.now(); now.Status != last {
-			if last = now.Status; out.Send(now) != nil {
+			last = now.Status
+			if out.Send(now) != nil {
 				return out.Context().Err()
 			}
 		}

@@ -54,7 +54,8 @@ func (x *exchange) choose(name string) error {
 // machines do not. Errors get none, or clients without credentials would learn which names exist.
 func (x *exchange) confirm() error {
 	name := x.named
-	if x.named = ""; name == "" {
+	x.named = ""
+	if name == "" {
 		return nil
 	}
 	return x.SetHeader(metadata.Pairs(machineKey, name))

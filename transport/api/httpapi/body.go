@@ -87,7 +87,8 @@ func (x *exchange) discardBody() {
 	}
 	_ = x.control.Flush()
 	pause := x.server.pacer.Pause(int(min(max(x.request.ContentLength, 0), api.MaxBodyBytes)))
-	if pace.Sleep(x.request.Context().Done(), min(pause, api.StallTime)); pause > api.StallTime {
+	pace.Sleep(x.request.Context().Done(), min(pause, api.StallTime))
+	if pause > api.StallTime {
 		return // more is refused than can be read
 	}
 	_ = x.control.SetReadDeadline(time.Now().Add(api.StallTime))

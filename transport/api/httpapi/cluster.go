@@ -49,7 +49,8 @@ func cluster(operation string) func(*exchange) error {
 		if err != nil {
 			return err
 		}
-		if answer = append(bytes.Clone(answer), '\n'); x.request.Method != http.MethodPost {
+		answer = append(bytes.Clone(answer), '\n')
+		if x.request.Method != http.MethodPost {
 			return x.sendDocument(jsonType, answer)
 		}
 		x.send(http.StatusOK, answer)

@@ -66,7 +66,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, handle func(*exch
 		}
 		x.hold.Release()
 	}
-	if x.fail(err); x.hasUnread {
+	x.fail(err)
+	if x.hasUnread {
 		x.discardBody()
 	}
 }

@@ -85,7 +85,8 @@ func (x *exchange) profile() error {
 	case name == "profile":
 		err = x.profileProcessors(&body)
 	case name == "heap", name == "allocs", name == "goroutine":
-		if err = pprof.Lookup(name).WriteTo(&body, debug); debug > 0 {
+		err = pprof.Lookup(name).WriteTo(&body, debug)
+		if debug > 0 {
 			contentType = textType
 		}
 	default:

@@ -36,7 +36,8 @@ func TestProfilesNeedLoopbackOrAccessControl(t *testing.T) {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest("GET", "http://localhost/v1/debug/pprof/goroutine", nil)
 		r.RemoteAddr = c.from
-		if s.http.Handler.ServeHTTP(w, r); w.Code != c.want {
+		s.http.Handler.ServeHTTP(w, r)
+		if w.Code != c.want {
 			t.Errorf("%+v: got %d", c, w.Code)
 		}
 	}

@@ -78,7 +78,8 @@ func (s *Server) routes() http.Handler {
 			mux.HandleFunc(path, handle)
 			continue
 		}
-		if mux.HandleFunc(r.pattern, handle); r.isOfMachine() {
+		mux.HandleFunc(r.pattern, handle)
+		if r.isOfMachine() {
 			mux.HandleFunc(method+" "+pathOn("{machine}", path), handle)
 		}
 	}

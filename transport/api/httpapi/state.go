@@ -72,7 +72,8 @@ func (x *exchange) rows() error {
 	data = value.AppendString(data, x.request.PathValue("collection"))
 	data = value.AppendString(data, x.params.Get("prefix"))
 	data = value.AppendString(data, x.params.Get("cursor"))
-	if data = value.AppendNumber(data, float64(limit)); separator != "" {
+	data = value.AppendNumber(data, float64(limit))
+	if separator != "" {
 		data = value.AppendString(data, separator)
 	}
 	return x.answer(core.RequestQuery, data)

@@ -177,7 +177,8 @@ func (q *Queue[R]) finish(err error) (more bool) {
 	defer q.mu.Unlock()
 	h := q.waiting[0]
 	j := h.removeJob()
-	if q.waiting = q.waiting[1:]; len(h.jobs) > 0 {
+	q.waiting = q.waiting[1:]
+	if len(h.jobs) > 0 {
 		q.waiting = append(q.waiting, h)
 	}
 	switch {

@@ -104,7 +104,8 @@ func TestNoFloodLetsAHostGuessFaster(t *testing.T) {
 		want(t, b.send("b", "ann", "right"), nil)
 		b.run()
 		b.now += 3e9
-		if want(t, b.send("a", "ann", "right"), nil); len(b.hosts) > 0 {
+		want(t, b.send("a", "ann", "right"), nil)
+		if len(b.hosts) > 0 {
 			t.Errorf("%+v: %d hosts are left", c, len(b.hosts))
 		}
 	}

@@ -124,7 +124,8 @@ func (c *conn) rest() {
 	c.mu.Lock()
 	isAlone := c.asked == 0 && c.users < severalUsers
 	c.mu.Unlock()
-	if c.refused = 0; isAlone {
+	c.refused = 0
+	if isAlone {
 		pace.Sleep(c.server.life.Done(), pause)
 	}
 }
@@ -250,7 +251,8 @@ func (s *Server) dropSlowest() {
 func (c *conn) usage() (held int, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.spare = nil; len(c.out) == 0 {
+	c.spare = nil
+	if len(c.out) == 0 {
 		c.out = nil
 	}
 	c.updateBudget()

@@ -284,7 +284,8 @@ func (c *conn) closeLocked(cause error) {
 func (c *conn) Read(p []byte) (int, error) {
 	if partial := c.frames.Partial(); partial || c.timed {
 		var limit time.Duration
-		if c.timed = partial; partial {
+		c.timed = partial
+		if partial {
 			limit = c.server.config.StallTimeout
 		}
 		c.limit(finished, c.link.SetReadDeadline, limit)

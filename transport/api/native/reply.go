@@ -114,7 +114,8 @@ func (c *conn) write() {
 			return
 		}
 		err := c.send(p.buf)
-		if c.written(p); err != nil {
+		c.written(p)
+		if err != nil {
 			c.close(fmt.Errorf("write replies: %w", err))
 			return
 		}
@@ -199,7 +200,8 @@ func (c *conn) extendDeadline() bool {
 func (c *conn) written(p replyBuffer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.writing = 0; cap(p.buf) <= keptBytes && c.phase < closed &&
+	c.writing = 0
+	if cap(p.buf) <= keptBytes && c.phase < closed &&
 		(cap(p.buf) <= ownBytes/4 || !c.IsShort()) {
 		c.spare = p.buf[:0]
 	}

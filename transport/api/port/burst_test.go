@@ -29,7 +29,8 @@ func TestBurstOfOneUserLeavesRoomForOthersOnItsHost(t *testing.T) {
 			connect := func(n int, speaks bool) {
 				ours, theirs := net.Pipe()
 				t.Cleanup(func() { _ = ours.Close() })
-				if p.Route(remote{theirs, fmt.Sprint("10.0.0.1:", 1+n)}); speaks {
+				p.Route(remote{theirs, fmt.Sprint("10.0.0.1:", 1+n)})
+				if speaks {
 					_, _ = ours.Write([]byte("TLK"))
 				}
 				synctest.Wait()

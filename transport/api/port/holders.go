@@ -40,7 +40,8 @@ func (c *conn) Claim(from *core.Credentials) {
 	p := c.port
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hasUsers = true; c.holder != nil {
+	p.hasUsers = true
+	if c.holder != nil {
 		p.release(c)
 		p.hold(c, from.Key())
 	}
@@ -51,11 +52,13 @@ func (p *Port) hold(c *conn, key core.Credentials) {
 	h := p.holders[key]
 	if h == nil {
 		h = &holder{key: key}
-		if p.holders[key] = h; p.config.Owners != nil && access.IsJWT(key.Token) {
+		p.holders[key] = h
+		if p.config.Owners != nil && access.IsJWT(key.Token) {
 			h.unknown = p.unknown.PushBack(h)
 		}
 	}
-	if c.holder, c.held = h, h.conns.PushBack(c); p.holdsMany(h) {
+	c.holder, c.held = h, h.conns.PushBack(c)
+	if p.holdsMany(h) {
 		p.large[h] = true
 	}
 }
@@ -67,11 +70,13 @@ func (p *Port) release(c *conn) {
 		return
 	}
 	h.conns.Remove(c.held)
-	if c.holder, c.held = nil, nil; !p.holdsMany(h) {
+	c.holder, c.held = nil, nil
+	if !p.holdsMany(h) {
 		delete(p.large, h)
 	}
 	if h.conns.Len() == 0 {
-		if delete(p.holders, h.key); h.unknown != nil {
+		delete(p.holders, h.key)
+		if h.unknown != nil {
 			p.unknown.Remove(h.unknown)
 		}
 	}

@@ -67,7 +67,8 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 			}
 			var links []*conn
 			for n := range limit {
-				if links = append(links, connect("10.0.0.1", n)); c.user == "bob" {
+				links = append(links, connect("10.0.0.1", n))
+				if c.user == "bob" {
 					links[n].Claim(&core.Credentials{Token: c.user, Address: links[n].from})
 				} else if c.user != "" {
 					links[n].Claim(&core.Credentials{Token: fmt.Sprintf(c.user, n)})

@@ -83,7 +83,8 @@ func TestConnectionsCountInTheBudgetUntilTheyEnd(t *testing.T) {
 		for _, link := range links {
 			_ = link.Close()
 		}
-		if synctest.Wait(); b.Used() != 0 {
+		synctest.Wait()
+		if b.Used() != 0 {
 			t.Errorf("%d bytes are in use without a connection", b.Used())
 		}
 	})

@@ -95,7 +95,8 @@ func TestBeginningOfALargeCommandLeavesTheRoomForSmallOnes(t *testing.T) {
 		defer fill(budget, 0)()
 		p, large := n.dial(), array("SET", "a", strings.Repeat("x", 200_000))
 		_, _ = io.WriteString(p, large[:60_000])
-		if synctest.Wait(); budget.Used() > budget.Limit() {
+		synctest.Wait()
+		if budget.Used() > budget.Limit() {
 			t.Errorf("%d bytes beyond the limit are in use", budget.Used()-budget.Limit())
 		}
 		_, _ = io.WriteString(p, large[60_000:])
@@ -119,7 +120,8 @@ func TestClientThatStallsInALargeCommandIsDisconnected(t *testing.T) {
 	withRedis(t, func(n *node) {
 		p := n.dial()
 		_, _ = io.WriteString(p, array("ECHO", strings.Repeat("x", 200_000))[:150_000])
-		if synctest.Wait(); n.server.budget.Used() < 150_000 {
+		synctest.Wait()
+		if n.server.budget.Used() < 150_000 {
 			t.Errorf("%d bytes are counted, want those that have arrived", n.server.budget.Used())
 		}
 		p.hear(11*time.Second, "EOF")

@@ -34,7 +34,8 @@ func (c *conn) show() {
 	defer s.mu.Unlock()
 	s.command, s.subcommand = append(s.command[:0], c.name...), c.subcommand
 	s.arrived, s.redirect, s.isMonitor = c.arrived, c.redirect(), c.monitoring != nil
-	if s.steps = -1; c.tx.isOpen {
+	s.steps = -1
+	if c.tx.isOpen {
 		s.steps = len(c.tx.steps)
 	}
 	s.unparsed, s.spare = len(c.in.rest), max(len(c.in.buf)-len(c.in.rest), 0)

@@ -131,7 +131,8 @@ func (c *conn) answerArrived() (err error) {
 		if args, err = c.in.next(); args == nil {
 			break
 		}
-		if c.dispatch(args); len(c.w.buf) > keptBytes {
+		c.dispatch(args)
+		if len(c.w.buf) > keptBytes {
 			c.flush()
 		}
 		if len(c.pipeline.calls) == 0 {
@@ -197,7 +198,8 @@ func (c *conn) dispatch(args [][]byte) {
 		err = c.dispatchCall(args)
 	}
 	if err != nil {
-		if c.runPipeline(); !c.isDone {
+		c.runPipeline()
+		if !c.isDone {
 			c.w.error(errorText(err))
 		}
 		c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen

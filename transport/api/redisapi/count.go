@@ -127,7 +127,8 @@ func subscribersCall(topics []string) []byte {
 
 // ask sends a request about counts, by default a query, and repeats it until ctx ends.
 func (h *hub) ask(ctx context.Context, r core.Request) (value.Reader, error) {
-	if r.Group, r.Credentials = core.DefaultGroup, core.CredentialsOf(ctx); r.Kind == 0 {
+	r.Group, r.Credentials = core.DefaultGroup, core.CredentialsOf(ctx)
+	if r.Kind == 0 {
 		r.Kind = core.RequestQuery
 	}
 	reply, err := new(api.Sender).Do(ctx, h.service, r,

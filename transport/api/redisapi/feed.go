@@ -149,7 +149,8 @@ func (c *conn) leaveFeeds() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, f := range c.feeds {
-		if delete(f.conns, c); len(f.conns) == 0 {
+		delete(f.conns, c)
+		if len(f.conns) == 0 {
 			h.end(f)
 		}
 	}
@@ -199,7 +200,8 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 			stalled = time.Now()
 		}
 		h.mu.Lock()
-		if f.invalidateAll(); !f.isKeys && time.Since(stalled) >= h.patience {
+		f.invalidateAll()
+		if !f.isKeys && time.Since(stalled) >= h.patience {
 			h.dropSubscribers(f)
 			for c := range f.conns {
 				c.unblock(errStranded)
@@ -216,7 +218,8 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 
 // end ends a feed, and the connections that still depend on it. The caller holds mu.
 func (h *hub) end(f *feed) {
-	if f.stop(); h.feeds[f.feedKey] == f {
+	f.stop()
+	if h.feeds[f.feedKey] == f {
 		delete(h.feeds, f.feedKey)
 	}
 	for c := range f.conns {

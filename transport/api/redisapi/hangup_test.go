@@ -13,7 +13,8 @@ import (
 // runSlowly answers a query as a machine does that needs so many milliseconds for it.
 func (n *node) runSlowly(r core.Request, ms int64) {
 	for range ms {
-		if <-time.After(time.Millisecond); r.IsAbandoned() {
+		<-time.After(time.Millisecond)
+		if r.IsAbandoned() {
 			n.ended.Add(1)
 			r.Caller.Replied(r.Token, core.Reply{Err: context.DeadlineExceeded})
 			return
@@ -29,7 +30,8 @@ func TestQueryEndsWhenItsClientHangsUp(t *testing.T) {
 		n.slow.Store(3000)
 		p.say("get k", "")
 		_ = p.Close()
-		if <-time.After(10 * time.Millisecond); n.ended.Load() != 1 {
+		<-time.After(10 * time.Millisecond)
+		if n.ended.Load() != 1 {
 			t.Error("the query goes on")
 		}
 	})

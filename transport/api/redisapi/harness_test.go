@@ -170,7 +170,8 @@ func (n *node) Submit(requests []core.Request) {
 				continue
 			}
 			r.Kind = core.RequestKeyed // which apitest applies as an entry of a session
-			if n.entries.Add(1); n.lose.Add(-1) >= 0 {
+			n.entries.Add(1)
+			if n.lose.Add(-1) >= 0 {
 				r.Caller.Replied(r.Token, core.Reply{Err: core.ErrUnknownOutcome})
 				r.Caller = make(answer, 1)
 			}

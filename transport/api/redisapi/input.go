@@ -152,7 +152,8 @@ func (in *input) fill() error {
 	kept := copy(in.buf, in.rest)
 	in.rest = in.buf[:kept] // or it would keep a former buffer while the client is idle
 	n, err := from.Read(in.buf[kept:])
-	if in.rest = in.buf[:kept+n]; n > 0 {
+	in.rest = in.buf[:kept+n]
+	if n > 0 {
 		return nil
 	}
 	return err
@@ -264,7 +265,8 @@ func (in *input) readAhead() (isFlooded bool) {
 		}
 		room := in.early.AvailableBuffer()
 		n, err := in.link.Read(room[:min(cap(room), maxEarlyBytes-in.early.Len())])
-		if in.early.Write(room[:n]); err != nil {
+		in.early.Write(room[:n])
+		if err != nil {
 			return false
 		}
 	}

@@ -167,7 +167,8 @@ func (f *function) isText(i int) bool {
 func (f *function) cost(args [][]byte, limit jsonvalue.Limit) int {
 	size, parsing := len(f.Name)+len(args)*itemBytes, 0
 	for i, arg := range args {
-		if size += len(arg); !f.isRedis && !f.isText(i) {
+		size += len(arg)
+		if !f.isRedis && !f.isText(i) {
 			size, parsing = size+len(arg)*5/4, max(parsing, limit.Cost(arg)) // a float may grow
 		}
 	}

@@ -78,7 +78,8 @@ func (n *named) look() (inner *Server, absence context.Context, reply string) {
 	if n.view != nil {
 		return n.inner, nil, ""
 	}
-	if reply = unknownMachineReply; errors.Is(err, core.ErrNoMachine) {
+	reply = unknownMachineReply
+	if errors.Is(err, core.ErrNoMachine) {
 		reply = noMachineReply
 	}
 	if reply == noMachineReply && !n.isLogged {

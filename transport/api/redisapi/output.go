@@ -221,11 +221,13 @@ func (o *output) run() {
 		taken, o.queued, isLast = o.queued, taken[:0], o.isClosed
 		o.mu.Unlock()
 		for i, buf := range taken {
-			if taken[i] = nil; err == nil {
+			taken[i] = nil
+			if err == nil {
 				err = o.write(buf)
 			}
 			o.mu.Lock()
-			if o.room -= cap(buf); o.spare == nil {
+			o.room -= cap(buf)
+			if o.spare == nil {
 				o.spare = o.reuse(buf)
 			}
 			o.count()

@@ -81,7 +81,8 @@ func (c *conn) runPipeline() {
 		for i := 0; err != nil && i < n; i++ {
 			c.w.error(errorText(c.recheck(calls[i].function, err)))
 		}
-		if calls = calls[n:]; len(c.w.buf) > keptBytes {
+		calls = calls[n:]
+		if len(c.w.buf) > keptBytes {
 			c.flush()
 		}
 	}
@@ -128,7 +129,8 @@ func (c *conn) runSome(calls []call) (n int, err error) {
 	outcomes, index, err := c.submitServing(batch.Batch{Items: p.items}, n,
 		func(i int) bool { return p.items[i].Kind == batch.Command })
 	c.logSlowCalls(calls[:min(len(outcomes), n)], began)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		c.giveUp(&calls[0], err)
 		return n, err
 	}
@@ -175,7 +177,8 @@ func (c *conn) submit(b batch.Batch, n int) ([]batch.Outcome, core.Index, error)
 	if !writes {
 		c.ranAfter = reply.Index
 	}
-	if c.lastIndex = reply.Index; writes && len(reply.Result.Value) > maxRecordedBytes {
+	c.lastIndex = reply.Index
+	if writes && len(reply.Result.Value) > maxRecordedBytes {
 		c.session.close() // or all nodes would keep the reply while the client is idle
 	}
 	var ran bool

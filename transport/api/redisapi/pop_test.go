@@ -45,7 +45,8 @@ func TestNothingIsTakenAfterAHangUp(t *testing.T) {
 			<-time.After(time.Millisecond)
 			n.Fail(nil)
 			<-time.After(time.Second)
-			if c.say(readQueues, filledQueues); n.server.popsPutBack.Load() != 0 {
+			c.say(readQueues, filledQueues)
+			if n.server.popsPutBack.Load() != 0 {
 				t.Errorf("%s has run", pop)
 			}
 		})
@@ -98,7 +99,8 @@ func TestUndeliveredPopIsPutBackOnce(t *testing.T) {
 				} {
 					fault(n, n.worker(), pop)
 					<-time.After(2 * time.Second)
-					if c.say(readQueues, filledQueues); n.server.popsPutBack.Load() != int64(i+1) {
+					c.say(readQueues, filledQueues)
+					if n.server.popsPutBack.Load() != int64(i+1) {
 						t.Fatalf("%s was not put back", pop)
 					}
 				}

@@ -132,7 +132,8 @@ func (c *conn) confirm(what string, name *string, subscriptions int) {
 		c.w.hold.Set(cap(c.w.buf))
 	}
 	c.w.push(3)
-	if c.w.text(what); name == nil {
+	c.w.text(what)
+	if name == nil {
 		c.w.null()
 	} else {
 		c.w.text(*name)
@@ -160,10 +161,12 @@ func (c *conn) removeSubscription(ch channel, changed changedCounts) {
 		c.subscribed.free(subscriptionBytes + len(name))
 		h.subscribers[kind][name][c].feed.count(ch, -1, changed)
 	}
-	if delete(c.channels[kind], name); len(c.channels[kind]) == 0 {
+	delete(c.channels[kind], name)
+	if len(c.channels[kind]) == 0 {
 		c.channels[kind] = map[string]bool{} // a map does not shrink
 	}
-	if delete(h.subscribers[kind][name], c); len(h.subscribers[kind][name]) == 0 {
+	delete(h.subscribers[kind][name], c)
+	if len(h.subscribers[kind][name]) == 0 {
 		delete(h.subscribers[kind], name)
 	}
 }

@@ -86,7 +86,8 @@ func (c *conn) followRollback(one *call, refusal error, dropped *ticket, topic s
 	if f == nil || f.installed == one.installed {
 		return refusal
 	}
-	if one.function = f; dropped == nil || !dropped.desk.takes {
+	one.function = f
+	if dropped == nil || !dropped.desk.takes {
 		return nil
 	}
 	name := fmt.Sprint(dropped.desk.holder, ":", dropped.number)
@@ -107,7 +108,8 @@ func (c *conn) followRollback(one *call, refusal error, dropped *ticket, topic s
 				return err
 			}
 		}
-		if at, _ = page["next"].([]any); len(events) == 0 {
+		at, _ = page["next"].([]any)
+		if len(events) == 0 {
 			break
 		}
 	}
@@ -227,7 +229,8 @@ func (h *holding) await(w *waiter, deadline time.Time) error {
 	if !ok || v.err != nil {
 		return h.failure(context.DeadlineExceeded)
 	}
-	if h.isEnded = !v.hasReply; v.hasReply {
+	h.isEnded = !v.hasReply
+	if v.hasReply {
 		if err := h.collect(v.index); err != errDropped {
 			return err
 		}
@@ -265,7 +268,8 @@ func (h *holding) collect(index core.Index) error {
 	if h.ticket.desk.takes {
 		claim := h.ticket.ask(claimTicket)
 		v, ok := h.awaitVerdict(claim)
-		if h.isEnded = true; !ok {
+		h.isEnded = true
+		if !ok {
 			if h.one.isBlockingPop {
 				h.startPutBack(h.one, result, claim)
 			}

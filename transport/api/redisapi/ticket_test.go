@@ -206,7 +206,8 @@ func TestReaderOfAGroupLearnsThatItsStreamHasExpired(t *testing.T) {
 	for _, expireFirst := range []bool{true, false} {
 		withRedis(t, func(n *node) {
 			c := n.dial()
-			if c.say("xgroup create s g $ mkstream", "+OK"); expireFirst {
+			c.say("xgroup create s g $ mkstream", "+OK")
+			if expireFirst {
 				c.say("expire s 3", ":1")
 			}
 			p := n.blocked("xreadgroup group g ann block 0 streams s >")
@@ -297,7 +298,8 @@ func TestOnlyWritesThatMayWakeCallTheMachineTwice(t *testing.T) {
 			"set k 1; incr k; hset h f v": 0, "rpush l a; lpop l": 1, "set k 1; zadd z 1 a": 2,
 			"multi; rpush l a; rpush l b; exec": 1,
 		} {
-			if c.say(commands, "…"); calls.Swap(0) != want {
+			c.say(commands, "…")
+			if calls.Swap(0) != want {
 				t.Errorf("%s: want %d calls of %s", commands, want, serveCommand)
 			}
 		}

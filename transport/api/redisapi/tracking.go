@@ -254,7 +254,8 @@ func (h *hub) watchLeader(ctx context.Context, f *feed) {
 		_, err := api.Do(limited, h.service, core.Request{
 			Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable, Data: f.probe(),
 		})
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			h.mu.Lock()
 			f.invalidateAll()
 			h.mu.Unlock()

@@ -115,7 +115,8 @@ func (c *conn) addCheck(keys []string) error {
 	if err != nil {
 		return err
 	}
-	if item.Kind = batch.Check; m.hasDatabases() {
+	item.Kind = batch.Check
+	if m.hasDatabases() {
 		item.Data = watchCall(keys, index)
 	}
 	if err := c.reserve(2, len(item.Data)+len(want), cap(item.Data)+len(want)); err != nil {

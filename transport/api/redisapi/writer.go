@@ -31,7 +31,8 @@ type writer struct {
 
 // begin begins a reply. It is refused as busy only if its request has changed nothing.
 func (w *writer) begin(hasChanged bool) {
-	if w.start, w.kind = len(w.buf), core.RequestQuery; hasChanged {
+	w.start, w.kind = len(w.buf), core.RequestQuery
+	if hasChanged {
 		w.kind = core.RequestCommand
 	}
 }

@@ -252,7 +252,8 @@ func TestErrorsTravelAsOutcomes(t *testing.T) {
 		}
 	}
 	var r wire.Reply
-	if r.SetResult(core.Reply{Err: io.EOF}); r.Outcome != wire.OutcomeUnknown {
+	r.SetResult(core.Reply{Err: io.EOF})
+	if r.Outcome != wire.OutcomeUnknown {
 		t.Errorf("any other error: got %v, want %v", r.Outcome, wire.OutcomeUnknown)
 	}
 	r.SetResult(core.Reply{Err: &core.NotLeaderError{Leader: 9}})

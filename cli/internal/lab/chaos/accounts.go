@@ -52,7 +52,8 @@ func (a *accounts) judge(v *testcluster.Verdicts) {
 		"others have none", paid, len(a.Invoices))
 	v.Judge("records", a.checkRecords(), "each of %d payments is one attempt of an invoice, and has "+
 		"ended it; all %d acknowledged invoices exist", len(a.Provider.Payments), len(a.Accepted))
-	if err = nil; a.Provider.Due > 0 {
+	err = nil
+	if a.Provider.Due > 0 {
 		err = fmt.Errorf("%d were never accepted", a.Provider.Due)
 	}
 	v.Judge("webhooks", err, "%d accepted, two for each payment; %d attempts failed",

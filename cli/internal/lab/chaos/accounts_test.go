@@ -36,7 +36,8 @@ func TestWrongAccountsFail(t *testing.T) {
 		spoil(a)
 		var v testcluster.Verdicts
 		var out strings.Builder
-		if a.judge(&v); v.Print(&out) != (want == "") || !strings.Contains(out.String(), want) {
+		a.judge(&v)
+		if v.Print(&out) != (want == "") || !strings.Contains(out.String(), want) {
 			t.Errorf("got\n%swant %q", &out, want)
 		}
 	}

@@ -85,7 +85,8 @@ func (b *books) keys() (map[payment]string, error) {
 		if p, ok := payments[c.Key]; ok && p != c.payment || c.Key == "" {
 			return nil, fmt.Errorf("the key %q stands for %+v and %+v", c.Key, p, c.payment)
 		}
-		if payments[c.Key] = c.payment; b.isLost(c) {
+		payments[c.Key] = c.payment
+		if b.isLost(c) {
 			continue
 		}
 		if key, ok := keys[c.payment]; ok && key != c.Key {
@@ -185,7 +186,8 @@ type tally struct {
 
 func (b *books) tally() (t tally) {
 	for _, o := range b.Orders {
-		if t.answers += len(o.Payments); o.Status == "paid" {
+		t.answers += len(o.Payments)
+		if o.Status == "paid" {
 			t.paid++
 		}
 	}
@@ -194,7 +196,8 @@ func (b *books) tally() (t tally) {
 		history, isRepeated := last[c.Key]
 		switch last[c.Key] = max(history, c.History); {
 		case isRepeated:
-			if t.repeated++; c.History > history {
+			t.repeated++
+			if c.History > history {
 				t.across++
 			}
 		case b.isLost(c):

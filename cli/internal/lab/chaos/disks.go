@@ -68,7 +68,8 @@ func fillingFromOutside(of choice) injection {
 			for block := make([]byte, 1<<20); err == nil; {
 				_, err = f.Write(block)
 			}
-			if _ = f.Close(); !vfs.IsFull(err) { // a nil file only returns an error
+			_ = f.Close()
+			if !vfs.IsFull(err) { // a nil file only returns an error
 				n.cluster.finding(err)
 			}
 		}
@@ -153,7 +154,8 @@ func (c *cluster) fill(limit time.Duration, most int64) (bytes int64, refusal er
 			}
 		})
 	}
-	if writers.Wait(); refused.Load() != nil {
+	writers.Wait()
+	if refused.Load() != nil {
 		refusal = refused.Load()
 	}
 	return taken.Load(), refusal

@@ -31,7 +31,8 @@ func runFill(ctx context.Context, dir string, o options) (passed bool, err error
 		t.names = append(t.names, fmt.Sprint("kv", len(t.names)))
 		_, err = c.operate("machine", "create", t.names[len(t.names)-1], "--script", "kv")
 	}
-	if t.createBulk(); err != nil {
+	t.createBulk()
+	if err != nil {
 		return false, err
 	}
 	steps := []step{

@@ -125,7 +125,8 @@ func (c *jobClient) do(kind string, q queue, args []any) operation {
 	o := operation{Client: c.number, Kind: kind, Key: q.key, Call: c.now()}
 	result, err := c.connected().Do(context.Background(), args...).Result()
 	o.Return = c.now()
-	if o.end(result, err); redis.HasErrorPrefix(err, "NOGROUP") {
+	o.end(result, err)
+	if redis.HasErrorPrefix(err, "NOGROUP") {
 		o.Fate = Refused
 	}
 	if o.Fate != Acked {
@@ -188,7 +189,8 @@ func desert(ctx context.Context, c *jobClient) {
 	<-waiting.Done()
 	_ = waiter.Close()
 	blocking.Wait()
-	if c.disconnect(); isBlocked {
+	c.disconnect()
+	if isBlocked {
 		c.note(operation{Client: c.number, Kind: "desert", Key: q.key, Fate: Acked})
 		c.mu.Lock()
 		c.queues = append(c.queues, q)

@@ -215,7 +215,8 @@ func runFaults(ctx context.Context, c *cluster, o options) (*report, error) {
 	if r.settle(ctx) {
 		finals, err := w.readAll(ctx, r.history)
 		r.finals = finals
-		if r.verdicts.Fail("last reads", err); o.redis {
+		r.verdicts.Fail("last reads", err)
+		if o.redis {
 			queues.judge(ctx, &r.verdicts)
 		}
 	}

@@ -138,7 +138,8 @@ func (s *shop) trade(ctx context.Context) {
 			pushing.Go(func() { s.pushSecond(faults) }) // ends within testcluster.Patience
 		}
 		s.storm(faults, r)
-		if pushing.Wait(); ctx.Err() == nil {
+		pushing.Wait()
+		if ctx.Err() == nil {
 			begin := time.Since(s.start)
 			s.cluster.finding(s.restoreAndResume(ctx))
 			s.record(event{"restore", "all", begin, time.Since(s.start)})
@@ -167,7 +168,8 @@ func (s *shop) restoreAndResume(ctx context.Context) error {
 	s.providers.isDown.Store(true)
 	testcluster.Sleep(ctx, restoreStep)
 	_, err := s.cluster.operate("cluster", "snapshot", "save", backup)
-	if s.providers.isDown.Store(false); err != nil {
+	s.providers.isDown.Store(false)
+	if err != nil {
 		return err
 	}
 	testcluster.Sleep(ctx, restoreStep)

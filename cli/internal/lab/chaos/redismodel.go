@@ -51,7 +51,8 @@ func redisModel() porcupine.Model {
 func (s *redisState) apply(o *operation) string {
 	switch o.Kind {
 	case "acquire":
-		if s.token++; s.owner == "" {
+		s.token++
+		if s.owner == "" {
 			s.owner, s.until = o.Member, o.Call+lockTime-clockError
 		}
 		return fmt.Sprintf("%d,%s", s.token, s.owner)

@@ -20,7 +20,8 @@ type truth struct {
 func (t *truth) change(f func(*rules.Truth)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f(&t.now); t.tell != nil {
+	f(&t.now)
+	if t.tell != nil {
 		t.tell(t.now)
 	}
 }

@@ -48,7 +48,8 @@ func TestRuleThatJudgedNothingFails(t *testing.T) {
 	if err := violations(v); err != nil {
 		t.Error(err)
 	}
-	if v.Violations = []string{"wrong"}; violations(v) == nil {
+	v.Violations = []string{"wrong"}
+	if violations(v) == nil {
 		t.Error("a violation has passed")
 	}
 }

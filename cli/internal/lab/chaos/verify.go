@@ -71,7 +71,8 @@ func certain(history []operation, final operation) []porcupine.Operation {
 			if at == 0 && o.writes() && !opaque {
 				continue
 			}
-			if seen.Return = math.MaxInt64; o.Kind == "append" {
+			seen.Return = math.MaxInt64
+			if o.Kind == "append" {
 				o.Fate, o.Result = Acked, strconv.Itoa(at)
 			}
 		}

@@ -51,7 +51,8 @@ func (t *tour) newWriter(ctx context.Context, number int) (w *writer, err error)
 		}
 	}
 	c, err := tidelock.DialConfig(ctx, config)
-	if w.store = (keyStore{c}); w.machine == "orders" {
+	w.store = (keyStore{c})
+	if w.machine == "orders" {
 		w.store = orderStore{c}
 	}
 	return w, err

@@ -75,7 +75,8 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 	peak, failure := peakMiB(server.PID())
 	cancel()
 	c.running.Wait()
-	if err = errors.Join(err, failure); peak > o.limitMiB+o.excessMiB {
+	err = errors.Join(err, failure)
+	if peak > o.limitMiB+o.excessMiB {
 		err = errors.Join(err, fmt.Errorf("the peak is %d MiB, the limit %d", peak, o.limitMiB))
 	}
 	return fmt.Sprintf("%d | %s | %s", peak, waited, c.summary()), err
@@ -103,7 +104,8 @@ func insist(end time.Time, try func(end time.Time) error) (refusals int, err err
 		if !isRefusal {
 			return refusals, err
 		}
-		if refusals++; !r.isTransient() || time.Until(end) <= retryPause {
+		refusals++
+		if !r.isTransient() || time.Until(end) <= retryPause {
 			return refusals, err
 		}
 	}

@@ -131,7 +131,8 @@ func (s *site) address(i int) string { return s.Places()[i%siteNodes].API }
 func (s *site) peakMiB() (most int, err error) {
 	for _, n := range s.Members() {
 		peak, failure := peakMiB(n.PID())
-		if most = max(most, peak); failure != nil {
+		most = max(most, peak)
+		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("node %d: %w:\n%s", n.ID, failure, endOf(n.Log())))
 		}
 	}

@@ -101,7 +101,8 @@ func runUsers(ctx context.Context, o options) (err error) {
 }
 
 func p99(times []time.Duration) time.Duration {
-	if slices.Sort(times); len(times) == 0 {
+	slices.Sort(times)
+	if len(times) == 0 {
 		return 0
 	}
 	return times[len(times)*99/100]
@@ -215,7 +216,8 @@ func (p *public) ask(ctx context.Context, u *user, isCommand bool) {
 	}
 	took := time.Since(began)
 	p.note(func(r *phase) {
-		if r.requests = append(r.requests, took); err != nil {
+		r.requests = append(r.requests, took)
+		if err != nil {
 			r.failures = append(r.failures, err)
 		}
 	})

@@ -62,7 +62,8 @@ func flood(t *testing.T, y *tally, numbers int) {
 					func(_ client.Reply, err error) {
 						y.mu.Lock()
 						defer y.mu.Unlock()
-						if y.acked[n] = err == nil; err != nil && !t.Failed() { // one is enough to read
+						y.acked[n] = err == nil
+						if err != nil && !t.Failed() { // one is enough to read
 							t.Errorf("add %d: %v", n, err)
 						}
 						<-room

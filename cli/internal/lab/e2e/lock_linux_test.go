@@ -200,7 +200,8 @@ var terminalCases = []lockCase{
 	}},
 	{name: "prompt under timeout", lock: "1", flock: "stopped", alone: "0",
 		do: func(r *trial) string {
-			if r.begin("$L timeout 999 ./ask", "Password:"); r.tool == "flock" {
+			r.begin("$L timeout 999 ./ask", "Password:")
+			if r.tool == "flock" {
 				r.awaitStopped(r.pid())
 				return "stopped"
 			}
@@ -306,7 +307,8 @@ func signalCases() (cases []lockCase) {
 		cases = append(cases, lockCase{name: name + " to the group, caught", lock: "7, caught 1",
 			flock: code + ", caught 1", do: func(r *trial) string {
 				front := r.begin("$L ./count "+name[3:], "ready").foreground()
-				if r.kill(-front, s); r.tool == "flock" {
+				r.kill(-front, s)
+				if r.tool == "flock" {
 					Eventually(r.t, "the end", func() bool { return !r.runs(front) })
 				}
 				return r.caught(front)

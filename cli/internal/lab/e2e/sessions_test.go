@@ -173,7 +173,8 @@ func TestCommandLineOpensASession(t *testing.T) {
 	Eventually(t, "a command to take two entries", func() bool {
 		now := index()
 		took := now - last
-		if last = now; took < 2 {
+		last = now
+		if took < 2 {
 			t.Fatalf("a command took %d entries, want 2", took)
 		}
 		return took == 2

@@ -44,7 +44,8 @@ func openTerminal(t *testing.T, dir string, variables []string, words ...string)
 		}
 		_ = command.Process.Kill()
 		_ = command.Wait()
-		if master.Close(); t.Failed() {
+		master.Close()
+		if t.Failed() {
 			t.Logf("the terminal shows:\n%s", term.screen.String())
 		}
 	})

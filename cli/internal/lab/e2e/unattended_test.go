@@ -109,7 +109,8 @@ func TestGatewayOutlivesTheReaderOfItsLog(t *testing.T) {
 		}
 		defer r.Close()
 		defer w.Close()
-		if fill(t, w); isGone {
+		fill(t, w)
+		if isGone {
 			r.Close()
 		}
 		address := fmt.Sprintf("127.0.0.1:%d", FreePorts(t, 1)[0])

@@ -56,7 +56,8 @@ func TestCutHoldsTheConnectionsOfOneHost(t *testing.T) {
 		if _, err := p.Dial(ctx, "127.0.0.2:1"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("dial: got %v, want a timeout", err)
 		}
-		if n.Heal(); !arrives(cutNear) || !arrives(cutFar) {
+		n.Heal()
+		if !arrives(cutNear) || !arrives(cutFar) {
 			t.Error("the data that was held is lost")
 		}
 	})

@@ -101,7 +101,8 @@ func (s *servers) testClients(t *testing.T) {
 			const rounds = 20 // at least, before and after the kill
 			var want, after int64
 			for after < rounds {
-				if want++; isKilled.Load() {
+				want++
+				if isKilled.Load() {
 					after++
 				}
 				if got, err := next(); err != nil || got != want {

@@ -172,12 +172,14 @@ func play(t *testing.T, addresses []string, steps []step, want []outcome) (got [
 				o.replies[i] = p.settle()
 			}
 			if o.replies[i] != "" {
-				if p.isWaiting = false; s.move != unblock && (!isNew || i != s.client) {
+				p.isWaiting = false
+				if s.move != unblock && (!isNew || i != s.client) {
 					o.served++
 				}
 			}
 		}
-		if got = append(got, o); want != nil && o.String() != want[n].String() {
+		got = append(got, o)
+		if want != nil && o.String() != want[n].String() {
 			break
 		}
 	}

@@ -97,7 +97,8 @@ func TestQueues(t *testing.T) {
 		}
 	}()
 	qs.submit(ctx, 1, func() {})
-	if qs.drain(ctx); t.Failed() {
+	qs.drain(ctx)
+	if t.Failed() {
 		return
 	}
 	note("all workers run")

@@ -42,7 +42,8 @@ func withoutTimes(command string, v any) any {
 		}
 	case map[any]any:
 		for name := range v {
-			if v[name] = withoutTimes(command, v[name]); slices.Contains(varying, name) {
+			v[name] = withoutTimes(command, v[name])
+			if slices.Contains(varying, name) {
 				v[name] = nil
 			}
 		}
@@ -50,7 +51,8 @@ func withoutTimes(command string, v any) any {
 		for i := range v {
 			_, isNumber := v[i].(int64)
 			name, _ := v[max(0, i-1)].(string)
-			if v[i] = withoutTimes(command, v[i]); isNumber &&
+			v[i] = withoutTimes(command, v[i])
+			if isNumber &&
 				(command == "xpending" && i == 2 || slices.Contains(varying, any(name))) {
 				v[i] = nil
 			}

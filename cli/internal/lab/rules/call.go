@@ -144,7 +144,8 @@ func (c *caller) call(via Protocol, at Node, r Request) Call {
 	ctx, cancel := context.WithTimeout(context.Background(), callTime+graceTime+c.w.config.Slack)
 	defer cancel()
 	call := Call{Span: Span{Begin: time.Now()}, Via: via, At: at, Request: r}
-	if call.Reply = l.call(ctx, r); call.Outcome == Done && (r.ID != "" || r.Function == "head") {
+	call.Reply = l.call(ctx, r)
+	if call.Outcome == Done && (r.ID != "" || r.Function == "head") {
 		call.Record = parseRecord(call.Text)
 	}
 	c.w.note(func(h *History) {

@@ -52,7 +52,8 @@ func (w *Deliveries) Finish() *DeliveryHistory {
 	time.Sleep(time.Second) // for the commands of clients that have just left
 	w.mishap(insist(func() error {
 		v := w.visit(context.Background(), w.period().Nodes[0], "/marks", "", nil)
-		if w.seen.Applied = map[string]int{}; v.Status != http.StatusOK {
+		w.seen.Applied = map[string]int{}
+		if v.Status != http.StatusOK {
 			return fmt.Errorf("read the marks: %v", v)
 		}
 		for line := range strings.Lines(v.Text) {
@@ -83,7 +84,8 @@ func (w *Deliveries) provide(ctx context.Context, r *rand.Rand) {
 		}
 		for !w.deliver(ctx, r, e, 1+r.IntN(2)) && pause(ctx, r, retryPause) {
 		}
-		if sent = append(sent, e); r.IntN(2) == 0 {
+		sent = append(sent, e)
+		if r.IntN(2) == 0 {
 			w.deliver(ctx, r, pick(r, sent), 1)
 		}
 	}
@@ -137,7 +139,8 @@ func (w *Deliveries) guess(ctx context.Context, r *rand.Rand) {
 func (w *Deliveries) read(ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, 200*time.Millisecond) {
 		var mark string
-		if w.note(func(*History) { mark = w.newest }); mark != "" {
+		w.note(func(*History) { mark = w.newest })
+		if mark != "" {
 			ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 			w.look(ctx, pick(r, w.period().Nodes), mark)
 			cancel()
@@ -166,7 +169,8 @@ func (w *Deliveries) pushVersions(ctx context.Context, r *rand.Rand) {
 // record adds a post to the history, and reports whether it is acknowledged.
 func (w *Deliveries) record(p Post) bool {
 	w.note(func(*History) {
-		if w.seen.Posts = append(w.seen.Posts, p); p.isAccepted() && !p.isWrong() {
+		w.seen.Posts = append(w.seen.Posts, p)
+		if p.isAccepted() && !p.isWrong() {
 			w.newest = p.Mark
 		}
 	})
@@ -193,7 +197,8 @@ func (w *Deliveries) visit(
 			v.Status, v.Text = response.StatusCode, string(text)
 		}
 	}
-	if v.End = time.Now(); err != nil {
+	v.End = time.Now()
+	if err != nil {
 		v.Text, v.IsAbandoned = err.Error(), ctx.Err() != nil
 	}
 	return v

@@ -45,7 +45,8 @@ func (e event) spoiled(r *rand.Rand) event {
 
 // sign returns the body and the headers of the event, as of now.
 func (e event) sign() (body string, headers map[string]string) {
-	if body = fmt.Sprintf(`{"id":%q,"mark":%q}`, e.id, e.mark); e.gate != "" {
+	body = fmt.Sprintf(`{"id":%q,"mark":%q}`, e.id, e.mark)
+	if e.gate != "" {
 		body = fmt.Sprintf(`{"id":%q,"mark":%q,"gate":%q}`, e.id, e.mark, e.gate)
 	}
 	signed, at, key := body, time.Now(), []byte(WebhookSecret)

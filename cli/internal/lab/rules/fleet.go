@@ -153,7 +153,8 @@ func (f *Fleet) begin(life *Life) {
 	}
 	f.start(&f.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
 		c, err := f.dial(life.Name)
-		if f.mishap(err); err != nil {
+		f.mishap(err)
+		if err != nil {
 			return
 		}
 		defer c.Close()
@@ -224,7 +225,8 @@ func (f *Fleet) Machines() (map[string]MachineState, error) {
 	for name, state := range found {
 		read := func(ctx context.Context, c *native.Client) error {
 			text, err := callText(ctx, c, core.RequestQuery, "page", 1, maxFleetWrites)
-			if state.Records = parseRecords(text); err != nil {
+			state.Records = parseRecords(text)
+			if err != nil {
 				return err
 			}
 			status, err := c.Status(ctx, "")

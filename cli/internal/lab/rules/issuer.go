@@ -94,7 +94,8 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		document, i.fetches = map[string]any{"keys": keys}, i.fetches+1
 	}
 	i.mu.Unlock()
-	if time.Sleep(delay); isDown {
+	time.Sleep(delay)
+	if isDown {
 		w.WriteHeader(http.StatusBadGateway)
 		return
 	}

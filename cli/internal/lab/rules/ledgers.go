@@ -45,7 +45,8 @@ func (l *Ledgers) Rush(name string) (stop func()) {
 // the verdict also covers its ledger.
 func (l *Ledgers) End(name string, works bool) Verdict {
 	w, r := l.all[name], ledgerRule()
-	if delete(l.all, name); w.clients.ctx != nil {
+	delete(l.all, name)
+	if w.clients.ctx != nil {
 		w.clients.stop()
 	}
 	if works {

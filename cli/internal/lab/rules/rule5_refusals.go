@@ -39,7 +39,8 @@ func (w *Workload) keepChanging(ctx context.Context, r *rand.Rand) {
 		request.Want.Since = since
 		w.atEach(r, func(c *caller, n Node) {
 			request, via := request, pick(c.r, protocols)
-			if request.IsStale = c.r.IntN(4) > 0; request.Names != nil && via != Redis {
+			request.IsStale = c.r.IntN(4) > 0
+			if request.Names != nil && via != Redis {
 				via = HTTP
 			}
 			c.call(via, n, request)

@@ -99,7 +99,8 @@ func (w *Web) readEvents(s *eventSource, lines *bufio.Reader) {
 		field, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ":")
 		switch text = strings.TrimPrefix(text, " "); {
 		case line == "\n":
-			if s.lastID = id; data != "" {
+			s.lastID = id
+			if data != "" {
 				w.dispatch(s, name, data)
 			}
 			name, data = "", ""

@@ -21,7 +21,8 @@ func checkCopies(h *History, v *Verdict) {
 	}
 	for i, c := range h.Named.Copies {
 		r := h.Restores[i]
-		if checkWhole(c.Found, v); c.Backup == nil {
+		checkWhole(c.Found, v)
+		if c.Backup == nil {
 			v.judge("recoveries", r.Head.Number == 0 || c.Found.has(r.Head), r.At,
 				"the recovered %s lacks %v", c.Found.Of, r.Head)
 			continue

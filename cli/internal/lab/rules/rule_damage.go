@@ -58,7 +58,8 @@ func StartLedgers(c Config, t Truth, names ...string) *Ledgers {
 
 func (l *Ledgers) startOn(name string, c Config, t Truth) {
 	w := newWorkload(c, t)
-	if l.all[name] = w; name != core.DefaultMachine {
+	l.all[name] = w
+	if name != core.DefaultMachine {
 		w.machine = name
 	}
 	for _, run := range ledgerRule().clients {

@@ -160,7 +160,8 @@ func (c *Creation) checkChoice(v *Verdict) {
 		if !n.Fits {
 			continue
 		}
-		if fitting, zones[n.Zone] = fitting+1, true; slices.Contains(c.Group.Replicas, n.ID) {
+		fitting, zones[n.Zone] = fitting+1, true
+		if slices.Contains(c.Group.Replicas, n.ID) {
 			chosen, used[n.Zone] = chosen+1, true
 		}
 	}

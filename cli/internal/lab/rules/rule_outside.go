@@ -70,7 +70,8 @@ func (n *Named) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 			}
 		}
 		r = rand.New(rand.NewPCG(n.config.Seed, uint64(len(all))))
-		if a.At = time.Now(); earlier >= maxRefusals || r.IntN(5) < 2 {
+		a.At = time.Now()
+		if earlier >= maxRefusals || r.IntN(5) < 2 {
 			a.Answer = fmt.Sprint(a.Key, "/", len(all))
 		}
 		h.Named.Attempts = append(all, a)
@@ -213,7 +214,8 @@ func checkSilence(h *History, v *Verdict) {
 func (h *NamedHistory) contents() []Contents {
 	all := append(slices.Clone(h.Files), h.Final)
 	for _, c := range h.Copies {
-		if all = append(all, c.Found); c.Backup != nil {
+		all = append(all, c.Found)
+		if c.Backup != nil {
 			all = append(all, *c.Backup)
 		}
 	}

@@ -182,7 +182,8 @@ func (h *SettingHistory) checkLevels(v *Verdict) {
 		if o.Machine != "" {
 			continue
 		}
-		if asked = o.Begin; o.Err != nil {
+		asked = o.Begin
+		if o.Err != nil {
 			v.Judged["unfinished upgrades"]++
 		} else if o.After != nil {
 			for _, machine := range slices.Sorted(maps.Keys(h.Puts)) {

@@ -56,7 +56,8 @@ func (s *Space) Open(machine string, isKV bool) error {
 		return err
 	}
 	one := &shelf{name: machine, client: c, put: "stow", del: "discard", length: map[string]int{}}
-	if s.shelves[machine] = one; isKV {
+	s.shelves[machine] = one
+	if isKV {
 		one.put, one.del = "put", "del"
 	}
 	return nil
@@ -115,7 +116,8 @@ func (s *Space) Fill(f Filling, during func()) (full core.NodeID) {
 	var taken atomic.Int64
 	var refusal error
 	for before := int64(-1); taken.Load() > before && taken.Load() < f.Most && !s.IsViolated(); {
-		if before = taken.Load(); refusal != nil {
+		before = taken.Load()
+		if refusal != nil {
 			time.Sleep(compactTime)
 		}
 		refusal = s.burst(f, &taken, during)

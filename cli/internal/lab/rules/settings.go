@@ -54,7 +54,8 @@ func (w *Settings) Create(name string, replicas int, maxSize int64) error {
 // until it knows the outcome.
 func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 	c, err := w.dial(machine)
-	if w.mishap(err); err != nil {
+	w.mishap(err)
+	if err != nil {
 		return
 	}
 	defer c.Close()
@@ -74,7 +75,8 @@ func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 			}
 			return err
 		})
-		if w.mishap(err); err != nil {
+		w.mishap(err)
+		if err != nil {
 			return
 		}
 		p.End = time.Now()

@@ -186,7 +186,8 @@ func (s *Shop) Mend(byRollback bool) (err error) {
 
 func (s *Shop) push(version int) error {
 	file, err := s.writeFile("shop.lua", ShopScript(version))
-	if s.version = version; err != nil {
+	s.version = version
+	if err != nil {
 		return err
 	}
 	return s.operate(nil, "script", "push", file)

@@ -119,7 +119,8 @@ func (s *Stream) read(w *Workload, ctx context.Context, r *rand.Rand) {
 	sub := subscription{subject: s.Subject}
 	for ok := true; ok; ok = pause(ctx, r, reconnectPause) {
 		p := w.period()
-		if sub.at = pick(r, p.Nodes); s.AtGateway {
+		sub.at = pick(r, p.Nodes)
+		if s.AtGateway {
 			sub.at = p.Gateway
 		}
 		var stay time.Duration
@@ -145,7 +146,8 @@ func (s *Stream) connect(w *Workload, ctx context.Context, sub *subscription, st
 	c := &Connection{Span: Span{Begin: time.Now()}, At: sub.at}
 	w.note(func(*History) { s.Connections = append(s.Connections, c) })
 	err := streamers[s.Via](w, ctx, *sub, func(m Message) {
-		if m.At, sub.from = time.Now(), m.ID; s.Via != Native {
+		m.At, sub.from = time.Now(), m.ID
+		if s.Via != Native {
 			quiet.Reset(quietTime + w.config.Slack)
 		}
 		w.note(func(*History) { c.Messages = append(c.Messages, m) })

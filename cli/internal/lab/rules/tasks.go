@@ -134,7 +134,8 @@ func number(text string) int64 {
 // add is a client that adds jobs.
 func (w *Tasks) add(ctx context.Context, r *rand.Rand) {
 	c, err := w.dial(jobsMachine)
-	if w.mishap(err); err != nil {
+	w.mishap(err)
+	if err != nil {
 		return
 	}
 	defer c.Close()
@@ -173,7 +174,8 @@ func (w *Tasks) takeByGo(ctx context.Context, r *rand.Rand, t *Take) {
 		config.Endpoints = append(config.Endpoints, n.API)
 	}
 	c, err := tidelock.DialConfig(ctx, config)
-	if t.Begin = time.Now(); err != nil {
+	t.Begin = time.Now()
+	if err != nil {
 		t.Outcome, t.Text = Later, err.Error()
 		return
 	}
@@ -244,7 +246,8 @@ func (w *Tasks) importOnce(ctx context.Context, path string, limit time.Duration
 	}
 	a := ImportAttempt{Span: Span{Begin: time.Now()}}
 	_, a.Err = w.Operate(ctx, words...)
-	if a.End = time.Now(); a.Err == nil {
+	a.End = time.Now()
+	if a.Err == nil {
 		a.Rows, a.HasCount = importRows, true
 	} else if said := progressLine.FindStringSubmatch(a.Err.Error()); said != nil {
 		a.Rows, a.Perhaps, a.HasCount = int(number(said[1])), int(number(said[2])), true

@@ -58,7 +58,8 @@ func (l *nativeLink) do(ctx context.Context, token string, r native.Request) (_ 
 	if l.client == nil {
 		c := native.Config{Endpoints: []string{l.address}, Dial: l.w.config.Dial, Seed: l.seed}
 		c.Machine = l.w.named()
-		if l.token = token; token != "" {
+		l.token = token
+		if token != "" {
 			c.Credentials = &core.Credentials{Token: token}
 		}
 		if l.client, err = native.New(c); err != nil {

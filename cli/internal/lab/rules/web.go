@@ -79,7 +79,8 @@ func (w *Web) judge(v *Verdict, kind string, holds bool, format string, args ...
 
 func (w *Web) keepPosting(ctx context.Context, r *rand.Rand, machine string) {
 	c, err := w.dial(machine)
-	if w.judge(&w.browsers, "writers", err == nil, "%v", err); err != nil {
+	w.judge(&w.browsers, "writers", err == nil, "%v", err)
+	if err != nil {
 		return
 	}
 	defer c.Close()
@@ -115,7 +116,8 @@ func rootOf(machine string) string {
 
 // Stop ends all clients.
 func (w *Web) Stop() {
-	if w.Fleet.Stop(); w.readers.ctx != nil {
+	w.Fleet.Stop()
+	if w.readers.ctx != nil {
 		w.readers.stop()
 	}
 }

@@ -55,7 +55,8 @@ func measureCrowd(ctx context.Context, o options, c *cluster, n int) (
 		return nil, "", err
 	}
 	few, _, err := connect(leader.API, busyClients)
-	if crowd = few; err != nil {
+	crowd = few
+	if err != nil {
 		return crowd, "", err
 	}
 	ask := func(i int, random *rand.Rand) error { return write(few[i], random.IntN(fewKeys), "v") }
@@ -68,7 +69,8 @@ func measureCrowd(ctx context.Context, o options, c *cluster, n int) (
 	}
 	memory := resident(leader.PID())
 	many, took, err := connect(leader.API, n)
-	if crowd = append(crowd, many...); err != nil {
+	crowd = append(crowd, many...)
+	if err != nil {
 		return crowd, "", err
 	}
 	memory = (resident(leader.PID()) - memory) / float64(n)

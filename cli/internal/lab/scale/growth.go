@@ -135,7 +135,8 @@ func (s *simulation) addHost(id core.NodeID, groups []node.Group) {
 		c.Store, c.Snapshots = store, snapshots
 		h.Handler, err = node.NewHandler(c, h)
 	}
-	if s.check(err); err == nil {
+	s.check(err)
+	if err == nil {
 		h.Connect(h)
 		s.hosts = append(s.hosts, h)
 		s.after(rand.Int64N(10e6), h.tick)

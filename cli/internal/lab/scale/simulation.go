@@ -95,7 +95,8 @@ func (s *simulation) until(done func() bool) {
 	for end := s.now + int64(patience); s.err == nil && !done(); {
 		next := heap.Pop(&s.agenda).(appointment)
 		s.now = next.at
-		if next.run(); s.now > end {
+		next.run()
+		if s.now > end {
 			s.check(errors.New("the simulated cluster makes no progress"))
 		}
 	}
@@ -137,7 +138,8 @@ func (h *simHost) compute(fixed int64, job, end func()) {
 	took, effects := max(threadTime()-began-s.reading, 0)+fixed, s.effects
 	s.counts.cpu += took
 	s.after(took, func() {
-		if h.free++; len(h.waiting) > 0 {
+		h.free++
+		if len(h.waiting) > 0 {
 			next := h.waiting[0]
 			h.waiting = h.waiting[1:]
 			next()
@@ -196,14 +198,16 @@ func (h *simHost) work(w node.Worker, l *simLane) {
 		return
 	}
 	job, fixed, wait := l.jobs[0], int64(simWakeCPU), int64(0)
-	if l.isBusy, l.jobs = true, l.jobs[1:]; w.Kind == node.WorkerDisk {
+	l.isBusy, l.jobs = true, l.jobs[1:]
+	if w.Kind == node.WorkerDisk {
 		h.sim.counts.syncs++
 		fixed, wait = fixed+simSyncCPU, simSync
 	}
 	var done func()
 	h.compute(fixed, func() { done = job() }, func() {
 		h.sim.after(wait, func() {
-			if l.isBusy = false; done != nil {
+			l.isBusy = false
+			if done != nil {
 				h.done = append(h.done, done)
 			}
 			h.poke()

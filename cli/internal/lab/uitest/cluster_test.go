@@ -28,7 +28,8 @@ func freePorts() int {
 	for found := 0; found < 2; {
 		lastPort++
 		l, err := net.Listen("tcp", local(lastPort))
-		if found++; err != nil || l.Close() != nil {
+		found++
+		if err != nil || l.Close() != nil {
 			found = 0
 		}
 	}
@@ -101,7 +102,8 @@ func (c *cluster) launch(port int, command *exec.Cmd) (kill func()) {
 		_ = command.Wait()
 	})
 	c.t.Cleanup(func() {
-		if kill(); c.t.Failed() {
+		kill()
+		if c.t.Failed() {
 			c.t.Logf("%v:\n%s", command.Args, &log)
 		}
 	})

@@ -80,7 +80,8 @@ func TestForeignPageChangesNothing(t *testing.T) {
 	b.mayFail.Store(true)
 	wantNoEntry := func(what string, do func()) {
 		before := c.probe()
-		if do(); c.probe() != before+1 {
+		do()
+		if c.probe() != before+1 {
 			t.Errorf("%s has written to the log", what)
 		}
 	}

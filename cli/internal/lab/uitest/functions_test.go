@@ -50,7 +50,8 @@ func TestPageShowsAFunctionThatCrashes(t *testing.T) {
 	}
 	for n := 1; n <= 140; n++ {
 		post("commands/buy", fmt.Sprintf(`["tea",%d]`, n))
-		if post("queries/left", `["tea"]`); n > 100 && n%8 == 0 {
+		post("queries/left", `["tea"]`)
+		if n > 100 && n%8 == 0 {
 			post("commands/refund", `["a"]`)
 		}
 		<-tick

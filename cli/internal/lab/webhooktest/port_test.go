@@ -133,7 +133,8 @@ func (r *receiver) want(want, name, body string, h http.Header) {
 		r.bodies += body
 	}
 	got, err := r.node.Query(t.Context(), "all")
-	if check(t, err); got != r.bodies {
+	check(t, err)
+	if got != r.bodies {
 		t.Fatalf("%s: the script has received %q, want %q", name, got, r.bodies)
 	}
 }

@@ -275,14 +275,16 @@ func (w *advisedWorld) episode() {
 }
 
 func (w *advisedWorld) episodeOf(strike func()) {
-	if w.checkQuiet(); w.Violations != nil {
+	w.checkQuiet()
+	if w.Violations != nil {
 		return
 	}
 	strike()
 	kept := w.onDisks()
 	raised, isCured := w.operate()
 	for cause := range raised {
-		if w.Raised[cause]++; isCured {
+		w.Raised[cause]++
+		if isCured {
 			w.Cured[cause]++
 		}
 	}
@@ -366,7 +368,8 @@ func (w *advisedWorld) writeAll(timeout time.Duration) (err error) {
 
 // observe notes how far the replicas of a running node reach.
 func (w *advisedWorld) observe(s *site) {
-	if w.reap(); s.Node == nil {
+	w.reap()
+	if s.Node == nil {
 		return
 	}
 	var census directory.Census

@@ -245,7 +245,8 @@ func (o *shift) paste(step diagnose.Step) (line []string) {
 			s.Peers, s.Join, word = idsOf(o.members()), true, fmt.Sprint(s.ID)
 		case word == "HOST:PORT":
 			s := o.siteOf(line[i-1])
-			if word = s.PeerAddr(); s.port != 0 {
+			word = s.PeerAddr()
+			if s.port != 0 {
 				word = netip.AddrPortFrom(s.IP, s.port).String()
 			}
 		case strings.HasSuffix(word, ".snap"):
@@ -298,7 +299,8 @@ func (o *shift) run(step diagnose.Step) error {
 	}
 	line := o.paste(step)
 	_, err := o.command(line)
-	if o.checkUsage(step, err); err != nil || line[1] != "cluster" {
+	o.checkUsage(step, err)
+	if err != nil || line[1] != "cluster" {
 		return err
 	}
 	switch line[2] {
@@ -320,7 +322,8 @@ func (o *shift) run(step diagnose.Step) error {
 func (o *shift) plan(step diagnose.Step) error {
 	line := append(o.paste(step), "--output", "json")
 	text, err := o.command(line)
-	if o.checkUsage(step, err); err != nil {
+	o.checkUsage(step, err)
+	if err != nil {
 		return err
 	}
 	var plan struct {
@@ -347,7 +350,8 @@ func (o *shift) plan(step diagnose.Step) error {
 	}
 	for _, s := range o.about(step) {
 		s.spare, s.mend = nil, nil // it has the old history
-		if s.isLearner = false; s.ID != plan.Start {
+		s.isLearner = false
+		if s.ID != plan.Start {
 			s.Peers, s.Join = []core.NodeID{plan.Start}, true
 		}
 		o.launch(s)

@@ -149,7 +149,8 @@ func (w *advisedWorld) getWhy(y asking) (string, error) {
 	defer cancel()
 	url := "http://" + y.endpoints[0].API + "/v1/cluster/why"
 	request, err := http.NewRequestWithContext(ctx, "GET", url, nil)
-	if w.check(err); y.hasToken && w.token != "" {
+	w.check(err)
+	if y.hasToken && w.token != "" {
 		token, err := os.ReadFile(w.token)
 		w.check(err)
 		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))

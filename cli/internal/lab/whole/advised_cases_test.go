@@ -116,7 +116,8 @@ func TestDirectoryWithoutItsIdentityIsDamaged(t *testing.T) {
 				s := w.holders("one")[0]
 				w.end(s)
 				w.check(lose(filepath.Join(s.dir(), nodedir.IdentityName)))
-				if w.launch(s); !errors.Is(s.exit, core.ErrCorrupt) {
+				w.launch(s)
+				if !errors.Is(s.exit, core.ErrCorrupt) {
 					t.Fatalf("the node exits with %v, want damage", s.exit)
 				}
 				f := w.aboutDirectory(s)
@@ -208,10 +209,12 @@ func TestRepairOfOneReplicaKeepsTheOthers(t *testing.T) {
 		w.launch(s)
 		w.Pass(settleTime)
 		before := w.acknowledged["one"]
-		if _ = w.writeAll(time.Second); w.acknowledged["one"] == before { // the machine all fails
+		_ = w.writeAll(time.Second)
+		if w.acknowledged["one"] == before { // the machine all fails
 			t.Fatal("the machine one takes no write")
 		}
-		if w.cure(); w.Acts["replace_file"] != 1 {
+		w.cure()
+		if w.Acts["replace_file"] != 1 {
 			t.Errorf("got the acts %v, want that the file is replaced", w.Acts)
 		}
 	})
@@ -350,7 +353,8 @@ func TestNodeThatHasMissedAnAddressCallsNobodyDown(t *testing.T) {
 		w.Pass(settleTime)
 		y := asking{endpoints: []*site{s}}
 		r, err := w.why(y)
-		if w.check(err); len(r.Findings) == 0 {
+		w.check(err)
+		if len(r.Findings) == 0 {
 			t.Error("got no finding")
 		}
 		for _, f := range r.Findings {

@@ -63,7 +63,8 @@ func (w *advisedWorld) strike() {
 		m, s := pick(w.r, urn...), pick(w.r, w.members()...)
 		way := w.r.IntN(4)
 		for _, o := range w.running() {
-			if w.observe(o); way == 0 && o.holds["one"] > 0 || way == 1 && o.Group().Role == "leader" {
+			w.observe(o)
+			if way == 0 && o.holds["one"] > 0 || way == 1 && o.Group().Role == "leader" {
 				s = o
 			}
 		}
@@ -180,7 +181,8 @@ func (w *advisedWorld) setBack(s *site) bool {
 	w.Pass(settleTime)
 	_ = w.writeAll(time.Second) // there may be an election
 	w.Pass(time.Second)
-	if w.end(s); w.r.IntN(2) == 0 {
+	w.end(s)
+	if w.r.IntN(2) == 0 {
 		s.spare = w.copyOf(s)
 	}
 	putBack()

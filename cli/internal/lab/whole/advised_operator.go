@@ -37,10 +37,12 @@ func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 		if o.next != nil {
 			o.way, o.next = *o.next, nil
 		} else {
-			if w.Pass(settleTime); round == 0 {
+			w.Pass(settleTime)
+			if round == 0 {
 				w.askStruck()
 			}
-			if w.callFlawed(); w.receiver != nil && round > 0 {
+			w.callFlawed()
+			if w.receiver != nil && round > 0 {
 				w.deliver(w.receiver, senderSecret)
 			}
 			o.way = w.drawWay()
@@ -79,7 +81,8 @@ func (w *advisedWorld) operate() (raised map[string]bool, isCured bool) {
 // askEarly asks while an election may be under way, or has just ended. Findings may not be settled
 // then, but a member that does not run must not pass.
 func (w *advisedWorld) askEarly() {
-	if w.reap(); len(w.running()) == len(w.members()) {
+	w.reap()
+	if len(w.running()) == len(w.members()) {
 		return
 	}
 	w.Pass(time.Duration(w.r.Int64N(int64(1500 * time.Millisecond))))
@@ -93,7 +96,8 @@ func (w *advisedWorld) askEarly() {
 // person looks there first.
 func (w *advisedWorld) askStruck() {
 	for _, s := range w.known() {
-		if w.reap(); !s.isStruck || s.Node == nil || w.isCut(0, s.ID) {
+		w.reap()
+		if !s.isStruck || s.Node == nil || w.isCut(0, s.ID) {
 			continue
 		}
 		r, _ := w.why(asking{endpoints: []*site{s}, isHTTP: true, hasToken: true}) // it may refuse
@@ -132,7 +136,8 @@ func (o *shift) follow(findings []diagnose.Finding, persists bool) bool {
 // carryOut takes the steps of a remedy, until one fails.
 func (o *shift) carryOut(r diagnose.Remedy) {
 	for i, s := range r.Steps {
-		if o.Acts[s.Act]++; s.Act == "wait" && i < len(r.Steps)-1 {
+		o.Acts[s.Act]++
+		if s.Act == "wait" && i < len(r.Steps)-1 {
 			o.Pass(settleTime)
 		}
 		take := acts[s.Act]

@@ -127,7 +127,8 @@ func (w *advisedWorld) deliver(s *site, secret string) int {
 	w.deliveries++
 	body := fmt.Sprint(w.deliveries)
 	request, err := http.NewRequest("POST", "http://"+routesAddr(s.ID)+"/pay", strings.NewReader(body))
-	if w.check(err); secret != "" {
+	w.check(err)
+	if secret != "" {
 		mac := hmac.New(sha256.New, []byte(secret))
 		mac.Write([]byte(body))
 		request.Header.Set("X-Mac", hex.EncodeToString(mac.Sum(nil)))

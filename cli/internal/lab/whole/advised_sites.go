@@ -130,7 +130,8 @@ func (w *advisedWorld) end(s *site) {
 
 // launch starts a node, unless it runs.
 func (w *advisedWorld) launch(s *site) {
-	if w.reap(); s.Node != nil {
+	w.reap()
+	if s.Node != nil {
 		return
 	}
 	s.disk.outside.Store(0) // a start would wait for room

@@ -68,7 +68,8 @@ func TestOlderCopyIsRefusedAtEveryStart(t *testing.T) {
 		for start := range 3 {
 			w.launch(s)
 			c.Pass(2 * time.Second)
-			if w.reap(); !errors.Is(s.exit, core.ErrCorrupt) {
+			w.reap()
+			if !errors.Is(s.exit, core.ErrCorrupt) {
 				t.Fatalf("start %d: got %v, want that it exits for its data", start+1, s.exit)
 			}
 		}

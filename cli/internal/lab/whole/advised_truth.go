@@ -170,14 +170,16 @@ func (w *advisedWorld) judgeSilence() {
 			w.renew(s)
 			w.trust(s)
 		}
-		if s.freeSpace(); s.lacksService {
+		s.freeSpace()
+		if s.lacksService {
 			s.lacksService = false
 			w.reboot(s)
 			w.Pass(settleTime)
 		}
 	}
 	w.synchronize(nil)
-	if w.repairServices(nil); w.cuts != nil {
+	w.repairServices(nil)
+	if w.cuts != nil {
 		w.setCuts(nil)
 		w.Pass(settleTime)
 	}

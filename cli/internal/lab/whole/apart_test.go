@@ -80,7 +80,8 @@ func (o operator) run(ids, line string) string {
 func (o operator) answers(url, body, want string) {
 	o.t.Helper()
 	r, err := http.NewRequest("GET", "http://"+url, strings.NewReader(body))
-	if o.check(err); body != "" {
+	o.check(err)
+	if body != "" {
 		r.Method, r.Header = "POST", http.Header{"Idempotency-Key": {"1"}}
 	}
 	response, err := (&http.Transport{

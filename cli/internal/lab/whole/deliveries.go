@@ -86,7 +86,8 @@ func routesAddr(id core.NodeID) string { return fmt.Sprintf("127.0.0.%d:8200", i
 
 // begin creates the machine, and starts its clients.
 func (w *routesWorld) begin() *rules.Deliveries {
-	if w.awaitVoters(); w.machine != core.DefaultMachine {
+	w.awaitVoters()
+	if w.machine != core.DefaultMachine {
 		w.group = w.CreateMachine(w.machine, rules.DeliveriesScript(1), 3)
 	}
 	w.Pass(time.Second) // until all nodes know the machine and its leader

@@ -125,7 +125,8 @@ func (v *volume) replace(path string, next *extent) {
 	if old := v.files[path]; old != nil {
 		v.used, old.isRemoved = v.used-old.bytes, true
 	}
-	if delete(v.files, path); next != nil {
+	delete(v.files, path)
+	if next != nil {
 		v.files[path] = next
 	}
 }

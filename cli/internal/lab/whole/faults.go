@@ -206,7 +206,8 @@ func (w *world) endGateway(name string, _ []core.NodeID) {
 		return
 	}
 	w.truth.Gateway.State = state
-	if w.tell(name); state == rules.Killed {
+	w.tell(name)
+	if state == rules.Killed {
 		w.KillGateway()
 	} else {
 		w.StopGateway()

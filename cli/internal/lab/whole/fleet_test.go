@@ -37,7 +37,8 @@ type fleet struct {
 // adjust may be nil.
 func withFleet(t *testing.T, size int, adjust func(*server.Config), test func(*testing.T, *fleet)) {
 	o := Options{Nodes: size, Script: teller, Adjust: func(c *server.Config) {
-		if c.Priority = int(c.ID) - 1; adjust != nil {
+		c.Priority = int(c.ID) - 1
+		if adjust != nil {
 			adjust(c)
 		}
 	}}
@@ -228,7 +229,8 @@ func (s *tap) take(d time.Duration) (texts []string) {
 		if m.id == "" {
 			s.f.t.Errorf("message %s has no id", m.text)
 		}
-		if texts = append(texts, m.text); m.text != "end" {
+		texts = append(texts, m.text)
+		if m.text != "end" {
 			s.id = m.id
 		}
 	}

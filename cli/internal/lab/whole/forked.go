@@ -47,14 +47,16 @@ func RunForkedSeed(t *testing.T, seed uint64, log slog.Handler) AdvisedResult {
 	w := newAdvisedWorld(rand.New(rand.NewPCG(seed, 47)), marked())
 	voters := pick(w.r, 3, 3, 5, 5) // of five, the default machine keeps a majority, and one history
 	return w.runSeed(t, seed, log, voters, 0, func() {
-		if w.checkQuiet(); w.Violations != nil {
+		w.checkQuiet()
+		if w.Violations != nil {
 			return
 		}
 		w.forkHistory()
 		w.noteHolders()
 		raised, isCured := w.operate()
 		for cause := range raised {
-			if w.Raised[cause]++; isCured {
+			w.Raised[cause]++
+			if isCured {
 				w.Cured[cause]++
 			}
 		}

@@ -71,7 +71,8 @@ func RunGreedySeed(t *testing.T, seed uint64, log slog.Handler) Result {
 func runGreedy(t *testing.T, seed uint64, log slog.Handler, g greed) Result {
 	r := rand.New(rand.NewPCG(seed, 4702))
 	w := &greedyWorld{greed: g, world: &world{r: r, faults: map[string]int{g.way.name: 1}}}
-	if w.snapshots = pick(r, 0, 100); g.shrink == 1 {
+	w.snapshots = pick(r, 0, 100)
+	if g.shrink == 1 {
 		w.snapshots = 0
 	}
 	w.signer = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
@@ -201,7 +202,8 @@ func (w *greedyWorld) play(users []*modest) {
 	defer stop()
 	w.way.begin(w, ctx)
 	for i := range 6 {
-		if w.Pass(w.between(300*time.Millisecond, time.Second)); i == 2 && w.hasFault {
+		w.Pass(w.between(300*time.Millisecond, time.Second))
+		if i == 2 && w.hasFault {
 			w.fail(round)
 		}
 		round()
@@ -230,7 +232,8 @@ func (w *greedyWorld) fail(work func()) {
 		}
 	}
 	work()
-	if w.Heal(); h.Node == nil {
+	w.Heal()
+	if h.Node == nil {
 		h.Start()
 	}
 	w.Pass(recoveryTime)

@@ -52,7 +52,8 @@ func (j *greedJudge) holds(rule int, kind string, holds bool, format string, arg
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	v := &j.all[rule]
-	if v.Judged[kind]++; !holds && len(v.Violations) < 3 {
+	v.Judged[kind]++
+	if !holds && len(v.Violations) < 3 {
 		v.Violations = append(v.Violations,
 			fmt.Sprintf("%.3fs: %s", j.seconds(), fmt.Sprintf(format, args...)))
 	}
@@ -90,7 +91,8 @@ type keptCall struct {
 func (u *modest) work() {
 	l := u.route.open(u.w.Dial)
 	defer l.close()
-	if u.rounds++; u.counter == "" {
+	u.rounds++
+	if u.counter == "" {
 		u.counter, u.count = strconv.Quote(fmt.Sprint(u.route.protocol, u.rounds)), 0
 	}
 	c := invocation{function: "count", argument: u.counter}

@@ -54,7 +54,8 @@ func TestKeysOnTheirWayLeaveTheReserve(t *testing.T) {
 		for i := range links {
 			all.Go(func() { take(n + i) }) // awaited below
 		}
-		if all.Wait(); kept() < limit {
+		all.Wait()
+		if kept() < limit {
 			t.Errorf("the keys have %d bytes, want more than the limit of %d", kept(), limit)
 		}
 	}

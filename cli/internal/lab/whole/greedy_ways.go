@@ -117,7 +117,8 @@ func takingKeys(size int) func(*greedyWorld, context.Context) {
 		for _, r := range w.routes() {
 			w.repeat(ctx, takers, r, func(l link) time.Duration {
 				c := invocation{function: "blob", argument: fmt.Sprint(size / w.shrink)}
-				if c.key = fmt.Sprint(count.Add(1)); l.do(ctx, c).code != "" {
+				c.key = fmt.Sprint(count.Add(1))
+				if l.do(ctx, c).code != "" {
 					return time.Second
 				}
 				return 0

@@ -151,7 +151,8 @@ func (h *Host) Stop() {
 	h.cluster.t.Helper()
 	err := h.Close()
 	h.process.Kill()
-	if h.Node = nil; err != nil {
+	h.Node = nil
+	if err != nil {
 		h.cluster.check(fmt.Errorf("node %d: %w", h.ID, err))
 	}
 }

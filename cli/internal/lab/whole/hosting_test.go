@@ -108,7 +108,8 @@ func (h hosting) holdings() string {
 		for _, r := range n.Replicas {
 			names = append(names, r.Name+r.Error)
 		}
-		if slices.Sort(names); len(names) > 0 {
+		slices.Sort(names)
+		if len(names) > 0 {
 			nodes = append(nodes, fmt.Sprint(n.Node, ":", strings.Join(names, ",")))
 		}
 	}

@@ -299,7 +299,8 @@ func (w *libraryWorld) finish() {
 	w.add()
 	w.Pass(2 * time.Second)
 	before := w.judged["comparisons"]
-	if w.compare(); w.judged["comparisons"]-before < w.options.Nodes-1 {
+	w.compare()
+	if w.judged["comparisons"]-before < w.options.Nodes-1 {
 		w.t.Error("rule 4: the replicas have not caught up")
 	}
 }

@@ -91,12 +91,14 @@ func (w *namedWorld) replicas() int { return pick(w.r, 1, 3, 3, 3, 3) }
 // episode is a spell of faults, which may meet a move, and then a restore or a recovery. The new
 // machine may stay paused for the next episode.
 func (w *namedWorld) episode() {
-	if w.contact = pick(w.r, w.ids()...); w.r.IntN(2) == 0 {
+	w.contact = pick(w.r, w.ids()...)
+	if w.r.IntN(2) == 0 {
 		w.move()
 	} else {
 		w.disturb()
 	}
-	if w.settle(); w.r.IntN(4) > 0 {
+	w.settle()
+	if w.r.IntN(4) > 0 {
 		w.resume()
 		w.Pass(w.between(0, 2*time.Second))
 	}
@@ -108,7 +110,8 @@ func (w *namedWorld) episode() {
 	default:
 		w.restoreBeside()
 	}
-	if w.Pass(w.between(0, time.Second)); w.r.IntN(2) == 0 {
+	w.Pass(w.between(0, time.Second))
+	if w.r.IntN(2) == 0 {
 		w.resume()
 	}
 }

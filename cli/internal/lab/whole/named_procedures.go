@@ -37,7 +37,8 @@ func (w *namedWorld) resume() {
 // backup returns a saved or scheduled backup of the machine, or the file that it was restored from.
 func (w *namedWorld) backup() string {
 	scheduled, err := w.clients.LastScheduled()
-	if w.check(err); w.r.IntN(2) == 0 && scheduled != "" {
+	w.check(err)
+	if w.r.IntN(2) == 0 && scheduled != "" {
 		return scheduled
 	}
 	if w.r.IntN(3) == 0 || w.clients.LastBackup() == "" {
@@ -63,7 +64,8 @@ func (w *namedWorld) restoreBeside() {
 	w.announce("restore beside", filepath.Base(file))
 	g := w.restore(w.newName(), file)
 	w.clients.Switch(g.Name, file)
-	if w.adopt(g); w.r.IntN(3) == 0 {
+	w.adopt(g)
+	if w.r.IntN(3) == 0 {
 		w.resume()
 		w.Pass(w.between(0, 2*time.Second))
 	}

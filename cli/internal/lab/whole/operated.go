@@ -89,7 +89,8 @@ func RunOperatedSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 			defer w.clients.Stop() // also after t.Fatal
 			w.play()
 		}()
-		if result.Verdicts = append(w.verdicts, w.seen.Check()...); !w.hasFailed() {
+		result.Verdicts = append(w.verdicts, w.seen.Check()...)
+		if !w.hasFailed() {
 			result.Verdicts = append(result.Verdicts, w.clients.CheckWrites()...)
 		}
 	})
@@ -125,7 +126,8 @@ func (w *operatedWorld) play() {
 		case n == 2 && w.isFaulty:
 			w.mend()
 		}
-		if w.drawOperation().run(w); w.hasFailed() {
+		w.drawOperation().run(w)
+		if w.hasFailed() {
 			return
 		}
 	}
@@ -271,7 +273,8 @@ func (w *operatedWorld) rest() *directory.Directory {
 	for end := time.Now().Add(restTime); ; w.Pass(250 * time.Millisecond) {
 		d, err := w.unrest()
 		if err == nil || time.Now().After(end) {
-			if w.seen.Rests = append(w.seen.Rests, rules.Mishap{At: time.Now(), Err: err}); err != nil {
+			w.seen.Rests = append(w.seen.Rests, rules.Mishap{At: time.Now(), Err: err})
+			if err != nil {
 				return nil
 			}
 			return d

@@ -176,7 +176,8 @@ func (w *operatedWorld) create(n int) {
 	}
 	running.Wait()
 	for i, m := range machines {
-		if w.created(m, outcomes[i], isFresh); outcomes[i].err == nil {
+		w.created(m, outcomes[i], isFresh)
+		if outcomes[i].err == nil {
 			w.clients.Add(m.name)
 		}
 	}
@@ -266,7 +267,8 @@ func (w *operatedWorld) resync() {
 			stop = w.clients.Rush(name)
 		}
 		w.command("cluster resync", id, "--on-machine", name)
-		if stop(); w.isFaulty {
+		stop()
+		if w.isFaulty {
 			return
 		}
 	}

@@ -95,7 +95,8 @@ func (w *operatedWorld) lose(lost, blind []core.NodeID) (contact core.NodeID, is
 	} else {
 		w.command("cluster transfer", contact)
 	}
-	if blind = append(slices.Clip(blind), contact); w.r.IntN(3) == 0 {
+	blind = append(slices.Clip(blind), contact)
+	if w.r.IntN(3) == 0 {
 		blind = others
 	}
 	if w.r.IntN(4) == 0 {
@@ -258,7 +259,8 @@ func (w *operatedWorld) restartRemoved(id core.NodeID) {
 		if err == nil {
 			_, err = n.Call(ctx, "write", "after the removal", 0)
 		}
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			r.Served = append(r.Served, g.Name)
 		}
 	}

@@ -158,7 +158,8 @@ func (w *world) restore(name string, ids []core.NodeID) {
 	file := w.workload.LastBackup()
 	if dir := filepath.Join(w.backups, w.name); isScheduled && w.backups != "" {
 		newest, _, err := archive.Newest(context.Background(), archive.Dir(dir))
-		if w.check(err); len(newest) > 0 && newest[0].Time.After(w.setUp) {
+		w.check(err)
+		if len(newest) > 0 && newest[0].Time.After(w.setUp) {
 			file = filepath.Join(dir, newest[0].Name)
 		}
 	}

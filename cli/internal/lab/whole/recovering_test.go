@@ -126,7 +126,8 @@ func TestRecoveryOfTheClusterKeepsOtherMachines(t *testing.T) {
 			h.Host(id).Start()
 		}
 		h.add(start, "a", 2)
-		if h.wantSum("a", 2); h.Directory().Find("a", directory.Ready).History != a.History {
+		h.wantSum("a", 2)
+		if h.Directory().Find("a", directory.Ready).History != a.History {
 			t.Errorf("got %s, want the history %+v", directory.Encode(h.Directory()), a.History)
 		}
 	})
@@ -186,7 +187,8 @@ func TestLostEndOfALogIsNoticedWhileTheDefaultMachineIsIdle(t *testing.T) {
 		h.check(errors.Join(os.RemoveAll(log), os.Rename(older, log)))
 		config.Dir = third.dir()
 		_, err := server.Start(t.Context(), config)
-		if h.wantFailure(err, "the log of group"); !errors.Is(err, core.ErrCorrupt) {
+		h.wantFailure(err, "the log of group")
+		if !errors.Is(err, core.ErrCorrupt) {
 			t.Errorf("got %v, want damage", err)
 		}
 		if done := must(datadir.Rejoin(third.dir())); !slices.Equal(done.Kept, []string{"a"}) {

@@ -121,13 +121,15 @@ func TestRestartDuringARestoreFailsItAndLeavesNothing(t *testing.T) {
 		go func(n *server.Node) { _, _ = n.Do(t.Context(), asked) }(seed.Node) // ends with the node
 		var d directory.Directory
 		for end := time.Now().Add(patience); d.Find("b", directory.Creating) == nil; {
-			if h.Pass(time.Millisecond); time.Now().After(end) {
+			h.Pass(time.Millisecond)
+			if time.Now().After(end) {
 				t.Fatal("the restore does not begin")
 			}
 			h.check(h.Ask(leader, directory.Request{Verb: directory.List, Stale: true}, &d))
 		}
 		snapshots := fmt.Sprintf("snapshots/*%x*", uint64(d.Find("b", directory.Creating).ID))
-		if seed.Kill(); len(h.filesOf(id, snapshots)) != 1 {
+		seed.Kill()
+		if len(h.filesOf(id, snapshots)) != 1 {
 			t.Fatal("the state was not written")
 		}
 		h.Heal()
@@ -156,7 +158,8 @@ func TestBackupsChangeBetweenDefaultAndOtherMachines(t *testing.T) {
 			h.check(os.WriteFile(path, file, 0o600))
 			h.Host(1).Kill()
 			h.Restore([]core.NodeID{1}, path)
-			if h.Host(1).Start(); h.Directory().IsEnabled() {
+			h.Host(1).Start()
+			if h.Directory().IsEnabled() {
 				t.Errorf("got %s", directory.Encode(h.Directory()))
 			}
 		}
@@ -201,7 +204,8 @@ func TestLeadersMakeTheScheduledBackupsOfMachines(t *testing.T) {
 		}
 		folder := filepath.Join(string(dir), "machines", "a")
 		h.check(errors.Join(os.RemoveAll(folder), os.WriteFile(folder, nil, 0o600)))
-		if h.Pass(3 * time.Second); reported().Error == "" {
+		h.Pass(3 * time.Second)
+		if reported().Error == "" {
 			t.Errorf("got %+v without the folder", reported())
 		}
 	})
@@ -255,7 +259,8 @@ func TestFollowerSavesAMachineWhoseLeaderHasNoSchedule(t *testing.T) {
 		f.isolate(saver)
 		h.Pass(time.Second)
 		index, before := write(), len(saved())
-		if h.Pass(3 * every); len(saved()) != before {
+		h.Pass(3 * every)
+		if len(saved()) != before {
 			t.Errorf("cut off: got %d backups, want %d", len(saved()), before)
 		}
 		f.Heal()

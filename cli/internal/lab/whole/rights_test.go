@@ -31,7 +31,8 @@ func withTenants(t *testing.T, test func(*testing.T, tenancy)) {
 		for _, name := range []string{"a", "b", "c"} {
 			y.alone[f.CreateMachine(name, teller, 1).Leader] = name
 		}
-		if f.CreateMachine("shop", teller, 3); len(y.alone) != 3 {
+		f.CreateMachine("shop", teller, 3)
+		if len(y.alone) != 3 {
 			t.Fatalf("got the machines %v, want one on each node", y.alone)
 		}
 		y.tokens["root"] = ""

@@ -70,7 +70,8 @@ func RunRotSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 }
 
 func (w *rotWorld) adjust(c *server.Config) {
-	if w.world.adjust(c); w.store != "wal" {
+	w.world.adjust(c)
+	if w.store != "wal" {
 		c.Store = server.Plugin{Name: w.store}
 	}
 	own := repairHandler{&w.log, rules.Replica{Node: c.ID}}
@@ -144,7 +145,8 @@ func (w *rotWorld) damageMachine(g *directory.Group) {
 	}
 	w.startDamaged(victims)
 	w.writeToOthers(g)
-	if w.observeNeeded(g); 2*len(victims) > len(g.Replicas) && len(w.damage.Needed) > 0 {
+	w.observeNeeded(g)
+	if 2*len(victims) > len(g.Replicas) && len(w.damage.Needed) > 0 {
 		w.announce("put the files back", victims[0])
 		w.end(victims[0])
 		undo[0]()

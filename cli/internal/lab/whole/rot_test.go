@@ -58,7 +58,8 @@ func TestLeaderReplacesItsDamagedReplicaWhileItRuns(t *testing.T) {
 			return nil
 		})
 		census, err := w.census()
-		if w.check(err); !strings.Contains(census.Nodes[leader.ID-1].Replicas[0].Replaced, ".wal") {
+		w.check(err)
+		if !strings.Contains(census.Nodes[leader.ID-1].Replicas[0].Replaced, ".wal") {
 			w.t.Errorf("the status does not name the damaged file: %+v", census.Nodes[leader.ID-1])
 		}
 		head, err := w.QueryOn(leader.ID, "m", "head")

@@ -81,7 +81,8 @@ func (w *savingWorld) saveUnderFaults() rules.ClusterBackup {
 		w.Pass(w.between(0, 3*time.Second))
 	}
 	saves, err := w.fleet.StopOperators()
-	if w.check(err); w.backups == "" {
+	w.check(err)
+	if w.backups == "" {
 		return pick(w.r, saves...)
 	}
 	w.Pass(rules.SettleTime)

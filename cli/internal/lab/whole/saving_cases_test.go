@@ -138,13 +138,15 @@ func TestTransferOfAMachineLasts(t *testing.T) {
 		}
 		for _, to := range append(g.Replicas, g.Replicas[2]) {
 			transfer("root", to, fmt.Sprintf("OK leader=%d ", to))
-			if f.Pass(11 * time.Second); leader() != to { // two sweeps of the reconciler
+			f.Pass(11 * time.Second)
+			if leader() != to { // two sweeps of the reconciler
 				t.Errorf("node %d leads, want %d", leader(), to)
 			}
 		}
 		transfer("ann", g.Replicas[0], "forbidden")
 		transfer("root", far, "is not a member")
-		if transfer("root", "", "OK leader="); leader() == g.Replicas[2] {
+		transfer("root", "", "OK leader=")
+		if leader() == g.Replicas[2] {
 			t.Errorf("node %d still leads", leader())
 		}
 		transfer("root", "--plan", "nothing was changed; the plan is:\nleader")

@@ -54,7 +54,8 @@ func runSecretSeed(t *testing.T, seed uint64, log slog.Handler) Result {
 			w.disturb()
 			before := w.storedKey()
 			w.killLeader()
-			if w.Pass(time.Second); bytes.Equal(w.storedKey(), before) {
+			w.Pass(time.Second)
+			if bytes.Equal(w.storedKey(), before) {
 				w.t.Error("a new leader has kept the key")
 			}
 			w.calm()

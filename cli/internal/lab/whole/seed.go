@@ -88,7 +88,8 @@ func (w *world) withLimits(o Options) Options {
 // run starts the cluster and its gateway, and calls play, which sets the verdicts.
 func (w *world) run(t *testing.T, o Options, play func(*Result)) (result Result) {
 	defer func() { // also after t.Fatal
-		if result.Story = w.story.String(); t.Failed() {
+		result.Story = w.story.String()
+		if t.Failed() {
 			t.Log(result.Story)
 		}
 	}()

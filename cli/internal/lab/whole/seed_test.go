@@ -121,7 +121,8 @@ func (s *series) judge(t *testing.T, result Result) {
 		if s.judged[v.Rule] == nil {
 			s.judged[v.Rule] = map[string]int{}
 		}
-		if add(s.judged[v.Rule], v.Judged); v.Err() != nil {
+		add(s.judged[v.Rule], v.Judged)
+		if v.Err() != nil {
 			s.fail(t, v.Rule, v.Err().Error())
 		}
 	}
@@ -129,7 +130,8 @@ func (s *series) judge(t *testing.T, result Result) {
 
 // fail reports a broken rule. plugins/sim/mutants reads the line that begins with "caught".
 func (s *series) fail(t *testing.T, rule, violation string) {
-	if t.Errorf("rule %s: %s", rule, violation); rule == *until && !s.isCaught {
+	t.Errorf("rule %s: %s", rule, violation)
+	if rule == *until && !s.isCaught {
 		s.isCaught = true
 		fmt.Printf("caught by rule %s after %d seeds\n", rule, s.begun)
 	}

@@ -112,7 +112,8 @@ func (w *settingsWorld) upgrade() {
 		w.look().Machines[core.DefaultMachine], func(g core.GroupStatus) bool {
 			return g.FeatureLevel == core.NewestFeatureLevel() && !g.Upgrading
 		}); {
-		if w.order(rules.Order{}); time.Now().After(end) {
+		w.order(rules.Order{})
+		if time.Now().After(end) {
 			w.check(errors.New("the cluster cannot be upgraded"))
 		}
 	}

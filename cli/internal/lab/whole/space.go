@@ -112,7 +112,8 @@ func (w *spaceWorld) announce(name string, details ...any) {
 
 // episode fills disks, checks what goes on meanwhile, and takes a way out.
 func (w *spaceWorld) episode() {
-	if w.large = core.DefaultMachine; w.r.IntN(3) > 0 {
+	w.large = core.DefaultMachine
+	if w.r.IntN(3) > 0 {
 		w.large = w.create()
 	}
 	w.value = pick(w.r, 8, 16, 48) << 10
@@ -213,10 +214,12 @@ func (w *spaceWorld) restart(id core.NodeID, isFull bool) {
 	case !isBare && len(started) == 0:
 		err = fmt.Errorf("node %d does not start", id)
 	}
-	if w.clients.Judge("starts", err); isBare && err == nil {
+	w.clients.Judge("starts", err)
+	if isBare && err == nil {
 		w.clients.Explain(id)
 	}
-	if d.outside.Store(before); err != nil {
+	d.outside.Store(before)
+	if err != nil {
 		d.outside.Store(0)
 	}
 	w.check(<-started)

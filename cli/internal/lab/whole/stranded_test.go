@@ -132,7 +132,8 @@ func withWaiters(
 				return f.Dial(ctx, address)
 			},
 		}
-		if f.Pass(3 * time.Second); machine != core.DefaultMachine {
+		f.Pass(3 * time.Second)
+		if machine != core.DefaultMachine {
 			id = slices.Max(f.CreateMachine(machine, counter, 3).Replicas)
 		}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -335,7 +335,8 @@ func TestMembershipHasTheAddressesForClients(t *testing.T) {
 		f.Pass(3 * time.Second)
 		want(f.api(1), f.api(2), moved)
 		last := f.Host(1).Group().LastIndex
-		if f.Pass(time.Minute); f.Host(1).Group().LastIndex != last {
+		f.Pass(time.Minute)
+		if f.Host(1).Group().LastIndex != last {
 			t.Error("the log grows while nothing changes")
 		}
 	})

@@ -200,7 +200,8 @@ func (s *accounts) pay(a *account, now core.Instant) {
 func (s *accounts) admit(c *call, now core.Instant) bool {
 	t, a, isCommand := &c.ticket, c.ticket.account, c.request.Kind.IsCommand()
 	guess := a.guessFor(isCommand).cost
-	if s.pay(a, now); a.debt > freeCost {
+	s.pay(a, now)
+	if a.debt > freeCost {
 		return false
 	}
 	if isCommand {

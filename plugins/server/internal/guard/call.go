@@ -37,8 +37,10 @@ type call struct {
 // stamp turns r into the request for an entry that names the user.
 func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 	s := access.Stamp{Content: of, Checked: c.policy.Index, User: c.user, Note: c.note}
-	if s.Claims = c.claims; isOther(r.Group) {
-		if s.Note = ""; of == access.OfSession { // the audit trail is in the default group
+	s.Claims = c.claims
+	if isOther(r.Group) {
+		s.Note = ""
+		if of == access.OfSession { // the audit trail is in the default group
 			s.Born = c.policy.Born(c.user)
 		}
 	}

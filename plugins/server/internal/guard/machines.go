@@ -58,7 +58,8 @@ func (g *Guard) locate(r *core.Request, in *intent) {
 	if in.isLost = group == nil; in.isLost {
 		return
 	}
-	if in.action.Machine = group.Name; in.note != "" {
+	in.action.Machine = group.Name
+	if in.note != "" {
 		in.note = "on machine " + group.Name + ": " + in.note
 	}
 	for i := range in.parts {
@@ -130,7 +131,8 @@ type progress struct {
 
 // reach records that a replica was up to date at an index.
 func (p *progress) reach(r *core.Request, index core.Index) {
-	if p.isCurrent = true; r.Kind == core.RequestQuery {
+	p.isCurrent = true
+	if r.Kind == core.RequestQuery {
 		p.index = index
 	}
 }

@@ -38,7 +38,8 @@ func (b *bucket) fill(now core.Instant, rate, size float64) float64 {
 	if now > b.at {
 		b.used, b.at = b.used-float64(now-b.at)/1e9*rate, now
 	}
-	if b.used = max(b.used, 0); size != b.size { // a lower quota begins without a debt
+	b.used = max(b.used, 0)
+	if size != b.size { // a lower quota begins without a debt
 		b.used, b.size = min(b.used, size), size
 	}
 	return size - b.used
@@ -78,7 +79,8 @@ func (g *Guard) usageOf(user string, now core.Instant) *usage {
 
 // settle ends the charge of a call that is answered.
 func (g *Guard) settle(c *call, r *core.Reply) {
-	if c.usage.bytes.Add(-int64(len(c.request.Data))); c.isPoll && hasNews(r) {
+	c.usage.bytes.Add(-int64(len(c.request.Data)))
+	if c.isPoll && hasNews(r) {
 		g.quotas.mu.Lock()
 		defer g.quotas.mu.Unlock()
 		c.usage.polls.used++

@@ -60,7 +60,8 @@ func (b *batch) share(c *call) error {
 	if c.isShared {
 		return nil
 	}
-	if c.isShared = true; s.total.Add(n) <= uncountedBytes {
+	c.isShared = true
+	if s.total.Add(n) <= uncountedBytes {
 		return nil
 	}
 	key := holderKey{poolKey{max(c.request.Group, core.DefaultGroup), c.request.Kind.IsCommand()},
@@ -83,7 +84,8 @@ func (b *batch) share(c *call) error {
 // release undoes batch.share.
 func (s *shares) release(c *call) {
 	n := c.weight()
-	if s.total.Add(-n); c.holder != nil {
+	s.total.Add(-n)
+	if c.holder != nil {
 		c.holder.bytes.Add(-n)
 		c.holder.pool.Add(-n)
 	}

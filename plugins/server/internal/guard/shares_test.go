@@ -95,7 +95,8 @@ func TestPollsDoNotCountAsRequests(t *testing.T) {
 			c.r.AtLeast, c.r.Caller, c.r.Credentials = 1, done, ann
 			got := 0
 			for range cap(done) {
-				if w.guard.Submit([]core.Request{c.r}); len(w.parked) > got {
+				w.guard.Submit([]core.Request{c.r})
+				if len(w.parked) > got {
 					w.parked[got].Caller.Replied(0, core.Reply{Result: core.Result{Value: c.reply}})
 					got++
 				}
@@ -119,10 +120,12 @@ func TestRefusalByQuotaSaysWhenThereIsRoom(t *testing.T) {
 		if after.Round(time.Millisecond) != 5*time.Second {
 			t.Errorf("got %v, want 5s", after)
 		}
-		if pass(after - time.Millisecond); charge(1) == nil {
+		pass(after - time.Millisecond)
+		if charge(1) == nil {
 			t.Error("there is room earlier")
 		}
-		if pass(2 * time.Millisecond); charge(1) != nil {
+		pass(2 * time.Millisecond)
+		if charge(1) != nil {
 			t.Error("there is no room then")
 		}
 	})
@@ -135,7 +138,8 @@ func TestManyUsersDoNotResetAQuota(t *testing.T) {
 		}
 		_ = charge("app:bob", 1000)
 		for i := range 40 * firstSweep {
-			if _ = charge(fmt.Sprint("app:", i), 1); i%firstSweep == 0 {
+			_ = charge(fmt.Sprint("app:", i), 1)
+			if i%firstSweep == 0 {
 				pass(time.Second)
 			}
 		}

@@ -97,7 +97,8 @@ func (g *Guard) delay(calls []*call) {
 	defer g.accounts.mu.Unlock()
 	for _, c := range calls {
 		a := c.ticket.account
-		if a.waiting = append(a.waiting, c); a.wake == nil {
+		a.waiting = append(a.waiting, c)
+		if a.wake == nil {
 			wake := make(chan struct{}, 1)
 			a.wake = wake
 			g.spawn(func() { g.serve(a, wake) })
@@ -126,7 +127,8 @@ func (g *Guard) serve(a *account, wake <-chan struct{}) {
 				b.add(v.call)
 			}
 		}
-		if b.submit(); done > 0 {
+		b.submit()
+		if done > 0 {
 			continue
 		}
 		select {

@@ -85,7 +85,8 @@ func TestSlowAndLargeCommandsEnterTheLogInAWindow(t *testing.T) {
 			var all []uint64
 			for h.send(ann, c.r, 40); len(all) < 40; {
 				tokens := h.run(c.steps)
-				if all = append(all, tokens...); len(tokens) == 0 || len(tokens) > 10 {
+				all = append(all, tokens...)
+				if len(tokens) == 0 || len(tokens) > 10 {
 					t.Fatalf("%s: got %d commands at once", name, len(tokens))
 				}
 			}
@@ -102,7 +103,8 @@ func TestCheapCallsAreNotHeldBack(t *testing.T) {
 			for h.send(from, write, 100); len(h.run(0)) > 0; {
 			}
 			h.send(from, write, 1000)
-			if h.send(from, read, 1000); len(h.run(0)) != 2000 {
+			h.send(from, read, 1000)
+			if len(h.run(0)) != 2000 {
 				t.Error("not all calls have passed at once")
 			}
 		}
@@ -120,7 +122,8 @@ func TestEndUserGetsAShareOfTheTimeBesideOthers(t *testing.T) {
 			for range 1000 {
 				h.send(eve, r, 20)
 				n := len(h.run(slowSteps))
-				if calls += n; n > crowdedWindow+1 {
+				calls += n
+				if n > crowdedWindow+1 {
 					t.Fatalf("got %d calls at once", n)
 				}
 				for pass(10 * time.Millisecond); len(h.replies) > 0; {
@@ -160,10 +163,12 @@ func TestRefusalForTimeSaysWhenTheDebtIsPaid(t *testing.T) {
 			}
 		}
 		pass(after - time.Millisecond)
-		if h.send(eve, read, 1); len(h.take()) != 0 {
+		h.send(eve, read, 1)
+		if len(h.take()) != 0 {
 			t.Error("a call passes earlier")
 		}
-		if pass(2 * time.Millisecond); len(h.take()) != 1 {
+		pass(2 * time.Millisecond)
+		if len(h.take()) != 1 {
 			t.Error("no call passes then")
 		}
 	})
@@ -197,11 +202,13 @@ func TestRefusalForTimeCountsTheResultsOfUnansweredCalls(t *testing.T) {
 			<-h.replies
 		}
 		pass(after - time.Second)
-		if h.send(eve, read, 1); len(h.take()) != 0 || len(h.replies) != 1 {
+		h.send(eve, read, 1)
+		if len(h.take()) != 0 || len(h.replies) != 1 {
 			t.Errorf("a call is not refused a second before %v", after)
 		}
 		pass(time.Second + time.Millisecond)
-		if h.send(eve, read, 1); len(h.take()) != 1 {
+		h.send(eve, read, 1)
+		if len(h.take()) != 1 {
 			t.Errorf("no call passes after %v", after)
 		}
 	})
@@ -216,7 +223,8 @@ func TestCallIsRefusedIfItCannotPassBeforeItsDeadline(t *testing.T) {
 		_, _ = <-h.replies, <-h.replies
 		r := read
 		r.Deadline = time.Now().Add(maxDelay / 4).UnixNano()
-		if h.send(eve, r, 1); len(h.replies) != 1 || core.RetryAfter((<-h.replies).Err) < maxDelay/2 {
+		h.send(eve, r, 1)
+		if len(h.replies) != 1 || core.RetryAfter((<-h.replies).Err) < maxDelay/2 {
 			t.Error("the call is not refused at once, with its time")
 		}
 	})
@@ -225,7 +233,8 @@ func TestCallIsRefusedIfItCannotPassBeforeItsDeadline(t *testing.T) {
 func TestEndUserHasOneLargeCommandInTheLogBesideOthers(t *testing.T) {
 	large := callOf(core.RequestCommand, 0, "put", "x", string(make([]byte, 200_000)))
 	withUsers(t, func(h *held, ann, eve *core.Credentials) {
-		if h.send(eve, large, 3); len(h.run(0)) != 3 {
+		h.send(eve, large, 3)
+		if len(h.run(0)) != 3 {
 			t.Error("a user who is alone is held back")
 		}
 		h.send(ann, read, 1)

@@ -120,7 +120,8 @@ func (s *Set) refresh(ctx context.Context, i *issuer) bool {
 	if i.err == nil && i.keys.Load().number > 0 {
 		i.failing = now
 	}
-	if i.err = err; err != nil {
+	i.err = err
+	if err != nil {
 		return false
 	}
 	set.fetched, set.number = now, number

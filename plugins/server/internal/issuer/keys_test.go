@@ -40,7 +40,8 @@ func TestRefusalIsFinalOnlyAfterAFetch(t *testing.T) {
 			t.Error("only the token that has caused the fetch should be refused finally")
 		}
 		w.wantFetches(2)
-		if pass(retryTime); !isFinal(second) {
+		pass(retryTime)
+		if !isFinal(second) {
 			t.Error("the second token should be refused finally after the next fetch")
 		}
 	})
@@ -134,7 +135,8 @@ func TestStatusSaysHowLongFetchesFail(t *testing.T) {
 		if k.Usable != 1 || k.FailingMS != 60_000 || !strings.Contains(k.Error, "status 502") {
 			t.Errorf("got %+v", k)
 		}
-		if pass(keepTime); w.set.Status()[0].Keys.Usable != 0 {
+		pass(keepTime)
+		if w.set.Status()[0].Keys.Usable != 0 {
 			t.Error("keys that are too old count")
 		}
 	})

@@ -32,10 +32,12 @@ func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
 	if err == nil && maxSize != 0 {
 		err = o.needLevel(core.LevelMaxSize, "a size limit")
 	}
-	if _, a.need.Libraries = reserved.CutLibraries(install); err == nil {
+	_, a.need.Libraries = reserved.CutLibraries(install)
+	if err == nil {
 		err = o.CheckLibraries(ctx, a.need.Libraries)
 	}
-	if a.need.Services = services; err == nil {
+	a.need.Services = services
+	if err == nil {
 		a.facts, err = o.enable(ctx, a)
 	}
 	if err != nil {

@@ -167,7 +167,8 @@ func AdmitRemoval(d *directory.Directory, data []byte) *core.Failure {
 				names = append(names, g.Name)
 			}
 		}
-		if slices.Sort(names); len(names) > maxNamed {
+		slices.Sort(names)
+		if len(names) > maxNamed {
 			names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
 		}
 		if len(names) > 0 {

@@ -109,7 +109,8 @@ func (o *Operations) gatherReports(ctx context.Context, g core.GroupID) []seeds.
 			if err == nil {
 				err = json.Unmarshal(data, &reports[i])
 			}
-			if reports[i].Node = m.ID; err != nil {
+			reports[i].Node = m.ID
+			if err != nil {
 				reports[i] = seeds.Report{Node: m.ID, Silent: fmt.Sprintf("%.256s", err)}
 			}
 		})

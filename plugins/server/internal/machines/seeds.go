@@ -94,7 +94,8 @@ func (o *Operations) placeSeeded(
 	first, _ := o.config.Seeds.First(g.ID)
 	a.facts = o.Facts(ctx)
 	a.need = placement.Need{Bytes: first.Size, Services: o.config.Seeds.Services(g.ID)}
-	if a.need.Libraries = o.config.Seeds.Libraries(g.ID); a.Verb == directory.Restore {
+	a.need.Libraries = o.config.Seeds.Libraries(g.ID)
+	if a.Verb == directory.Restore {
 		if err := o.CheckLibraries(ctx, a.need.Libraries); err != nil { // a recovery has lost members
 			return err
 		}

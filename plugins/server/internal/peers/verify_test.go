@@ -43,7 +43,8 @@ func verifierForTest(t *testing.T, fsys vfs.FS) (v *verifier, ended *error) {
 	return &verifier{VerifierConfig{
 		Records: r, Dir: "d", Machine: "ticks", Join: []core.NodeID{2},
 		End: func(reason error) {
-			if *ended = reason; errors.As(reason, new(*JoinError)) {
+			*ended = reason
+			if errors.As(reason, new(*JoinError)) {
 				*ended = fmt.Errorf("%w: %w", errJoin, reason)
 			}
 		},
@@ -175,7 +176,8 @@ func TestPeerWithAnotherMachineIsRefused(t *testing.T) {
 	if err := v.Records.Learn(core.History{}); err != nil {
 		t.Fatal(err)
 	}
-	if v.Refused(2, other, core.ErrOtherMachine); !errors.Is(*ended, errJoin) {
+	v.Refused(2, other, core.ErrOtherMachine)
+	if !errors.Is(*ended, errJoin) {
 		t.Errorf("a node that is to join ended with %v", *ended)
 	}
 }

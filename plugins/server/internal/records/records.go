@@ -70,7 +70,8 @@ func Open(c Config) (*Records, error) {
 	known := r.owner.History
 	r.known.Store(&known)
 	r.runs, err = nodedir.ReadRuns(c.FS, c.Dir)
-	if r.heard.Store(new(r.runs.Heard)); err != nil || r.runs.Reach == nil {
+	r.heard.Store(new(r.runs.Heard))
+	if err != nil || r.runs.Reach == nil {
 		return r, err
 	}
 	found, err := nodedir.HasFiles(c.FS, r.store)
@@ -276,7 +277,8 @@ func (r *Records) extend(to nodedir.Reach) error {
 			return err // the store has no files that could be missing
 		}
 	case !to.Closed && to.Index <= old.Index:
-		if next.Reach = old; slices.Equal(next.Written, r.runs.Written) {
+		next.Reach = old
+		if slices.Equal(next.Written, r.runs.Written) {
 			return nil
 		}
 	}

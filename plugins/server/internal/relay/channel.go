@@ -199,7 +199,8 @@ func (c *channel) acknowledge(number uint64) {
 		c.unackedBytes -= len(c.unacked[0])
 		c.unacked[0], c.unacked = nil, c.unacked[1:]
 	}
-	if c.stalled = 0; c.acked < c.suspectUpTo {
+	c.stalled = 0
+	if c.acked < c.suspectUpTo {
 		c.post(c.acked+1, c.unacked[0])
 	}
 }
@@ -239,7 +240,8 @@ func (c *channel) join(lane byte, chunk []byte, left int) ([]byte, error) {
 		return nil, errChunk
 	}
 	begun = append(begun, chunk...)
-	if c.partial[lane] = begun; left == 0 {
+	c.partial[lane] = begun
+	if left == 0 {
 		c.partial[lane] = nil
 	}
 	return begun, nil

@@ -56,7 +56,8 @@ func (t *task) Replied(_ uint64, reply core.Reply) {
 func (t *task) HasLeft(uint64) bool { return t.hasLeft.Load() }
 
 func (t *task) abandon() {
-	if t.hasLeft.Store(true); t.cancel != nil {
+	t.hasLeft.Store(true)
+	if t.cancel != nil {
 		t.cancel()
 	}
 }

@@ -37,7 +37,8 @@ func TestRequestArrivesWithAllItsFields(t *testing.T) {
 		if late := time.Duration(got.Deadline - want.Deadline); late < 0 || late > time.Second {
 			t.Errorf("the deadline is %v later", late)
 		}
-		if got.Token, got.Caller, got.Deadline = 0, nil, want.Deadline; !reflect.DeepEqual(got, want) {
+		got.Token, got.Caller, got.Deadline = 0, nil, want.Deadline
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
@@ -147,7 +148,8 @@ func TestCommandThatWasNotSentGoesToNextReplica(t *testing.T) {
 		w.set(func() { w.lacks[2] = true })
 		w.wantFrom(3, command)
 		began := time.Now()
-		if w.wantFrom(3, command); time.Since(began) > tickTime {
+		w.wantFrom(3, command)
+		if time.Since(began) > tickTime {
 			t.Error("the silent node was waited for again")
 		}
 		w.cut()
@@ -244,7 +246,8 @@ func TestLargeResultLetsOthersPass(t *testing.T) {
 			}
 		})
 		large := w.submit(core.Request{Kind: core.RequestCommand, Data: data, AtLeast: 33 << 20})
-		if <-w.submit(command); len(large) > 0 {
+		<-w.submit(command)
+		if len(large) > 0 {
 			t.Error("a small result has waited for a large one")
 		}
 		w.cut(asker)

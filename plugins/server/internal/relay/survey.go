@@ -112,7 +112,8 @@ func (r *Relay) reach(ctx context.Context, node core.NodeID, d detours) core.Rep
 			asking.Go(func() { ask(&call{op: opDetour, target: via, Request: q}) }) // ends with ctx
 		}
 	}
-	if asking.Wait(); len(found) > 0 {
+	asking.Wait()
+	if len(found) > 0 {
 		return <-found
 	}
 	return direct

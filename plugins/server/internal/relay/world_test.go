@@ -216,7 +216,8 @@ func (r replies) Replied(_ uint64, reply core.Reply) {
 // submit begins a request at the asking node.
 func (w *world) submit(q core.Request) <-chan core.Reply {
 	r := replies{w.t, make(chan struct{}, 1), make(chan core.Reply, 1)}
-	if q.Caller = r; q.Group == 0 {
+	q.Caller = r
+	if q.Group == 0 {
 		q.Group = orders
 	}
 	w.relay(asker).Submit([]core.Request{q})

@@ -125,7 +125,8 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 			g.EventBytes = m.EventBytes()
 		}
 		g.Installed = installedIn(r.made)
-		if g.Name = r.name; !r.IsReady() && g.Leader != 0 && g.Unready == "" {
+		g.Name = r.name
+		if !r.IsReady() && g.Leader != 0 && g.Unready == "" {
 			g.Unready = "no script is installed yet"
 		}
 	}

@@ -157,7 +157,8 @@ func (s *Set) connect(r *Replica) {
 	if r.id != core.DefaultGroup {
 		r.service = deletable{guard.Floored(d, r.access), r, &s.pools}
 	}
-	if r.isOpen.Store(true); r.damage.Load() != nil { // Damaged may run at any time
+	r.isOpen.Store(true)
+	if r.damage.Load() != nil { // Damaged may run at any time
 		r.isOpen.Store(false)
 	}
 }

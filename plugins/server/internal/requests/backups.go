@@ -198,7 +198,8 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	defer snapshot.Release()
 	status, isHere := b.status(g)
 	if g != core.DefaultGroup {
-		if format = max(format, namedFormat); !isHere { // it was deleted meanwhile
+		format = max(format, namedFormat)
+		if !isHere { // it was deleted meanwhile
 			return core.ErrNoGroup
 		}
 	}
@@ -247,7 +248,8 @@ func (s *stream) Write(p []byte) (n int, err error) {
 		}
 		copied := copy(s.buf[len(s.buf):cap(s.buf)], p[n:])
 		s.buf = s.buf[:len(s.buf)+copied]
-		if n += copied; len(s.buf) == cap(s.buf) {
+		n += copied
+		if len(s.buf) == cap(s.buf) {
 			if err := s.deliver(nil); err != nil {
 				return n, err
 			}

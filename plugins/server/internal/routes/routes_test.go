@@ -91,7 +91,8 @@ func (s *stub) want(status int, route string, body io.Reader, headers ...string)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Add(headers[i], headers[i+1])
 	}
-	if s.ServeHTTP(w, r); w.Code != status || strings.Contains(w.Body.String(), "private") {
+	s.ServeHTTP(w, r)
+	if w.Code != status || strings.Contains(w.Body.String(), "private") {
 		s.t.Errorf("%s %v: got %d %s, want %d", route, headers, w.Code, w.Body, status)
 	}
 	return w.Header()
@@ -125,7 +126,8 @@ func TestOnlyARefusalNeedsARecentTable(t *testing.T) {
 		s.now += core.Instant(confirmTime)
 		s.want(404, "GET /b", nil)
 		s.now++
-		if s.want(204, "POST /a", nil); s.tables != 1 {
+		s.want(204, "POST /a", nil)
+		if s.tables != 1 {
 			t.Errorf("the table was read %d times", s.tables)
 		}
 		s.noLeader = true
@@ -164,7 +166,8 @@ func TestRefusedDeliveriesAreReported(t *testing.T) {
 	deliver(429, 1, "status 429: too many requests")
 	large := strings.Repeat("x", 1<<20+1)
 	s.want(413, "POST /hook", strings.NewReader(large))
-	if s.want(413, "POST /hook", strings.NewReader(large), "X-Mac", mac); hook.Status().Failures != 1 {
+	s.want(413, "POST /hook", strings.NewReader(large), "X-Mac", mac)
+	if hook.Status().Failures != 1 {
 		t.Errorf("after a large request with a signature, and one without: got %+v", hook.Status())
 	}
 }
@@ -175,7 +178,8 @@ func TestDeliveryIsAcceptedRightAfterAPushOfItsWebhook(t *testing.T) {
 	_, next := s.addWebhook("next")
 	s.want(204, "POST /hook", nil, "X-Mac", old)
 	s.webhook, s.now = "next", 1
-	if s.want(401, "POST /hook", nil, "X-Mac", "00"); s.tables != 1 {
+	s.want(401, "POST /hook", nil, "X-Mac", "00")
+	if s.tables != 1 {
 		t.Errorf("a stranger has the table read: %d times", s.tables)
 	}
 	s.want(204, "POST /hook", nil, "X-Mac", next)
@@ -202,7 +206,8 @@ func TestMissingMachineIsUnavailable(t *testing.T) {
 		t.Errorf("got Retry-After: %s, after %d lookups", got, s.machines)
 	}
 	s.now += core.Instant(2 * confirmTime)
-	if s.want(503, "GET /a", nil); s.machines != 2 {
+	s.want(503, "GET /a", nil)
+	if s.machines != 2 {
 		t.Errorf("the machine was looked up %d times, want 2", s.machines)
 	}
 }
@@ -269,7 +274,8 @@ func TestTableOfHostsIsBoundedAndForgetsNoDebt(t *testing.T) {
 	}
 	s.now++
 	wait := l.admit(host, noWork)
-	if s.now += core.Instant(wait); wait != time.Second-1 || l.admit(host, noWork) != 0 {
+	s.now += core.Instant(wait)
+	if wait != time.Second-1 || l.admit(host, noWork) != 0 {
 		t.Errorf("got the wait %v, or a refusal after it", wait)
 	}
 }

@@ -53,7 +53,8 @@ func (s *Server) tableSince(ctx context.Context, m *machine, since core.Instant)
 		return nil, err
 	}
 	for _, route := range t.All() {
-		if t.counts[route.Pattern] = new(counts); old != nil && old.counts[route.Pattern] != nil {
+		t.counts[route.Pattern] = new(counts)
+		if old != nil && old.counts[route.Pattern] != nil {
 			t.counts[route.Pattern] = old.counts[route.Pattern]
 		}
 	}

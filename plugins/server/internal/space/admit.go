@@ -66,7 +66,8 @@ type meter struct {
 
 func (m *meter) recent(round int) int64 {
 	if round != m.round {
-		if m.before = m.now; round != m.round+1 {
+		m.before = m.now
+		if round != m.round+1 {
 			m.before = 0
 		}
 		m.round, m.now = round, 0
@@ -96,7 +97,8 @@ func (k *Keeper) Admit(c Command) *core.Failure {
 	}
 	full := v.lacking(g, d)
 	if full == nil {
-		if g.isWaiting = false; n >= g.refused.Load() && g.refused.Load() != 0 {
+		g.isWaiting = false
+		if n >= g.refused.Load() && g.refused.Load() != 0 {
 			g.refused.Store(0)
 		}
 	} else if d.effect = c.effect(); d.effect != grows && v.lacking(g, d) == nil {

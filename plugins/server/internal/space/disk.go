@@ -109,7 +109,8 @@ func (d *Disk) tend(r room) error {
 	}
 	d.held.Store(0)
 	err := d.allocate(starterName, starterBytes)
-	if d.hasStarter = err == nil; err == nil {
+	d.hasStarter = err == nil
+	if err == nil {
 		err = d.allocate(ballastName, want)
 	}
 	if err == nil {

@@ -55,7 +55,8 @@ func (s *Snapshots) Retain(g core.GroupID, keep ...core.Position) error {
 func (s *Snapshots) note(g core.GroupID, a attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.newest[g] = a; a == (attempt{}) {
+	s.newest[g] = a
+	if a == (attempt{}) {
 		delete(s.newest, g)
 	}
 }
@@ -135,7 +136,8 @@ func (w *writer) Commit() (size int64, checksum uint64, err error) {
 
 // Abort implements core.SnapshotWriter.
 func (w *writer) Abort() {
-	if w.SnapshotWriter.Abort(); !w.didNotFit {
+	w.SnapshotWriter.Abort()
+	if !w.didNotFit {
 		w.snapshots.note(w.group, attempt{})
 	}
 }

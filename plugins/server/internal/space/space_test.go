@@ -126,7 +126,8 @@ func TestWhichDiskRefusesAMachine(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", c.name, f, c.want)
 		}
 		s := core.GroupStatus{Group: 2}
-		if n.AddStatus(&s); n.relief.Bar != c.barred || (s.FullNode == 0) != (f == nil) {
+		n.AddStatus(&s)
+		if n.relief.Bar != c.barred || (s.FullNode == 0) != (f == nil) {
 			t.Errorf("%s: got %+v, and full node %d", c.name, n.relief, s.FullNode)
 		}
 	}
@@ -170,16 +171,19 @@ func TestJoiningMemberLimitsGrowth(t *testing.T) {
 func TestLeaderGivesWayAfterRefusingWhatOthersCanTake(t *testing.T) {
 	for _, others := range []int64{3 * mib, 40 * mib} {
 		n := newFakeNode(t)
-		if n.next(3*mib, others, others); n.relief.Bar {
+		n.next(3*mib, others, others)
+		if n.relief.Bar {
 			t.Fatal("the node is barred before it has refused anything")
 		}
 		if f := n.admit(mib); f == nil || f.Code != core.CodeDiskFull {
 			t.Fatalf("got %v, want a refusal", f)
 		}
-		if n.next(3*mib, others, others); n.relief.Bar != (others > 3*mib) {
+		n.next(3*mib, others, others)
+		if n.relief.Bar != (others > 3*mib) {
 			t.Errorf("the others have %d bytes: got %+v", others, n.relief)
 		}
-		if n.next(40*mib, others, others); n.relief.Bar {
+		n.next(40*mib, others, others)
+		if n.relief.Bar {
 			t.Error("the node is barred although it has room again")
 		}
 	}
@@ -255,10 +259,12 @@ func TestSnapshotInTheMiddleOfDeletionsIsFollowedByAnother(t *testing.T) {
 	n.bytes = 20 * mib
 	n.next(40 * mib)
 	n.bytes, n.log, m.bytes = 15*mib, 1000, 0
-	if n.next(40 * mib); !n.relief.Snapshot {
+	n.next(40 * mib)
+	if !n.relief.Snapshot {
 		t.Error("a snapshot of deleted keys is kept")
 	}
-	if n.next(40 * mib); n.relief.Snapshot {
+	n.next(40 * mib)
+	if n.relief.Snapshot {
 		t.Error("it is asked for again, although the next one may be as large")
 	}
 }
@@ -330,10 +336,12 @@ func TestSnapshotLeavesRoomForTheLog(t *testing.T) {
 			written, n.disk.other = written+mib, n.disk.other+mib
 		}
 	}
-	if w.Abort(); written != 16*mib || s.leastSize(2) != 17*mib || s.passing() != 0 {
+	w.Abort()
+	if written != 16*mib || s.leastSize(2) != 17*mib || s.passing() != 0 {
 		t.Errorf("got %d bytes, a size of %d, and %v", written, s.leastSize(2), err)
 	}
-	if n.next(20 * mib); n.admit(1000) == nil {
+	n.next(20 * mib)
+	if n.admit(1000) == nil {
 		t.Error("a machine whose snapshot does not fit may grow")
 	}
 }
@@ -342,17 +350,20 @@ func TestBallastIsUsedWhenNeededAndComesBack(t *testing.T) {
 	n := newFakeNode(t)
 	d := n.config.Disk
 	isHeld := func() bool { size, _ := d.fs.Size(d.path(ballastName)); return size == 2*mib }
-	if n.next(2 * mib); !isHeld() {
+	n.next(2 * mib)
+	if !isHeld() {
 		t.Fatal("there is no ballast before a write has failed")
 	}
 	if again := OpenDisk(n.disk, n.disk.dir, 0, d.log); isHeld() || again.Release() {
 		t.Fatal("a start on a full disk has left the ballast")
 	}
 	d.Release()
-	if n.next(9 * mib); isHeld() {
+	n.next(9 * mib)
+	if isHeld() {
 		t.Error("the ballast has taken part of the reserve")
 	}
-	if n.next(11 * mib); !isHeld() {
+	n.next(11 * mib)
+	if !isHeld() {
 		t.Error("the ballast has not come back")
 	}
 }

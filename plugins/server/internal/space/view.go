@@ -63,7 +63,8 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 	}
 	size, _ := m.Size()
 	g.events = m.EventBytes()
-	if g.state = size + g.events; a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
+	g.state = size + g.events
+	if a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
 		// Deletions may have followed the snapshot before it was seen.
 		a.stale = min(a.statePeak, u.SnapshotBytes) - g.state
 		a.snapshotBytes, a.stateThen, a.statePeak = u.SnapshotBytes, g.state, a.stateLast
@@ -172,7 +173,8 @@ func (v *view) bars(g *group) bool {
 		voters, able := 0, 0
 		for i := range g.members {
 			if m := &g.members[i]; isVoter(m) {
-				if voters++; d.fits(v.rooms[m.ID]) {
+				voters++
+				if d.fits(v.rooms[m.ID]) {
 					able++
 				}
 			}

@@ -37,7 +37,8 @@ func (s streak) at(now core.Instant) streak {
 }
 
 func (s *streak) add(now core.Instant, reason string, lasts time.Duration) {
-	if *s = s.at(now); s.count == 0 {
+	*s = s.at(now)
+	if s.count == 0 {
 		s.first = now
 	}
 	s.count, s.last, s.reason, s.lasts = s.count+1, now, reason, lasts

@@ -106,7 +106,8 @@ func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
 		return "", ErrUnsigned
 	}
 	err = c.check(w.secrets(), body, time.Unix(0, w.clock.Wall()))
-	if w.recordCheck(err); err != nil {
+	w.recordCheck(err)
+	if err != nil {
 		return "", err
 	}
 	if id = c.id(body); id == "" || len(id) > reserved.MaxDeliveryID {

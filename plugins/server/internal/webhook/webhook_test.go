@@ -146,7 +146,8 @@ func TestSecretsAreReadAgainAndFailuresReported(t *testing.T) {
 		t.Errorf("with an empty file: got %+v", s)
 	}
 	verify("old", ErrSignature)
-	if now.passed += forgetTime + 1; w.Status().Failures != 0 {
+	now.passed += forgetTime + 1
+	if w.Status().Failures != 0 {
 		t.Error("a failure is reported after an hour")
 	}
 }
@@ -219,7 +220,8 @@ func TestSuccessEndsRefusalsUnlessTheRateIsExceeded(t *testing.T) {
 		{500, 1}, {422, 2}, {204, 0}, {429, 1}, {200, 1}, {429, 2}, {200, 2}, {200, 2}, {200, 0},
 	} {
 		now.passed += 2 * time.Second
-		if w.RecordResponse(c.status, "why"); w.Status().Refusals != c.want {
+		w.RecordResponse(c.status, "why")
+		if w.Status().Refusals != c.want {
 			t.Errorf("response %d: got %+v, want %d refusals", i, w.Status(), c.want)
 		}
 	}

@@ -106,7 +106,8 @@ func (w *world) newRequest(g core.GroupID, s access.Stamp, isWrite bool) (core.R
 	}
 	w.writes++
 	item := binary.BigEndian.AppendUint64(nil, w.writes)
-	if s.Content = access.OfCommand; s.User == "" {
+	s.Content = access.OfCommand
+	if s.User == "" {
 		return core.Request{Group: g, Kind: core.RequestCommand, Data: item}, item
 	}
 	data := append(s.Append(nil), item...)

@@ -86,7 +86,8 @@ func (h *host) stop() {
 		return
 	}
 	h.w.logf("node %d stops", h.id)
-	if h.process = nil; h.w.chance(0.7) {
+	h.process = nil
+	if h.w.chance(0.7) {
 		h.disk = h.disk.Crash()
 	} else {
 		h.disk = h.disk.Kill()

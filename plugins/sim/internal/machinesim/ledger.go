@@ -68,7 +68,8 @@ func (l *ledger) writes(previous core.Term, entries []core.Entry) {
 }
 
 func (l *ledger) add(e *entry) {
-	if l.entries[e.Position] = e; e.Kind == core.EntryMembership {
+	l.entries[e.Position] = e
+	if e.Kind == core.EntryMembership {
 		var err error
 		e.members, _, err = core.DecodeMembership(e.Data)
 		l.w.must(err)
@@ -132,7 +133,8 @@ func (l *ledger) creates(id core.NodeID, disk core.DiskID, first core.Membership
 	case isSeed:
 		l.isBegun, l.members = true, first
 	}
-	if l.disks[disk] = kept; l.w.host(id).isGone {
+	l.disks[disk] = kept
+	if l.w.host(id).isGone {
 		l.disks[disk] = lost
 	}
 }
@@ -193,7 +195,8 @@ func (s watchedStore) Write(batch []core.Update) error {
 		if u.Install != nil {
 			last[u.Group] = []core.Position{u.Install.Position}
 			if _, err := s.State(u.Group); u.Group != core.DefaultGroup {
-				if s.p.w.countIf(installed, err == nil); err != nil {
+				s.p.w.countIf(installed, err == nil)
+				if err != nil {
 					created = append(created, u)
 				}
 			}

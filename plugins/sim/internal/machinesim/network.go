@@ -68,7 +68,8 @@ func (p *process) Send(to core.Addr, messages []core.Message) {
 				w.host(core.NodeID(id)).receive(frame)
 			}
 		}
-		if w.after(w.delay(w.chance(n.late)), arrive); w.chance(n.repeated) {
+		w.after(w.delay(w.chance(n.late)), arrive)
+		if w.chance(n.repeated) {
 			w.after(w.delay(w.chance(0.5)), arrive)
 		}
 	}

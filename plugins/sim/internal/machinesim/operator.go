@@ -65,7 +65,8 @@ func (p *process) create(name string, replicas int, items []byte, replaces core.
 	if err != nil || name == "" || p.history.ID == 0 {
 		return
 	}
-	if g.Replaces = replaces; items == nil {
+	g.Replaces = replaces
+	if items == nil {
 		g.Seed.Install, items = []byte(install), []byte(install)
 	} else {
 		g.Seed.Node, g.Seed.Disk, p.states[g.ID] = p.id, p.diskID, items

@@ -125,7 +125,8 @@ func (w *world) setBack() {
 		}
 		join, disk := w.network.separate(defaultGroup, source.id), source.diskID
 		w.after(w.span(second, 7*second), func() {
-			if join(); !w.healed && !source.isGone && source.diskID == disk && source.history.ID != 0 {
+			join()
+			if !w.healed && !source.isGone && source.diskID == disk && source.history.ID != 0 {
 				w.recoverFrom(source, w.drawDestroyed(source)...)
 			}
 		})

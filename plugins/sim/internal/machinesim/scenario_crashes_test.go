@@ -40,7 +40,8 @@ func TestPowerCutAtEachStep(t *testing.T) {
 				if isCut = !victim.isRunning(); isCut {
 					cuts++
 				}
-				if s.end(); len(s.truth.Groups) < machines {
+				s.end()
+				if len(s.truth.Groups) < machines {
 					t.Fatalf("%s, node %d, step %d: the machine is missing", name, node, step)
 				}
 			}

@@ -63,7 +63,8 @@ func TestRecoveredRemovalSparesALaterReplica(t *testing.T) {
 	s.network.separate(machineGroups, 2)
 	s.wait(5 * second)
 	s.end()
-	if s.wantReplicas(id, 1, 2, 4); s.coverage[adopted] == 0 {
+	s.wantReplicas(id, 1, 2, 4)
+	if s.coverage[adopted] == 0 {
 		t.Error("the group was not ahead of the directory")
 	}
 }

@@ -17,7 +17,8 @@ func TestReplicaMovesAwayAndBackAmongStaleMessages(t *testing.T) {
 	s.settle(id)
 	s.wait(maxDelay)
 	s.end()
-	if s.wantReplicas(id, 1, 2, 3); s.coverage[returned] != 5 {
+	s.wantReplicas(id, 1, 2, 3)
+	if s.coverage[returned] != 5 {
 		t.Errorf("got %d returns, want 5", s.coverage[returned])
 	}
 }
@@ -28,7 +29,8 @@ func TestReplicaReturnsOnlyAfterItsDeletion(t *testing.T) {
 	s.network.separate(defaultGroup, 4)
 	s.move(id, 1, 4, 5, 4)
 	s.wait(2 * second)
-	if s.wantReplicas(id, 1, 2, 5); !s.has(4, id) {
+	s.wantReplicas(id, 1, 2, 5)
+	if !s.has(4, id) {
 		t.Error("node 4 has no stale replica")
 	}
 	s.end()

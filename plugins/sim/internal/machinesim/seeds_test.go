@@ -42,7 +42,8 @@ func TestSeeds(t *testing.T) {
 	total, failed, virtual, began := coverage{}, 0, 0.0, time.Now()
 	for seed := from; seed < from+uint64(n); seed++ {
 		w := run(seed, logWriter())
-		if virtual += float64(w.now) / 1e9; w.violation != nil {
+		virtual += float64(w.now) / 1e9
+		if w.violation != nil {
 			failed++
 			t.Errorf("seed %d: %v\nto see it again: make sim-machines SEED=%d SEEDS=1 LOG=1", seed,
 				w.violation, seed)

@@ -102,7 +102,8 @@ func (p *process) spreadFloor(done func()) {
 			return
 		}
 		for _, g := range lacking {
-			if r.Group = g.ID; isReady(p.directory().Group(g.ID)) {
+			r.Group = g.ID
+			if isReady(p.directory().Group(g.ID)) {
 				p.route(g, r, func(reply core.Reply) {
 					confirmed[g.ID] = confirmed[g.ID] || succeeded(reply)
 				})
