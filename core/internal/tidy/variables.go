@@ -11,6 +11,7 @@ import (
 var constantCalls = []string{
 	"errors.New", "fmt.Errorf", "regexp.MustCompile", "crc32.MakeTable", "crc64.MakeTable",
 	"strings.NewReplacer", "reflect.TypeFor",
+	"declareCause", // a row of the table of findings, in transport/api/diagnose
 }
 
 // constants are variables of the standard library that never change, and may have a shorter name.

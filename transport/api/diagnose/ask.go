@@ -4,7 +4,7 @@
 // serve them.
 //
 // Ask and Search return the answers of the nodes, NewView combines them, and View.Findings applies
-// the rules, which findings.go lists.
+// the rules, which rules.go lists. Each rule declares its causes; see causes.go.
 package diagnose
 
 import (
@@ -54,7 +54,7 @@ func (n *Node) ask(ctx context.Context, c Client) {
 	began := time.Now()
 	status, err := c.Status(ctx, n.Endpoint)
 	if err != nil {
-		n.Err, n.Error = err, cause(err).Error()
+		n.Err, n.Error = err, lastError(err).Error()
 		if status.Access {
 			n.public, n.ID = &status, cmp.Or(status.Node, n.ID)
 		}
@@ -75,9 +75,9 @@ func Reachable(nodes []Node) (err error) {
 	return err
 }
 
-// cause returns the last of several wrapped errors. Package client begins all errors of Status with
-// the same one.
-func cause(err error) error {
+// lastError returns the last of several wrapped errors. Package client begins all errors of Status
+// with the same one.
+func lastError(err error) error {
 	wrapped, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return err

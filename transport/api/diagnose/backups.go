@@ -8,6 +8,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
+var causeBackupFails = declareCause(cause{
+	name: "backup_fails", scope: ofMachine, mergeKey: byNodes,
+})
+
 // backupFails detects nodes whose scheduled backups fail, stall or are overdue, with one finding
 // for those that have the same destination. A node that is not ready cannot make any, and another
 // finding says why; it is left out while others make them.
@@ -43,7 +47,7 @@ func (r *Replica) isAway() bool { return r.Group.Leader == 0 || r.Group.Unready 
 
 // failedBackups returns the finding about nodes whose backups to one destination fail.
 func failedBackups(about []*Replica) Finding {
-	f := finding(Warning, "backup_fails", about, "backups of %s to %s fail", names(about),
+	f := finding(Warning, causeBackupFails, about, "backups of %s to %s fail", names(about),
 		about[0].Node.Status.Backup.Destination)
 	var last int64
 	for _, r := range about {
@@ -73,7 +77,7 @@ func (f *Finding) hasSeen(evidence string) bool { return slices.Contains(f.Evide
 func mergeBackups(own, others []Finding) []Finding {
 	for i := range own {
 		to := &own[i]
-		if to.Cause != "backup_fails" {
+		if to.Cause != causeBackupFails.name {
 			continue
 		}
 		others = slices.DeleteFunc(others, func(f Finding) bool {
@@ -93,16 +97,18 @@ func mergeBackups(own, others []Finding) []Finding {
 	return others
 }
 
+var causeBackupMissing = declareCause(cause{name: "backup_missing", scope: ofMachine})
+
 // missingBackups detects machines that no node saves, although some node has scheduled backups.
 // Only a node with a replica saves a machine.
-func (v *View) missingBackups() []Finding {
+func missingBackups(v *View) []Finding {
 	members := v.answeringMembers()
 	saves := func(r *Replica) bool { return r.Node.Status.Backup != nil }
 	at := slices.IndexFunc(members, saves)
 	if at < 0 {
 		return nil
 	}
-	f := finding(Warning, "backup_missing", nil, "")
+	f := finding(Warning, causeBackupMissing, nil, "")
 	var lacking []*Replica
 	for _, r := range members {
 		var unsaved []string

@@ -10,6 +10,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
+var (
+	causeWrongCertificate = declareCause(cause{name: "wrong_certificate"})
+	causeCertificateEnds  = declareCause(cause{name: "certificate_ends"})
+)
+
 // wrongCertificate detects refused and expiring certificates.
 func wrongCertificate(v *View) []Finding {
 	list := ownCertificates(v)
@@ -42,9 +47,9 @@ func wrongCertificate(v *View) []Finding {
 func ownCertificates(v *View) (list []Finding) {
 	for _, r := range v.answered() {
 		now := time.Unix(0, r.Node.Status.Time)
-		wrong := r.finding(Error, "wrong_certificate", "the certificate of node %d is not valid: new "+
+		wrong := r.finding(Error, causeWrongCertificate, "the certificate of node %d is not valid: new "+
 			"connections with it fail", r.ID)
-		soon := r.finding(Warning, "certificate_ends", "a certificate of node %d expires within 30 "+
+		soon := r.finding(Warning, causeCertificateEnds, "a certificate of node %d expires within 30 "+
 			"days; its connections will then fail", r.ID)
 		for _, c := range r.Node.Status.Certificates {
 			if c.Clients {
@@ -146,7 +151,7 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 	if len(about) == 1 {
 		text = fmt.Sprintf("node %d and the others refuse each other's certificates", about[0].ID)
 	}
-	f := finding(Error, "wrong_certificate", about, "%s", text)
+	f := finding(Error, causeWrongCertificate, about, "%s", text)
 	for _, o := range brokenLinks {
 		if o.text != "" && (slices.Contains(about, o.from) || slices.Contains(about, o.to)) {
 			f.saw("node %d cannot send to node %d: %s", o.from.ID, o.to.ID, o.text)

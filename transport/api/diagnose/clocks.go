@@ -29,6 +29,8 @@ func (v *View) clocks() (timed []*Replica, middle *Node) {
 	return timed, timed[(len(timed)-1)/2].Node
 }
 
+var causeClockSkew = declareCause(cause{name: "clock_skew"})
+
 func clockSkew(v *View) (list []Finding) {
 	timed, middle := v.clocks()
 	for _, r := range timed {
@@ -36,7 +38,7 @@ func clockSkew(v *View) (list []Finding) {
 		if (n.Skew - middle.Skew).Abs() <= clockDiffer+n.Doubt+middle.Doubt {
 			continue
 		}
-		f := r.finding(Warning, "clock_skew", "the clock of node %d differs from the others by %v",
+		f := r.finding(Warning, causeClockSkew, "the clock of node %d differs from the others by %v",
 			r.ID, (n.Skew - middle.Skew).Round(time.Second))
 		f.saw("its clock reads %s", time.Unix(0, n.Status.Time).UTC().Format(time.RFC3339))
 		if ahead := time.Duration(r.Group.AppliedTime - n.Status.Time); ahead > clockDiffer {
@@ -48,6 +50,8 @@ func clockSkew(v *View) (list []Finding) {
 	}
 	return list
 }
+
+var causeLogAhead = declareCause(cause{name: "log_ahead", sparesReplicas: true})
 
 // logAhead detects a log whose time is ahead of the clocks of most nodes. With an even number it
 // takes the later of the two in the middle: otherwise one slow clock would be taken for the time.
@@ -73,8 +77,8 @@ func logAhead(v *View) []Finding {
 	if ahead > time.Minute {
 		severity = Error
 	}
-	f := finding(severity, "log_ahead", nil, "the time of the log is %v ahead of the clocks: timers "+
-		"fire and entries expire early",
+	f := finding(severity, causeLogAhead, nil, "the time of the log is %v ahead of the clocks: "+
+		"timers fire and entries expire early",
 		ahead.Round(time.Second))
 	f.saw("the log says %s, node %d says %s", time.Unix(0, stamp).UTC().Format(time.RFC3339),
 		clock.ID, time.Unix(0, clock.Status.Time).UTC().Format(time.RFC3339))

@@ -19,6 +19,10 @@ type culprit struct {
 	newest         []core.LongCommand // the latest long command of each replica
 }
 
+var causeLongCommand = declareCause(cause{
+	name: "long_command", scope: ofMachine, sparesReplicas: true,
+})
+
 // longCommands detects commands that run for seconds, or did so lately.
 func longCommands(v *View) (list []Finding) {
 	var all []*culprit
@@ -46,9 +50,9 @@ func (o *culprit) finding() Finding {
 	if o.user != "" {
 		what += fmt.Sprintf(" of user %q", o.user)
 	}
-	f := finding(Warning, "long_command", o.replicas, "%s has blocked all others", what)
+	f := finding(Warning, causeLongCommand, o.replicas, "%s has blocked all others", what)
 	if slices.ContainsFunc(o.newest, func(c core.LongCommand) bool { return c.Running }) {
-		f = finding(Error, "long_command", o.replicas, "%s is slow and blocks all others", what)
+		f = finding(Error, causeLongCommand, o.replicas, "%s is slow and blocks all others", what)
 		f.advise(do(actWait, "wait until it ends; a node that is restarted runs it again"))
 	}
 	for i, c := range o.newest {

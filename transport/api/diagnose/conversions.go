@@ -1,5 +1,7 @@
 package diagnose
 
+var causeConversionStopped = declareCause(cause{name: "conversion_stopped", scope: ofMachine})
+
 // stoppedConversions detects maps whose conversion has failed for a row. That is replicated state,
 // so the leader's report stands for all. It has no key, which not all readers of a status may see.
 func stoppedConversions(v *View) (list []Finding) {
@@ -7,7 +9,7 @@ func stoppedConversions(v *View) (list []Finding) {
 		return nil
 	}
 	for _, name := range v.Leader.Node.Status.StoppedConversions {
-		f := finding(Warning, "conversion_stopped", v.answered(),
+		f := finding(Warning, causeConversionStopped, v.answered(),
 			"the conversion of %s has stopped at a row that fails or does not fit", name)
 		f.advise(look("raft-client script show").saying("print the row and the error"),
 			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+

@@ -6,6 +6,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var (
+	causeDiskFull = declareCause(cause{name: "disk_full"})
+	causeDiskHung = declareCause(cause{name: "disk_hung"})
+	causeDiskSlow = declareCause(cause{name: "disk_slow", sparesReplicas: true})
+)
+
 func badDisks(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
 	if d == nil {
@@ -14,15 +20,15 @@ func badDisks(v *View, r *Replica) *Finding {
 	var f Finding
 	switch {
 	case d.State == core.DiskFull:
-		f = r.finding(Error, "disk_full", "the disk of node %d is full: it cannot store entries and "+
+		f = r.finding(Error, causeDiskFull, "the disk of node %d is full: it cannot store entries and "+
 			"does not lead", r.ID)
 		f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it resumes automatically"))
 	case d.State == core.DiskHung:
-		f = r.finding(Error, "disk_hung", "the disk of node %d hangs: a write has not returned, and it "+
-			"does not lead", r.ID)
+		f = r.finding(Error, causeDiskHung, "the disk of node %d hangs: a write has not returned, and "+
+			"it does not lead", r.ID)
 		f.advise(look("dmesg").at(r.ID), look("iostat -x 1 5").at(r.ID), repairDisk(r.ID))
 	case d.MeanMS >= slowWrite:
-		f = r.finding(Error, "disk_slow", "the disk of node %d is slow", r.ID)
+		f = r.finding(Error, causeDiskSlow, "the disk of node %d is slow", r.ID)
 		if r == v.Leader {
 			f.advise(look("raft-client cluster transfer --plan"), run("raft-client cluster transfer"))
 		}
@@ -42,17 +48,23 @@ func repairDisk(id core.NodeID) Step {
 	return do(actFixHost, "repair the disk of node %d, or relieve it of other load", id).at(id)
 }
 
+var causeDiskLow = declareCause(cause{name: "disk_low"})
+
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
 	if d == nil || d.SizeBytes == 0 || d.State == core.DiskFull ||
 		d.FreeBytes >= max(min(littleSpace, d.SizeBytes/4), d.ReserveBytes) {
 		return nil
 	}
-	f := r.finding(Warning, "disk_low", "the disk of node %d is almost full", r.ID)
+	f := r.finding(Warning, causeDiskLow, "the disk of node %d is almost full", r.ID)
 	f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
 	f.advise(look("df -h").at(r.ID), freeSpace(r.ID))
 	return &f
 }
+
+var causeNoSnapshots = declareCause(cause{
+	name: "no_snapshots", scope: ofMachine, mergeKey: byNodes,
+})
 
 // noSnapshots detects nodes that cannot write snapshots. Nothing else fails until their disks are
 // full.
@@ -61,8 +73,8 @@ func noSnapshots(v *View, r *Replica) *Finding {
 	if s == nil {
 		return nil
 	}
-	f := r.finding(Warning, "no_snapshots", "node %d cannot take snapshots: its log grows until the "+
-		"disk is full", r.ID)
+	f := r.finding(Warning, causeNoSnapshots, "node %d cannot take snapshots: its log grows until "+
+		"the disk is full", r.ID)
 	f.saw("%d attempts have failed since %s; the latest: %s", s.Attempts,
 		time.Unix(0, s.Since).UTC().Format(time.RFC3339), s.Error)
 	if d := r.Node.Status.Disk; d != nil && d.SizeBytes > 0 {

@@ -39,41 +39,6 @@ const (
 	clockDiffer = time.Second     // in addition to the error of the measurement
 )
 
-// rules detect one problem each. The most severe come first.
-var rules = []func(*View) []Finding{
-	startsWithoutRoom, cannotGrow, refused, notAsked,
-	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
-	wrongCertificate,
-	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
-	notCounted, noLeader, wrongCluster, refusedLinks,
-	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
-	longCommands,
-	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
-	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
-	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
-	logAhead,
-	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
-	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
-	failedTimers,
-	openPeerPorts, optionalTLS, sharedServices,
-	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
-	issuerKeys, differentIssuers, missingZones,
-}
-
-// each returns a rule that checks some replicas one by one.
-func each(
-	some func(*View) []*Replica, check func(*View, *Replica) *Finding,
-) func(*View) []Finding {
-	return func(v *View) (list []Finding) {
-		for _, r := range some(v) {
-			if f := check(v, r); f != nil {
-				list = append(list, *f)
-			}
-		}
-		return list
-	}
-}
-
 // Findings returns the findings of all rules, errors first.
 func (v *View) Findings() []Finding {
 	findings := append([]Finding{}, v.withMachines(v.ownFindings())...)
@@ -86,10 +51,8 @@ func (v *View) Findings() []Finding {
 }
 
 // ownFindings returns the findings about the nodes and the default group.
-func (v *View) ownFindings() (findings []Finding) {
-	for _, rule := range rules {
-		findings = append(findings, rule(v)...)
-	}
+func (v *View) ownFindings() []Finding {
+	findings := v.apply(nodeRules)
 	return append(findings, notReady(v, findings)...)
 }
 
@@ -99,8 +62,8 @@ func Healthy(findings []Finding) bool {
 }
 
 // finding returns a finding without evidence and remedies.
-func finding(severity, cause string, about []*Replica, text string, args ...any) Finding {
-	f := Finding{Cause: cause, Severity: severity, Text: quote.Sprintf(text, args...),
+func finding(severity string, c cause, about []*Replica, text string, args ...any) Finding {
+	f := Finding{Cause: c.name, Severity: severity, Text: quote.Sprintf(text, args...),
 		Nodes: []core.NodeID{}, Evidence: []string{}, Next: []string{}, Remedies: []Remedy{}}
 	for _, r := range about {
 		f.Nodes = append(f.Nodes, r.ID)
@@ -109,8 +72,8 @@ func finding(severity, cause string, about []*Replica, text string, args ...any)
 }
 
 // finding returns a finding about one replica.
-func (r *Replica) finding(severity, cause, text string, args ...any) Finding {
-	return finding(severity, cause, []*Replica{r}, text, args...)
+func (r *Replica) finding(severity string, c cause, text string, args ...any) Finding {
+	return finding(severity, c, []*Replica{r}, text, args...)
 }
 
 // saw adds evidence.

@@ -57,15 +57,17 @@ func keeping(id core.NodeID) *Condition {
 	return when(ifChosen, []core.NodeID{id}, "the data of node %d are to be kept", id)
 }
 
+var causeOtherEntries = declareCause(cause{name: "other_entries", sparesReplicas: true})
+
 // otherEntries detects members whose committed entries differ from the leader's.
 func otherEntries(v *View) (list []Finding) {
 	for _, r := range v.forked() {
-		cause := "the data directory of a node was replaced by an older copy"
+		why := "the data directory of a node was replaced by an older copy"
 		if r.holdsOnlyABackup() {
-			cause = "the nodes were not all restored from the same backup"
+			why = "the nodes were not all restored from the same backup"
 		}
-		f := r.finding(Error, "other_entries", "node %d does not count, because its committed entries "+
-			"differ from those of node %d, the leader: %s", r.ID, v.Leader.ID, cause)
+		f := r.finding(Error, causeOtherEntries, "node %d does not count, because its committed entries "+
+			"differ from those of node %d, the leader: %s", r.ID, v.Leader.ID, why)
 		v.describeFork(&f, r)
 		if r.holdsOnlyABackup() {
 			f.adviseLoss(when(ifChosen, nil, "nothing written since the restore is needed"), Loss{},
@@ -148,13 +150,13 @@ func (v *View) adviseToEmptyForked(f *Finding, id core.NodeID) {
 }
 
 // forkedMachines is otherEntries for the named machines.
-func (v *View) forkedMachines() (list []Finding) {
+func forkedMachines(v *View) (list []Finding) {
 	for _, m := range v.machines {
 		forked := m.forked()
 		if forked == nil {
 			continue
 		}
-		f := finding(Error, "other_entries", forked, "machine %s has two histories: the committed "+
+		f := finding(Error, causeOtherEntries, forked, "machine %s has two histories: the committed "+
 			"entries of %s differ from those of node %d, the leader, as after a data directory was "+
 			"replaced by an older copy", m.group.Name, names(forked), m.Leader.ID)
 		f.Machines = []string{m.group.Name}

@@ -8,6 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var causeFunctionCrashes = declareCause(cause{name: "function_crashes", scope: ofMachine})
+
 // crashingFunctions detects functions of the running script that keep crashing. It asks every
 // replica: a query crashes only where it runs, and a new leader may have skipped the commands.
 func crashingFunctions(v *View) (list []Finding) {
@@ -25,7 +27,7 @@ func crashingFunctions(v *View) (list []Finding) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(seenBy)) {
 		c := worst[name]
-		f := finding(Warning, "function_crashes", seenBy[name], "the %s of the script keeps crashing",
+		f := finding(Warning, causeFunctionCrashes, seenBy[name], "the %s of the script keeps crashing",
 			name)
 		f.saw("%d of its last %d calls have ended in an error or at a limit", c.Crashes, c.Calls)
 		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),
@@ -48,6 +50,8 @@ func (v *View) isCurrent(r *Replica, c core.CrashingFunction) bool {
 	return c.Kind == "query" || age < oldState && v.now() < c.Until
 }
 
+var causeCallFails = declareCause(cause{name: "call_fails", scope: ofMachine})
+
 // failingCalls detects outside calls that keep failing, unless all calls to their service do.
 func failingCalls(v *View) (list []Finding) {
 	if v.Leader == nil || v.Leader.Node.Status == nil {
@@ -59,7 +63,7 @@ func failingCalls(v *View) (list []Finding) {
 		if failing < failingFor || s.FailingMS >= failingFor.Milliseconds() {
 			continue
 		}
-		f := finding(Warning, "call_fails", []*Replica{v.Leader},
+		f := finding(Warning, causeCallFails, []*Replica{v.Leader},
 			"the call %s to the service %s keeps failing", c.ID, s.Name)
 		f.saw("%s; no final answer for %v, after %s of node %d", c.Outcome, failing.Round(time.Second),
 			count(c.Attempts, "attempt"), v.Leader.ID)

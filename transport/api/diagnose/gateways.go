@@ -33,14 +33,16 @@ func (v *View) adoptRelayed() {
 	}
 }
 
+var causeGateway = declareCause(cause{name: "gateway"})
+
 // onlyGateway detects that a gateway answers and no node does, so that most rules have no evidence.
 func onlyGateway(v *View) []Finding {
 	n := v.gateway()
 	if n == nil || slices.ContainsFunc(v.answered(), func(r *Replica) bool { return r.Node != n }) {
 		return nil
 	}
-	f := finding(Warning, "gateway", nil, "%s is a gateway, and the nodes cannot be queried from here",
-		n.Endpoint)
+	f := finding(Warning, causeGateway, nil, "%s is a gateway, and the nodes cannot be queried "+
+		"from here", n.Endpoint)
 	switch g := n.Group(); {
 	case v.Leader != nil:
 		f.saw("it forwarded the status of node %d, the leader; only that was checked", v.Leader.ID)

@@ -14,6 +14,11 @@ type keyTrouble struct {
 	keys  []*core.IssuerKeys // of each
 }
 
+var (
+	causeIssuerNoKeys    = declareCause(cause{name: "issuer_no_keys"})
+	causeIssuerKeysStale = declareCause(cause{name: "issuer_keys_stale"})
+)
+
 // issuerKeys detects nodes that have no keys of an issuer, or cannot renew them.
 func issuerKeys(v *View) (list []Finding) {
 	lacking, stale := map[string]keyTrouble{}, map[string]keyTrouble{}
@@ -38,12 +43,12 @@ func issuerKeys(v *View) (list []Finding) {
 		if t.about[0].Node.Status.Access {
 			severity = Error
 		}
-		list = append(list, t.explain(name, finding(severity, "issuer_no_keys", t.about,
+		list = append(list, t.explain(name, finding(severity, causeIssuerNoKeys, t.about,
 			"%s keys of the issuer %s: its end users are refused there", lack(t.about), name)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(stale)) {
 		t := stale[name]
-		list = append(list, t.explain(name, finding(Warning, "issuer_keys_stale", t.about,
+		list = append(list, t.explain(name, finding(Warning, causeIssuerKeysStale, t.about,
 			"%s cannot renew the keys of the issuer %s: tokens of a new key are refused there",
 			names(t.about), name)))
 	}

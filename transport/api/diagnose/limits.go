@@ -15,9 +15,11 @@ func (v *View) furthest() (g core.GroupStatus) {
 	return g
 }
 
+var causeMachineFull = declareCause(cause{name: "machine_full", scope: ofMachine})
+
 // fullMachines detects machines that are near their size limit, or beyond it.
-func (v *View) fullMachines() []Finding {
-	f := newMerged(Warning, "machine_full")
+func fullMachines(v *View) []Finding {
+	f := newMerged(Warning, causeMachineFull)
 	check := func(name string, g core.GroupStatus) {
 		if g.MaxSize != 0 && g.Size*100 >= g.MaxSize*fullPercent {
 			f.add(name, nil, "its state has %d bytes, and its limit is %d", g.Size, g.MaxSize)
@@ -33,9 +35,13 @@ func (v *View) fullMachines() []Finding {
 	})
 }
 
-// notUpgraded detects machines below the feature level of the cluster.
-func (v *View) notUpgraded() []Finding {
-	f, cluster := newMerged(Warning, "machine_not_upgraded"), v.furthest()
+var causeMachineNotUpgraded = declareCause(cause{
+	name: "machine_not_upgraded", scope: ofMachine, isTransient: true,
+})
+
+// machinesNotUpgraded detects machines below the feature level of the cluster.
+func machinesNotUpgraded(v *View) []Finding {
+	f, cluster := newMerged(Warning, causeMachineNotUpgraded), v.furthest()
 	for _, m := range v.machines {
 		var level core.FeatureLevel
 		for _, r := range m.answered() {

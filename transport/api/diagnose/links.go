@@ -193,6 +193,8 @@ func (o *brokenLink) isMisaddressed() bool {
 	})
 }
 
+var causeWrongAddress = declareCause(cause{name: "wrong_address"})
+
 // wrongPort detects members that are expected at a port on which they do not listen.
 func wrongPort(v *View) (list []Finding) {
 	links := v.brokenLinks()
@@ -201,7 +203,7 @@ func wrongPort(v *View) (list []Finding) {
 		if at < 0 {
 			continue
 		}
-		f := r.finding(Error, "wrong_address", "node %d is expected at %s, and listens at %s", r.ID,
+		f := r.finding(Error, causeWrongAddress, "node %d is expected at %s, and listens at %s", r.ID,
 			r.Member.Addr, r.Node.Status.PeerPorts[0].Addr)
 		f.saw("node %d cannot send to it: %s", links[at].from.ID, links[at].text)
 		if v.isLed() {
@@ -267,6 +269,11 @@ func (v *View) explained(a, b *Replica) bool {
 	return false
 }
 
+var (
+	causePartition = declareCause(cause{name: "partition"})
+	causeOneWay    = declareCause(cause{name: "one_way"})
+)
+
 // partitioned detects pairs with a broken link that no other finding explains.
 func partitioned(v *View) (list []Finding) {
 	for a, b := range v.pairs() {
@@ -281,6 +288,8 @@ func partitioned(v *View) (list []Finding) {
 func (v *View) lacksContact(a, b *Replica) bool {
 	return (v.misses(a, b) || v.misses(b, a)) && !v.explained(a, b)
 }
+
+var causeStarting = declareCause(cause{name: "starting"})
 
 // starting detects a node that has just started, and is not yet in contact with the leader or, if
 // it leads, with a member. That is an error, so that a rolling restart waits for the node.
@@ -300,7 +309,7 @@ func starting(v *View, r *Replica) *Finding {
 	if others == nil {
 		return nil
 	}
-	f := r.finding(Error, "starting", "node %d has just started, and is not yet in contact with %s",
+	f := r.finding(Error, causeStarting, "node %d has just started, and is not yet in contact with %s",
 		r.ID, names(others))
 	f.saw("it has run for %d ms", r.Node.Status.UptimeMS)
 	f.advise(askAgain("in " + silence.String()))
@@ -314,13 +323,13 @@ func (v *View) partitionFinding(a, b *Replica) Finding {
 	var f Finding
 	switch toA, toB := v.misses(a, b), v.misses(b, a); {
 	case toA && toB:
-		f = finding(Error, "partition", both, "nodes %d and %d answer here but cannot reach each other: "+
-			"the network between them is cut", a.ID, b.ID)
+		f = finding(Error, causePartition, both, "nodes %d and %d answer here but cannot reach each "+
+			"other: the network between them is cut", a.ID, b.ID)
 	case toB:
-		f = finding(Error, "one_way", both, "what node %d sends does not reach node %d; the reverse "+
+		f = finding(Error, causeOneWay, both, "what node %d sends does not reach node %d; the reverse "+
 			"direction works", a.ID, b.ID)
 	default:
-		f = finding(Error, "one_way", both, "what node %d sends does not reach node %d; the reverse "+
+		f = finding(Error, causeOneWay, both, "what node %d sends does not reach node %d; the reverse "+
 			"direction works", b.ID, a.ID)
 	}
 	if v.areFollowers(a, b) && !v.leads(a) && !v.leads(b) {
@@ -357,6 +366,8 @@ func operand(host string) string {
 	return "%s"
 }
 
+var causeUnresolvedName = declareCause(cause{name: "unresolved_name"})
+
 // unresolvedName detects nodes with a host name that others cannot resolve.
 func unresolvedName(v *View) (list []Finding) {
 	var about *Replica
@@ -381,7 +392,7 @@ func unresolvedName(v *View) (list []Finding) {
 // exists only while it runs.
 func (v *View) nameFinding(o brokenLink) Finding {
 	to, name := o.to, o.unresolved
-	f := to.finding(Error, "unresolved_name", "node %d is expected at %s, and the name %s does not "+
+	f := to.finding(Error, causeUnresolvedName, "node %d is expected at %s, and the name %s does not "+
 		"resolve", to.ID, to.Member.Addr, name)
 	if to.Group == nil {
 		f.Text += "; it does not answer here either, and a container that is stopped has no name"

@@ -6,6 +6,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var causeLostKeys = declareCause(cause{name: "lost_keys", scope: ofMachine})
+
 // lostKeys detects a script whose tables lose keys. All replicas see the losses of commands, so the
 // evidence names each source location once.
 func lostKeys(v *View) []Finding {
@@ -18,8 +20,8 @@ func lostKeys(v *View) []Finding {
 	if about == nil {
 		return nil
 	}
-	f := finding(Warning, "lost_keys", about, "tables of the script have lost keys: version 6 of the "+
-		"language encodes a list with as many holes as other keys without those keys")
+	f := finding(Warning, causeLostKeys, about, "tables of the script have lost keys: version 6 of "+
+		"the language encodes a list with as many holes as other keys without those keys")
 	named := map[core.LostKeysStatus]bool{}
 	for _, r := range about {
 		for _, l := range r.Node.Status.LostKeys {

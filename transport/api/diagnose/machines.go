@@ -18,26 +18,10 @@ const maxNamed = 5
 // cured.
 const maxAdvised = 3
 
-// machineRules are the rules that hold for a machine as they do for a cluster.
-var machineRules = []func(*View) []Finding{
-	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
-	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
-	failedTimers,
-	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
-}
-
-// laggingVoter leaves out the replicas that a move is filling.
-func laggingVoter(v *View, r *Replica) *Finding {
-	if !r.isVoter() {
-		return nil
-	}
-	return lagging(v, r)
-}
-
 // withMachines adds the findings about machines to those about the nodes, some of which it extends.
 func (v *View) withMachines(own []Finding) []Finding {
 	if v.surveyErr != nil {
-		f := finding(Error, "survey_failed", nil, "no machine but %s was checked", core.DefaultMachine)
+		f := finding(Error, causeSurveyFailed, nil, "no machine but %s was checked", core.DefaultMachine)
 		f.saw("%v", v.surveyErr)
 		if errors.Is(v.surveyErr, errOutsider) {
 			f.advise(askAtAll())
@@ -51,13 +35,8 @@ func (v *View) withMachines(own []Finding) []Finding {
 	if v.census == nil {
 		return own
 	}
-	weakened := v.weakened(own)
-	byMachine := mergeBackups(own, v.byMachine())
-	return slices.Concat(own, v.forkedMachines(), v.withoutQuorum(), v.withoutLeader(), weakened,
-		v.notSurveyed(), byMachine, v.stuckMoves(), v.stuckCreations(), v.stuckDrops(),
-		v.unknownReplicas(), v.replacedReplicas(),
-		v.fullMachines(), v.notUpgraded(),
-		v.sharedZones(), v.missingBackups())
+	more := v.apply(surveyRules(own)) // it changes own
+	return slices.Concat(own, more)
 }
 
 // spareOfAll is Tolerance of the weakest machine, including the default one.
@@ -99,7 +78,7 @@ func (v *View) machineSummary() string {
 // merged is a finding about several machines.
 type merged struct{ Finding }
 
-func newMerged(severity, cause string) *merged { return &merged{finding(severity, cause, nil, "")} }
+func newMerged(severity string, c cause) *merged { return &merged{finding(severity, c, nil, "")} }
 
 // add adds a machine, and the evidence for it if it is among the first.
 func (f *merged) add(name string, nodes []core.NodeID, format string, args ...any) {
@@ -162,10 +141,12 @@ func (m *machine) lacksQuorum() (away VoterSet, text string) {
 	return nil, ""
 }
 
-// withoutQuorum detects machines that have lost their majority. The advice depends on why the
-// replicas are missing.
-func (v *View) withoutQuorum() []Finding {
-	f := newMerged(Error, "machine_no_quorum")
+var causeMachineNoQuorum = declareCause(cause{name: "machine_no_quorum", scope: ofMachine})
+
+// machinesWithoutQuorum detects machines that have lost their majority. The advice depends on why
+// the replicas are missing.
+func machinesWithoutQuorum(v *View) []Finding {
+	f := newMerged(Error, causeMachineNoQuorum)
 	for _, m := range v.machines {
 		away, text := m.lacksQuorum()
 		if away == nil || m.forked() != nil { // see forkedMachines
@@ -196,9 +177,13 @@ func (v *View) machine(name string) *machine {
 	})]
 }
 
-// withoutLeader detects machines that have a majority, and no leader.
-func (v *View) withoutLeader() []Finding {
-	f, empty := newMerged(Error, "machine_no_leader"), newMerged(Error, "machine_no_leader")
+var causeMachineNoLeader = declareCause(cause{
+	name: "machine_no_leader", scope: ofMachine, isTransient: true,
+})
+
+// machinesWithoutLeader detects machines that have a majority, and no leader.
+func machinesWithoutLeader(v *View) []Finding {
+	f, empty := newMerged(Error, causeMachineNoLeader), newMerged(Error, causeMachineNoLeader)
 	for _, m := range v.machines {
 		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
 			continue
@@ -233,18 +218,12 @@ func (v *View) withoutLeader() []Finding {
 		}))
 }
 
-// aboutState are the errors about a node that do not keep its other replicas from taking part.
-var aboutState = []string{
-	"long_command", "quarantined", "diverged", "lagging", "log_ahead", "other_entries", "no_leader",
-	"not_counted", "disk_slow",
-}
-
 // explanation returns the finding that says why a node takes no part, or nil. One about this node
 // alone is preferred.
 func explanation(own []Finding, id core.NodeID) (best *Finding) {
 	for i := range own {
 		f := &own[i]
-		if f.Severity == Error && slices.Contains(f.Nodes, id) && !slices.Contains(aboutState, f.Cause) &&
+		if f.Severity == Error && slices.Contains(f.Nodes, id) && !f.cause().sparesReplicas &&
 			(best == nil || len(f.Nodes) < len(best.Nodes)) {
 			best = f
 		}
@@ -252,20 +231,24 @@ func explanation(own []Finding, id core.NodeID) (best *Finding) {
 	return best
 }
 
+var causeReplicaFails = declareCause(cause{
+	name: "replica_fails", scope: ofMachine, isTransient: true,
+})
+
 // weakened detects voters of machines that take no part. If a finding about their node explains
 // that, it gets the machines. Else there is a new one for each node.
-func (v *View) weakened(own []Finding) (list []Finding) {
+func weakened(v *View, own []Finding) (list []Finding) {
 	fails := map[core.NodeID]*merged{}
 	for _, m := range v.machines {
 		for _, r := range m.Replicas {
 			why, isOwnFault := v.absence(m, r)
-			switch cause := explanation(own, r.ID); {
+			switch ofNode := explanation(own, r.ID); {
 			case why == "":
-			case cause != nil && !isOwnFault:
-				cause.include(m.group.Name, nil)
+			case ofNode != nil && !isOwnFault:
+				ofNode.include(m.group.Name, nil)
 			default:
 				if fails[r.ID] == nil {
-					fails[r.ID] = newMerged(Error, "replica_fails")
+					fails[r.ID] = newMerged(Error, causeReplicaFails)
 				}
 				fails[r.ID].add(m.group.Name, []core.NodeID{r.ID}, "%s", why)
 			}
@@ -322,9 +305,11 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 	return "", false
 }
 
+var causeSurveyFailed = declareCause(cause{name: "survey_failed"})
+
 // notSurveyed detects nodes that run, and whose replicas could not be checked.
-func (v *View) notSurveyed() []Finding {
-	f := finding(Warning, "survey_failed", nil, "")
+func notSurveyed(v *View) []Finding {
+	f := finding(Warning, causeSurveyFailed, nil, "")
 	for _, h := range v.census.Nodes {
 		if h.Error != "" && v.Runs(h.Node) {
 			f.Nodes = append(f.Nodes, h.Node)
@@ -349,17 +334,15 @@ func (v *View) notSurveyed() []Finding {
 }
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
-func (v *View) byMachine() (list []Finding) {
+func byMachine(v *View) (list []Finding) {
 	at := map[string]int{}
 	for _, m := range v.machines {
-		for _, rule := range machineRules {
-			for _, f := range rule(m.View) {
-				key := mergeKey(&f, m.group.Name)
-				if _, ok := at[key]; !ok {
-					at[key], list = len(list), append(list, f)
-				}
-				list[at[key]].include(m.group.Name, f.Nodes)
+		for _, f := range m.apply(machineRules) {
+			key := f.mergeKey(m.group.Name)
+			if _, ok := at[key]; !ok {
+				at[key], list = len(list), append(list, f)
 			}
+			list[at[key]].include(m.group.Name, f.Nodes)
 		}
 	}
 	for i := range list {
@@ -372,15 +355,4 @@ func (v *View) byMachine() (list []Finding) {
 		f.onMachine(f.Machines[0])
 	}
 	return list
-}
-
-// mergeKey is equal for the findings of different machines that have a common cause.
-func mergeKey(f *Finding, name string) string {
-	switch f.Cause {
-	case "lagging", "no_snapshots", "backup_fails", "quarantined": // in a node
-		return fmt.Sprint(f.Cause, f.Nodes)
-	case "calls_fail", "calls_paused", "service_missing", "webhook_missing": // in a service
-		return f.Cause + f.Text
-	}
-	return name + " " + f.Cause + f.Text
 }

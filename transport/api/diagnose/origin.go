@@ -47,6 +47,11 @@ func (n *Node) history() core.HistoryID {
 // differ reports whether two histories are known and different.
 func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 
+var (
+	causeWrongCluster = declareCause(cause{name: "wrong_cluster"})
+	causeOtherHistory = declareCause(cause{name: "other_history"})
+)
+
 func wrongCluster(v *View) (list []Finding) {
 	if v.isGiven && len(v.Foreign) > 0 && len(v.answered()) == 0 {
 		return []Finding{v.abandoned()}
@@ -56,7 +61,7 @@ func wrongCluster(v *View) (list []Finding) {
 			list = append(list, v.otherHistory(n))
 			continue
 		}
-		f := finding(Error, "wrong_cluster", []*Replica{{ID: n.ID}},
+		f := finding(Error, causeWrongCluster, []*Replica{{ID: n.ID}},
 			"node %d at %s belongs to another cluster", n.ID, n.Endpoint)
 		f.saw("its cluster is %d, that of the others %d", n.Status.Cluster, v.home)
 		for _, r := range v.Replicas {
@@ -79,7 +84,7 @@ func wrongCluster(v *View) (list []Finding) {
 
 // abandoned returns the finding about a gateway that only nodes of other histories answer.
 func (v *View) abandoned() Finding {
-	f := finding(Error, "other_history", nil, "no node of the gateway's history %v answers, only "+
+	f := finding(Error, causeOtherHistory, nil, "no node of the gateway's history %v answers, only "+
 		"nodes of another", v.history)
 	for _, n := range v.Foreign {
 		f.Nodes = append(f.Nodes, n.ID)
@@ -96,8 +101,8 @@ func (v *View) abandoned() Finding {
 // otherHistory returns the finding about a node whose log has another history: it is older than a
 // restore or a recovery, or the node started a cluster by itself.
 func (v *View) otherHistory(n *Node) Finding {
-	f := finding(Error, "other_history", []*Replica{{ID: n.ID}}, "node %d at %s has another history: "+
-		"it and the others refuse each other's connections", n.ID, n.Endpoint)
+	f := finding(Error, causeOtherHistory, []*Replica{{ID: n.ID}}, "node %d at %s has another "+
+		"history: it and the others refuse each other's connections", n.ID, n.Endpoint)
 	f.saw("its history is %v, that of the others %v", n.history(), v.history)
 	for _, r := range v.answered() {
 		if h := r.Node.Status.History; h != nil && h.After == n.history() {
@@ -126,22 +131,31 @@ func (v *View) adviseOnHistory(f *Finding, id core.NodeID) {
 		"show prints"), id)
 }
 
+var (
+	causeSetBack      = declareCause(cause{name: "set_back"})
+	causeRunsTwice    = declareCause(cause{name: "runs_twice"})
+	causeOtherMachine = declareCause(cause{name: "other_machine"})
+)
+
 // refusals has the finding for each trouble that is a refusal.
-var refusals = []struct{ trouble, text, cause string }{
-	{trouble.WrongCluster, "another cluster", "wrong_cluster"},
-	{trouble.WrongVersion, "another protocol version", "version_skew"},
-	{trouble.WrongNode, "another node has this address", "wrong_address"},
-	{trouble.SameNode, "both have the same node id", "wrong_address"},
-	{trouble.OtherHistory, "the logs have different histories", "other_history"},
-	{trouble.SetBack, "the disk was set back", "set_back"},
-	{trouble.RunsTwice, "another process runs", "runs_twice"},
-	{trouble.OtherMachine, "the nodes run different machines", "other_machine"},
-	{trouble.NotVerified, "identity not verified", "wrong_certificate"},
+var refusals = []struct {
+	trouble, text string
+	cause         cause
+}{
+	{trouble.WrongCluster, "another cluster", causeWrongCluster},
+	{trouble.WrongVersion, "another protocol version", causeVersionSkew},
+	{trouble.WrongNode, "another node has this address", causeWrongAddress},
+	{trouble.SameNode, "both have the same node id", causeWrongAddress},
+	{trouble.OtherHistory, "the logs have different histories", causeOtherHistory},
+	{trouble.SetBack, "the disk was set back", causeSetBack},
+	{trouble.RunsTwice, "another process runs", causeRunsTwice},
+	{trouble.OtherMachine, "the nodes run different machines", causeOtherMachine},
+	{trouble.NotVerified, "identity not verified", causeWrongCertificate},
 }
 
 // adviseOnRefusal adds the remedies for one of the refusals.
-func (v *View) adviseOnRefusal(f *Finding, cause string, r *Replica) {
-	switch id := r.ID; cause {
+func (v *View) adviseOnRefusal(f *Finding, refusal string, r *Replica) {
+	switch id := r.ID; refusal {
 	case trouble.WrongCluster:
 		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the name of the others",
 			id))

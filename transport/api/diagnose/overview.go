@@ -42,14 +42,6 @@ func (v *View) OverviewOf(name string) (Overview, error) {
 	return s, nil
 }
 
-// ofDefault are the causes that are about the default machine alone, if they name no other.
-var ofDefault = []string{
-	"long_command", "quarantined", "diverged", "lagging", "no_snapshots", "backup_fails",
-	"conversion_stopped", "calls_paused", "calls_fail", "call_fails", "calls_held",
-	"service_missing", "function_crashes", "lost_keys", "script_mismatch", "no_quorum",
-	"timers_held", "timers_lost", "calls_forbidden", "webhook_missing",
-}
-
 // findingsOf returns the findings that name a machine, or are about the cluster or one of its
 // nodes.
 func (v *View) findingsOf(m *machine) []Finding {
@@ -58,6 +50,6 @@ func (v *View) findingsOf(m *machine) []Finding {
 			return !slices.Contains(f.Machines, m.group.Name)
 		}
 		isOnNodes := slices.ContainsFunc(f.Nodes, func(id core.NodeID) bool { return m.find(id) != nil })
-		return slices.Contains(ofDefault, f.Cause) || len(f.Nodes) > 0 && !isOnNodes
+		return f.cause().scope == ofMachine || len(f.Nodes) > 0 && !isOnNodes
 	})
 }

@@ -45,6 +45,8 @@ func (o *brokenLink) lacksTLS() bool {
 	return strict != nil
 }
 
+var causeTLSMismatch = declareCause(cause{name: "tls_mismatch"})
+
 // tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side
 // that differs from the leader, or else the smaller one.
 func tlsMismatch(v *View) []Finding {
@@ -64,14 +66,14 @@ func tlsMismatch(v *View) []Finding {
 	}
 	var f Finding
 	if slices.Contains(plain, v.Leader) || v.Leader == nil && len(strict) < len(plain) {
-		f = finding(Error, "tls_mismatch", strict, "TLS is required by %s, and the others have no TLS",
+		f = finding(Error, causeTLSMismatch, strict, "TLS is required by %s, and the others have no TLS",
 			names(strict))
 		for _, r := range strict {
 			f.advise(reconfigure(r.ID, "--transport.tls.mode optional").saying("until all nodes have "+
 				"certificates, restart node %d with", r.ID))
 		}
 	} else {
-		f = finding(Error, "tls_mismatch", plain, "there is no TLS on %s, and the others require it",
+		f = finding(Error, causeTLSMismatch, plain, "there is no TLS on %s, and the others require it",
 			names(plain))
 		for _, r := range plain {
 			f.advise(reconfigure(r.ID, tlsFlags))
@@ -86,13 +88,15 @@ func tlsMismatch(v *View) []Finding {
 	return []Finding{f}
 }
 
+var causeOpenPeerPort = declareCause(cause{name: "open_peer_port"})
+
 // openPeerPorts detects ports without TLS that other hosts can reach.
 func openPeerPorts(v *View) []Finding {
 	about, seen := v.withPorts(secure.Off)
 	if len(about) == 0 {
 		return nil
 	}
-	f := finding(Warning, "open_peer_port", about, "the peer port of %s has no TLS: anyone who "+
+	f := finding(Warning, causeOpenPeerPort, about, "the peer port of %s has no TLS: anyone who "+
 		"reaches it can read and change all data, even with access control", names(about))
 	f.Evidence = seen
 	f.advise(do(actReconfigure, "restart the nodes one by one, with files that tidelock certs "+
@@ -102,13 +106,15 @@ func openPeerPorts(v *View) []Finding {
 	return []Finding{f}
 }
 
+var causeTLSOptional = declareCause(cause{name: "tls_optional"})
+
 // optionalTLS detects nodes that have certificates, and still accept peers without.
 func optionalTLS(v *View) []Finding {
 	about, seen := v.withPorts(secure.Optional)
 	if len(about) == 0 {
 		return nil
 	}
-	f := finding(Warning, "tls_optional", about, "TLS between nodes is optional on %s: anyone who "+
+	f := finding(Warning, causeTLSOptional, about, "TLS between nodes is optional on %s: anyone who "+
 		"reaches the peer port can read and change all data", names(about))
 	f.Evidence = seen
 	lacking := slices.DeleteFunc(slices.Clone(v.answered()), (*Replica).hasCertificates)

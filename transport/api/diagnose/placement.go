@@ -66,9 +66,11 @@ func (v *View) addIfStuck(f *merged, g *directory.Group, what string, needs []co
 	}
 }
 
+var causeMoveStuck = declareCause(cause{name: "move_stuck", scope: ofMachine})
+
 // stuckMoves detects moves that do not end, or cannot begin.
-func (v *View) stuckMoves() []Finding {
-	f, d := newMerged(Warning, "move_stuck"), v.census.Directory
+func stuckMoves(v *View) []Finding {
+	f, d := newMerged(Warning, causeMoveStuck), v.census.Directory
 	for _, m := range v.machines {
 		switch g := m.group; {
 		case !g.IsMoving():
@@ -107,9 +109,11 @@ func fixTheseNodes() Step {
 	return do(actSeeOthers, "fix the problems that the other findings report for these nodes")
 }
 
+var causeCreateStuck = declareCause(cause{name: "create_stuck", scope: ofMachine})
+
 // stuckCreations detects machines that do not become ready.
-func (v *View) stuckCreations() []Finding {
-	f := newMerged(Warning, "create_stuck")
+func stuckCreations(v *View) []Finding {
+	f := newMerged(Warning, causeCreateStuck)
 	for _, g := range v.groups(directory.Creating) {
 		if g.Seed != nil && v.history != 0 && g.Seed.History != v.history {
 			f.add(g.Name, g.Replicas, "it began before the cluster was recovered, and will not continue")
@@ -124,9 +128,11 @@ func (v *View) stuckCreations() []Finding {
 	})
 }
 
+var causeDropStuck = declareCause(cause{name: "drop_stuck", scope: ofMachine})
+
 // stuckDrops detects replicas of dropped machines that are not deleted.
-func (v *View) stuckDrops() []Finding {
-	f := newMerged(Warning, "drop_stuck")
+func stuckDrops(v *View) []Finding {
+	f := newMerged(Warning, causeDropStuck)
 	for _, g := range v.groups(directory.Dropped) {
 		var left []core.NodeID
 		for _, r := range g.Removed {
@@ -142,9 +148,13 @@ func (v *View) stuckDrops() []Finding {
 	})
 }
 
+var causeUnknownReplica = declareCause(cause{
+	name: "unknown_replica", scope: ofMachine, isTransient: true,
+})
+
 // unknownReplicas detects replicas that the directory neither wants nor tells a node to delete.
-func (v *View) unknownReplicas() []Finding {
-	f, moved := newMerged(Warning, "unknown_replica"), newMerged(Warning, "unknown_replica")
+func unknownReplicas(v *View) []Finding {
+	f, moved := newMerged(Warning, causeUnknownReplica), newMerged(Warning, causeUnknownReplica)
 	for _, h := range v.census.Nodes {
 		for _, r := range h.Replicas {
 			if g := v.census.Directory.Group(r.Group); g != nil {
@@ -231,10 +241,12 @@ func (v *View) movedFrom(g core.GroupID, id core.NodeID) *machine {
 	return nil
 }
 
+var causeSharedZone = declareCause(cause{name: "shared_zone", scope: ofMachine})
+
 // sharedZones detects machines with a replica that could be in a zone with fewer of the others.
 // A node without a zone is no alternative: its host may be in any.
-func (v *View) sharedZones() []Finding {
-	f, d := newMerged(Warning, "shared_zone"), v.census.Directory
+func sharedZones(v *View) []Finding {
+	f, d := newMerged(Warning, causeSharedZone), v.census.Directory
 	if d.IsMoving() || v.Leader == nil && v.RemoteLeader == nil { // no move can begin
 		return nil
 	}

@@ -120,12 +120,14 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
+var causeNobodyAnswers = declareCause(cause{name: "nobody_answers"})
+
 func nobodyAnswers(v *View) []Finding {
 	if len(v.answered())+len(v.Foreign)+len(v.refusers()) > 0 || v.gateway() != nil ||
 		slices.ContainsFunc(v.Replicas, (*Replica).waitsForRoom) {
 		return nil
 	}
-	f := finding(Error, "nobody_answers", v.Replicas, "no node answers here")
+	f := finding(Error, causeNobodyAnswers, v.Replicas, "no node answers here")
 	for _, n := range v.Nodes {
 		f.saw("%s: %s", n.Endpoint, n.Error)
 	}
@@ -136,6 +138,8 @@ func nobodyAnswers(v *View) []Finding {
 	f.adviseIf(persists(), do(actFixNetwork, "open the way from here to their client ports"))
 	return []Finding{f}
 }
+
+var causeNoQuorum = declareCause(cause{name: "no_quorum", scope: ofMachine})
 
 func noQuorum(v *View) []Finding {
 	var lacks []string
@@ -170,7 +174,7 @@ func noQuorum(v *View) []Finding {
 		sure = "the others are unreachable from here, and nothing can be written unless they have a " +
 			"majority by themselves"
 	}
-	f := finding(Error, "no_quorum", v.sorted(away), "no quorum: %s; %s",
+	f := finding(Error, causeNoQuorum, v.sorted(away), "no quorum: %s; %s",
 		strings.Join(lacks, ", and "), sure)
 	for _, r := range v.sorted(away) {
 		f.saw("%s", v.describeAbsence(r))
@@ -217,6 +221,8 @@ func (v *View) describeAbsence(r *Replica) string {
 	return text
 }
 
+var causeNoLeader = declareCause(cause{name: "no_leader", sparesReplicas: true})
+
 func noLeader(v *View) []Finding {
 	if v.Leader != nil || v.RemoteLeader != nil || len(v.Voters) == 0 || v.isBlind() ||
 		len(noQuorum(v)) > 0 || len(notCounted(v)) > 0 {
@@ -225,7 +231,7 @@ func noLeader(v *View) []Finding {
 	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		return !r.isVoter()
 	})
-	f := finding(Error, "no_leader", voters, "a majority answers here, but there is no leader: an "+
+	f := finding(Error, causeNoLeader, voters, "a majority answers here, but there is no leader: an "+
 		"election is under way, or none succeeds")
 	for _, r := range voters {
 		if r.Group != nil {

@@ -2,6 +2,8 @@ package diagnose
 
 import "slices"
 
+var causeNotReady = declareCause(cause{name: "not_ready"})
+
 // notReady detects nodes that say that requests would fail there, where no other finding gives
 // the cause. So a report is never empty while a node is not ready.
 func notReady(v *View, others []Finding) (list []Finding) {
@@ -14,13 +16,12 @@ func notReady(v *View, others []Finding) (list []Finding) {
 			reason = "it knows no leader"
 		}
 		isExplained := slices.ContainsFunc(others, func(f Finding) bool {
-			return slices.Contains(f.Nodes, r.ID) && (f.Severity == Error || f.Cause == "removed" ||
-				f.Cause == "not_promoted" || f.Cause == "not_counted")
+			return slices.Contains(f.Nodes, r.ID) && (f.Severity == Error || f.cause().explainsUnready)
 		})
 		if reason == "" || isExplained {
 			continue
 		}
-		f := r.finding(Warning, "not_ready", "requests at node %d would fail now", r.ID)
+		f := r.finding(Warning, causeNotReady, "requests at node %d would fail now", r.ID)
 		f.saw("%s", reason)
 		f.advise(askAgain("in a few seconds"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of its host and its network path to the "+

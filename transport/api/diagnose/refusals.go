@@ -125,10 +125,12 @@ func (v *View) isBlind() bool {
 	return v.Leader == nil && v.RemoteLeader == nil && len(v.unasked())+len(v.refusers()) > 0
 }
 
+var causeDenied = declareCause(cause{name: "denied"})
+
 // refused detects endpoints that refuse this client, with one finding for each outcome.
 func refused(v *View) (list []Finding) {
 	for kind := gotDenied; kind <= gotBusy; kind++ {
-		f := finding(Warning, "", nil, "")
+		f := finding(Warning, cause{}, nil, "") // see explainRefusal
 		var who []string
 		for _, n := range v.refusers() {
 			if n.outcome() != kind {
@@ -161,42 +163,44 @@ func (v *View) vouchesFor(id core.NodeID) bool {
 
 // explainRefusal sets the cause, the text and the remedies for some endpoints.
 func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
-	say := func(cause, why string) {
-		f.Cause, f.Text = cause, fmt.Sprintf("%s could not be asked, but something runs there: %s", who,
-			why)
+	say := func(c cause, why string) {
+		f.Cause = c.name
+		f.Text = fmt.Sprintf("%s could not be asked, but something runs there: %s", who, why)
 	}
 	renewAll := do(actRenew, "on the hosts of %s: put a valid certificate into the file of "+
 		"--api.tls.cert; it is read without a restart", who).at(f.Nodes...)
 	switch kind {
 	case gotDenied:
-		say("denied", "access control does not accept this client")
+		say(causeDenied, "access control does not accept this client")
 		f.advise(do(actLogIn, "ask again with RAFT_TOKEN or --token-file, as a user who may read the "+
 			"status"))
 		f.adviseIf(persists(), do(actSeeOthers, "a node without a leader may not know a new token: "+
 			"use an older one, and see the other findings"))
 	case gotExpired:
-		say("wrong_certificate", "its certificate has expired, or is not valid yet")
+		say(causeWrongCertificate, "its certificate has expired, or is not valid yet")
 		f.advise(renewAll)
 		f.adviseIf(persists(), do(actFixClock, "correct the clock of this host"))
 	case gotStranger:
-		say("wrong_certificate", "its certificate is of another authority, or for another name")
+		say(causeWrongCertificate, "its certificate is of another authority, or for another name")
 		if len(v.answered()) == 0 {
 			f.advise(do(actAskThere, "ask again with the cluster's authority in --tls.ca, and the names "+
 				"of the certificates in --endpoints"))
 		}
 		f.advise(renewAll)
 	case gotAlert:
-		say("wrong_certificate", "it refuses the certificate of this client")
+		say(causeWrongCertificate, "it refuses the certificate of this client")
 		f.advise(do(actLogIn, "ask again with a valid certificate in --tls.cert and --tls.key"))
 	case gotOtherTLS:
-		say("tls_mismatch", "only one of it and this client uses TLS")
+		say(causeTLSMismatch, "only one of it and this client uses TLS")
 		f.advise(do(actAskThere, "ask again with --tls.ca if the node requires TLS, else without"))
 	case gotBusy:
-		say("api_unreachable", "it has no room for another client")
+		say(causeAPIUnreachable, "it has no room for another client")
 		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
 			"--api-connections").at(f.Nodes...))
 	}
 }
+
+var causeNotAsked = declareCause(cause{name: "not_asked"})
 
 // notAsked detects members whose state is unknown, because no leader answers and their endpoints
 // are unknown.
@@ -205,7 +209,7 @@ func notAsked(v *View) []Finding {
 	if len(about) == 0 || !v.isBlind() {
 		return nil
 	}
-	f := finding(Error, "not_asked", about, "too little is known: no leader answers, and %s could "+
+	f := finding(Error, causeNotAsked, about, "too little is known: no leader answers, and %s could "+
 		"not be asked", names(about))
 	for _, r := range about {
 		f.saw("%s", v.describeAbsence(r))

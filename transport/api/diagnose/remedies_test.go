@@ -12,7 +12,7 @@ import (
 )
 
 func TestTextIsMadeFromTheRemedy(t *testing.T) {
-	r := Report{Findings: []Finding{finding(Error, "x", nil, "")}}
+	r := Report{Findings: []Finding{finding(Error, causeDown, nil, "")}}
 	f := &r.Findings[0]
 	f.advise(run("raft-client cluster resync %d", 2), look("df -h").at(2), freeSpace(2))
 	f.adviseIf(persists(), run("raft-client script push FILE --endpoints %s", "a b"))

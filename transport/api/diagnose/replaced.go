@@ -2,9 +2,11 @@ package diagnose
 
 import "github.com/tidelock-raft/tidelock/core"
 
+var causeReplicaReplaced = declareCause(cause{name: "replica_replaced", scope: ofMachine})
+
 // replacedReplicas detects damaged replicas that their nodes have replaced recently.
-func (v *View) replacedReplicas() []Finding {
-	f := newMerged(Warning, "replica_replaced")
+func replacedReplicas(v *View) []Finding {
+	f := newMerged(Warning, causeReplicaReplaced)
 	for _, h := range v.census.Nodes {
 		for _, r := range h.Replicas {
 			if r.Replaced != "" {

@@ -6,18 +6,22 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var causeCallsForbidden = declareCause(cause{name: "calls_forbidden", scope: ofMachine})
+
 // forbiddenRequests detects requests that a leader was not allowed to send.
 func forbiddenRequests(v *View, s core.ServiceStatus) *Finding {
 	if s.Forbidden == 0 {
 		return nil
 	}
-	f := finding(Warning, "calls_forbidden", []*Replica{v.Leader}, "the service %s has %s that its "+
+	f := finding(Warning, causeCallsForbidden, []*Replica{v.Leader}, "the service %s has %s that its "+
 		"configuration does not allow", s.Name, count(s.Forbidden, "held request"))
 	f.advise(look("raft-client calls list").saying("REASON says what is not allowed"),
 		do(actDecideCalls, "to send them, extend allow or headers in [service.%s] on all nodes, restart "+
 			"these one by one, and use calls retry; otherwise use calls drop", s.Name))
 	return &f
 }
+
+var causeServiceShared = declareCause(cause{name: "service_shared"})
 
 // sharedServices detects services that every machine may call, although some users have rights for
 // only some machines.
@@ -33,7 +37,7 @@ func sharedServices(v *View) (list []Finding) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		f := finding(Warning, "service_shared", about[name], "every machine may call the service %s "+
+		f := finding(Warning, causeServiceShared, about[name], "every machine may call the service %s "+
 			"with the credentials of the nodes, although some users are limited to some machines", name)
 		f.advise(do(actReconfigure, "list the machines that need it in [service.%s], as in machines = "+
 			"default, or allow all by machines = *; restart these nodes one by one", name).at(f.Nodes...))

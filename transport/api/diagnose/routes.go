@@ -36,10 +36,12 @@ func byMachineOf(host string, nodes []*Replica) map[string][]*Replica {
 	return groups
 }
 
+var causeHostsDiffer = declareCause(cause{name: "hosts_differ"})
+
 // differentHosts detects host names for which the nodes choose different machines.
 func differentHosts(v *View) []Finding {
 	nodes := v.servingRoutes()
-	f := finding(Warning, "hosts_differ", nodes, "the nodes differ in hosts of [routes], so a "+
+	f := finding(Warning, causeHostsDiffer, nodes, "the nodes differ in hosts of [routes], so a "+
 		"request can reach the wrong machine, and a delivery can be applied in two")
 	for _, host := range routeHosts(nodes) {
 		if groups := byMachineOf(host, nodes); len(groups) > 1 && len(f.Evidence) < maxNamed {
@@ -56,6 +58,8 @@ func differentHosts(v *View) []Finding {
 	return []Finding{f}
 }
 
+var causeRoutesUnserved = declareCause(cause{name: "routes_unserved"})
+
 // hostsWithoutMachine detects host names for a machine that does not exist. Without a leader, the
 // directory may be old.
 func hostsWithoutMachine(v *View) (list []Finding) {
@@ -68,7 +72,7 @@ func hostsWithoutMachine(v *View) (list []Finding) {
 		for name, about := range byMachineOf(host, nodes) {
 			if name != core.DefaultMachine && d.Find(name, directory.Ready) == nil &&
 				d.Find(name, directory.Creating) == nil {
-				missing[name] = cmp.Or(missing[name], newMerged(Warning, "routes_unserved"))
+				missing[name] = cmp.Or(missing[name], newMerged(Warning, causeRoutesUnserved))
 				missing[name].add(name, ids(about), "the requests for %s get the status 503 at %s", host,
 					names(about))
 			}
@@ -102,7 +106,7 @@ func closedRoutes(v *View) []Finding {
 	if machines == nil {
 		return nil
 	}
-	f := finding(Warning, "routes_unserved", v.answeringMembers(), "no node has a port for the "+
+	f := finding(Warning, causeRoutesUnserved, v.answeringMembers(), "no node has a port for the "+
 		"routes of %s", machineNames(machines))
 	f.advise(do(actReconfigure, "restart some of these nodes, one by one, with").at(f.Nodes...).
 		with("--routes.listen HOST:PORT"))

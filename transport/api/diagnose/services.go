@@ -10,6 +10,12 @@ import (
 // failingFor is how long all attempts to call a service fail before that is a finding.
 const failingFor = 10 * time.Second
 
+var (
+	causeCallsPaused = declareCause(cause{name: "calls_paused", scope: ofMachine, mergeKey: byText})
+	causeCallsFail   = declareCause(cause{name: "calls_fail", scope: ofMachine, mergeKey: byText})
+	causeCallsHeld   = declareCause(cause{name: "calls_held", scope: ofMachine})
+)
+
 // services detects calls to outside services that are not sent, fail, or are held.
 func services(v *View) (list []Finding) {
 	if v.Leader == nil || v.Leader.Node.Status == nil {
@@ -17,8 +23,8 @@ func services(v *View) (list []Finding) {
 	}
 	leader, all := []*Replica{v.Leader}, v.Leader.Node.Status.Services
 	if slices.ContainsFunc(all, func(s core.ServiceStatus) bool { return s.IsPaused && isUsed(s) }) {
-		f := finding(Warning, "calls_paused", leader, "the cluster was restored or recovered, and sends "+
-			"no calls to outside services")
+		f := finding(Warning, causeCallsPaused, leader, "the cluster was restored or recovered, and "+
+			"sends no calls to outside services")
 		f.adviseIf(when(ifChosen, nil, "no other cluster runs with the same data"),
 			look("raft-client calls list").saying("see which the earlier cluster may have sent"),
 			run("raft-client calls resume"))
@@ -29,7 +35,7 @@ func services(v *View) (list []Finding) {
 			list = append(list, *f)
 		}
 		if failing := time.Duration(s.FailingMS) * time.Millisecond; failing >= failingFor {
-			f := finding(Warning, "calls_fail", leader, "calls to the service %s fail", s.Name)
+			f := finding(Warning, causeCallsFail, leader, "calls to the service %s fail", s.Name)
 			f.saw("%s; for %v, %d pending", s.Error, failing.Round(time.Second), s.Pending)
 			f.advise(do(actFixService, "check the service, and [service.%s] on node %d; calls are repeated",
 				s.Name, v.Leader.ID))
@@ -39,7 +45,7 @@ func services(v *View) (list []Finding) {
 			list = append(list, *f)
 		}
 		if s.Held > s.Forbidden {
-			f := finding(Warning, "calls_held", leader, "the service %s has %s", s.Name,
+			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
 				count(s.Held-s.Forbidden, "held call"))
 			f.advise(look("raft-client calls list"),
 				do(actDecideCalls, "use calls retry, answer or drop for each"))
@@ -50,6 +56,10 @@ func services(v *View) (list []Finding) {
 }
 
 func isUsed(s core.ServiceStatus) bool { return s.IsDeclared || s.Pending > 0 }
+
+var causeServiceMissing = declareCause(cause{
+	name: "service_missing", scope: ofMachine, mergeKey: byText,
+})
 
 // missingService detects nodes that could not send the calls to a service if they led.
 func missingService(v *View, s core.ServiceStatus) *Finding {
@@ -62,7 +72,7 @@ func missingService(v *View, s core.ServiceStatus) *Finding {
 	if about == nil {
 		return nil
 	}
-	f := finding(Warning, "service_missing", about, "the script calls the service %s, but the "+
+	f := finding(Warning, causeServiceMissing, about, "the script calls the service %s, but the "+
 		"configuration of %s lacks it",
 		s.Name, count(len(about), "node"))
 	for _, r := range about {

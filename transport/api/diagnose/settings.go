@@ -15,6 +15,8 @@ func (v *View) reportingSettings() []*Replica {
 	})
 }
 
+var causeIssuersDiffer = declareCause(cause{name: "issuers_differ"})
+
 // differentIssuers detects issuers that some members lack, or have with other settings.
 func differentIssuers(v *View) (list []Finding) {
 	members, all := v.reportingSettings(), map[string]bool{}
@@ -32,10 +34,10 @@ func differentIssuers(v *View) (list []Finding) {
 		if len(seen) == 1 {
 			continue
 		}
-		f := finding(Warning, "issuers_differ", members, "the nodes differ in the issuer %s, so its "+
+		f := finding(Warning, causeIssuersDiffer, members, "the nodes differ in the issuer %s, so its "+
 			"end users are refused or have other claims at some of them", name)
 		if lacking := seen[noIssuer]; lacking != nil && len(seen) == 2 {
-			f = finding(Warning, "issuers_differ", lacking, "%s the issuer %s: its end users are "+
+			f = finding(Warning, causeIssuersDiffer, lacking, "%s the issuer %s: its end users are "+
 				"refused there", lack(lacking), name)
 		}
 		for _, settings := range slices.Sorted(maps.Keys(seen)) {
@@ -65,6 +67,8 @@ func describeIssuer(all []core.IssuerStatus, name string) string {
 	return noIssuer
 }
 
+var causeZoneMissing = declareCause(cause{name: "zone_missing"})
+
 // missingZones detects members without a zone beside members with one.
 func missingZones(v *View) []Finding {
 	members := v.reportingSettings()
@@ -74,7 +78,7 @@ func missingZones(v *View) []Finding {
 	if len(lacking) == 0 || len(lacking) == len(members) {
 		return nil
 	}
-	f := finding(Warning, "zone_missing", lacking, "%s a zone, but other nodes have one",
+	f := finding(Warning, causeZoneMissing, lacking, "%s a zone, but other nodes have one",
 		lack(lacking))
 	f.saw("placement treats a node without a zone as a zone of its own, wherever its host is")
 	f.advise(append([]Step{

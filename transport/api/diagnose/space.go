@@ -20,7 +20,7 @@ func (r *Replica) waitsForRoom() bool {
 func startsWithoutRoom(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		if r.waitsForRoom() {
-			f := r.finding(Error, "disk_full", "the disk of node %d is full: it cannot start", r.ID)
+			f := r.finding(Error, causeDiskFull, "the disk of node %d is full: it cannot start", r.ID)
 			f.saw("it answers, but has no room for the files that a start writes")
 			f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it starts automatically"))
 			list = append(list, f)
@@ -29,6 +29,8 @@ func startsWithoutRoom(v *View) (list []Finding) {
 	return list
 }
 
+var causeNoRoom = declareCause(cause{name: "no_room"})
+
 // cannotGrow detects a machine whose growth is refused for lack of space.
 func cannotGrow(v *View) []Finding {
 	if v.Leader == nil || v.Leader.Group.FullNode == 0 {
@@ -36,7 +38,7 @@ func cannotGrow(v *View) []Finding {
 	}
 	g := v.Leader.Group
 	full := &Replica{ID: g.FullNode}
-	f := full.finding(Error, "no_room", "the disk of node %d has no room for growth: such writes "+
+	f := full.finding(Error, causeNoRoom, "the disk of node %d has no room for growth: such writes "+
 		"are refused; reads go on, and deletions while they can be written", full.ID)
 	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
 		g.DiskBytes>>10)

@@ -10,12 +10,16 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var causeQuarantined = declareCause(cause{
+	name: "quarantined", scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+})
+
 func quarantined(v *View, r *Replica) *Finding {
 	q := r.Group.Quarantined
 	if q == nil || v.isForked(r) { // a resync would keep its log
 		return nil
 	}
-	f := r.finding(Error, "quarantined", "the state of node %d has diverged: it is in quarantine, "+
+	f := r.finding(Error, causeQuarantined, "the state of node %d has diverged: it is in quarantine, "+
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
@@ -24,6 +28,8 @@ func quarantined(v *View, r *Replica) *Finding {
 		"machine in Go, check that with plugins verify --calls").at(r.ID))
 	return &f
 }
+
+var causeDiverged = declareCause(cause{name: "diverged", scope: ofMachine, sparesReplicas: true})
 
 // diverged detects different states at the same index without a node in quarantine.
 func diverged(v *View) []Finding {
@@ -38,7 +44,7 @@ func diverged(v *View) []Finding {
 		if other == nil || other.Group.Digest == g.Digest {
 			continue
 		}
-		f := finding(Error, "diverged", []*Replica{other, r}, "the states of nodes %d and %d differ",
+		f := finding(Error, causeDiverged, []*Replica{other, r}, "the states of nodes %d and %d differ",
 			other.ID, r.ID)
 		f.saw("at index %d the digests are %d and %d", g.AppliedIndex, other.Group.Digest, g.Digest)
 		for _, wrong := range []*Replica{r, other} {
@@ -75,12 +81,16 @@ func outdated(v *View, r *Replica) *Finding {
 	if !v.isOutdated(r) {
 		return nil
 	}
-	f := r.finding(Error, "version_skew", "the program of node %d is an earlier version, which "+
+	f := r.finding(Error, causeVersionSkew, "the program of node %d is an earlier version, which "+
 		"cannot participate in this cluster", r.ID)
 	f.saw("it answers the leader, but does not support the feature level of the cluster")
 	f.advise(update(r.ID))
 	return &f
 }
+
+var causeLagging = declareCause(cause{
+	name: "lagging", scope: ofMachine, mergeKey: byNodes, sparesReplicas: true,
+})
 
 func lagging(v *View, r *Replica) *Finding {
 	entries, age, known := v.Lag(r)
@@ -89,7 +99,7 @@ func lagging(v *View, r *Replica) *Finding {
 	if r.Member == nil || r.Group.Quarantined != nil || !behind || v.isOutdated(r) || r.differs() {
 		return nil
 	}
-	f := r.finding(Error, "lagging", "node %d lags: %d committed entries are not applied there",
+	f := r.finding(Error, causeLagging, "node %d lags: %d committed entries are not applied there",
 		r.ID, entries)
 	if known {
 		f.saw("its state is %v older than the newest", age.Round(time.Millisecond))
@@ -111,11 +121,22 @@ func lagging(v *View, r *Replica) *Finding {
 	return &f
 }
 
+// laggingVoter leaves out the replicas that a move is filling.
+func laggingVoter(v *View, r *Replica) *Finding {
+	if !r.isVoter() {
+		return nil
+	}
+	return lagging(v, r)
+}
+
+var causeNotPromoted = declareCause(cause{name: "not_promoted", explainsUnready: true})
+
 func notPromoted(v *View, r *Replica) *Finding {
 	if v.Leader == nil || r.Member == nil || r.Member.Role != "joining" || v.isOutdated(r) {
 		return nil
 	}
-	f := r.finding(Warning, "not_promoted", "node %d is not a voter yet: it must catch up first", r.ID)
+	f := r.finding(Warning, causeNotPromoted, "node %d is not a voter yet: it must catch up first",
+		r.ID)
 	f.saw("it is known to hold entries up to %d of %d", r.Member.Match, v.Commit)
 	if r.Member.Alive {
 		f.advise(askAgain("later"))
@@ -129,6 +150,8 @@ func notPromoted(v *View, r *Replica) *Finding {
 	return &f
 }
 
+var causeChangePending = declareCause(cause{name: "change_pending"})
+
 // changePending detects a joint membership. The affected nodes are in one of the two voter sets.
 func changePending(v *View) []Finding {
 	var moving []*Replica
@@ -141,7 +164,7 @@ func changePending(v *View) []Finding {
 	if moving == nil {
 		return nil
 	}
-	f := finding(Warning, "change_pending", moving, "a change of membership is under way: both "+
+	f := finding(Warning, causeChangePending, moving, "a change of membership is under way: both "+
 		"majorities must agree until it completes")
 	for what, h := range v.voterSets() {
 		there, _ := v.partition(h)
@@ -151,6 +174,8 @@ func changePending(v *View) []Finding {
 	f.advise(look("raft-client cluster members"), askAgain("later"))
 	return []Finding{f}
 }
+
+var causeVersionSkew = declareCause(cause{name: "version_skew"})
 
 func versionSkew(v *View) []Finding {
 	seen := map[string][]*Replica{}
@@ -166,7 +191,7 @@ func versionSkew(v *View) []Finding {
 	if len(seen) < 2 {
 		return nil
 	}
-	f := finding(Warning, "version_skew", v.answered(), "nodes run %d versions of the "+
+	f := finding(Warning, causeVersionSkew, v.answered(), "nodes run %d versions of the "+
 		"program", len(seen))
 	for _, version := range slices.Sorted(maps.Keys(seen)) {
 		f.saw("%s: %s", version, names(seen[version]))
@@ -191,12 +216,14 @@ func sourceOf(version string) string {
 	return strings.Trim(version, "()")
 }
 
+var causeScriptMismatch = declareCause(cause{name: "script_mismatch", scope: ofMachine})
+
 func scriptMismatch(v *View, r *Replica) *Finding {
 	s := r.Node.Status.Script
 	if s == nil {
 		return nil
 	}
-	f := r.finding(Warning, "script_mismatch", "node %d was started with a script that is not the "+
+	f := r.finding(Warning, causeScriptMismatch, "node %d was started with a script that is not the "+
 		"one in the log", r.ID)
 	f.saw("runs %s, the file is %s", s.Runs, s.Local)
 	f.adviseIf(when(ifChosen, nil, "the file is the newer one"),
@@ -206,8 +233,10 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 	return &f
 }
 
+var causeRemoved = declareCause(cause{name: "removed", explainsUnready: true})
+
 func removed(v *View, r *Replica) *Finding {
-	f := r.finding(Warning, "removed", "node %d was removed, but is still running", r.ID)
+	f := r.finding(Warning, causeRemoved, "node %d was removed, but is still running", r.ID)
 	switch g := r.Group; {
 	case g.Role == "removed":
 		f.saw("its own status reports this; its reports are ignored")

@@ -15,12 +15,6 @@ import (
 // surveyPause is the time before a second survey. It is long enough for most elections.
 const surveyPause = 500 * time.Millisecond
 
-// passing are the causes that an election, a move or a creation may give for a moment, because the
-// nodes do not answer a survey at the same time.
-var passing = []string{
-	"machine_no_leader", "replica_fails", "unknown_replica", "machine_not_upgraded",
-}
-
 // errOutsider is the error of a survey by a node whose machine directory is no longer updated.
 var errOutsider = errors.New("the node that was asked is no member, and knows old placements")
 
@@ -47,7 +41,7 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	case v.surveyErr != nil:
 		v.surveyAt(at[1%len(at)], ask)
 	case slices.ContainsFunc(v.withMachines(v.ownFindings()), func(f Finding) bool {
-		return slices.Contains(passing, f.Cause)
+		return f.cause().isTransient
 	}):
 		select {
 		case <-time.After(surveyPause):
@@ -103,7 +97,7 @@ func (v *View) CompleteCensus(c *directory.Census, ask AskFunc) {
 		}
 		own, err := ask.census(r, directory.Request{Verb: directory.Survey, Stale: true})
 		if err != nil {
-			c.Nodes[i].Error += fmt.Sprintf("; asked at %s: %v", r.Node.Endpoint, cause(err))
+			c.Nodes[i].Error += fmt.Sprintf("; asked at %s: %v", r.Node.Endpoint, lastError(err))
 		} else if len(own.Nodes) == 1 && own.Nodes[0].Node == h.Node {
 			c.Nodes[i] = own.Nodes[0]
 		}

@@ -2,6 +2,11 @@ package diagnose
 
 import "github.com/tidelock-raft/tidelock/core"
 
+var (
+	causeTimersHeld = declareCause(cause{name: "timers_held", scope: ofMachine})
+	causeTimersLost = declareCause(cause{name: "timers_lost", scope: ofMachine})
+)
+
 // failedTimers detects timers that are held or were lost. Every replica runs all timers, so the
 // leader's report stands for all. It has no message, which not all readers of a status may see.
 func failedTimers(v *View) []Finding {
@@ -11,14 +16,14 @@ func failedTimers(v *View) []Finding {
 	leader, s := []*Replica{v.Leader}, v.Leader.Node.Status.Timers
 	switch {
 	case s.Held > 0:
-		f := finding(Warning, "timers_held", leader, "the script has %s", count(s.Held, "held timer"))
+		f := finding(Warning, causeTimersHeld, leader, "the script has %s", count(s.Held, "held timer"))
 		f.saw("the timer of %s has failed with %s", s.Command, s.Code)
 		f.advise(look("raft-client timers list --held").saying("see the failures"),
 			do(actFixScript, "correct the data, or push a version that can run them; a push retries all"),
 			do(actDecideTimers, "use timers retry or drop for those that remain"))
 		return []Finding{f}
 	case s.Lost > 0:
-		f := finding(Warning, "timers_lost", leader, "the script has lost %s, as version 7 of the "+
+		f := finding(Warning, causeTimersLost, leader, "the script has lost %s, as version 7 of the "+
 			"language and earlier ones do when a timer fails", count(int(s.Lost), "timer"))
 		f.saw("the last was that of %s, which has failed with %s", s.Command, s.Code)
 		steps := []Step{look("raft-client script logs --errors").saying("see the failures")}

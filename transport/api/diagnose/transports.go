@@ -42,6 +42,8 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 	return nil, ""
 }
 
+var causeWrongTransport = declareCause(cause{name: "wrong_transport"})
+
 // wrongTransport detects nodes without a transport that the addresses of members require.
 func wrongTransport(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
@@ -54,7 +56,7 @@ func wrongTransport(v *View) (list []Finding) {
 					continue
 				}
 				if f.Cause == "" {
-					f = r.finding(Error, "wrong_transport", "node %d runs transport %s, but not %s, which "+
+					f = r.finding(Error, causeWrongTransport, "node %d runs transport %s, but not %s, which "+
 						"members' addresses require",
 						r.ID, r.Node.Status.Transport, transport)
 					f.advise(reconfigure(r.ID, "--transport %s", r.Node.Status.Transport+","+transport))

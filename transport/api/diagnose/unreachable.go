@@ -6,13 +6,15 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+var causeDown = declareCause(cause{name: "down"})
+
 // down detects members that answer neither this client nor the leader.
 func down(v *View, r *Replica) *Finding {
 	if v.RemoteLeader != nil || v.Leader != nil && r.Member.Alive || v.mayRun(r) ||
 		v.explained(r, nil) {
 		return nil
 	}
-	f := r.finding(Error, "down", "node %d is down or unreachable", r.ID)
+	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
 	f.advise(start(r.ID))
 	refuses := when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start")
@@ -25,6 +27,8 @@ func down(v *View, r *Replica) *Finding {
 	v.adviseToRemove(&f, r.ID)
 	return &f
 }
+
+var causeAPIUnreachable = declareCause(cause{name: "api_unreachable"})
 
 // apiUnreachable detects members that do not answer this client but may run: the leader hears them,
 // or the leader does not answer either.
@@ -42,7 +46,7 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 	case v.Leader == nil || !r.Member.Alive || r.Node == nil:
 		return nil
 	}
-	f := r.finding(Warning, "api_unreachable", "%s", text)
+	f := r.finding(Warning, causeAPIUnreachable, "%s", text)
 	if r.Node == nil {
 		f.saw("it was not found at any address derived from %s, its peer address",
 			r.Member.Addr)

@@ -30,6 +30,10 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 	})
 }
 
+var causeNotCounted = declareCause(cause{
+	name: "not_counted", sparesReplicas: true, explainsUnready: true,
+})
+
 // notCounted detects voters whose votes do not count. Only a leader can change that, and without
 // their votes there may be too few to elect one.
 func notCounted(v *View) (list []Finding) {
@@ -45,8 +49,8 @@ func notCounted(v *View) (list []Finding) {
 				list = append(list, v.catchingUp(r))
 			}
 		case lack > 0 && len(lost) > 0:
-			f := finding(Error, "not_counted", lost, "no leader can be elected: of %s, %d answer, and the "+
-				"votes of %d count; a majority of %d is needed",
+			f := finding(Error, causeNotCounted, lost, "no leader can be elected: of %s, %d answer, and "+
+				"the votes of %d count; a majority of %d is needed",
 				count(len(h), what), len(there),
 				len(there)-len(lost), h.Majority())
 			v.explainDisks(&f, h, lack)
@@ -58,8 +62,8 @@ func notCounted(v *View) (list []Finding) {
 
 // catchingUp returns the finding about a voter with a new disk, to which the leader sends the log.
 func (v *View) catchingUp(r *Replica) Finding {
-	f := r.finding(Warning, "not_counted", "node %d has a new disk, and counts once it has caught up",
-		r.ID)
+	f := r.finding(Warning, causeNotCounted, "node %d has a new disk, and counts once it has "+
+		"caught up", r.ID)
 	f.saw("it has disk %v, and is known to hold entries up to %d of %d", r.Member.Disk,
 		r.Member.Match, v.Commit)
 	f.advise(askAgain("later"))
@@ -98,6 +102,8 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 	}
 }
 
+var causeNotUpgraded = declareCause(cause{name: "not_upgraded"})
+
 // notUpgraded detects a cluster that counts votes by node although all members can count them by
 // disk. An earlier version started it, or it was restored from a backup. Other clusters may be
 // below a later feature level.
@@ -113,8 +119,8 @@ func notUpgraded(v *View) []Finding {
 			return nil
 		}
 	}
-	f := finding(Warning, "not_upgraded", nil, "votes are counted by node, not by disk: a node that "+
-		"has lost its disk may count before it has caught up")
+	f := finding(Warning, causeNotUpgraded, nil, "votes are counted by node, not by disk: a node "+
+		"that has lost its disk may count before it has caught up")
 	f.saw("all members run a version that supports voting by disk")
 	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
 		run("raft-client cluster upgrade"))
@@ -137,8 +143,8 @@ func belowSupportedLevel(v *View) []Finding {
 	if g.FeatureLevel == 0 || supported <= g.FeatureLevel {
 		return nil
 	}
-	f := finding(Warning, "not_upgraded", nil, "the cluster is at feature level %d, and all members "+
-		"support level %d", g.FeatureLevel, supported)
+	f := finding(Warning, causeNotUpgraded, nil, "the cluster is at feature level %d, and all "+
+		"members support level %d", g.FeatureLevel, supported)
 	f.saw("the features of the higher level are off")
 	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
 		run("raft-client cluster upgrade"))

@@ -23,6 +23,10 @@ func (r *Replica) hasWebhook(name, machine string) bool {
 	})
 }
 
+var causeWebhookMissing = declareCause(cause{
+	name: "webhook_missing", scope: ofMachine, mergeKey: byText,
+})
+
 // missingWebhooks detects members that would refuse the deliveries of a webhook. The node that
 // receives a request checks it, so those without a replica of the machine count, too.
 func missingWebhooks(v *View) (list []Finding) {
@@ -37,7 +41,7 @@ func missingWebhooks(v *View) (list []Finding) {
 		if len(about) == 0 {
 			continue
 		}
-		f := finding(Warning, "webhook_missing", about, "the script receives the webhook %s, but the "+
+		f := finding(Warning, causeWebhookMissing, about, "the script receives the webhook %s, but the "+
 			"configuration of %s lacks it", name, count(len(about), "node"))
 		for _, r := range about {
 			f.saw("node %d refuses its deliveries with the status 503", r.ID)
@@ -54,6 +58,11 @@ type webhookAt struct {
 	*Replica
 	core.WebhookStatus
 }
+
+var (
+	causeWebhookFails   = declareCause(cause{name: "webhook_fails"})
+	causeWebhookRefused = declareCause(cause{name: "webhook_refused"})
+)
 
 // failingWebhooks detects webhooks whose requests keep failing, or whose secrets cannot be read.
 func failingWebhooks(v *View) (list []Finding) {
@@ -72,7 +81,7 @@ func failingWebhooks(v *View) (list []Finding) {
 
 // unverifiedRequests detects nodes that cannot verify the requests of a webhook.
 func unverifiedRequests(name string, all []webhookAt) []Finding {
-	f := finding(Warning, "webhook_fails", nil, "")
+	f := finding(Warning, causeWebhookFails, nil, "")
 	for _, w := range all {
 		isStranger := w.IsUnsigned && slices.ContainsFunc(all, func(o webhookAt) bool {
 			return o.HasVerified && o.Header == w.Header // so the sender does use this header
@@ -107,7 +116,7 @@ func unverifiedRequests(name string, all []webhookAt) []Finding {
 
 // refusedDeliveries detects nodes at which the verified deliveries of a webhook keep failing.
 func refusedDeliveries(name string, all []webhookAt) []Finding {
-	f := finding(Warning, "webhook_refused", nil,
+	f := finding(Warning, causeWebhookRefused, nil,
 		"deliveries of the webhook %s keep being refused, although their signatures match", name)
 	for _, w := range all {
 		if keepsFailing(w.Refusals, w.RefusingMS) {

@@ -1,0 +1,68 @@
+package diagnose
+
+// This file has the order of the rules, which is that of the findings of equal severity.
+
+// rule detects one problem.
+type rule func(*View) []Finding
+
+// nodeRules check the nodes and the default machine. The most severe come first.
+var nodeRules = []rule{
+	startsWithoutRoom, cannotGrow, refused, notAsked,
+	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
+	wrongCertificate,
+	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
+	notCounted, noLeader, wrongCluster, refusedLinks,
+	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
+	longCommands,
+	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
+	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
+	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
+	logAhead,
+	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
+	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
+	failedTimers,
+	openPeerPorts, optionalTLS, sharedServices,
+	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
+	issuerKeys, differentIssuers, missingZones,
+}
+
+// machineRules are the nodeRules that also check each other machine, as a cluster of its own.
+var machineRules = []rule{
+	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
+	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
+	failedTimers,
+	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
+}
+
+// surveyRules returns the rules that need a survey. Two of them add machines to own, the findings
+// of nodeRules.
+func surveyRules(own []Finding) []rule {
+	return []rule{
+		forkedMachines, machinesWithoutQuorum, machinesWithoutLeader,
+		func(v *View) []Finding { return weakened(v, own) },
+		notSurveyed,
+		func(v *View) []Finding { return mergeBackups(own, byMachine(v)) },
+		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
+		fullMachines, machinesNotUpgraded, sharedZones, missingBackups,
+	}
+}
+
+// apply returns the findings of some rules, in their order.
+func (v *View) apply(rules []rule) (list []Finding) {
+	for _, detect := range rules {
+		list = append(list, detect(v)...)
+	}
+	return list
+}
+
+// each returns a rule that checks some replicas one by one.
+func each(some func(*View) []*Replica, check func(*View, *Replica) *Finding) rule {
+	return func(v *View) (list []Finding) {
+		for _, r := range some(v) {
+			if f := check(v, r); f != nil {
+				list = append(list, *f)
+			}
+		}
+		return list
+	}
+}
