@@ -33,7 +33,7 @@ var advice = []Mutant{
 	}, {
 		Name: "advice: a machine is recovered onto more nodes than are left",
 		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "cured",
-		Old: "if !v.hasRoomFor(m) {", New: "if false {",
+		Old: "if !a.view.hasRoomFor(m) {", New: "if false {",
 	}, {
 		Name: "advice: a wrong address is called a wrong certificate",
 		File: "transport/link/trouble.go", Test: advised, Rule: "true",

@@ -65,7 +65,7 @@ func ownCertificates(v *View) (list []Finding) {
 			case c.Error != "":
 				f = &wrong
 				f.saw("%s: %s", c.File, c.Error)
-				if !c.Clients && v.adviseOnAuthority(f, r, c) {
+				if !c.Clients && newAdviser(v, f).adviseOnAuthority(r, c) {
 					continue
 				}
 			case err == nil && ends.Sub(now) < secure.ExpiryWarning:
@@ -87,13 +87,14 @@ func ownCertificates(v *View) (list []Finding) {
 // adviseOnAuthority adds the next steps for a certificate that none of the node's own authorities
 // has signed, and reports whether c is one. Either file may be the wrong one: that of the
 // authorities if the node refuses others, that of the certificate if others refuse it.
-func (v *View) adviseOnAuthority(f *Finding, r *Replica, c core.CertificateStatus) bool {
+func (a adviser) adviseOnAuthority(r *Replica, c core.CertificateStatus) bool {
+	f := a.finding
 	authorities, ok := unsignedBy(c)
 	if !ok {
 		return false
 	}
 	var refuses, isRefused bool
-	for _, o := range v.Replicas {
+	for _, o := range a.view.Replicas {
 		if o.Group == nil || !slices.ContainsFunc(o.peerCertificates(), isInvalid) {
 			refuses, isRefused = refuses || r.distrusts(o), isRefused || o.distrusts(r)
 		}

@@ -73,7 +73,7 @@ func otherEntries(v *View) (list []Finding) {
 			f.adviseLoss(when(ifChosen, nil, "nothing written since the restore is needed"), Loss{},
 				restoreCluster())
 		}
-		v.adviseToKeepOneSide(&f, r)
+		newAdviser(v, &f).adviseToKeepOneSide(r)
 		list = append(list, f)
 	}
 	return list
@@ -100,7 +100,8 @@ func (v *View) describeFork(f *Finding, r *Replica) {
 }
 
 // adviseToKeepOneSide adds the remedies for a forked member of the default machine.
-func (v *View) adviseToKeepOneSide(f *Finding, r *Replica) {
+func (a adviser) adviseToKeepOneSide(r *Replica) {
+	v, f := a.view, a.finding
 	recoverFrom := func(id core.NodeID) {
 		f.adviseLoss(keeping(id), Loss{Nodes: v.membersBut(id)},
 			do(actStop, "stop all nodes, and keep their data directories"),
@@ -108,7 +109,7 @@ func (v *View) adviseToKeepOneSide(f *Finding, r *Replica) {
 	}
 	switch leader := v.Leader.ID; {
 	case v.spare(v.Answers) >= 0:
-		v.adviseToEmptyForked(f, r.ID)
+		a.adviseToEmptyForked(r.ID)
 	case v.spare(v.isForked) >= 0: // they elect one of them, whose log is then the most recent
 		f.adviseLoss(keeping(r.ID), Loss{Nodes: []core.NodeID{leader}}, stop(leader), copyData(leader),
 			do(actWait, "wait a few seconds, until another node leads"), start(leader))
@@ -125,28 +126,28 @@ func (v *View) adviseToKeepOneSide(f *Finding, r *Replica) {
 
 // adviseToEmptyForked adds the remedy that gives up the data directory of a forked member. The
 // machines that have their only replica there are carried over.
-func (v *View) adviseToEmptyForked(f *Finding, id core.NodeID) {
-	r, ok := v.emptying(f, keeping(v.Leader.ID), id)
+func (a adviser) adviseToEmptyForked(id core.NodeID) {
+	r, ok := a.emptying(keeping(a.view.Leader.ID), id)
 	if !ok {
 		return
 	}
 	var saves, restores []Step
-	for _, m := range v.machines {
+	for _, m := range a.view.machines {
 		isOnly := slices.Equal(m.group.Replicas, []core.NodeID{id})
 		if isOnly || isHolder(m.group, id) && m.forked() != nil {
 			saves = append(saves, saveStopped(id, m.group.Name))
 		}
 		if isOnly {
-			restores = append(restores, v.replaceBySaved(m, id)...)
+			restores = append(restores, a.replaceBySaved(m, id)...)
 		}
 	}
 	if saves != nil {
 		r.Steps = slices.Concat([]Step{stop(id)}, saves, r.Steps)
 	}
 	if restores != nil {
-		r.Steps = slices.Concat(v.makeRoom(), r.Steps, []Step{awaitNode(id)}, restores)
+		r.Steps = slices.Concat(a.makeRoom(), r.Steps, []Step{awaitNode(id)}, restores)
 	}
-	f.Advise(r)
+	a.finding.Advise(r)
 }
 
 // forkedMachines is otherEntries for the named machines.
@@ -163,8 +164,8 @@ func forkedMachines(v *View) (list []Finding) {
 		for _, r := range forked {
 			m.describeFork(&f, r)
 		}
-		if len(list) < maxAdvised && v.canReplace(m) {
-			v.adviseOnForkedMachine(&f, m)
+		if a := newAdviser(v, &f); len(list) < maxAdvised && a.canReplace(m) {
+			a.adviseOnForkedMachine(m)
 		} else {
 			f.advise(seeOthers())
 			f.advise(askAgain("in a few seconds"))
@@ -176,8 +177,9 @@ func forkedMachines(v *View) (list []Finding) {
 
 // canReplace reports whether all copies of a machine are known, and its nodes would follow a change
 // of the machine directory.
-func (v *View) canReplace(m *machine) bool {
-	return v.isLed() && v.Tolerance() >= 0 && v.forked() == nil && v.hasSeenAll(m) &&
+func (a adviser) canReplace(m *machine) bool {
+	v := a.view
+	return v.isLed() && v.Tolerance() >= 0 && v.forked() == nil && a.hasSeenAll(m) &&
 		!slices.ContainsFunc(m.Replicas, func(r *Replica) bool {
 			return v.isMember(r.ID) && !v.isSurveyed(r.ID)
 		})
@@ -185,19 +187,19 @@ func (v *View) canReplace(m *machine) bool {
 
 // adviseOnForkedMachine adds a remedy for each side, first for the one that has a majority. A
 // resync would keep the forked log, and a recovery refuses a machine that has a leader.
-func (v *View) adviseOnForkedMachine(f *Finding, m *machine) {
+func (a adviser) adviseOnForkedMachine(m *machine) {
 	name, forked, leader := m.group.Name, ids(m.forked()), m.Leader.ID
 	commits := m.spare(m.Answers) >= 0
 	if commits && len(forked) == 1 {
-		v.adviseToDrainForked(f, forked[0])
+		a.adviseToDrainForked(forked[0])
 	}
-	saves := append(v.makeRoom(), do(actStopClients, "stop the clients of machine %s until it is "+
+	saves := append(a.makeRoom(), do(actStopClients, "stop the clients of machine %s until it is "+
 		"restored", name))
 	for _, id := range forked {
 		saves = append(saves, saveAndRestart(id, name)...)
 	}
-	if r := v.find(leader); commits && r != nil && r.Group != nil {
-		saves = append(saves, v.save(leader, name).saying("save the copy of node %d", leader))
+	if r := a.view.find(leader); commits && r != nil && r.Group != nil {
+		saves = append(saves, a.save(leader, name).saying("save the copy of node %d", leader))
 	} else { // it may not know which of its entries are committed
 		saves = append(saves, saveAndRestart(leader, name)...)
 	}
@@ -210,21 +212,22 @@ func (v *View) adviseOnForkedMachine(f *Finding, m *machine) {
 		if id == leader {
 			lost = forked
 		}
-		f.adviseLoss(keeping(id), Loss{[]string{name}, lost},
-			slices.Concat(saves, v.replaceBySaved(m, id))...)
+		a.finding.adviseLoss(keeping(id), Loss{[]string{name}, lost},
+			slices.Concat(saves, a.replaceBySaved(m, id))...)
 	}
 }
 
 // adviseToDrainForked adds the remedy that replaces the forked replicas of a node while their
 // machines keep working, if each has a majority and another node to move to.
-func (v *View) adviseToDrainForked(f *Finding, id core.NodeID) {
+func (a adviser) adviseToDrainForked(id core.NodeID) {
+	v := a.view
 	if !v.isMember(id) || slices.ContainsFunc(v.machines, func(m *machine) bool {
 		return isHolder(m.group, id) && (v.room() <= len(m.group.Replicas) || m.Tolerance() < 0)
 	}) {
 		return
 	}
 	lost := v.forkedOn(id)
-	f.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
+	a.finding.adviseLoss(when(ifChosen, nil, "the data of the leaders are to be kept"),
 		Loss{lost, []core.NodeID{id}}, append(saveAndRestart(id, lost...),
 			run("raft-client cluster drain %d", id).saying("move its replicas away"))...)
 }
@@ -252,7 +255,8 @@ func awaitNode(id core.NodeID) Step {
 
 // adviseToResync adds the remedy for a replica whose state is wrong. c may be nil. Two histories
 // with equal terms look the same, and then that state has writes which no other has.
-func (v *View) adviseToResync(f *Finding, c *Condition, r *Replica) {
+func (a adviser) adviseToResync(c *Condition, r *Replica) {
+	v := a.view
 	steps := []Step{copyData(r.ID)}
 	next := slices.IndexFunc(v.Voters, func(o *Replica) bool {
 		return o != r && o.Group != nil && v.Answers(o) && o.mayLead()
@@ -260,6 +264,6 @@ func (v *View) adviseToResync(f *Finding, c *Condition, r *Replica) {
 	if r == v.Leader && next >= 0 { // a leader has no node to fetch from
 		steps = append(steps, run("raft-client cluster transfer %d", v.Voters[next].ID))
 	}
-	f.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
+	a.finding.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
 		append(steps, v.resync(r.ID, "--timeout", "1m"))...)
 }

@@ -217,8 +217,9 @@ func wrongPort(v *View) (list []Finding) {
 
 // adviseOnAddress adds the remedies for a node at whose address another listens. Only a leader can
 // change an address. Without one, the node has to move.
-func (v *View) adviseOnAddress(f *Finding, r *Replica) {
-	if v.isLed() || r.Member == nil {
+func (a adviser) adviseOnAddress(r *Replica) {
+	f := a.finding
+	if a.view.isLed() || r.Member == nil {
 		f.advise(readdress(r))
 		return
 	}
@@ -226,7 +227,7 @@ func (v *View) adviseOnAddress(f *Finding, r *Replica) {
 	move := reconfigure(r.ID, "--listen %s", r.Member.Addr).saying("stop what listens there, and "+
 		"restart node %d on its data, at the host with that address, with", r.ID)
 	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
-		r.Member.Addr), v.withJoin(r, move))
+		r.Member.Addr), a.view.withJoin(r, move))
 }
 
 // withJoin adds --join to a step that moves a member to its address, unless its own log is known to

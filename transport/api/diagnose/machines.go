@@ -164,7 +164,7 @@ func machinesWithoutQuorum(v *View) []Finding {
 		}
 		f.add(m.group.Name, ids(away), "%s", text)
 		if len(f.Machines) <= maxAdvised {
-			v.adviseOnMachine(&f.Finding, m, away)
+			newAdviser(v, &f.Finding).adviseOnMachine(m, away)
 		}
 	}
 	return f.end("no quorum: too few replicas of %s answer here", nil)
@@ -208,13 +208,14 @@ func machinesWithoutLeader(v *View) []Finding {
 			if m.spare(m.counts) >= 0 {
 				f.adviseToAskAgain("in a second")
 			} else {
-				v.adviseOnMachine(&f.Finding, m, slices.DeleteFunc(slices.Clone(m.Voters), m.counts))
+				away := slices.DeleteFunc(slices.Clone(m.Voters), m.counts)
+				newAdviser(v, &f.Finding).adviseOnMachine(m, away)
 			}
 		}
 	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
 		func(name string) {
 			m := v.machine(name)
-			v.adviseOnMachine(&empty.Finding, m, m.Replicas)
+			newAdviser(v, &empty.Finding).adviseOnMachine(m, m.Replicas)
 		}))
 }
 

@@ -114,20 +114,20 @@ func (v *View) otherHistory(n *Node) Finding {
 			}
 			_, dependent := v.placedOn(n.ID)
 			if n.Group() != nil && (dependent != nil || v.surveyErr != nil || v.Leader == nil) {
-				v.adviseOnRemoved(&f, &Replica{ID: n.ID, Node: n, Group: n.Group()})
+				newAdviser(v, &f).adviseOnRemoved(&Replica{ID: n.ID, Node: n, Group: n.Group()})
 			} else {
 				f.advise(do(actRetire, "stop it permanently, and keep its data directory").at(n.ID))
 			}
 			return f
 		}
 	}
-	v.adviseOnHistory(&f, n.ID)
+	newAdviser(v, &f).adviseOnHistory(n.ID)
 	return f
 }
 
 // adviseOnHistory adds the remedy for a member whose log has an unrelated history.
-func (v *View) adviseOnHistory(f *Finding, id core.NodeID) {
-	v.adviseToEmpty(f, when(ifChosen, []core.NodeID{id}, "its data is not needed, which tidelock log "+
+func (a adviser) adviseOnHistory(id core.NodeID) {
+	a.adviseToEmpty(when(ifChosen, []core.NodeID{id}, "its data is not needed, which tidelock log "+
 		"show prints"), id)
 }
 
@@ -154,7 +154,8 @@ var refusals = []struct {
 }
 
 // adviseOnRefusal adds the remedies for one of the refusals.
-func (v *View) adviseOnRefusal(f *Finding, refusal string, r *Replica) {
+func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
+	f := a.finding
 	switch id := r.ID; refusal {
 	case trouble.WrongCluster:
 		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the name of the others",
@@ -162,9 +163,9 @@ func (v *View) adviseOnRefusal(f *Finding, refusal string, r *Replica) {
 	case trouble.WrongVersion:
 		f.advise(update(id))
 	case trouble.WrongNode, trouble.SameNode:
-		v.adviseOnAddress(f, r)
+		a.adviseOnAddress(r)
 	case trouble.OtherHistory:
-		v.adviseOnHistory(f, id)
+		a.adviseOnHistory(id)
 	case trouble.SetBack:
 		f.advise(putBack(id))
 		f.adviseIf(disksLost(id), do(actStop, "stop node %d", id).at(id),
@@ -193,7 +194,7 @@ func refusedLinks(v *View) (list []Finding) {
 				if failed.has(refusal.trouble) {
 					f := o.finding(Error, refusal.cause, "node %d is refused: %s", o.ID, refusal.text)
 					f.saw("node %d cannot send to it: %s", r.ID, failed.text)
-					v.adviseOnRefusal(&f, refusal.trouble, o)
+					newAdviser(v, &f).adviseOnRefusal(refusal.trouble, o)
 					list = append(list, f)
 				}
 			}

@@ -143,7 +143,7 @@ func stuckDrops(v *View) []Finding {
 	return f.end("old replicas of %s are not deleted", func(string) {
 		f.advise(start(f.Nodes...))
 		for _, id := range f.Nodes {
-			v.adviseToRemove(&f.Finding, id)
+			newAdviser(v, &f.Finding).adviseToRemove(id)
 		}
 	})
 }
@@ -180,19 +180,20 @@ func unknownReplicas(v *View) []Finding {
 			func(string) {
 				moved.saw("this follows when an earlier data directory is put back; after raft-client " +
 					"cluster upgrade, the node deletes them")
-				v.adviseToReplace(&moved.Finding)
+				newAdviser(v, &moved.Finding).adviseToReplace()
 			}),
 		f.end("the machine directory does not list replicas of %s; they are kept, and serve no client",
 			func(string) {
 				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
 					"cluster may have rolled the machine directory back")
-				v.adviseToReplace(&f.Finding)
+				newAdviser(v, &f.Finding).adviseToReplace()
 			}))
 }
 
 // adviseToReplace adds the remedy for replicas that no command deletes: their node leaves. A node
 // is added only while one is missing, so the remedy may be repeated.
-func (v *View) adviseToReplace(f *Finding) {
+func (a adviser) adviseToReplace() {
+	v, f := a.view, a.finding
 	id, needed := f.Nodes[0], when(ifChosen, nil, "the space is needed")
 	withRole := func(role string) int {
 		return slices.IndexFunc(v.Replicas, func(r *Replica) bool {
@@ -210,15 +211,44 @@ func (v *View) adviseToReplace(f *Finding) {
 	case lacksVoter && len(v.Voters) >= fullVoters && learner >= 0:
 		f.adviseIf(needed, slices.Insert(leave, 0,
 			run("raft-client cluster promote %d", v.Replicas[learner].ID))...)
-	case lacksVoter || !v.canDrain(id):
+	case lacksVoter || !a.canDrain(id):
 		f.adviseIf(needed, addNode(), askAgain("for the steps that remove node "+fmt.Sprint(id)))
 	default:
 		f.adviseIf(needed, leave...)
 	}
 }
 
+// hasRoomFor reports whether there are as many nodes as a machine has replicas.
+func (v *View) hasRoomFor(m *machine) bool { return v.room() >= len(m.group.Replicas) }
+
+// room returns the number of nodes that can take a replica.
+func (v *View) room() (n int) {
+	for _, node := range v.census.Directory.Nodes {
+		if !node.Draining && v.isMember(node.ID) && v.isSurveyed(node.ID) {
+			n++
+		}
+	}
+	return max(n, 1)
+}
+
+// placedOn returns the machines that have a replica on a node, and those of them that are not known
+// to work without it.
+func (v *View) placedOn(id core.NodeID) (all, dependent []string) {
+	for _, m := range v.machines {
+		if !isHolder(m.group, id) {
+			continue
+		}
+		all = append(all, m.group.Name)
+		if !m.worksWithout(id) {
+			dependent = append(dependent, m.group.Name)
+		}
+	}
+	return all, dependent
+}
+
 // canDrain reports whether each machine on a node has enough other nodes for its replicas.
-func (v *View) canDrain(id core.NodeID) bool {
+func (a adviser) canDrain(id core.NodeID) bool {
+	v := a.view
 	others := 0
 	for _, n := range v.census.Directory.Nodes {
 		if n.ID != id && !n.Draining && v.isMember(n.ID) {

@@ -187,7 +187,7 @@ func noQuorum(v *View) []Finding {
 	}) {
 		f.advise(seeOthers()) // the disk of a missing voter exists
 	} else {
-		v.adviseToRecover(&f)
+		newAdviser(v, &f).adviseToRecover()
 	}
 	return []Finding{f}
 }

@@ -96,7 +96,7 @@ func TestNodeThatHasMissedItsNewAddressIsMovedWithJoin(t *testing.T) {
 		}
 		var f Finding
 		v := NewView(w)
-		v.adviseOnAddress(&f, v.find(3))
+		newAdviser(v, &f).adviseOnAddress(v.find(3))
 		flags := f.Remedies[0].Steps[0].Flags
 		if flags[1] != "new:1" || slices.Contains(flags, "--join") != hasMissed {
 			t.Errorf("has missed it: %t; got %q", hasMissed, f.Next)

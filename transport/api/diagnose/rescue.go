@@ -30,26 +30,27 @@ type outsideCopy struct {
 
 // adviseToRescue adds the remedy that continues each machine from its newest copy. wait is the
 // step for as long as that copy is not known.
-func (v *View) adviseToRescue(f *Finding, wait Step) {
+func (a adviser) adviseToRescue(wait Step) {
+	v, f := a.view, a.finding
 	var p rescue
 	for _, m := range v.machines {
-		copies := v.copiesOutside(m)
+		copies := a.copiesOutside(m)
 		if copies == nil || m.worksWithout(copies[0].node) {
 			continue
 		}
-		if !v.isStranded(m) {
+		if !a.isStranded(m) {
 			f.advise(wait)
 			f.advise(askAgain("in a few seconds"))
 			return
 		}
-		if unseen := v.unseenVoters(m); unseen != nil {
+		if unseen := a.unseenVoters(m); unseen != nil {
 			f.saw("%s: the members hear %s, whose replicas are unknown", m.group.Name, nodeNames(unseen))
 			f.advise(askAtAll().saying("leave it running, and ask the members and all removed nodes"))
 			f.adviseIf(persists(), do(actFixNetwork, "open the way from here to the client port of %s",
 				nodeNames(unseen)).at(unseen...))
 			return
 		}
-		v.planRescue(f, &p, m, copies)
+		a.planRescue(&p, m, copies)
 	}
 	if p.stop == nil {
 		f.advise(wait)
@@ -66,7 +67,7 @@ func (v *View) adviseToRescue(f *Finding, wait Step) {
 	if len(p.stop) > 1 {
 		stop = stop.saying("stop %s, and keep their data directories", nodeNames(p.stop))
 	}
-	steps := slices.Concat(v.makeRoom(), p.saves, []Step{stop}, p.replays, p.later, p.looks)
+	steps := slices.Concat(a.makeRoom(), p.saves, []Step{stop}, p.replays, p.later, p.looks)
 	if p.loses.Machines == nil {
 		f.advise(steps...)
 		return
@@ -75,18 +76,19 @@ func (v *View) adviseToRescue(f *Finding, wait Step) {
 		f.advise(wait)
 		f.advise(askAgain("in a few seconds"))
 	}
-	f.adviseLoss(v.lossCondition(&p), p.loses, steps...)
+	f.adviseLoss(a.lossCondition(&p), p.loses, steps...)
 }
 
 // lossCondition returns the condition of a rescue that may lose writes.
-func (v *View) lossCondition(p *rescue) *Condition {
+func (a adviser) lossCondition(p *rescue) *Condition {
 	switch lost := p.lost; {
 	case lost == nil && p.isApplying:
 		return persists()
 	case lost == nil:
 		return when(ifChosen, nil, "you can repeat, or do without, the entries that are not known to be "+
 			"committed")
-	case len(v.Foreign) > 0 && !slices.ContainsFunc(lost, v.isMember): // they must not run together
+	case len(a.view.Foreign) > 0 && !slices.ContainsFunc(lost, a.view.isMember):
+		// They must not run together.
 		return when(ifChosen, lost, "the copies on %s are lost, or were saved and have a lower index",
 			nodeNames(lost))
 	}
@@ -95,7 +97,8 @@ func (v *View) lossCondition(p *rescue) *Condition {
 
 // copiesOutside returns the replicas of a machine on the former members that answer, ascending by
 // node. A node of an unrelated history has other machines, whatever their ids and names.
-func (v *View) copiesOutside(m *machine) (list []outsideCopy) {
+func (a adviser) copiesOutside(m *machine) (list []outsideCopy) {
+	v := a.view
 	for _, id := range slices.Sorted(maps.Keys(v.outside)) {
 		if n := v.foreign(id); n != nil && !slices.ContainsFunc(v.answered(), func(r *Replica) bool {
 			return r.Node.Status.History != nil && r.Node.Status.History.After == n.history()
@@ -113,7 +116,8 @@ func (v *View) copiesOutside(m *machine) (list []outsideCopy) {
 
 // unseenVoters returns the former members that vote in a machine and run, but were not surveyed. A
 // rescue without them would fail after it has stopped the others.
-func (v *View) unseenVoters(m *machine) (list []core.NodeID) {
+func (a adviser) unseenVoters(m *machine) (list []core.NodeID) {
+	v := a.view
 	for _, id := range union(ids(slices.Concat(m.Voters, m.Outgoing))) {
 		if _, isSeen := v.outside[id]; !isSeen && !v.isMember(id) &&
 			slices.ContainsFunc(v.answeringMembers(), func(r *Replica) bool {
@@ -131,12 +135,12 @@ func (m *machine) counts(r *Replica) bool { return r.Group != nil && m.diskProbl
 
 // isStranded reports whether the members are known to have no majority of a machine, and no data of
 // another with its name.
-func (v *View) isStranded(m *machine) bool {
+func (a adviser) isStranded(m *machine) bool {
 	if m.isUnknown || m.spare(m.counts) >= 0 || m.Leader != nil && m.group.IsMoving() ||
-		!v.hasSeenAll(m) {
+		!a.hasSeenAll(m) {
 		return false
 	}
-	return !slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
+	return !slices.ContainsFunc(a.view.census.Nodes, func(h directory.Holding) bool {
 		return slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
 			if r.Group == m.group.ID {
 				return r.Error != "" && !r.Damaged // it may yet open
@@ -147,7 +151,7 @@ func (v *View) isStranded(m *machine) bool {
 }
 
 // planRescue adds a machine to a rescue, and the evidence to a finding.
-func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCopy) {
+func (a adviser) planRescue(p *rescue, m *machine, copies []outsideCopy) {
 	var inside, outside reach
 	for _, r := range m.answered() {
 		inside.add(r.ID, r.Group, m.lastTerms[r.ID], max(r.Group.CommitIndex, r.Group.AppliedIndex))
@@ -163,17 +167,17 @@ func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCop
 	name, lost := m.group.Name, m.unread(outside)
 	if len(p.later) < maxNamed {
 		for _, l := range slices.Concat(inside, outside) {
-			f.saw("%s: the log of node %d ends at entry %d, and is known to be committed up to %d", name,
-				l.node, l.last, l.committed)
+			a.finding.saw("%s: the log of node %d ends at entry %d, and is known to be committed up to %d",
+				name, l.node, l.last, l.committed)
 		}
 	}
 	if m.Leader != nil { // elected with their votes, so it has all that they have acknowledged
-		isOutside := func(id core.NodeID) bool { return !v.isMember(id) }
+		isOutside := func(id core.NodeID) bool { return !a.view.isMember(id) }
 		lost, outside = union(slices.DeleteFunc(lost, isOutside)), nil
 		p.later = append(p.later, do(actWait, "wait a few seconds, until node %d no longer leads "+
 			"machine %s", m.Leader.ID, name))
 	}
-	kept, behind := v.continueFromNewest(p, m, inside, outside, lost != nil)
+	kept, behind := a.continueFromNewest(p, m, inside, outside, lost != nil)
 	for _, id := range outside.beyond(kept) {
 		p.looks = append(p.looks, look("tidelock log show DIR --on-machine %s --from %d", name, kept+1).
 			at(id).saying("print the entries that may be lost"))
@@ -190,7 +194,7 @@ func (v *View) planRescue(f *Finding, p *rescue, m *machine, copies []outsideCop
 // continueFromNewest adds the steps that continue a machine from the logs of the members (inside)
 // or from a copy on a former member (outside). It returns the last entry that is certainly kept,
 // and the nodes that may have acknowledged later ones.
-func (v *View) continueFromNewest(
+func (a adviser) continueFromNewest(
 	p *rescue, m *machine, inside, outside reach, hasUnread bool,
 ) (kept core.Index, behind []core.NodeID) {
 	name, own, best := m.group.Name, inside.newest(), outside.newest()
@@ -199,36 +203,36 @@ func (v *View) continueFromNewest(
 		behind = union(behind, inside.beyond(best.committed)...)
 	}
 	if l, ok := slices.Concat(inside, outside).mostRecent(); ok && behind != nil && len(m.Voters) > 1 {
-		v.continueFromLog(p, m, l)
+		a.continueFromLog(p, m, l)
 		return l.last, nil
 	}
 	switch {
 	case inside != nil && own.committed >= best.committed, behind != nil && inside.mayCover(outside):
 		if best.committed > own.committed {
-			p.saves = append(p.saves, v.save(best.node, name).saying("save a copy of machine %s, which "+
+			p.saves = append(p.saves, a.save(best.node, name).saying("save a copy of machine %s, which "+
 				"may have writes that a recovery loses", name))
 		}
-		p.later = append(p.later, v.recoverWithoutStopped(m))
+		p.later = append(p.later, a.recoverWithoutStopped(m))
 		return own.committed, outside.beyond(own.committed)
 	case best.committed == 0:
-		p.later = append(p.later, dropMachine(name), v.restoreFromBackup(m))
+		p.later = append(p.later, dropMachine(name), a.restoreFromBackup(m))
 		return 0, behind
 	}
 	which := "newest"
 	if len(inside)+len(outside) == 1 && !hasUnread {
 		which = "only"
 	}
-	p.saves = append(p.saves, v.save(best.node, name).saying("save the %s copy of machine %s", which,
+	p.saves = append(p.saves, a.save(best.node, name).saying("save the %s copy of machine %s", which,
 		name))
-	p.later = append(p.later, v.replaceBySaved(m, best.node)...)
+	p.later = append(p.later, a.replaceBySaved(m, best.node)...)
 	return best.committed, behind
 }
 
 // continueFromLog adds the steps that continue a machine from all entries of the most recent log,
 // whether or not they are known to be committed.
-func (v *View) continueFromLog(p *rescue, m *machine, l logReach) {
+func (a adviser) continueFromLog(p *rescue, m *machine, l logReach) {
 	if r := m.find(l.node); r != nil && r.Group != nil {
-		p.later = append(p.later, v.recoverWithoutStopped(m))
+		p.later = append(p.later, a.recoverWithoutStopped(m))
 		return
 	}
 	name := m.group.Name
@@ -236,21 +240,21 @@ func (v *View) continueFromLog(p *rescue, m *machine, l logReach) {
 		savedAs(name, l.node))
 	p.replays = append(p.replays, replay.at(l.node).saying("save the newest copy of machine %s, and "+
 		"bring the file here", name))
-	p.later = append(p.later, v.replaceBySaved(m, l.node)...)
+	p.later = append(p.later, a.replaceBySaved(m, l.node)...)
 }
 
 // recoverWithoutStopped returns the step that recovers a machine once the former members are
 // stopped.
-func (v *View) recoverWithoutStopped(m *machine) Step {
-	return v.recoverMachine(m).saying("recover machine %s; the stopped nodes count as destroyed",
+func (a adviser) recoverWithoutStopped(m *machine) Step {
+	return a.recoverMachine(m).saying("recover machine %s; the stopped nodes count as destroyed",
 		m.group.Name)
 }
 
 // replaceBySaved returns the steps that replace a machine by the copy that was saved from a node.
-func (v *View) replaceBySaved(m *machine, from core.NodeID) []Step {
+func (a adviser) replaceBySaved(m *machine, from core.NodeID) []Step {
 	name := m.group.Name
 	return []Step{dropMachine(name),
-		v.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, from)))}
+		a.restoreMachine(m, run("raft-client machine restore %s %s", name, savedAs(name, from)))}
 }
 
 // unread returns the nodes that should have a replica of a machine, and whose log is unknown or

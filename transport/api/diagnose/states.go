@@ -23,7 +23,7 @@ func quarantined(v *View, r *Replica) *Finding {
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
-	v.adviseToResync(&f, nil, r)
+	newAdviser(v, &f).adviseToResync(nil, r)
 	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
 		"machine in Go, check that with plugins verify --calls").at(r.ID))
 	return &f
@@ -48,8 +48,8 @@ func diverged(v *View) []Finding {
 			other.ID, r.ID)
 		f.saw("at index %d the digests are %d and %d", g.AppliedIndex, other.Group.Digest, g.Digest)
 		for _, wrong := range []*Replica{r, other} {
-			v.adviseToResync(&f, when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a backup "+
-				"show that node %d is wrong", wrong.ID), wrong)
+			newAdviser(v, &f).adviseToResync(when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a "+
+				"backup show that node %d is wrong", wrong.ID), wrong)
 		}
 		return []Finding{f}
 	}
@@ -246,6 +246,6 @@ func removed(v *View, r *Replica) *Finding {
 	default:
 		return nil
 	}
-	v.adviseOnRemoved(&f, r)
+	newAdviser(v, &f).adviseOnRemoved(r)
 	return &f
 }

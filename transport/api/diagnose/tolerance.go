@@ -46,6 +46,14 @@ func (v *View) spare(counts func(*Replica) bool) int {
 	return spare
 }
 
+// worksWithout reports whether a leader and a majority are confirmed among the other members.
+// A removed node still votes for its machines, but is about to be stopped.
+func (v *View) worksWithout(id core.NodeID) bool {
+	return v.Leader != nil && v.Leader.ID != id && v.spare(func(r *Replica) bool {
+		return r.ID != id && v.Answers(r) && (v.cluster == nil || v.cluster.isMember(r.ID))
+	}) >= 0
+}
+
 // stores reports whether a voter answers and can store entries. Of one that does not answer this
 // client, the leader only knows that it must not lead, which may be for its disk.
 func (v *View) stores(r *Replica) bool {

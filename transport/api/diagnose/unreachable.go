@@ -24,7 +24,7 @@ func down(v *View, r *Replica) *Finding {
 	gone := when(ifDirGone, []core.NodeID{r.ID}, "the data directory of node %d is gone", r.ID)
 	f.adviseIf(gone, v.startEmpty(r.ID))
 	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
-	v.adviseToRemove(&f, r.ID)
+	newAdviser(v, &f).adviseToRemove(r.ID)
 	return &f
 }
 

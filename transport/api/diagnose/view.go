@@ -223,6 +223,8 @@ func lack(list []*Replica) string {
 	return names(list) + " lack"
 }
 
+func (v *View) isLed() bool { return v.Leader != nil || v.RemoteLeader != nil }
+
 func (v *View) all() []*Replica { return v.Replicas }
 
 // answered returns the replicas with a status.

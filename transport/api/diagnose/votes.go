@@ -93,7 +93,7 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 		for _, r := range v.votersOnOtherDisks(h) {
 			f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "its earlier disk exists"), putBack(r.ID))
 		}
-		v.adviseToRecover(f)
+		newAdviser(v, f).adviseToRecover()
 		return
 	}
 	for _, r := range first[:lack] {
