@@ -29,7 +29,7 @@ var operators = []Mutant{
 		Old: "need.Bytes <= n.RoomBytes", New: "true",
 	}, {
 		Name: "operators: a node that is back counts as down",
-		File: "plugins/server/internal/machines/create.go", Test: operated, Rule: "placement",
+		File: "plugins/server/internal/machines/facts.go", Test: operated, Rule: "placement",
 		Old: "offers[id]; hasAnswered {", New: "offers[id]; hasAnswered && false {",
 	}, {
 		Name: "operators: a move that cannot end holds up the others",

@@ -4,77 +4,100 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
-	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// announceTime bounds the wait for members to announce themselves to the directory.
-const announceTime = 3 * time.Second
+// creator creates machines, from a script or from a state, and drops them.
+type creator struct {
+	id       core.NodeID
+	log      *slog.Logger
+	language uint32
+	services map[string]*outbox.Service
+
+	cluster   *cluster.State
+	records   *records.Records
+	seeds     *seeds.Keeper
+	editor    *editor
+	inventory *inventory
+	scripts   *scriptChecker
+
+	placing chan struct{} // capacity 1; full while a new machine is placed
+}
+
+func newCreator(c Config, ed *editor, in *inventory, sc *scriptChecker) *creator {
+	return &creator{
+		id: c.Node, log: c.Log, language: c.Language, services: c.Services,
+		cluster: c.Cluster, records: c.Records, seeds: c.Seeds, editor: ed, inventory: in, scripts: sc,
+		placing: make(chan struct{}, 1),
+	}
+}
 
 // createMachine implements directory.Create.
-func (o *Operations) createMachine(ctx context.Context, a *asked) (any, error) {
+func (cr *creator) createMachine(ctx context.Context, a *asked) (any, error) {
 	src := scripting.Source{Name: cmp.Or(a.File, a.Name+".lua"), Text: a.Script}
-	install, services, err := o.installOf(ctx, a.Name, src)
+	install, services, err := cr.installOf(ctx, a.Name, src)
 	maxSize := *cmp.Or(a.MaxSize, new(int64))
 	if err == nil && maxSize != 0 {
-		err = o.needLevel(core.LevelMaxSize, "a size limit")
+		err = cr.editor.needLevel(core.LevelMaxSize, "a size limit")
 	}
 	_, a.need.Libraries = reserved.CutLibraries(install)
 	if err == nil {
-		err = o.CheckLibraries(ctx, a.need.Libraries)
+		err = cr.scripts.checkLibraries(ctx, a.need.Libraries)
 	}
 	a.need.Services = services
 	if err == nil {
-		a.facts, err = o.enable(ctx, a)
+		a.facts, err = cr.enable(ctx, a)
 	}
 	if err != nil {
 		return nil, err
 	}
 	select { // each placement must see the previous one, or all would choose the same nodes
-	case o.placing <- struct{}{}:
-		defer func() { <-o.placing }()
+	case cr.placing <- struct{}{}:
+		defer func() { <-cr.placing }()
 	case <-ctx.Done():
 		return nil, core.ErrBusy
 	}
-	g, err := o.newGroup(ctx, a, 0)
+	g, err := cr.newGroup(ctx, a, 0)
 	if err != nil {
 		return nil, err
 	}
 	g.Seed.Install, g.Seed.MaxSize = install, maxSize
-	if o.config.Cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelStalledMoves {
+	if cr.cluster.Group(core.DefaultGroup).FeatureLevel >= core.LevelStalledMoves {
 		g.Seed.Services = services
 	}
-	if err := o.commitGroup(ctx, a, g); err != nil {
+	if err := cr.commitGroup(ctx, a, g); err != nil {
 		return nil, err
 	}
 	g.State, g.Epoch = directory.Creating, 1
-	return cmp.Or(o.config.Cluster.Directory().Group(g.ID), g).WithoutScript(), nil
+	return cmp.Or(cr.cluster.Directory().Group(g.ID), g).WithoutScript(), nil
 }
 
 // installOf checks a script, and returns the command that installs it in the newest language
 // that the cluster has, and the services that it calls.
-func (o *Operations) installOf(
+func (cr *creator) installOf(
 	ctx context.Context, machine string, src scripting.Source,
 ) ([]byte, []string, error) {
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
-	language := cmp.Or(o.config.Language, scripting.NewestLanguage)
+	language := cmp.Or(cr.language, scripting.NewestLanguage)
 	hint := ""
-	switch err := o.needLevel(core.LevelLanguage8, "version 8 of the language"); {
+	switch err := cr.editor.needLevel(core.LevelLanguage8, "version 8 of the language"); {
 	case errors.Is(err, core.ErrBusy):
 		return nil, nil, err
 	case err != nil: // the directory needs the level of version 7
@@ -88,11 +111,11 @@ func (o *Operations) installOf(
 	defer m.Close()
 	outbox, _ := m.Outbox()
 	for _, name := range outbox.Services {
-		if s := o.config.Services[name]; s == nil || !s.Serves(machine) {
-			return nil, nil, replicas.LacksService(o.config.Node, name, s != nil)
+		if s := cr.services[name]; s == nil || !s.Serves(machine) {
+			return nil, nil, replicas.LacksService(cr.id, name, s != nil)
 		}
 	}
-	if err := o.checkWebhooks(ctx, machine, m.Webhooks()); err != nil {
+	if err := cr.scripts.checkWebhooks(ctx, machine, m.Webhooks()); err != nil {
 		return nil, nil, err
 	}
 	install, err := scripting.EncodeInstallIn(src, language)
@@ -101,86 +124,32 @@ func (o *Operations) installOf(
 
 // enable enables the directory if necessary, waits for the members to announce themselves, and
 // returns the facts for a placement. It waits for all of them while too few have done so.
-func (o *Operations) enable(ctx context.Context, a *asked) (f placement.Facts, _ error) {
-	isNew := !o.config.Cluster.Directory().IsEnabled()
+func (cr *creator) enable(ctx context.Context, a *asked) (f placement.Facts, _ error) {
+	isNew := !cr.cluster.Directory().IsEnabled()
 	if isNew {
-		if err := o.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
+		if err := cr.editor.change(ctx, a, directory.Change{Op: directory.OpEnable}); err != nil {
 			return f, err
 		}
 	}
-	if err := o.startHistory(ctx); err != nil {
+	if err := cr.editor.startHistory(ctx); err != nil {
 		return f, err
 	}
-	return o.gather(ctx, isNew || len(o.config.Cluster.Directory().Nodes) < o.replicasOf(a)), nil
+	return cr.inventory.gather(ctx, isNew || len(cr.cluster.Directory().Nodes) < cr.replicasOf(a)), nil
 }
 
 // replicasOf returns the number of replicas of a new machine. For the default, members count, not
 // the nodes that have announced themselves: some may be down.
-func (o *Operations) replicasOf(a *asked) int {
-	return cmp.Or(a.Replicas, placement.DefaultReplicas(len(o.members())))
-}
-
-// startHistory commits an empty entry if the cluster has no history, as after an upgrade from
-// version 0.1. The leader starts one with that entry. Nodes act on the directory only then.
-func (o *Operations) startHistory(ctx context.Context) error {
-	hasOne := func() bool { return o.config.Records.History().ID != 0 }
-	if hasOne() {
-		return nil
-	}
-	_, err := new(api.Sender).Do(ctx, o.node, core.Request{
-		Group: core.DefaultGroup, Kind: core.RequestProbe,
-	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
-	if err != nil {
-		return answer.Busy("the cluster has no history yet (" + err.Error() + "); try again")
-	}
-	awaitTrue(ctx, cluster.CatchUpLimit, hasOne)
-	return nil
-}
-
-// gather returns the facts for a placement. It waits, for announceTime at most, until the directory
-// has the members that have answered, or all members.
-func (o *Operations) gather(ctx context.Context, ofAll bool) placement.Facts {
-	f, members := o.Facts(ctx), o.members()
-	isMissing := func(id core.NodeID) bool {
-		_, isKnown := o.config.Cluster.Directory().Node(id)
-		_, hasAnswered := f.Offers[id]
-		return !isKnown && (ofAll || hasAnswered)
-	}
-	awaitTrue(ctx, announceTime, func() bool { return !slices.ContainsFunc(members, isMissing) })
-	if slices.ContainsFunc(members, func(id core.NodeID) bool {
-		n, isKnown := o.config.Cluster.Directory().Node(id)
-		_, hasAnswered := f.Offers[id]
-		return ofAll && isKnown && !n.Down && !hasAnswered
-	}) {
-		return o.Facts(ctx) // it has started meanwhile
-	}
-	return f
-}
-
-// unplaceable returns the answer to a request for which the directory has too few nodes: the
-// refusal, unless a member answers that the directory does not know yet, or still lists as down.
-func (o *Operations) unplaceable(ctx context.Context, d *directory.Directory, refusal error) error {
-	absent := slices.DeleteFunc(o.members(), func(id core.NodeID) bool {
-		n, isKnown := d.Node(id)
-		return isKnown && !n.Down
-	})
-	offers := o.factsOf(ctx, absent).Offers
-	for _, id := range absent {
-		if _, hasAnswered := offers[id]; hasAnswered {
-			return answer.Busy(fmt.Sprintf("node %d runs, but has not answered the leader of %s yet (%v); "+
-				"try again", id, core.DefaultMachine, refusal))
-		}
-	}
-	return answer.Refusal(directory.CodeInvalid, "%v", refusal)
+func (cr *creator) replicasOf(a *asked) int {
+	return cmp.Or(a.Replicas, placement.DefaultReplicas(len(memberIDs(cr.cluster))))
 }
 
 // commitGroup commits the creation of a group.
-func (o *Operations) commitGroup(ctx context.Context, a *asked, g *directory.Group) error {
-	err := o.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
+func (cr *creator) commitGroup(ctx context.Context, a *asked, g *directory.Group) error {
+	err := cr.editor.change(ctx, a, directory.Change{Op: directory.OpCreate, New: g})
 	f, ok := errors.AsType[*core.Failure](err)
-	if ok && f.Code == directory.CodeOutdated && o.config.Cluster.CatchUp(ctx) == nil &&
+	if ok && f.Code == directory.CodeOutdated && cr.cluster.CatchUp(ctx) == nil &&
 		slices.ContainsFunc(g.Replicas, func(id core.NodeID) bool {
-			n, _ := o.config.Cluster.Directory().Node(id)
+			n, _ := cr.cluster.Directory().Node(id)
 			return n.Draining
 		}) {
 		return answer.Busy(f.Message + "; try again")
@@ -190,11 +159,11 @@ func (o *Operations) commitGroup(ctx context.Context, a *asked, g *directory.Gro
 
 // newGroup returns directory.Change.New for the machine of a request, without Seed.Install. The
 // group begins on the node seed or, if that is zero, on its leader. Nodes in avoid count as down.
-func (o *Operations) newGroup(
+func (cr *creator) newGroup(
 	ctx context.Context, a *asked, seed core.NodeID, avoid ...core.NodeID,
 ) (*directory.Group, error) {
-	known := o.config.Cluster.Directory()
-	d, history := new(*known), o.config.Records.History().ID
+	known := cr.cluster.Directory()
+	d, history := new(*known), cr.records.History().ID
 	d.Nodes = slices.Clone(d.Nodes)
 	for i, n := range d.Nodes {
 		d.Nodes[i].Down = n.Down || slices.Contains(avoid, n.ID)
@@ -202,14 +171,14 @@ func (o *Operations) newGroup(
 	if history == 0 {
 		return nil, core.ErrBusy
 	}
-	wanted := reconcile.Wanted{Name: a.Name, Replicas: o.replicasOf(a), Need: a.need}
+	wanted := reconcile.Wanted{Name: a.Name, Replicas: cr.replicasOf(a), Need: a.need}
 	g, err := reconcile.NewGroup(d, a.facts, wanted, history, rand.Uint64)
-	n, isAnnounced := d.Node(cmp.Or(seed, o.config.Node))
+	n, isAnnounced := d.Node(cmp.Or(seed, cr.id))
 	switch {
 	case !isAnnounced && (err != nil || seed != 0): // a slow disk can outlast announceTime
 		return nil, answer.Busy("the node has not announced itself to the cluster yet; try again")
 	case err != nil && a.Verb != directory.Recover:
-		return nil, o.unplaceable(ctx, known, err)
+		return nil, cr.inventory.unplaceable(ctx, known, err)
 	case err != nil: // a recovery has asked the nodes itself
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	case seed != 0:
@@ -219,16 +188,17 @@ func (o *Operations) newGroup(
 }
 
 // dropMachine implements directory.Drop.
-func (o *Operations) dropMachine(ctx context.Context, a *asked) (any, error) {
-	d := o.config.Cluster.Directory()
+func (cr *creator) dropMachine(ctx context.Context, a *asked) (any, error) {
+	d := cr.cluster.Directory()
 	g := cmp.Or(d.Find(a.Name, directory.Ready), d.Find(a.Name, directory.Creating))
 	if g == nil {
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	if err := o.change(ctx, a, directory.Change{Op: directory.OpDrop, Group: g.ID}); err != nil {
+	drop := directory.Change{Op: directory.OpDrop, Group: g.ID}
+	if err := cr.editor.change(ctx, a, drop); err != nil {
 		return nil, err
 	}
-	dropped := *cmp.Or(o.config.Cluster.Directory().Group(g.ID), g)
+	dropped := *cmp.Or(cr.cluster.Directory().Group(g.ID), g)
 	dropped.State, dropped.Seed = directory.Dropped, nil
 	return &dropped, nil
 }

@@ -5,5 +5,9 @@
 // to match the directory. Packages placement and reconcile in plugins/internal make the decisions
 // for both, without I/O.
 //
-// Read next: the table verbs, then Follow.
+// Operations has one part for each job: creator, mover, recoverer and scriptChecker. They commit
+// changes through the editor, and learn what the nodes have from the inventory. No part refers to
+// Operations.
+//
+// Read next: New, then Follow.
 package machines

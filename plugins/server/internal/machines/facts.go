@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -13,12 +14,46 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
 // factsTime bounds the wait for the facts of a node.
 const factsTime = time.Second
+
+// announceTime bounds the wait for members to announce themselves to the directory.
+const announceTime = 3 * time.Second
+
+// Facts asks the members that are not down what they have, and what their replicas need. The
+// directory must be enabled.
+func (o *Operations) Facts(ctx context.Context) placement.Facts { return o.inventory.facts(ctx) }
+
+// inventory collects the facts for a placement: what the nodes have, and what their replicas need.
+type inventory struct {
+	cluster  *cluster.State
+	replicas *replicas.Set
+	relay    *relay.Relay
+
+	// What this node has; see Config.
+	services     map[string]*outbox.Service
+	webhooks     map[string]access.Machines
+	libraries    []core.LibraryStatus
+	roomBytes    func() int64
+	replicaBytes func(core.GroupID) int64
+}
+
+func newInventory(c Config) *inventory {
+	return &inventory{
+		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
+		services: c.Services, webhooks: c.Webhooks, libraries: c.Libraries,
+		roomBytes: c.RoomBytes, replicaBytes: c.ReplicaBytes,
+	}
+}
 
 // nodeFacts are what a node contributes to placement.Facts.
 type nodeFacts struct {
@@ -27,44 +62,43 @@ type nodeFacts struct {
 }
 
 // ownFacts returns those of this node.
-func (o *Operations) ownFacts() nodeFacts {
+func (in *inventory) ownFacts() nodeFacts {
 	f := nodeFacts{Needs: map[core.GroupID]placement.Need{}, Offer: placement.Offer{
-		RoomBytes: o.config.RoomBytes(), Services: slices.Sorted(maps.Keys(o.config.Services)),
-		Libraries: o.config.Libraries, Machines: map[string]access.Machines{},
-		Webhooks: o.config.Webhooks,
+		RoomBytes: in.roomBytes(), Services: slices.Sorted(maps.Keys(in.services)),
+		Libraries: in.libraries, Machines: map[string]access.Machines{},
+		Webhooks: in.webhooks,
 	}}
-	for name, s := range o.config.Services {
+	for name, s := range in.services {
 		if machines := s.Machines(); len(machines) > 0 {
 			f.Offer.Machines[name] = machines
 		}
 	}
-	for _, r := range o.config.Replicas.Others() {
+	for _, r := range in.replicas.Others() {
 		f.Needs[r.ID()] = placement.Need{
-			Bytes: o.config.ReplicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
+			Bytes: in.replicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
 			Libraries: replicas.LibrariesOf(r.Machine()), Machine: r.Name(),
 		}
 	}
 	return f
 }
 
-// Facts asks the members that are not down what they have, and what their replicas need. The
-// directory must be enabled.
-func (o *Operations) Facts(ctx context.Context) placement.Facts {
-	d := o.config.Cluster.Directory()
-	return o.factsOf(ctx, slices.DeleteFunc(o.members(), func(id core.NodeID) bool {
+// facts implements Operations.Facts.
+func (in *inventory) facts(ctx context.Context) placement.Facts {
+	d := in.cluster.Directory()
+	return in.factsOf(ctx, slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
 		n, _ := d.Node(id)
 		return n.Down
 	}))
 }
 
 // factsOf asks some nodes. A machine needs the space of its largest replica.
-func (o *Operations) factsOf(ctx context.Context, ids []core.NodeID) placement.Facts {
+func (in *inventory) factsOf(ctx context.Context, ids []core.NodeID) placement.Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTime)
 	defer cancel()
 	answers := make([]*nodeFacts, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
-		asking.Go(func() { answers[i] = o.askFacts(ctx, id) }) // ends with ctx
+		asking.Go(func() { answers[i] = in.askFacts(ctx, id) }) // ends with ctx
 	}
 	asking.Wait()
 	f := placement.Facts{
@@ -93,13 +127,50 @@ func (o *Operations) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 
 // askFacts returns the facts of a node, or nil if it does not answer. A node of version 0.3 refuses
 // the call. It gets replicas as it did then: as if it had the space, and the services of this node.
-func (o *Operations) askFacts(ctx context.Context, id core.NodeID) *nodeFacts {
+func (in *inventory) askFacts(ctx context.Context, id core.NodeID) *nodeFacts {
 	f := new(nodeFacts)
-	data, err := o.config.Relay.Call(ctx, id, callFacts, nil)
+	data, err := in.relay.Call(ctx, id, callFacts, nil)
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
-		f.Offer.RoomBytes, f.Offer.Services = math.MaxInt64, slices.Sorted(maps.Keys(o.config.Services))
+		f.Offer.RoomBytes, f.Offer.Services = math.MaxInt64, slices.Sorted(maps.Keys(in.services))
 	} else if err != nil || json.Unmarshal(data, f) != nil {
 		return nil
 	}
 	return f
+}
+
+// gather returns the facts for a placement. It waits, for announceTime at most, until the directory
+// has the members that have answered, or all members.
+func (in *inventory) gather(ctx context.Context, ofAll bool) placement.Facts {
+	f, members := in.facts(ctx), memberIDs(in.cluster)
+	isMissing := func(id core.NodeID) bool {
+		_, isKnown := in.cluster.Directory().Node(id)
+		_, hasAnswered := f.Offers[id]
+		return !isKnown && (ofAll || hasAnswered)
+	}
+	awaitTrue(ctx, announceTime, func() bool { return !slices.ContainsFunc(members, isMissing) })
+	if slices.ContainsFunc(members, func(id core.NodeID) bool {
+		n, isKnown := in.cluster.Directory().Node(id)
+		_, hasAnswered := f.Offers[id]
+		return ofAll && isKnown && !n.Down && !hasAnswered
+	}) {
+		return in.facts(ctx) // it has started meanwhile
+	}
+	return f
+}
+
+// unplaceable returns the answer to a request for which the directory has too few nodes: the
+// refusal, unless a member answers that the directory does not know yet, or still lists as down.
+func (in *inventory) unplaceable(ctx context.Context, d *directory.Directory, refusal error) error {
+	absent := slices.DeleteFunc(memberIDs(in.cluster), func(id core.NodeID) bool {
+		n, isKnown := d.Node(id)
+		return isKnown && !n.Down
+	})
+	offers := in.factsOf(ctx, absent).Offers
+	for _, id := range absent {
+		if _, hasAnswered := offers[id]; hasAnswered {
+			return answer.Busy(fmt.Sprintf("node %d runs, but has not answered the leader of %s yet (%v); "+
+				"try again", id, core.DefaultMachine, refusal))
+		}
+	}
+	return answer.Refusal(directory.CodeInvalid, "%v", refusal)
 }

@@ -8,35 +8,20 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 )
 
 // A request for the machines that lag takes up to lagSurveys surveys, with lagPause between them.
 const lagSurveys, lagPause = 5, 100 * time.Millisecond
 
-// needLevel refuses a feature unless the cluster has a level. The node checks that itself, because
-// a leader of an earlier version would append the entry.
-func (o *Operations) needLevel(level core.FeatureLevel, feature string) error {
-	switch s := o.config.Cluster.Group(core.DefaultGroup); {
-	case s.FeatureLevel == 0:
-		return core.ErrClosed
-	case s.FeatureLevel < level:
-		return guard.NeedsUpgrade(feature)
-	case s.Upgrading:
-		return core.ErrBusy
-	}
-	return nil
-}
-
 // lagging implements directory.Lagging.
 func (o *Operations) lagging(ctx context.Context, _ *asked) (any, error) {
-	level := o.config.Cluster.Group(core.DefaultGroup).FeatureLevel
-	if len(o.config.Cluster.Directory().Groups) == 0 {
+	level := o.cluster.Group(core.DefaultGroup).FeatureLevel
+	if len(o.cluster.Directory().Groups) == 0 {
 		return []directory.Lag{}, nil
 	}
 	for n := 1; ; n++ {
-		census := o.config.Relay.Survey(ctx, o.members())
-		lags := lagsOf(o.config.Cluster.Directory(), census.Nodes, level)
+		census := o.relay.Survey(ctx, memberIDs(o.cluster))
+		lags := lagsOf(o.cluster.Directory(), census.Nodes, level)
 		if len(lags) == 0 || n == lagSurveys {
 			return lags, nil
 		}

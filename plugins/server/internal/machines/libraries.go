@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -44,9 +46,9 @@ func (o *Operations) SubmitScript(r core.Request, command []byte, submit func(co
 		var libraries error
 		var asking sync.WaitGroup
 		if needsLibraries(command) { // both checks wait for a silent member; see librariesTime
-			asking.Go(func() { libraries = o.checkScript(ctx, r, command) }) // ends with ctx
+			asking.Go(func() { libraries = o.scripts.checkScript(ctx, r, command) }) // ends with ctx
 		}
-		webhooks := o.checkWebhooksAfter(ctx, r, command)
+		webhooks := o.scripts.checkWebhooksAfter(ctx, r, command)
 		asking.Wait()
 		if err := cmp.Or(libraries, webhooks); err != nil {
 			answer.With(&r, nil, err)
@@ -56,10 +58,34 @@ func (o *Operations) SubmitScript(r core.Request, command []byte, submit func(co
 	})
 }
 
+// CheckLibraries returns a *core.Failure unless all members answer that they have some libraries.
+func (o *Operations) CheckLibraries(ctx context.Context, list []core.LibraryStatus) error {
+	return o.scripts.checkLibraries(ctx, list)
+}
+
+// scriptChecker checks that the members have the libraries and webhooks that a script needs.
+type scriptChecker struct {
+	id             core.NodeID
+	webhooks       map[string]access.Machines // of this node
+	unsignedRoutes bool
+
+	cluster   *cluster.State
+	replicas  *replicas.Set
+	router    func() core.Service
+	inventory *inventory
+}
+
+func newScriptChecker(c Config, in *inventory) *scriptChecker {
+	return &scriptChecker{
+		id: c.Node, webhooks: c.Webhooks, unsignedRoutes: c.UnsignedRoutes,
+		cluster: c.Cluster, replicas: c.Replicas, router: c.Router, inventory: in,
+	}
+}
+
 // checkScript asks the members for the libraries of a command. One may be silent if the running
 // script has them all. So a command that is repeated after a crash gets its first result.
-func (o *Operations) checkScript(ctx context.Context, r core.Request, command []byte) error {
-	script := sync.OnceValues(func() ([]byte, error) { return o.describeScript(ctx, r) })
+func (sc *scriptChecker) checkScript(ctx context.Context, r core.Request, command []byte) error {
+	script := sync.OnceValues(func() ([]byte, error) { return sc.describeScript(ctx, r) })
 	_, list := reserved.CutLibraries(command)
 	if list == nil {
 		described, err := script()
@@ -68,7 +94,7 @@ func (o *Operations) checkScript(ctx context.Context, r core.Request, command []
 		}
 		list = previousLibraries(described, command)
 	}
-	lacking, silent := o.askLibraries(ctx, o.members(), list)
+	lacking, silent := sc.askLibraries(ctx, memberIDs(sc.cluster), list)
 	if lacking != nil || silent == nil {
 		return lacking
 	}
@@ -84,9 +110,9 @@ func (o *Operations) checkScript(ctx context.Context, r core.Request, command []
 
 // describeScript returns the answer of the machine of a request to reserved.Script, or nil if it
 // has no script.
-func (o *Operations) describeScript(ctx context.Context, r core.Request) ([]byte, error) {
+func (sc *scriptChecker) describeScript(ctx context.Context, r core.Request) ([]byte, error) {
 	query, _ := scripting.EncodeScript() // it has no arguments that could be refused
-	described, err := o.queryFor(ctx, r, query)
+	described, err := sc.queryFor(ctx, r, query)
 	if f, ok := errors.AsType[*core.Failure](err); ok &&
 		(f.Code == scripting.NoScript || f.Code == scripting.UnknownQuery) {
 		return nil, nil
@@ -95,26 +121,28 @@ func (o *Operations) describeScript(ctx context.Context, r core.Request) ([]byte
 }
 
 // queryFor sends a query about a script to the machine of a request that is held back.
-func (o *Operations) queryFor(ctx context.Context, r core.Request, query []byte) ([]byte, error) {
+func (sc *scriptChecker) queryFor(
+	ctx context.Context, r core.Request, query []byte,
+) ([]byte, error) {
 	r.Kind, r.Level, r.Data = core.RequestQuery, core.Linearizable, query
-	reply, err := new(api.Sender).Do(ctx, o.config.Router(), r, api.Retry{})
+	reply, err := new(api.Sender).Do(ctx, sc.router(), r, api.Retry{})
 	if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) {
 		return nil, answer.Busy("timed out before the libraries and webhooks of the script were known")
 	}
 	return reply.Result.Value, err
 }
 
-// CheckLibraries returns a *core.Failure unless all members answer that they have some libraries.
-func (o *Operations) CheckLibraries(ctx context.Context, list []core.LibraryStatus) error {
-	return cmp.Or(o.askLibraries(ctx, o.members(), list))
+// checkLibraries implements Operations.CheckLibraries.
+func (sc *scriptChecker) checkLibraries(ctx context.Context, list []core.LibraryStatus) error {
+	return cmp.Or(sc.askLibraries(ctx, memberIDs(sc.cluster), list))
 }
 
 // askLibraries asks nodes for their libraries, and those that do not answer once more. It returns
 // a refusal if one lacks a library of the list, and another if one is silent.
-func (o *Operations) askLibraries(
+func (sc *scriptChecker) askLibraries(
 	ctx context.Context, ids []core.NodeID, list []core.LibraryStatus,
 ) (lacking, silent error) {
-	level := o.config.Cluster.Group(core.DefaultGroup).FeatureLevel
+	level := sc.cluster.Group(core.DefaultGroup).FeatureLevel
 	if len(list) == 0 || level < core.LevelLanguage8 { // then the leader refuses the language
 		return nil, nil
 	}
@@ -122,7 +150,7 @@ func (o *Operations) askLibraries(
 	defer cancel()
 	ids = slices.Sorted(slices.Values(ids))
 	for range 2 {
-		offers := o.factsOf(ctx, ids).Offers
+		offers := sc.inventory.factsOf(ctx, ids).Offers
 		for _, id := range ids {
 			if offer, ok := offers[id]; ok && lacksLibrary(id, offer, list) != nil {
 				return lacksLibrary(id, offer, list), nil
@@ -165,14 +193,14 @@ func lacksLibrary(id core.NodeID, offer placement.Offer, list []core.LibraryStat
 // checkVoters refuses a change that gives a vote to a node which may lack a library of the default
 // machine: that node would count towards the majority, and then stop. Only members can be asked, so
 // a new node must be a learner first.
-func (o *Operations) checkVoters(ctx context.Context, c core.Change) error {
-	list := replicas.LibrariesOf(o.config.Replicas.Default().Machine())
+func (sc *scriptChecker) checkVoters(ctx context.Context, c core.Change) error {
+	list := replicas.LibrariesOf(sc.replicas.Default().Machine())
 	if len(list) == 0 || c.Force {
 		return nil
 	}
 	var promoted []core.NodeID
 	for _, s := range c.Steps {
-		switch isMember := slices.Contains(o.members(), s.Node); {
+		switch isMember := slices.Contains(memberIDs(sc.cluster), s.Node); {
 		case s.Op == core.ChangeAdd && !s.Learner && !isMember:
 			return answer.Refusal(scripting.Refused, "the script or an earlier version uses the library "+
 				"%s v%d, and only a member can be asked whether it has it; add node %d with --learner, "+
@@ -182,5 +210,5 @@ func (o *Operations) checkVoters(ctx context.Context, c core.Change) error {
 			promoted = append(promoted, s.Node)
 		}
 	}
-	return cmp.Or(o.askLibraries(ctx, promoted, list))
+	return cmp.Or(sc.askLibraries(ctx, promoted, list))
 }

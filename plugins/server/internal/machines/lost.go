@@ -32,15 +32,15 @@ func (n reached) mayHave(g core.GroupID) bool {
 
 // search returns those of some nodes that any member reaches at the peer port, or this node at the
 // client port.
-func (o *Operations) search(ctx context.Context, ids []core.NodeID) map[core.NodeID]reached {
+func (rc *recoverer) search(ctx context.Context, ids []core.NodeID) map[core.NodeID]reached {
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	members := o.members()
+	members := memberIDs(rc.cluster)
 	holdings, serves := make([]directory.Holding, len(ids)), make([]bool, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
-		asking.Go(func() { holdings[i] = o.config.Relay.Search(ctx, id, members) }) // ends with ctx
-		asking.Go(func() { serves[i] = o.servesClients(ctx, id) })                  // ends with ctx
+		asking.Go(func() { holdings[i] = rc.relay.Search(ctx, id, members) }) // ends with ctx
+		asking.Go(func() { serves[i] = rc.servesClients(ctx, id) })           // ends with ctx
 	}
 	asking.Wait()
 	found := map[core.NodeID]reached{}
@@ -53,14 +53,14 @@ func (o *Operations) search(ctx context.Context, ids []core.NodeID) map[core.Nod
 }
 
 // servesClients reports whether another member answers at its client address.
-func (o *Operations) servesClients(ctx context.Context, id core.NodeID) bool {
-	own := o.config.Router().Status()
+func (rc *recoverer) servesClients(ctx context.Context, id core.NodeID) bool {
+	own := rc.router().Status()
 	g, _ := own.Group(core.DefaultGroup)
 	at := slices.IndexFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == id })
-	if at < 0 || id == o.config.Node || g.Members[at].API == "" {
+	if at < 0 || id == rc.id || g.Members[at].API == "" {
 		return false
 	}
-	s, err := o.config.StatusAt(ctx, g.Members[at].API)
+	s, err := rc.statusAt(ctx, g.Members[at].API)
 	theirs, _ := s.Group(core.DefaultGroup)
 	hasData := s.Access || err == nil && theirs.LastIndex > 0 // a refusal has the public part
 	return hasData && s.Node == id && s.Cluster == own.Cluster
@@ -69,33 +69,33 @@ func (o *Operations) servesClients(ctx context.Context, id core.NodeID) bool {
 // checkRemoval refuses a forced change that takes the majority of a machine, if a member reaches
 // one of the removed nodes. The leader alone cannot tell a node that is cut off from one that is
 // down. Such a node does not learn of its removal, and may go on acknowledging writes.
-func (o *Operations) checkRemoval(ctx context.Context, c core.Change, isLocal bool) error {
+func (rc *recoverer) checkRemoval(ctx context.Context, c core.Change, isLocal bool) error {
 	var removed []core.NodeID
 	for _, s := range c.Steps {
-		if s.Op == core.ChangeRemove && slices.Contains(o.members(), s.Node) {
+		if s.Op == core.ChangeRemove && slices.Contains(memberIDs(rc.cluster), s.Node) {
 			removed = append(removed, s.Node)
 		}
 	}
 	if !c.Force || len(removed) == 0 {
 		return nil
 	}
-	switch s := o.config.Cluster.Group(core.DefaultGroup); {
+	switch s := rc.cluster.Group(core.DefaultGroup); {
 	case s.Role == "leader":
 	case isLocal || s.Leader == 0: // without a leader, the client is to try another node at once
 		return &core.NotLeaderError{Leader: s.Leader}
 	default:
-		if err := o.config.Cluster.CatchUp(ctx); err != nil {
+		if err := rc.cluster.CatchUp(ctx); err != nil {
 			return err
 		}
 	}
-	d := o.config.Cluster.Directory()
+	d := rc.cluster.Directory()
 	if f := admitForced(d, c); f != nil {
 		return f
 	}
 	if g, _ := d.Endangered(c, func(directory.Node) bool { return true }); g == nil {
 		return nil
 	}
-	found := o.search(ctx, slices.Compact(slices.Sorted(slices.Values(removed))))
+	found := rc.search(ctx, slices.Compact(slices.Sorted(slices.Values(removed))))
 	if ctx.Err() != nil {
 		return answer.Busy("timed out before all nodes were asked")
 	}

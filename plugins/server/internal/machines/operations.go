@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -14,16 +13,12 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
-
-// directoryPoll is the time between two checks of the directory while a request waits for it.
-const directoryPoll = 10 * time.Millisecond
 
 // Config describes the node that carries out operations. All fields but Language are required.
 type Config struct {
@@ -49,18 +44,51 @@ type Config struct {
 	StatusAt api.StatusFunc      // asks the client port of another node
 }
 
-// Operations answers the requests about machines and members that the guard has allowed. Its
-// methods may be called from several goroutines.
+// Operations answers the requests about machines and members that the guard has allowed. It runs
+// each as a task, and passes it to the part that has the job. Its methods may be called from
+// several goroutines.
 type Operations struct {
-	config  Config
-	node    *node.Node
-	tasks   *tasks
-	placing chan struct{} // capacity 1; full while a new machine is placed
+	id       core.NodeID
+	cluster  *cluster.State
+	replicas *replicas.Set
+	relay    *relay.Relay
+
+	tasks     *tasks
+	verbs     map[directory.Verb]verb
+	inventory *inventory
+	scripts   *scriptChecker
+	mover     *mover
+	recoverer *recoverer
 }
+
+// verb answers a core.RequestDirectory. It returns a value for JSON, or nil.
+type verb func(context.Context, *asked) (any, error)
 
 // New returns the operations of a node.
 func New(c Config, n *node.Node) *Operations {
-	return &Operations{config: c, node: n, tasks: newTasks(), placing: make(chan struct{}, 1)}
+	ed, in := newEditor(c, n), newInventory(c)
+	sc := newScriptChecker(c, in)
+	cr := newCreator(c, ed, in, sc)
+	mv, rc := newMover(c, ed, in), newRecoverer(c, in, cr)
+	o := &Operations{
+		id: c.Node, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
+		tasks: newTasks(), inventory: in, scripts: sc, mover: mv, recoverer: rc,
+	}
+	o.verbs = map[directory.Verb]verb{
+		directory.List:      o.listMachines,
+		directory.Survey:    o.survey,
+		directory.Lagging:   o.lagging,
+		directory.Create:    cr.createMachine,
+		directory.Drop:      cr.dropMachine,
+		directory.Upload:    cr.upload,
+		directory.Restore:   cr.restoreMachine,
+		directory.Set:       mv.setMachine,
+		directory.Rebalance: mv.rebalance,
+		directory.Drain:     mv.drain,
+		directory.Cancel:    mv.cancelMoves,
+		directory.Recover:   rc.recoverMachine,
+	}
+	return o
 }
 
 // Close ends the requests, and waits until they are answered.
@@ -75,22 +103,6 @@ type asked struct {
 	// For a new machine.
 	facts placement.Facts
 	need  placement.Need
-}
-
-// verbs holds the answers to core.RequestDirectory. Each returns a value for JSON, or nil.
-var verbs = map[directory.Verb]func(*Operations, context.Context, *asked) (any, error){
-	directory.List:      (*Operations).listMachines,
-	directory.Survey:    (*Operations).survey,
-	directory.Lagging:   (*Operations).lagging,
-	directory.Set:       (*Operations).setMachine,
-	directory.Create:    (*Operations).createMachine,
-	directory.Drop:      (*Operations).dropMachine,
-	directory.Upload:    (*Operations).upload,
-	directory.Restore:   (*Operations).restoreMachine,
-	directory.Recover:   (*Operations).recoverMachine,
-	directory.Rebalance: (*Operations).rebalance,
-	directory.Drain:     (*Operations).drain,
-	directory.Cancel:    (*Operations).cancelMoves,
 }
 
 // Answer answers a core.RequestDirectory.
@@ -113,71 +125,26 @@ func (o *Operations) carryOut(ctx context.Context, r *core.Request) (any, error)
 	if err != nil {
 		return nil, answer.Refusal(directory.CodeInvalid, "%v", err)
 	}
-	verb := verbs[q.Verb]
-	if verb == nil {
+	handle := o.verbs[q.Verb]
+	if handle == nil {
 		return nil, answer.Refusal(directory.CodeInvalid, "this node cannot %s", q.Verb)
 	}
 	if q.Verb != directory.Survey && q.Verb != directory.Upload &&
 		!(q.Verb == directory.List && q.Stale) {
-		if err := o.config.Cluster.CatchUp(ctx); err != nil {
+		if err := o.cluster.CatchUp(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return verb(o, ctx, &asked{Request: q, user: r.User, checked: r.Checked})
-}
-
-// change commits a change of the directory in the name of a user, and waits until this node has
-// applied it, or ctx ends. Errors: the *core.Failure of the directory, and those of core.Reply.
-func (o *Operations) change(ctx context.Context, a *asked, c directory.Change) error {
-	// The node checks the level itself. A leader of an earlier version would append the entry, which
-	// nodes of the two versions apply differently.
-	switch level := o.config.Cluster.Group(core.DefaultGroup).FeatureLevel; {
-	case level == 0:
-		return core.ErrClosed
-	case level < core.LevelDirectory:
-		return guard.DirectoryNeedsUpgrade()
-	case level >= core.LevelStalledMoves:
-		c.Strict = c.Op == directory.OpCreate || c.Op == directory.OpPlan ||
-			c.Op == directory.OpResize
-	}
-	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
-	reply, err := new(api.Sender).Do(ctx, o.node, core.Request{
-		Group: core.DefaultGroup, Kind: core.RequestStamped,
-		Data: append(stamp.Append(nil), directory.Encode(c)...),
-	}, api.Retry{NoLeader: true, Busy: true, Reserve: directoryPoll})
-	if err == nil {
-		awaitTrue(ctx, cluster.CatchUpLimit,
-			func() bool { return o.config.Cluster.Directory().Index >= reply.Index })
-	}
-	return err
-}
-
-// awaitTrue waits until a condition holds, for a limited time, or until ctx ends.
-func awaitTrue(ctx context.Context, limit time.Duration, holds func() bool) {
-	for end := time.Now().Add(limit); !holds() && time.Now().Before(end); {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(directoryPoll):
-		}
-	}
+	return handle(ctx, &asked{Request: q, user: r.User, checked: r.Checked})
 }
 
 func (o *Operations) listMachines(context.Context, *asked) (any, error) {
-	return o.config.Cluster.Directory().WithoutScripts(), nil
+	return o.cluster.Directory().WithoutScripts(), nil
 }
 
 func (o *Operations) survey(ctx context.Context, a *asked) (any, error) {
 	if a.Stale {
-		return o.config.Relay.Survey(ctx, []core.NodeID{o.config.Node}), nil
+		return o.relay.Survey(ctx, []core.NodeID{o.id}), nil
 	}
-	return o.config.Relay.Survey(ctx, o.members()), nil
-}
-
-// members returns the members of the cluster.
-func (o *Operations) members() (ids []core.NodeID) {
-	for _, m := range o.config.Cluster.Group(core.DefaultGroup).Members {
-		ids = append(ids, m.ID)
-	}
-	return ids
+	return o.relay.Survey(ctx, memberIDs(o.cluster)), nil
 }

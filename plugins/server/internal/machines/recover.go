@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -13,19 +14,40 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
-)
-
-// The kinds of relay.Relay.Call. Requests and replies are in JSON.
-const (
-	callReport  = 1 // core.GroupID → seeds.Report
-	callRecover = 2 // handedOver → directory.Recovery
-	callFacts   = 3 // nothing → nodeFacts
-	callStats   = 4 // see replicas.Set.AnswerReport
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // reportTime bounds the wait for the report of a node.
 const reportTime = 5 * time.Second
+
+// recoverer continues machines that have lost their majority. It refuses to give up a node that
+// runs, in a recovery or in a forced removal.
+type recoverer struct {
+	id       core.NodeID
+	log      *slog.Logger
+	router   func() core.Service
+	statusAt api.StatusFunc
+
+	store     core.Store
+	cluster   *cluster.State
+	replicas  *replicas.Set
+	relay     *relay.Relay
+	seeds     *seeds.Keeper
+	inventory *inventory
+	creator   *creator
+}
+
+func newRecoverer(c Config, in *inventory, cr *creator) *recoverer {
+	return &recoverer{
+		id: c.Node, log: c.Log, router: c.Router, statusAt: c.StatusAt,
+		store: c.Store, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, seeds: c.Seeds,
+		inventory: in, creator: cr,
+	}
+}
 
 // handedOver is a recovery that another node has allowed, for the node with the newest log.
 type handedOver struct {
@@ -43,32 +65,32 @@ type recovery struct {
 }
 
 // recoverMachine implements directory.Recover.
-func (o *Operations) recoverMachine(ctx context.Context, a *asked) (any, error) {
-	plan, err := o.planRecovery(ctx, a)
+func (rc *recoverer) recoverMachine(ctx context.Context, a *asked) (any, error) {
+	plan, err := rc.planRecovery(ctx, a)
 	switch {
 	case err != nil:
 		return nil, err
 	case a.Plan:
 		return plan.Recovery, nil
-	case plan.Source == o.config.Node:
-		return o.recoverHere(ctx, a, plan)
+	case plan.Source == rc.id:
+		return rc.recoverHere(ctx, a, plan)
 	}
 	data := directory.Encode(handedOver{a.Request, a.user, a.checked})
-	done, err := o.config.Relay.Call(ctx, plan.Source, callRecover, data)
+	done, err := rc.relay.Call(ctx, plan.Source, callRecover, data)
 	return json.RawMessage(done), err
 }
 
 // planRecovery asks all members for their replicas of a machine. Unless the request is only for the
 // plan, it must confirm it. planRecovery sets a.Replicas.
-func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery, err error) {
-	if plan.old = o.config.Cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
+func (rc *recoverer) planRecovery(ctx context.Context, a *asked) (plan recovery, err error) {
+	if plan.old = rc.cluster.Directory().Find(a.Name, directory.Ready); plan.old == nil {
 		return plan, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
 	var found map[core.NodeID]reached
 	var asking sync.WaitGroup
-	asking.Go(func() { found = o.search(ctx, plan.old.Holders) }) // ends with searchTime
-	asking.Go(func() { a.facts = o.Facts(ctx) })                  // ends with factsTime
-	reports := o.gatherReports(ctx, plan.old.ID)
+	asking.Go(func() { found = rc.search(ctx, plan.old.Holders) }) // ends with searchTime
+	asking.Go(func() { a.facts = rc.inventory.facts(ctx) })        // ends with factsTime
+	reports := rc.gatherReports(ctx, plan.old.ID)
 	asking.Wait()
 	if ctx.Err() != nil { // nodes were not waited for
 		return plan, answer.Busy("timed out before all nodes were asked")
@@ -85,7 +107,7 @@ func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery,
 		return plan, err
 	}
 	a.Replicas = cmp.Or(a.Replicas, len(plan.old.Replicas))
-	if _, err := o.newGroup(ctx, a, plan.Source, plan.silent...); err != nil {
+	if _, err := rc.creator.newGroup(ctx, a, plan.Source, plan.silent...); err != nil {
 		return plan, answer.Refusal(directory.CodeInvalid,
 			"machine %s cannot be placed (%v): add nodes, or "+
 				"ask for fewer with --replicas", a.Name, err)
@@ -97,15 +119,15 @@ func (o *Operations) planRecovery(ctx context.Context, a *asked) (plan recovery,
 }
 
 // gatherReports returns the reports of all members about a group, ascending.
-func (o *Operations) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
+func (rc *recoverer) gatherReports(ctx context.Context, g core.GroupID) []seeds.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTime)
 	defer cancel()
-	members := o.config.Cluster.Group(core.DefaultGroup).Members
+	members := rc.cluster.Group(core.DefaultGroup).Members
 	reports := make([]seeds.Report, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() { // ends with ctx
-			data, err := o.config.Relay.Call(ctx, m.ID, callReport, directory.Encode(g))
+			data, err := rc.relay.Call(ctx, m.ID, callReport, directory.Encode(g))
 			if err == nil {
 				err = json.Unmarshal(data, &reports[i])
 			}
@@ -121,68 +143,48 @@ func (o *Operations) gatherReports(ctx context.Context, g core.GroupID) []seeds.
 }
 
 // report describes the replica of a group on this node.
-func (o *Operations) report(g core.GroupID) seeds.Report {
-	state, err := o.config.Store.State(g)
-	r, status := o.config.Replicas.Get(g), o.config.Cluster.Group(g)
+func (rc *recoverer) report(g core.GroupID) seeds.Report {
+	state, err := rc.store.State(g)
+	r, status := rc.replicas.Get(g), rc.cluster.Group(g)
 	if err != nil || r == nil || status.Group == 0 {
-		return seeds.Report{Node: o.config.Node, Closed: !errors.Is(err, core.ErrNoGroup)}
+		return seeds.Report{Node: rc.id, Closed: !errors.Is(err, core.ErrNoGroup)}
 	}
 	return seeds.Report{
-		Node: o.config.Node, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(),
+		Node: rc.id, Last: state.Last, Commit: status.CommitIndex, Disk: r.Disk(),
 		Leader:  status.Leader,
 		Members: status.Members,
 	}
 }
 
 // recoverHere carries out a confirmed plan whose source is this node.
-func (o *Operations) recoverHere(ctx context.Context, a *asked, plan recovery) (any, error) {
+func (rc *recoverer) recoverHere(ctx context.Context, a *asked, plan recovery) (any, error) {
 	key := fmt.Sprintf("recover %d at %v", plan.old.ID, plan.last)
-	return o.config.Seeds.Once(ctx, key, func(ctx context.Context) (_ any, err error) {
-		plan.Group, err = o.createSeeded(ctx, a, key, plan.silent, func(g *directory.Group) error {
-			o.config.Log.Warn("recovering a machine that has lost its majority", "machine", a.Name,
+	return rc.seeds.Once(ctx, key, func(ctx context.Context) (_ any, err error) {
+		prepare := func(g *directory.Group) error {
+			rc.log.Warn("recovering a machine that has lost its majority", "machine", a.Name,
 				"last", plan.last, "lost", plan.Lost, "user", a.user)
 			g.Replaces, g.History.After, g.History.From = plan.old.ID, plan.old.History.ID, plan.Last
-			return o.config.Seeds.FromLog(ctx, seeds.Target{Group: g.ID, Key: key}, plan.old.ID, plan.last)
-		})
+			return rc.seeds.FromLog(ctx, seeds.Target{Group: g.ID, Key: key}, plan.old.ID, plan.last)
+		}
+		plan.Group, err = rc.creator.createSeeded(ctx, a, key, plan.silent, prepare)
 		return plan.Recovery, err
 	})
 }
 
-// AskReport implements replicas.Config.AskReport.
-func (o *Operations) AskReport(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
-	return o.config.Relay.Call(ctx, to, callStats, data)
-}
-
-// AnswerCall implements relay.Config.Answer.
-func (o *Operations) AnswerCall(
-	ctx context.Context, _ core.NodeID, kind uint8, data []byte,
-) ([]byte, error) {
-	var g core.GroupID
-	var h handedOver
-	switch {
-	case kind == callStats:
-		return o.config.Replicas.AnswerReport(ctx, data)
-	case kind == callReport && json.Unmarshal(data, &g) == nil:
-		return directory.Encode(o.report(g)), nil
-	case kind == callFacts:
-		return directory.Encode(o.ownFacts()), nil
-	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||
-		h.Request.Verb != directory.Recover:
-		return nil, answer.Refusal(directory.CodeInvalid, "node %d does not support calls of kind %d",
-			o.config.Node, kind)
-	}
-	if err := o.config.Cluster.CatchUp(ctx); err != nil {
+// takeOver carries out a recovery that another node has handed over, and returns the reply.
+func (rc *recoverer) takeOver(ctx context.Context, h handedOver) ([]byte, error) {
+	if err := rc.cluster.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	a := &asked{Request: h.Request, user: h.User, checked: h.Checked}
-	plan, err := o.planRecovery(ctx, a)
+	plan, err := rc.planRecovery(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	if plan.Source != o.config.Node {
+	if plan.Source != rc.id {
 		return nil, answer.Refusal(directory.CodeOutdated, "node %d has the newest log now", plan.Source)
 	}
-	done, err := o.recoverHere(ctx, a, plan)
+	done, err := rc.recoverHere(ctx, a, plan)
 	if err != nil {
 		return nil, err
 	}

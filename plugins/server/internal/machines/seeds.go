@@ -17,30 +17,30 @@ import (
 )
 
 // upload implements directory.Upload.
-func (o *Operations) upload(_ context.Context, a *asked) (any, error) {
-	return nil, o.config.Seeds.Upload(a.user, a.Stream, a.Offset, a.Data)
+func (cr *creator) upload(_ context.Context, a *asked) (any, error) {
+	return nil, cr.seeds.Upload(a.user, a.Stream, a.Offset, a.Data)
 }
 
 // restoreMachine implements directory.Restore. The upload stays if the request may be repeated.
-func (o *Operations) restoreMachine(ctx context.Context, a *asked) (any, error) {
+func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 	key := fmt.Sprintf("restore %s from %d of %q", a.Name, a.Stream, a.user)
-	return o.config.Seeds.Once(ctx, key, func(ctx context.Context) (any, error) {
-		g, err := o.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
+	return cr.seeds.Once(ctx, key, func(ctx context.Context) (any, error) {
+		g, err := cr.createSeeded(ctx, a, key, nil, func(g *directory.Group) error {
 			to := seeds.Target{
 				Group: g.ID, Key: key, Name: a.Name,
-				Level: o.config.Cluster.Group(core.DefaultGroup).FeatureLevel,
+				Level: cr.cluster.Group(core.DefaultGroup).FeatureLevel,
 			}
 			cluster := session.Destination{
-				History: o.config.Records.History(), IsGuarded: o.config.Cluster.Directory().Access,
+				History: cr.records.History(), IsGuarded: cr.cluster.Directory().Access,
 				Now: time.Now().UnixNano(),
 			}
-			meta, lost, err := o.config.Seeds.FromUpload(ctx, to, cluster, a.user, a.Stream)
+			meta, lost, err := cr.seeds.FromUpload(ctx, to, cluster, a.user, a.Stream)
 			g.History.After, g.History.From, g.LostKeys = meta.History.ID, meta.Snapshot.Index, lost
 			return err
 		})
 		if f, ok := errors.AsType[*core.Failure](err); err == nil || ok && f.Code != access.CodeOutdated {
-			if err := o.config.Seeds.EndUpload(a.user, a.Stream); err != nil {
-				o.config.Log.Warn("removing an uploaded backup", "err", err)
+			if err := cr.seeds.EndUpload(a.user, a.Stream); err != nil {
+				cr.log.Warn("removing an uploaded backup", "err", err)
 			}
 		}
 		return g, err
@@ -49,12 +49,12 @@ func (o *Operations) restoreMachine(ctx context.Context, a *asked) (any, error) 
 
 // createSeeded creates a group that begins on this node, unless a job with this key has done so.
 // prepare makes its state. The group gets no replica on the nodes in avoid.
-func (o *Operations) createSeeded(
+func (cr *creator) createSeeded(
 	ctx context.Context, a *asked, key string, avoid []core.NodeID,
 	prepare func(*directory.Group) error,
 ) (*directory.Group, error) {
-	d := o.config.Cluster.Directory()
-	if g := o.config.Seeds.Created(d, key); g != nil {
+	d := cr.cluster.Directory()
+	if g := cr.seeds.Created(d, key); g != nil {
 		return g, nil
 	}
 	if d.Find(a.Name, directory.Creating) != nil ||
@@ -65,20 +65,20 @@ func (o *Operations) createSeeded(
 	enabling, cancel := context.WithTimeout(ctx, taskTime)
 	defer cancel()
 	var err error
-	if a.facts, err = o.enable(enabling, a); err != nil {
+	if a.facts, err = cr.enable(enabling, a); err != nil {
 		return nil, err
 	}
-	g, err := o.newGroup(enabling, a, o.config.Node, avoid...)
+	g, err := cr.newGroup(enabling, a, cr.id, avoid...)
 	if err == nil {
 		err = prepare(g)
 	}
 	if err == nil {
-		err = o.placeSeeded(ctx, a, g, avoid)
+		err = cr.placeSeeded(ctx, a, g, avoid)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if created := o.config.Cluster.Directory().Group(g.ID); created != nil {
+	if created := cr.cluster.Directory().Group(g.ID); created != nil {
 		return created, nil
 	}
 	g.State, g.Epoch = directory.Creating, 1
@@ -86,37 +86,37 @@ func (o *Operations) createSeeded(
 }
 
 // placeSeeded places a group again, now that its size and its services are known, and commits it.
-func (o *Operations) placeSeeded(
+func (cr *creator) placeSeeded(
 	ctx context.Context, a *asked, g *directory.Group, avoid []core.NodeID,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, taskTime)
 	defer cancel()
-	first, _ := o.config.Seeds.First(g.ID)
-	a.facts = o.Facts(ctx)
-	a.need = placement.Need{Bytes: first.Size, Services: o.config.Seeds.Services(g.ID)}
-	a.need.Libraries = o.config.Seeds.Libraries(g.ID)
-	if a.Verb == directory.Restore {
-		if err := o.CheckLibraries(ctx, a.need.Libraries); err != nil { // a recovery has lost members
+	first, _ := cr.seeds.First(g.ID)
+	a.facts = cr.inventory.facts(ctx)
+	a.need = placement.Need{Bytes: first.Size, Services: cr.seeds.Services(g.ID)}
+	a.need.Libraries = cr.seeds.Libraries(g.ID)
+	if a.Verb == directory.Restore { // a recovery has lost members
+		if err := cr.scripts.checkLibraries(ctx, a.need.Libraries); err != nil {
 			return err
 		}
-		if err := o.checkWebhooks(ctx, a.Name, o.config.Seeds.Webhooks(g.ID)); err != nil {
+		if err := cr.scripts.checkWebhooks(ctx, a.Name, cr.seeds.Webhooks(g.ID)); err != nil {
 			return err
 		}
 	}
-	if own, ok := a.facts.Offers[o.config.Node]; ok { // it has the state already
+	if own, ok := a.facts.Offers[cr.id]; ok { // it has the state already
 		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size
-		a.facts.Offers[o.config.Node] = own
+		a.facts.Offers[cr.id] = own
 	}
 	select {
-	case o.placing <- struct{}{}:
-		defer func() { <-o.placing }()
+	case cr.placing <- struct{}{}:
+		defer func() { <-cr.placing }()
 	case <-ctx.Done():
 		return core.ErrBusy
 	}
-	placed, err := o.newGroup(ctx, a, o.config.Node, avoid...)
+	placed, err := cr.newGroup(ctx, a, cr.id, avoid...)
 	if err != nil {
 		return err
 	}
 	g.Replicas, g.Leader = placed.Replicas, placed.Leader
-	return o.commitGroup(ctx, a, g)
+	return cr.commitGroup(ctx, a, g)
 }

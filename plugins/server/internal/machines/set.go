@@ -18,27 +18,27 @@ import (
 
 // setMachine implements directory.Set. It places the replicas before it changes anything, so that a
 // request for an impossible number leaves the size limit as it is.
-func (o *Operations) setMachine(ctx context.Context, a *asked) (any, error) {
+func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 	if a.Name == core.DefaultMachine {
-		if _, ok := o.config.Replicas.Default().Machine().(session.Sized); !ok {
+		if _, ok := mv.replicas.Default().Machine().(session.Sized); !ok {
 			return nil, session.NotSized()
 		}
-		return nil, o.setMaxSize(ctx, a, core.DefaultGroup)
+		return nil, mv.setMaxSize(ctx, a, core.DefaultGroup)
 	}
-	g := o.config.Cluster.Directory().Find(a.Name, directory.Ready)
+	g := mv.cluster.Directory().Find(a.Name, directory.Ready)
 	switch {
 	case g != nil:
-	case o.config.Cluster.Directory().Find(a.Name, directory.Creating) != nil:
+	case mv.cluster.Directory().Find(a.Name, directory.Creating) != nil:
 		return nil, answer.Refusal(directory.CodePending, "machine %s is being created", a.Name)
 	default:
 		return nil, answer.Refusal(directory.CodeNotFound, "there is no machine %s", a.Name)
 	}
-	resize, err := o.planResize(ctx, g, a.Replicas)
+	resize, err := mv.planResize(ctx, g, a.Replicas)
 	if err == nil && a.MaxSize != nil {
-		err = o.setMaxSize(ctx, a, g.ID)
+		err = mv.setMaxSize(ctx, a, g.ID)
 	}
 	if err == nil && resize != nil {
-		err = o.change(ctx, a, *resize)
+		err = mv.editor.change(ctx, a, *resize)
 		if f, ok := errors.AsType[*core.Failure](err); ok && a.MaxSize != nil {
 			err = answer.Refusal(f.Code, "the size limit is set, but not the replicas: %s", f.Message)
 		}
@@ -46,28 +46,28 @@ func (o *Operations) setMachine(ctx context.Context, a *asked) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cmp.Or(o.config.Cluster.Directory().Group(g.ID), g), nil
+	return cmp.Or(mv.cluster.Directory().Group(g.ID), g), nil
 }
 
 // planResize returns the change to a number of replicas, or nil if none is needed.
-func (o *Operations) planResize(
+func (mv *mover) planResize(
 	ctx context.Context, g *directory.Group, replicas int,
 ) (*directory.Change, error) {
 	if replicas == 0 || replicas == len(g.Replicas) && !g.Cancelled {
 		return nil, nil
 	}
-	if err := o.needLevel(core.LevelResize, "a change of the number of replicas"); err != nil {
+	if err := mv.editor.needLevel(core.LevelResize, "a change of the number of replicas"); err != nil {
 		return nil, err
 	}
-	facts := o.gather(ctx, false)
-	d := o.config.Cluster.Directory()
+	facts := mv.inventory.gather(ctx, false)
+	d := mv.cluster.Directory()
 	if g.IsMoving() || d.HasLost(g.Replicas) {
 		return nil, answer.Refusal(directory.CodePending,
 			"machine %s is in another move; wait for that, or cancel it", g.Name)
 	}
 	on, leader, err := placement.Resize(d, facts, g, replicas)
 	if err != nil {
-		return nil, o.unplaceable(ctx, d, fmt.Errorf("machine %s: %w", g.Name, err))
+		return nil, mv.inventory.unplaceable(ctx, d, fmt.Errorf("machine %s: %w", g.Name, err))
 	}
 	return &directory.Change{
 		Op: directory.OpResize, Group: g.ID, Epoch: g.Epoch, Replicas: on, Leader: leader,
@@ -75,13 +75,13 @@ func (o *Operations) planResize(
 }
 
 // setMaxSize commits the size limit of a request in the log of its machine.
-func (o *Operations) setMaxSize(ctx context.Context, a *asked, g core.GroupID) error {
-	if err := o.needLevel(core.LevelMaxSize, "a size limit"); err != nil {
+func (mv *mover) setMaxSize(ctx context.Context, a *asked, g core.GroupID) error {
+	if err := mv.editor.needLevel(core.LevelMaxSize, "a size limit"); err != nil {
 		return err
 	}
 	stamp := access.Stamp{Content: access.OfSizeLimit, User: a.user, Checked: a.checked}
 	limit := directory.Encode(session.SizeLimit{Machine: a.Name, Bytes: *a.MaxSize})
-	_, err := new(api.Sender).Do(ctx, o.config.Router(), core.Request{
+	_, err := new(api.Sender).Do(ctx, mv.router(), core.Request{
 		Group: g, Kind: core.RequestStamped, Data: append(stamp.Append(nil), limit...),
 	}, api.Retry{NoLeader: true, Busy: true, Reserve: setReserve, Timeout: setTime})
 	if errors.Is(err, core.ErrNotLeader) || errors.Is(err, api.ErrNoLeader) {

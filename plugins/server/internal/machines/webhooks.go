@@ -18,12 +18,14 @@ import (
 // checkWebhooks refuses the script of a machine if a member that answers lacks one of its webhooks.
 // Members without a replica count, too: the node that receives a delivery checks it. Cluster why
 // reports the others once they answer.
-func (o *Operations) checkWebhooks(ctx context.Context, machine string, webhooks []string) error {
-	if len(webhooks) == 0 || o.config.UnsignedRoutes {
+func (sc *scriptChecker) checkWebhooks(
+	ctx context.Context, machine string, webhooks []string,
+) error {
+	if len(webhooks) == 0 || sc.unsignedRoutes {
 		return nil
 	}
-	offers := o.Facts(ctx).Offers
-	offers[o.config.Node] = placement.Offer{Webhooks: o.config.Webhooks}
+	offers := sc.inventory.facts(ctx).Offers
+	offers[sc.id] = placement.Offer{Webhooks: sc.webhooks}
 	for _, id := range slices.Sorted(maps.Keys(offers)) {
 		for _, name := range webhooks {
 			if machines, ok := offers[id].Webhooks[name]; !ok || !machines.Has(machine) {
@@ -37,12 +39,14 @@ func (o *Operations) checkWebhooks(ctx context.Context, machine string, webhooks
 
 // checkWebhooksAfter is checkWebhooks for the script that a command loads. A command that the
 // machine will refuse passes, so one that is repeated after a crash gets its first result.
-func (o *Operations) checkWebhooksAfter(ctx context.Context, r core.Request, command []byte) error {
+func (sc *scriptChecker) checkWebhooksAfter(
+	ctx context.Context, r core.Request, command []byte,
+) error {
 	query, from := scripting.TrialOfWebhooks(command)
 	if query == nil {
 		return nil
 	}
-	data, err := o.queryFor(ctx, r, query)
+	data, err := sc.queryFor(ctx, r, query)
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
 		return nil
 	} else if err != nil {
@@ -54,9 +58,9 @@ func (o *Operations) checkWebhooksAfter(ctx context.Context, r core.Request, com
 		return err
 	}
 	machine := core.DefaultMachine
-	if g := o.config.Cluster.Directory().Group(r.Group); g != nil {
+	if g := sc.cluster.Directory().Group(r.Group); g != nil {
 		machine = g.Name
 	}
 	webhooks, _ := trial["webhooks"].(string)
-	return o.checkWebhooks(ctx, machine, strings.Fields(webhooks))
+	return sc.checkWebhooks(ctx, machine, strings.Fields(webhooks))
 }

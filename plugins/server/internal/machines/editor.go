@@ -1,0 +1,98 @@
+package machines
+
+import (
+	"context"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/transport/api"
+)
+
+// directoryPoll is the time between two checks of the directory while a request waits for it.
+const directoryPoll = 10 * time.Millisecond
+
+// editor commits changes of the machine directory.
+type editor struct {
+	node    *node.Node
+	cluster *cluster.State
+	records *records.Records
+}
+
+func newEditor(c Config, n *node.Node) *editor {
+	return &editor{node: n, cluster: c.Cluster, records: c.Records}
+}
+
+// change commits a change of the directory in the name of a user, and waits until this node has
+// applied it, or ctx ends. Errors: the *core.Failure of the directory, and those of core.Reply.
+func (ed *editor) change(ctx context.Context, a *asked, c directory.Change) error {
+	// The node checks the level itself. A leader of an earlier version would append the entry, which
+	// nodes of the two versions apply differently.
+	switch level := ed.cluster.Group(core.DefaultGroup).FeatureLevel; {
+	case level == 0:
+		return core.ErrClosed
+	case level < core.LevelDirectory:
+		return guard.DirectoryNeedsUpgrade()
+	case level >= core.LevelStalledMoves:
+		c.Strict = c.Op == directory.OpCreate || c.Op == directory.OpPlan ||
+			c.Op == directory.OpResize
+	}
+	stamp := access.Stamp{Content: access.OfDirectory, User: a.user, Checked: a.checked}
+	reply, err := new(api.Sender).Do(ctx, ed.node, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestStamped,
+		Data: append(stamp.Append(nil), directory.Encode(c)...),
+	}, api.Retry{NoLeader: true, Busy: true, Reserve: directoryPoll})
+	if err == nil {
+		awaitTrue(ctx, cluster.CatchUpLimit,
+			func() bool { return ed.cluster.Directory().Index >= reply.Index })
+	}
+	return err
+}
+
+// needLevel refuses a feature unless the cluster has a level. The node checks that itself, because
+// a leader of an earlier version would append the entry.
+func (ed *editor) needLevel(level core.FeatureLevel, feature string) error {
+	switch s := ed.cluster.Group(core.DefaultGroup); {
+	case s.FeatureLevel == 0:
+		return core.ErrClosed
+	case s.FeatureLevel < level:
+		return guard.NeedsUpgrade(feature)
+	case s.Upgrading:
+		return core.ErrBusy
+	}
+	return nil
+}
+
+// startHistory commits an empty entry if the cluster has no history, as after an upgrade from
+// version 0.1. The leader starts one with that entry. Nodes act on the directory only then.
+func (ed *editor) startHistory(ctx context.Context) error {
+	hasOne := func() bool { return ed.records.History().ID != 0 }
+	if hasOne() {
+		return nil
+	}
+	_, err := new(api.Sender).Do(ctx, ed.node, core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestProbe,
+	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
+	if err != nil {
+		return answer.Busy("the cluster has no history yet (" + err.Error() + "); try again")
+	}
+	awaitTrue(ctx, cluster.CatchUpLimit, hasOne)
+	return nil
+}
+
+// awaitTrue waits until a condition holds, for a limited time, or until ctx ends.
+func awaitTrue(ctx context.Context, limit time.Duration, holds func() bool) {
+	for end := time.Now().Add(limit); !holds() && time.Now().Before(end); {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(directoryPoll):
+		}
+	}
+}
