@@ -3,7 +3,6 @@ package scripting
 import (
 	"bytes"
 	"fmt"
-	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -171,7 +170,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 
 // runBatch executes the calls of the batch that was opened.
 func (m *Machine) runBatch(e *core.Entry) core.Result {
-	s, o := m.writer, &m.batched
+	s, o := m.writer, &m.wrapped
 	defer func() { *o = opened{} }()
 	return m.batches.run(s, m.live, func(i int, item batch.Item) core.Result {
 		c, err := script.OpenCallOf(item.Data, batch.MaxArguments)
@@ -227,24 +226,4 @@ func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
 	a.c, err = script.OpenCallOf(item.Data, batch.MaxArguments)
 	v.s.Clock = queryClock(&v.last, v.wall, i)
 	return v.s.QueryCall(v.v, &a.c, err, callerOf(v.request))
-}
-
-// callsIn yields the calls of a batch, and nothing for any other request. Of a batch that cannot be
-// decoded, no call runs.
-func callsIn(data []byte) iter.Seq2[script.Kind, []byte] {
-	return func(yield func(script.Kind, []byte) bool) {
-		b := batch.Batch{Scopes: batch.MaxScopes}
-		if name, a, _ := reserved(data); name != batch.Name || b.Decode(a.c.R) != nil {
-			return
-		}
-		for _, item := range b.Items {
-			kind := script.Query
-			if item.Kind.IsCommand() {
-				kind = script.Command
-			}
-			if item.Kind != batch.Want && !yield(kind, item.Data) {
-				return
-			}
-		}
-	}
 }

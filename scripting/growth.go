@@ -5,11 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/batch"
-	"github.com/tidelock-raft/tidelock/scripting/value/byname"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Only running a command shows whether it deletes. So while a disk is nearly full, a machine adds
@@ -48,37 +45,39 @@ func (m *Machine) WatchGrowth(on bool) {
 // ExpectedGrowth returns 1 if a command is expected to grow the state, -1 if it may shrink it or is
 // one by which the machine is administered, and otherwise 0. It may be called from any goroutine.
 func (m *Machine) ExpectedGrowth(command []byte) int {
-	r := value.NewReader(names.CallIn(command))
-	r.Array()
-	if name, _ := r.Text(); string(name) != batch.Name {
-		return m.growth.expected(names.CallIn(command))
+	if c := commandOf(calls.Name(command)); c != nil {
+		return c.growth(&m.growth, command)
 	}
-	b := batch.Batch{Scopes: batch.MaxScopes}
-	if b.Decode(r) != nil {
-		return 1
-	}
-	most := -1
-	for _, item := range b.Items {
-		if item.Kind.IsCommand() {
-			most = max(most, m.growth.expected(item.Data))
+	return m.growth.expected(calls.Name(command), command)
+}
+
+// growthRule is ExpectedGrowth for a reserved command.
+type growthRule func(g *growth, command []byte) int
+
+// neverGrows is the rule of commands that must pass on a disk that is nearly full.
+func neverGrows(*growth, []byte) int { return -1 }
+
+// bySize is the rule of commands that are treated like a function which has not run yet.
+func bySize(g *growth, command []byte) int { return g.expected(nil, command) }
+
+// byFunctions is the rule of wrappers: the command that grows most decides. A wrapper without a
+// function only grows the log.
+func byFunctions(g *growth, command []byte) int {
+	most, isEmpty := -1, true
+	for f := range calls.Functions(command, false) {
+		isEmpty = false
+		if !f.IsQuery {
+			most = max(most, g.expected(f.Name, f.Call))
 		}
+	}
+	if isEmpty {
+		return 1
 	}
 	return most
 }
 
-// expected is ExpectedGrowth for one call.
-func (g *growth) expected(call []byte) int {
-	name, isNamed := byname.FunctionOf(call)
-	if !isNamed {
-		r := value.NewReader(call)
-		r.Array()
-		name, _ = r.Text()
-	}
-	switch script.Text(name) {
-	case fireCommand, answerCommand, callsCommand, installCommand, pushCommand, rollbackCommand,
-		upgradeCommand, cancelCommand:
-		return -1
-	}
+// expected is ExpectedGrowth for one call of a function.
+func (g *growth) expected(name, call []byte) int {
 	g.mu.Lock()
 	sum := g.sums[script.Text(name)]
 	g.mu.Unlock()

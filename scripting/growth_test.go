@@ -54,6 +54,7 @@ func TestDeletionsAreToldFromGrowthByTheirEffect(t *testing.T) {
 			apply(encode(c.put, fmt.Sprint("k", i), large))
 		}
 		expect(put, 1)
+		expect(encode(append([]any{c.put}, make([]any, 20)...)...), 1) // its array has a longer head
 		expect(Fire(), -1)
 		for _, call := range c.deletes {
 			expect(encode(call...), -1)

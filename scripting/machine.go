@@ -12,10 +12,12 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -68,9 +70,10 @@ type Machine struct {
 
 	group core.GroupID // see UseGroup; zero: core.DefaultGroup
 
-	batches batchRun
-	batched opened       // the current call of the batch
-	wall    func() int64 // see UseClock
+	arguments arguments // of the current reserved command
+	batches   batchRun
+	wrapped   opened       // the current call within a batch or a route
+	wall      func() int64 // see UseClock
 
 	users []string // the users of the entries in ApplyAs; else nil
 	user  string   // the user of the current call
@@ -332,20 +335,8 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	}
 	m.effects.Begin(e.Index)
 	o := &m.ahead.others[n]
-	if m.isRoute(o) {
-		return m.route(e, o), nil
-	}
-	if name, a, ok := reservedCall(&o.Call); ok && o.err == nil {
-		m.executing.set(e.Index, name, m.user)
-		m.spent = script.Usage{}
-		if err := m.installed.Load().linkCommand(e.Data, a); err != nil {
-			return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
-		}
-		m.linked.add(a.links.libraries())
-		if p, ok := openPlan(name, *a); ok {
-			return m.plan(e, &p), nil
-		}
-		return m.applyReserved(e, o, name, a)
+	if calls.IsReserved(o.Name) && o.err == nil {
+		return m.applyReserved(e, o)
 	}
 	return m.applyCall(e, o)
 }
@@ -447,8 +438,9 @@ func (m *Machine) reloadBroken(index core.Index) error {
 // Query answers from the current state; see core.StateMachine.
 func (m *Machine) Query(request []byte) core.Result {
 	name, a, _ := reserved(request)
-	if q := queryOf(name); q != nil && name != names.Route {
-		return q(m.liveView(), a)
+	usesWriter := name == names.Route || name == byname.Name // so that Spent has their cost
+	if q := reservedCalls[name].query; q != nil && !usesWriter {
+		return q.answer(m.liveView(), a)
 	}
 	var result core.Result
 	m.writer.Clock = queryClock(&m.last, m.wall, 0)

@@ -7,18 +7,17 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
 
-// named executes the command byname.Name. Before byname.CommandsFrom, it fails as any unknown one.
-func (m *Machine) named(e *core.Entry, a *arguments) (core.Result, error) {
-	o := &opened{Call: a.c, data: e.Data}
-	if i := m.installed.Load(); i.Language >= byname.CommandsFrom {
-		data, f := i.bind(m.writer, script.Command, e.Data)
-		if f != nil {
-			return core.Result{Failure: f}, nil
-		}
-		o = open(m.writer, data)
+// named executes the command byname.Name.
+func (m *Machine) named(e *core.Entry, _ *arguments) (core.Result, error) {
+	data, f := m.installed.Load().bind(m.writer, script.Command, e.Data)
+	if f != nil {
+		return core.Result{Failure: f}, nil
 	}
-	return m.applyCall(e, o)
+	return m.applyCall(e, open(m.writer, data))
 }
+
+// queryNamed answers the query byname.Name.
+func queryNamed(v *view, a *arguments) core.Result { return v.run(v.v, a.request) }
 
 // bind returns the plain call that a request of package byname means to this script, of which s is
 // an interpreter. It returns other requests as they are.
@@ -55,14 +54,4 @@ func (i *installedScript) query(
 		return core.Result{Failure: f}
 	}
 	return s.Query(on, request, from)
-}
-
-// functionOf returns the name of the function that a call runs.
-func functionOf(request []byte) string {
-	name, ok := byname.FunctionOf(request)
-	if !ok {
-		c, _ := script.OpenCall(request) // a call that cannot be read is refused when it is run
-		name = c.Name
-	}
-	return script.Text(name)
 }

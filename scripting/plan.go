@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -93,7 +94,7 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 
 // isReported reports whether a plan lists a collection. Rows of the others are no items.
 func isReported(name string) bool {
-	return name[0] != reservedMark && !strings.HasSuffix(name, script.Converting) &&
+	return name[0] != calls.Mark && !strings.HasSuffix(name, script.Converting) &&
 		!strings.HasSuffix(name, script.Written)
 }
 

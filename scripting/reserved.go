@@ -5,145 +5,62 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/batch"
-	"github.com/tidelock-raft/tidelock/scripting/value/byname"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
-
-// Calls whose names begin with @ are reserved for the machine: no script can declare such a name.
-const reservedMark = '@'
 
 // applyReserved executes a call with a reserved name. If no such command exists, the script refuses
 // the call. An error stops this replica.
-func (m *Machine) applyReserved(
-	e *core.Entry, o *opened, name string, a *arguments,
-) (core.Result, error) {
-	if m.writer.Rules.Additions { // older logs may have these names as unknown commands
-		switch name {
-		case prepareCommand:
-			return m.builder.prepare(m.installed.Load(), a), nil
-		case waitCommand:
-			return m.wait(e, a)
-		case cancelCommand:
-			return m.builder.cancel(a)
-		case names.Announce:
-			return m.observers.announce(e, a), nil
-		}
+func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
+	name, a := script.Text(o.Name), &m.arguments
+	*a = argumentsOf(&o.Call, e.Data)
+	defer func() { *a = arguments{} }()
+	m.executing.set(e.Index, name, m.user)
+	m.spent = script.Usage{}
+	if err := m.installed.Load().linkCommand(e.Data, a); err != nil {
+		return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
 	}
-	if m.writer.Rules.Additions8 && name == names.Seed {
-		return m.reseed(a), nil
+	m.linked.add(a.links.libraries())
+	if p, ok := openPlan(name, *a); ok {
+		return m.plan(e, new(p)), nil
 	}
-	if m.outside.outboxAt >= 0 { // likewise; the outbox outlives a rollback to version 6
-		switch name {
-		case answerCommand:
-			return m.outside.answer(e, a), m.reloadBroken(e.Index)
-		case callsCommand:
-			return m.outside.operateCalls(e, a), m.reloadBroken(e.Index)
-		}
-	}
-	if name == timersCommand && m.effects.Holds() { // likewise
-		return m.operateTimers(e, a), m.reloadBroken(e.Index)
-	}
-	switch name {
-	case installCommand:
-		return m.install(e, a)
-	case pushCommand:
-		return m.push(e, a)
-	case rollbackCommand:
-		return m.rollback(e, a)
-	case upgradeCommand:
-		return m.upgrade(e, a)
-	case batch.Name:
-		return m.batch(e, a)
-	case byname.Name:
-		return m.named(e, a)
-	case fireCommand:
-		return m.fire(e, a)
+	if c := commandOf(o.Name); c != nil && c.isEnabled(m) {
+		return c.run(m, e, a)
 	}
 	return m.applyCall(e, o)
 }
 
-// query answers a reserved query. It may run concurrently with Apply.
-type query func(v *view, a *arguments) core.Result
-
-// queryOf returns the reserved query of this name, or nil.
-func queryOf(name string) query {
-	switch name {
-	case scriptQuery:
-		return (*view).script
-	case rehearseQuery:
-		return (*view).rehearse
-	case callsQuery:
-		return (*view).listCalls
-	case trialQuery:
-		return (*view).tryRows
-	case progressQuery:
-		return (*view).progress
-	case batch.Name:
-		return (*view).batch
-	case eventsQuery:
-		return (*view).history
-	case changesQuery:
-		return (*view).changes
-	case collectionsQuery:
-		return (*view).listCollections
-	case rowsQuery:
-		return (*view).listRows
-	case filesQuery:
-		return (*view).listFiles
-	case pollQuery:
-		return (*view).poll
-	case timersQuery:
-		return (*view).listTimers
-	case names.Losses:
-		return (*view).losses
-	case followQuery:
-		return (*view).follow
-	case names.Route:
-		return (*view).route
-	case names.Routes:
-		return (*view).listRoutes
-	case names.Outdated:
-		return (*view).outdated
-	case describeQuery:
-		return (*view).describe
-	case names.Receivers:
-		return (*view).receivers
-	case names.Subscribers:
-		return (*view).countSubscribers
-	case names.Subscribed:
-		return (*view).subscribed
-	case names.Stats, names.Logs, names.Attempts:
-		return (*view).leaveToNode
+// commandOf returns the reserved command of this name, or nil.
+func commandOf(name []byte) *command {
+	if !calls.IsReserved(name) {
+		return nil
 	}
-	return nil
+	return reservedCalls[string(name)].command
 }
 
 // reserved decodes a reserved call. The name begins after ten bytes at most, so most other calls
 // are recognized without decoding.
 func reserved(data []byte) (name string, a *arguments, ok bool) {
-	if bytes.IndexByte(data[:min(len(data), 11)], reservedMark) < 0 {
+	if bytes.IndexByte(data[:min(len(data), 11)], calls.Mark) < 0 {
 		return "", nil, false
 	}
 	c, err := script.OpenCall(data)
-	if err != nil {
+	if err != nil || !calls.IsReserved(c.Name) {
 		return "", nil, false
 	}
-	return reservedCall(&c)
+	return string(c.Name), new(argumentsOf(&c, data)), true
 }
 
-func reservedCall(c *script.Call) (name string, a *arguments, ok bool) {
-	if len(c.Name) == 0 || c.Name[0] != reservedMark {
-		return "", nil, false
-	}
-	return string(c.Name), &arguments{c: *c, left: c.Arguments}, true
+// argumentsOf returns the arguments of a request that was opened as c.
+func argumentsOf(c *script.Call, request []byte) arguments {
+	return arguments{request: request, c: *c, left: c.Arguments}
 }
 
 // arguments reads the arguments of a reserved call in order. Its end method returns the first
 // error.
 type arguments struct {
+	request []byte
 	c       script.Call
 	left    int
 	problem string

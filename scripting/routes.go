@@ -8,24 +8,22 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Only a whole command or query can be @route. Within a batch, @wait, @follow or a timer, it is a
 // name that the script lacks.
 
 // route executes the command @route.
-func (m *Machine) route(e *core.Entry, o *opened) core.Result {
-	routed, f := m.writer.OpenRoute(script.Command, &o.Call)
+func (m *Machine) route(e *core.Entry, a *arguments) (core.Result, error) {
+	routed, f := m.writer.OpenRoute(script.Command, &a.c)
 	if f != nil {
-		m.spent = script.Usage{}
-		return core.Result{Failure: f}
+		return core.Result{Failure: f}, nil
 	}
 	user := m.user
-	m.user, o.route = "", routed
-	result := m.execute(e, o, 0)
-	m.user, o.route = user, script.Routed{}
-	return result
+	m.user, m.wrapped = "", opened{Call: a.c, data: e.Data, route: routed}
+	result := m.execute(e, &m.wrapped, 0)
+	m.user, m.wrapped = user, opened{}
+	return result, nil
 }
 
 // route answers the query @route.
@@ -58,12 +56,6 @@ func (v *view) listRoutes(a *arguments) core.Result {
 		return core.Result{Value: value.AppendArray(nil, 0)}
 	}
 	return core.Result{Value: v.installed.routes.Encoded()}
-}
-
-// isRoute reports whether a call is the command @route. Older logs may have that name as an unknown
-// command.
-func (m *Machine) isRoute(o *opened) bool {
-	return string(o.Name) == names.Route && o.err == nil && m.writer.Rules.Additions8
 }
 
 // addRouteChanges adds routes_added and routes_removed to the report of a plan, unless they are

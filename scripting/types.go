@@ -5,11 +5,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -64,18 +64,30 @@ func (t *typeTable) attach(s *script.Script) {
 	}
 }
 
-// check returns a failure if the arguments of a call do not have their types.
-func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
+// checkCommand returns a failure if a function that a command runs gets arguments of other types.
+func (t *typeTable) checkCommand(command []byte) *core.Failure {
 	if t == nil {
 		return nil
 	}
-	if kind == script.Command {
-		data = names.CallIn(data)
-	}
-	for part, call := range callsIn(data) {
-		if f := checkCall(t[part], call); f != nil {
-			return f
+	for f := range calls.Functions(command, false) {
+		kind := script.Command
+		if f.IsQuery {
+			kind = script.Query
 		}
+		if t[kind][string(f.Name)] == nil {
+			continue
+		}
+		if failure := t.check(kind, f.Call); failure != nil {
+			return failure
+		}
+	}
+	return nil
+}
+
+// check returns a failure if the arguments of a call, plain or by name, do not have their types.
+func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
+	if t == nil {
+		return nil
 	}
 	if name, ok := byname.FunctionOf(data); ok && t[kind][string(name)] != nil {
 		c, _ := byname.Decode(data) // the script refuses a call that cannot be bound

@@ -95,7 +95,7 @@ func (m *Machine) Admit(data []byte) *core.Failure {
 	if f := m.installed.Load().admitLibraries(data); f != nil {
 		return f
 	}
-	return m.installed.Load().types.check(script.Command, data)
+	return m.installed.Load().types.checkCommand(data)
 }
 
 // AdmitAt returns why a command needs a higher feature level than the group has, or nil. A leader

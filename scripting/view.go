@@ -136,8 +136,8 @@ func (v *view) answer(request []byte) core.Result {
 // interpret answers a reserved query, or runs the script.
 func (v *view) interpret(request []byte) core.Result {
 	if name, a, ok := reserved(request); ok {
-		if q := queryOf(name); q != nil {
-			return q(v, a)
+		if q := reservedCalls[name].query; q != nil {
+			return q.answer(v, a)
 		}
 	}
 	return v.run(v.v, request)

@@ -7,20 +7,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
-
-// lacks says what the reserved calls of a Lua machine are for.
-var lacks = map[string]string{
-	reserved.Events: "events", reserved.Changes: "keys to watch", batch.Name: "batches",
-	reserved.Collections: "collections", reserved.Rows: "collections", reserved.Timers: "timers",
-	reserved.Script: "script", reserved.Push: "script", reserved.Install: "script",
-	reserved.Rehearse: "script", reserved.Rollback: "script", reserved.Upgrade: "script",
-	reserved.Files: "script", reserved.Poll: "commands that wait",
-}
 
 // other answers a call of a name that no function has.
 func (m *machine) other(name string, isQuery bool) core.Result {
@@ -32,7 +23,7 @@ func (m *machine) other(name string, isQuery bool) core.Result {
 		text, _ := json.Marshal(m.description) // has only strings and numbers
 		return core.Result{Value: value.AppendString(nil, text)}
 	}
-	if what, ok := lacks[name]; ok && (isQuery || name != reserved.Poll) {
+	if what, ok := calls.Subject(name); ok && (isQuery || name != reserved.Poll) {
 		return script.Failed(code,
 			fmt.Sprintf("the machine %s is written in Go, and has no %s", machine, what))
 	}

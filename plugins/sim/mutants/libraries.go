@@ -31,8 +31,8 @@ var libraries = []Mutant{
 		Old:  "if !slices.Contains(n.Libraries, l) {", New: "if false {",
 	}, {
 		Name: "libraries: a new replica needs only the libraries of the running script",
-		File: "scripting/machine.go", Package: wholeNodes,
+		File: "scripting/reserved.go", Package: wholeNodes,
 		Test: libraryMoveSeeds,
-		Old:  "\t\tm.linked.add(a.links.libraries())\n", New: "",
+		Old:  "\tm.linked.add(a.links.libraries())\n", New: "",
 	},
 }

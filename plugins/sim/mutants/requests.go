@@ -10,9 +10,9 @@ var requests = []Mutant{
 		Test: "TestOutdatedDescriptionBindsNothing", Package: "transport/api/httpapi",
 	}, {
 		Name: "a command with names runs in a language that earlier nodes have",
-		File: "scripting/named.go",
-		Old:  "i.Language >= byname.CommandsFrom {",
-		New:  "i.Language > 0 {",
+		File: "scripting/reserved_table.go",
+		Old:  "Language >= byname.CommandsFrom }",
+		New:  "Language > 0 }",
 		Test: "TestNamedCommandIsUnknownToEarlierLanguages", Package: "scripting",
 	}, {
 		Name: "JSON without a value becomes a string", File: "scripting/value/jsonvalue/literal.go",
