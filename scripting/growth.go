@@ -92,16 +92,17 @@ func (g *growth) expected(name, call []byte) int {
 	return -1
 }
 
-// add adds a call of a function.
-func (g *growth) add(name []byte, bytes int64) {
+// add adds a call of a command, or of a route, whose name is its pattern.
+func (g *growth) add(o *opened, bytes int64) {
+	name, isRoute := script.Text(o.Name), o.route.RouteSpec != nil
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	sum, ok := g.sums[script.Text(name)]
+	sum, ok := g.sums[name]
 	if g.sums == nil {
 		g.sums = map[string]growthSum{}
 	}
-	if ok || len(g.sums) < maxWatched && script.IsName(script.Text(name)) {
-		g.sums[strings.Clone(script.Text(name))] = growthSum{sum.bytes + bytes, sum.calls + 1}
+	if ok || len(g.sums) < maxWatched && (isRoute || script.IsName(name)) {
+		g.sums[strings.Clone(name)] = growthSum{sum.bytes + bytes, sum.calls + 1}
 	}
 }
 

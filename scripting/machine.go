@@ -329,7 +329,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 	p := &m.ahead.calls[n]
 	if p.Store != nil {
 		if m.growth.isWatched.Load() {
-			m.growth.add(m.ahead.others[n].Name, int64(len(p.key)+len(p.val)))
+			m.growth.add(&m.ahead.others[n], int64(len(p.key)+len(p.val)))
 		}
 		return m.store(e, p, &m.ahead.sought[n]), nil
 	}
@@ -390,7 +390,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.effects.Rollback(0)
 	}
 	if isWatched {
-		m.growth.add(o.Name, m.size()-before+m.effects.Growth())
+		m.growth.add(o, m.size()-before+m.effects.Growth())
 	}
 	if s.IsTimer && m.onOwnCall != nil {
 		m.onOwnCall(script.Text(o.Name))

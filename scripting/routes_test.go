@@ -399,3 +399,28 @@ func TestPlanAndCheckNameRoutes(t *testing.T) {
 		}
 	}
 }
+
+func TestGrowthOfEachRouteIsWatched(t *testing.T) {
+	m := newRouted(t, `local notes = state.map("notes")
+return { name = "inbox", version = 1, commands = { idle = function() end }, routes = {
+  ["POST /notes/{id}"] = function(r) notes:set(r.params.id, r.body) end,
+  ["POST /hook"] = { webhook = "pay", run = function(r) notes:set(ctx.index(), r.body) end },
+  ["DELETE /notes/{id}"] = function(r) notes:delete(r.params.id) end } }`)
+	m.WatchGrowth(true)
+	note := strings.Repeat("x", 8<<10)
+	for _, c := range []struct {
+		line, id string
+		want     int
+	}{{"POST /notes/a", "", 1}, {"POST /hook", "evt_1", 1}, {"DELETE /notes/a", "", -1}} {
+		data, _ := m.encode(c.line, note, c.id)
+		if got := m.ExpectedGrowth(data); got != -1 {
+			t.Errorf("%s before its first call: got %d, want -1", c.line, got)
+		}
+		if f := m.submit(data).Failure; f != nil {
+			t.Fatal(f)
+		}
+		if got := m.ExpectedGrowth(data); got != c.want {
+			t.Errorf("%s: got %d, want %d", c.line, got, c.want)
+		}
+	}
+}

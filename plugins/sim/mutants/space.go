@@ -22,6 +22,11 @@ var space = []Mutant{
 		Old: "return effect(m.ExpectedGrowth(c.Data))",
 		New: "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
 	}, {
+		Name: "space: a route is taken for a deletion",
+		File: "scripting/growth.go", Package: "scripting", Test: "TestGrowthOfEachRouteIsWatched",
+		Old: "o.route.RouteSpec != nil",
+		New: "false",
+	}, {
 		Name: "space: no snapshot follows deletions",
 		File: spacePath + "keeper.go", Package: wholeNodes, Test: "TestFullDisks",
 		Old: "if !isShort || u.LogBytes == 0 {",
