@@ -87,6 +87,10 @@ func TestEveryRowIsFull(t *testing.T) {
 
 func TestWrappersGrowByTheirFunctions(t *testing.T) {
 	address := func(r growthRule) uintptr { return reflect.ValueOf(r).Pointer() }
+	const traced = "@batch @follow @named @poll @route @wait"
+	if got := strings.Join(calls.Wrappers(), " "); got != traced {
+		t.Errorf("got %s; TestWrappedFunctionHasOneName in plugins/monitor sends only %s", got, traced)
+	}
 	for _, name := range calls.Wrappers() {
 		if _, ok := reservedCalls[name]; !ok {
 			t.Errorf("the wrapper %s has no row", name)

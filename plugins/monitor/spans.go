@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,8 +12,10 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -20,6 +23,9 @@ import (
 
 // maxTextBytes limits the texts of a span.
 const maxTextBytes = 128
+
+// maxSpanFunctions limits the functions of a batch that its span names.
+const maxSpanFunctions = 16
 
 // Forwarded implements node.Observer. It continues the trace of a follower on the leader.
 func (m *Monitor) Forwarded(t core.Trace, arrived core.Instant, r core.Reply) {
@@ -47,6 +53,9 @@ func (t *tracer) startRequest(r *core.Request, k kind, start trace.SpanStartOpti
 	span.SetAttributes(attribute.Int("tidelock.request.size", len(r.Data)))
 	if name := nameOf(r); len(name) > 0 {
 		span.SetAttributes(attribute.String("tidelock.name", clip(string(name))))
+	}
+	if functions := functionsOf(r); functions != nil {
+		span.SetAttributes(attribute.StringSlice("tidelock.functions", functions))
 	}
 	id, own := span.SpanContext().TraceID(), span.SpanContext().SpanID()
 	r.Trace = &core.Trace{
@@ -107,11 +116,7 @@ func endSpan(span trace.Span, r *core.Reply, end trace.SpanEndOption) {
 
 // nameOf returns the name of the command or query, if the request is a call of a script.
 func nameOf(r *core.Request) []byte {
-	call := r.Data
-	if r.Kind == core.RequestSession || r.Kind == core.RequestKeyed {
-		_, call, _ = session.Decode(call)
-	}
-	call = reserved.CallIn(call)
+	call := reserved.CallIn(callOf(r))
 	if name, ok := byname.FunctionOf(call); ok {
 		return name
 	}
@@ -121,6 +126,37 @@ func nameOf(r *core.Request) []byte {
 	}
 	name, _ := reader.Text()
 	return name
+}
+
+// functionsOf returns the functions that a request runs, each once, as statistics name them. They
+// are those that a user needs a right for, except that a route needs none.
+func functionsOf(r *core.Request) (functions []string) {
+	call := callOf(r)
+	if reserved.IsRoute(call) {
+		reader := value.NewReader(call)
+		_, _ = reader.Next() // IsRoute has read the head and the name
+		_, _ = reader.Next()
+		pattern, _ := reader.Next()
+		return []string{clip(string(pattern.Bytes))}
+	}
+	var m *scripting.Machine // these methods read only the call
+	action, _ := m.ActionOf(call, !r.Kind.IsCommand())
+	for _, a := range append(m.PartsOf(call), action) {
+		isFunction := (a.Kind == access.Command || a.Kind == access.Query) && a.Name != ""
+		if isFunction && len(functions) < maxSpanFunctions && !slices.Contains(functions, clip(a.Name)) {
+			functions = append(functions, strings.Clone(clip(a.Name))) // the span outlives the request
+		}
+	}
+	return functions
+}
+
+// callOf returns the data of a request without its session or key.
+func callOf(r *core.Request) []byte {
+	if r.Kind != core.RequestSession && r.Kind != core.RequestKeyed {
+		return r.Data
+	}
+	_, call, _ := session.Decode(r.Data)
+	return call
 }
 
 // clip returns a text that OTLP can carry: one invalid string would fail a whole batch of spans.
