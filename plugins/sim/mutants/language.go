@@ -49,7 +49,7 @@ var language = []Mutant{
 // flipped returns two mutants for each switch of lua.Rules: on in the version before the one that
 // sets it, and off in that one.
 func flipped() (all []Mutant) {
-	const file, old = "scripting/lua/rules.go", "func RulesOf(version uint32) Rules {"
+	flips := []string{"version == %d ||", "version != %d &&"}
 	for field := range reflect.TypeFor[lua.Rules]().Fields() {
 		name, before := field.Name, 6
 		tests := []string{"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog"}
@@ -63,10 +63,10 @@ func flipped() (all []Mutant) {
 			tests[1] = "TestLargeValuesAndEventsSurviveASnapshot"
 		}
 		for i, test := range tests {
+			old := "\t\t" + name + ":"
 			all = append(all, Mutant{
-				Name: fmt.Sprintf("language %d has %s flipped", before+i, name), File: file, Old: old,
-				New: fmt.Sprintf(`%s r := rulesOf(version); r.%s = %t; return r }
-					func rulesOf(version uint32) Rules {`, old, name, i == 0),
+				Name: fmt.Sprintf("language %d has %s flipped", before+i, name),
+				File: "scripting/lua/rules.go", Old: old, New: old + fmt.Sprintf(flips[i], before+i),
 				Test: test, Package: "scripting",
 			})
 		}

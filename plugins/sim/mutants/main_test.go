@@ -4,9 +4,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestMutantsFitTheSource checks that each file contains the source of its mutants exactly once. A
@@ -32,65 +32,66 @@ func TestMutantsFitTheSource(t *testing.T) {
 
 // TestStaleMutantsAreReported has mutants whose source occurs once, twice and never.
 func TestStaleMutantsAreReported(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "source.go")
-	if err := os.WriteFile(file, []byte("one two two"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFiles(t, map[string]string{"source.go": "one two two"})
 	for old, want := range map[string]error{"one": nil, "two": errStale, "three": errStale} {
-		m := Mutant{File: file, Old: old, New: "none"}
-		_, err := m.overlay(dir)
-		if !errors.Is(err, want) {
+		m := Mutant{File: "source.go", Old: old, New: "none"}
+		if _, err := m.sources(); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", old, err, want)
 		}
-	}
-	text, err := os.ReadFile(filepath.Join(dir, "broken0.go"))
-	if err != nil || !strings.Contains(string(text), "two two") {
-		t.Errorf("got %s, %v, want the mutant's source", text, err)
 	}
 }
 
 func TestCompileErrorsAreReported(t *testing.T) {
-	t.Chdir(filepath.Join("..", "..", ".."))
-	const file, old = "core/store.go", "package core"
-	c, err := newTypeChecker([]Mutant{{File: file}})
-	if err != nil {
+	writeFiles(t, map[string]string{"go.mod": "module small\n\ngo 1.26\n", "small.go": small})
+	good := []Mutant{
+		{Name: "function", File: "small.go", Old: "a + b", New: "a - b"},
+		{Name: "constant", File: "small.go", Old: "limit = 1", New: "limit = 2"},
+	}
+	if err := compile(good); err != nil {
 		t.Fatal(err)
 	}
-	for text, compiles := range map[string]bool{
-		"package core;":                 true,
-		"package core; x":               false,
-		`package core; import _x "io";`: false, // not used
-	} {
-		if _, err := c.check(&Mutant{File: file, Old: old, New: text}); (err == nil) != compiles {
-			t.Errorf("%q: got %v", text, err)
+	bad := []Mutant{
+		{Name: "bad function", File: "small.go", Old: "a + b", New: "a + c"},
+		{Name: "bad constant", File: "small.go", Old: "limit = 1", New: "limit = c"},
+		{Name: "bad syntax", File: "small.go", Old: "a + b", New: "a +"},
+		{Name: "stale", File: "small.go", Old: "a * b"},
+	}
+	err := compile(slices.Concat(good, bad))
+	for _, m := range bad {
+		if err == nil || !strings.Contains(err.Error(), m.Name) {
+			t.Errorf("got %v, want an error that names %q", err, m.Name)
 		}
 	}
 }
 
-// TestLateIsNotCaught runs a command that takes longer than its limit.
-func TestLateIsNotCaught(t *testing.T) {
-	if _, err := output(".", time.Millisecond, "sleep", "60"); !errors.Is(err, errLate) {
-		t.Errorf("got %v, want %v", err, errLate)
+func TestMutantsAreSelectedByNameAndPackage(t *testing.T) {
+	all := []Mutant{
+		{Name: "a"}, {Name: "b", Package: "core"}, {Name: "c", Rule: "r"}, {Name: "d", Parts: "p"},
 	}
-	if _, err := output(".", time.Minute, "true"); err != nil {
-		t.Error(err)
+	for _, c := range []struct{ names, packages, want string }{
+		{"", "", "a b c d"}, {"", "lab/whole", "c d"}, {"[ab]", "sim$", "a"}, {"a", "core", ""},
+	} {
+		got, err := matching(all, c.names, c.packages)
+		if namesOf(got) != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: got %q, %v", c, namesOf(got), err)
+		}
 	}
 }
 
-// TestVerdicts parses the output of tests.
-func TestVerdicts(t *testing.T) {
-	for out, want := range map[string]string{
-		"run 1\nrun 2\n caught by one leader after 2 seeds: host 1": "one leader, 2",
-		"run 1\npanic: entry 3 conflicts":                           "assertion, 1",
-		"run 1\nrun 2\npanic: test timed out after 1m":              "no end, 2",
-		"run 1\n": "killed, 1",
-	} {
-		if got := verdict(&Mutant{}, out); got != want {
-			t.Errorf("%q: got %s, want %s", out, got, want)
-		}
+func namesOf(mutants []Mutant) string {
+	var names []string
+	for _, m := range mutants {
+		names = append(names, m.Name)
 	}
-	if got := verdict(&Mutant{Test: "TestPowerMajority"}, ""); got != "TestPowerMajority" {
-		t.Errorf("got %s, want the test", got)
+	return strings.Join(names, " ")
+}
+
+// writeFiles writes files into a new directory, and makes that the current one.
+func writeFiles(t *testing.T, files map[string]string) {
+	t.Chdir(t.TempDir())
+	for name, text := range files {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/importer"
@@ -10,9 +11,11 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
 // typeChecker finds the compile errors of mutants with go/types, which takes a fraction of the
@@ -29,9 +32,37 @@ type listedPackage struct {
 	GoFiles                 []string
 }
 
+// compile checks that the mutants apply, and type-checks the overlays that a run would build.
+func compile(mutants []Mutant) error {
+	c, err := newTypeChecker(mutants)
+	if err != nil {
+		return err
+	}
+	shared, switched := switchOverlay(mutants)
+	errs := []error{c.check(shared)}
+	for _, m := range mutants {
+		if switched[m.Name] {
+			continue
+		}
+		own, err := m.sources()
+		if err == nil {
+			err = c.check(own)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %s: %w", m.Name, m.File, err))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	fmt.Printf("%d mutants compile; %d need a build of their own\n", len(mutants),
+		len(mutants)-len(switched))
+	return nil
+}
+
 // newTypeChecker compiles the packages that the mutants change, and their imports.
 func newTypeChecker(mutants []Mutant) (*typeChecker, error) {
-	args := []string{"list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles"}
+	args := []string{"list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", "os"}
 	for _, m := range mutants {
 		for piece := &m; piece != nil; piece = piece.With {
 			args = append(args, "./"+filepath.Dir(piece.File))
@@ -58,26 +89,31 @@ func newTypeChecker(mutants []Mutant) (*typeChecker, error) {
 	return c, nil
 }
 
-// check type-checks the packages that a mutant changes.
-func (c *typeChecker) check(m *Mutant) (string, error) {
-	changed, err := m.sources()
-	if err != nil {
-		return "", err
+// check type-checks the packages that an overlay changes.
+func (c *typeChecker) check(o overlay) error {
+	dirs := map[string]bool{}
+	for path := range o {
+		dirs[filepath.Dir(path)] = true
 	}
-	for path := range changed {
-		if err := c.checkPackage(c.packages[filepath.Dir(path)], changed); err != nil {
-			return "", fmt.Errorf("DOES NOT COMPILE: %w", err)
+	var errs []error
+	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
+		if err := c.checkPackage(c.packages[dir], o); err != nil {
+			errs = append(errs, fmt.Errorf("%w: %w", errCompile, err))
 		}
 	}
-	return "compiles", nil
+	return errors.Join(errs...)
 }
 
-func (c *typeChecker) checkPackage(p listedPackage, changed map[string]string) error {
+func (c *typeChecker) checkPackage(p listedPackage, o overlay) error {
+	names := p.GoFiles
+	if o[filepath.Join(p.Dir, switchFile)] != "" {
+		names = append([]string{switchFile}, names...)
+	}
 	var files []*ast.File
-	for _, name := range p.GoFiles {
+	for _, name := range names {
 		path := filepath.Join(p.Dir, name)
 		var source any // nil: the parser reads the file
-		if text, ok := changed[path]; ok {
+		if text, ok := o[path]; ok {
 			source = text
 		}
 		file, err := parser.ParseFile(c.files, path, source, parser.SkipObjectResolution)
