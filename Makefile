@@ -102,60 +102,11 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
-# $(call whole,TEST,SEEDS) runs a seeded test of whole nodes; SEEDS is the default number of seeds.
-whole = cd cli/internal/lab/whole && go test -count=1 -timeout 120m -run '^$1$$' -args \
-	-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),$2) $(if $(LOG),-whole.log)
-
-.PHONY: whole rot whole-web whole-greedy whole-operated whole-tasks whole-settings whole-deliveries
-.PHONY: whole-libraries whole-library-moves whole-functions whole-secrets space whole-advised
-.PHONY: whole-forked whole-backups
-whole: ## run whole nodes, a gateway and clients in virtual time: SEED=first SEEDS=number LOG=1 NAMED=1
-	$(call whole,TestSeeds,100) $(if $(NAMED),-whole.named)
-
-rot: ## run whole nodes whose disks get flipped bits, lose files and are set back: SEED=first SEEDS=number LOG=1
-	$(call whole,TestDamagedDisks,100)
-
-whole-web: ## run whole nodes with browsers, and an issuer and a service that fail: SEED=first SEEDS=number LOG=1
-	$(call whole,TestWebSeeds,100)
-
-whole-greedy: ## run whole nodes with a greedy user beside modest ones: SEED=first SEEDS=number LOG=1
-	$(call whole,TestGreedyUser,120)
-
-whole-operated: ## run whole nodes whose operator draws commands under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestOperatedSeeds,100)
-
-whole-tasks: ## hold locks, wait for jobs and import files under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestTasksSeeds,100)
-
-whole-settings: ## upgrade, and set size limits and replicas under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestSettingsSeeds,100)
-
-whole-deliveries: ## send webhooks twice, late and altered, and call routes under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestDeliveriesSeeds,100)
-
-whole-libraries: ## push scripts with a library while one node lacks it or has another, under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestLibrarySeeds,100)
-
-whole-library-moves: ## move replicas while a new node lacks a library, under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestLibraryMoveSeeds,100)
-
-whole-functions: ## check statistics, lines and findings of a crashing script under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestFunctionSeeds,100)
-
-whole-secrets: ## check the tokens and the key of state.random under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestSecretSeeds,100)
-
-space: ## run whole nodes on small disks, which machines and other programs fill: SEED=first SEEDS=number STORE=wal LOG=1
-	$(call whole,TestFullDisks,100) -space.store $(or $(STORE),wal)
-
-whole-advised: ## have an operator cure faults by the remedies of cluster why: SEED=first SEEDS=number LOG=1
-	$(call whole,TestAdvisedSeeds,100)
-
-whole-forked: ## have that operator cure a history that has forked: SEED=first SEEDS=number LOG=1
-	$(call whole,TestForkedSeeds,100)
-
-whole-backups: ## save and restore all machines of whole nodes under faults: SEED=first SEEDS=number LOG=1
-	$(call whole,TestSavingSeeds,100)
+.PHONY: whole
+whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1
+	cd cli/internal/lab/whole && go test -count=1 -timeout 180m -run '^TestSeeds$$' -args \
+		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
+		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)
 
 prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp FROM=language
 	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \

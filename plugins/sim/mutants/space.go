@@ -8,17 +8,17 @@ const spacePath = "plugins/server/internal/space/"
 var space = []Mutant{
 	{
 		Name: "space: the leader admits all growth",
-		File: spacePath + "admit.go", Package: wholeNodes, Test: "TestFullDisks",
+		File: spacePath + "admit.go", Parts: "space",
 		Old: "\tif full == nil {\n\t\tg.admitted.now",
 		New: "\tif true {\n\t\tg.admitted.now",
 	}, {
 		Name: "space: the leader knows only its own disk",
-		File: spacePath + "inbox.go", Package: wholeNodes, Test: "TestFullDisks",
+		File: spacePath + "inbox.go", Parts: "space",
 		Old: "k.reports[m.From] = heard{r, reportRounds}",
 		New: "k.reports[m.From] = heard{r, 0}",
 	}, {
 		Name: "space: deletions are refused like growth",
-		File: spacePath + "admit.go", Package: wholeNodes, Test: "TestFullDisks",
+		File: spacePath + "admit.go", Parts: "space",
 		Old: "return effect(m.ExpectedGrowth(c.Data))",
 		New: "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
 	}, {
@@ -28,12 +28,12 @@ var space = []Mutant{
 		New: "false",
 	}, {
 		Name: "space: no snapshot follows deletions",
-		File: spacePath + "keeper.go", Package: wholeNodes, Test: "TestFullDisks",
+		File: spacePath + "keeper.go", Parts: "space",
 		Old: "if !isShort || u.LogBytes == 0 {",
 		New: "if !isShort || u.LogBytes >= 0 {",
 	}, {
 		Name: "space: a node on a full disk opens no port",
-		File: "plugins/server/waiting.go", Package: wholeNodes, Test: "TestFullDisks",
+		File: "plugins/server/waiting.go", Parts: "space",
 		Old: "if w.server == nil {\n\t\tw.config.Log",
 		New: "if w.server != nil {\n\t\tw.config.Log",
 	},

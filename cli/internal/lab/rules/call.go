@@ -7,28 +7,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
-
-// Protocol is the way in which a client talks to the cluster.
-type Protocol string
-
-// The protocols.
-const (
-	Native Protocol = "native"
-	HTTP   Protocol = "HTTP"
-	GRPC   Protocol = "gRPC"
-	Redis  Protocol = "Redis"
-)
-
-var protocols = []Protocol{Native, HTTP, GRPC, Redis}
-
-// protocols returns those that reach the machine of the clients.
-func (w *Workload) protocols() []Protocol {
-	if w.named() != "" {
-		return []Protocol{Native, HTTP, GRPC}
-	}
-	return protocols
-}
 
 // Request is a call of a function of the script.
 type Request struct {
@@ -41,7 +22,7 @@ type Request struct {
 	Token    string // default: that of the clients
 	Options  string // appended to the URL unchanged; HTTP only
 
-	machine string // set by caller.call; empty: the default one. Redis cannot name another
+	machine string // set by caller.call; empty: the default one. Redis ignores it
 
 	ID   string // the id of the requested write; empty: not a write
 	Want Want
@@ -71,13 +52,14 @@ const (
 type Reply struct {
 	Outcome  Outcome
 	Text     string // the result, or the error
+	Code     string // of the error, if it is known
 	MayCache bool   // the HTTP answer does not forbid caching
 }
 
 // Call is a request with its reply.
 type Call struct {
 	Span
-	Via Protocol
+	Via Entrance
 	At  Node
 	Request
 	Reply
@@ -121,7 +103,7 @@ type caller struct {
 }
 
 type route struct {
-	via     Protocol
+	via     Entrance
 	address string
 }
 
@@ -134,17 +116,8 @@ func (c *caller) close() {
 }
 
 // call makes a call and records it.
-func (c *caller) call(via Protocol, at Node, r Request) Call {
-	l := c.links[route{via, at.API}]
-	if l == nil {
-		l = c.open(via, at.API)
-		c.links[route{via, at.API}] = l
-	}
-	r.Token, r.machine = cmp.Or(r.Token, c.w.token), c.w.named()
-	ctx, cancel := context.WithTimeout(context.Background(), callTime+graceTime+c.w.config.Slack)
-	defer cancel()
-	call := Call{Span: Span{Begin: time.Now()}, Via: via, At: at, Request: r}
-	call.Reply = l.call(ctx, r)
+func (c *caller) call(via Entrance, at Node, r Request) Call {
+	call := c.send(via, at, r)
 	if call.Outcome == Done && (r.ID != "" || r.Function == "head") {
 		call.Record = parseRecord(call.Text)
 	}
@@ -155,21 +128,47 @@ func (c *caller) call(via Protocol, at Node, r Request) Call {
 	return call
 }
 
-func (c *caller) open(via Protocol, address string) link {
-	switch via {
-	case Native:
-		return &nativeLink{w: c.w, address: address, seed: c.r.Uint64()}
-	case GRPC:
-		return &grpcLink{w: c.w, address: address}
-	case Redis:
-		return &redisLink{w: c.w, address: address}
+// send makes a call.
+func (c *caller) send(via Entrance, at Node, r Request) Call {
+	l := c.links[route{via, at.API}]
+	if l == nil {
+		l = c.open(via, at)
+		c.links[route{via, at.API}] = l
 	}
-	return c.w.openHTTP(address)
+	r.Token, r.machine = cmp.Or(r.Token, c.w.config.Users.App), c.w.named()
+	ctx, cancel := context.WithTimeout(context.Background(), callTime+graceTime+c.w.config.Slack)
+	defer cancel()
+	call := Call{Span: Span{Begin: time.Now()}, Via: via, At: at, Request: r}
+	call.Reply = l.call(ctx, r)
+	if call.Code == core.CodeDiskFull && call.Outcome == Refused {
+		call.Outcome = Later // gRPC and Redis report it as they do a limit
+	}
+	return call
 }
 
-// anywhere returns a node or, as often as two nodes, the gateway.
+func (c *caller) open(via Entrance, at Node) link {
+	switch via {
+	case Native, Pipeline:
+		return &nativeLink{w: c.w, address: at.API, seed: c.r.Uint64(), isBatched: via == Pipeline}
+	case GRPC:
+		return &grpcLink{w: c.w, address: at.API}
+	case Redis:
+		return &redisLink{w: c.w, address: at.API}
+	case Route, Webhook:
+		return &routeLink{c.w.openHTTP(at.Routes), c.w, via == Webhook}
+	case Timer, Answer:
+		return &deferredLink{c.w.openHTTP(at.API), c.w}
+	}
+	return c.w.openHTTP(at.API)
+}
+
+// anywhere returns a node or, as often as two nodes, the gateway. The gateway has no routes, and
+// its Redis API serves the default machine.
 func (c *caller) anywhere() Node {
-	p := c.w.period()
+	p, e := c.w.period(), c.w.config.Entrance
+	if e.UsesRoutes() || e == Redis && c.w.named() != "" {
+		return pick(c.r, p.Nodes)
+	}
 	return pick(c.r, append(p.targets(), p.Gateway))
 }
 
@@ -186,3 +185,11 @@ func (w *Workload) write(note string) Request {
 
 // read returns the request for the newest write.
 func read() Request { return Request{Function: "head", IsQuery: true} }
+
+// textOf returns a result as Reply.Text has it.
+func textOf(result any) string {
+	if result == nil {
+		return ""
+	}
+	return fmt.Sprint(result)
+}

@@ -50,7 +50,7 @@ func (w *Deliveries) Finish() *DeliveryHistory {
 	time.Sleep(time.Until(w.period().Since.Add(SettleTime + time.Second)))
 	w.Stop()
 	time.Sleep(time.Second) // for the commands of clients that have just left
-	w.mishap(insist(func() error {
+	w.recordError(insist(func() error {
 		v := w.visit(context.Background(), w.period().Nodes[0], "/marks", "", nil)
 		w.seen.Applied = map[string]int{}
 		if v.Status != http.StatusOK {

@@ -75,6 +75,12 @@ func (e event) sign() (body string, headers map[string]string) {
 		fmt.Fprintf(mac, "%s.%s", stamp, signed)
 		return body, map[string]string{"Stripe-Signature": fmt.Sprintf("t=%s,v1=%x", stamp, mac.Sum(nil))}
 	}
-	fmt.Fprint(mac, signed)
-	return body, map[string]string{SignatureHeader: hex.EncodeToString(mac.Sum(nil))}
+	return body, map[string]string{SignatureHeader: signBody(key, signed)}
+}
+
+// signBody returns the signature of the scheme body.
+func signBody(key []byte, body string) string {
+	mac := hmac.New(sha256.New, key)
+	fmt.Fprint(mac, body)
+	return hex.EncodeToString(mac.Sum(nil))
 }

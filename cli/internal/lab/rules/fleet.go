@@ -31,7 +31,7 @@ func StartFleet(c Config, t Truth) (*Fleet, error) {
 	f := &Fleet{Workload: newWorkload(c, t)}
 	f.seen.Start = time.Now()
 	if c.Access {
-		err := f.enableAccess(context.Background())
+		_, err := f.EnableAccess(context.Background())
 		if err == nil {
 			_, err = f.Operate(context.Background(), "role", "grant", "app", "write", "--on-machine", "m*")
 		}
@@ -102,8 +102,8 @@ func (f *Fleet) dial(machine string) (*native.Client, error) {
 	if machine != core.DefaultMachine {
 		c.Machine = machine
 	}
-	if f.adminToken != "" {
-		c.Credentials = &core.Credentials{Token: f.adminToken}
+	if f.config.Users.Admin != "" {
+		c.Credentials = &core.Credentials{Token: f.config.Users.Admin}
 	}
 	return native.New(c)
 }
@@ -153,7 +153,7 @@ func (f *Fleet) begin(life *Life) {
 	}
 	f.start(&f.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
 		c, err := f.dial(life.Name)
-		f.mishap(err)
+		f.recordError(err)
 		if err != nil {
 			return
 		}
@@ -193,7 +193,7 @@ func (f *Fleet) save(ctx context.Context, endpoints string) error {
 	}
 	b.End, b.Fresh = time.Now(), b.Begin
 	b.Machines, err = machinesOfFile(b.File)
-	f.mishap(err)
+	f.recordError(err)
 	f.note(func(*History) { f.seen.Saves = append(f.seen.Saves, b) })
 	return err
 }

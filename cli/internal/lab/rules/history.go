@@ -31,7 +31,7 @@ type History struct {
 
 	Last   Call     // the write after all others
 	Ledger []Record // all writes, read after Last
-	Errors []Mishap
+	Errors []TimedError
 
 	Named *NamedHistory // nil: the workload has used the default machine
 }
@@ -52,8 +52,8 @@ type Restore struct {
 	Head Record // the last write in the backup; after a recovery, one that must have been kept
 }
 
-// Mishap is a step of the workload that has to succeed, and has failed.
-type Mishap struct {
+// TimedError is a step of the workload that has to succeed, and has failed.
+type TimedError struct {
 	At  time.Time
 	Err error
 }

@@ -44,22 +44,7 @@ func (l *Ledgers) Rush(name string) (stop func()) {
 // End ends the clients of a machine, and returns the verdict on their writes. If the machine works,
 // the verdict also covers its ledger.
 func (l *Ledgers) End(name string, works bool) Verdict {
-	w, r := l.all[name], ledgerRule()
+	w := Writer{l.all[name]}
 	delete(l.all, name)
-	if w.clients.ctx != nil {
-		w.clients.stop()
-	}
-	if works {
-		err := w.writeLast()
-		if err == nil {
-			err = w.readLedger()
-		}
-		w.mishap(err)
-	}
-	v := Verdict{
-		Rule: r.name, Says: "Machine " + name + ": " + r.says, Judged: map[string]int{},
-		start: w.history.Start,
-	}
-	r.check(&w.history, &v)
-	return v
+	return w.End(works)
 }

@@ -79,7 +79,7 @@ func (n *Named) Switch(name, file string) {
 		defer n.startClients()
 	}
 	contents, err := contentsOfBackup(file)
-	n.mishap(err)
+	n.recordError(err)
 	n.Restored(file)
 	n.note(func(h *History) {
 		n.machine, h.Named.Copies = name, append(h.Named.Copies, Copy{Backup: &contents})
@@ -140,7 +140,7 @@ func (n *Named) Finish() *History {
 		}
 		time.Sleep(pause)
 	}
-	n.mishap(errors.Join(err, n.readBackups()))
+	n.recordError(errors.Join(err, n.readBackups()))
 	var history History
 	n.note(func(h *History) { // the service may go on
 		named := *h.Named

@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/script"
 	"github.com/tidelock-raft/tidelock/cli/users"
 	"github.com/tidelock-raft/tidelock/cli/watch"
@@ -47,7 +48,7 @@ func (w *Workload) operateOn(ctx context.Context, words ...string) (string, erro
 }
 
 // AdminToken returns the token of the operator, or nothing without access control.
-func (w *Workload) AdminToken() string { return w.adminToken }
+func (w *Workload) AdminToken() string { return w.config.Users.Admin }
 
 func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error {
 	line := append([]string{"raft-client"}, words...)
@@ -55,11 +56,11 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 	if !slices.Contains(words, "--endpoints") {
 		line = append(line, "--endpoints", w.period().endpoints())
 	}
-	if w.tokenFile != "" {
-		line = append(line, "--token-file", w.tokenFile)
+	if w.config.Users.AdminFile != "" {
+		line = append(line, "--token-file", w.config.Users.AdminFile)
 	}
-	w.parsing.Lock() // the library that parses flags writes to global variables
-	parsed := sync.OnceFunc(w.parsing.Unlock)
+	w.config.Parsing.Lock() // the library that parses flags writes to global variables
+	parsed := sync.OnceFunc(w.config.Parsing.Unlock)
 	defer parsed()
 	var complaints strings.Builder
 	env := connect.Env{
@@ -72,7 +73,7 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 	}
 	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
 		cluster.New(env), script.New(env), watch.New(env), machine.New(env), outside.New(env),
-		importer.New(env))}
+		importer.New(env), timers.New(env))}
 	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {
 		return fmt.Errorf("%s: exit code %d: %s", strings.Join(words, " "), code, complaints.String())
 	}
@@ -88,27 +89,38 @@ func (w *Workload) setUp() error {
 		return err
 	}
 	if w.config.Access {
-		if err := w.enableAccess(ctx); err != nil {
+		if _, err := w.EnableAccess(ctx); err != nil {
 			return err
 		}
 	}
 	return insist(func() error { return w.saveBackup(ctx, w.period().endpoints()) })
 }
 
-func (w *Workload) enableAccess(ctx context.Context) error {
-	root, err := w.addUser(ctx, "root", "admin")
-	if err != nil {
-		return err
+// Users are the credentials of a cluster with access control. Without it, all are empty.
+type Users struct {
+	Admin     string // the token of the user root
+	AdminFile string // contains Admin
+	App       string // the token of the user app, who may write
+}
+
+// NewOperator returns a workload without clients, for Operate.
+func NewOperator(c Config, t Truth) *Workload { return newWorkload(c, t) }
+
+// EnableAccess adds the users root and app, and turns access control on. No client may have
+// started.
+func (w *Workload) EnableAccess(ctx context.Context) (u Users, err error) {
+	if u.Admin, err = w.addUser(ctx, "root", "admin"); err != nil {
+		return u, err
 	}
-	if w.token, err = w.addUser(ctx, "app", "write"); err != nil {
-		return err
+	if u.App, err = w.addUser(ctx, "app", "write"); err != nil {
+		return u, err
 	}
-	w.adminToken = root
-	if w.tokenFile, err = w.writeFile("root.token", root); err != nil {
-		return err
+	if u.AdminFile, err = w.writeFile("root.token", u.Admin); err != nil {
+		return u, err
 	}
+	w.config.Users = u
 	_, err = w.Operate(ctx, "access", "enable")
-	return err
+	return u, err
 }
 
 // addUser adds a user, and returns a token that never expires, whatever the clocks say.
@@ -138,6 +150,6 @@ func (w *Workload) push(ctx context.Context) (version int, err error) {
 func (w *Workload) writeFile(name, text string) (path string, err error) {
 	path = filepath.Join(w.config.Dir, name)
 	err = os.WriteFile(path, []byte(text), 0o600)
-	w.mishap(err)
+	w.recordError(err)
 	return path, err
 }

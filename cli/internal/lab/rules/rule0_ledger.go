@@ -1,12 +1,15 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // ledgerRule is what the core promises, as the clients of every API see it. The other rules rely on
@@ -19,6 +22,35 @@ func ledgerRule() rule {
 		clients: []client{(*Workload).keepWriting, (*Workload).keepWriting, (*Workload).keepWriting},
 		check:   checkLedger,
 	}
+}
+
+// Writer is a workload that holds one machine with Script(1) to the rule writes.
+type Writer struct{ *Workload }
+
+// StartWriter starts the clients of a machine.
+func StartWriter(c Config, t Truth, machine string) Writer {
+	w := newWorkload(c, t)
+	w.setMachine(machine)
+	for _, run := range ledgerRule().clients {
+		w.start(&w.clients, run)
+	}
+	return Writer{w}
+}
+
+// End ends the clients, and returns the verdict on their writes. If the machine works, the verdict
+// also covers its ledger.
+func (w Writer) End(works bool) Verdict {
+	w.clients.stop()
+	if works {
+		err := w.writeLast()
+		if err == nil {
+			err = w.readLedger()
+		}
+		w.recordError(err)
+	}
+	r := ledgerRule()
+	says := "Machine " + cmp.Or(w.machine, core.DefaultMachine) + ": " + r.says
+	return w.history.verdict(r.name, says, func(v *Verdict) { r.check(&w.history, v) })
 }
 
 const (
@@ -35,14 +67,14 @@ func (w *Workload) keepWriting(ctx context.Context, r *rand.Rand) {
 	c := w.newCaller(r)
 	defer c.close()
 	for pause(ctx, r, callPause) {
-		via, request := pick(r, w.protocols()), w.write("0")
+		via, request := pick(r, w.entrances()), w.write("0")
 		switch {
 		case r.IntN(4) == 0:
 			c.call(via, c.anywhere(), read())
 		case (via == HTTP || via == GRPC) && r.IntN(2) == 0:
 			request.Key = request.ID
 			for range 1 + r.IntN(maxAttempts) {
-				c.call(pick(r, []Protocol{HTTP, GRPC}), c.anywhere(), request)
+				c.call(pick(r, []Entrance{HTTP, GRPC}), c.anywhere(), request)
 			}
 		default:
 			c.call(via, c.anywhere(), request)

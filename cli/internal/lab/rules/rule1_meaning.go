@@ -17,7 +17,7 @@ func meaningRule() rule {
 var notes = []struct {
 	text    string
 	meaning string     // empty: it has to be refused
-	only    []Protocol // nil: all
+	only    []Entrance // nil: all
 }{
 	{text: `"7"`, meaning: "string:7"},
 	{text: `7.5`, meaning: "number:7.5"},
@@ -30,8 +30,8 @@ var notes = []struct {
 	{text: `{"k":1,"k":2}`},
 	{text: `"\ud800"`},
 	{text: `[9007199254740993]`},
-	{text: `{"k":`, meaning: `string:{"k":`, only: []Protocol{Native, Redis}},
-	{text: `007`, meaning: "string:007", only: []Protocol{Native, Redis}},
+	{text: `{"k":`, meaning: `string:{"k":`, only: []Entrance{Native, Redis}},
+	{text: `007`, meaning: "string:007", only: []Entrance{Native, Redis}},
 }
 
 // brokenOptions are parts of a URL that cannot be taken whole.

@@ -57,7 +57,7 @@ func (w *Workload) saveBackup(ctx context.Context, endpoints string) error {
 	}
 	b.End = time.Now()
 	b.Index, b.Head, err = openBackup(b.File)
-	w.mishap(err)
+	w.recordError(err)
 	w.note(func(h *History) { h.Backups = append(h.Backups, b) })
 	return err
 }
@@ -82,7 +82,7 @@ func (w *Workload) LastBackup() (file string) {
 // all nodes of the old cluster have ended, and before one of the new cluster starts.
 func (w *Workload) Restored(file string) {
 	_, head, err := openBackup(file)
-	w.mishap(err)
+	w.recordError(err)
 	w.note(func(h *History) { h.Restores = append(h.Restores, Restore{time.Now(), file, head}) })
 }
 

@@ -160,7 +160,7 @@ func (h *History) wereRestartsOrderly(s Span) bool {
 	periods := h.during(s)
 	for i, p := range periods {
 		if !p.isOrderly() ||
-			i > 0 && !p.isWhole() && p.Since.Sub(periods[i-1].Since) < learnTime+h.Slack {
+			i > 0 && !p.IsWhole() && p.Since.Sub(periods[i-1].Since) < learnTime+h.Slack {
 			return false
 		}
 	}
@@ -180,7 +180,7 @@ func (r *reader) checkDelays() {
 		t, ok := r.steady(Span{w.Begin, due})
 		isDirect := !r.stream.AtGateway && r.stream.Via != Native
 		if !ok || w.Begin.Before(c.Messages[0].At.Add(deliveryTime)) || c.End.Before(due) ||
-			!t.mustWork(c.At.ID) || !isDirect && !t.isWhole() || r.isRepeated(w.Call) {
+			!t.mustWork(c.At.ID) || !isDirect && !t.IsWhole() || r.isRepeated(w.Call) {
 			continue
 		}
 		r.judge("delays", slices.ContainsFunc(c.Messages, func(m Message) bool {

@@ -2,9 +2,12 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 func readyRule() rule {
@@ -69,4 +72,29 @@ func checkReadiness(h *History, v *Verdict) {
 			}
 		}
 	}
+}
+
+// IsReady reports whether a node answers /readyz with 200.
+func (w *Workload) IsReady(n Node) bool {
+	l := w.openHTTP(n.API)
+	defer l.close()
+	status, _ := l.ask(context.Background(), http.MethodGet, "/readyz", "")
+	return status == http.StatusOK
+}
+
+// Read makes a linearizable query that every machine answers, through a node. It waits as long as a
+// client with default settings does.
+func (w *Workload) Read(n Node, machine string) error {
+	l := nativeLink{w: w, address: n.API}
+	defer l.close()
+	ctx, cancel := context.WithTimeout(context.Background(), quietTime)
+	defer cancel()
+	r := Request{Function: "@describe", IsQuery: true, Token: w.config.Users.Admin}
+	if machine != core.DefaultMachine {
+		r.machine = machine
+	}
+	if reply := l.call(ctx, r); reply.Outcome != Done {
+		return errors.New(reply.Text)
+	}
+	return nil
 }

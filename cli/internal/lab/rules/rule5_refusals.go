@@ -28,7 +28,7 @@ const changePause = 5 * time.Second
 func (w *Workload) keepChanging(ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, changePause) {
 		change := w.changeScript
-		if w.config.Access && r.IntN(2) == 0 {
+		if w.config.Users.App != "" && r.IntN(2) == 0 {
 			change = w.changeUsers
 		}
 		since := time.Now()
@@ -87,7 +87,7 @@ func (w *Workload) changeUsers(ctx context.Context, _ *rand.Rand) (Request, erro
 func (w *Workload) probeRefusals(_ context.Context, r *rand.Rand) {
 	w.atEach(r, func(c *caller, n Node) {
 		request := Request{Function: "absent", IsQuery: c.r.IntN(2) == 0}
-		if w.config.Access && c.r.IntN(2) == 0 {
+		if w.config.Users.App != "" && c.r.IntN(2) == 0 {
 			request = read()
 			request.Token, _ = access.NewToken("nobody", 0)
 		}

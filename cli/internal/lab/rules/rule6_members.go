@@ -48,7 +48,7 @@ func checkFollowing(h *History, v *Verdict) {
 	}
 	for _, c := range h.Calls {
 		t, ok := h.steady(c.Span)
-		if ok && c.At.ID == 0 && t.isWhole() && t.mustWork(0) && c.Want == (Want{}) && c.Via != Native {
+		if ok && c.At.ID == 0 && t.IsWhole() && t.mustWork(0) && c.Want == (Want{}) && c.Via != Native {
 			v.judge(h.replaced("calls at the gateway", t), c.Outcome == Done, c.End, "%v in %v", c, t)
 		}
 	}

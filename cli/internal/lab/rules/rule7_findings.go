@@ -31,7 +31,7 @@ func (w *Workload) probeWhy(ctx context.Context, random *rand.Rand) {
 	if p := w.period(); random.IntN(3) == 0 && p.mustWork(0) {
 		l := w.openHTTP(p.Gateway.API)
 		defer l.close()
-		_, r.Text = l.ask(ctx, http.MethodGet, "/v1/cluster/why", w.token)
+		_, r.Text = l.ask(ctx, http.MethodGet, "/v1/cluster/why", w.config.Users.App)
 	} else {
 		r.Text, _ = w.Operate(ctx, "cluster", "why", "--output", "json") // findings are an error
 	}
@@ -54,7 +54,7 @@ type scene struct {
 	Report
 }
 
-// causes says for each cause whether a finding is true. Causes that are not here never are.
+// causes says for each cause whether a finding is true. Others are only if Truth.Causes has them.
 var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	"down":           func(s scene, nodes []core.NodeID) bool { return s.state(nodes[0]) != Running },
 	"partition":      func(s scene, n []core.NodeID) bool { return s.cutsBetween(n[0], n[1]) == 2 },
@@ -81,10 +81,13 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	"script_mismatch": func(s scene, _ []core.NodeID) bool {
 		return len(s.Pushes) > 0 && !s.Pushes[0].After(s.End)
 	},
+	"machine_no_quorum": hasFault, "machine_no_leader": hasFault, "survey_failed": hasFault,
 	"disk_low":     func(scene, []core.NodeID) bool { return true }, // of the computer of the test
 	"disk_slow":    func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 	"long_command": func(s scene, _ []core.NodeID) bool { return s.Slack > 0 },
 }
+
+func hasFault(s scene, _ []core.NodeID) bool { return !s.IsWhole() }
 
 func checkFindings(h *History, v *Verdict) {
 	for _, r := range h.Reports {
@@ -95,8 +98,8 @@ func checkFindings(h *History, v *Verdict) {
 		s := scene{h, t, r}
 		v.judge("reports", r.Headline != "", r.End, "in %v, cluster why says %s", t, r.Text)
 		for _, f := range r.Findings {
-			isTrue := causes[f.Cause]
-			v.judge("findings "+f.Cause, isTrue != nil && isTrue(s, f.Nodes), r.End,
+			isTrue := causes[f.Cause] != nil && causes[f.Cause](s, f.Nodes)
+			v.judge("findings "+f.Cause, isTrue || slices.Contains(t.Causes, f.Cause), r.End,
 				"in %v, cluster why says %s: %s %q", t, f.Cause, f.Text, f.Evidence)
 		}
 		s.checkComplete(v)
@@ -131,7 +134,7 @@ func (s scene) checkComplete(v *Verdict) {
 	if s.running() < s.majority() {
 		want("lost majorities", 0, "no_quorum", "nobody_answers")
 	}
-	if _, ok := s.steadyFor(s.backupTime(), s.Span); ok && s.BackupsFail && s.isWhole() {
+	if _, ok := s.steadyFor(s.backupTime(), s.Span); ok && s.BackupsFail && s.IsWhole() {
 		want("backups that fail", 0, "backup_fails")
 	}
 	if n, ok := s.epoch(s.Span); ok && right == len(s.Nodes) {
@@ -139,7 +142,7 @@ func (s scene) checkComplete(v *Verdict) {
 			want("logs that are ahead", 0, "log_ahead")
 		}
 	}
-	if s.isWhole() && len(s.Findings) == 0 {
+	if s.IsWhole() && len(s.Findings) == 0 {
 		v.Judged["reports that nothing is wrong"]++
 	}
 }
@@ -198,7 +201,7 @@ func checkStamps(h *History, v *Verdict) {
 					"%v is stamped %v ahead in %v", a.Record, stamp.Sub(a.End), t)
 			}
 			behind := t.count(func(n Node) bool { return n.Clock < 0 })
-			if isSteady && t.isWhole() && 2*behind < len(t.Nodes) {
+			if isSteady && t.IsWhole() && 2*behind < len(t.Nodes) {
 				v.judge("times not behind", a.Begin.Sub(stamp) <= stampError, a.End,
 					"%v is stamped %v behind in %v", a.Record, a.Begin.Sub(stamp), t)
 			}

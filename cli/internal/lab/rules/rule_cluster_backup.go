@@ -26,7 +26,7 @@ type FleetHistory struct {
 	Lives   []*Life // in the order of their creation
 	Saves   []ClusterBackup
 	Restore ClusterRestore
-	Errors  []Mishap
+	Errors  []TimedError
 }
 
 // Life is a machine from its creation to its drop.

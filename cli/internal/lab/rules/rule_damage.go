@@ -57,14 +57,7 @@ func StartLedgers(c Config, t Truth, names ...string) *Ledgers {
 }
 
 func (l *Ledgers) startOn(name string, c Config, t Truth) {
-	w := newWorkload(c, t)
-	l.all[name] = w
-	if name != core.DefaultMachine {
-		w.machine = name
-	}
-	for _, run := range ledgerRule().clients {
-		w.start(&w.clients, run)
-	}
+	l.all[name] = StartWriter(c, t, name).Workload
 }
 
 // Write makes a write with a note through a node, and repeats it until one is acknowledged.

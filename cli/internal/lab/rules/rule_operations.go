@@ -15,7 +15,7 @@ type Operations struct {
 	Creations []Creation
 	Repeats   []Repeat
 	FullDisks []FullDisk
-	Rests     []Mishap // the cluster had the time to finish all work; Err says what is left
+	Rests     []TimedError // the cluster had the time to finish all work; Err says what is left
 	Claims    []Claim
 	Returns   []Return
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"math"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,103 +14,50 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// What the rules of a Space say.
+const (
+	SpaceSays = "A machine cannot take the disk from the others: its growth is refused with the " +
+		"cause and the remedy, and all else goes on."
+	EmptySays = "Whatever is full can be emptied. Reads and deletions pass at every limit, and " +
+		"the machine then takes writes again."
+)
+
 const (
 	// smallBytes is the length of the values of a small machine.
-	smallBytes = 20
+	smallBytes = 32
 	// compactTime is how long a machine that was refused waits before it tries again. By then its
 	// replicas have compacted their logs.
 	compactTime = 3 * time.Second
-	// serviceTime is how long a request may take that has to succeed. It allows for elections.
-	serviceTime = 8 * time.Second
+	// codeMachineFull is the code of a command that exceeds the size limit.
+	codeMachineFull = "machine-full"
 )
 
-// Space is a workload that fills disks, and judges what follows. The machines run kv or
-// ShelfScript. Only Operate may be called concurrently with the other methods.
+// Space is a workload that fills one machine beside a small one, and judges what follows. Unless a
+// method says otherwise, it is called while all nodes run and are linked.
 type Space struct {
-	*Workload
-	fleet   *Fleet
-	shelves map[string]*shelf
-
-	mu      sync.Mutex
-	verdict Verdict
+	Large, Small *Shelf
+	Room, Empty  *Judge // of SpaceSays and EmptySays
 }
 
-// NewSpace returns a workload without machines.
-func NewSpace(c Config, t Truth) *Space {
-	w := newWorkload(c, t)
-	return &Space{
-		Workload: w, fleet: &Fleet{Workload: w}, shelves: map[string]*shelf{},
-		verdict: Verdict{
-			Rule: "space", Judged: map[string]int{}, start: w.history.Start,
-			Says: "A machine cannot take the disk from the others: its growth is refused with the " +
-				"cause and the remedy, and all else goes on. A full disk has a way out by commands.",
-		},
-	}
-}
-
-// Open connects to a machine that is empty.
-func (s *Space) Open(machine string, isKV bool) error {
-	c, err := s.fleet.dial(machine)
-	if err != nil {
-		return err
-	}
-	one := &shelf{name: machine, client: c, put: "stow", del: "discard", length: map[string]int{}}
-	s.shelves[machine] = one
-	if isKV {
-		one.put, one.del = "put", "del"
-	}
-	return nil
-}
-
-// Forget ends the use of a machine.
-func (s *Space) Forget(machine string) {
-	_ = s.shelves[machine].client.Close() // its sessions expire otherwise
-	delete(s.shelves, machine)
-}
-
-// Close ends the use of all machines.
-func (s *Space) Close() {
-	for name := range s.shelves {
-		s.Forget(name)
-	}
-}
-
-// Judge records whether a step that must succeed has.
-func (s *Space) Judge(kind string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.verdict.judge(kind, err == nil, time.Now(), "%s: %v", kind, err)
+// Tell is Workload.Tell.
+func (s *Space) Tell(t Truth) {
+	s.Large.Tell(t)
+	s.Small.Tell(t)
 }
 
 // IsViolated reports whether a step has failed.
-func (s *Space) IsViolated() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.verdict.Violations) > 0
-}
+func (s *Space) IsViolated() bool { return s.Room.IsViolated() || s.Empty.IsViolated() }
 
-// inTime calls do with a context that ends after serviceTime.
-func (s *Space) inTime(do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), serviceTime+s.config.Slack)
-	defer cancel()
-	return do(ctx)
-}
-
-func (s *Space) put(one *shelf, length int) error {
-	return s.inTime(func(ctx context.Context) error { return one.write(ctx, length) })
-}
-
-// Filling describes how a machine grows.
+// Filling describes how the large machine grows.
 type Filling struct {
-	Machine     string
 	ValueBytes  int
 	Writers     int
 	Least, Most int64 // bytes that it must get, and after which its writers stop
 	MayFit      bool  // it need not be refused before Most
 }
 
-// Fill writes new keys until the machine is refused for good, and returns the node that the last
-// refusal names, or zero. Meanwhile it calls during, if that is set, again and again.
+// Fill writes new keys until the machine is refused for good, and returns the node whose disk the
+// last refusal names, or zero. Meanwhile it calls during, if that is set, again and again.
 func (s *Space) Fill(f Filling, during func()) (full core.NodeID) {
 	var taken atomic.Int64
 	var refusal error
@@ -120,19 +66,14 @@ func (s *Space) Fill(f Filling, during func()) (full core.NodeID) {
 		if refusal != nil {
 			time.Sleep(compactTime)
 		}
-		refusal = s.burst(f, &taken, during)
-		if refusal != nil {
-			full = s.judgeRefusal(f.Machine, refusal)
+		if refusal = s.burst(f, &taken, during); refusal != nil {
+			full = s.judgeRefusal(s.Large, refusal)
 		}
 	}
-	switch n := taken.Load(); {
-	case n >= f.Most && !f.MayFit:
-		s.Judge("limits", fmt.Errorf("machine %s took %d bytes, more than fit", f.Machine, n))
-	case n < f.Least:
-		s.Judge("limits", fmt.Errorf("machine %s took only %d bytes: %w", f.Machine, n, refusal))
-	default:
-		s.Judge("limits", nil)
-	}
+	n := taken.Load()
+	s.Room.Holds("limits", n < f.Most || f.MayFit, "the machine took %d bytes, more than fit", n)
+	s.Room.Holds("limits", n >= f.Least || s.IsViolated(), "the machine took only %d bytes: %v", n,
+		refusal)
 	return full
 }
 
@@ -140,132 +81,139 @@ func (s *Space) Fill(f Filling, during func()) (full core.NodeID) {
 func (s *Space) burst(f Filling, taken *atomic.Int64, during func()) (refusal error) {
 	ended := make(chan error, f.Writers)
 	for range f.Writers {
-		go func() { // ends with an error, or at f.Most
+		go s.Large.use(func(c *caller) { // ends with an error, or at f.Most
 			var err error
 			for err == nil && taken.Load() < f.Most {
-				if err = s.put(s.shelves[f.Machine], f.ValueBytes); err == nil {
+				if err = s.Large.add(c, f.ValueBytes); err == nil {
 					taken.Add(int64(f.ValueBytes))
 				}
 			}
 			ended <- err
-		}()
+		})
 	}
 	for during != nil && len(ended) < f.Writers && !s.IsViolated() {
 		during()
 	}
 	for range f.Writers {
-		if err := <-ended; err != nil && (refusal == nil || isDiskFull(refusal)) {
+		if err := <-ended; err != nil && (refusal == nil || isNoRoom(refusal)) {
 			refusal = err
 		}
 	}
 	return refusal
 }
 
-func isDiskFull(err error) bool { return errors.Is(err, &core.Failure{Code: core.CodeDiskFull}) }
-
 var nodeName = regexp.MustCompile(`node (\d+)`)
 
 // judgeRefusal judges the error of a write that did not fit, and returns the node that it names.
-func (s *Space) judgeRefusal(machine string, err error) (full core.NodeID) {
-	if found := nodeName.FindStringSubmatch(err.Error()); found != nil {
-		_, _ = fmt.Sscan(found[1], &full) // they are digits
-	}
-	if isDiskFull(err) && full != 0 && strings.Contains(err.Error(), "machine "+machine) &&
-		strings.Contains(err.Error(), "raft-client") {
-		s.Judge("refusals", nil)
-		return full
-	}
-	s.Judge("refusals", fmt.Errorf("a write to machine %s got no certain refusal with machine, node "+
-		"and remedy: %w", machine, err))
-	return 0
-}
-
-// Serve writes a few bytes to each machine but the large one, and reads from all. If mayRefuse is
-// set, other programs have filled the disks, and a write may get a certain refusal.
-func (s *Space) Serve(large string, mayRefuse bool) {
-	for _, name := range slices.Sorted(maps.Keys(s.shelves)) {
-		one := s.shelves[name]
-		if name != large {
-			if err := s.put(one, smallBytes); mayRefuse && isDiskFull(err) {
-				s.judgeRefusal(name, err)
-			} else {
-				s.Judge("writes of small machines", about(name, err))
-			}
+func (s *Space) judgeRefusal(of *Shelf, err error) (full core.NodeID) {
+	r, _ := errors.AsType[refusal](err)
+	isRight := isNoRoom(err)
+	if r.Code == core.CodeDiskFull {
+		if found := nodeName.FindStringSubmatch(r.Text); found != nil {
+			_, _ = fmt.Sscan(found[1], &full) // they are digits
 		}
-		keys := append(one.keys(1), "none")
-		s.Judge("reads", about(name, s.inTime(func(ctx context.Context) error {
-			return one.verify(ctx, keys[(len(keys)-1)/2])
-		})))
+		isRight = full != 0 && strings.Contains(r.Text, "machine "+of.name) &&
+			strings.Contains(r.Text, "raft-client")
+	}
+	s.Room.Holds("refusals", isRight, "no certain refusal with machine, node and remedy: %v", err)
+	return full
+}
+
+// Churn starts a client that writes some keys and overwrites them, for a time or until an error. It
+// demands no service, so faults may meet it. wait returns once it has ended.
+func (s *Space) Churn(keys, length int, d time.Duration) (wait func()) {
+	var running sync.WaitGroup
+	running.Go(func() { // ends after d
+		s.Large.use(func(c *caller) {
+			var err error
+			for end := time.Now().Add(d); time.Now().Before(end) && !isNoRoom(err); {
+				if have := s.Large.keys(mayBe); len(have) < keys {
+					err = s.Large.add(c, length)
+				} else {
+					err = s.Large.write(c, pick(c.r, have))
+					pause(context.Background(), c.r, 30*time.Millisecond)
+				}
+			}
+		})
+	})
+	return running.Wait
+}
+
+// Serve writes a few bytes to the small machine, and reads from both. If mayRefuse is set, other
+// programs have filled the disks, and the write may get a certain refusal.
+func (s *Space) Serve(mayRefuse bool) {
+	s.Small.use(func(c *caller) {
+		if err := s.Small.add(c, smallBytes); mayRefuse && isNoRoom(err) {
+			s.judgeRefusal(s.Small, err)
+		} else {
+			s.Room.Succeeds("writes of small machines", err)
+		}
+	})
+	for _, one := range []*Shelf{s.Small, s.Large} {
+		if keys := one.keys(func(i item) bool { return !i.mayLack }); len(keys) > 0 {
+			one.use(func(c *caller) { s.Empty.Succeeds("reads", one.verify(c, keys[len(keys)/2])) })
+		}
 	}
 }
 
-func about(machine string, err error) error {
-	if err != nil {
-		return fmt.Errorf("machine %s: %w", machine, err)
-	}
-	return nil
+// Delete deletes up to so many keys of the large machine.
+func (s *Space) Delete(most int) {
+	keys := s.Large.keys(mayBe)
+	s.Large.use(func(c *caller) {
+		for i := 0; i < min(most, len(keys)) && !s.IsViolated(); i++ {
+			s.Empty.Succeeds("deletions", s.Large.delete(c, keys[i]))
+		}
+	})
 }
 
-// Delete deletes up to so many of the large values of a machine.
-func (s *Space) Delete(machine string, most int) {
-	one := s.shelves[machine]
-	keys := one.keys(smallBytes + 1)
-	for i := 0; i < min(most, len(keys)) && !s.IsViolated(); i++ {
-		s.Judge("deletions", about(machine, s.inTime(func(ctx context.Context) error {
-			return one.delete(ctx, keys[i])
-		})))
-	}
-}
+// DeleteAll deletes all keys of the large machine.
+func (s *Space) DeleteAll() { s.Delete(math.MaxInt) }
 
 // Explain judges whether cluster why names the disk of a node.
-func (s *Space) Explain(full core.NodeID) { s.Judge("findings", s.explain(full)) }
+func (s *Space) Explain(full core.NodeID) { s.Room.Succeeds("findings", s.explain(full)) }
 
-// ExplainRefusal is Explain after a machine was refused a value of this length. Compacting may have
-// made room since, so cluster why may be silent if the machine then takes such a value.
-func (s *Space) ExplainRefusal(full core.NodeID, machine string, length int) {
+// ExplainRefusal is Explain after the large machine was refused a value of this length. Compacting
+// may have made room since, so cluster why may be silent if the machine then takes such a value.
+func (s *Space) ExplainRefusal(full core.NodeID, length int) {
 	err := s.explain(full)
-	if err != nil && s.put(s.shelves[machine], length) == nil {
-		s.Judge("refusals that had ended", nil)
-		return
-	}
-	s.Judge("findings", err)
+	s.Large.use(func(c *caller) {
+		if err != nil && s.Large.add(c, length) == nil {
+			s.Room.Succeeds("refusals that had ended", nil)
+		} else {
+			s.Room.Succeeds("findings", err)
+		}
+	})
 }
 
 func (s *Space) explain(full core.NodeID) error {
-	out, _ := s.Operate(context.Background(), "cluster", "why") // it fails for findings
+	out, _ := s.Small.Operate(context.Background(), "cluster", "why") // it fails for findings
 	if !regexp.MustCompile(fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b`, full)).MatchString(out) {
 		return fmt.Errorf("cluster why does not name the disk of node %d: %s", full, out)
 	}
 	return nil
 }
 
-// AwaitRoom judges whether each machine takes a value of this length in time, and deletes it.
+// AwaitRoom judges whether the large machine takes a value of this length in time.
 func (s *Space) AwaitRoom(length int) {
-	for _, name := range slices.Sorted(maps.Keys(s.shelves)) {
-		err := s.put(s.shelves[name], length)
-		for end := time.Now().Add(patience); isDiskFull(err) && time.Now().Before(end); {
+	s.Large.use(func(c *caller) {
+		err := s.Large.add(c, length)
+		for end := time.Now().Add(patience); err != nil && time.Now().Before(end); {
 			time.Sleep(time.Second)
-			err = s.put(s.shelves[name], length)
+			err = s.Large.add(c, length)
 		}
-		s.Judge("ways out", about(name, err))
-		s.Delete(name, 1)
-	}
+		s.Empty.Succeeds("writes after a way out", err)
+	})
 }
 
-// Verify reads the keys of a machine: each acknowledged write is there, and no refused one.
-func (s *Space) Verify(machine string) {
-	one := s.shelves[machine]
-	for _, key := range one.keys(0) {
-		if !s.IsViolated() {
-			s.Judge("values", s.inTime(func(ctx context.Context) error { return one.verify(ctx, key) }))
-		}
+// Verify reads all keys: each acknowledged write is there, and no refused one.
+func (s *Space) Verify() {
+	for _, one := range []*Shelf{s.Small, s.Large} {
+		one.use(func(c *caller) {
+			for _, key := range one.keys(func(item) bool { return true }) {
+				if !s.IsViolated() {
+					s.Empty.Succeeds("values", one.verify(c, key))
+				}
+			}
+		})
 	}
-}
-
-// Check verifies all machines, and returns the verdict.
-func (s *Space) Check() Verdict {
-	for name := range s.shelves {
-		s.Verify(name)
-	}
-	return s.verdict
 }

@@ -89,7 +89,7 @@ func (h *History) verdict(rule, says string, check func(*Verdict)) Verdict {
 // isCalm reports whether the cluster has no fault during a span, and has recovered from the last.
 func (h *History) isCalm(s Span) bool {
 	t, ok := h.steady(s)
-	return ok && t.isWhole() || len(h.Periods) > 1 && s.End.Before(h.Periods[1].Since)
+	return ok && t.IsWhole() || len(h.Periods) > 1 && s.End.Before(h.Periods[1].Since)
 }
 
 func (h *TaskHistory) checkLocks(v *Verdict) {

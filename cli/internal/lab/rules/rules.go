@@ -2,7 +2,7 @@
 // runs clients of all protocols and an operator against the cluster, and records what they see. One
 // checker for each rule then compares that History with the Truth about the faults.
 //
-// The package injects no faults and starts no node. Package whole does that in virtual time, and
+// The package injects no faults and starts no node. Package faults does that in virtual time, and
 // command chaos with real processes:
 //
 //	w, err := rules.Start(config, truth) // the nodes run Script(1)

@@ -54,7 +54,7 @@ func (w *Settings) Create(name string, replicas int, maxSize int64) error {
 // until it knows the outcome.
 func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 	c, err := w.dial(machine)
-	w.mishap(err)
+	w.recordError(err)
 	if err != nil {
 		return
 	}
@@ -75,7 +75,7 @@ func (w *Settings) put(ctx context.Context, r *rand.Rand, machine string) {
 			}
 			return err
 		})
-		w.mishap(err)
+		w.recordError(err)
 		if err != nil {
 			return
 		}

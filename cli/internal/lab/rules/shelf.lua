@@ -1,4 +1,4 @@
--- shelf: keys and values for the checker of full disks. Nothing but its effect shows which command
+-- shelf: keys and values for the checker of room. Nothing but its effect shows which command
 -- deletes.
 
 local items = state.map("items")
@@ -9,7 +9,7 @@ return {
   version = 1,
 
   commands = {
-    stow = function(key, value) items:set(key, value) end,
+    stow = function(key, value, times) items:set(key, string.rep(value, times or 1)) end,
     discard = function(key)
       items:delete(key)
       discarded:set(discarded:get() + 1)

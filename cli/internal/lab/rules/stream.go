@@ -38,7 +38,7 @@ const (
 // its last message if its protocol can. By Native, it is raft-client watch, which is given the
 // nodes of the time at which it starts.
 type Stream struct {
-	Via         Protocol
+	Via         Entrance
 	Subject     Subject
 	AtGateway   bool // false: at any node
 	Connections []*Connection
@@ -75,7 +75,7 @@ type subscription struct {
 // streamer yields the messages of one connection until it or ctx ends, and returns why.
 type streamer func(*Workload, context.Context, subscription, func(Message)) error
 
-var streamers = map[Protocol]streamer{
+var streamers = map[Entrance]streamer{
 	Native: (*Workload).streamWatch, HTTP: (*Workload).streamHTTP, GRPC: (*Workload).streamGRPC,
 	Redis: (*Workload).streamRedis,
 }
@@ -92,7 +92,7 @@ func refusedIf(isFinal bool, err error) error {
 
 // drawStreams returns streams of all protocols and subjects.
 func drawStreams(r *rand.Rand) []*Stream {
-	subjects, positioned := []Subject{Events, Keys}, []Protocol{HTTP, GRPC}
+	subjects, positioned := []Subject{Events, Keys}, []Entrance{HTTP, GRPC}
 	return []*Stream{
 		{Via: Native, Subject: pick(r, subjects)},
 		{Via: HTTP, Subject: pick(r, subjects)},

@@ -89,7 +89,7 @@ func (w *Tasks) Finish() *TaskHistory {
 			}
 			return err
 		}
-		w.mishap(w.with(context.Background(), jobsMachine, read))
+		w.recordError(w.with(context.Background(), jobsMachine, read))
 	}
 	w.seen.History = &w.history
 	return &w.seen
@@ -134,7 +134,7 @@ func number(text string) int64 {
 // add is a client that adds jobs.
 func (w *Tasks) add(ctx context.Context, r *rand.Rand) {
 	c, err := w.dial(jobsMachine)
-	w.mishap(err)
+	w.recordError(err)
 	if err != nil {
 		return
 	}

@@ -21,14 +21,17 @@ type Truth struct {
 	IsVague bool
 	// BackupsFail means that scheduled backups cannot be written.
 	BackupsFail bool
+	// Causes are the findings that other parts of a seed may cause, beside the faults above.
+	Causes []string
 }
 
 // Node is a node or the gateway.
 type Node struct {
-	ID    core.NodeID
-	API   string // its address for clients
-	State State
-	Clock time.Duration // how far its time of day is ahead
+	ID     core.NodeID
+	API    string // its address for clients
+	Routes string // its address for routes; empty: none
+	State  State
+	Clock  time.Duration // how far its time of day is ahead
 }
 
 // State says whether a process works.
@@ -109,8 +112,8 @@ func (t Truth) state(id core.NodeID) State {
 
 func (t Truth) isCut(from, to core.NodeID) bool { return slices.Contains(t.Cuts, Cut{from, to}) }
 
-// isLinked reports whether two nodes run and hear each other. A node is linked to itself.
-func (t Truth) isLinked(a, b core.NodeID) bool {
+// IsLinked reports whether two nodes run and hear each other. A node is linked to itself.
+func (t Truth) IsLinked(a, b core.NodeID) bool {
 	return t.state(a) == Running && t.state(b) == Running && !t.isCut(a, b) && !t.isCut(b, a)
 }
 
@@ -128,7 +131,7 @@ func (t Truth) majority() int { return len(t.Nodes)/2 + 1 }
 
 // canLead reports whether a node is linked to a majority.
 func (t Truth) canLead(n Node) bool {
-	return t.count(func(o Node) bool { return t.isLinked(n.ID, o.ID) }) >= t.majority()
+	return t.count(func(o Node) bool { return t.IsLinked(n.ID, o.ID) }) >= t.majority()
 }
 
 // mustWork reports whether requests at a node or the gateway have to succeed, whichever node leads.
@@ -142,11 +145,11 @@ func (t Truth) mustFail(id core.NodeID) bool { return t.leadersOf(id) == 0 }
 
 // leadersOf counts the nodes that can lead and that a node or the gateway is linked to.
 func (t Truth) leadersOf(id core.NodeID) int {
-	return t.count(func(n Node) bool { return t.canLead(n) && t.isLinked(n.ID, id) })
+	return t.count(func(n Node) bool { return t.canLead(n) && t.IsLinked(n.ID, id) })
 }
 
-// isWhole reports whether all nodes run and are linked.
-func (t Truth) isWhole() bool {
+// IsWhole reports whether all nodes run and are linked.
+func (t Truth) IsWhole() bool {
 	return !t.IsVague && len(t.Cuts) == 0 &&
 		t.count(func(n Node) bool { return n.State != Running }) == 0
 }

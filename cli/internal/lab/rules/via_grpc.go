@@ -78,13 +78,13 @@ func (l *grpcLink) call(ctx context.Context, r Request) Reply {
 	answer, err := method(withMetadata(ctx, values), request, grpc.Trailer(&trailer))
 	switch code := status.Code(err); {
 	case err == nil:
-		return Reply{Outcome: Done, Text: answer.GetValue().GetStringValue()}
+		return Reply{Outcome: Done, Text: textOf(answer.GetValue().AsInterface())}
 	case trailer["raft-error"] == nil:
 		l.close() // a new connection does not wait for the back-off of this one
 	case slices.Contains(finalCodes, code):
-		return Reply{Outcome: Refused, Text: err.Error()}
+		return Reply{Outcome: Refused, Text: err.Error(), Code: trailer["raft-error"][0]}
 	case trailer["raft-outcome"] == nil && code != codes.Internal:
-		return Reply{Outcome: Later, Text: err.Error()}
+		return Reply{Outcome: Later, Text: err.Error(), Code: trailer["raft-error"][0]}
 	}
 	return Reply{Outcome: Unknown, Text: err.Error()}
 }
@@ -101,7 +101,7 @@ func (w *Workload) streamGRPC(ctx context.Context, s subscription, yield func(Me
 	if s.subject == Keys {
 		request.Topic, request.Keys = "", new("w")
 	}
-	ctx = withMetadata(ctx, map[string]string{"authorization": bearer(w.token)})
+	ctx = withMetadata(ctx, map[string]string{"authorization": bearer(w.config.Users.App)})
 	stream, err := machine.Watch(ctx, request)
 	for isFirst := true; err == nil; isFirst = false {
 		var e *apipb.Event

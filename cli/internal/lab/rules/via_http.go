@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -46,6 +47,7 @@ func (l *httpLink) send(
 			r.Header.Set(name, text)
 		}
 	}
+	r.Host = cmp.Or(headers["Host"], r.Host)
 	return l.transport.RoundTrip(r)
 }
 
@@ -84,13 +86,16 @@ func (l *httpLink) call(ctx context.Context, r Request) Reply {
 	defer response.Body.Close()
 	var answer struct {
 		api.Body
-		Value string
+		Value any
 	}
 	text, err := io.ReadAll(response.Body)
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
-	reply := Reply{Done, answer.Value, response.Header.Get("Cache-Control") != "no-store"}
+	reply := Reply{
+		Outcome: Done, Text: textOf(answer.Value), Code: answer.Error,
+		MayCache: response.Header.Get("Cache-Control") != "no-store",
+	}
 	if err != nil {
 		reply.Outcome, reply.Text = Unknown, err.Error()
 	} else if response.StatusCode != http.StatusOK {
@@ -133,7 +138,7 @@ func (w *Workload) streamHTTP(ctx context.Context, s subscription, yield func(Me
 	l := w.openHTTP(s.at.API)
 	defer l.close()
 	response, err := l.send(ctx, http.MethodGet, streamPaths[s.subject], "",
-		map[string]string{"Authorization": bearer(w.token), "Last-Event-ID": s.from})
+		map[string]string{"Authorization": bearer(w.config.Users.App), "Last-Event-ID": s.from})
 	if err != nil {
 		return err
 	}

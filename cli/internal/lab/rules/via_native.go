@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	native "github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -17,8 +18,10 @@ type nativeLink struct {
 	address string
 	seed    uint64
 
-	client *native.Client // nil: none
-	token  string         // the token of client
+	isBatched bool // each call is sent within a batch
+
+	client         *native.Client // nil: none
+	token, machine string         // those of client
 }
 
 func (l *nativeLink) close() {
@@ -43,22 +46,30 @@ func (l *nativeLink) call(ctx context.Context, r Request) Reply {
 	if r.IsStale {
 		request.Level = core.Stale
 	}
-	result, err := l.do(ctx, r.Token, request)
+	if l.isBatched {
+		item := batch.Item{Kind: batch.Command, Data: request.Data}
+		if r.IsQuery {
+			item.Kind = batch.Query
+		}
+		request.Data = batch.Batch{Items: []batch.Item{item}}.Append(nil)
+	}
+	result, err := l.do(ctx, r, request)
 	if err != nil {
 		o := api.OutcomeOf(err)
-		return Reply{Outcome: outcomeOf(o.HTTP, o.Carried != api.No), Text: err.Error()}
+		return Reply{Outcome: outcomeOf(o.HTTP, o.Carried != api.No), Text: err.Error(), Code: o.Name}
 	}
-	return Reply{Outcome: Done, Text: fmt.Sprint(result)}
+	return Reply{Outcome: Done, Text: textOf(result)}
 }
 
-func (l *nativeLink) do(ctx context.Context, token string, r native.Request) (_ any, err error) {
-	if token != l.token {
+func (l *nativeLink) do(ctx context.Context, of Request, r native.Request) (_ any, err error) {
+	token := of.Token
+	if token != l.token || of.machine != l.machine {
 		l.close()
 	}
 	if l.client == nil {
 		c := native.Config{Endpoints: []string{l.address}, Dial: l.w.config.Dial, Seed: l.seed}
-		c.Machine = l.w.named()
-		l.token = token
+		c.Machine = of.machine
+		l.token, l.machine = token, of.machine
 		if token != "" {
 			c.Credentials = &core.Credentials{Token: token}
 		}
@@ -67,8 +78,25 @@ func (l *nativeLink) do(ctx context.Context, token string, r native.Request) (_ 
 		}
 	}
 	reply, err := l.client.Do(ctx, r)
+	if err == nil && l.isBatched {
+		reply.Value, err = onlyOutcome(reply.Value)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return scripting.DecodeValue(reply.Value)
+}
+
+// onlyOutcome returns the result of the one call of a batch.
+func onlyOutcome(result []byte) ([]byte, error) {
+	outcomes, _, err := batch.DecodeOutcomes(nil, result)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(outcomes) != 1:
+		return nil, fmt.Errorf("the batch has %d outcomes, want 1", len(outcomes))
+	case outcomes[0].Failure != nil:
+		return nil, outcomes[0].Failure
+	}
+	return outcomes[0].Value, nil
 }

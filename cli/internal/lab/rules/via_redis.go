@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // redisLink is a link by the protocol of Redis. A client library would repeat commands by itself,
@@ -50,7 +52,18 @@ func (l *redisLink) call(ctx context.Context, r Request) Reply {
 	if outcome == Unknown {
 		l.close()
 	}
-	return Reply{Outcome: outcome, Text: err.Error()}
+	return Reply{Outcome: outcome, Text: err.Error(), Code: redisCode(err.Error())}
+}
+
+// redisCode returns the code of a refusal for lack of room. Redis has one error for two codes.
+func redisCode(text string) string {
+	switch {
+	case !strings.HasPrefix(text, "OOM "):
+		return ""
+	case strings.Contains(text, "disk"):
+		return core.CodeDiskFull
+	}
+	return codeMachineFull
 }
 
 func redisOutcome(err error) Outcome {
@@ -160,7 +173,7 @@ func readRESP(in *bufio.Reader) (words []string, err error) {
 func (w *Workload) streamRedis(ctx context.Context, s subscription, yield func(Message)) error {
 	l := redisLink{w: w, address: s.at.API}
 	defer l.close()
-	err := l.login(ctx, w.token)
+	err := l.login(ctx, w.config.Users.App)
 	if err == nil {
 		_, err = l.exchange(ctx, "SUBSCRIBE", "written")
 	}

@@ -61,7 +61,7 @@ func (w *Web) verdict(rule, says string) Verdict {
 }
 
 func (w *Web) addUsers(ctx context.Context, machine string) (err error) {
-	if err = w.enableAccess(ctx); err == nil {
+	if _, err = w.EnableAccess(ctx); err == nil {
 		w.reader, err = w.addUser(ctx, "reader", "read")
 	}
 	for _, user := range []string{"app", "reader"} {

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // Config describes how to reach a cluster.
@@ -19,6 +22,12 @@ type Config struct {
 	Dir  string // an existing directory for the files of the operator
 	// Access makes the operator turn access control on.
 	Access bool
+	// Users are those of a cluster whose access control is on already.
+	Users Users
+	// Entrance is the way in which the clients reach their machine; default any API that does.
+	Entrance Entrance
+	// Parsing is held while flags are parsed. All workloads that run at a time need the same.
+	Parsing *sync.Mutex
 	// Slack is how late a process may be because its computer is busy; zero in virtual time. If it is
 	// not zero, findings about slow disks and long commands are ignored.
 	Slack time.Duration
@@ -31,12 +40,7 @@ type Config struct {
 // Workload is a set of running clients. Its methods may be called from several goroutines.
 type Workload struct {
 	config Config
-	token  string // the clients' token; empty without access control
 	ids    atomic.Int64
-
-	adminToken string     // the operator's token; empty without access control
-	tokenFile  string     // contains adminToken
-	parsing    sync.Mutex // see run
 
 	clients, probes, readers crew
 	seeds                    *rand.Rand // for the goroutine that starts them
@@ -63,9 +67,11 @@ func (c *crew) start(f func(context.Context)) {
 }
 
 func (c *crew) stop() {
-	c.cancel()
-	c.running.Wait()
-	c.ctx = nil
+	if c.ctx != nil {
+		c.cancel()
+		c.running.Wait()
+		c.ctx = nil
+	}
 }
 
 // patience is how long a cluster without faults has for a step that must succeed.
@@ -91,6 +97,7 @@ func newWorkload(c Config, t Truth) *Workload {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}
 	}
+	c.Parsing = cmp.Or(c.Parsing, new(sync.Mutex))
 	w := &Workload{config: c, seeds: rand.New(rand.NewPCG(c.Seed, 0)), told: make(chan struct{})}
 	w.history = History{Start: time.Now(), Slack: c.Slack, BackupEvery: c.BackupEvery}
 	w.Tell(t)
@@ -117,7 +124,7 @@ func (w *Workload) start(in *crew, run client) {
 // Tell records the truth from now on. Call it before a fault is injected, and before it is healed.
 // Clients use the nodes that it names.
 func (w *Workload) Tell(t Truth) {
-	t.Nodes, t.Cuts = slices.Clone(t.Nodes), slices.Clone(t.Cuts)
+	t.Nodes, t.Cuts, t.Causes = slices.Clone(t.Nodes), slices.Clone(t.Cuts), slices.Clone(t.Causes)
 	w.note(func(h *History) {
 		h.Periods = append(h.Periods, Period{time.Now(), t})
 		close(w.told)
@@ -132,14 +139,21 @@ func (w *Workload) Finish() *History {
 	w.clients.stop()
 	w.probes.stop()
 	if err := w.writeLast(); err != nil {
-		w.mishap(err)
+		w.recordError(err)
 	} else {
 		w.awaitStreams()
-		w.mishap(w.readLedger())
+		w.recordError(w.readLedger())
 	}
 	w.readers.stop()
-	w.mishap(w.listScheduled())
+	w.recordError(w.listScheduled())
 	return &w.history
+}
+
+// Stop ends all clients, unless Finish has done so.
+func (w *Workload) Stop() {
+	w.clients.stop()
+	w.probes.stop()
+	w.readers.stop()
 }
 
 // note runs f on the history.
@@ -149,10 +163,10 @@ func (w *Workload) note(f func(*History)) {
 	f(&w.history)
 }
 
-// mishap records an error, unless it is nil.
-func (w *Workload) mishap(err error) {
+// recordError records an error, unless it is nil.
+func (w *Workload) recordError(err error) {
 	if err != nil {
-		w.note(func(h *History) { h.Errors = append(h.Errors, Mishap{time.Now(), err}) })
+		w.note(func(h *History) { h.Errors = append(h.Errors, TimedError{time.Now(), err}) })
 	}
 }
 
@@ -166,6 +180,13 @@ func (w *Workload) period() (p Period) {
 func (w *Workload) named() (name string) {
 	w.note(func(*History) { name = w.machine })
 	return name
+}
+
+// setMachine makes the clients use a machine. None may have started.
+func (w *Workload) setMachine(name string) {
+	if name != core.DefaultMachine {
+		w.machine = name
+	}
 }
 
 // probePause is the time between two probes of a truth that has settled.

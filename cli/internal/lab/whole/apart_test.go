@@ -80,7 +80,7 @@ func (o operator) run(ids, line string) string {
 func (o operator) answers(url, body, want string) {
 	o.t.Helper()
 	r, err := http.NewRequest("GET", "http://"+url, strings.NewReader(body))
-	o.check(err)
+	o.Check(err)
 	if body != "" {
 		r.Method, r.Header = "POST", http.Header{"Idempotency-Key": {"1"}}
 	}
@@ -90,7 +90,7 @@ func (o operator) answers(url, body, want string) {
 			return o.Dial(ctx, address)
 		},
 	}).RoundTrip(r)
-	o.check(err)
+	o.Check(err)
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
 	if got := fmt.Sprint(response.StatusCode, " ", string(text)); !strings.Contains(got, want) {
@@ -124,11 +124,11 @@ func TestNodeOfAnotherBackupServesNothing(t *testing.T) {
 			o.says("123", "cluster snapshot save DIR/new", "OK")
 			o.each((*Host).Kill, all...)
 			o.Restore(all, o.Dir+"/new")
-			ahead := o.Host(1).dir()
+			ahead := o.Host(1).Dir()
 			o.name = name
 			o.Restore(all, o.Dir+"/old")
 			o.Host(1).LoseDisk()
-			o.check(os.Rename(ahead, o.Host(1).dir()))
+			o.Check(os.Rename(ahead, o.Host(1).Dir()))
 			if others == "no data" {
 				o.each((*Host).LoseDisk, 2, 3)
 			}
@@ -206,10 +206,10 @@ func TestNodeWithoutAStateAcceptsNoPassword(t *testing.T) {
 		o.Host(3).LoseDisk()
 		o.each((*Host).Start, 3)
 		conn, err := o.Dial(t.Context(), o.Host(3).API)
-		o.check(err)
+		o.Check(err)
 		defer conn.Close()
 		_, err = io.WriteString(conn, "*3\r\n$4\r\nauth\r\n$4\r\nroot\r\n$5\r\nwrong\r\n")
-		o.check(err)
+		o.Check(err)
 		if got, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(got, "-TRYAGAIN") {
 			t.Errorf("got %q, %v", got, err)
 		}
@@ -221,7 +221,7 @@ func TestRepeatAfterAPushThatRenamesAParameter(t *testing.T) {
 		commands = { pay = function(%[2]s) kv:set("sum", %[2]s) return %[2]s end } }`
 	withOperator(t, fmt.Sprintf(source, 1, "n"), func(o operator) {
 		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":5}`, `200 {"value":5`)
-		o.check(os.WriteFile(o.Dir+"/next.lua", fmt.Appendf(nil, source, 2, "amount"), 0o600))
+		o.Check(os.WriteFile(o.Dir+"/next.lua", fmt.Appendf(nil, source, 2, "amount"), 0o600))
 		o.says("123", "script push DIR/next.lua", "OK")
 		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":5}`, `200 {"value":5`)
 		o.answers(o.Host(2).API+"/v1/commands/pay", `{"n":6}`, "422")

@@ -19,7 +19,7 @@ func (y tenancy) history(machine string) core.HistoryID {
 func (y tenancy) trail() (lines []string) {
 	var records []access.Record
 	data := y.asRoot(core.RequestAccess, access.Encode(access.Request{Audit: true}))
-	y.check(json.Unmarshal(data, &records))
+	y.Check(json.Unmarshal(data, &records))
 	for _, r := range records {
 		lines = append(lines, r.User+" "+r.Action)
 	}

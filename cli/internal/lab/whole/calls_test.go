@@ -88,13 +88,13 @@ func (b *bank) wantKey(c *Cluster, id core.NodeID, machine, what, key string) {
 func (h hosting) restore(name string, stream uint64, file []byte) {
 	h.t.Helper()
 	h.upload(1, stream, file)
-	h.check(h.Ask(1, restoring(name, stream), nil))
+	h.Check(h.Ask(1, restoring(name, stream), nil))
 	h.Settle()
 }
 
 func (h hosting) drop(name string) {
 	h.t.Helper()
-	h.check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: name}, nil))
+	h.Check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: name}, nil))
 	h.Settle()
 }
 
@@ -121,7 +121,7 @@ func TestCallKeepsItsKeyInARestoredMachine(t *testing.T) {
 		var out strings.Builder
 		env := connect.Env{Streams: program.Streams{Out: &out, Err: &out}}
 		program.Run(t.Context(), env.Streams, log.New(env),
-			[]string{"log", "replay", "--on-machine", "twin", "--to", to, h.Host(1).dir()})
+			[]string{"log", "replay", "--on-machine", "twin", "--to", to, h.Host(1).Dir()})
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("replay: got %s, want %s", &out, want)
 		}

@@ -43,16 +43,16 @@ func (c *Cluster) newAuthority(name string) *authority {
 // sign signs a new key. The first certificate signs itself.
 func (a *authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	a.cluster.check(err)
+	a.cluster.Check(err)
 	parent, signer := a.own, a.key
 	if parent == nil {
 		parent, signer = template, key
 	}
 	template.NotBefore = time.Now().Add(-time.Hour)
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
-	a.cluster.check(err)
+	a.cluster.Check(err)
 	signed, err := x509.ParseCertificate(der)
-	a.cluster.check(err)
+	a.cluster.Check(err)
 	return signed, key
 }
 
@@ -69,7 +69,7 @@ func (a *authority) issue(h *Host, lasts time.Duration) {
 		IPAddresses: []net.IP{h.IP.AsSlice()}, NotAfter: time.Now().Add(lasts),
 	})
 	der, err := x509.MarshalPKCS8PrivateKey(key)
-	a.cluster.check(err)
+	a.cluster.Check(err)
 	a.write(h.tlsFiles().Key, "PRIVATE KEY", der)
 	a.write(h.tlsFiles().Cert, "CERTIFICATE", signed.Raw)
 }
@@ -78,7 +78,7 @@ func (a *authority) issue(h *Host, lasts time.Duration) {
 func (a *authority) install(h *Host) { a.write(h.tlsFiles().CA, "CERTIFICATE", a.own.Raw) }
 
 func (a *authority) write(path, kind string, der []byte) {
-	a.cluster.check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+	a.cluster.Check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 }
 
 // configure gives a node TLS for peers and clients.

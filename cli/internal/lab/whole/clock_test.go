@@ -78,3 +78,5 @@ func TestLogThatIsAheadIsAFinding(t *testing.T) {
 		f.wantLogAhead(0)
 	})
 }
+
+const month = 30 * 24 * time.Hour

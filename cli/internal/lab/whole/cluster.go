@@ -2,10 +2,11 @@
 // testing/synctest and on a network in memory. They are the code of raft-node and tidelock gateway
 // with its defaults, except for the length of a segment of the log. Data directories are real.
 //
-// A test drives a Cluster step by step. RunSeed draws faults for one, and has package rules judge
-// what its clients see. RunNamedSeed does so for a machine other than the default one.
+// A test drives a Cluster step by step. RunSeed runs a World, which is a cluster with the parts
+// that a seed has drawn: setups, loads with their checkers, faults and commands. The parts are in
+// the packages setups, loads, faults and advice, and TestSeeds has their catalog.
 //
-// Read next: host.go, seed.go, faults.go, and docs/testing.md.
+// Read next: host.go, part.go, seed.go, and docs/testing.md.
 package whole
 
 import (
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"runtime"
@@ -52,6 +54,9 @@ type Cluster struct {
 	*memnet.Network
 	Dir string // for the files of the test
 
+	report func(error) // records a failure
+	abort  func()      // ends the calling goroutine after a failure
+
 	t       *testing.T
 	options Options
 	name    string
@@ -62,13 +67,17 @@ type Cluster struct {
 	dying   sync.WaitGroup
 }
 
-// clientsIP is the host of all clients.
-const clientsIP = "127.0.2.1"
+// ClientsIP is the host of all clients.
+const ClientsIP = "127.0.2.1"
 
 // GatewayAddr is where the gateway listens.
 const GatewayAddr = "127.0.1.1:8001"
 
-func gatewayIP() netip.Addr { return netip.MustParseAddrPort(GatewayAddr).Addr() }
+// GatewayIP returns the host of the gateway.
+func GatewayIP() netip.Addr { return netip.MustParseAddrPort(GatewayAddr).Addr() }
+
+// Patience is how long a cluster without faults has for a step.
+const Patience = 30 * time.Second
 
 // lingerTime is longer than all timers that outlive a connection.
 const lingerTime = 3 * time.Minute
@@ -76,7 +85,7 @@ const lingerTime = 3 * time.Minute
 // Run starts the nodes of a new cluster, runs a test, and stops all that runs. The test fails if a
 // goroutine is left.
 func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
-	dir := tempDir(t)
+	dir := TempDir(t)
 	// With several processors, the race detector of Go 1.26 can crash in a bubble that has many
 	// timers: https://go.dev/issue/78156. One is also faster.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -85,13 +94,14 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 		time.Sleep(time.Until(time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)))
 		c := &Cluster{
 			Network: memnet.New(o.Seed, o.Latency), Dir: dir, t: t, options: o, name: defaults.Cluster,
-			hosts: map[core.NodeID]*Host{},
+			hosts: map[core.NodeID]*Host{}, report: func(err error) { t.Helper(); t.Error(err) },
+			abort: t.FailNow,
 		}
 		c.LimitBuffers(o.SocketBytes)
-		c.clients = c.Network.Start(netip.MustParseAddr(clientsIP))
+		c.clients = c.Network.Start(netip.MustParseAddr(ClientsIP))
 		if o.Script != "" {
 			c.script = dir + "/machine.lua"
-			c.check(os.WriteFile(c.script, []byte(o.Script), 0o600))
+			c.Check(os.WriteFile(c.script, []byte(o.Script), 0o600))
 		}
 		defer c.close()
 		var ids []core.NodeID
@@ -106,9 +116,9 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 	})
 }
 
-// tempDir returns a directory in memory if the system has one: virtual time stands still during a
+// TempDir returns a directory in memory if the system has one: virtual time stands still during a
 // sync, so a disk would only make the test slow.
-func tempDir(t *testing.T) string {
+func TempDir(t *testing.T) string {
 	dir, err := os.MkdirTemp("/dev/shm", "tidelock-")
 	if err != nil {
 		return t.TempDir()
@@ -128,12 +138,25 @@ func (c *Cluster) close() {
 	time.Sleep(lingerTime)
 }
 
-// check ends the test after an error.
-func (c *Cluster) check(err error) {
+// Check ends the test or the seed after an error.
+func (c *Cluster) Check(err error) {
 	if err != nil {
 		c.t.Helper()
-		c.t.Fatal(err)
+		c.report(err)
+		c.abort()
 	}
+}
+
+// Name returns the name of the cluster, which each Restore changes.
+func (c *Cluster) Name() string { return c.name }
+
+// Serve runs an HTTP server on a host of its own, until stop is called.
+func (c *Cluster) Serve(address string, h http.Handler) (stop func()) {
+	process := c.Network.Start(netip.MustParseAddrPort(address).Addr())
+	listener, err := process.Listen("tcp", address)
+	c.Check(err)
+	go func() { _ = http.Serve(listener, h) }() // ends with the process
+	return process.Kill
 }
 
 // Pass lets time pass, and waits until all goroutines are blocked.
@@ -164,7 +187,7 @@ type gateway struct {
 // StartGateway starts a gateway that is given some nodes. It listens once it has asked them.
 func (c *Cluster) StartGateway(ids ...core.NodeID) {
 	ctx, stop := context.WithCancel(context.Background())
-	g := &gateway{c.Network.Start(gatewayIP()), stop, make(chan error)}
+	g := &gateway{c.Network.Start(GatewayIP()), stop, make(chan error)}
 	config := front.Config{
 		Listen: GatewayAddr, Open: g.process.Listen, Log: c.logger().With("node", "gateway"),
 		Client:     client.Config{Dial: g.process.Dial, Seed: c.options.Seed + 1},
@@ -181,13 +204,16 @@ func (c *Cluster) StartGateway(ids ...core.NodeID) {
 	synctest.Wait()
 }
 
+// HasGateway reports whether a gateway runs.
+func (c *Cluster) HasGateway() bool { return c.gateway != nil }
+
 // StopGateway stops the gateway in order.
 func (c *Cluster) StopGateway() {
 	g := c.gateway
 	c.gateway = nil
 	g.stop()
 	if err := <-g.done; err != nil {
-		c.check(fmt.Errorf("gateway: %w", err))
+		c.Check(fmt.Errorf("gateway: %w", err))
 	}
 	g.process.Kill()
 }

@@ -18,18 +18,30 @@ import (
 // blockBytes is the unit in which a disk gives out space.
 const blockBytes = 4 << 10
 
-// disk is a disk with a size. It outlives the processes of its node.
-type disk struct {
-	size    int64
-	outside atomic.Int64  // bytes that other programs use
-	delay   time.Duration // most writes of the log and syncs of snapshots take up to this long
+// Disk is a disk with a size. It outlives the processes of its node.
+type Disk struct {
+	Size  int64
+	Delay time.Duration // most writes of the log and syncs of snapshots take up to this long
+	Base  int64         // bytes that other programs always use
+
+	outside  atomic.Int64 // bytes that they use beyond that
+	isSeized atomic.Bool  // they take all that becomes free
 }
 
-// volume is a disk as one process sees it: a server.Config.StoreFS that stands for the whole disk.
-// The files are real, and volume counts their blocks. A removed file counts as free at once.
-type volume struct {
+// Release ends Volume.Fill and Seize.
+func (d *Disk) Release() {
+	d.outside.Store(0)
+	d.isSeized.Store(false)
+}
+
+// Seize lets another program take all free space, and all that becomes free later.
+func (d *Disk) Seize() { d.isSeized.Store(true) }
+
+// Volume is a disk as one process sees it: a server.Config.StoreFS that stands for the whole disk.
+// The files are real, and Volume counts their blocks. A removed file counts as free at once.
+type Volume struct {
 	vfs.FS
-	disk *disk
+	disk *Disk
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -43,9 +55,9 @@ type extent struct {
 	isRemoved bool
 }
 
-// mount returns the volume for a process whose data directory is dir.
-func (d *disk) mount(dir string, seed uint64) *volume {
-	v := &volume{
+// Mount returns the volume for a process whose data directory is dir.
+func (d *Disk) Mount(dir string, seed uint64) *Volume {
+	v := &Volume{
 		FS: vfs.OS(), disk: d, random: rand.New(rand.NewPCG(seed, 0)), files: map[string]*extent{},
 	}
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // it may not exist
@@ -62,23 +74,35 @@ func (d *disk) mount(dir string, seed uint64) *volume {
 func inBlocks(bytes int64) int64 { return (bytes + blockBytes - 1) / blockBytes * blockBytes }
 
 // Space is vfs.Space for this disk.
-func (v *volume) Space(string) (free, size uint64) {
+func (v *Volume) Space(string) (free, size uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return uint64(v.free()), uint64(v.disk.size)
+	return uint64(v.free()), uint64(v.disk.Size)
 }
 
-func (v *volume) free() int64 { return max(v.disk.size-v.disk.outside.Load()-v.used, 0) }
+func (v *Volume) free() int64 {
+	if v.disk.isSeized.Load() {
+		return 0
+	}
+	return max(v.disk.Size-v.disk.Base-v.disk.outside.Load()-v.used, 0)
+}
 
-// fill lets another program take all free space.
-func (v *volume) fill() {
+// Used returns the bytes of the node's own files.
+func (v *Volume) Used() int64 {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.disk.outside.Add(v.free())
+	return v.used
+}
+
+// Fill lets another program take the free space, but for some bytes.
+func (v *Volume) Fill(left int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.disk.outside.Add(max(v.free()-left, 0))
 }
 
 // Create implements vfs.FS.
-func (v *volume) Create(path string) (vfs.File, error) {
+func (v *Volume) Create(path string) (vfs.File, error) {
 	f, err := v.FS.Create(path)
 	if err != nil {
 		return nil, err
@@ -88,7 +112,7 @@ func (v *volume) Create(path string) (vfs.File, error) {
 }
 
 // OpenReadWrite implements vfs.FS.
-func (v *volume) OpenReadWrite(path string) (vfs.File, error) {
+func (v *Volume) OpenReadWrite(path string) (vfs.File, error) {
 	f, err := v.FS.OpenReadWrite(path)
 	if err != nil {
 		return nil, err
@@ -97,7 +121,7 @@ func (v *volume) OpenReadWrite(path string) (vfs.File, error) {
 }
 
 // Remove implements vfs.FS.
-func (v *volume) Remove(path string) error {
+func (v *Volume) Remove(path string) error {
 	err := v.FS.Remove(path)
 	if err == nil {
 		v.replace(path, nil)
@@ -106,7 +130,7 @@ func (v *volume) Remove(path string) error {
 }
 
 // Rename implements vfs.FS.
-func (v *volume) Rename(from, to string) error {
+func (v *Volume) Rename(from, to string) error {
 	if err := v.FS.Rename(from, to); err != nil {
 		return err
 	}
@@ -119,7 +143,7 @@ func (v *volume) Rename(from, to string) error {
 }
 
 // replace frees the space of a path, and gives the path to another file, or to none.
-func (v *volume) replace(path string, next *extent) {
+func (v *Volume) replace(path string, next *extent) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if old := v.files[path]; old != nil {
@@ -131,7 +155,7 @@ func (v *volume) replace(path string, next *extent) {
 	}
 }
 
-func (v *volume) wrap(path string, f vfs.File) vfs.File {
+func (v *Volume) wrap(path string, f vfs.File) vfs.File {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.files[path] == nil {
@@ -142,9 +166,9 @@ func (v *volume) wrap(path string, f vfs.File) vfs.File {
 
 // wait lets the time of a write pass. One write in 64 takes ten times as long. The caller must
 // not hold a mutex that others may wait for, or virtual time would stand still.
-func (v *volume) wait() {
+func (v *Volume) wait() {
 	v.mu.Lock()
-	d := time.Duration(v.random.Int64N(int64(v.disk.delay) + 1))
+	d := time.Duration(v.random.Int64N(int64(v.disk.Delay) + 1))
 	if v.random.IntN(64) == 0 {
 		d *= 10
 	}
@@ -155,7 +179,7 @@ func (v *volume) wait() {
 // sizedFile is a file of a volume that is open for writing.
 type sizedFile struct {
 	vfs.File
-	volume *volume
+	volume *Volume
 	extent *extent
 	path   string
 }
@@ -198,26 +222,23 @@ func (f *sizedFile) grow(size int64) error {
 	return nil
 }
 
-// slowOptions are the options of the store slow, which is another store on a volume.
-type slowOptions struct {
-	Store string `help:"the store that keeps the log"`
-}
+// SlowStore is the name of the store wal on a Volume, whose writes take the Delay of the disk.
+const SlowStore = "slow"
 
-func init() { plugins.RegisterStore("slow", openSlowStore) }
+func init() { plugins.RegisterStore(SlowStore, openSlowStore) }
 
 // slowStore is a store whose writes take the time of its volume.
 type slowStore struct {
 	core.RoomStore
-	volume *volume
+	volume *Volume
 }
 
-func openSlowStore(e plugins.Env, o slowOptions) (core.Store, error) {
-	options := map[string]map[string]string{"wal": {"segment": segmentBytes}}[o.Store]
-	store, err := plugins.OpenStore(o.Store, e, options)
+func openSlowStore(e plugins.Env, _ struct{}) (core.Store, error) {
+	store, err := plugins.OpenStore("wal", e, map[string]string{"segment": SegmentBytes})
 	if err != nil {
 		return nil, err
 	}
-	return slowStore{store.(core.RoomStore), e.FS.(*volume)}, nil
+	return slowStore{store.(core.RoomStore), e.FS.(*Volume)}, nil
 }
 
 // Write implements core.Store.

@@ -95,7 +95,7 @@ func (f *fleet) do(id core.NodeID, kind core.RequestKind, data string) core.Repl
 	ctx, cancel := context.WithTimeout(f.t.Context(), 10*time.Second)
 	defer cancel()
 	reply, err := f.Host(id).Do(ctx, core.Request{Kind: kind, Data: []byte(data)})
-	f.check(err)
+	f.Check(err)
 	f.Pass(0) // for the status of all nodes, which follows the reply
 	return reply
 }
@@ -105,7 +105,7 @@ func (f *fleet) put(key string, value any) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), 10*time.Second)
 	defer cancel()
 	_, err := f.Host(f.running()[0]).Call(ctx, "put", key, value)
-	f.check(err)
+	f.Check(err)
 }
 
 func (f *fleet) change(step core.ChangeStep) {

@@ -102,7 +102,7 @@ func TestDescriptionFollowsAScriptThatIsInstalledAgain(t *testing.T) {
 			return must(m.(api.RemoteDescriber).DescribeFor(t.Context())).Installed
 		}
 		before := []core.Index{installed(1), installed(2), installed(3)}
-		h.check(os.WriteFile(h.Dir+"/next.lua", []byte(strings.Replace(noisy, "= 1", "= 2", 1)), 0o600))
+		h.Check(os.WriteFile(h.Dir+"/next.lua", []byte(strings.Replace(noisy, "= 1", "= 2", 1)), 0o600))
 		operator(h).says("1", "script push DIR/next.lua --on-machine m", "OK")
 		operator(h).says("1", "script rollback --on-machine m", "OK")
 		h.Pass(time.Second)

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +26,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/tcp"
 )
 
-// segmentBytes is the length of a segment of the log, which Kill copies.
-const segmentBytes = "64KiB"
+// SegmentBytes is the length of a segment of the log, which Kill copies.
+const SegmentBytes = "64KiB"
 
 // reserveBytes is the reserve of a disk. Kill also copies the part of it that is a file.
 const reserveBytes = 64 << 10
@@ -41,13 +42,17 @@ type Host struct {
 	Peers []core.NodeID // the peers of a new cluster, or those to join; may include ID
 	Join  bool
 
+	Routes string  // its address for routes, if it serves any
+	Disk   *Disk   // nil: the disk has no size
+	Volume *Volume // the Disk as the newest process sees it
+
+	Moves int            // counts the changes of its address for peers
+	Taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
+
 	cluster *Cluster
 	clock   *clock
 	process *memnet.Process
 	disks   int // counts its data directories
-	moves   int // counts the changes of its address for peers
-
-	taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
 }
 
 // Host returns the host of a node, which is new if the id is.
@@ -56,7 +61,8 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 		ip := netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}) // others would be reported as open
 		c.hosts[id] = &Host{
 			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c,
-			clock: newClock(c.options.Seed<<8 + uint64(id)),
+			Routes: fmt.Sprint(ip, ":8200"),
+			clock:  newClock(c.options.Seed<<8 + uint64(id)),
 		}
 		c.hosts[id].SlowApply(c.options.ApplyDelay)
 	}
@@ -65,13 +71,14 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 
 // PeerAddr returns the address of the node for its peers.
 func (h *Host) PeerAddr() string {
-	if h.taken.IsValid() {
-		return h.taken.String()
+	if h.Taken.IsValid() {
+		return h.Taken.String()
 	}
-	return fmt.Sprint(h.IP, ":", 9000+100*h.moves+int(h.ID))
+	return fmt.Sprint(h.IP, ":", 9000+100*h.Moves+int(h.ID))
 }
 
-func (h *Host) dir() string {
+// Dir returns the data directory, which Kill and LoseDisk change.
+func (h *Host) Dir() string {
 	return filepath.Join(h.cluster.Dir, fmt.Sprintf("node%d.%d", h.ID, h.disks))
 }
 
@@ -115,21 +122,22 @@ func openTransport(e plugins.Env, o linkOptions) (core.Transport, error) {
 // Start starts the node on the data that it had before, if any.
 func (h *Host) Start() {
 	h.cluster.t.Helper()
-	h.cluster.check(h.tryStart())
+	h.cluster.Check(h.TryStart())
 }
 
-func (h *Host) tryStart() error {
+// TryStart is Start for a node that may refuse. One that waits for longer than Patience is ended.
+func (h *Host) TryStart() error {
 	c := h.cluster
 	m, err := monitor.New(monitor.Config{Node: h.ID})
-	c.check(err)
+	c.Check(err)
 	h.process = c.Network.Start(h.IP)
-	h.process.TakeOver(h.taken.Addr())
-	processRegistry.Store(h.dir(), h.process)
+	h.process.TakeOver(h.Taken.Addr())
+	processRegistry.Store(h.Dir(), h.process)
 	config := server.Config{
-		ID: h.ID, Cluster: c.name, Dir: h.dir(), Peers: h.peers(), Join: h.Join,
+		ID: h.ID, Cluster: c.name, Dir: h.Dir(), Peers: h.peers(), Join: h.Join,
 		Listen: h.PeerAddr(), APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
-		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.dir()}}},
-		Store:      server.Plugin{Options: map[string]string{"segment": segmentBytes}},
+		Transports: []server.Plugin{{Name: "memnet", Options: map[string]string{"dir": h.Dir()}}},
+		Store:      server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
 		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
 		DiskReserve: reserveBytes,
 	}
@@ -139,11 +147,37 @@ func (h *Host) tryStart() error {
 	if c.options.Adjust != nil {
 		c.options.Adjust(&config)
 	}
-	if h.Node, err = server.Start(context.Background(), config); err != nil {
+	if h.Disk != nil {
+		h.Volume = h.Disk.Mount(config.Dir, config.Seed)
+		config.StoreFS = h.Volume
+	}
+	ctx, giveUp := context.WithCancel(context.Background())
+	defer time.AfterFunc(Patience, giveUp).Stop()
+	if h.Node, err = server.Start(ctx, config); h.Node == nil {
 		h.process.Kill()
-		return fmt.Errorf("start node %d: %w", h.ID, err)
+		return fmt.Errorf("start node %d: %w", h.ID, cmp.Or(err, ctx.Err()))
 	}
 	return nil
+}
+
+// Reap returns the error of a node that has stopped by itself, which then does not run any more.
+func (h *Host) Reap() error {
+	if h.Node == nil {
+		return nil
+	}
+	select {
+	case <-h.Done():
+		err := cmp.Or(h.Close(), errors.New("it gives no reason"))
+		h.process.Kill()
+		h.Node = nil
+		return err
+	default:
+		return nil
+	}
+}
+
+func unexpectedStop(id core.NodeID, err error) error {
+	return fmt.Errorf("node %d stopped unexpectedly: %w", id, err)
 }
 
 // Stop stops the node in order.
@@ -153,32 +187,31 @@ func (h *Host) Stop() {
 	h.process.Kill()
 	h.Node = nil
 	if err != nil {
-		h.cluster.check(fmt.Errorf("node %d: %w", h.ID, err))
+		h.cluster.Check(fmt.Errorf("node %d: %w", h.ID, err))
 	}
 }
 
 // Kill ends the node at once, if it runs. Its goroutines end later, without a network and on a
 // directory that no longer counts: the host continues with a copy.
 func (h *Host) Kill() {
-	n, dir := h.Node, h.dir()
-	if n == nil {
+	if h.Node == nil {
 		return
 	}
 	synctest.Wait()
-	select {
-	case <-n.Done():
-		h.cluster.t.Errorf("node %d stopped unexpectedly: %v", h.ID, n.Close())
-	default:
+	if err := h.Reap(); err != nil {
+		h.cluster.report(unexpectedStop(h.ID, err))
+		return
 	}
+	n, dir := h.Node, h.Dir()
 	h.Node, h.disks = nil, h.disks+1
-	err := os.CopyFS(h.dir(), os.DirFS(dir))
+	err := os.CopyFS(h.Dir(), os.DirFS(dir))
 	h.process.Kill()
 	h.Resume()
 	h.cluster.dying.Go(func() { // ends with the node
 		_ = n.Close() // its errors are those of a process without a network
 		_ = os.RemoveAll(dir)
 	})
-	h.cluster.check(err)
+	h.cluster.Check(err)
 }
 
 // LoseDisk gives a node that does not run an empty data directory.
@@ -221,11 +254,11 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 		var out strings.Builder
 		s := program.Streams{Out: &out, Err: &out}
 		if program.Run(context.Background(), s, restore.New(s), append([]string{
-			"restore", file, "--cluster", c.name, "--id", fmt.Sprint(id), "--data", h.dir(),
+			"restore", file, "--cluster", c.name, "--id", fmt.Sprint(id), "--data", h.Dir(),
 			"--listen", h.PeerAddr(), "--peers", strings.Join(peers, ","),
-			"--store.wal.segment", segmentBytes,
+			"--store.wal.segment", SegmentBytes,
 		}, flags...)) != exit.OK {
-			c.check(errors.New(out.String()))
+			c.Check(errors.New(out.String()))
 		}
 		if said == "" {
 			said = out.String()

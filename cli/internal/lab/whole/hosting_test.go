@@ -77,20 +77,20 @@ func (h hosting) outside(g *directory.Group) []core.NodeID {
 func (h hosting) machine(id core.NodeID, name string) *server.Node {
 	h.t.Helper()
 	n, err := h.Host(id).Machine(h.limit(), name)
-	h.check(err)
+	h.Check(err)
 	return n
 }
 
 // limit returns the context of a request.
 func (h hosting) limit() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	h.t.Cleanup(cancel)
 	return ctx
 }
 
 // connect returns a client of a machine that knows the nodes that run.
 func (h hosting) connect(machine string) *client.Client {
-	config := client.Config{Machine: machine, Dial: h.Dial, Timeout: patience}
+	config := client.Config{Machine: machine, Dial: h.Dial, Timeout: Patience}
 	for _, id := range h.Running() {
 		config.Endpoints = append(config.Endpoints, h.Host(id).API)
 	}
@@ -101,7 +101,7 @@ func (h hosting) connect(machine string) *client.Client {
 func (h hosting) holdings() string {
 	h.t.Helper()
 	var census directory.Census
-	h.check(h.Ask(h.Running()[0], directory.Request{Verb: directory.Survey}, &census))
+	h.Check(h.Ask(h.Running()[0], directory.Request{Verb: directory.Survey}, &census))
 	var nodes []string
 	for _, n := range census.Nodes {
 		var names []string
@@ -186,7 +186,7 @@ func TestRequestsAboutMachinesAreRefusedInWords(t *testing.T) {
 		h.wantRefusal(create("default", adder, 0), directory.CodeInvalid, "first machine")
 		drain := directory.Request{Verb: directory.Drain, Node: 9}
 		h.wantRefusal(h.Ask(2, drain, nil), directory.CodeNotFound, "node 9 is not a member")
-		h.check(h.Ask(2, directory.Request{Verb: directory.Rebalance}, nil))
+		h.Check(h.Ask(2, directory.Request{Verb: directory.Rebalance}, nil))
 		if h.Directory().IsEnabled() {
 			t.Error("the directory is enabled without a machine")
 		}
@@ -287,7 +287,7 @@ func TestNodeMissesDropAndCreationOfOneName(t *testing.T) {
 		view, before := must(h.Host(2).OnMachine(h.limit(), "a")), h.machine(2, "a")
 		h.Host(3).Kill()
 		h.Pass(5 * time.Second)
-		h.check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: "a"}, nil))
+		h.Check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: "a"}, nil))
 		h.Pass(time.Second)
 		select {
 		case <-view.Dropped():
@@ -324,7 +324,7 @@ func TestMachineWorksWhileTheDirectoryHasNoMajority(t *testing.T) {
 		if _, err := h.Host(2).OnMachine(h.limit(), "b"); !errors.Is(err, core.ErrBusy) {
 			t.Errorf("an unknown name: got %v, want to try again", err)
 		}
-		h.check(h.Ask(2, directory.Request{Verb: directory.List, Stale: true}, nil))
+		h.Check(h.Ask(2, directory.Request{Verb: directory.List, Stale: true}, nil))
 		if err := h.Ask(1, directory.Request{Verb: directory.Drop, Name: "a"}, nil); err == nil {
 			t.Error("a machine was dropped without a majority")
 		}
@@ -361,7 +361,7 @@ func TestSlowScriptDelaysNoOtherMachine(t *testing.T) {
 		}()
 		defer func() {
 			close(stall)
-			h.check(<-spoken)
+			h.Check(<-spoken)
 		}()
 		h.Pass(2 * time.Second)
 		h.add(1, "other", 1)

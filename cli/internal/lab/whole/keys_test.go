@@ -27,7 +27,7 @@ func (y tenancy) asRoot(kind core.RequestKind, data []byte) []byte {
 	reply, err := y.Host(1).Do(y.t.Context(), core.Request{
 		Kind: kind, Data: data, Credentials: &core.Credentials{Token: y.tokens["root"]},
 	})
-	y.check(err)
+	y.Check(err)
 	return reply.Result.Value
 }
 
@@ -102,11 +102,11 @@ func TestDefaultRestoredAsAnotherMachineKeepsTheKeysOfTheSameUsersOnly(t *testin
 	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
 		y := guarded(f)
 		script := strings.Replace(counter, `"counter", version = 1`, `"teller", version = 2`, 1)
-		y.check(os.WriteFile(y.Dir+"/counter.lua", []byte(script), 0o600))
+		y.Check(os.WriteFile(y.Dir+"/counter.lua", []byte(script), 0o600))
 		y.says("root", "1", "script push DIR/counter.lua --force", "OK")
 		y.adds("root", core.DefaultMachine, 1)
 		cluster := y.Dir + "/early.snap"
-		y.check(os.Rename(y.save(core.DefaultMachine), cluster))
+		y.Check(os.Rename(y.save(core.DefaultMachine), cluster))
 		for i, name := range []string{"ann", "bob"} {
 			y.addUser(name, "--role admin")
 			y.adds(name, core.DefaultMachine, 2+i)
@@ -135,7 +135,7 @@ func TestDefaultRestoredAsAnotherMachineKeepsTheKeysOfTheSameUsersOnly(t *testin
 	})
 	withFleet(t, 1, nil, func(t *testing.T, f *fleet) { // the same steps give root the same index
 		y := guarded(f)
-		y.check(os.WriteFile(y.Dir+"/other.snap", file, 0o600))
+		y.Check(os.WriteFile(y.Dir+"/other.snap", file, 0o600))
 		y.restoreLosing("a", y.Dir+"/other.snap", 2)
 		y.adds("root", "a", 4)
 	})

@@ -18,7 +18,7 @@ func TestServerDoesNotGiveUpNodesThatAnswerOnlyClients(t *testing.T) {
 		remove := core.Change{Force: true}
 		for _, id := range cut {
 			h.Host(id).Kill()
-			h.Host(id).moves++ // the others do not know its peer address
+			h.Host(id).Moves++ // the others do not know its peer address
 			h.Host(id).Peers = nil
 			h.Host(id).Start()
 			remove.Steps = append(remove.Steps, core.ChangeStep{Op: core.ChangeRemove, Node: id})
@@ -45,7 +45,7 @@ func TestServerDoesNotGiveUpANodeThatRefusesItsStatus(t *testing.T) {
 		y.Pass(time.Second)
 		h := y.Host(3)
 		h.Kill()
-		h.moves++ // the others do not know its peer address
+		h.Moves++ // the others do not know its peer address
 		h.Peers = nil
 		h.Start()
 		y.Pass(10 * time.Second)
@@ -62,7 +62,7 @@ func TestFewerReplicasDoNotIncludeANodeThatHasJustDied(t *testing.T) {
 		operator(h).says("12345", fmt.Sprint("cluster transfer ", contact), "")
 		h.Host(a.Leader).Kill()
 		var g directory.Group
-		h.check(h.Ask(contact, directory.Request{Verb: directory.Set, Name: "a", Replicas: 1}, &g))
+		h.Check(h.Ask(contact, directory.Request{Verb: directory.Set, Name: "a", Replicas: 1}, &g))
 		if slices.Contains(g.Replicas, a.Leader) {
 			t.Errorf("got the replicas %v, want none on node %d", g.Replicas, a.Leader)
 		}

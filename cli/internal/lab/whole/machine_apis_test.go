@@ -67,7 +67,7 @@ func (f *fleet) wantAnswer(method, url, want string, headers ...string) {
 
 func (f *fleet) dropShop() {
 	f.t.Helper()
-	f.check(f.Ask(f.running()[0], directory.Request{Verb: directory.Drop, Name: "shop"}, nil))
+	f.Check(f.Ask(f.running()[0], directory.Request{Verb: directory.Drop, Name: "shop"}, nil))
 	f.Settle()
 }
 

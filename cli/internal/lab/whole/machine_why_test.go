@@ -20,7 +20,7 @@ func TestWhyAndMetricsCoverMachines(t *testing.T) {
 		other := o.Host(only.ID%3 + 1)
 		ids := fmt.Sprint(other.ID)
 		_, err := o.CallOn(other.ID, "one", "add", 1)
-		o.check(err)
+		o.Check(err)
 		o.StartGateway(1, 2, 3)
 		o.Pass(time.Second)
 		o.says(ids, "cluster why", "2 more machines, the weakest tolerates 0 failures\nnothing is wrong")
@@ -37,7 +37,7 @@ func TestWhyAndMetricsCoverMachines(t *testing.T) {
 			o.answers(address+"/v1/cluster/why", "", `"cause":"machine_no_quorum"`)
 		}
 
-		o.check(o.Ask(other.ID, directory.Request{Verb: directory.Drop, Name: "one"}, nil))
+		o.Check(o.Ask(other.ID, directory.Request{Verb: directory.Drop, Name: "one"}, nil))
 		o.Pass(35 * time.Second)
 		o.says(ids, "cluster why", "drop_stuck: old replicas of machine one are not deleted")
 		o.each((*Host).Start, only.ID)
@@ -72,7 +72,7 @@ func TestReplicaThatWasMovedAwayIsDeletedWithoutAnAlarm(t *testing.T) {
 		o.each((*Host).Start, old.ID)
 		h.steer(directory.Drain, old.ID)
 		o.each((*Host).Stop, old.ID)
-		o.check(os.RemoveAll(old.dir()))
+		o.Check(os.RemoveAll(old.Dir()))
 		old.disks--
 		o.each((*Host).Start, old.ID)
 		o.Pass(10 * time.Second)

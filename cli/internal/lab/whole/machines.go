@@ -23,13 +23,13 @@ func (c *Cluster) Running() []core.NodeID {
 // Await repeats a step until it succeeds, and ends the test if that takes too long.
 func (c *Cluster) Await(what string, step func() error) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); ; c.Pass(50 * time.Millisecond) {
+	for end := time.Now().Add(Patience); ; c.Pass(50 * time.Millisecond) {
 		err := step()
 		if err == nil {
 			return
 		}
 		if time.Now().After(end) {
-			c.check(fmt.Errorf("%s: no success within %v: %w", what, patience, err))
+			c.Check(fmt.Errorf("%s: no success within %v: %w", what, Patience, err))
 		}
 	}
 }
@@ -37,7 +37,7 @@ func (c *Cluster) Await(what string, step func() error) {
 // Ask sends a request about machines to a node, and decodes the reply into result unless that is
 // nil.
 func (c *Cluster) Ask(id core.NodeID, r directory.Request, result any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	request := core.Request{Kind: core.RequestDirectory, Data: directory.Encode(r)}
 	reply, err := c.Host(id).Do(ctx, request)
@@ -51,7 +51,7 @@ func (c *Cluster) Ask(id core.NodeID, r directory.Request, result any) error {
 func (c *Cluster) Directory() *directory.Directory {
 	c.t.Helper()
 	d := new(directory.Directory)
-	c.check(c.Ask(c.Running()[0], directory.Request{Verb: directory.List}, d))
+	c.Check(c.Ask(c.Running()[0], directory.Request{Verb: directory.List}, d))
 	return d
 }
 
@@ -59,7 +59,7 @@ func (c *Cluster) Directory() *directory.Directory {
 // default.
 func (c *Cluster) CreateMachine(name, script string, replicas int) (g *directory.Group) {
 	c.t.Helper()
-	c.check(c.Ask(c.Running()[0], directory.Request{
+	c.Check(c.Ask(c.Running()[0], directory.Request{
 		Verb: directory.Create, Name: name, Replicas: replicas, Script: []byte(script),
 	}, nil))
 	c.Await("create "+name, func() error {
@@ -104,7 +104,7 @@ func (c *Cluster) on(
 	id core.NodeID, machine string,
 	call func(*server.Node, context.Context, string, ...any) (any, error), name string, args []any,
 ) (any, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	n, err := c.Host(id).Machine(ctx, machine)
 	if err != nil {

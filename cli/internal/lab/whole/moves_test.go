@@ -26,14 +26,14 @@ func (h hosting) join(id core.NodeID) {
 	host := h.Host(id)
 	host.Peers, host.Join = h.Running(), true
 	host.Start()
-	h.check(h.changeMembers(false,
+	h.Check(h.changeMembers(false,
 		core.ChangeStep{Op: core.ChangeAdd, Node: id, Addr: core.Addr(host.PeerAddr())}))
 }
 
 // steer sends a request about moves, and waits for them.
 func (h hosting) steer(verb directory.Verb, id core.NodeID) {
 	h.t.Helper()
-	h.check(h.Ask(h.Running()[0], directory.Request{Verb: verb, Node: id}, nil))
+	h.Check(h.Ask(h.Running()[0], directory.Request{Verb: verb, Node: id}, nil))
 	h.Settle()
 }
 
@@ -117,13 +117,13 @@ func TestDrainToADeadNodeIsCancelled(t *testing.T) {
 			return err
 		})
 		h.Host(4).Kill()
-		h.check(h.Ask(2, directory.Request{Verb: directory.Drain, Node: 1}, nil))
+		h.Check(h.Ask(2, directory.Request{Verb: directory.Drain, Node: 1}, nil))
 		h.Pass(10 * time.Second)
 		if g := h.Directory().Groups[0]; !g.IsMoving() {
 			t.Fatalf("got %s, want a move", directory.Encode(g))
 		}
 		h.add(1, "a", 1)
-		h.check(h.Ask(2, directory.Request{Verb: directory.Cancel, Node: 1}, nil))
+		h.Check(h.Ask(2, directory.Request{Verb: directory.Cancel, Node: 1}, nil))
 		h.Pass(2 * time.Second)
 		h.Host(4).Start()
 		h.Settle()
@@ -140,7 +140,7 @@ func TestNodeWithReplicasIsOnlyRemovedByForce(t *testing.T) {
 		h.Pass(2 * time.Second)
 		remove := core.ChangeStep{Op: core.ChangeRemove, Node: 1}
 		h.wantRefusal(h.changeMembers(false, remove), "unsafe", "node 1 has replicas of a")
-		h.check(h.changeMembers(true, remove))
+		h.Check(h.changeMembers(true, remove))
 		h.Pass(time.Second)
 		h.Settle()
 		h.wantHoldings("2:a 3:a 4:a")
@@ -203,7 +203,7 @@ func TestNodeAnswersALeaderThatHasMovedWhileItWasDown(t *testing.T) {
 		moved, absent := h.Host(1), h.Host(5)
 		absent.Stop()
 		moved.Stop()
-		moved.moves++
+		moved.Moves++
 		h.Await("change the address", func() error {
 			if string(h.Host(2).Group().Members[0].Addr) == moved.PeerAddr() {
 				return nil

@@ -57,7 +57,7 @@ func (h hosting) plan(id core.NodeID, machine string) (flags string) {
 func (h hosting) recoverCluster(survivors ...core.NodeID) datadir.Recovery {
 	r := datadir.RecoverRequest{Survivors: survivors}
 	for _, id := range survivors {
-		r.Dirs = append(r.Dirs, h.Host(id).dir())
+		r.Dirs = append(r.Dirs, h.Host(id).Dir())
 	}
 	r.Confirm = must(datadir.Recover(r)).Confirm
 	return must(datadir.Recover(r))
@@ -136,12 +136,12 @@ func TestRecoveryOfTheClusterKeepsOtherMachines(t *testing.T) {
 // cutLog removes the entries of the default group after an index, at a node that is stopped.
 func (h hosting) cutLog(id core.NodeID, last core.Index) {
 	env := plugins.Env{
-		Node: id, Cluster: core.ClusterIDOf(h.name), Dir: filepath.Join(h.Host(id).dir(), "wal"),
+		Node: id, Cluster: core.ClusterIDOf(h.name), Dir: filepath.Join(h.Host(id).Dir(), "wal"),
 	}
-	store := must(plugins.OpenStore("wal", env, map[string]string{"segment": segmentBytes}))
+	store := must(plugins.OpenStore("wal", env, map[string]string{"segment": SegmentBytes}))
 	u := core.Update{Group: core.DefaultGroup, Hard: must(store.State(core.DefaultGroup)).Hard}
 	u.Hard.Commit, u.Entries = last, must(store.Entries(nil, u.Group, last, last+1, 1))
-	h.check(errors.Join(store.Write([]core.Update{u}), store.Close()))
+	h.Check(errors.Join(store.Write([]core.Update{u}), store.Close()))
 }
 
 func TestClusterThatIsRecoveredToAnOlderStateDeletesNothing(t *testing.T) {
@@ -162,7 +162,7 @@ func TestClusterThatIsRecoveredToAnOlderStateDeletesNothing(t *testing.T) {
 		h.Settle()
 		h.Pass(10 * time.Second)
 		var census directory.Census
-		h.check(h.Ask(1, directory.Request{Verb: directory.Survey}, &census))
+		h.Check(h.Ask(1, directory.Request{Verb: directory.Survey}, &census))
 		isLate := func(r directory.Replica) bool { return r.Group == late.ID && r.LastIndex > 1 }
 		if census.Directory.Group(late.ID) != nil ||
 			!slices.ContainsFunc(census.Nodes[0].Replicas, isLate) {
@@ -179,19 +179,19 @@ func TestLostEndOfALogIsNoticedWhileTheDefaultMachineIsIdle(t *testing.T) {
 		h.add(1, "a", 1)
 		h.Pass(2 * time.Second)
 		third, older := h.Host(3), filepath.Join(h.Dir, "older")
-		h.check(os.CopyFS(older, os.DirFS(filepath.Join(third.dir(), "wal"))))
+		h.Check(os.CopyFS(older, os.DirFS(filepath.Join(third.Dir(), "wal"))))
 		h.add(1, "a", 2)
 		h.Pass(2 * time.Second)
 		third.Kill()
-		log := filepath.Join(third.dir(), "wal")
-		h.check(errors.Join(os.RemoveAll(log), os.Rename(older, log)))
-		config.Dir = third.dir()
+		log := filepath.Join(third.Dir(), "wal")
+		h.Check(errors.Join(os.RemoveAll(log), os.Rename(older, log)))
+		config.Dir = third.Dir()
 		_, err := server.Start(t.Context(), config)
 		h.wantFailure(err, "the log of group")
 		if !errors.Is(err, core.ErrCorrupt) {
 			t.Errorf("got %v, want damage", err)
 		}
-		if done := must(datadir.Rejoin(third.dir())); !slices.Equal(done.Kept, []string{"a"}) {
+		if done := must(datadir.Rejoin(third.Dir())); !slices.Equal(done.Kept, []string{"a"}) {
 			t.Errorf("got %+v", done)
 		}
 		third.Start()
@@ -211,12 +211,12 @@ func TestDroppedMachineIsNoLostLogAndAMissingSnapshotIsReplaced(t *testing.T) {
 		}
 		h.Pass(5 * time.Second)
 		snapshots := h.filesOf(1, fmt.Sprintf("snapshots/*%x*", uint64(a.ID)))
-		h.check(os.Remove(snapshots[len(snapshots)-1]))
+		h.Check(os.Remove(snapshots[len(snapshots)-1]))
 		h.Pass(2 * time.Second)
 		h.add(1, "a", 41)
 		h.CreateMachine("b", adder, 1)
 		h.Pass(5 * time.Second)
-		h.check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: "b"}, nil))
+		h.Check(h.Ask(1, directory.Request{Verb: directory.Drop, Name: "b"}, nil))
 		h.Settle()
 		h.Host(1).Kill()
 		h.Host(1).Start()
@@ -285,6 +285,6 @@ func TestRecoveryRefusesALostNodeThatTheClientReaches(t *testing.T) {
 		h.wantFailure(err, "not_lost")
 		h.Host(cut[1]).Kill()
 		_, err = h.recover(others[2], "a", flags) // the refusal has changed nothing
-		h.check(err)
+		h.Check(err)
 	})
 }

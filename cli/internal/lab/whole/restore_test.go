@@ -16,7 +16,7 @@ import (
 func (f *fleet) save() string {
 	file := must(os.Create(filepath.Join(f.Dir, "backup")))
 	defer file.Close()
-	f.check(f.Host(1).Backup(f.t.Context(), file))
+	f.Check(f.Host(1).Backup(f.t.Context(), file))
 	return file.Name()
 }
 
@@ -51,7 +51,7 @@ func TestGatewayDoesNotWaitForRequestsOfAnEndedHistory(t *testing.T) {
 		must(io.WriteString(redis, "*2\r\n$3\r\nget\r\n$1\r\nk\r\n"))
 		f.Pass(3 * time.Second)
 		response, err := f.web.Get("http://" + GatewayAddr + "/readyz")
-		f.check(err)
+		f.Check(err)
 		defer response.Body.Close()
 		if response.StatusCode != http.StatusOK {
 			t.Errorf("got %s", response.Status)

@@ -24,7 +24,7 @@ import (
 func (h hosting) backupOf(id core.NodeID, machine string) []byte {
 	h.t.Helper()
 	var file bytes.Buffer
-	h.check(must(h.Host(id).Machine(h.t.Context(), machine)).Backup(h.t.Context(), &file))
+	h.Check(must(h.Host(id).Machine(h.t.Context(), machine)).Backup(h.t.Context(), &file))
 	return file.Bytes()
 }
 
@@ -33,7 +33,7 @@ func (h hosting) upload(id core.NodeID, stream uint64, file []byte) {
 	h.t.Helper()
 	half := len(file) / 2
 	for _, piece := range [][2]int{{0, half}, {half, len(file)}, {half, len(file)}} {
-		h.check(h.Ask(id, directory.Request{
+		h.Check(h.Ask(id, directory.Request{
 			Verb: directory.Upload, Stream: stream, Offset: int64(piece[0]), Data: file[piece[0]:piece[1]],
 		}, nil))
 	}
@@ -53,7 +53,7 @@ func (h hosting) wantFailure(err error, text string) {
 
 // filesOf returns the files of a node that match a pattern.
 func (h hosting) filesOf(id core.NodeID, pattern string) []string {
-	return must(filepath.Glob(filepath.Join(h.Host(id).dir(), pattern)))
+	return must(filepath.Glob(filepath.Join(h.Host(id).Dir(), pattern)))
 }
 
 func TestMachineIsSavedAndRestoredUnderWrites(t *testing.T) {
@@ -78,9 +78,9 @@ func TestMachineIsSavedAndRestoredUnderWrites(t *testing.T) {
 		}
 		h.upload(relay, 7, file)
 		var begun, again directory.Group
-		h.check(h.Ask(relay, restoring("b", 7), &begun))
+		h.Check(h.Ask(relay, restoring("b", 7), &begun))
 		stop()
-		h.check(h.Ask(relay, restoring("b", 7), &again))
+		h.Check(h.Ask(relay, restoring("b", 7), &again))
 		b := h.Settle().Find("b", directory.Ready)
 		want := core.History{ID: b.History.ID, After: a.History.ID, From: meta.Snapshot.Index}
 		if b.ID != begun.ID || b.ID != again.ID || b.History != want || want.ID == want.After {
@@ -120,12 +120,12 @@ func TestRestartDuringARestoreFailsItAndLeavesNothing(t *testing.T) {
 		asked := core.Request{Kind: core.RequestDirectory, Data: directory.Encode(restoring("b", 7))}
 		go func(n *server.Node) { _, _ = n.Do(t.Context(), asked) }(seed.Node) // ends with the node
 		var d directory.Directory
-		for end := time.Now().Add(patience); d.Find("b", directory.Creating) == nil; {
+		for end := time.Now().Add(Patience); d.Find("b", directory.Creating) == nil; {
 			h.Pass(time.Millisecond)
 			if time.Now().After(end) {
 				t.Fatal("the restore does not begin")
 			}
-			h.check(h.Ask(leader, directory.Request{Verb: directory.List, Stale: true}, &d))
+			h.Check(h.Ask(leader, directory.Request{Verb: directory.List, Stale: true}, &d))
 		}
 		snapshots := fmt.Sprintf("snapshots/*%x*", uint64(d.Find("b", directory.Creating).ID))
 		seed.Kill()
@@ -143,7 +143,7 @@ func TestRestartDuringARestoreFailsItAndLeavesNothing(t *testing.T) {
 		}
 		h.wantFailure(h.Ask(id, restoring("b", 8), nil), "no such upload")
 		h.upload(id, 9, file)
-		h.check(h.Ask(id, restoring("b", 9), nil))
+		h.Check(h.Ask(id, restoring("b", 9), nil))
 		h.Settle()
 		h.wantSum("b", 1)
 	})
@@ -155,7 +155,7 @@ func TestBackupsChangeBetweenDefaultAndOtherMachines(t *testing.T) {
 	withHosting(t, Options{Nodes: 1}, func(t *testing.T, h hosting) {
 		become := func(file []byte) {
 			path := filepath.Join(h.Dir, "backup")
-			h.check(os.WriteFile(path, file, 0o600))
+			h.Check(os.WriteFile(path, file, 0o600))
 			h.Host(1).Kill()
 			h.Restore([]core.NodeID{1}, path)
 			h.Host(1).Start()
@@ -170,7 +170,7 @@ func TestBackupsChangeBetweenDefaultAndOtherMachines(t *testing.T) {
 		h.CreateMachine("a", adder, 1)
 		file := h.backupOf(1, core.DefaultMachine)
 		h.upload(1, 7, file)
-		h.check(h.Ask(1, restoring("b", 7), nil))
+		h.Check(h.Ask(1, restoring("b", 7), nil))
 		h.Settle()
 		h.add(1, "b", 3)
 		become(file)
@@ -196,14 +196,14 @@ func TestLeadersMakeTheScheduledBackupsOfMachines(t *testing.T) {
 		}
 		reported := func() *core.BackupStatus {
 			var census directory.Census
-			h.check(h.Ask(1, directory.Request{Verb: directory.Survey}, &census))
+			h.Check(h.Ask(1, directory.Request{Verb: directory.Survey}, &census))
 			return census.Nodes[a.Leader-1].Replicas[0].Backup
 		}
 		if got := reported(); got == nil || got.Name != list[0].Name || got.Error != "" {
 			t.Errorf("got %+v, want %s", got, list[0].Name)
 		}
 		folder := filepath.Join(string(dir), "machines", "a")
-		h.check(errors.Join(os.RemoveAll(folder), os.WriteFile(folder, nil, 0o600)))
+		h.Check(errors.Join(os.RemoveAll(folder), os.WriteFile(folder, nil, 0o600)))
 		h.Pass(3 * time.Second)
 		if reported().Error == "" {
 			t.Errorf("got %+v without the folder", reported())
@@ -232,7 +232,7 @@ func TestFollowerSavesAMachineWhoseLeaderHasNoSchedule(t *testing.T) {
 			reply, err := h.machine(leader, "a").Do(t.Context(), core.Request{
 				Kind: core.RequestProbe, Credentials: &core.Credentials{Token: y.tokens["root"]},
 			})
-			h.check(err)
+			h.Check(err)
 			return reply.Index
 		}
 		saved := func() []archive.Backup {

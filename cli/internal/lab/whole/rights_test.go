@@ -49,7 +49,7 @@ func (y tenancy) addUser(name, flags string) {
 	c := access.Change{Op: access.CreateToken, User: name, Token: &token}
 	y.do(1, core.RequestAccess, string(access.Encode(access.Request{Change: &c})))
 	y.tokens[name] = secret
-	y.check(os.WriteFile(filepath.Join(y.Dir, name), []byte(secret), 0o600))
+	y.Check(os.WriteFile(filepath.Join(y.Dir, name), []byte(secret), 0o600))
 }
 
 // says is operator.says with the token of a user, if that has one.
@@ -239,7 +239,7 @@ func TestGrantIsForItsMachineInEveryRequest(t *testing.T) {
 		y.says("ann", "2", "access status", "user ann; roles: admin@"+mine+"\n")
 		y.says("bob", "2", "access status", "user bob; roles: write\n")
 		next := strings.Replace(teller, "version = 1", "version = 2", 1)
-		y.check(os.WriteFile(filepath.Join(y.Dir, "next.lua"), []byte(next), 0o600))
+		y.Check(os.WriteFile(filepath.Join(y.Dir, "next.lua"), []byte(next), 0o600))
 		for _, c := range [][2]string{
 			{"call put k seven", "OK"}, {"call put k seven --no-session", "OK"}, {"query get k", "seven"},
 			{"query get k --read stale", "seven"}, {"script push DIR/next.lua", "OK"},

@@ -69,7 +69,7 @@ func TestPlacementWarnsOfANodeThatLacksAService(t *testing.T) {
 			return { name = "payer", version = 1, commands = { pay = function() pay:call({}) end } }`
 		const lacks = " calls the service pay, and the configuration of node 4 has no [service.pay]"
 		o := operator(h)
-		o.check(os.WriteFile(o.Dir+"/pay.lua", []byte(script), 0o600))
+		o.Check(os.WriteFile(o.Dir+"/pay.lua", []byte(script), 0o600))
 		o.CreateMachine("a", script, 3)
 		o.says("1", "cluster drain 2 --plan", "warning: machine a"+lacks)
 		o.says("1", "machine create b --script DIR/pay.lua", "replicas=1,2,3")

@@ -15,7 +15,7 @@ func TestSizeLimitFreesADiskThatEventsHaveFilled(t *testing.T) {
 		  tell = function() emit("news", string.rep("x", 100000)) end,
 		  save = function() notes:set("note", string.rep("x", 10000)) return "saved" end } }`
 	small := func(c *server.Config) {
-		c.StoreFS, c.DiskReserve = (&disk{size: 8 << 20}).mount(c.Dir, c.Seed), 0
+		c.StoreFS, c.DiskReserve = (&Disk{Size: 8 << 20}).Mount(c.Dir, c.Seed), 0
 	}
 	withHosting(t, Options{Nodes: 1, Adjust: small}, func(t *testing.T, h hosting) {
 		o := operator(h)

@@ -1,0 +1,36 @@
+package whole_test
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/loads"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+)
+
+// catalog returns new parts for one seed.
+func catalog() []whole.Part {
+	return slices.Concat(setups.Parts(), loads.Parts(), faults.Parts())
+}
+
+// presets are names for lists of parts in -whole.only. A part with a question mark is drawn by its
+// odds, and the others always.
+var presets = map[string]string{
+	"common": "crashes,hangs,cuts,delays,gateway",
+
+	"whole": "apis,common,clocks,restarts,lost-disks,replacements,restores,access?," +
+		"scheduled-backups?,broken-backups?",
+
+	"space": "fill?,fill-kv?,crashes,replacements?",
+
+	// named, deliveries, tasks, functions, secrets
+
+	// settings, saving, libraries, library-moves
+
+	// operated, rot
+
+	// greedy, web
+
+	// advised, forked
+}

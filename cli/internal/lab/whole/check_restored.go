@@ -1,0 +1,99 @@
+package whole
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+)
+
+// tidyTime is how long a node at rest has to remove the files that it no longer needs.
+const tidyTime = 5 * time.Second
+
+func (w *World) restoredJudge() *rules.Judge {
+	return w.Judge("restored", "After the cure, the cluster is as before: it has the same numbers "+
+		"of replicas, no file is left over, and each finding has its cause in a part of the seed.")
+}
+
+// CheckRestored waits for rest, and checks the replicas and the files. A round with work that
+// outlasts Heal ends with it.
+func (w *World) CheckRestored() {
+	j, d := w.restoredJudge(), w.Rest()
+	for name, want := range w.Replicas {
+		var got []core.NodeID
+		if g := d.Find(name, directory.Ready); g != nil {
+			got = g.Replicas
+		}
+		j.Holds("replicas", len(got) == want, "machine %s is on %v, want %d replicas", name, got, want)
+	}
+	left := w.leftovers(d)
+	for end := time.Now().Add(tidyTime); len(left) > 0 && time.Now().Before(end); {
+		w.Pass(500 * time.Millisecond)
+		still := w.leftovers(d)
+		left = slices.DeleteFunc(left, func(file string) bool { return !slices.Contains(still, file) })
+	}
+	j.Holds("files", len(left) == 0, "files are left over: %s", strings.Join(left, "; "))
+}
+
+// lastingFile matches the files of a data directory that have no end, and those that only their
+// store knows.
+var lastingFile = regexp.MustCompile(
+	`^(\w+\.json|(?i:lock)|audit|reserve(\.start)?|(wal|slow|bbolt|pebble)/.*)$`)
+
+var snapshotFile = regexp.MustCompile(`^snapshots/snapshot-([0-9a-f]{16})-.*\.snap$`)
+
+// leftovers describes the files that no replica needs. A replica needs its newest snapshot.
+func (w *World) leftovers(d *directory.Directory) (left []string) {
+	w.Pass(0)
+	for _, id := range w.IDs() {
+		newest := map[core.GroupID]string{}
+		add := func(file, what string) {
+			left = append(left, fmt.Sprintf("node %d has %s %s", id, what, file))
+		}
+		visit := func(file string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() || lastingFile.MatchString(file) {
+				return err
+			}
+			found := snapshotFile.FindStringSubmatch(file)
+			if found == nil {
+				add(file, "the file")
+				return nil
+			}
+			number, err := strconv.ParseUint(found[1], 16, 64)
+			group := core.GroupID(number)
+			g := d.Group(group)
+			if group != core.DefaultGroup && (g == nil || !slices.Contains(g.Replicas, id)) {
+				add(file, "no replica for")
+			} else if older := newest[group]; older != "" { // names ascend with the index
+				add(older, "a newer snapshot than")
+			}
+			newest[group] = file
+			return err
+		}
+		w.Check(fs.WalkDir(os.DirFS(w.Host(id).Dir()), ".", visit))
+	}
+	return left
+}
+
+// checkFindings asks why after the last cure.
+func (w *World) checkFindings() {
+	out, _ := w.Operate(commandTime, "cluster", "why", "--output", "json") // findings are an error
+	var r diagnose.Report
+	err := json.NewDecoder(strings.NewReader(out)).Decode(&r)
+	j := w.restoredJudge()
+	j.Holds("reports", err == nil && r.Headline != "", "cluster why says %q", out)
+	for _, f := range r.Findings {
+		j.Holds("findings", slices.Contains(w.Truth.Causes, f.Cause), "cluster why says %s: %s %q",
+			f.Cause, f.Text, f.Evidence)
+	}
+}

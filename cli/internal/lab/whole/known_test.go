@@ -1,0 +1,42 @@
+package whole_test
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+)
+
+// knownFailure is a fault of the product that seeds find, and that is not mended yet. A violation
+// that matches one is counted, and fails no test.
+type knownFailure struct {
+	name, cause string
+	parts       string // the seed has all of these, or for a|b one of the two
+	rule        string
+	text        string // a regular expression for the violation
+}
+
+var knownFailures = []knownFailure{{
+	name: "deleted keys of Redis", parts: "fill-redis", rule: "shrunk", text: "has the size",
+	cause: "the machine redis keeps a row for each deletion, for WATCH",
+}, {
+	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
+	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
+}, {
+	name: "snapshot that was sent", rule: "restored",
+	text:  `: files are left over: (node \d+ has a newer snapshot than [^;]*(; |$))+$`,
+	cause: "a snapshot that is in use when a newer one is installed is removed only after the next",
+}}
+
+// knownAs returns the name of the known failure that a violation is, or nothing.
+func knownAs(p whole.Plan, rule, violation string) string {
+	lacks := func(names string) bool { return !slices.ContainsFunc(strings.Split(names, "|"), p.Has) }
+	for _, k := range knownFailures {
+		if k.rule == rule && !slices.ContainsFunc(strings.Fields(k.parts), lacks) &&
+			regexp.MustCompile(k.text).MatchString(violation) {
+			return k.name
+		}
+	}
+	return ""
+}

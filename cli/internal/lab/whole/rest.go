@@ -1,0 +1,102 @@
+package whole
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// restTime is how long a cluster without faults has to finish its work.
+const restTime = 2 * Patience
+
+// Rest waits until a cluster without faults has finished all work, and returns its machine
+// directory. It ends the seed if that takes too long.
+func (w *World) Rest() *directory.Directory {
+	j := w.Judge("rest", "Without faults, all work ends: each node has the replicas that belong on "+
+		"it and no others, all of them vote, and their states are equal.")
+	for end := time.Now().Add(restTime); ; w.Pass(250 * time.Millisecond) {
+		w.checkRunning()
+		census, err := w.Unrest()
+		if err == nil {
+			j.Succeeds("rests", nil)
+			return census.Directory
+		}
+		if time.Now().After(end) {
+			why, _ := w.Operate(commandTime, "cluster", "why") // it fails for findings
+			j.Holds("rests", false, "%v; cluster why says: %s", err, why)
+			w.Abort()
+		}
+	}
+}
+
+// Unrest returns the census of a cluster at rest, or an error that names unfinished work.
+func (w *World) Unrest() (census directory.Census, err error) {
+	leader := w.LeaderOf(core.DefaultMachine)
+	for _, id := range w.IDs() {
+		switch m, err := w.Member(id); {
+		case err != nil:
+			return census, err
+		case !w.answers(id):
+			return census, fmt.Errorf("node %d does not run", id)
+		case m.ID == 0 || m.Role == "joining" || m.Place != "" || !m.Alive && id != leader ||
+			m.Role == "voter" && m.Disk != w.Host(id).Status().DiskID:
+			return census, fmt.Errorf("the leader has node %d as %+v", id, m)
+		}
+		if g := w.Host(id).Group(); g.Leader != leader || g.Unready != "" {
+			return census, fmt.Errorf("node %d has the leader %d, and says %q", id, g.Leader, g.Unready)
+		}
+	}
+	if err := w.Ask(leader, directory.Request{Verb: directory.Survey}, &census); err != nil {
+		return census, err
+	}
+	d := census.Directory
+	isDown := func(n directory.Node) bool { return n.Down || w.Node(n.ID) == nil }
+	if !isSettled(d) || slices.ContainsFunc(d.Nodes, isDown) {
+		return census, fmt.Errorf("the directory is not settled: %s", directory.Encode(d))
+	}
+	return census, w.compareReplicas(census)
+}
+
+// compareReplicas returns an error unless the nodes have the replicas of the directory, all of them
+// vote, and their states are equal.
+func (w *World) compareReplicas(census directory.Census) error {
+	d, voters, held := census.Directory, map[core.GroupID][]core.NodeID{}, map[core.GroupID]int{}
+	digests := map[string]uint64{} // by machine and index
+	for _, h := range census.Nodes {
+		if h.Error != "" {
+			return errors.New(h.Error)
+		}
+		for _, r := range h.Replicas {
+			if g := d.Group(r.Group); g == nil || !slices.Contains(g.Replicas, h.Node) {
+				return fmt.Errorf("node %d keeps a replica of %s that does not belong there", h.Node, r.Name)
+			}
+			if r.Error != "" || r.Leader == 0 || r.Unready != "" {
+				return fmt.Errorf("%s on node %d: %s", r.Name, h.Node, cmp.Or(r.Error, r.Unready, "no leader"))
+			}
+			held[r.Group]++
+			state := fmt.Sprint(r.Name, " at ", r.AppliedIndex)
+			digests[state] = cmp.Or(digests[state], r.Digest)
+			if r.Digest != 0 && digests[state] != r.Digest {
+				return fmt.Errorf("the replicas of %s differ", state)
+			}
+			for _, m := range r.Members {
+				isUp := m.Alive || m.ID == h.Node
+				if r.Role == "leader" && m.Role == "voter" && m.Place == "" && isUp && !m.Differs {
+					voters[r.Group] = append(voters[r.Group], m.ID)
+				}
+			}
+		}
+	}
+	for _, g := range d.Groups {
+		if !slices.Equal(voters[g.ID], g.Replicas) || held[g.ID] != len(g.Replicas) {
+			return fmt.Errorf("machine %s has %d replicas and the voters %v, want %v", g.Name, held[g.ID],
+				voters[g.ID], g.Replicas)
+		}
+	}
+	return nil
+}
