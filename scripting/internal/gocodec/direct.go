@@ -179,7 +179,8 @@ func (d *direct) table(p *plan, v reflect.Value, n, depth int) bool {
 	return v.Len() == n // or a key came twice
 }
 
-// fields decodes n pairs into a struct. It fails unless they fill a field, and none of them twice.
+// fields decodes n pairs into a struct. It fails if they fill a field twice, or none of a struct
+// without tags.
 func (d *direct) fields(p *plan, v reflect.Value, n, depth int) bool {
 	var filled uint64
 	next := 0
@@ -204,7 +205,7 @@ func (d *direct) fields(p *plan, v reflect.Value, n, depth int) bool {
 		}
 		filled, next = filled|1<<f.index, i+1
 	}
-	return n == 0 || filled != 0
+	return n == 0 || filled != 0 || p.hasTags
 }
 
 // hasSimilar reports whether a name differs from key only in case.

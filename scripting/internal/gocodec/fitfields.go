@@ -188,10 +188,11 @@ func hasKey(r value.Reader, n int, name string) bool {
 
 // noteFilled records whether the n pairs that r reads next have named a field of t. One table that
 // does is enough for a type, because the rows of a list may have different keys. A type without
-// size, such as struct{}, is meant to take nothing.
+// size, such as struct{}, is meant to take nothing. A type with tags has the names that its author
+// chose, so the table lacks only optional fields.
 func (f *fitter) noteFilled(t reflect.Type, isFilled bool, r value.Reader, n int) error {
 	switch {
-	case f.isStrict || n == 0 || t.Size() == 0 || f.isFilled[t]:
+	case f.isStrict || n == 0 || t.Size() == 0 || layoutOf(t).hasTags || f.isFilled[t]:
 		return nil
 	case f.refusesEmpty:
 		return errUnfilled(t, r, n)

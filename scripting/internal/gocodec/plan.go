@@ -41,8 +41,9 @@ type plan struct {
 	typ          reflect.Type
 	key, element *plan
 
-	names  []fieldName    // of a struct, in the order of the keys of a canonical value
-	byName map[string]int // indexes of names
+	names   []fieldName    // of a struct, in the order of the keys of a canonical value
+	byName  map[string]int // indexes of names
+	hasTags bool           // see layout
 }
 
 // fieldName is a key that fills a field.
@@ -84,6 +85,7 @@ func (made planner) plan(t reflect.Type) *plan {
 
 func (made planner) addNames(p *plan) {
 	l := layoutOf(p.typ)
+	p.hasTags = l.hasTags
 	for _, fields := range []map[string]field{l.byName, l.byJSON} {
 		for name, f := range fields {
 			p.names = append(p.names, fieldName{name, f.index[0], made.plan(f.typ)})

@@ -44,6 +44,7 @@ type layout struct {
 	byName  map[string]field
 	byJSON  map[string]field // by the names in json tags, except those that byName has
 	isArray bool             // the struct has the option as_array
+	hasTags bool             // a field has a msgpack or json tag, also within an embedded struct
 
 	embedded []field        // the embedded structs whose fields count as its own
 	promoted map[string]int // see addPromoted; indexes of embedded
@@ -163,6 +164,8 @@ func (l *layout) addFields(t reflect.Type) {
 			!layoutOf(indirect(s.Type)).hasDecoder {
 			l.embedded = append(l.embedded, f)
 		}
+		l.hasTags = l.hasTags || omitsAll || isTagged(s) ||
+			isEmbedded && layoutOf(indirect(s.Type)).hasTags
 		l.byName[f.name] = f
 		if alias, ok := tag.Options["alias"]; ok {
 			l.byName[alias] = f
@@ -233,6 +236,12 @@ func jsonNameOf(f reflect.StructField) string {
 	}
 	name, _, _ := strings.Cut(tag, ",")
 	return name
+}
+
+// isTagged reports whether a field has a tag that says how to decode it.
+func isTagged(f reflect.StructField) bool {
+	tag := f.Tag.Get("json")
+	return f.Tag.Get("msgpack") != "" || tag != "" && tag != "-"
 }
 
 func tagOf(f reflect.StructField) *tagparser.Tag { return tagparser.Parse(f.Tag.Get("msgpack")) }

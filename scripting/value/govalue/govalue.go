@@ -11,9 +11,10 @@
 //	interface values  decoded as by value.ToAny
 //
 // A struct is decoded from a table by the names of its fields, or from a list by their order. Keys
-// without a field are skipped, unless one differs from a missing field only in case, or no table of
-// the value names any field of the type. In decoding, the name in a json tag is a second name,
-// and an embedded struct is filled even if another field has taken one of its names.
+// without a field are skipped, unless one differs from a missing field only in case, or the type
+// has no tags and no table of the value names any of its fields. In decoding, the name in a json
+// tag is a second name, and an embedded struct is filled even if another field has taken one of its
+// names.
 //
 // Decode reads most results in one pass. It leaves a result to the library, which takes several
 // times as long, if it meets a custom decoder, an array type or a struct with an embedded field.

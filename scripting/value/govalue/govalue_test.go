@@ -298,9 +298,13 @@ func TestEmptyStructTakesAnyValue(t *testing.T) {
 func TestTableThatFillsNoFieldIsAnError(t *testing.T) {
 	type m = map[string]any
 	type lower struct{ cents int }
+	type untagged struct {
+		ID     int
+		Secret string `json:"-"`
+	}
 	type nested struct {
-		N    int
-		Rows []account
+		N    int `msgpack:"N"`
+		Rows []untagged
 	}
 	for _, c := range [][2]string{
 		{decode[lower](m{"cents": lower{5}.cents}), `none of the keys "cents" fills a field of ` +
@@ -309,8 +313,10 @@ func TestTableThatFillsNoFieldIsAnError(t *testing.T) {
 		{decode[*lower](m{"a": 1}), `none of the keys "a" fills a field of govalue_test.lower: it ` +
 			`has no exported field without the tag msgpack:"-"`},
 		{decode[nested](m{"N": 1, "Rows": []m{{}, {"a": 1}}}), `Rows[1]: none of the keys "a" fills a ` +
-			"field of govalue_test.account: its fields are named ID, balance, Secret; add msgpack or " +
-			"json tags"},
+			"field of govalue_test.untagged: its fields are named ID, Secret; add msgpack or json tags"},
+		{decode[[]untagged]([]m{{"a": 1}, {"ID": 5}, {"a": 1}}), "[{0 } {5 } {0 }] <nil>"},
+		{decode[untagged](m{"ID": nil, "a": 1}), "{0 } <nil>"},
+		{decode[untagged](m{}), "{0 } <nil>"},
 		{decode[[]account]([]m{{"a": 1}, {"cents": 5}, {"a": 1}}), "[{0 0 } {0 5 } {0 0 }] <nil>"},
 		{decode[account](m{"cents": nil, "a": 1}), "{0 0 } <nil>"},
 		{decode[account](m{}), "{0 0 } <nil>"},
@@ -318,6 +324,55 @@ func TestTableThatFillsNoFieldIsAnError(t *testing.T) {
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])
+		}
+	}
+}
+
+func TestStructWithTagsMayStayEmpty(t *testing.T) {
+	type m = map[string]any
+	type Standing struct {
+		Banned bool `msgpack:"banned"`
+	}
+	type byJSON struct {
+		Banned *bool `json:"banned"`
+	}
+	type optional struct {
+		Banned bool `msgpack:",omitempty"`
+	}
+	type mixed struct {
+		Banned bool `msgpack:"banned"`
+		Local  int
+		name   string
+	}
+	type inlined struct{ Standing }
+	type behindPointer struct{ *Standing }
+	type Clash struct {
+		Local  int
+		Banned bool `json:"banned"`
+	}
+	type notInlined struct {
+		Local int
+		Clash
+	}
+	type outer struct{ User Standing }
+	row := m{"name": mixed{name: "ann"}.name}
+	for i, c := range [][2]string{
+		{decode[Standing](row), "{false} <nil>"},
+		{decode[*Standing](row), "&{false} <nil>"},
+		{decode[[]Standing]([]m{row, row}), "[{false} {false}] <nil>"},
+		{decode[map[string]Standing](m{"a": row}), "map[a:{false}] <nil>"},
+		{decode[byJSON](row), "{<nil>} <nil>"},
+		{decode[optional](row), "{false} <nil>"},
+		{decode[mixed](row), "{false 0 } <nil>"},
+		{decode[inlined](row), "{{false}} <nil>"},
+		{decode[behindPointer](row), "{<nil>} <nil>"},
+		{decode[notInlined](row), "{0 {0 false}} <nil>"},
+		{decode[outer](m{"User": row}), "{{false}} <nil>"},
+		{decode[Standing](m{"Banned": true}), "govalue_test.Standing has no field \"Banned\", but " +
+			"\"banned\"; mind the case, or add the tag `msgpack:\"Banned\"`"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("case %d: got %q, want %q", i, c[0], c[1])
 		}
 	}
 }
