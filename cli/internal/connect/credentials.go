@@ -40,7 +40,8 @@ func credentialFlags() []cli.Flag {
 // useCredentials reads the credentials, and has every client of o send them. saved has the secrets
 // of a context.
 func (o *Options) useCredentials(c *cli.Context, saved core.Credentials) error {
-	credentials, err := parseCredentials(c, saved)
+	o.who = chooseCredentials(c, saved)
+	credentials, err := readCredentials(c, o.who)
 	if err != nil || credentials == (core.Credentials{}) {
 		return exit.Mark(err, exit.ErrUsage)
 	}
@@ -53,20 +54,40 @@ func (o *Options) useCredentials(c *cli.Context, saved core.Credentials) error {
 	return nil
 }
 
-// parseCredentials prefers flags to the environment, and there a token to a password.
-func parseCredentials(c *cli.Context, saved core.Credentials) (from core.Credentials, err error) {
-	hasUser := program.Said(c, "user") || program.Said(c, "password-file")
-	if hasUser && program.Said(c, "token-file") {
-		return from, errors.New("--token-file excludes --user and --password-file")
-	}
-	if !hasUser {
-		from.Token, err = secretOf(c, "token-file", "RAFT_TOKEN", saved.Token)
-		if from.Token = strings.TrimSpace(from.Token); err != nil || from.Token != "" {
-			return from, err
+// chooseCredentials returns the user, and one secret or the file that has it. It prefers flags to
+// the environment, and there a token to a password.
+func chooseCredentials(c *cli.Context, saved core.Credentials) Context {
+	if !saysUser(c) {
+		if path := c.String("token-file"); path != "" {
+			return Context{TokenFile: path}
+		}
+		if token := strings.TrimSpace(cmp.Or(os.Getenv("RAFT_TOKEN"), saved.Token)); token != "" {
+			return Context{Token: token}
 		}
 	}
-	from.User = c.String("user")
-	switch from.Password, err = secretOf(c, "password-file", "RAFT_PASSWORD", saved.Password); {
+	who := Context{User: c.String("user"), PasswordFile: c.String("password-file")}
+	if who.PasswordFile == "" {
+		who.Password = cmp.Or(os.Getenv("RAFT_PASSWORD"), saved.Password)
+	}
+	return who
+}
+
+func saysUser(c *cli.Context) bool {
+	return program.Said(c, "user") || program.Said(c, "password-file")
+}
+
+// readCredentials reads and checks what chooseCredentials has returned.
+func readCredentials(c *cli.Context, who Context) (from core.Credentials, err error) {
+	if saysUser(c) && program.Said(c, "token-file") {
+		return from, errors.New("--token-file excludes --user and --password-file")
+	}
+	from.Token, err = secretOf("token-file", who.TokenFile, who.Token)
+	from.Token = strings.TrimSpace(from.Token)
+	if err != nil || from.Token != "" {
+		return from, err
+	}
+	from.User = who.User
+	switch from.Password, err = secretOf("password-file", who.PasswordFile, who.Password); {
 	case err != nil:
 	case from.User != "" && from.Password == "":
 		err = errors.New("--user needs --password-file or RAFT_PASSWORD")
@@ -76,11 +97,10 @@ func parseCredentials(c *cli.Context, saved core.Credentials) (from core.Credent
 	return from, err
 }
 
-// secretOf returns the secret in the file that a flag names, or else that in a variable, or saved.
-func secretOf(c *cli.Context, flag, variable, saved string) (string, error) {
-	path := c.String(flag)
+// secretOf returns the secret in the file that a flag names, or given if path is empty.
+func secretOf(flag, path, given string) (string, error) {
 	if path == "" {
-		return cmp.Or(os.Getenv(variable), saved), nil
+		return given, nil
 	}
 	f, err := os.Open(path)
 	if err != nil {

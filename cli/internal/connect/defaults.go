@@ -34,10 +34,17 @@ func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source 
 		return secrets, "", err
 	}
 	o.machineFrom = machineSourceOf(c, in)
-	if in != nil && in.appliesTo(c) {
+	if in != nil && in.appliesTo(c, callerEnvironment{o.Streams}) {
 		secrets, err = o.useInherited(c, *in)
 		return secrets, "the connection of lock", err
 	}
+	return o.useOwnDefaults(c, in)
+}
+
+// useOwnDefaults is useDefaults from its second source on. in is nil outside of lock.
+func (o *Options) useOwnDefaults(
+	c *cli.Context, in *inherited,
+) (secrets core.Credentials, source string, err error) {
 	name, hasEndpoints := c.String("context"), isGiven(c, "endpoints")
 	if name == NoContext {
 		return secrets, "", o.replaceMachine(c, Context{})
@@ -114,7 +121,7 @@ func (x Context) without(c *cli.Context) Context {
 	if isGiven(c, "tls") && !c.Bool("tls") {
 		x.CA, x.Cert, x.Key, x.ServerName = "", "", "", ""
 	}
-	if isGiven(c, "tls.cert") {
+	if isGiven(c, "tls.cert") && c.String("tls.cert") != x.Cert {
 		x.Key = ""
 	}
 	hasToken := isGiven(c, "token-file") || os.Getenv("RAFT_TOKEN") != ""

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,6 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 )
+
+const configVariable = "RAFT_CONFIG"
 
 // origin is the context that has supplied defaults.
 type origin struct {
@@ -28,7 +27,8 @@ type origin struct {
 type inherited struct {
 	Context
 	origin
-	Chosen string `json:"chosen,omitempty"` // the value of --context
+	Chosen string `json:"chosen,omitempty"` // the value of RAFT_CONTEXT that stands for it
+	Config string `json:"config,omitempty"` // the value of RAFT_CONFIG that lock had
 
 	MachineFrom machineSource `json:"machine_from,omitempty"`
 }
@@ -78,13 +78,14 @@ func readInherited() (in *inherited, err error) {
 }
 
 // appliesTo reports whether a command names no cluster, except by the variables that lock had too.
-func (in inherited) appliesTo(c *cli.Context) bool {
+func (in inherited) appliesTo(c *cli.Context, e callerEnvironment) bool {
 	for flag, value := range map[string]string{"context": in.Chosen, "endpoints": in.Endpoints} {
 		if program.Said(c, flag) || isGiven(c, flag) && c.String(flag) != value {
 			return false
 		}
 	}
-	return true
+	return isGiven(c, "context") || isGiven(c, "endpoints") ||
+		os.Getenv(configVariable) == in.Config || !e.usesConfigVariable()
 }
 
 func (o *Options) useInherited(c *cli.Context, in inherited) (core.Credentials, error) {
@@ -103,92 +104,4 @@ func (o *Options) useInherited(c *cli.Context, in inherited) (core.Credentials, 
 		}
 	}
 	return o.useContext(c, in.Name, in.Context)
-}
-
-// Environment returns the environment of this process, changed so that a client started in it uses
-// the same cluster, TLS, user and machine. c is the command that o was parsed from.
-func (o Options) Environment(c *cli.Context) ([]string, error) {
-	in, err := o.bequest(c)
-	if err != nil {
-		return nil, err
-	}
-	text, err := json.Marshal(in)
-	if err != nil {
-		return nil, err
-	}
-	changes := map[string]string{program.LockConnection: string(text)}
-	for _, variable := range o.MachineEnvironment() {
-		name, value, _ := strings.Cut(variable, "=")
-		changes[name] = value
-	}
-	// Variables would override the connection, so each group that has one gets the values in use.
-	values := in.Flags()
-	values["context"] = in.Chosen
-	if o.Credentials != nil && os.Getenv("RAFT_TOKEN") != "" && in.TokenFile == "" {
-		values["token"] = o.Credentials.Token
-	}
-	if o.Credentials != nil && os.Getenv("RAFT_PASSWORD") != "" && in.PasswordFile == "" {
-		values["password"] = o.Credentials.Password
-	}
-	for _, group := range [][]string{
-		{"context"}, {"endpoints"}, {"tls", "tls.ca", "tls.cert", "tls.key", "tls.name"},
-		{"user", "password", "password-file", "token", "token-file"},
-	} {
-		if slices.ContainsFunc(group, func(f string) bool { return os.Getenv(variableOf(f)) != "" }) {
-			for _, flag := range group {
-				changes[variableOf(flag)] = values[flag]
-			}
-		}
-	}
-	return changed(os.Environ(), changes), nil
-}
-
-// MachineEnvironment returns the variables with which another process acts on the same machine.
-func (o Options) MachineEnvironment() []string {
-	if o.OnMachine == "" && !o.isChosen {
-		return nil
-	}
-	return []string{machineVariable + "=" + cmp.Or(o.OnMachine, core.DefaultMachine)}
-}
-
-// bequest returns the connection in use. Its paths are absolute: a command may change directory.
-func (o Options) bequest(c *cli.Context) (in inherited, err error) {
-	in = inherited{origin: o.origin, Chosen: c.String("context"), Context: Context{
-		Cluster: c.String("cluster"), Machine: o.OnMachine, TLS: o.TLS != nil, CA: c.String("tls.ca"),
-		Cert: c.String("tls.cert"), Key: c.String("tls.key"), ServerName: c.String("tls.name"),
-	}}
-	in.MachineFrom = o.machineFrom
-	if !o.isGuessed {
-		in.Endpoints = c.String("endpoints")
-	}
-	if o.Credentials != nil && o.Credentials.Token != "" {
-		in.TokenFile = c.String("token-file")
-	} else {
-		in.User, in.PasswordFile = c.String("user"), c.String("password-file")
-	}
-	for _, path := range []*string{&in.CA, &in.Cert, &in.Key, &in.PasswordFile, &in.TokenFile} {
-		if *path != "" && err == nil {
-			*path, err = filepath.Abs(*path)
-		}
-	}
-	return in, err
-}
-
-func variableOf(flag string) string {
-	return "RAFT_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(flag))
-}
-
-// changed returns an environment with new values. An empty one removes the variable.
-func changed(environment []string, values map[string]string) []string {
-	environment = slices.DeleteFunc(environment, func(entry string) bool {
-		name, _, _ := strings.Cut(entry, "=")
-		_, isChanged := values[name]
-		return isChanged
-	})
-	for name, value := range values {
-		if value != "" {
-			environment = append(environment, name+"="+value)
-		}
-	}
-	return environment
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,6 +20,15 @@ func connection(
 	t *testing.T, files program.Files, environment []string, flags string,
 ) (how string, next []string) {
 	t.Helper()
+	how, next, _ = connectionAndWarning(t, files, environment, flags)
+	return how, next
+}
+
+// connectionAndWarning is connection that also returns what Environment has printed.
+func connectionAndWarning(
+	t *testing.T, files program.Files, environment []string, flags string,
+) (how string, next []string, warning string) {
+	t.Helper()
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "RAFT_") {
 			t.Setenv(name, "")
@@ -30,6 +40,7 @@ func connection(
 			t.Setenv(name, value)
 		}
 	}
+	files.Node = os.Getenv(configVariable)
 	env := Env{Streams: program.Streams{Out: t.Output(), Err: t.Output(), Files: files}}
 	probe := &cli.Command{Name: "probe", Flags: MachineFlags()}
 	probe.Action = Action(env, 0, 0, func(c *cli.Context, o Options) (err error) {
@@ -38,17 +49,29 @@ func connection(
 		if who := o.Credentials; who != nil {
 			how += fmt.Sprintf(" %s:%s:%s", who.User, who.Password, who.Token)
 		}
+		var printed strings.Builder
+		o.Err = &printed
 		next, err = o.Environment(c)
+		warning = printed.String()
 		return err
 	})
 	code := program.Run(t.Context(), env.Streams, probe, strings.Fields("p "+flags))
 	if code != exit.OK {
 		t.Fatalf("%q with %q: got exit code %d", flags, environment, code)
 	}
-	return how, next
+	return how, next, warning
 }
 
 func TestChildInheritsTheConnection(t *testing.T) {
+	overridingFlags := map[string]*regexp.Regexp{ // after these, it has that of the variables
+		"RAFT_CONTEXT=prod":           regexp.MustCompile("context|endpoints|user|token|tls"),
+		"RAFT_ENDPOINTS=e:1":          regexp.MustCompile("staging|endpoints"),
+		"RAFT_TOKEN=t":                regexp.MustCompile("user|token"),
+		"RAFT_USER=u RAFT_PASSWORD=p": regexp.MustCompile("user|token"),
+		"RAFT_TLS=false":              regexp.MustCompile("tls.name"),
+		"RAFT_TLS_NAME=n":             regexp.MustCompile("tls.name"),
+		"RAFT_TOKEN_FILE=file":        regexp.MustCompile("user"),
+	}
 	dir := t.TempDir()
 	files := program.Files{Contexts: filepath.Join(dir, "contexts.json")}
 	all := Contexts{ByName: map[string]Context{
@@ -76,7 +99,15 @@ func TestChildInheritsTheConnection(t *testing.T) {
 		} {
 			use("prod")
 			t.Chdir(dir)
-			want, child := connection(t, files, strings.Fields(variables), flags)
+			want, child, warning := connectionAndWarning(t, files, strings.Fields(variables), flags)
+			if overriding, ok := overridingFlags[variables]; ok && overriding.MatchString(flags) {
+				want, _ = connection(t, files, strings.Fields(variables), "")
+				if warning == "" {
+					t.Errorf("%s %s: got no warning", variables, flags)
+				}
+			} else if warning != "" {
+				t.Errorf("%s %s: got %s", variables, flags, warning)
+			}
 			if strings.Contains(strings.Join(child, " "), "s3cret") {
 				t.Errorf("%s %s: the environment has a secret from a file", variables, flags)
 			}

@@ -62,6 +62,7 @@ type Options struct {
 	isGuessed bool   // Endpoints are defaultEndpoints, because the user named none
 	isChosen  bool   // the machine was named, even if it is the default one
 
+	who         Context // see chooseCredentials
 	machineFrom machineSource
 	// unbound is Connect without OnMachine; nil: the same.
 	unbound func(client.Config) (Client, error)
