@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // pollTime is the pause between two searches for processes, and maxKillRounds their number.
@@ -20,6 +22,7 @@ const (
 // process is an entry in the system's list of processes.
 type process struct {
 	pid, parent int
+	name        string
 	isZombie    bool
 	isMarked    bool // its environment has the mark; only set where orphans cannot be adopted
 }
@@ -29,11 +32,12 @@ type family struct {
 	hasOrphans bool   // a descendant whose parent ends becomes a child of this process
 	mark       string // NAME=VALUE in the environment, by which orphans are found otherwise
 	strangers  []int  // children that this process had before, such as those of >(tee log)
+	ended      *endedList
 }
 
 // adopt returns the family of the children that this process starts from now on.
 func adopt(mark string) family {
-	f := family{hasOrphans: adoptOrphans(), mark: mark}
+	f := family{hasOrphans: adoptOrphans(), mark: mark, ended: &endedList{}}
 	if mark != "" { // the keeper has no earlier children
 		return f
 	}
@@ -67,18 +71,32 @@ func (f family) search() (found []process) {
 	return found
 }
 
-// send signals all members. It returns how many it has reached, and how many it may not signal.
+// send ends all members by a signal. It returns how many it has reached, and how many it may not
+// signal.
 func (f family) send(s syscall.Signal) (reached, refused int) {
 	for _, p := range f.search() {
 		switch err := syscall.Kill(p.pid, s); {
 		case p.isZombie:
 		case err == nil:
 			reached++
+			f.ended.add(p.pid, p.name, unix.SignalName(s))
 		case err == syscall.EPERM:
 			refused++
 		}
 	}
 	return reached, refused
+}
+
+// killOrphans ends the processes of a keeper that was killed, and names them. The kernel may have
+// killed the command already, which is then a zombie child of this process; see commandAttributes.
+func (f family) killOrphans(log io.Writer) {
+	f.kill(log, func() bool { return len(f.members()) == 0 })
+	for _, p := range f.search() {
+		if p.isZombie && p.parent == os.Getpid() {
+			f.ended.add(p.pid, p.name, "SIGKILL")
+		}
+	}
+	f.ended.print(log)
 }
 
 // kill sends SIGKILL until isEmpty, since processes may be started while others are killed. It

@@ -84,7 +84,7 @@ func runFront(ctx context.Context, s program.Streams, line []string) (outcome, e
 				return result, nil
 			}
 			w.close()
-			orphans.kill(s.Err, func() bool { return len(orphans.members()) == 0 })
+			orphans.killOrphans(s.Err)
 			if status.Signaled() && slices.Contains(passed, os.Signal(status.Signal())) {
 				return outcomeOf(status), nil // it was not yet ready for signals
 			}
@@ -110,7 +110,9 @@ func startKeeper(s program.Streams, line []string) (pid int, _ *os.File, _ error
 	socket := os.NewFile(uintptr(ends[0]), keeperName)
 
 	name := slices.Index(line[1:], commandName) + 1
-	o := order{Line: slices.Concat(line[:1], line[name:]), IgnoresInterrupt: s.IgnoresInterrupt}
+	o := order{
+		Line: slices.Concat(line[:1], line[name:]), Files: s.Files, IgnoresInterrupt: s.IgnoresInterrupt,
+	}
 	keeper := &exec.Cmd{
 		Path: path, Args: slices.Concat([]string{keeperName}, line[1:name+1]),
 		Env:   []string{fmt.Sprint(program.LockKeeper, "=", ends[1])},

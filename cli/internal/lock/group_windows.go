@@ -23,12 +23,14 @@ func action(env connect.Env) cli.ActionFunc {
 		signals := make(chan os.Signal, maxSignals)
 		signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 		defer signal.Stop(signals)
+		var ended endedList
+		defer ended.print(env.Err)
 		h := host{pid: os.Getpid(), signals: signals}
 		h.start = func(command *exec.Cmd, latest time.Time) (job, error) {
 			if time.Now().After(latest) {
 				return nil, errStale
 			}
-			g, err := start(command)
+			g, err := start(command, &ended)
 			if err != nil {
 				return nil, startError(err)
 			}
@@ -45,13 +47,20 @@ type group struct {
 	close   func()
 }
 
-// start starts a command in a new job object.
-func start(command *exec.Cmd) (*group, error) {
+// start starts a command in a new job object, whose end adds its processes to ended.
+func start(command *exec.Cmd, ended *endedList) (*group, error) {
 	object, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("create a job object: %w", err)
 	}
-	g := &group{command, sync.OnceFunc(func() { _ = windows.CloseHandle(object) })}
+	g := &group{command, sync.OnceFunc(func() {
+		for _, pid := range membersOf(object) {
+			if name, runs := nameOf(pid); runs {
+				ended.add(int(pid), name, "closing its job object")
+			}
+		}
+		_ = windows.CloseHandle(object)
+	})}
 	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
 	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
 	_, err = windows.SetInformationJobObject(object, windows.JobObjectExtendedLimitInformation,

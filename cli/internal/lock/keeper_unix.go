@@ -40,6 +40,7 @@ type order struct {
 	// Variables are those that begin with RAFT_. In the environment, they would make program.Main
 	// repeat its warnings.
 	Variables        []string
+	Files            program.Files // they depend on Variables
 	IgnoresInterrupt bool
 }
 
@@ -99,7 +100,7 @@ func runKeeper(ctx context.Context, env connect.Env, number string) error {
 	if err != nil {
 		return err
 	}
-	env.IgnoresInterrupt = o.IgnoresInterrupt
+	env.Files, env.IgnoresInterrupt = o.Files, o.IgnoresInterrupt
 	k := &keeper{log: env.Err, signals: make(chan os.Signal, maxSignals)}
 	signal.Notify(k.signals, slices.DeleteFunc(passedOn(env.Streams), isResize)...)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // standard error may be a closed pipe
@@ -109,7 +110,11 @@ func runKeeper(ctx context.Context, env connect.Env, number string) error {
 	root := &cli.Command{Subcommands: []*cli.Command{newCommand(h.action(env))}}
 	// Signals end the wait through k.signals; the front passes on one that came before Notify.
 	result := outcome{Code: program.Run(context.WithoutCancel(ctx), env.Streams, root, o.Line)}
-	if t := k.tree.Load(); result.Code == signalCode(syscall.SIGINT) {
+	t := k.tree.Load()
+	if t != nil {
+		t.ended.print(env.Err)
+	}
+	if result.Code == signalCode(syscall.SIGINT) {
 		result.IsInterrupted = t == nil || t.outcome.IsInterrupted
 	}
 	_ = gob.NewEncoder(socket).Encode(result) // the front may have been killed

@@ -53,11 +53,13 @@ func newCommand(action cli.ActionFunc) *cli.Command {
 		ArgsUsage: "NAME -- COMMAND [ARGS…]",
 		Description: "Waits for the lock, renews it while the command runs or is suspended, and\n" +
 			"releases it. The command gets the terminal and signals as it would without a lock,\n" +
-			"and a raft-client within it uses the same cluster, user and machine. RAFT_LOCK_TOKEN\n" +
-			"holds the fencing token, which increases with each new holder. If the lock cannot be\n" +
-			"renewed, the command and its descendants get SIGTERM and then SIGKILL before the lock\n" +
-			"expires. The exit code is that of the command, or 75 if the lock was not free in time\n" +
-			"or was lost. Errors go to standard error.\n\n" +
+			"and a raft-client within it uses the same cluster, user and machine, unless variables\n" +
+			"such as RAFT_ENDPOINTS name another connection. RAFT_LOCK_TOKEN holds the fencing\n" +
+			"token, which increases with each new holder. If the lock cannot be renewed, the\n" +
+			"command and its descendants get SIGTERM and then SIGKILL before the lock expires. So\n" +
+			"do descendants that outlive the command. The exit code is that of the command, or 75\n" +
+			"if the lock was not free in time or was lost. Errors, and the processes that were\n" +
+			"ended, go to standard error.\n\n" +
 			"  raft-client lock migration -- ./migrate.sh\n" +
 			"  raft-client lock nightly --wait 0s -- ./report.sh   # unless it runs elsewhere",
 		Flags: append(connect.MachineFlags(), &cli.DurationFlag{

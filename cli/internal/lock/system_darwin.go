@@ -20,6 +20,7 @@ func listProcesses(mark string) (list []process) {
 	all, _ := unix.SysctlKinfoProcSlice("kern.proc.all")
 	for _, k := range all {
 		p := process{pid: int(k.Proc.P_pid), parent: int(k.Eproc.Ppid), isZombie: k.Proc.P_stat == zombie}
+		p.name = unix.ByteSliceToString(k.Proc.P_comm[:])
 		if mark != "" && p.parent == 1 {
 			environment, _ := unix.SysctlRaw("kern.procargs2", p.pid) // it may be another user's
 			p.isMarked = bytes.Contains(environment, []byte(mark))

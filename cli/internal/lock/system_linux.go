@@ -41,10 +41,16 @@ func listProcesses(string) (list []process) {
 			continue
 		}
 		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat") // the process may have ended
-		// The fields are pid, (name), state and parent. The name may have any characters.
-		if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) >= 2 {
+		// The fields are pid, (name), state and parent; the 20th is the number of threads. The name
+		// may have any characters. The state is Z even if only the first thread has ended.
+		lo, hi := bytes.IndexByte(stat, '(')+1, bytes.LastIndexByte(stat, ')')
+		if fields := bytes.Fields(stat[hi+1:]); lo <= hi && len(fields) >= 18 {
 			parent, _ := strconv.Atoi(string(fields[1]))
-			list = append(list, process{pid: pid, parent: parent, isZombie: fields[0][0] == 'Z'})
+			threads, _ := strconv.Atoi(string(fields[17]))
+			list = append(list, process{
+				pid: pid, parent: parent, name: string(stat[lo:hi]),
+				isZombie: fields[0][0] == 'Z' && threads <= 1,
+			})
 		}
 	}
 	return list

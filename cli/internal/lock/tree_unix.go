@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
@@ -30,6 +31,7 @@ type tree struct {
 	group    int            // the process group of the front
 	children chan os.Signal // gets SIGCHLD
 	killOnce sync.Once
+	name     string // of the command
 
 	mu      sync.Mutex
 	pid     int // of the command; zero: it has ended, and the number may be used again
@@ -55,7 +57,7 @@ func (t *tree) start(c *exec.Cmd) error {
 		err = c.Start()
 	}
 	if err == nil {
-		t.pid = c.Process.Pid
+		t.pid, t.name = c.Process.Pid, filepath.Base(c.Path)
 	}
 	return err
 }
@@ -122,17 +124,22 @@ func (t *tree) signal(s os.Signal) {
 
 func (t *tree) stop() {
 	if reached, _ := t.send(syscall.SIGTERM); reached == 0 {
-		t.signal(syscall.SIGTERM) // processes cannot be listed everywhere
+		t.endCommand(syscall.SIGTERM) // processes cannot be listed everywhere
 	}
 }
 
 func (t *tree) kill() {
 	t.killOnce.Do(func() {
-		t.mu.Lock()
-		if t.pid != 0 { // first, as the search may be slow
-			_ = syscall.Kill(t.pid, syscall.SIGKILL)
-		}
-		t.mu.Unlock()
+		t.endCommand(syscall.SIGKILL) // first, as the search may be slow
 		t.family.kill(t.log, t.isEmpty)
 	})
+}
+
+// endCommand sends a signal to the command, if that still runs.
+func (t *tree) endCommand(s syscall.Signal) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pid != 0 && syscall.Kill(t.pid, s) == nil {
+		t.ended.add(t.pid, t.name, unix.SignalName(s))
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -97,6 +98,13 @@ func (r *trial) fate() string {
 		return "runs on, locked"
 	}
 	return "runs on"
+}
+
+// named waits until lock has said that it has ended a process by a signal.
+func (r *trial) named(pid int, signal string) {
+	r.t.Helper()
+	line := regexp.MustCompile(fmt.Sprintf(`lock has ended process %d \(\w+\) by %s`, pid, signal))
+	Eventually(r.t, line.String(), func() bool { return line.MatchString(r.screen.String()) })
 }
 
 // resume types fg, and waits until the job has the terminal.
@@ -326,6 +334,41 @@ func TestSuspendedCommandEndsWithTheLock(t *testing.T) {
 	Eventually(t, "the end of the command", func() bool { return !r.runs(r.pid()) })
 	if got := r.run("fg"); got != "75" {
 		t.Errorf("got exit code %s, want 75", got)
+	}
+	r.named(r.pid(), "SIGKILL")
+}
+
+func TestLockNamesTheProcessesThatItEnds(t *testing.T) {
+	cluster := programs.Cluster(t, 1)
+	cluster.Leader(t)
+	enter := func(r *trial) { r.press("\n") }
+	killFront := func(r *trial) { r.kill(r.foreground(), syscall.SIGKILL) }
+	killKeeper := func(r *trial) {
+		_, keeper := stat(r.pid())
+		r.kill(keeper, syscall.SIGKILL)
+	}
+	for name, c := range map[string]struct {
+		command, prints, signal string
+		end                     func(*trial)
+	}{
+		"daemon":                 {"./daemon", "started", "SIGTERM", enter},
+		"daemon ignores SIGTERM": {`./daemon sh -c 'trap "" TERM; exec $0'`, "started", "SIGKILL", enter},
+		"daemon, lock lost":      {"./daemon", "started", "SIGKILL", (*trial).takeAway},
+		"daemon, front killed":   {"./daemon", "started", "SIGKILL", killFront},
+		"daemon, keeper killed":  {"./daemon", "started", "SIGKILL", killKeeper},
+		"command, lock lost":     {"./idle", "ready", "SIGKILL", (*trial).takeAway},
+		"command, front killed":  {"./idle", "ready", "SIGKILL", killFront},
+		"command, keeper killed": {"./idle", "ready", "SIGKILL", killKeeper},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTrial(t, cluster, "lock")
+			pid := r.begin("$L "+c.command, c.prints).pid()
+			c.end(r)
+			r.named(pid, c.signal)
+		})
+	}
+	if o := cluster.Client(t, "lock", "quiet", "true"); o.Err != "" {
+		t.Errorf("got %q for a command that leaves no process", o.Err)
 	}
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -75,6 +76,27 @@ func TestLockLeavesNoProcess(t *testing.T) {
 	p = c.locked(t, "1h", `sleep 999 & echo running; wait`)
 	p.WaitFor(t, "running")
 	p.Kill(t)
+}
+
+func TestCommandOfLockWritesToTheClusterOfItsEnvironment(t *testing.T) {
+	data, locks := programs.Cluster(t, 1), programs.Cluster(t, 1)
+	data.Leader(t)
+	locks.Leader(t)
+	writeScript(t, data.Dir, "node.ini", "peer-apis = "+data.Endpoints()+"\n")
+	client := filepath.Join(programs.dir, "raft-client")
+	for i, c := range []struct{ variable, flags, warning string }{
+		{"RAFT_ENDPOINTS=" + data.Endpoints(), "--endpoints " + locks.Endpoints(), data.Endpoints()},
+		{"RAFT_CONFIG=node.ini", "--endpoints " + locks.Endpoints(), data.Endpoints()},
+		{"RAFT_CONFIG=node.ini", "", ""}, // the lock is there too
+	} {
+		key := strconv.Itoa(i)
+		command := exec.Command("env", slices.Concat([]string{c.variable, client, "lock", "l"},
+			strings.Fields(c.flags), []string{"--", client, "put", key, "written"})...)
+		command.Dir = data.Dir
+		check(t, launch(t, command), exit.OK, c.warning)
+		data.Client(t, "get", key).Want(t, exit.OK, "written")
+		locks.Client(t, "get", key).Want(t, exit.OK, "(nil)")
+	}
 }
 
 // TestBuiltInMachinesArePushed: kv replaces its first text, and no script of the user's own.
