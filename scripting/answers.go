@@ -67,13 +67,11 @@ func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string
 	return failure
 }
 
-// executeCallback runs the command that gets an answer. Like that of a timer, it has no client and
-// no user.
+// executeCallback runs the command that gets an answer.
 func (m *Machine) executeCallback(e *core.Entry, call []byte) *core.Failure {
-	nobody := *e
-	nobody.Client, m.user, m.inCallback = 0, "", true
+	m.inCallback = true
 	defer func() { m.inCallback = false }()
-	return m.execute(&nobody, open(m.writer, call), 1).Failure
+	return m.executeOwn(e, call, 1)
 }
 
 // callbackOf returns the call of the command that gets the answer.

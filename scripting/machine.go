@@ -51,6 +51,7 @@ type Machine struct {
 	// writer of all. withoutScript connects them.
 	observers observers
 	sweeper   sweeper
+	timers    timers
 	bulk      bulk
 	outside   outside
 	builder   builder
@@ -80,11 +81,6 @@ type Machine struct {
 
 	allClaims []string // the claims for each of users; nil: none
 	claims    string   // the claims of user, if user is not empty
-
-	nextTold int64  // the result of next at the last call of onTimer
-	drawTold bool   // likewise for Draws
-	onTimer  func() // may be nil
-	failures timerFailures
 
 	meter     *Meter // nil: none
 	executing executing
@@ -133,11 +129,11 @@ func New(src Source, c Config) (*Machine, error) {
 	}
 	space.Commit()
 	m.activate(first.installAt(0, nil), s, space)
-	if err := m.adoptTimers(0, nil); err != nil {
+	if err := m.timers.adopt(0, nil); err != nil {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
 	m.outside.publishOutbox()
-	m.publishSize()
+	m.sizes.publish(&m.active)
 	return m, nil
 }
 
@@ -164,10 +160,14 @@ func withoutScript(local Source, c Config) *Machine {
 		c.Readers = runtime.GOMAXPROCS(0)
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
-	m := &Machine{config: c, local: local, nextTold: effects.Never}
+	m := &Machine{config: c, local: local}
 	m.effects = effects.New()
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
+	m.timers = timers{
+		active: &m.active, execute: m.executeOwn, reload: m.reloadBroken, spent: &m.spent,
+		nextTold: effects.Never,
+	}
 	m.bulk = bulk{active: &m.active, observers: &m.observers, sweeper: &m.sweeper}
 	m.outside = outside{active: &m.active, execute: m.executeCallback}
 	m.builder = builder{
@@ -192,7 +192,7 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 	}
 	next.reportLosses(s)
 	m.growth.forget()
-	m.failures.forgetLost()
+	m.timers.failures.forgetLost()
 	if was := m.installed.Swap(next); was != nil {
 		was.close()
 	}
@@ -345,6 +345,14 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 func (m *Machine) applyCall(e *core.Entry, o *opened) (core.Result, error) {
 	result := m.execute(e, o, 0)
 	return result, m.reloadBroken(e.Index)
+}
+
+// executeOwn runs the command of a timer or of an answer. It has no client and no user, whoever has
+// sent the entry.
+func (m *Machine) executeOwn(e *core.Entry, call []byte, salt uint64) *core.Failure {
+	nobody := *e
+	nobody.Client, m.user = 0, ""
+	return m.execute(&nobody, open(m.writer, call), salt).Failure
 }
 
 // execute runs a command of the script. Each command of an entry has its own salt: those of

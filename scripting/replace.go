@@ -34,7 +34,7 @@ func (m *Machine) replaceScript(
 	m.space.Commit()
 	m.effects.Commit()
 	m.activate(next.installAt(e.Index, past), s, m.space)
-	if err := m.adoptTimers(e.Time/1e6, nextTime); err != nil {
+	if err := m.timers.adopt(e.Time/1e6, nextTime); err != nil {
 		return core.Result{}, fmt.Errorf("replace the script at index %d: %w", e.Index, err)
 	}
 	return next.result(), m.reloadBroken(e.Index)

@@ -145,7 +145,7 @@ func runCancel(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
 }
 
 func runTimers(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
-	return m.operateTimers(e, a), m.reloadBroken(e.Index)
+	return m.timers.operate(e, a), m.reloadBroken(e.Index)
 }
 
 func runAnswer(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {

@@ -60,7 +60,7 @@ func runRecorded(t *testing.T, dir string, version uint32, flip string) (lines [
 		}
 		m.effects.Replace(effects.New().Space())
 		if err == nil { // New has used the other rules
-			err = m.adoptTimers(0, nil)
+			err = m.timers.adopt(0, nil)
 		}
 		if err != nil {
 			t.Fatal(err)

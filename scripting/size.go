@@ -50,15 +50,15 @@ func (m *Machine) SetMaxSize(machine string, bytes int64) {
 	m.notify()
 }
 
-func (m *Machine) publishSize() {
-	if size := m.size(); size != m.sizes.bytes.Load() {
-		m.sizes.bytes.Store(size)
+func (s *sizes) publish(a *active) {
+	if size := a.size(); size != s.bytes.Load() {
+		s.bytes.Store(size)
 	}
-	if events := m.effects.EventBytes(); events != m.sizes.events.Load() {
-		m.sizes.events.Store(events)
+	if events := a.effects.EventBytes(); events != s.events.Load() {
+		s.events.Store(events)
 	}
-	if m.limit.bytes != m.sizes.limit.Load() {
-		m.sizes.limit.Store(m.limit.bytes)
+	if a.limit.bytes != s.limit.Load() {
+		s.limit.Store(a.limit.bytes)
 	}
 }
 

@@ -29,6 +29,19 @@ const fireCommand = "@fire"
 // Fire is the command that fires the timers that are due.
 func Fire() []byte { return value.AppendString(value.AppendArray(nil, 1), fireCommand) }
 
+// timers runs the commands of the timers that are due, and holds those that fail.
+type timers struct {
+	*active
+	execute func(e *core.Entry, call []byte, salt uint64) *core.Failure // see Machine.executeOwn
+	reload  func(core.Index) error                                      // see Machine.reloadBroken
+	spent   *script.Usage                                               // by the last call of execute
+
+	failures timerFailures
+	onChange func() // see Machine.OnTimer; may be nil
+	nextTold int64  // the result of Machine.NextTimer at the last call of onChange
+	drawTold bool   // likewise for Machine.Draws
+}
+
 // NextTimer returns when the next timer is due or the next row expires, in milliseconds of log
 // time; ok is false if there is neither. From version 7 of the language on, the time is zero while
 // Fire has rows to free, to sort or to convert. It may be called from any goroutine.
@@ -51,14 +64,12 @@ func (m *Machine) LastTime() int64 { return m.time.Load() }
 // Resume implements core.Timed: timers are due by the time of the log.
 func (m *Machine) Resume(time int64) {
 	m.time.Store(time)
-	if m.onTimer != nil {
-		m.onTimer()
-	}
+	m.timers.changed()
 }
 
 // OnTimer has f called whenever NextTimer has changed, and by Resume, on the goroutine that
 // applies. f must not block. OnTimer is called before the machine is used.
-func (m *Machine) OnTimer(f func()) { m.onTimer = f }
+func (m *Machine) OnTimer(f func()) { m.timers.onChange = f }
 
 // OnEvents has f called with the events of a batch after it was applied, on the goroutine that
 // applies. f must not block, and may keep the events. Timers that a snapshot restores are not
@@ -67,47 +78,28 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
-	m.publishSize()
+	m.sizes.publish(&m.active)
 	m.effects.Notify()
-	m.failures.publish(m.effects)
+	m.timers.failures.publish(m.effects)
 	m.outside.publishOutbox()
 	converts := m.builder.watchConversions()
 	frees := m.sweeper.isPaced() && m.IsFreeing()
 	if is := converts || m.builder.isBuilding() || frees; is != m.working.Load() {
 		m.working.Store(is)
 	}
-	if next, _ := m.NextTimer(); next != m.nextTold || m.writer.Draws != m.drawTold {
-		m.nextTold, m.drawTold = next, m.writer.Draws
-		if m.onTimer != nil {
-			m.onTimer()
-		}
-	}
+	next, _ := m.NextTimer()
+	m.timers.publishNext(next)
 }
 
-// fire executes the commands of the timers that are due, in order, each as a command of its own,
-// and then the retries of held timers. It leaves the rest to the next entry once they have used as
-// many steps as one command may. Then it frees rows, and takes one step of a conversion or else of
-// a build.
+// fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
+// else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	fired := 0
-	most, spent := m.writer.Limits().Steps, script.Usage{}
-	for ; fired < MaxFired && spent.Steps < most; fired++ {
-		room := m.room() // with the timer, so that one which sets itself again fits
-		timer, ok, err := m.takeTimer(e.Time / 1e6)
-		if err != nil {
-			return core.Result{}, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
-		}
-		if !ok {
-			break
-		}
-		m.runTimer(e, &timer, room, uint64(fired+1))
-		spent.Steps, spent.Bytes = spent.Steps+m.spent.Steps, spent.Bytes+m.spent.Bytes
-		if err := m.reloadBroken(e.Index); err != nil {
-			return core.Result{}, err
-		}
+	fired, spent, err := m.timers.fireDue(e)
+	if err != nil {
+		return core.Result{}, err
 	}
 	if m.sweeper.isPaced() {
 		m.sweeper.freePaced(rowsFired)
@@ -119,38 +111,70 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
 }
 
-// takeTimer takes the next timer that is due, or else a held one whose retry is.
-func (m *Machine) takeTimer(now int64) (effects.Timer, bool, error) {
-	for { // once more for each schedule that starts
-		timer, ok := m.effects.TakeDue(now)
+// publishNext calls onChange if the next due time, or the script's use of state.random, is new.
+func (ts *timers) publishNext(next int64) {
+	if next != ts.nextTold || ts.writer.Draws != ts.drawTold {
+		ts.nextTold, ts.drawTold = next, ts.writer.Draws
+		ts.changed()
+	}
+}
+
+func (ts *timers) changed() {
+	if ts.onChange != nil {
+		ts.onChange()
+	}
+}
+
+// fireDue executes the commands of the timers that are due, in order, each as a command of its own,
+// and then the retries of held timers. It leaves the rest to the next entry once they have used as
+// many steps as one command may.
+func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error) {
+	for most := ts.writer.Limits().Steps; fired < MaxFired && spent.Steps < most; fired++ {
+		room := ts.room() // with the timer, so that one which sets itself again fits
+		timer, ok, err := ts.take(e.Time / 1e6)
+		if err != nil {
+			return fired, spent, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
+		}
 		if !ok {
-			timer, ok = m.effects.TakeRetry(now)
+			break
+		}
+		ts.run(e, &timer, room, uint64(fired+1))
+		spent.Steps, spent.Bytes = spent.Steps+ts.spent.Steps, spent.Bytes+ts.spent.Bytes
+		if err := ts.reload(e.Index); err != nil {
+			return fired, spent, err
+		}
+	}
+	return fired, spent, nil
+}
+
+// take takes the next timer that is due, or else a held one whose retry is.
+func (ts *timers) take(now int64) (effects.Timer, bool, error) {
+	for { // once more for each schedule that starts
+		timer, ok := ts.effects.TakeDue(now)
+		if !ok {
+			timer, ok = ts.effects.TakeRetry(now)
 			return timer, ok, nil
 		}
-		isScheduled, err := m.effects.ContinueSchedule(&timer, now, nextTime)
+		isScheduled, err := ts.effects.ContinueSchedule(&timer, now, nextTime)
 		if err != nil || !isScheduled {
 			return timer, true, err
 		}
 		if !timer.IsStart() {
-			timer.Call = scheduledCall(m.writer, &timer)
+			timer.Call = scheduledCall(ts.writer, &timer)
 			return timer, true, nil
 		}
 	}
 }
 
-// runTimer executes the command of a timer that was taken, and returns its failure, or nil. room is
-// the result of the method room before the timer was taken.
-func (m *Machine) runTimer(
-	e *core.Entry, t *effects.Timer, room int64, salt uint64,
-) *FailedTimer {
-	nobody := *e // commands of timers have no client and no user, regardless of who runs them
-	nobody.Client, m.user = 0, ""
-	before := m.effects.TimersSet()
-	m.timerRoom = room
-	f := m.execute(&nobody, open(m.writer, t.Call), salt).Failure
-	m.timerRoom = 0
+// run executes the command of a timer that was taken, and returns its failure, or nil. room is the
+// result of the method room before the timer was taken.
+func (ts *timers) run(e *core.Entry, t *effects.Timer, room int64, salt uint64) *FailedTimer {
+	before := ts.effects.TimersSet()
+	ts.timerRoom = room
+	f := ts.execute(e, t.Call, salt)
+	ts.timerRoom = 0
 	if f == nil {
 		return nil
 	}
-	return m.endFailed(e, t, f, m.effects.TimersSet() != before)
+	return ts.endFailed(e, t, f, ts.effects.TimersSet() != before)
 }

@@ -67,12 +67,12 @@ func (t FailedTimer) Consequence() string {
 
 // OnFailedTimer has f called for each failure of the command of a timer, on the goroutine that
 // applies. f must not block. OnFailedTimer is called before the machine is used.
-func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.failures.report = f }
+func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.timers.failures.report = f }
 
 // TimerStatus describes the held and the lost timers as of the last batch. It may be called from
 // any goroutine.
 func (m *Machine) TimerStatus() core.TimerStatus {
-	if s := m.failures.status.Load(); s != nil {
+	if s := m.timers.failures.status.Load(); s != nil {
 		return *s
 	}
 	return core.TimerStatus{}
@@ -128,18 +128,18 @@ func (f *timerFailures) forgetLost() {
 	}
 }
 
-// adoptTimers hands the timers to a script that has taken over at a time, and commits. For next,
+// adopt hands the timers to a script that has taken over at a time, and commits. For next,
 // see effects.Store.SetSchedules.
-func (m *Machine) adoptTimers(now int64, next effects.NextTime) error {
-	if m.writer.Rules.HeldTimers {
-		m.effects.BeginHolding()
+func (ts *timers) adopt(now int64, next effects.NextTime) error {
+	if ts.writer.Rules.HeldTimers {
+		ts.effects.BeginHolding()
 	}
-	m.effects.RetryAll(now)
-	return m.effects.SetSchedules(m.writer.Schedules, now, next)
+	ts.effects.RetryAll(now)
+	return ts.effects.SetSchedules(ts.writer.Schedules, now, next)
 }
 
 // endFailed holds or ends a timer whose command has failed, and reports that.
-func (m *Machine) endFailed(
+func (ts *timers) endFailed(
 	e *core.Entry, t *effects.Timer, f *core.Failure, hasSetTimer bool,
 ) *FailedTimer {
 	failed := &FailedTimer{
@@ -148,25 +148,25 @@ func (m *Machine) endFailed(
 	}
 	switch {
 	case !hasSetTimer && !slices.Contains(heldCodes, f.Code):
-	case m.effects.Holds():
-		m.effects.HoldTimer(t, f, e.Time/1e6)
+	case ts.effects.Holds():
+		ts.effects.HoldTimer(t, f, e.Time/1e6)
 		failed.Fate = TimerHeld
 		if t.RetryAt != effects.Never {
 			failed.Retry = t.RetryAt
 		}
 	default:
 		failed.Fate = TimerLost
-		m.failures.addLost(failed)
+		ts.failures.addLost(failed)
 	}
-	if m.effects.Emit(failureEvent(failed)) == nil {
-		m.effects.Commit()
+	if ts.effects.Emit(failureEvent(failed)) == nil {
+		ts.effects.Commit()
 	}
-	if c := m.writer.Counter; c != nil && f.Code != Error && f.Code != Limit { // these have a line
+	if c := ts.writer.Counter; c != nil && f.Code != Error && f.Code != Limit { // these have a line
 		c.Note(failed.Command, &core.Failure{Code: f.Code,
 			Message: f.Message + " (the timer " + failed.ID + "; " + failed.Consequence() + ")"})
 	}
-	if m.failures.report != nil {
-		m.failures.report(*failed)
+	if ts.failures.report != nil {
+		ts.failures.report(*failed)
 	}
 	return failed
 }
@@ -185,8 +185,8 @@ func failureEvent(t *FailedTimer) []byte {
 	return reply([]any{failuresTopic, about}).Value
 }
 
-// operateTimers executes timersCommand.
-func (m *Machine) operateTimers(e *core.Entry, a *arguments) core.Result {
+// operate executes timersCommand.
+func (ts *timers) operate(e *core.Entry, a *arguments) core.Result {
 	verb, text := a.text(state.MaxName), a.text(maxTimerID)
 	id, isID := effects.ParseTimer(text)
 	switch failure := a.end(); {
@@ -197,31 +197,31 @@ func (m *Machine) operateTimers(e *core.Entry, a *arguments) core.Result {
 	case !isID:
 		return script.Failed(NoTimer, fmt.Sprintf("%q is not the id of a timer", text))
 	case verb == "drop":
-		return m.dropTimer(id)
+		return ts.drop(id)
 	}
-	room := m.room()
-	t, ok := m.effects.TakeHeld(id)
+	room := ts.room()
+	t, ok := ts.effects.TakeHeld(id)
 	if !ok {
-		return m.noTimer(id, "is not held; it fires when it is due")
+		return ts.noTimer(id, "is not held; it fires when it is due")
 	}
-	if failed := m.runTimer(e, &t, room, 1); failed != nil {
+	if failed := ts.run(e, &t, room, 1); failed != nil {
 		return script.Failed(TimerFailed, fmt.Sprintf("the timer %s has failed again, and %s: %v", id,
 			failed.Consequence(), &failed.Failure))
 	}
-	return core.Result{Value: m.writer.Nothing}
+	return core.Result{Value: ts.writer.Nothing}
 }
 
-func (m *Machine) dropTimer(id effects.TimerID) core.Result {
-	if had, _ := m.effects.Cancel(id); !had { // one effect is within every limit
-		return m.noTimer(id, "is the next one of a schedule; push a version without that schedule")
+func (ts *timers) drop(id effects.TimerID) core.Result {
+	if had, _ := ts.effects.Cancel(id); !had { // one effect is within every limit
+		return ts.noTimer(id, "is the next one of a schedule; push a version without that schedule")
 	}
-	m.effects.Commit()
-	return core.Result{Value: m.writer.Nothing}
+	ts.effects.Commit()
+	return core.Result{Value: ts.writer.Nothing}
 }
 
 // noTimer returns the failure for a timer that has ended, or for one that is pending.
-func (m *Machine) noTimer(id effects.TimerID, ifPending string) core.Result {
-	if m.effects.IsPending(id) {
+func (ts *timers) noTimer(id effects.TimerID, ifPending string) core.Result {
+	if ts.effects.IsPending(id) {
 		return script.Failed(NoTimer, fmt.Sprintf("the timer %s %s", id, ifPending))
 	}
 	return script.Failed(NoTimer, fmt.Sprintf("there is no timer %s; it may have ended", id))

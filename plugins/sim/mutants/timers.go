@@ -8,11 +8,11 @@ var timers = []Mutant{
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer that fails drops its series", File: "scripting/timers.go",
-		Old: "m.effects.TimersSet() != before)", New: "m.effects.TimersSet() < before)",
+		Old: "ts.effects.TimersSet() != before)", New: "ts.effects.TimersSet() < before)",
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer is dropped after a rollback to 7", File: "scripting/timers_held.go",
-		Old: "case m.effects.Holds():", New: "case m.writer.Rules.HeldTimers:",
+		Old: "case ts.effects.Holds():", New: "case ts.writer.Rules.HeldTimers:",
 		Violates: "no timer is lost",
 	}, {
 		Name: "a timer stays held after its retry", File: "scripting/internal/effects/held.go",
@@ -20,7 +20,7 @@ var timers = []Mutant{
 		Violates: "a timer ends once",
 	}, {
 		Name: "a push retries no held timer", File: "scripting/timers_held.go",
-		Old: "\tm.effects.RetryAll(now)\n", New: "",
+		Old: "\tts.effects.RetryAll(now)\n", New: "",
 		Violates: "a timer runs when it is due",
 	}, {
 		Name: "a push gives a schedule a second timer", File: "scripting/internal/effects/schedules.go",
