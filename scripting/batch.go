@@ -219,7 +219,7 @@ func (v *view) batchedQuery(a *arguments, i int, item batch.Item) core.Result {
 	if item.Kind.IsCommand() {
 		return script.Failed(BadArguments, "a batch with commands must be a command")
 	}
-	if f := v.installed.types.check(script.Query, item.Data); f != nil {
+	if f := v.installed.CheckTypes(script.Query, item.Data); f != nil {
 		return core.Result{Failure: f}
 	}
 	var err error

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -64,7 +65,7 @@ func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byt
 // zero, and leaves the argument, for anything that version 7 has refused.
 func (a *arguments) preparedLanguage() uint32 {
 	rest := *a
-	if language := rest.whole(); language >= prepareLanguage && knowsLanguage(language) {
+	if language := rest.whole(); language >= prepareLanguage && installed.KnowsLanguage(language) {
 		*a = rest
 		return language
 	}
@@ -147,23 +148,6 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 	return all
 }
 
-// loadTarget loads a new version of the script or, without a text, the previous one.
-func (i *installedScript) loadTarget(
-	src Source, language uint32, k *links,
-) (*installedScript, *script.Script, *core.Failure) {
-	if len(src.Text) > 0 {
-		return i.loadNext(src, language, k)
-	}
-	if failure := i.checkHistory(); failure != nil {
-		return nil, nil, failure
-	}
-	next, s, err := i.loadPrevious()
-	if err != nil {
-		return nil, nil, script.Failed(Refused, err.Error()).Failure
-	}
-	return next, s, nil
-}
-
 // builder does the work on rows that a new script needs, one step with each @fire: builds before
 // the script is pushed, and conversions after.
 type builder struct {
@@ -181,16 +165,16 @@ type builder struct {
 func (b *builder) findBuilds() { b.builds, _ = buildsIn(b.live) } // Restore has checked them
 
 // prepare executes @prepare. Builds that exist already keep their cursors.
-func (b *builder) prepare(running *installedScript, a *arguments) core.Result {
+func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
 	src, from, language := a.file(), a.hash(), a.preparedLanguage()
 	failure := a.end()
 	if failure == nil {
-		failure = running.checkRunning(from)
+		failure = running.CheckRunning(from)
 	}
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.loadTarget(src, language, a.links)
+	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.links)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

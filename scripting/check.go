@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 )
 
 // Finding is an error or a warning about a line of a script.
@@ -22,8 +23,9 @@ func Check(src Source) []Finding { return CheckIn(src, NewestLanguage) }
 // CheckIn is Check for a version of the language. A version that this program does not run is an
 // error without a line.
 func CheckIn(src Source, language uint32) []Finding {
-	if !knowsLanguage(language) {
-		return []Finding{{&ScriptError{File: src.Name, Message: errLanguage(language).Error()}, false}}
+	if !installed.KnowsLanguage(language) {
+		message := installed.LanguageError(language).Error()
+		return []Finding{{&ScriptError{File: src.Name, Message: message}, false}}
 	}
 	var found []Finding
 	add := func(problems []*ScriptError, warning bool) {
@@ -31,7 +33,8 @@ func CheckIn(src Source, language uint32) []Finding {
 			found = append(found, Finding{problem, warning})
 		}
 	}
-	program, err := compile(src, language, localLinks(openRegistered))
+	links := installed.LocalLinks(openRegistered)
+	program, err := installed.Compile(src.Name, src.Text, language, links)
 	add(bundle.Problems(bundle.Explain(src.Name, src.Text, err)), false)
 	if program != nil {
 		s, err := program.Load()
@@ -40,7 +43,7 @@ func CheckIn(src Source, language uint32) []Finding {
 		}
 		if s != nil {
 			add(s.Warnings(), true)
-			add(typeWarnings(s, src.Text), true)
+			add(installed.TypeWarnings(s, src.Text), true)
 			add(syntaxWarnings(src, language), true)
 			add(bundle.Foreign(src.Name, src.Text), true)
 		}

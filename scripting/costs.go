@@ -13,7 +13,7 @@ const (
 // f is called from several goroutines, before the call is answered, and must not block. ReportCosts
 // is called before the machine is used.
 func (m *Machine) ReportCosts(f func(user string, steps int64, commandBytes int)) {
-	m.installed.Load().onCost = f
+	m.installed.Load().OnCost = f
 }
 
 // reportCommand reports the entry that was just applied for m.user.
@@ -22,7 +22,7 @@ func (m *Machine) reportCommand(bytes int, isFirst bool) {
 	if steps < minReportedSteps && bytes < minReportedBytes && !isFirst {
 		return
 	}
-	if f := m.installed.Load().onCost; f != nil && m.user != "" {
+	if f := m.installed.Load().OnCost; f != nil && m.user != "" {
 		f(m.user, steps, max(bytes, 1))
 	}
 }
@@ -34,7 +34,7 @@ func (v *view) reportQuery() {
 	if steps < minReportedSteps {
 		return
 	}
-	if f := v.installed.onCost; f != nil && v.request.User != "" {
+	if f := v.installed.OnCost; f != nil && v.request.User != "" {
 		f(v.request.User, steps, 0)
 	}
 }

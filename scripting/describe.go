@@ -1,21 +1,13 @@
 package scripting
 
 import (
-	"encoding/json"
-	"maps"
-	"slices"
-	"strings"
-
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
-	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Describe implements core.Describer: it describes the script that runs now.
-func (m *Machine) Describe() core.Description { return m.installed.Load().description() }
+func (m *Machine) Describe() core.Description { return m.installed.Load().Description() }
 
 const describeQuery = names.Describe
 
@@ -27,131 +19,5 @@ func (v *view) describe(a *arguments) core.Result {
 	if err := v.acquire(); err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	return v.installed.catalogue(v.s).answer
-}
-
-// catalogue is the description of a script in the forms that requests need. It is not modified.
-type catalogue struct {
-	functions [script.Query + 1]map[string]core.Function
-	answer    core.Result // the answer to describeQuery
-}
-
-// catalogue describes the script once; s is any of its interpreters.
-func (i *installedScript) catalogue(s *script.Script) *catalogue {
-	c := &i.listed
-	i.catalogued.Do(func() {
-		d := i.describedBy(s)
-		c.functions = [...]map[string]core.Function{script.Command: {}, script.Query: {}}
-		for _, f := range d.Functions {
-			kind := script.Command
-			if f.IsQuery {
-				kind = script.Query
-			}
-			c.functions[kind][f.Name] = f
-		}
-		text, err := json.Marshal(d)
-		c.answer.Value = value.AppendString(nil, text)
-		if err != nil {
-			c.answer = script.Failed(Error, err.Error())
-		}
-	})
-	return c
-}
-
-func (i *installedScript) description() core.Description {
-	s, err := i.acquire()
-	if err != nil {
-		return core.Description{}
-	}
-	defer i.release(s)
-	return i.describedBy(s)
-}
-
-func (i *installedScript) describedBy(s *script.Script) core.Description {
-	d, _ := describeScript(s, i.text)
-	if i.program != nil {
-		d.Language, d.Installed = i.Language, i.Index
-	}
-	return d
-}
-
-// describeScript describes a loaded script, and returns the annotations that it cannot use.
-func describeScript(s *script.Script, text []byte) (core.Description, []*ScriptError) {
-	sources, _ := bundle.Unbundle(text) // it was loaded
-	r := describer{script: s, sources: sources, files: map[string]comments.File{},
-		known: map[declaration]core.Function{}}
-	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
-		ChecksTypes: comments.HasDirective(fileOf(sources, ""))}
-	for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
-		d.Functions = append(d.Functions, r.function(script.Command, name, s.Commands[name]))
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Queries)) {
-		d.Functions = append(d.Functions, r.function(script.Query, name, s.Queries[name]))
-	}
-	for _, pattern := range slices.Sorted(maps.Keys(s.Routes.ByPattern)) {
-		d.Routes = append(d.Routes, r.route(s.Routes.ByPattern[pattern]))
-	}
-	return d, r.problems
-}
-
-// describer describes functions. It reads each declaration once, because a loop can give one
-// function thousands of names.
-type describer struct {
-	script   *script.Script
-	sources  []bundle.File
-	files    map[string]comments.File
-	known    map[declaration]core.Function
-	problems []*ScriptError
-}
-
-// declaration is what the interpreter knows of the source of a function.
-type declaration struct {
-	script.Signature
-	file, parameters string
-	line             int
-}
-
-func (r *describer) function(kind script.Kind, name string, g script.Signature) core.Function {
-	file, line, names := r.script.Declared(kind, name)
-	key := declaration{g, file, strings.Join(names, ","), line}
-	f, ok := r.known[key]
-	if !ok {
-		lines := r.file(file)
-		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
-		for _, p := range lines.Annotate(&f) {
-			r.problems = append(r.problems,
-				&ScriptError{File: file, Line: p.Line, Message: "the annotation is ignored: " + p.Message})
-		}
-		r.known[key] = f
-	}
-	f.Name, f.IsQuery = name, kind == script.Query
-	return f
-}
-
-func (r *describer) route(spec *names.RouteSpec) core.Route {
-	var f core.Function
-	f.File, f.Line, f.Parameters = r.script.Declared(script.Route, spec.Pattern)
-	r.file(f.File).Annotate(&f) // the types of a route are for editors alone
-	return core.Route{Pattern: spec.Pattern, IsQuery: spec.IsQuery(), Webhook: spec.Webhook,
-		Headers: slices.Clone(spec.Headers), File: f.File, Line: f.Line, Doc: f.Doc}
-}
-
-func (r *describer) file(name string) comments.File {
-	if r.files[name] == nil {
-		r.files[name] = comments.Split(fileOf(r.sources, name))
-	}
-	return r.files[name]
-}
-
-// fileOf returns the source of a module, or of the script itself.
-func fileOf(files []bundle.File, name string) []byte {
-	if len(files) == 0 {
-		return nil
-	}
-	for _, f := range files[1:] {
-		if f.Module+".lua" == name {
-			return f.Text
-		}
-	}
-	return files[0].Text
+	return v.installed.Described(v.s)
 }

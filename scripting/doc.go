@@ -13,6 +13,7 @@
 //	sandbox             the interpreter of version 5, which release 0.1 ran; frozen
 //	internal/bundle     the text of scripts: their files, and errors by file and line
 //	internal/calls      the functions of the script that a request runs
+//	internal/installed  the script that runs: loading, history, libraries, types
 //	internal/script     what scripts of all versions of the language share
 //	internal/language   what scripts of version 6 and later can use besides Lua
 //	internal/language5  the same for version 5; frozen

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
@@ -151,10 +152,10 @@ return {name = "leases", version = ` + string('0'+rune(version)) + `, commands =
 func TestOlderProgramsRefuseWhatTheyDoNotKnow(t *testing.T) {
 	m := newMachine(t, leasesSource())
 	body := snapshotOf(t, m)
-	if body[len(magic)] != NewestLanguage {
-		t.Errorf("a snapshot of version %d, want %d", body[len(magic)], NewestLanguage)
+	if body[len(installed.Magic)] != NewestLanguage {
+		t.Errorf("a snapshot of version %d, want %d", body[len(installed.Magic)], NewestLanguage)
 	}
-	body[len(magic)]++ // as it looks to a program that has one version less
+	body[len(installed.Magic)]++ // as it looks to a program that has one version less
 	err := newMachine(t, leasesSource()).Restore(bytes.NewReader(body))
 	if !errors.Is(err, ErrLanguage) {
 		t.Errorf("got %v, want ErrLanguage", err)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/spool"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -39,7 +40,7 @@ func SnapshotRows(
 	snapshot io.Reader, collection string, now int64, scratch *os.File,
 ) (rows iter.Seq2[SnapshotRow, error], count int64, err error) {
 	in := bufio.NewReaderSize(snapshot, 64<<10)
-	_, s, err := readHead(in, 1, openRegistered)
+	_, s, err := installed.ReadHead(in, 1, openRegistered)
 	if err != nil {
 		return nil, 0, err
 	}

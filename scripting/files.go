@@ -19,10 +19,10 @@ func (v *view) listFiles(a *arguments) core.Result {
 		return core.Result{Failure: f}
 	}
 	i := v.installed
-	if i.program == nil {
+	if !i.Exists() {
 		return script.NotInstalled()
 	}
-	sources, _ := bundle.Unbundle(i.text) // it was loaded
+	sources, _ := bundle.Unbundle(i.Text) // it was loaded
 	var files []any
 	for _, f := range sources {
 		files = append(files,

@@ -1,15 +1,10 @@
 package scripting
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/hmac"
-	"crypto/rand"
-	"crypto/sha256"
 	"encoding/binary"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -31,9 +26,7 @@ import (
 //	16 rows    to the end, state.Record.Rows
 const (
 	partBytes   = 16
-	nonceBytes  = 12
-	sealBytes   = nonceBytes + 16
-	maxTagBytes = 2*partBytes + state.MaxRecordedBytes + sealBytes
+	maxTagBytes = 2*partBytes + state.MaxRecordedBytes + installed.SealBytes
 )
 
 // follow answers followQuery.
@@ -82,12 +75,12 @@ func (v *view) outdated(a *arguments) core.Result {
 
 // tag returns the tag of an answer that was computed from what was read.
 func (v *view) tag(r *state.Record) []byte {
-	tag := appendPart(nil, r.All, v.v.DigestOf(r.All)+v.installed.digest)
+	tag := appendPart(nil, r.All, v.v.DigestOf(r.All)+v.installed.Digest)
 	if r.Whole == r.All {
 		return tag
 	}
 	fine := appendPart(nil, r.Whole, v.v.DigestOf(r.Whole)+v.v.DigestOfRows(r.Rows))
-	return v.installed.sealer.seal(tag, append(fine, r.Rows...))
+	return v.installed.Sealer.Seal(tag, append(fine, r.Rows...))
 }
 
 // holds reports whether the answer that has a tag is still the answer.
@@ -95,10 +88,10 @@ func (v *view) holds(tag []byte) bool {
 	if len(tag) < partBytes {
 		return false
 	}
-	if reads, digest := readPart(tag); digest == v.v.DigestOf(reads)+v.installed.digest {
+	if reads, digest := readPart(tag); digest == v.v.DigestOf(reads)+v.installed.Digest {
 		return true
 	}
-	fine, ok := v.installed.sealer.open(v.unsealed[:0], tag[partBytes:])
+	fine, ok := v.installed.Sealer.Open(v.unsealed[:0], tag[partBytes:])
 	if !ok {
 		return false
 	}
@@ -113,39 +106,4 @@ func appendPart(dst []byte, r state.Reads, digest uint64) []byte {
 
 func readPart(part []byte) (r state.Reads, digest uint64) {
 	return state.Reads(binary.BigEndian.Uint64(part)), binary.BigEndian.Uint64(part[8:])
-}
-
-// sealer encrypts and authenticates texts with keys of its own, which it draws on first use. Equal
-// texts give equal results. It is safe for concurrent use.
-type sealer struct {
-	once     sync.Once
-	aead     cipher.AEAD
-	nonceKey [32]byte
-}
-
-func (s *sealer) drawKeys() {
-	var key [16]byte
-	_, _ = rand.Read(key[:]) // none of these can fail
-	_, _ = rand.Read(s.nonceKey[:])
-	block, _ := aes.NewCipher(key[:])
-	s.aead, _ = cipher.NewGCM(block)
-}
-
-// seal appends a text in sealBytes more than it has.
-func (s *sealer) seal(dst, text []byte) []byte {
-	s.once.Do(s.drawKeys)
-	mac := hmac.New(sha256.New, s.nonceKey[:])
-	_, _ = mac.Write(text) // never fails
-	nonce := mac.Sum(nil)[:nonceBytes]
-	return s.aead.Seal(append(dst, nonce...), nonce, text, nil)
-}
-
-// open appends the text of a result of seal, and reports whether it is one.
-func (s *sealer) open(dst, sealed []byte) ([]byte, bool) {
-	if len(sealed) < sealBytes {
-		return nil, false
-	}
-	s.once.Do(s.drawKeys)
-	text, err := s.aead.Open(dst, sealed[:nonceBytes], sealed[nonceBytes:], nil)
-	return text, err == nil
 }

@@ -5,19 +5,20 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 )
 
 // lockWatcher is a client that records whether its query runs alone.
 type lockWatcher struct {
-	installed *installedScript
+	installed *installed.Script
 	isAlone   bool
 }
 
 func (*lockWatcher) Replied(uint64, core.Reply) {}
 
 func (w *lockWatcher) HasLeft(uint64) bool {
-	if w.isAlone = !w.installed.large.TryLock(); !w.isAlone {
-		w.installed.large.Unlock()
+	if w.isAlone = !w.installed.Large.TryLock(); !w.isAlone {
+		w.installed.Large.Unlock()
 	}
 	return false
 }

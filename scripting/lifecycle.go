@@ -3,11 +3,11 @@ package scripting
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -25,12 +25,12 @@ const (
 
 // The codes of failures of these calls, and NoScript of all others while there is none.
 const (
-	NoScript  = script.NoScript // nothing is installed yet
-	Installed = "installed"     // another script is installed already
-	Refused   = "refused"       // the script cannot be run, or not on this state
-	Version   = "version"       // the version is not higher than the one that runs
-	Outdated  = "outdated"      // another script runs than the one that was to be replaced
-	NoHistory = "no_history"    // there is nothing to return to
+	NoScript  = script.NoScript     // nothing is installed yet
+	Installed = "installed"         // another script is installed already
+	Refused   = installed.Refused   // the script cannot be run, or not on this state
+	Version   = installed.Version   // the version is not higher than the one that runs
+	Outdated  = installed.Outdated  // another script runs than the one that was to be replaced
+	NoHistory = installed.NoHistory // there is nothing to return to
 )
 
 // maxFile bounds the name of a script's file, in bytes.
@@ -39,7 +39,7 @@ const maxFile = 256
 // ErrLanguage is returned by Apply and Restore for a script that needs another version of the
 // language than this program has. Going on would make replicas differ: install the program that the
 // others run.
-var ErrLanguage = errors.New("scripting: another version of the language is needed")
+var ErrLanguage = installed.ErrLanguage
 
 // EncodeInstall makes the command that installs the first script of a group. It succeeds without
 // effect if this very script runs already.
@@ -130,15 +130,15 @@ func (m *Machine) install(e *core.Entry, a *arguments) (core.Result, error) {
 	switch failure := a.end(); {
 	case failure != nil:
 		return core.Result{Failure: failure}, nil
-	case !knowsLanguage(language):
-		return core.Result{}, errLanguage(language)
-	case running.program != nil && running.Hash == sha256.Sum256(src.Text):
-		return running.result(), nil
-	case running.program != nil:
+	case !installed.KnowsLanguage(language):
+		return core.Result{}, installed.LanguageError(language)
+	case running.Exists() && running.Hash == sha256.Sum256(src.Text):
+		return reply(running.Summary()), nil
+	case running.Exists():
 		return script.Failed(Installed,
-			fmt.Sprintf("%s runs already; push a new version of it", running.label)), nil
+			fmt.Sprintf("%s runs already; push a new version of it", running.Label)), nil
 	}
-	next, s, err := loadScript(src, language, m.config.Readers, a.links)
+	next, s, err := installed.Load(src.Name, src.Text, language, m.config.Readers, a.links)
 	if err != nil {
 		return script.Failed(Refused, err.Error()), nil
 	}
@@ -155,17 +155,17 @@ func (m *Machine) push(e *core.Entry, a *arguments) (core.Result, error) {
 	switch {
 	case failure != nil:
 		return core.Result{Failure: failure}, nil
-	case !knowsLanguage(language):
-		return core.Result{}, errLanguage(language)
+	case !installed.KnowsLanguage(language):
+		return core.Result{}, installed.LanguageError(language)
 	}
-	if failure = running.checkRunning(from); failure != nil {
+	if failure = running.CheckRunning(from); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, failure := running.loadNext(src, language, a.links)
+	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.links)
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	return m.replaceScript(e, next, s, running.history(), seed)
+	return m.replaceScript(e, next, s, running.History(), seed)
 }
 
 // rollback executes @rollback: the function rollback of the running script may undo its migration,
@@ -176,15 +176,15 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	running := m.installed.Load()
 	failure := a.end()
 	if failure == nil {
-		failure = running.checkRunning(from)
+		failure = running.CheckRunning(from)
 	}
 	if failure == nil {
-		failure = running.checkHistory()
+		failure = running.CheckHistory()
 	}
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, err := running.loadPrevious()
+	next, s, err := running.LoadPrevious()
 	if err != nil {
 		return core.Result{}, err
 	}
@@ -197,74 +197,13 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 			return r, m.reloadBroken(e.Index)
 		}
 	}
-	return m.replaceScript(e, next, s, running.previous[1:], nil)
-}
-
-// checkHistory returns a failure unless there is a script to return to.
-func (i *installedScript) checkHistory() *core.Failure {
-	if len(i.previous) == 0 {
-		return script.Failed(NoHistory, "nothing is kept from before "+i.label).Failure
-	}
-	return nil
-}
-
-// loadPrevious loads the script that a rollback returns to. It has loaded before.
-func (i *installedScript) loadPrevious() (*installedScript, *script.Script, error) {
-	before := &i.previous[0]
-	next, s, err := before.load(i.readers, i.open)
-	if err != nil {
-		return nil, nil, fmt.Errorf("load the script of index %d anew: %w", before.index, err)
-	}
-	return next, s, nil
+	return m.replaceScript(e, next, s, running.Previous[1:], nil)
 }
 
 // AllowSameVersion lets a push replace the script by one of the same version, without migrate. It
 // is called before the machine is used. It changes what entries do, so it is only for a throwaway
 // cluster, all of whose machines call it.
-func (m *Machine) AllowSameVersion() { m.installed.Load().allowsSameVersion = true }
-
-// checkRunning returns a failure unless the script with this hash runs.
-func (i *installedScript) checkRunning(from [sha256.Size]byte) *core.Failure {
-	switch {
-	case i.program == nil:
-		return script.NotInstalled().Failure
-	case i.Hash != from:
-		return script.Failed(Outdated, fmt.Sprintf("%s runs, not %x", i.label, from[:6])).Failure
-	}
-	return nil
-}
-
-// loadNext loads a new version of the script. The version of the language never decreases, because
-// clients of release 0.1 always ask for OldestLanguage.
-func (i *installedScript) loadNext(
-	src Source, language uint32, k *links,
-) (*installedScript, *script.Script, *core.Failure) {
-	if i.program == nil {
-		return nil, nil, script.NotInstalled().Failure
-	}
-	next, s, err := loadScript(src, max(language, i.Language), i.readers, k)
-	switch {
-	case err != nil:
-		return nil, nil, script.Failed(Refused, err.Error()).Failure
-	case next.Name != i.Name:
-		return nil, nil, script.Failed(Refused, fmt.Sprintf(
-			"%s: this machine is %s, the one that runs is %s", src.Name, next.Name, i.Name)).Failure
-	case next.Version < i.Version, next.Version == i.Version && !i.allowsSameVersion:
-		return nil, nil, script.Failed(Version, fmt.Sprintf(
-			"%s: version %d, want one above %d, which runs", src.Name, next.Version, i.Version)).Failure
-	}
-	return next, s, nil
-}
-
-// result is the result of the command that installed the script.
-func (i *installedScript) result() core.Result { return reply(i.describe()) }
-
-func (i *installedScript) describe() map[string]any {
-	return map[string]any{
-		"name": i.Name, "version": i.Version, "hash": hex.EncodeToString(i.Hash[:]),
-		"index": uint64(i.Index),
-	}
-}
+func (m *Machine) AllowSameVersion() { m.installed.Load().AllowsSameVersion = true }
 
 // reply encodes a result.
 func reply(v any) core.Result {
@@ -281,18 +220,18 @@ func (v *view) script(a *arguments) core.Result {
 	switch {
 	case failure != nil:
 		return core.Result{Failure: failure}
-	case v.installed.program == nil:
+	case !v.installed.Exists():
 		return script.NotInstalled()
 	}
-	answer := describeLibraries(v.installed.describe(), v.installed.links.libraries())
-	answer["language"], answer["source"] = v.installed.Language, v.installed.text
+	answer := describeLibraries(v.installed.Summary(), v.installed.Links.List())
+	answer["language"], answer["source"] = v.installed.Language, v.installed.Text
 	past := []any{}
-	for _, e := range v.installed.previous {
-		sum := sha256.Sum256(e.text)
+	for _, e := range v.installed.Previous {
+		sum := sha256.Sum256(e.Text)
 		past = append(past, describeLibraries(map[string]any{
-			"version": e.version, "hash": hex.EncodeToString(sum[:]), "index": uint64(e.index),
-			"language": e.language,
-		}, e.libraries))
+			"version": e.Version, "hash": hex.EncodeToString(sum[:]), "index": uint64(e.Index),
+			"language": e.Language,
+		}, e.Libraries))
 	}
 	answer["history"] = past
 	v.addProgress(answer)

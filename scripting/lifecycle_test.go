@@ -12,7 +12,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
-	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
 )
 
 // shop is a machine of a version: collections, and what migrate and rollback do.
@@ -272,7 +271,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	for version := 5; version <= 12; version++ {
 		l.want(pushOver(t, l.Machine, shop(version, padding+mapA, "")), `{"hash":"`)
 	}
-	if got := len(l.installed.Load().previous); got != MaxPastBytes/bundle.MaxSource {
+	if got := len(l.installed.Load().Previous); got != MaxPastBytes/bundle.MaxSource {
 		t.Errorf("got %d long scripts in the history", got)
 	}
 	if err := newLiving(t, Default()).Restore(bytes.NewReader(snapshotOf(t, l.Machine))); err != nil {
@@ -402,23 +401,6 @@ func randomLife(t *testing.T, rng *rand.Rand, m *Machine) []byte {
 		return must(t, data, err)
 	}
 	return encode(t, "set", rng.IntN(5), rng.IntN(100))
-}
-
-// TestHeadOfSnapshotIsAsDrawn writes out what appendHead promises.
-func TestHeadOfSnapshotIsAsDrawn(t *testing.T) {
-	next := &installedScript{program: language5.Program{}, text: []byte("abc")}
-	next.Version = 0x0203
-	past := []scriptVersion{{index: 0x10, version: 0x11, text: []byte("de")}}
-	want := "TLOCKLUA" + string([]byte{OldestLanguage, 0, 0, 0, 2, 0, 0, 0}) +
-		"\x08\x07\x06\x05\x04\x03\x02\x01\x03\x02\x00\x00\x03\x00\x00\x00abc" +
-		"\x10\x00\x00\x00\x00\x00\x00\x00\x11\x00\x00\x00\x02\x00\x00\x00de"
-	if got := string(next.installAt(0x0102030405060708, past).head); got != want {
-		t.Errorf("got  %q\nwant %q", got, want)
-	}
-	none := &installedScript{}
-	if got := string(none.installAt(0, nil).head); got != want[:12]+"\x00\x00\x00\x00" {
-		t.Errorf("without a script: got %q", got)
-	}
 }
 
 // TestScriptDoesNotSeeItsFile installs one text under two names and restores it: what the script

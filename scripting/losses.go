@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -19,10 +20,11 @@ func (v *view) losses(a *arguments) core.Result {
 	switch failure := a.end(); {
 	case failure != nil:
 		return core.Result{Failure: failure}
-	case !knowsLanguage(language):
-		return script.Failed(Refused, errLanguage(language).Error())
+	case !installed.KnowsLanguage(language):
+		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
-	_, next, failure := v.installed.loadTarget(src, language, localLinks(v.installed.open))
+	links := installed.LocalLinks(v.installed.Open)
+	_, next, failure := v.installed.LoadTarget(src.Name, src.Text, language, links)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

@@ -25,24 +25,22 @@ type LostKeys struct {
 // from several goroutines. It changes no result and no price. OnLostKeys is called before the
 // machine is used.
 func (m *Machine) OnLostKeys(f func(LostKeys)) {
-	m.installed.Load().onLostKeys = f
-	m.installed.Load().reportLosses(m.writer)
+	i := m.installed.Load()
+	i.OnLoss = nil
+	if f != nil {
+		i.OnLoss = func(e *core.Entry, loss script.Loss) { f(lostKeysOf(e, loss)) }
+	}
+	i.ReportLosses(m.writer)
 }
 
-// reportLosses makes an interpreter report its losses, beginning with those of its last call.
-func (i *installedScript) reportLosses(s *script.Script) {
-	if i.onLostKeys == nil {
-		return
+// lostKeysOf describes a loss in an entry or, if e is nil, in a query.
+func lostKeysOf(e *core.Entry, loss script.Loss) LostKeys {
+	lost := LostKeys{Place: loss.Place, Into: loss.Into, Collection: loss.Collection, Key: loss.Key}
+	if e != nil {
+		lost.Index = e.Index
 	}
-	s.OnLoss = func(loss script.Loss) {
-		lost := LostKeys{Place: loss.Place, Into: loss.Into, Collection: loss.Collection, Key: loss.Key}
-		if s.Entry != nil {
-			lost.Index = s.Entry.Index
-		}
-		for _, f := range loss.Fields {
-			lost.Fields = append(lost.Fields, f.Key+"="+f.Value)
-		}
-		i.onLostKeys(lost)
+	for _, f := range loss.Fields {
+		lost.Fields = append(lost.Fields, f.Key+"="+f.Value)
 	}
-	s.ReportLosses()
+	return lost
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -62,7 +63,7 @@ type Machine struct {
 	local     Source
 	localAs   Identity                   // the identity of local, without an index
 	earlier   func() [][sha256.Size]byte // earlier hashes of local, if it is built in
-	installed atomic.Pointer[installedScript]
+	installed atomic.Pointer[installed.Script]
 	last      core.Entry   // the newest entry applied, without its data
 	time      atomic.Int64 // the time of last, for other goroutines; see LastTime
 	working   atomic.Bool  // rows wait for @fire to free, sort or convert them
@@ -117,7 +118,7 @@ var (
 // Config.Language, as only the log of a machine made by NewEmpty says which they are of.
 func New(src Source, c Config) (*Machine, error) {
 	m := withoutScript(src, c)
-	first, s, err := loadScript(src, m.config.Language, m.config.Readers, localLinks(openRegistered))
+	first, s, err := loadLocal(src, m.config.Language, m.config.Readers)
 	if err != nil {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
@@ -128,7 +129,7 @@ func New(src Source, c Config) (*Machine, error) {
 		script.Reseed(space, c.Seed[:])
 	}
 	space.Commit()
-	m.activate(first.installAt(0, nil), s, space)
+	m.activate(first.InstallAt(0, nil), s, space)
 	if err := m.timers.adopt(0, nil); err != nil {
 		return nil, bundle.Explain(src.Name, src.Text, err)
 	}
@@ -142,16 +143,15 @@ func New(src Source, c Config) (*Machine, error) {
 // *ScriptError.
 func NewEmpty(local Source, c Config) (*Machine, error) {
 	m := withoutScript(local, c)
-	loaded, _, err := loadScript(local, NewestLanguage, 1, localLinks(openRegistered))
+	loaded, _, err := loadLocal(local, NewestLanguage, 1)
 	if err != nil {
 		var old error
-		if loaded, _, old = loadScript(local, OldestLanguage, 1, nil); old != nil {
+		if loaded, _, old = installed.Load(local.Name, local.Text, OldestLanguage, 1, nil); old != nil {
 			return nil, bundle.Explain(local.Name, local.Text, err)
 		}
 	}
 	m.localAs = loaded.Identity
-	none := &installedScript{Identity: Identity{Language: OldestLanguage}, readers: m.config.Readers}
-	m.activate(none.installAt(0, nil), blank(OldestLanguage), state.New(nil))
+	m.activate(installed.None(m.config.Readers), installed.Blank(OldestLanguage), state.New(nil))
 	return m, nil
 }
 
@@ -181,20 +181,17 @@ func withoutScript(local Source, c Config) *Machine {
 }
 
 // activate runs another script from now on, on a space with its collections.
-func (m *Machine) activate(next *installedScript, s *script.Script, space *state.Space) {
+func (m *Machine) activate(next *installed.Script, s *script.Script, space *state.Space) {
 	if was := m.installed.Load(); was != nil {
-		next.allowsSameVersion, next.onLostKeys = was.allowsSameVersion, was.onLostKeys
-		next.printer, s.Printer = was.printer, was.printer
-		next.open, next.onCost = was.open, was.onCost
-		m.handOverRecorder(was, next, s)
+		m.writer.FlushCounts()
+		next.Inherit(was, s)
 	} else {
-		next.open = openRegistered
+		next.Open = openRegistered
 	}
-	next.reportLosses(s)
 	m.growth.forget()
 	m.timers.failures.forgetLost()
 	if was := m.installed.Swap(next); was != nil {
-		was.close()
+		was.Close()
 	}
 	m.writer, m.space, m.live, m.orders = s, space, space.Live(), s.Orders()
 	m.effects.UseLargeLimits(s.Rules.LargeValues)
@@ -205,12 +202,12 @@ func (m *Machine) activate(next *installedScript, s *script.Script, space *state
 
 // Ready reports whether a script is installed. It may be called from any goroutine, as Running may,
 // Local and String.
-func (m *Machine) Ready() bool { return m.installed.Load().program != nil }
+func (m *Machine) Ready() bool { return m.installed.Load().Exists() }
 
 // Running identifies the running script, if there is one.
 func (m *Machine) Running() (Identity, bool) {
 	now := m.installed.Load()
-	return now.Identity, now.program != nil
+	return now.Identity, now.Exists()
 }
 
 // Local returns the script that the Machine was made with, whichever runs.
@@ -230,7 +227,7 @@ func (m *Machine) Name() string { return m.installed.Load().Name }
 func (m *Machine) Version() int { return m.installed.Load().Version }
 
 // String returns the name and version of the running script and the first bytes of its hash.
-func (m *Machine) String() string { return m.installed.Load().label }
+func (m *Machine) String() string { return m.installed.Load().Label }
 
 // Commands returns the names of the commands.
 func (m *Machine) Commands() []string { return slices.Sorted(maps.Keys(m.writer.Commands)) }
@@ -249,7 +246,7 @@ func (m *Machine) Parameters(name string) int {
 
 // Digest returns a digest of the state that does not depend on how the state came about.
 func (m *Machine) Digest() uint64 {
-	return max(1, m.space.Digest()+m.effects.Digest()+m.installed.Load().digest+m.limit.digest())
+	return max(1, m.space.Digest()+m.effects.Digest()+m.installed.Load().Digest+m.limit.digest())
 }
 
 // Digests returns digests of the script, each collection, the events and the timers; see
@@ -258,7 +255,7 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	part := func(name string, digest uint64) {
 		dst = append(dst, core.NamedDigest{Name: name, Digest: digest})
 	}
-	part("@script", m.installed.Load().digest)
+	part("@script", m.installed.Load().Digest)
 	if m.limit.bytes != 0 {
 		part("@max-size", m.limit.digest())
 	}
@@ -269,7 +266,7 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 
 // Close releases the interpreters. Views may still be queried.
 func (m *Machine) Close() error {
-	m.installed.Load().close()
+	m.installed.Load().Close()
 	return nil
 }
 
@@ -435,7 +432,7 @@ func (m *Machine) reloadBroken(index core.Index) error {
 	if !m.writer.Broken() {
 		return nil
 	}
-	writer, err := m.installed.Load().load()
+	writer, err := m.installed.Load().NewInterpreter()
 	if err != nil {
 		return fmt.Errorf("load the script anew at index %d: %w", index, err)
 	}
@@ -455,12 +452,12 @@ func (m *Machine) Query(request []byte) core.Result {
 	if name == names.Route {
 		result = queryRoute(m.writer, m.live, &a.c)
 	} else {
-		result = m.installed.Load().query(m.writer, m.live, request, m.caller())
+		result = m.installed.Load().Query(m.writer, m.live, request, m.caller())
 	}
 	m.spent = m.writer.Used()
 	m.writer.FlushCounts()
 	if m.writer.Broken() {
-		if writer, err := m.installed.Load().load(); err == nil { // as it did before
+		if writer, err := m.installed.Load().NewInterpreter(); err == nil { // as it did before
 			m.writer = writer
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -63,21 +64,20 @@ func (m *Machine) Outbox() (Outbox, bool) {
 // install. It returns nil for other commands, and for those that will fail. It loads that script,
 // and may be called from any goroutine.
 func (m *Machine) ServicesAfter(command []byte) []string {
-	if next := m.installedAfter(command); next != nil {
-		return next.services
+	if next := installedAfter(m.installed.Load(), command); next != nil {
+		return next.Services
 	}
 	return nil
 }
 
 // installedAfter returns the script for ServicesAfter, or nil. It does not load a pushed script
 // whose text lacks the word service.
-func (m *Machine) installedAfter(command []byte) *installedScript {
+func installedAfter(running *installed.Script, command []byte) *installed.Script {
 	name, a, ok := reserved(command)
 	if !ok || name != pushCommand && name != rollbackCommand {
 		return nil
 	}
-	running := m.installed.Load()
-	if running.linkCommand(command, a) != nil {
+	if linkCommand(running, command, a) != nil {
 		return nil
 	}
 	var src Source
@@ -85,14 +85,14 @@ func (m *Machine) installedAfter(command []byte) *installedScript {
 	if name == pushCommand {
 		src, language = a.source()
 		language, _ = planned(name, language)
-		if !knowsLanguage(language) || !bytes.Contains(src.Text, []byte("service")) {
+		if !installed.KnowsLanguage(language) || !bytes.Contains(src.Text, []byte("service")) {
 			return nil
 		}
 	}
 	if from := a.hash(); a.problem != "" || from != running.Hash && from != [sha256.Size]byte{} {
 		return nil
 	}
-	next, _, failure := running.loadTarget(src, language, a.links)
+	next, _, failure := running.LoadTarget(src.Name, src.Text, language, a.links)
 	if failure != nil {
 		return nil
 	}
@@ -265,7 +265,7 @@ func (v *view) knowsService(name string, at int) bool {
 		return false
 	}
 	return script.Outbox{View: v.v, At: at}.Load(name).Bytes > 0 ||
-		slices.Contains(v.installed.services, name)
+		slices.Contains(v.installed.Services, name)
 }
 
 // outside ends the calls to outside services, and publishes their summary.

@@ -12,5 +12,5 @@ type Printer = script.Printer
 // in a replay too. It changes no result and no price. UsePrinter is called before the machine is
 // used.
 func (m *Machine) UsePrinter(p Printer) {
-	m.installed.Load().printer, m.writer.Printer = p, p
+	m.installed.Load().Printer, m.writer.Printer = p, p
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -40,7 +41,7 @@ func EncodeUpgradePlan(language uint32) ([]byte, error) {
 // whether it makes the command a plan.
 func planned(name string, argument uint32) (language uint32, isPlan bool) {
 	language = argument - planMark
-	if name != installCommand && language >= planLanguage && knowsLanguage(language) {
+	if name != installCommand && language >= planLanguage && installed.KnowsLanguage(language) {
 		return language, true
 	}
 	return argument, false
@@ -51,7 +52,7 @@ type plan struct {
 	src       Source // the source of a push
 	language  uint32
 	isUpgrade bool
-	links     *links
+	links     *installed.Links
 }
 
 // openPlan returns the plan that a reserved command is, if it is one.
@@ -71,11 +72,11 @@ func openPlan(name string, a arguments) (p plan, ok bool) {
 }
 
 // load loads the script that would replace the running one.
-func (p *plan) load(running *installedScript) (*installedScript, *script.Script, *core.Failure) {
-	if p.isUpgrade && running.program != nil {
-		return running.loadUpgraded(p.language)
+func (p *plan) load(running *installed.Script) (*installed.Script, *script.Script, *core.Failure) {
+	if p.isUpgrade && running.Exists() {
+		return running.LoadUpgraded(p.language)
 	}
-	return running.loadNext(p.src, p.language, p.links)
+	return running.LoadNext(p.src.Name, p.src.Text, p.language, p.links)
 }
 
 // plan executes a plan.
@@ -100,7 +101,7 @@ func isReported(name string) bool {
 
 // trial is a replacement of the script that is rolled back.
 type trial struct {
-	running, next *installedScript
+	running, next *installed.Script
 	old, s        *script.Script // their interpreters
 
 	check func() *core.Failure // if set, it may refuse the migrated state
@@ -143,7 +144,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 	if t.s.Has(script.Migrate) {
 		used = t.s.Used()
 	}
-	answer := t.next.installAt(e.Index, nil).describe()
+	answer := t.next.InstallAt(e.Index, nil).Summary()
 	answer["from"], answer["replaces"] = t.running.Version, hex.EncodeToString(t.running.Hash[:])
 	answer["before"], answer["after"], answer["hidden"] = before, after, hidden
 	answer["steps"], answer["memory"] = used.Steps, used.Bytes

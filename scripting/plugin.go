@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 )
 
@@ -47,16 +48,16 @@ func registerBuiltInLibraries() {
 // Libraries returns the libraries that plugins have registered, without the built-in ones. It runs
 // their examples. Errors: plugins.ErrRegistration.
 func Libraries() ([]core.LibraryStatus, error) {
-	k := new(links)
+	k := new(installed.Links)
 	for _, p := range plugins.List(plugins.Library) {
 		if slices.Contains(libraries.List(), libraries.ID{Name: p.Name, Version: p.Version}) {
 			continue
 		}
-		if _, err := k.add(openRegistered, p.Name, p.Version); err != nil {
+		if _, err := k.Add(openRegistered, p.Name, p.Version); err != nil {
 			return nil, fmt.Errorf("%w: %w", plugins.ErrRegistration, err)
 		}
 	}
-	return k.list, nil
+	return k.List(), nil
 }
 
 // openRegistered implements script.FindLibrary for the libraries that plugins have registered.

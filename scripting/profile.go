@@ -3,7 +3,6 @@ package scripting
 import (
 	"errors"
 
-	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
@@ -15,14 +14,8 @@ func (m *Machine) Profile(p *lua.Profile) error {
 	if i.Language == OldestLanguage {
 		return errors.New("scripting: this version of the language has no profiles")
 	}
-	program, err := language.CompileLinked(i.Name+".lua", i.text, lua.RulesOf(i.Language),
-		i.links.find, p)
-	if err != nil {
-		return err
-	}
-	writer, err := program.Load()
+	writer, err := i.LoadProfiled(p)
 	if err == nil {
-		i.types.attach(writer)
 		m.writer = writer
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -90,10 +91,11 @@ func (v *view) tryRows(a *arguments) core.Result {
 		return core.Result{Failure: failure}
 	case err != nil:
 		return script.Failed(BadArguments, "the cursor is not one that a page has returned")
-	case !knowsLanguage(language):
-		return script.Failed(Refused, errLanguage(language).Error())
+	case !installed.KnowsLanguage(language):
+		return script.Failed(Refused, installed.LanguageError(language).Error())
 	}
-	_, s, failure := v.installed.loadTarget(src, language, localLinks(v.installed.open))
+	links := installed.LocalLinks(v.installed.Open)
+	_, s, failure := v.installed.LoadTarget(src.Name, src.Text, language, links)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

@@ -51,7 +51,7 @@ type recent struct {
 // Place implements core.Placed.
 func (m *Machine) Place(at core.Position) {
 	m.last.Position = at
-	if r := m.installed.Load().recorder; r != nil {
+	if r := m.installed.Load().Recorder; r != nil {
 		r.Restore(at.Index)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -57,22 +56,10 @@ func (r Recorder) Combine(
 // of the machine; later ones return the same value, and may come from any goroutine.
 func (m *Machine) Recorder() Recorder {
 	i := m.installed.Load()
-	if i.recorder == nil {
-		i.recorder = stats.NewRecorder()
-		m.writer.Counter = i.recorder.NewCounter(m.writer, i.Index)
-		i.idle = nil // they have no counters
+	if i.Recorder == nil {
+		i.Record(m.writer)
 	}
-	return Recorder{i.recorder}
-}
-
-// handOverRecorder lets the script that is being activated, and its writer s, use the recorder.
-func (m *Machine) handOverRecorder(was, next *installedScript, s *script.Script) {
-	if next.recorder = was.recorder; next.recorder == nil {
-		return
-	}
-	m.writer.FlushCounts()
-	next.recorder.Install(s, next.Index)
-	s.Counter = next.recorder.NewCounter(s, next.Index)
+	return Recorder{i.Recorder}
 }
 
 // kindOfCall returns how the command that is about to run was called.

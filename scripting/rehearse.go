@@ -5,17 +5,18 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
 // rehearse answers the query @rehearse: a plan on a copy of the state, for groups and clients that
 // have no plans.
 func (v *view) rehearse(a *arguments) core.Result {
-	p := plan{links: localLinks(v.installed.open)}
+	p := plan{links: installed.LocalLinks(v.installed.Open)}
 	p.src, p.language = a.source()
 	failure := a.end()
-	if failure == nil && !knowsLanguage(p.language) {
-		failure = script.Failed(Refused, errLanguage(p.language).Error()).Failure
+	if failure == nil && !installed.KnowsLanguage(p.language) {
+		failure = script.Failed(Refused, installed.LanguageError(p.language).Error()).Failure
 	}
 	if failure != nil {
 		return core.Result{Failure: failure}
@@ -28,11 +29,11 @@ func (v *view) rehearse(a *arguments) core.Result {
 	if v.request.IsAbandoned() {
 		return script.Failed(Limit, "the rehearsal was abandoned")
 	}
-	old, err := v.installed.acquire()
+	old, err := v.installed.Acquire()
 	if err != nil {
 		return script.Failed(Error, err.Error())
 	}
-	defer v.installed.release(old)
+	defer v.installed.Release(old)
 	fx := effects.New()
 	if v.effects != nil {
 		fx.Replace(v.effects.Copy())

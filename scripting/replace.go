@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -15,7 +16,7 @@ import (
 // replaceScript migrates the state to next and runs it from now on, with s as its writer. After a
 // failure, script and state are as before the entry.
 func (m *Machine) replaceScript(
-	e *core.Entry, next *installedScript, s *script.Script, past []scriptVersion, seed []byte,
+	e *core.Entry, next *installed.Script, s *script.Script, past []installed.Past, seed []byte,
 ) (core.Result, error) {
 	s.Printer, s.Group = m.writer.Printer, m.group // for migrate
 	room := m.room()
@@ -33,11 +34,11 @@ func (m *Machine) replaceScript(
 	m.observers.observe(e)
 	m.space.Commit()
 	m.effects.Commit()
-	m.activate(next.installAt(e.Index, past), s, m.space)
+	m.activate(next.InstallAt(e.Index, past), s, m.space)
 	if err := m.timers.adopt(e.Time/1e6, nextTime); err != nil {
 		return core.Result{}, fmt.Errorf("replace the script at index %d: %w", e.Index, err)
 	}
-	return next.result(), m.reloadBroken(e.Index)
+	return reply(next.Summary()), m.reloadBroken(e.Index)
 }
 
 // takeState arranges a space for the collections of s, which replaces the script other. Collections

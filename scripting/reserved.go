@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -18,10 +19,10 @@ func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
 	defer func() { *a = arguments{} }()
 	m.executing.set(e.Index, name, m.user)
 	m.spent = script.Usage{}
-	if err := m.installed.Load().linkCommand(e.Data, a); err != nil {
+	if err := linkCommand(m.installed.Load(), e.Data, a); err != nil {
 		return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
 	}
-	m.linked.add(a.links.libraries())
+	m.linked.add(a.links.List())
 	if p, ok := openPlan(name, *a); ok {
 		return m.plan(e, new(p)), nil
 	}
@@ -64,7 +65,7 @@ type arguments struct {
 	c       script.Call
 	left    int
 	problem string
-	links   *links // the libraries that the command lists; nil: none
+	links   *installed.Links // the libraries that the command lists; nil: none
 }
 
 // next reads an argument of a kind.

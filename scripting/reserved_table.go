@@ -157,7 +157,7 @@ func runCalls(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {
 }
 
 func runSeed(m *Machine, _ *core.Entry, a *arguments) (core.Result, error) {
-	return m.reseed(a), nil
+	return reseed(m.space, a), nil
 }
 
 func runAnnounce(m *Machine, e *core.Entry, a *arguments) (core.Result, error) {

@@ -52,10 +52,10 @@ func (v *view) listRoutes(a *arguments) core.Result {
 	if f := a.end(); f != nil {
 		return core.Result{Failure: f}
 	}
-	if v.installed.routes == nil {
+	if v.installed.Routes == nil {
 		return core.Result{Value: value.AppendArray(nil, 0)}
 	}
-	return core.Result{Value: v.installed.routes.Encoded()}
+	return core.Result{Value: v.installed.Routes.Encoded()}
 }
 
 // addRouteChanges adds routes_added and routes_removed to the report of a plan, unless they are

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -39,7 +40,7 @@ func WithSeed(command []byte, seed Seed) []byte {
 
 // Draws reports whether the running script uses state.random. It may be called from any goroutine.
 // The function passed to OnTimer is called after the result has changed.
-func (m *Machine) Draws() bool { return m.installed.Load().draws }
+func (m *Machine) Draws() bool { return m.installed.Load().Draws }
 
 func newSeed() []byte {
 	seed := make([]byte, len(Seed{}))
@@ -65,7 +66,7 @@ func encodeInstalling(name string, src Source, language uint32, more ...any) ([]
 // seed reads the seed that may end a command for a version of the language. It returns nil without
 // one.
 func (a *arguments) seed(language uint32) []byte {
-	if a.left <= 0 || language < seedLanguage || !knowsLanguage(language) {
+	if a.left <= 0 || language < seedLanguage || !installed.KnowsLanguage(language) {
 		return nil
 	}
 	seed := a.hash() // which has the same length
@@ -73,13 +74,13 @@ func (a *arguments) seed(language uint32) []byte {
 }
 
 // reseed executes @seed. Its result is whether the state has a key.
-func (m *Machine) reseed(a *arguments) core.Result {
+func reseed(space *state.Space, a *arguments) core.Result {
 	seed := a.hash()
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}
 	}
-	hasKey := script.Reseed(m.space, seed[:])
-	m.space.Commit()
+	hasKey := script.Reseed(space, seed[:])
+	space.Commit()
 	return core.Result{Value: value.AppendBool(nil, hasKey)}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
@@ -37,32 +38,17 @@ func (m *Machine) upgrade(e *core.Entry, a *arguments) (core.Result, error) {
 	switch {
 	case failure != nil:
 		return core.Result{Failure: failure}, nil
-	case !knowsLanguage(language):
-		return core.Result{}, errLanguage(language)
+	case !installed.KnowsLanguage(language):
+		return core.Result{}, installed.LanguageError(language)
 	}
-	if failure = running.checkRunning(from); failure != nil {
+	if failure = running.CheckRunning(from); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, failure := running.loadUpgraded(language)
+	next, s, failure := running.LoadUpgraded(language)
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	return m.replaceScript(e, next, s, running.history(), nil)
-}
-
-// loadUpgraded loads the same script in a newer version of the language.
-func (i *installedScript) loadUpgraded(
-	language uint32,
-) (*installedScript, *script.Script, *core.Failure) {
-	if language <= i.Language {
-		return nil, nil, script.Failed(Version, fmt.Sprintf(
-			"%s runs in version %d of the language, want one above", i.label, i.Language)).Failure
-	}
-	next, s, err := loadScript(Source{Name: canonical, Text: i.text}, language, i.readers, i.links)
-	if err != nil {
-		return nil, nil, script.Failed(Refused, err.Error()).Failure
-	}
-	return next, s, nil
+	return m.replaceScript(e, next, s, running.History(), nil)
 }
 
 // Needs returns the version of the language that all replicas must have to apply a command, or zero
@@ -89,13 +75,13 @@ func Needs(command []byte) (language uint32) {
 // TypesDirective, Admit also checks the types of the arguments. It may be called from any
 // goroutine.
 func (m *Machine) Admit(data []byte) *core.Failure {
-	if language := Needs(data); language != 0 && !knowsLanguage(language) {
-		return script.Failed(Refused, errLanguage(language).Error()).Failure
+	if language := Needs(data); language != 0 && !installed.KnowsLanguage(language) {
+		return script.Failed(Refused, installed.LanguageError(language).Error()).Failure
 	}
-	if f := m.installed.Load().admitLibraries(data); f != nil {
+	if f := admitLibraries(m.installed.Load(), data); f != nil {
 		return f
 	}
-	return m.installed.Load().types.checkCommand(data)
+	return m.installed.Load().CheckCommand(data)
 }
 
 // AdmitAt returns why a command needs a higher feature level than the group has, or nil. A leader

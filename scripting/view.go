@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
@@ -30,7 +31,7 @@ func (m *Machine) liveView() *view {
 }
 
 type view struct {
-	installed *installedScript
+	installed *installed.Script
 	last      core.Entry // the newest applied entry
 	v         *state.View
 
@@ -108,7 +109,7 @@ func (v *view) seek(requests []core.Request) {
 // acquire gives the view an interpreter for its exclusive use.
 func (v *view) acquire() (err error) {
 	if v.s == nil {
-		v.s, err = v.installed.acquire()
+		v.s, err = v.installed.Acquire()
 	}
 	return err
 }
@@ -122,8 +123,8 @@ func (v *view) discard() {
 // answer is interpret with bounds on the memory that the queries of all views hold together.
 func (v *view) answer(request []byte) core.Result {
 	if len(request) > core.SmallBytes {
-		v.installed.large.Lock()
-		defer v.installed.large.Unlock()
+		v.installed.Large.Lock()
+		defer v.installed.Large.Unlock()
 	}
 	result := v.interpret(request)
 	v.reportQuery()
@@ -149,7 +150,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 		return script.Failed(Error, err.Error())
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request
-	result := v.installed.query(v.s, on, request, callerOf(v.request))
+	result := v.installed.Query(v.s, on, request, callerOf(v.request))
 	v.steps = v.s.Used().Steps
 	if v.s.Broken() {
 		v.discard()
@@ -160,7 +161,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 // Release ends the view.
 func (v *view) Release() {
 	if v.s != nil {
-		v.installed.release(v.s)
+		v.installed.Release(v.s)
 	}
 	v.v.Release()
 	if v.effects != nil {

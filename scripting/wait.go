@@ -29,7 +29,7 @@ func (m *Machine) wait(e *core.Entry, a *arguments) (core.Result, error) {
 	s, call := m.writer, a.next(value.String).Bytes
 	f := a.end()
 	if f == nil {
-		call, f = m.installed.Load().bind(s, script.Command, call)
+		call, f = m.installed.Load().Bind(s, script.Command, call)
 	}
 	if f != nil {
 		return core.Result{Failure: f}, nil
@@ -79,8 +79,8 @@ func (v *view) poll(a *arguments) core.Result {
 		return core.Result{Value: v.s.Nothing}
 	}
 	needsEntry := core.Result{Value: value.AppendBool(nil, true)}
-	call, f := v.installed.bind(v.s, script.Command, call)
-	if f != nil || v.installed.types.check(script.Command, call) != nil {
+	call, f := v.installed.Bind(v.s, script.Command, call)
+	if f != nil || v.installed.CheckTypes(script.Command, call) != nil {
 		return needsEntry // the leader refuses it
 	}
 	v.s.Clock, v.s.Request = queryClock(&v.last, v.wall, 0), v.request

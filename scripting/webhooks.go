@@ -12,12 +12,12 @@ const noRows = "@"
 // HasRoutes reports whether the running script has routes. It may be called from any goroutine.
 func (m *Machine) HasRoutes() bool {
 	i := m.installed.Load()
-	return i != nil && i.routes != nil && len(i.routes.All()) > 0
+	return i != nil && i.Routes != nil && len(i.Routes.All()) > 0
 }
 
 // Webhooks returns the webhooks that the routes of the running script name, in ascending order. It
 // may be called from any goroutine.
-func (m *Machine) Webhooks() []string { return m.installed.Load().webhooks() }
+func (m *Machine) Webhooks() []string { return m.installed.Load().Webhooks() }
 
 // TrialOfWebhooks returns a query of EncodeTrial that tries no rows, if a command is a push, a
 // rollback or their preparation, and its script may have webhooks. It also returns the hash of the
@@ -42,11 +42,4 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 		query, _ = EncodeTrial(src, language, noRows) // the command had the same strings
 	}
 	return query, from
-}
-
-func (i *installedScript) webhooks() []string {
-	if i == nil || i.routes == nil {
-		return nil
-	}
-	return i.routes.Webhooks()
 }

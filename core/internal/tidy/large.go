@@ -19,7 +19,7 @@ var largeTypes = []struct {
 	{"plugins/server/internal/relay", "Relay", 47},
 	{"plugins/sim", "World", 68},
 	{"plugins/sim/internal/machinesim", "world", 56},
-	{"scripting", "Machine", 107},
+	{"scripting", "Machine", 104},
 	{"scripting", "view", 47},
 	{"scripting/internal/effects", "Store", 70},
 	{"scripting/internal/language", "interpreter", 197},

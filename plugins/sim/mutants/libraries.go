@@ -9,13 +9,14 @@ const (
 // libraries breaks the checks that all replicas have the libraries of their script.
 var libraries = []Mutant{
 	{
-		Name: "libraries: a replica runs a library with another hash",
-		File: "scripting/libraries.go", Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
+		Name:    "libraries: a replica runs a library with another hash",
+		File:    "scripting/internal/installed/links.go",
+		Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
 		Old: "got != want.Hash {", New: "false {",
 	}, {
 		Name: "libraries: a replica without a library refuses the script",
 		File: "scripting/libraries.go", Package: "scripting", Test: "TestReplicaWithoutLibraryStops",
-		Old: "\ta.links, err = link(list, i.open)\n", New: "\ta.links, _ = link(list, i.open)\n",
+		Old: "\ta.links, err = installed.Link(", New: "\ta.links, _ = installed.Link(",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",
 		File: "plugins/server/internal/machines/libraries.go", Package: wholeNodes, Test: librarySeeds,
@@ -33,6 +34,6 @@ var libraries = []Mutant{
 		Name: "libraries: a new replica needs only the libraries of the running script",
 		File: "scripting/reserved.go", Package: wholeNodes,
 		Test: libraryMoveSeeds,
-		Old:  "\tm.linked.add(a.links.libraries())\n", New: "",
+		Old:  "\tm.linked.add(a.links.List())\n", New: "",
 	},
 }

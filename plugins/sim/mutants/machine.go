@@ -21,9 +21,9 @@ var machine = []Mutant{
 		Old: "space.Reorder(s.Orders())",
 		New: "space.Reorder(other.Orders())",
 	}, {
-		Name: "a rollback keeps the newer language", File: "scripting/lifecycle.go",
-		Old:  "before := &i.previous[0]\n\tnext",
-		New:  "before := new(i.previous[0]); before.language = i.Language; next",
+		Name: "a rollback keeps the newer language", File: "scripting/internal/installed/next.go",
+		Old:  "before := &i.Previous[0]\n\tnext",
+		New:  "before := new(i.Previous[0]); before.Language = i.Language; next",
 		Test: "TestUpgrade", Package: "scripting",
 	}, {
 		Name: "a restored snapshot lacks events and timers", File: "scripting/snapshot.go",

@@ -1,0 +1,56 @@
+package installed
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+)
+
+// Bind returns the plain call that a request of package byname means to this script, of which s is
+// an interpreter. It returns other requests as they are.
+func (i *Script) Bind(
+	s *script.Script, kind script.Kind, request []byte,
+) ([]byte, *core.Failure) {
+	if _, ok := byname.FunctionOf(request); !ok {
+		return request, nil
+	}
+	c, err := byname.Decode(request)
+	if err != nil {
+		return nil, script.Failed(script.BadArguments, err.Error()).Failure
+	}
+	f, ok := i.catalogue(s).functions[kind][c.Function]
+	switch {
+	case !ok:
+		c.Arguments = nil // the script says that it has no such function
+	case kind == script.Query && i.types != nil: // comments have no effect on commands
+		c.ReadTexts(f)
+	}
+	if request, err = c.Bind(f.Parameters); err != nil {
+		return nil, script.Failed(script.BadArguments, err.Error()).Failure
+	}
+	return request, nil
+}
+
+// Query answers a query of the script in s, whether its arguments have names or positions.
+func (i *Script) Query(
+	s *script.Script, on *state.View, request []byte, from script.Caller,
+) core.Result {
+	request, f := i.Bind(s, script.Query, request)
+	if f != nil {
+		s.Reset()
+		return core.Result{Failure: f}
+	}
+	return s.Query(on, request, from)
+}
+
+// CheckTypes returns a failure if the arguments of a call, plain or by name, do not have the types
+// that the script asks for.
+func (i *Script) CheckTypes(kind script.Kind, call []byte) *core.Failure {
+	return i.types.check(kind, call)
+}
+
+// CheckCommand is CheckTypes for each function that a command runs.
+func (i *Script) CheckCommand(command []byte) *core.Failure {
+	return i.types.checkCommand(command)
+}

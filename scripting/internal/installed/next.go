@@ -1,0 +1,98 @@
+package installed
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+)
+
+// The codes of failures when a script is replaced. Package scripting explains them.
+const (
+	Refused   = "refused"
+	Version   = "version"
+	Outdated  = "outdated"
+	NoHistory = "no_history"
+)
+
+// CheckRunning returns a failure unless the script with this hash runs.
+func (i *Script) CheckRunning(from [sha256.Size]byte) *core.Failure {
+	switch {
+	case i.program == nil:
+		return script.NotInstalled().Failure
+	case i.Hash != from:
+		return script.Failed(Outdated, fmt.Sprintf("%s runs, not %x", i.Label, from[:6])).Failure
+	}
+	return nil
+}
+
+// CheckHistory returns a failure unless there is a script to return to.
+func (i *Script) CheckHistory() *core.Failure {
+	if len(i.Previous) == 0 {
+		return script.Failed(NoHistory, "nothing is kept from before "+i.Label).Failure
+	}
+	return nil
+}
+
+// LoadNext loads a new version of the script. The version of the language never decreases, because
+// clients of release 0.1 always ask for OldestLanguage.
+func (i *Script) LoadNext(
+	file string, text []byte, language uint32, k *Links,
+) (*Script, *script.Script, *core.Failure) {
+	if i.program == nil {
+		return nil, nil, script.NotInstalled().Failure
+	}
+	next, s, err := Load(file, text, max(language, i.Language), i.readers, k)
+	switch {
+	case err != nil:
+		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	case next.Name != i.Name:
+		return nil, nil, script.Failed(Refused, fmt.Sprintf(
+			"%s: this machine is %s, the one that runs is %s", file, next.Name, i.Name)).Failure
+	case next.Version < i.Version, next.Version == i.Version && !i.AllowsSameVersion:
+		return nil, nil, script.Failed(Version, fmt.Sprintf(
+			"%s: version %d, want one above %d, which runs", file, next.Version, i.Version)).Failure
+	}
+	return next, s, nil
+}
+
+// LoadPrevious loads the script that a rollback returns to. It has loaded before.
+func (i *Script) LoadPrevious() (*Script, *script.Script, error) {
+	before := &i.Previous[0]
+	next, s, err := before.load(i.readers, i.Open)
+	if err != nil {
+		return nil, nil, fmt.Errorf("load the script of index %d anew: %w", before.Index, err)
+	}
+	return next, s, nil
+}
+
+// LoadUpgraded loads the same script in a newer version of the language.
+func (i *Script) LoadUpgraded(language uint32) (*Script, *script.Script, *core.Failure) {
+	if language <= i.Language {
+		return nil, nil, script.Failed(Version, fmt.Sprintf(
+			"%s runs in version %d of the language, want one above", i.Label, i.Language)).Failure
+	}
+	next, s, err := Load(canonical, i.Text, language, i.readers, i.Links)
+	if err != nil {
+		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	}
+	return next, s, nil
+}
+
+// LoadTarget loads a new version of the script or, without a text, the previous one.
+func (i *Script) LoadTarget(
+	file string, text []byte, language uint32, k *Links,
+) (*Script, *script.Script, *core.Failure) {
+	if len(text) > 0 {
+		return i.LoadNext(file, text, language, k)
+	}
+	if failure := i.CheckHistory(); failure != nil {
+		return nil, nil, failure
+	}
+	next, s, err := i.LoadPrevious()
+	if err != nil {
+		return nil, nil, script.Failed(Refused, err.Error()).Failure
+	}
+	return next, s, nil
+}

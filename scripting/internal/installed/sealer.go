@@ -1,0 +1,50 @@
+package installed
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"sync"
+)
+
+// SealBytes is what Sealer.Seal adds to a text.
+const SealBytes = nonceBytes + 16
+
+const nonceBytes = 12
+
+// Sealer encrypts and authenticates texts with keys of its own, which it draws on first use. Equal
+// texts give equal results. It is safe for concurrent use.
+type Sealer struct {
+	once     sync.Once
+	aead     cipher.AEAD
+	nonceKey [32]byte
+}
+
+func (s *Sealer) drawKeys() {
+	var key [16]byte
+	_, _ = rand.Read(key[:]) // none of these can fail
+	_, _ = rand.Read(s.nonceKey[:])
+	block, _ := aes.NewCipher(key[:])
+	s.aead, _ = cipher.NewGCM(block)
+}
+
+// Seal appends a text in SealBytes more than it has.
+func (s *Sealer) Seal(dst, text []byte) []byte {
+	s.once.Do(s.drawKeys)
+	mac := hmac.New(sha256.New, s.nonceKey[:])
+	_, _ = mac.Write(text) // never fails
+	nonce := mac.Sum(nil)[:nonceBytes]
+	return s.aead.Seal(append(dst, nonce...), nonce, text, nil)
+}
+
+// Open appends the text of a result of Seal, and reports whether it is one.
+func (s *Sealer) Open(dst, sealed []byte) ([]byte, bool) {
+	if len(sealed) < SealBytes {
+		return nil, false
+	}
+	s.once.Do(s.drawKeys)
+	text, err := s.aead.Open(dst, sealed[:nonceBytes], sealed[nonceBytes:], nil)
+	return text, err == nil
+}

@@ -1,0 +1,118 @@
+package installed
+
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
+)
+
+// typeTable has the commands and the queries of a script by name. A nil table accepts every call.
+type typeTable [script.Query + 1]map[string]*typedFunction
+
+// typedFunction is a function with the types of its parameters.
+type typedFunction struct {
+	core.Function
+	types []*valuetype.Type
+}
+
+// newTypeTable returns nil for a script without comments.Directive.
+func newTypeTable(s *script.Script, text []byte) *typeTable {
+	if files, _ := bundle.Unbundle(text); !comments.HasDirective(fileOf(files, "")) {
+		return nil
+	}
+	table := &typeTable{{}, {}}
+	parsed := map[string]*valuetype.Type{}
+	d, _ := describeScript(s, text)
+	for _, f := range d.Functions {
+		typed, kind := &typedFunction{Function: f}, script.Command
+		if f.IsQuery {
+			kind = script.Query
+		}
+		for _, a := range f.Annotations {
+			if parsed[a.Type] == nil {
+				parsed[a.Type] = valuetype.OrAny(a.Type)
+			}
+			typed.types = append(typed.types, parsed[a.Type])
+		}
+		table[kind][f.Name] = typed
+	}
+	return table
+}
+
+// attach makes an interpreter of the script check the arguments of queries.
+func (t *typeTable) attach(s *script.Script) {
+	if t == nil {
+		return
+	}
+	s.CheckQuery = func(data []byte) *core.Failure { return t.check(script.Query, data) }
+	for name := range s.Lookups { // which take any string without calling CheckQuery
+		if key := t[script.Query][name].Annotation(0).Type; key != "" && key != "string" {
+			delete(s.Lookups, name)
+		}
+	}
+}
+
+// checkCommand returns a failure if a function that a command runs gets arguments of other types.
+func (t *typeTable) checkCommand(command []byte) *core.Failure {
+	if t == nil {
+		return nil
+	}
+	for f := range calls.Functions(command, false) {
+		kind := script.Command
+		if f.IsQuery {
+			kind = script.Query
+		}
+		if t[kind][string(f.Name)] == nil {
+			continue
+		}
+		if failure := t.check(kind, f.Call); failure != nil {
+			return failure
+		}
+	}
+	return nil
+}
+
+// check returns a failure if the arguments of a call, plain or by name, do not have their types.
+func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
+	if t == nil {
+		return nil
+	}
+	if name, ok := byname.FunctionOf(data); ok && t[kind][string(name)] != nil {
+		c, _ := byname.Decode(data) // the script refuses a call that cannot be bound
+		data, _ = c.Bind(t[kind][string(name)].Parameters)
+	}
+	return checkCall(t[kind], data)
+}
+
+func checkCall(functions map[string]*typedFunction, data []byte) *core.Failure {
+	c, err := script.OpenCallOf(data, batch.MaxArguments)
+	f := functions[string(c.Name)]
+	if err != nil || f == nil {
+		return nil // the script refuses it
+	}
+	if f.Parameters != nil && !f.IsVariadic && c.Arguments > len(f.Parameters) {
+		err = fmt.Errorf("got %d arguments, want at most %d", c.Arguments, len(f.Parameters))
+	}
+	for i := 0; i < len(f.types) && err == nil; i++ {
+		err = f.types[i].Check(f.Parameters[i], &c.R)
+	}
+	if err == nil {
+		return nil
+	}
+	return script.Failed(script.BadArguments, fmt.Sprintf("%v; usage: %s", err, f.Signature())).Failure
+}
+
+// TypeWarnings returns the annotations that are ignored although the script has comments.Directive.
+func TypeWarnings(s *script.Script, text []byte) []*bundle.ScriptError {
+	if d, problems := describeScript(s, text); d.ChecksTypes {
+		return problems
+	}
+	return nil
+}
