@@ -172,8 +172,9 @@ func (r *runner) execute(folder string, limit time.Duration, env []string, progr
 	}
 	used := state.UserTime() + state.SystemTime()
 	r.spent += used
-	// The kernel enforces the limit by a coarser clock than the one that it reports.
-	isLate := ctx.Err() != nil || !state.Exited() && used >= limit*9/10
+	// The limit may have ended a child of the program instead. The kernel enforces it by a coarser
+	// clock than the one that it reports.
+	isLate := ctx.Err() != nil || !state.Success() && used >= limit*3/4
 	switch {
 	case isLate && r.budget > 0 && (limit == left || r.left() <= 0):
 		return "", false, errBudget

@@ -133,3 +133,13 @@ func TestBudgetEndsACommandAndStartsNoOther(t *testing.T) {
 		}
 	}
 }
+
+// TestLimitOfAChildIsNoFailure has a program that fails because the limit ends its child, as go
+// does with a compiler.
+func TestLimitOfAChildIsNoFailure(t *testing.T) {
+	r := newRunner(options{}, t.TempDir(), nil)
+	_, hasFailed, err := r.execute(".", time.Second, nil, "sh", "-c", "(while :; do :; done); exit 1")
+	if hasFailed || !errors.Is(err, errLate) {
+		t.Errorf("got failed %t and %v, want %v", hasFailed, err, errLate)
+	}
+}
