@@ -17,7 +17,8 @@ type reservedRow struct {
 	query   *query   // nil: the name is an unknown query
 }
 
-// noSubject makes a machine that is written in Go refuse a name like any unknown one.
+// noSubject makes a machine that is written in Go refuse a name like any unknown one. A new name
+// must have it: such a machine also refuses commands with the subject, and that text is replicated.
 const noSubject = "-"
 
 // command describes a reserved command.

@@ -85,6 +85,18 @@ func TestEveryRowIsFull(t *testing.T) {
 	}
 }
 
+// TestNewNamesHaveNoSubject covers what the golden file cannot: it has no lines for a new name.
+func TestNewNamesHaveNoSubject(t *testing.T) {
+	released := strings.Fields(`@batch @changes @collections @events @files @install @poll @push
+		@rehearse @rollback @rows @script @timers @upgrade`)
+	for name, row := range reservedCalls {
+		if row.subject != noSubject && !slices.Contains(released, name) {
+			t.Errorf("%s needs noSubject, or machines in Go refuse the command with another text than "+
+				"in earlier releases", name)
+		}
+	}
+}
+
 func TestWrappersGrowByTheirFunctions(t *testing.T) {
 	address := func(r growthRule) uintptr { return reflect.ValueOf(r).Pointer() }
 	const traced = "@batch @follow @named @poll @route @wait"
