@@ -19,7 +19,8 @@ import (
 // the same cluster, TLS, user and machine. c is the command that o was parsed from.
 //
 // If the flags of c override a connection that the environment names, the client gets that one
-// instead, and none of the credentials or TLS settings of o. A warning then names its cluster.
+// instead, and no credentials or TLS settings of o except those that the environment has. A warning
+// then names its cluster.
 func (o Options) Environment(c *cli.Context) ([]string, error) {
 	in, err := o.connectionOf(c)
 	if err != nil {
