@@ -110,7 +110,9 @@ func (d *directory) fork(copies map[*node]*node) *directory {
 }
 
 // FailSync simulates a failed sync of a file or a directory on Linux: the unsynced changes are lost
-// on the disk, later syncs do not write them, and reads return them until the host restarts.
+// on the disk, later syncs do not write them, and reads return them until the host restarts or a
+// store evicts the file from the page cache. A later SyncDir does make all names durable: a real
+// file system refuses every change after it has lost one of a directory.
 func (m *Memory) FailSync(path string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

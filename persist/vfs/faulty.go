@@ -105,8 +105,8 @@ type Faulty struct {
 	files map[*faultyFile]struct{} // the open ones
 }
 
-// NewFaulty returns a Faulty on fsys. It calls the hook before every operation but Close, from one
-// goroutine at a time.
+// NewFaulty returns a Faulty on fsys. It calls the hook before every operation of FS and File
+// but Close, from one goroutine at a time.
 func NewFaulty(fsys FS, hook func(Op) error) *Faulty {
 	return &Faulty{FS: fsys, hook: hook, files: map[*faultyFile]struct{}{}}
 }

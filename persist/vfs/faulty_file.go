@@ -62,6 +62,14 @@ func (f *faultyFile) Sync() error {
 	return pretended(f.ask(OpSync, 0, 0), f.File.Sync)
 }
 
+// Evict implements pagecache.Evicter. It does not reach the disk, so the hook is not called.
+func (f *faultyFile) Evict() error {
+	if e, ok := f.File.(interface{ Evict() error }); ok {
+		return e.Evict()
+	}
+	return nil
+}
+
 func (f *faultyFile) Preallocate(off, n int64) error {
 	fault := f.ask(OpPreallocate, off, n)
 	return pretended(fault, func() error { return f.File.Preallocate(off, n) })

@@ -117,6 +117,18 @@ func (f *memoryFile) Sync() error {
 	})
 }
 
+// Evict implements pagecache.Evicter. Reads no longer return the changes that FailSync has lost.
+func (f *memoryFile) Evict() error {
+	return f.use("evict", false, func() error {
+		n := f.node
+		n.data = append(n.data[:0], n.durable...)
+		for _, c := range n.pending {
+			n.data = c.do(n.data)
+		}
+		return nil
+	})
+}
+
 func (f *memoryFile) Preallocate(off, n int64) error {
 	return f.use("preallocate", true, func() error {
 		if end := off + n; end > int64(len(f.node.data)) {

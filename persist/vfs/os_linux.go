@@ -5,6 +5,8 @@ import (
 	"os"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/tidelock-raft/tidelock/persist/internal/aio"
 )
 
@@ -23,6 +25,14 @@ func (f osFile) Sync() error {
 
 // SyncBy implements aio.File.
 func (f osFile) SyncBy(s *aio.Syncer) error { return s.Sync(f.File) }
+
+// Evict implements pagecache.Evicter.
+func (f osFile) Evict() error {
+	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
+		return &os.PathError{Op: "fadvise", Path: f.Name(), Err: err}
+	}
+	return nil
+}
 
 // Preallocate implements File by fallocate, or with zeros if the file system does not support it.
 func (f osFile) Preallocate(off, n int64) error {

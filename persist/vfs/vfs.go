@@ -44,7 +44,8 @@ type FS interface {
 	// name is durable after SyncDir of its directory.
 	Create(path string) (File, error)
 
-	// Open opens a file for reading.
+	// Open opens a file for reading. Stores use the File of this package to evict from the page
+	// cache what a failed sync has left there, which they cannot do if an FS wraps that File.
 	Open(path string) (File, error)
 
 	// OpenReadWrite opens an existing file for reading and writing.

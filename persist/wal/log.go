@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/internal/change"
+	"github.com/tidelock-raft/tidelock/persist/internal/pagecache"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -87,6 +89,13 @@ func (l *Log) open() error {
 	if err != nil {
 		return err
 	}
+	// The last frame is in the last segment, or in the one before an empty one: see recover.go.
+	for _, number := range slices.Backward(list[max(len(list)-2, 0):]) {
+		path := filepath.Join(l.dir, segmentName(number))
+		if err := pagecache.Reset(l.fs, path); err != nil {
+			return fmt.Errorf("sync the log: %w", withPath(err, path))
+		}
+	}
 	r := recovery{tolerates: true}
 	if err = r.run(l.fs.OpenReadWrite, l.dir, list); err == nil {
 		l.index, l.end, l.next, l.proved = r.index, r.end, r.next, r.proved
@@ -121,9 +130,6 @@ func (l *Log) begin() error {
 		s := l.index.segments[0]
 		l.index.segments = nil
 		return l.activate(s)
-	}
-	if err := l.active().file.Sync(); err != nil {
-		return fmt.Errorf("sync the log: %w", l.active().named(err))
 	}
 	if l.end.kind != frameSeal {
 		return l.prove()

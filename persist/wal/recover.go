@@ -43,11 +43,15 @@ import (
 // others have the acknowledged entries. An operator who sees the warning without a crash should
 // replace the disk.
 //
-// A valid frame may not be durable yet. If the process was killed before the sync, the sync in Open
-// makes it durable. If the sync failed, the system may mark the pages clean and return them until
-// it restarts. Therefore revoke wipes the header of the frame after a failed sync, so that no other
-// process takes it for durable. Acknowledged data is never overwritten, not even with the same
-// bytes, because a power cut could then damage it.
+// The last frame may be in the page cache only: its process was killed before the sync, or a sync
+// has failed, in that process or in a later Open. A frame after it would leave a hole on the disk.
+// Therefore Open syncs the segments that may hold it and evicts their pages before it reads them
+// (package pagecache). A frame that has not reached the disk is then an unfinished write, and was
+// never acknowledged. Acknowledged data is never overwritten, not even with the same bytes, because
+// a power cut could then damage it.
+//
+// Not every file can be evicted, and OpenReadOnly evicts none. So revoke also wipes the header of a
+// frame whose own sync has failed.
 
 // end describes the end of the log.
 type end struct {
