@@ -22,15 +22,25 @@ const (
 	madeContent = "tidelock log in pebble\n"
 )
 
+// A manifest lists the tables. The name of a marker holds the current manifest, or the format.
+const (
+	manifestPrefix = "MANIFEST-"
+	markerPrefix   = "marker."
+)
+
 // prefixes and suffixes match the names of pebble's other files; tables match those of tables.
 var (
-	prefixes = []string{"CURRENT", "MANIFEST-", "OPTIONS-", "marker.", "LOCK"}
+	prefixes = []string{"CURRENT", manifestPrefix, "OPTIONS-", markerPrefix, "LOCK"}
 	suffixes = []string{logSuffix, ".dbtmp"}
 	tables   = []string{".sst", ".ldb"}
 )
 
 // prepare checks the files before pebble opens them, and reports whether there is a database.
 func (t *tree) prepare() (exists bool, err error) {
+	// Pebble removes all markers but the newest, which a killed process may not have synced.
+	if err := t.files.syncDir(t.dir); err != nil {
+		return false, err
+	}
 	names, err := t.files.List(t.dir)
 	if err != nil {
 		return false, err
@@ -79,7 +89,7 @@ func (t *tree) clear(names []string) error {
 			return fmt.Errorf("remove leftovers of a crash: %w", err)
 		}
 	}
-	return t.files.use(func() error { return t.files.fs.SyncDir(t.dir) })
+	return t.files.syncDir(t.dir)
 }
 
 // finish marks the database as complete.

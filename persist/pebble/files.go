@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -82,8 +83,25 @@ func (f *files) open(path string, open func(string) (ours.File, error)) (vfs.Fil
 	return opened, nil
 }
 
-// Create implements vfs.FS.
-func (f *files) Create(path string) (vfs.File, error) { return f.open(path, f.fs.Create) }
+// Create implements vfs.FS. Pebble creates a manifest, creates a marker that names it, removes the
+// old marker, and only then syncs the directory. A power cut may keep any of these changes without
+// the earlier ones. So the names of manifests and markers are synced at once.
+func (f *files) Create(path string) (vfs.File, error) {
+	created, err := f.open(path, f.fs.Create)
+	name := filepath.Base(path)
+	isOrdered := strings.HasPrefix(name, manifestPrefix) || strings.HasPrefix(name, markerPrefix)
+	if err != nil || !isOrdered {
+		return created, err
+	}
+	if err := f.syncDir(filepath.Dir(path)); err != nil {
+		return nil, errors.Join(err, created.Close())
+	}
+	return created, nil
+}
+
+func (f *files) syncDir(dir string) error {
+	return f.use(func() error { return f.fs.SyncDir(dir) })
+}
 
 // Open implements vfs.FS.
 func (f *files) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
@@ -250,9 +268,7 @@ type directory struct {
 	path  string
 }
 
-func (d *directory) Sync() error {
-	return d.files.use(func() error { return d.files.fs.SyncDir(d.path) })
-}
+func (d *directory) Sync() error { return d.files.syncDir(d.path) }
 
 func (d *directory) Close() error { return nil }
 

@@ -12,6 +12,9 @@
 // store is poisoned. Close disables the store's files before it releases the lock, so that pebble's
 // remaining goroutines cannot write to a database that another store may have opened.
 //
+// When pebble opens a database, it copies its logs to tables and its manifest to a new one, and
+// appends to no old file. So it builds on nothing that a failed sync has left in the page cache.
+//
 // Some damage cannot be detected. If the last Write is damaged before anything was written after
 // it, it looks like a torn write and is dropped; Close writes after it. And pebble does not detect
 // that its newest log was removed.
