@@ -17,8 +17,7 @@
 //
 // Some damage cannot be detected. A transaction whose meta page is damaged looks like one that a
 // power cut has interrupted, and is dropped. Close writes that page twice, so that this cannot
-// happen after a Close. And after a failed sync, the system may return data that is not on the
-// disk: after ErrPoisoned, check the disk in the system's log.
+// happen after a Close.
 package bbolt
 
 import (
@@ -37,6 +36,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/internal/pagecache"
 	"github.com/tidelock-raft/tidelock/persist/keyed"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -80,15 +80,14 @@ type Config struct {
 // processes until Close. Errors: vfs.ErrLocked; *core.CorruptError for damage and for foreign
 // files, which it does not change; those of the file system.
 func Open(dir string, c Config) (core.Store, error) {
-	store, err := open(dir, c)
+	store, err := open(vfs.OS(), dir, c)
 	if err != nil {
 		return nil, fmt.Errorf("open bbolt store: %w", err)
 	}
 	return store, nil
 }
 
-func open(dir string, c Config) (core.Store, error) {
-	fsys := vfs.OS()
+func open(fsys vfs.FS, dir string, c Config) (core.Store, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
 	}
@@ -118,7 +117,10 @@ func openTree(fsys vfs.FS, path string, c Config) (*tree, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = create(fsys, path)
 	} else if err == nil {
-		err = check(path)
+		err = recoverFile(fsys, path)
+	}
+	if err == nil {
+		err = fsys.SyncDir(filepath.Dir(path)) // also for a name that a killed process has given
 	}
 	if err != nil {
 		return nil, err
@@ -176,10 +178,17 @@ func create(fsys vfs.FS, path string) error {
 	if err = errors.Join(err, db.Close()); err != nil {
 		return fmt.Errorf("make %s: %w", path, err)
 	}
-	if err := fsys.Rename(unfinished, path); err != nil {
+	return fsys.Rename(unfinished, path)
+}
+
+// recoverFile checks the file as it is on the disk. A failed sync may have left the newer meta page
+// in the page cache only. The next transaction would then overwrite the other one, which is the
+// only copy of the acknowledged state.
+func recoverFile(fsys vfs.FS, path string) error {
+	if err := pagecache.Reset(fsys, path); err != nil {
 		return err
 	}
-	return fsys.SyncDir(filepath.Dir(path))
+	return check(path)
 }
 
 // tree is a keyed.Tree.
