@@ -2,6 +2,7 @@ package nodedir
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,4 +27,35 @@ func TestLockWaitsForAProcessThatIsExiting(t *testing.T) {
 			t.Errorf("got %v, want %v", err, vfs.ErrLocked)
 		}
 	})
+}
+
+// TestWhatAStartReadsIsDurable makes each operation fail while a file is replaced. The file that
+// the next holder of the lock reads must survive a power cut.
+func TestWhatAStartReadsIsDurable(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for at, done := uint64(1), false; !done; at++ {
+		m := vfs.NewMemory(1)
+		check(NewIdentity(1, "old", "wal").Write(m, "."))
+		done = NewIdentity(1, "new", "wal").Write(vfs.NewFaulty(m, func(op vfs.Op) error {
+			if op.Number != at {
+				return nil
+			}
+			if op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncDir {
+				check(m.FailSync(op.Path))
+			}
+			return syscall.EIO
+		}), ".") == nil
+		_, err := Lock(m, ".")
+		check(err)
+		read, err := ReadIdentity(m, ".")
+		check(err)
+		if kept, err := ReadIdentity(m.CrashWith(vfs.Cut{}), "."); err != nil || kept != read {
+			t.Errorf("operation %d fails: got %q, %v, want %q", at, kept.Cluster, err, read.Cluster)
+		}
+	}
 }

@@ -48,8 +48,9 @@ const (
 // themselves do not use it.
 func Snapshots(dir string) string { return filepath.Join(dir, "snapshots") }
 
-// Lock locks a data directory until the result is closed. Errors: vfs.ErrLocked if another process
-// uses the directory, core.ErrCorrupt.
+// Lock locks a data directory until the result is closed. It syncs the directory, because the
+// previous holder may have replaced a file without a successful sync. Errors: vfs.ErrLocked if
+// another process uses the directory, core.ErrCorrupt.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(dir, lockName))
 	for n := 0; n < lockRetries && errors.Is(err, vfs.ErrLocked); n++ {
@@ -61,6 +62,9 @@ func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	}
 	if err != nil {
 		return nil, Damaged(fmt.Errorf("lock data directory: %w", err), dir)
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return nil, errors.Join(fmt.Errorf("sync data directory: %w", err), lock.Close())
 	}
 	return lock, nil
 }
