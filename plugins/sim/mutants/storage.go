@@ -23,6 +23,18 @@ var storage = []Mutant{
 		Old: "if errors.Is(err, errBroken) {",
 		New: "if errors.Is(err, errBroken) || err == nil && f.sequence%5 == 0 {",
 	}, {
+		Name: "a start trusts what a failed sync has left in the page cache",
+		File: "persist/internal/pagecache/pagecache.go", Package: "persist/wal",
+		Test: "TestFailedSyncOfAStart",
+		Old:  "err = e.Evict()",
+		New:  "_ = e",
+	}, {
+		Name: "a start of pebble trusts a marker whose name is not synced",
+		File: "persist/pebble/create.go", Package: "persist/pebble",
+		Test: "TestStartOrdersItsNames",
+		Old:  "if err := t.files.syncDir(t.dir); err != nil {",
+		New:  "if err := error(nil); err != nil {",
+	}, {
 		Name: "the body of a snapshot is not synced", File: "persist/snapfile/writer.go",
 		Old: "if err := w.file.Sync(); err != nil {",
 		New: "if err := error(nil); err != nil {",
