@@ -64,6 +64,34 @@ func wrapped(wrap func(core.Store) core.Store) persisttest.Subject {
 	}}
 }
 
+// poisonedWhenFull is wrapped for a log that does not recognize a full disk in a failed write.
+func poisonedWhenFull(wrap func(core.Store) core.Store) persisttest.Subject {
+	return persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
+		return wrapped(wrap).Open(opaque{fs}, dir)
+	}}
+}
+
+// opaque is a file system whose new files hide why a write has failed.
+type opaque struct{ vfs.FS }
+
+type opaqueFile struct{ vfs.File }
+
+func (o opaque) Create(path string) (vfs.File, error) {
+	f, err := o.FS.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	return opaqueFile{f}, nil
+}
+
+func (f opaqueFile) WriteAt(p []byte, off int64) (int, error) {
+	n, err := f.File.WriteAt(p, off)
+	if err != nil {
+		err = errors.New("the write has failed")
+	}
+	return n, err
+}
+
 func inMemory(wrap func(core.Store) core.Store) persisttest.Subject {
 	return persisttest.Subject{Volatile: true, Open: func(vfs.FS, string) (core.Store, error) {
 		return wrap(memory.New()), nil
@@ -237,7 +265,7 @@ var brokenStores = map[string]struct {
 	"keeps what was removed":           {"Remove", changing(ignoreRemove)},
 	"compacts too far":                 {"Compact", changing(compactTooFar)},
 	"goes on when the disk is full": {"FullDisk",
-		wrapped(func(s store) store { return goesOn{s} })},
+		poisonedWhenFull(func(s store) store { return goesOn{s} })},
 	"does not wait for the disk": {"SlowDisk",
 		wrapped(func(s store) store { return &asynchronous{Store: s} })},
 	"takes no lock": {"Lock", persisttest.Subject{Open: func(fs vfs.FS, dir string) (store, error) {
@@ -275,7 +303,7 @@ var brokenStores = map[string]struct {
 	"stays short of space": {"FullDisk", onceFull("stays short")},
 	"changes with ErrFull": {"FullDisk", onceFull("changes")},
 	"calls every error ErrFull": {"FullDisk",
-		wrapped(func(s store) store { return callsAllFull{s} })},
+		poisonedWhenFull(func(s store) store { return callsAllFull{s} })},
 }
 
 // TestBrokenStoresAreFound runs in virtual time, where no timer expires while a goroutine can run.

@@ -34,6 +34,9 @@ type Log struct {
 	proved  uint64 // the sequence in the proof of the active segment
 	failed  error
 
+	postponed uint64      // the sequence of the last proof that found the disk full
+	refused   atomic.Bool // the last frame found the disk full; read without writing
+
 	// mu guards the fields below it. It is never held during I/O. Only the holder of writing changes
 	// the index, and may read it without mu.
 	mu          sync.RWMutex
@@ -189,8 +192,9 @@ func mix(x uint64) uint64 {
 func (l *Log) active() *segment { return l.index.segments[len(l.index.segments)-1] }
 
 // Short implements core.RoomStore. It reports that the disk had no room for the next segment.
-// Writes succeed until the active segment is full; then they return core.ErrFull.
-func (l *Log) Short() bool { return l.short.Load() }
+// Writes succeed until the active segment is full; then they return core.ErrFull. On a file system
+// that copies on write they may do so earlier, and Short reports that, too.
+func (l *Log) Short() bool { return l.short.Load() || l.refused.Load() }
 
 // Groups implements core.Store.
 func (l *Log) Groups() ([]core.GroupID, error) {

@@ -134,8 +134,8 @@ func syncError(err error) error {
 }
 
 // fullError wraps the error of a full disk in core.ErrFull. It is used for new files, which are
-// removed after an error, so that the Write that needs the file may be retried. It is not used for
-// failed syncs.
+// removed after an error, and for unfinished frames, so that the Write may be retried. It is not
+// used for failed syncs.
 func fullError(err error) error {
 	if vfs.IsFull(err) {
 		return fmt.Errorf("%w: %w", core.ErrFull, err)
@@ -163,13 +163,13 @@ func makeSegment(
 	sector, s.sum = s.encode()
 	if err == nil {
 		_, err = s.file.WriteAt(sector, 0)
-		err = withPath(err, from)
+		err = fullError(withPath(err, from))
 	}
 	if err == nil {
 		err = syncError(withPath(s.file.Sync(), from))
 	}
 	if err == nil {
-		err = fsys.Rename(from, s.path)
+		err = fullError(fsys.Rename(from, s.path))
 	}
 	if err == nil {
 		err = syncError(fsys.SyncDir(dir))

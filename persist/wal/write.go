@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/internal/change"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // Write implements core.Store: one frame, one write, one sync.
@@ -32,7 +33,7 @@ func (l *Log) Write(batch []core.Update) error {
 	}
 	needsProof := l.proved == l.end.sequence
 	if err := l.write(batch, length); errors.Is(err, core.ErrFull) {
-		return err // there was no segment for it, so nothing was written
+		return err // the log holds nothing of the batch
 	} else if err != nil {
 		l.failed = err
 		return err
@@ -73,6 +74,11 @@ const reserved = frameHeader + firstFrame
 func (l *Log) room() int64 { return l.active().size - l.end.at - reserved }
 
 func (l *Log) write(batch []core.Update, length int64) error {
+	if l.end.kind == frameSeal { // the disk was full after the seal
+		if err := l.checkpoint(); err != nil {
+			return err
+		}
+	}
 	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
 	if l.room() < need {
 		if err := l.rotate(need); err != nil {
@@ -89,6 +95,7 @@ func (l *Log) write(batch []core.Update, length int64) error {
 		}
 	}
 	if err := l.append(frameBatch); err != nil {
+		l.cleaner.scan = nil // it has passed entries that were not moved
 		return err
 	}
 	l.retire()
@@ -98,7 +105,8 @@ func (l *Log) write(batch []core.Update, length int64) error {
 var errRoom = errors.New("frame exceeds its reserved space")
 
 // append writes the frame in the builder, syncs and applies it. It returns errRoom, without a
-// write, if the frame is longer than its calculated room.
+// write, if the frame is longer than its calculated room, and core.ErrFull if the disk has no space
+// for it.
 func (l *Log) append(kind frameKind) error {
 	s, off := l.active(), l.end.at
 	f := l.builder.frame(kind, l.end.sequence, s, off)
@@ -110,7 +118,12 @@ func (l *Log) append(kind frameKind) error {
 		return fmt.Errorf("%w: %v of %d bytes at %d of %s, room for %d",
 			errRoom, kind, n, off, s.path, room)
 	}
-	if _, err := s.file.WriteAt(l.builder.buf, off); err != nil {
+	_, err := s.file.WriteAt(l.builder.buf, off)
+	if vfs.IsFull(err) && s.lacks(l.builder.buf[:frameHeader+f.length], off) {
+		l.refused.Store(true)
+		return fmt.Errorf("write to the log: %w", fullError(s.named(err)))
+	}
+	if err != nil {
 		s.revoke(off)
 		return fmt.Errorf("write to the log: %w", s.named(err))
 	}
@@ -127,11 +140,24 @@ func (l *Log) append(kind frameKind) error {
 	l.end = end{sequence: f.sequence + 1, chain: f.head, kind: kind,
 		at: off + frameRoom(int64(f.length))}
 	// An attempt to make a segment briefly occupies the free space, which a snapshot may need. So
-	// after a failed attempt, the next one waits until a segment was removed or until a Write needs
-	// it.
-	l.wanted = l.wanted || l.next == nil && l.end.at > s.size/2 && !l.short.Load()
+	// after a failed attempt, the next one waits until a segment was removed, a Write needs it, or a
+	// refused frame fits.
+	mayFit := l.refused.Swap(false) || !l.short.Load()
+	l.wanted = l.wanted || l.next == nil && l.end.at > s.size/2 && mayFit
 	l.meanFrame += (int64(len(l.builder.buf)) - l.meanFrame) / meanFrames
 	return nil
+}
+
+// lacks reports whether the end of a frame at off is certainly not in the file.
+//
+// A file system that copies on write, such as btrfs, needs free space even to overwrite a segment.
+// The part of a frame that has fitted is an unfinished write, which recovery drops and the next
+// frame overwrites. No sync has failed, so the log can continue.
+func (s *segment) lacks(frame []byte, off int64) bool {
+	var found [frameHeader]byte
+	last := len(frame) - len(found)
+	err := readFull(s.file, found[:], off+int64(last))
+	return err == nil && found != [frameHeader]byte(frame[last:])
 }
 
 // revoke tries to wipe the header of a frame that may not be durable: see recover.go.
@@ -139,15 +165,24 @@ func (s *segment) revoke(off int64) {
 	s.file.WriteAt(make([]byte, frameHeader), off) // ignore errors: the log is poisoned already
 }
 
-// prove writes the proof of the last frame, unless there is one.
+// prove writes the proof of the last frame, unless there is one. On a full disk it logs a warning
+// and leaves the proof to a later call.
 func (l *Log) prove() error {
 	s, sequence := l.active(), l.end.sequence
-	if l.proved == sequence {
+	if l.proved == sequence || l.end.kind == frameSeal { // a seal proves the batch before it
 		return nil
 	}
 	l.builder.reset(l.end.chain)
 	l.builder.frame(frameProof, sequence, s, s.proofAt())
-	if _, err := s.file.WriteAt(l.builder.buf, s.proofAt()); err != nil {
+	_, err := s.file.WriteAt(l.builder.buf, s.proofAt())
+	if vfs.IsFull(err) {
+		if l.postponed != sequence {
+			l.config.Logger.Warn("the proof of the last batch is postponed", "cause", s.named(err))
+		}
+		l.postponed = sequence
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("write the proof of the last batch: %w", s.named(err))
 	}
 	if err := s.file.Sync(); err != nil {
@@ -188,6 +223,11 @@ func (l *Log) activate(s *segment) error {
 	l.index.segments = append(l.index.segments, s)
 	l.mu.Unlock()
 	l.end.at = firstFrame
+	return l.checkpoint()
+}
+
+// checkpoint writes the first frame of the active segment.
+func (l *Log) checkpoint() error {
 	l.builder.reset(l.end.chain)
 	for _, id := range l.index.ids() {
 		l.builder.group(id, &l.index.groups[id].State)
