@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,12 +125,17 @@ func (w *World) begin() {
 	for _, id := range w.IDs() {
 		w.AwaitVoter(id)
 	}
+	w.Truth.Causes = append(w.Truth.Causes, "routes_unserved") // until all machines are created
 	for _, p := range w.Parts {
 		if p.Start != nil {
 			w.Rand = stream(w.Seed, "start", p.Name)
 			w.loads = append(w.loads, p.Start(w))
 		}
 	}
+	if at := slices.Index(w.Truth.Causes, "routes_unserved"); at >= 0 {
+		w.Truth.Causes = slices.Delete(w.Truth.Causes, at, at+1)
+	}
+	w.Tell("all parts have started")
 }
 
 // finish checks the cluster after the last round, and ends the loads.
