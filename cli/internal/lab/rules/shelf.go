@@ -45,7 +45,7 @@ func (k ShelfKind) Script() string {
 func (k ShelfKind) commands(via Entrance) (put, del string) {
 	switch {
 	case k == ScriptShelf:
-		return "stow", "discard"
+		return "stow", "scrap"
 	case k == RedisShelf && via == Redis:
 		return "set", "del"
 	}

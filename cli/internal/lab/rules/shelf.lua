@@ -10,7 +10,7 @@ return {
 
   commands = {
     stow = function(key, value, times) items:set(key, string.rep(value, times or 1)) end,
-    discard = function(key)
+    scrap = function(key)
       items:delete(key)
       discarded:set(discarded:get() + 1)
     end,
