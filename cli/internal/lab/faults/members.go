@@ -53,7 +53,11 @@ func Retire(w *whole.World, id core.NodeID) {
 		w.Must("cluster drain --wait 4s", id)
 		w.Rest()
 	}
-	w.AwaitMember(id, false, "cluster remove", id)
+	words := []any{"cluster remove", id}
+	if len(w.IDs())%2 == 1 { // one voter less tolerates fewer failures
+		words = append(words, "--force")
+	}
+	w.AwaitMember(id, false, words...)
 	w.Pass(w.Between(0, time.Second)) // clients still use it
 	w.Forget(id)
 	w.Host(id).Kill()
