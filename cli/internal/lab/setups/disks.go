@@ -31,7 +31,7 @@ func smallDisks() whole.Part {
 				}
 			}
 			c.DiskReserve = 0
-			if delay > 0 {
+			if delay > 0 && !w.Has("old-level") { // its restore writes the store wal
 				c.Store = server.Plugin{Name: whole.SlowStore}
 			}
 		},
