@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // Request is a call of a function of the script.
@@ -18,14 +19,41 @@ type Request struct {
 	Names    []string // names of Args, HTTP only; nil: they are positional
 	IsQuery  bool
 	IsStale  bool   // for a query; Redis ignores it
-	Key      string // the idempotency key; only HTTP and gRPC send it
+	Key      string // the idempotency key; only Native, HTTP and gRPC send it
 	Token    string // default: that of the clients
 	Options  string // appended to the URL unchanged; HTTP only
+
+	Timeout time.Duration // at the server; default callTime
+	MayWait bool          // a command may wait until Timeout; Redis always does
+	AtLeast core.Index    // a query waits for this entry; Redis ignores it
+	Follows bool          // the reply is the first answer of a followed query; HTTP with Names only
+
+	session session.Header // Native only; zero: the Go client uses a session of its own
+	topic   string         // is watched, in place of a call; only for leaver.leave
 
 	machine string // set by caller.call; empty: the default one. Redis ignores it
 
 	ID   string // the id of the requested write; empty: not a write
 	Want Want
+}
+
+func (r Request) timeout() time.Duration { return cmp.Or(r.Timeout, callTime) }
+
+// headers returns the headers of HTTP, which are the metadata of gRPC. Some may be empty.
+func (r Request) headers() map[string]string {
+	h := map[string]string{
+		"authorization": bearer(r.Token), "idempotency-key": r.Key, "raft-timeout": r.timeout().String(),
+	}
+	if r.IsStale {
+		h["raft-read"] = "stale"
+	}
+	if r.AtLeast != 0 {
+		h["raft-at-least"] = fmt.Sprint(r.AtLeast)
+	}
+	if r.MayWait {
+		h["raft-wait"] = r.timeout().String()
+	}
+	return h
 }
 
 // Want says what a request has to lead to. Each field belongs to one rule.
@@ -54,6 +82,8 @@ type Reply struct {
 	Text     string // the result, or the error
 	Code     string // of the error, if it is known
 	MayCache bool   // the HTTP answer does not forbid caching
+
+	RetryAfter time.Duration // the time that a refusal names; not by Redis or routes
 }
 
 // Call is a request with its reply.
@@ -82,11 +112,17 @@ func outcomeOf(status int, isUnknown bool) Outcome {
 	return Refused
 }
 
-// link is a client of one protocol for one address. It makes one call at a time, and connects
-// whenever it needs to.
+// link is a client of one protocol for one address. It connects whenever it needs to. Calls may
+// overlap, except by Redis.
 type link interface {
 	call(ctx context.Context, r Request) Reply
 	close()
+}
+
+// leaver is a link that can act as a client that has stopped reading.
+type leaver interface {
+	// leave sends a request, and keeps its connection open without reading until ctx ends.
+	leave(ctx context.Context, r Request)
 }
 
 // The time that a node has for a call, and the additional time for which a client waits.
@@ -136,14 +172,37 @@ func (c *caller) send(via Entrance, at Node, r Request) Call {
 		c.links[route{via, at.API}] = l
 	}
 	r.Token, r.machine = cmp.Or(r.Token, c.w.config.Users.App), c.w.named()
-	ctx, cancel := context.WithTimeout(context.Background(), callTime+graceTime+c.w.config.Slack)
-	defer cancel()
 	call := Call{Span: Span{Begin: time.Now()}, Via: via, At: at, Request: r}
-	call.Reply = l.call(ctx, r)
-	if call.Code == core.CodeDiskFull && call.Outcome == Refused {
-		call.Outcome = Later // gRPC and Redis report it as they do a limit
-	}
+	call.Reply = c.w.callBy(context.Background(), l, r)
 	return call
+}
+
+// callBy makes a call, and waits a little longer than the server does.
+func (w *Workload) callBy(ctx context.Context, l link, r Request) Reply {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout()+graceTime+w.config.Slack)
+	defer cancel()
+	reply := l.call(ctx, r)
+	if reply.Code == core.CodeDiskFull && reply.Outcome == Refused {
+		reply.Outcome = Later // gRPC and Redis report it as they do a limit
+	}
+	return reply
+}
+
+// Send makes one call to a machine over a connection of its own.
+func (w *Workload) Send(
+	ctx context.Context, via Entrance, at Node, machine string, r Request,
+) Reply {
+	l := w.openLink(via, at)
+	defer l.close()
+	if machine != core.DefaultMachine {
+		r.machine = machine
+	}
+	return w.callBy(ctx, l, r)
+}
+
+// openLink returns a link that belongs to no caller.
+func (w *Workload) openLink(via Entrance, at Node) link {
+	return w.newCaller(rand.New(rand.NewPCG(w.config.Seed, uint64(w.ids.Add(1))))).open(via, at)
 }
 
 func (c *caller) open(via Entrance, at Node) link {

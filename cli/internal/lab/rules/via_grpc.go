@@ -3,6 +3,10 @@ package rules
 import (
 	"context"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -19,7 +23,9 @@ import (
 type grpcLink struct {
 	w       *Workload
 	address string
-	conn    *grpc.ClientConn // nil: none
+
+	mu   sync.Mutex
+	conn *grpc.ClientConn // nil: none
 }
 
 // finalCodes are those of refusals.
@@ -29,13 +35,18 @@ var finalCodes = []codes.Code{
 }
 
 func (l *grpcLink) close() {
-	if l.conn != nil {
-		_ = l.conn.Close() // fails only if it is closed
-		l.conn = nil
+	l.mu.Lock()
+	conn := l.conn
+	l.conn = nil
+	l.mu.Unlock()
+	if conn != nil {
+		_ = conn.Close() // fails only if it is closed
 	}
 }
 
 func (l *grpcLink) machine() (_ apipb.MachineClient, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.conn == nil {
 		l.conn, err = grpc.NewClient("passthrough:///"+l.address, grpc.WithNoProxy(),
 			grpc.WithContextDialer(l.w.config.Dial),
@@ -64,27 +75,29 @@ func (l *grpcLink) call(ctx context.Context, r Request) Reply {
 	if err != nil {
 		return Reply{Outcome: Refused, Text: err.Error()}
 	}
-	values := map[string]string{
-		"authorization": bearer(r.Token), "idempotency-key": r.Key, "raft-timeout": callTime.String(),
-	}
 	method := machine.Call
 	if r.IsQuery {
 		method = machine.Query
 	}
-	if r.IsStale {
-		values["raft-read"] = "stale"
-	}
 	var trailer metadata.MD
-	answer, err := method(withMetadata(ctx, values), request, grpc.Trailer(&trailer))
-	switch code := status.Code(err); {
-	case err == nil:
+	answer, err := method(withMetadata(ctx, r.headers()), request, grpc.Trailer(&trailer))
+	if err == nil {
 		return Reply{Outcome: Done, Text: textOf(answer.GetValue().AsInterface())}
+	}
+	ms, _ := strconv.Atoi(strings.Join(trailer["grpc-retry-pushback-ms"], "")) // zero: none
+	refusal := Reply{
+		Text: err.Error(), Code: strings.Join(trailer["raft-error"], ""),
+		RetryAfter: time.Duration(ms) * time.Millisecond,
+	}
+	switch code := status.Code(err); {
 	case trailer["raft-error"] == nil:
 		l.close() // a new connection does not wait for the back-off of this one
 	case slices.Contains(finalCodes, code):
-		return Reply{Outcome: Refused, Text: err.Error(), Code: trailer["raft-error"][0]}
+		refusal.Outcome = Refused
+		return refusal
 	case trailer["raft-outcome"] == nil && code != codes.Internal:
-		return Reply{Outcome: Later, Text: err.Error(), Code: trailer["raft-error"][0]}
+		refusal.Outcome = Later
+		return refusal
 	}
 	return Reply{Outcome: Unknown, Text: err.Error()}
 }

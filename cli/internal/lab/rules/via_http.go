@@ -10,7 +10,9 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -72,14 +74,8 @@ func (l *httpLink) ask(ctx context.Context, method, path, token string) (status 
 }
 
 func (l *httpLink) call(ctx context.Context, r Request) Reply {
-	headers := map[string]string{
-		"Authorization": bearer(r.Token), "Idempotency-Key": r.Key, "Raft-Timeout": callTime.String(),
-	}
-	if r.IsStale {
-		headers["Raft-Read"] = "stale"
-	}
 	method, path, body := encodeHTTP(r)
-	response, err := l.send(ctx, method, path, body, headers)
+	response, err := l.send(ctx, method, path, body, r.headers())
 	if err != nil {
 		return Reply{Outcome: Unknown, Text: err.Error()}
 	}
@@ -88,7 +84,11 @@ func (l *httpLink) call(ctx context.Context, r Request) Reply {
 		api.Body
 		Value any
 	}
-	text, err := io.ReadAll(response.Body)
+	read := io.ReadAll
+	if r.Follows && response.StatusCode == http.StatusOK {
+		read = readFirstData
+	}
+	text, err := read(response.Body)
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
@@ -101,15 +101,46 @@ func (l *httpLink) call(ctx context.Context, r Request) Reply {
 	} else if response.StatusCode != http.StatusOK {
 		reply.Outcome = outcomeOf(response.StatusCode, answer.Outcome == "unknown")
 		reply.Text = fmt.Sprint(response.StatusCode, " ", answer.Error, ": ", answer.Message)
+		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After")) // zero: none
+		reply.RetryAfter = time.Duration(seconds) * time.Second
 	}
 	return reply
 }
 
+// readFirstData returns the data of the first server-sent event.
+func readFirstData(body io.Reader) ([]byte, error) {
+	for lines := bufio.NewReader(body); ; {
+		line, err := lines.ReadString('\n')
+		if data, ok := strings.CutPrefix(line, "data: "); ok || err != nil {
+			return []byte(data), err
+		}
+	}
+}
+
+func (l *httpLink) leave(ctx context.Context, r Request) {
+	method, path, body := encodeHTTP(r)
+	if response, err := l.send(ctx, method, path, body, r.headers()); err == nil {
+		<-ctx.Done()
+		_ = response.Body.Close() // ctx has closed the connection
+	}
+}
+
+// rootOf returns the beginning of the paths of a machine.
+func rootOf(machine string) string {
+	if machine == "" {
+		return "/v1"
+	}
+	return "/v1/machines/" + machine
+}
+
 // encodeHTTP puts the named arguments of a query into the URL, and all others into the body.
 func encodeHTTP(r Request) (method, path, body string) {
-	root := "/v1"
-	if r.machine != "" {
-		root += "/machines/" + r.machine
+	root := rootOf(r.machine)
+	if r.topic != "" {
+		return http.MethodGet, root + "/watch/" + r.topic, ""
+	}
+	if r.Follows {
+		r.Options += "follow&"
 	}
 	path = root + "/commands/" + r.Function + "?" + r.Options
 	if r.IsQuery {

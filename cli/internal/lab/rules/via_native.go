@@ -3,9 +3,11 @@ package rules
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -20,8 +22,9 @@ type nativeLink struct {
 
 	isBatched bool // each call is sent within a batch
 
+	mu             sync.Mutex
 	client         *native.Client // nil: none
-	token, machine string         // those of client
+	token, machine string         // those of client; calls that overlap have the same
 }
 
 func (l *nativeLink) close() {
@@ -32,59 +35,106 @@ func (l *nativeLink) close() {
 }
 
 func (l *nativeLink) call(ctx context.Context, r Request) Reply {
-	args, err := connect.Literals(r.Args)
-	request := native.Request{Target: l.address}
-	if err == nil {
-		request.Data, err = scripting.EncodeCall(r.Function, args...)
-	}
+	request, err := l.encode(r)
 	if err != nil {
 		return Reply{Outcome: Refused, Text: err.Error()}
-	}
-	if r.IsQuery {
-		request.Kind = core.RequestQuery
-	}
-	if r.IsStale {
-		request.Level = core.Stale
-	}
-	if l.isBatched {
-		item := batch.Item{Kind: batch.Command, Data: request.Data}
-		if r.IsQuery {
-			item.Kind = batch.Query
-		}
-		request.Data = batch.Batch{Items: []batch.Item{item}}.Append(nil)
 	}
 	result, err := l.do(ctx, r, request)
 	if err != nil {
 		o := api.OutcomeOf(err)
-		return Reply{Outcome: outcomeOf(o.HTTP, o.Carried != api.No), Text: err.Error(), Code: o.Name}
+		return Reply{
+			Outcome: outcomeOf(o.HTTP, o.Carried != api.No), Text: err.Error(), Code: o.Name,
+			RetryAfter: core.RetryAfter(err),
+		}
 	}
 	return Reply{Outcome: Done, Text: textOf(result)}
 }
 
-func (l *nativeLink) do(ctx context.Context, of Request, r native.Request) (_ any, err error) {
-	token := of.Token
-	if token != l.token || of.machine != l.machine {
+func (l *nativeLink) encode(r Request) (request native.Request, err error) {
+	request = native.Request{Target: l.address, AtLeast: r.AtLeast}
+	if r.IsStale {
+		request.Level = core.Stale
+	}
+	switch {
+	case r.IsQuery:
+		request.Kind = core.RequestQuery
+	case r.Key != "":
+		request.Kind = core.RequestKeyed
+		request.Data, err = core.CommandKey{Key: r.Key}.AppendBinary(nil)
+	case r.session.Op != 0:
+		request.Kind = core.RequestSession
+		request.Data, err = r.session.AppendBinary(nil)
+	}
+	if err != nil || r.session.Op == session.OpOpen {
+		return request, err
+	}
+	args, err := connect.Literals(r.Args)
+	if err != nil {
+		return request, err
+	}
+	data, err := scripting.EncodeCall(r.Function, args...)
+	if l.isBatched {
+		item := batch.Item{Kind: batch.Command, Data: data}
+		if r.IsQuery {
+			item.Kind = batch.Query
+		}
+		data = batch.Batch{Items: []batch.Item{item}}.Append(nil)
+	}
+	request.Data = append(request.Data, data...)
+	return request, err
+}
+
+// do returns the result of a call, or the id of the session that it opens.
+func (l *nativeLink) do(ctx context.Context, of Request, r native.Request) (any, error) {
+	c, err := l.clientFor(of)
+	if err != nil {
+		return nil, err
+	}
+	var value []byte
+	if r.Kind == core.RequestSession {
+		value, err = passOn(ctx, c, of.Token, r)
+	} else {
+		var reply native.Reply
+		reply, err = c.Do(ctx, r)
+		value = reply.Value
+	}
+	if err == nil && l.isBatched {
+		value, err = onlyOutcome(value)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case of.session.Op == session.OpOpen:
+		return session.DecodeID(value)
+	}
+	return scripting.DecodeValue(value)
+}
+
+func (l *nativeLink) clientFor(r Request) (_ *native.Client, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if r.Token != l.token || r.machine != l.machine {
 		l.close()
 	}
 	if l.client == nil {
 		c := native.Config{Endpoints: []string{l.address}, Dial: l.w.config.Dial, Seed: l.seed}
-		c.Machine = of.machine
-		l.token, l.machine = token, of.machine
-		if token != "" {
-			c.Credentials = &core.Credentials{Token: token}
+		c.Machine = r.machine
+		l.token, l.machine = r.Token, r.machine
+		if r.Token != "" {
+			c.Credentials = &core.Credentials{Token: r.Token}
 		}
-		if l.client, err = native.New(c); err != nil {
-			return nil, err
-		}
+		l.client, err = native.New(c)
 	}
-	reply, err := l.client.Do(ctx, r)
-	if err == nil && l.isBatched {
-		reply.Value, err = onlyOutcome(reply.Value)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return scripting.DecodeValue(reply.Value)
+	return l.client, err
+}
+
+// passOn sends a request of a session, which the Go client accepts only as a service.
+func passOn(ctx context.Context, c *native.Client, token string, r native.Request) ([]byte, error) {
+	reply, err := new(api.Sender).Do(ctx, c.Service(), core.Request{
+		Group: core.DefaultGroup, Kind: r.Kind, Data: r.Data,
+		Credentials: &core.Credentials{Token: token},
+	}, api.Retry{})
+	return reply.Result.Value, err
 }
 
 // onlyOutcome returns the result of the one call of a batch.

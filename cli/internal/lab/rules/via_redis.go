@@ -55,6 +55,16 @@ func (l *redisLink) call(ctx context.Context, r Request) Reply {
 	return Reply{Outcome: outcome, Text: err.Error(), Code: redisCode(err.Error())}
 }
 
+func (l *redisLink) leave(ctx context.Context, r Request) {
+	words := append([]string{r.Function}, r.Args...)
+	if r.topic != "" {
+		words = []string{"SUBSCRIBE", r.topic}
+	}
+	if l.login(ctx, r.Token) == nil && l.send(words) == nil {
+		<-ctx.Done()
+	}
+}
+
 // redisCode returns the code of a refusal for lack of room. Redis has one error for two codes.
 func redisCode(text string) string {
 	switch {
@@ -124,14 +134,19 @@ func isIdle(socket syscall.Conn) (is bool) {
 
 // exchange sends a command and reads one reply.
 func (l *redisLink) exchange(ctx context.Context, words ...string) ([]string, error) {
+	if err := l.send(words); err != nil {
+		return nil, err
+	}
+	return l.receive(ctx)
+}
+
+func (l *redisLink) send(words []string) error {
 	text := fmt.Appendf(nil, "*%d\r\n", len(words))
 	for _, word := range words {
 		text = fmt.Appendf(text, "$%d\r\n%s\r\n", len(word), word)
 	}
-	if _, err := l.conn.Write(text); err != nil {
-		return nil, err
-	}
-	return l.receive(ctx)
+	_, err := l.conn.Write(text)
+	return err
 }
 
 // receive reads one reply, and closes the connection if ctx ends before.

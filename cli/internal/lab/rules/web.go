@@ -106,14 +106,6 @@ func (w *Web) postLast(machine string) (n int, err error) {
 	return n, err
 }
 
-// rootOf returns the beginning of the paths of a machine.
-func rootOf(machine string) string {
-	if machine == "" {
-		return "/v1"
-	}
-	return "/v1/machines/" + machine
-}
-
 // Stop ends all clients.
 func (w *Web) Stop() {
 	w.Fleet.Stop()
