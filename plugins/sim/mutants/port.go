@@ -20,10 +20,10 @@ var routesPort = []Mutant{
 		New:  "case slices.Contains(x.server.signatures[:0], name):",
 		Test: "TestRoutesPortServesOnlyRoutesAndLeaksNothing", Package: "plugins/server",
 	}, {
-		Name: "port: strangers have no share of the memory",
-		File: "plugins/server/internal/routes/exchange.go",
-		Old:  "_ = x.hold.ChargeTo(",
-		New:  "_ = new(core.Hold).ChargeTo(",
-		Test: "TestGreedyStranger", Package: wholeNodes,
+		Name:  "port: strangers have no share of the memory",
+		File:  "plugins/server/internal/routes/exchange.go",
+		Old:   "_ = x.hold.ChargeTo(",
+		New:   "_ = new(core.Hold).ChargeTo(",
+		Parts: "greedy-shrunk:route", Rule: "memory",
 	},
 }

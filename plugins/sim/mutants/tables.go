@@ -4,9 +4,9 @@ package main
 var tables = []Mutant{
 	{
 		Name: "tables: a node ignores the feature level", File: "core/node/apply.go",
-		Test: "TestGreedyUser", Package: wholeNodes,
-		Old: "return len(entries), m.sm.ApplyMembership(last)",
-		New: "return len(entries), nil",
+		Parts: "greedy-shrunk:native",
+		Old:   "return len(entries), m.sm.ApplyMembership(last)",
+		New:   "return len(entries), nil",
 	}, {
 		Name: "tables: a restored replica forgets the feature level", File: "core/node/machine.go",
 		Test: "TestSharesFollowTheLevelOfTheLog", Package: "core/node",

@@ -9,14 +9,14 @@ const (
 var web = []Mutant{
 	{
 		Name: "end users see the events of @ topics", File: "scripting/events.go",
-		Old:  "if !v.hides(event.Topic) && !yield(event, size) {",
-		New:  "if !yield(event, size) {",
-		Test: "TestWebSeeds", Package: wholeNodes,
+		Old:   "if !v.hides(event.Topic) && !yield(event, size) {",
+		New:   "if !yield(event, size) {",
+		Parts: "web", Rule: "private",
 	}, {
 		Name: "the status has the error of a service", File: "plugins/internal/outbox/service.go",
-		Old:  "errors.New(neterr.Reason(err))",
-		New:  "errors.New(neterr.Reason(err) + err.Error())",
-		Test: "TestWebSeeds", Package: wholeNodes,
+		Old:   "errors.New(neterr.Reason(err))",
+		New:   "errors.New(neterr.Reason(err) + err.Error())",
+		Parts: "web", Rule: "private",
 	}, {
 		Name: "a script gets the address in an error page", File: "plugins/internal/outbox/service.go",
 		Old:  "body = clean.redact(body)",
@@ -24,14 +24,14 @@ var web = []Mutant{
 		Test: "TestOnlyASuccessMayQuoteTheAddress", Package: "plugins/internal/outbox",
 	}, {
 		Name: "an EventSource gets 503", File: httpAPI + "/eventsource.go",
-		Old:  "status >= http.StatusInternalServerError",
-		New:  "status == http.StatusInternalServerError",
-		Test: "TestWebSeeds", Package: wholeNodes,
+		Old:   "status >= http.StatusInternalServerError",
+		New:   "status == http.StatusInternalServerError",
+		Parts: "web", Rule: "browsers",
 	}, {
 		Name: "an EventSource ends with a query that fails now", File: httpAPI + "/stream.go",
-		Old:  " && !x.outlasts(a.Failure):",
-		New:  ":",
-		Test: "TestWebSeeds", Package: wholeNodes,
+		Old:   " && !x.outlasts(a.Failure):",
+		New:   ":",
+		Parts: "web", Rule: "browsers",
 	}, {
 		Name: "a preflight refuses the header of a trace", File: httpAPI + "/headers.go",
 		Old:  "{api.TraceName, pageSends},",

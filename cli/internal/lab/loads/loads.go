@@ -21,6 +21,7 @@ func Parts() []whole.Part {
 
 		// settings, saving, libraries
 
-		// greedy, web
+		web(),
+		greedy(), // its last steps leave tables full, and clocks ahead
 	)
 }

@@ -11,16 +11,15 @@ import (
 	"time"
 )
 
-// The settings of an Issuer.
-const (
-	IssuerAddr     = "127.0.4.1:80"
-	IssuerURL      = "http://" + IssuerAddr
-	IssuerAudience = "board"
-)
+// IssuerAudience is the audience of all tokens of an Issuer.
+const IssuerAudience = "board"
 
-// Issuer signs the tokens of end users, and publishes its keys as an http.Handler. Call Rotate
-// first. Its methods may be called from several goroutines.
+// Issuer signs the tokens of end users, and publishes its keys as an http.Handler. Its methods
+// may be called from several goroutines.
 type Issuer struct {
+	Name string // in the configuration of the nodes; the user with this name has the roles
+	Addr string // where it has to be served
+
 	mu      sync.Mutex
 	keys    []*signingKey // the last one signs
 	delay   time.Duration
@@ -28,26 +27,40 @@ type Issuer struct {
 	fetches int // answers with keys
 }
 
+// NewIssuer returns an issuer with one key.
+func NewIssuer(name, addr string) *Issuer {
+	i := &Issuer{Name: name, Addr: addr}
+	i.Rotate("a")
+	return i
+}
+
+// URL returns the claim iss of its tokens.
+func (i *Issuer) URL() string { return "http://" + i.Addr }
+
+// Sign returns a token of a subject, by the newest key.
+func (i *Issuer) Sign(subject string) string { return i.current().sign(subject) }
+
 type signingKey struct {
+	url     string // of its issuer
 	id      string // empty: none
 	private ed25519.PrivateKey
 }
 
-func newSigningKey(id string) *signingKey {
+func (i *Issuer) newKey(id string) *signingKey {
 	_, private, _ := ed25519.GenerateKey(nil) // never fails
-	return &signingKey{id, private}
+	return &signingKey{i.URL(), id, private}
 }
 
 func inBase64(data []byte) string { return base64.RawURLEncoding.EncodeToString(data) }
 
-// sign returns a token of a subject that is valid for an hour.
+// sign returns a token of a subject that outlasts the keys of commands.
 func (k *signingKey) sign(subject string) string {
 	header := `{"alg":"EdDSA"}`
 	if k.id != "" {
 		header = fmt.Sprintf(`{"alg":"EdDSA","kid":%q}`, k.id)
 	}
-	claims := fmt.Appendf(nil, `{"iss":%q,"aud":%q,"sub":%q,"exp":%d}`, IssuerURL, IssuerAudience,
-		subject, time.Now().Add(time.Hour).Unix())
+	claims := fmt.Appendf(nil, `{"iss":%q,"aud":%q,"sub":%q,"exp":%d}`, k.url, IssuerAudience,
+		subject, time.Now().Add(3*time.Hour).Unix())
 	text := inBase64([]byte(header)) + "." + inBase64(claims)
 	return text + "." + inBase64(ed25519.Sign(k.private, []byte(text)))
 }
@@ -58,7 +71,7 @@ func (i *Issuer) Rotate(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.keys = slices.DeleteFunc(i.keys, func(k *signingKey) bool { return k.id == id })
-	i.keys = append(i.keys, newSigningKey(id))
+	i.keys = append(i.keys, i.newKey(id))
 }
 
 // Set sets how long each answer takes, and whether it is an error.
@@ -82,7 +95,7 @@ func (i *Issuer) publishes(k *signingKey) bool {
 
 // ServeHTTP implements http.Handler. A slow answer has the keys of the time of its request.
 func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var document any = map[string]string{"issuer": IssuerURL, "jwks_uri": IssuerURL + "/keys"}
+	var document any = map[string]string{"issuer": i.URL(), "jwks_uri": i.URL() + "/keys"}
 	i.mu.Lock()
 	delay, isDown := i.delay, i.isDown
 	if r.URL.Path == "/keys" && !isDown {

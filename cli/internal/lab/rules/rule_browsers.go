@@ -19,10 +19,9 @@ const browsersSay = "Nothing that can pass ends an EventSource, and it misses no
 // after a network error and after the end of a stream, but never after another status than 200 or
 // another type than text/event-stream.
 type eventSource struct {
-	at      Node
-	machine string
-	path    string
-	user    string
+	at   Node
+	path string
+	user string
 
 	lastID string
 	retry  time.Duration
@@ -37,24 +36,32 @@ func (s *eventSource) String() string { return fmt.Sprint(s.path, " at ", s.at) 
 
 func (s *eventSource) isQuery() bool { return strings.Contains(s.path, "/queries/") }
 
-// startBrowsers opens each kind of stream of each machine, at a node or the gateway.
+// startBrowsers opens each kind of stream, at a node and at the gateway.
 func (w *Web) startBrowsers() {
 	t := w.period()
-	for _, machine := range w.machines {
-		for _, path := range []string{"/watch", "/queries/head?follow", "/queries/head?_=1&follow"} {
+	for _, path := range []string{"/watch", "/queries/head?follow", "/queries/head?_=1&follow"} {
+		for _, at := range []Node{t.Gateway, pick(w.seeds, t.Nodes)} {
 			s := &eventSource{
-				at: pick(w.seeds, []Node{t.Gateway, pick(w.seeds, t.Nodes)}), machine: machine,
-				path: rootOf(machine) + path, user: w.newID(), retry: 3 * time.Second,
+				at: at, path: rootOf(w.named()) + path, user: w.newID(), retry: 3 * time.Second,
 			}
 			w.sources = append(w.sources, s)
-			w.start(&w.readers, func(_ *Workload, ctx context.Context, _ *rand.Rand) {
-				for w.connect(ctx, s) && ctx.Err() == nil {
-					select {
-					case <-time.After(s.retry):
-					case <-ctx.Done():
-					}
-				}
+			w.start(&w.readers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
+				w.browse(ctx, r, s)
 			})
+		}
+	}
+}
+
+// browse runs a source until it ends. Once its node has left the cluster, it uses another.
+func (w *Web) browse(ctx context.Context, r *rand.Rand, s *eventSource) {
+	for w.connect(ctx, s) && ctx.Err() == nil {
+		select {
+		case <-time.After(s.retry):
+		case <-ctx.Done():
+		}
+		t := w.period()
+		if _, isMember := t.node(s.at.ID); !isMember {
+			w.note(func(*History) { s.at = pick(r, t.Nodes) })
 		}
 	}
 }
@@ -75,7 +82,7 @@ func (w *Web) connect(ctx context.Context, s *eventSource) bool {
 	defer response.Body.Close()
 	kind := response.Header.Get("Content-Type")
 	if response.StatusCode == http.StatusOK && kind == "text/event-stream" {
-		w.judge(&w.browsers, "responses", true, "")
+		w.browsers.Holds("responses", true, "")
 		w.readEvents(s, bufio.NewReader(response.Body))
 		return true
 	}
@@ -83,7 +90,7 @@ func (w *Web) connect(ctx context.Context, s *eventSource) bool {
 		return true // the page logs in again
 	}
 	body, _ := io.ReadAll(response.Body) // only for the message
-	w.judge(&w.browsers, "responses", false, "%v ends with %s, type %q: %s", s, response.Status, kind,
+	w.browsers.Holds("responses", false, "%v ends with %s, type %q: %s", s, response.Status, kind,
 		strings.TrimSpace(string(body)))
 	w.note(func(*History) { s.hasEnded = true })
 	return false
@@ -132,7 +139,7 @@ func (w *Web) dispatch(s *eventSource, name, data string) {
 			return
 		}
 		isNext := s.newest == 0 || n == s.newest+1
-		w.browsers.judge("posts", isNext || (s.isQuery() || s.isWarned) && n > s.newest, time.Now(),
+		w.browsers.Holds("posts", isNext || (s.isQuery() || s.isWarned) && n > s.newest,
 			"%v gets post %d after post %d", s, n, s.newest)
 		s.newest, s.isWarned = n, false
 	})
@@ -141,19 +148,16 @@ func (w *Web) dispatch(s *eventSource, name, data string) {
 // awaitBrowsers demands that a new post reaches every source that has not ended. One that has had
 // no message yet may begin after a post, so there are several.
 func (w *Web) awaitBrowsers() {
-	for _, machine := range w.machines {
-		err := insist(func() error {
-			n, err := w.postLast(machine)
-			time.Sleep(2 * time.Second)
-			w.note(func(*History) {
-				for _, s := range w.sources {
-					if err == nil && s.machine == machine && !s.hasEnded && s.newest != n {
-						err = fmt.Errorf("%v has post %d, want %d", s, s.newest, n)
-					}
+	w.browsers.Succeeds("last posts", insist(func() error {
+		n, err := w.postLast()
+		time.Sleep(2 * time.Second)
+		w.note(func(*History) {
+			for _, s := range w.sources {
+				if err == nil && !s.hasEnded && s.newest != n {
+					err = fmt.Errorf("%v has post %d, want %d", s, s.newest, n)
 				}
-			})
-			return err
+			}
 		})
-		w.judge(&w.browsers, "last posts", err == nil, "%v", err)
-	}
+		return err
+	}))
 }

@@ -18,10 +18,12 @@ import (
 
 const privateSays = "End users see no event of an @ topic, and no reader a service's address."
 
-// The service hook. Each part of its URL has the word canary, and its name stands for ServiceIP.
+// The service that web.lua calls. Each part of its URL has the word canary, and its name
+// stands for ServiceIP.
 const (
-	ServiceURL = "http://canary-host.test:7077/canary-path?key=canary-query"
-	ServiceIP  = "127.0.77.77"
+	ServiceName = "notifier"
+	ServiceURL  = "http://canary-host.test:7077/canary-path?key=canary-query"
+	ServiceIP   = "127.0.77.77"
 )
 
 // hiddenCard is in the message of each timer that fails.
@@ -41,24 +43,24 @@ func excerpt(text string, words ...string) string {
 }
 
 func (w *Web) judgeAddress(kind, where, text string) {
-	found := excerpt(text, "canary", ServiceIP)
-	w.judge(&w.private, kind, found == "", "%s has the address of the service: %q", where, found)
+	found := excerpt(text, "canary-host", "canary-path", "canary-query", ServiceIP)
+	w.private.Holds(kind, found == "", "%s has the address of the service: %q", where, found)
 }
 
 // judgeEndUser judges what an end user has received.
 func (w *Web) judgeEndUser(kind, where, text string) {
 	w.judgeAddress(kind, where, text)
 	if found := excerpt(text, hiddenCard); found != "" {
-		w.judge(&w.private, kind, false, "an end user reads a timer's failure by %s: %q", where, found)
+		w.private.Holds(kind, false, "an end user reads a timer's failure by %s: %q", where, found)
 	}
 }
 
 // Look reads all that a reader and an end user can, at a node or the gateway.
 func (w *Web) Look() {
-	at, machine := pick(w.seeds, w.period().targets()), pick(w.seeds, w.machines)
+	at, machine := w.runningTarget(), w.named()
 	for _, path := range []string{
 		"/status", "/v1/cluster/nodes", "/v1/cluster/why", "/metrics", "/v1/machines",
-		rootOf(w.machines[1]) + "/status",
+		rootOf(machine) + "/status",
 	} {
 		if status, body := w.get(context.Background(), at, path, w.reader); status == http.StatusOK {
 			kind := "reports"
@@ -68,7 +70,7 @@ func (w *Web) Look() {
 			w.judgeAddress(kind, fmt.Sprint(path, " at ", at), body)
 		}
 	}
-	token, topic := w.issuer.current().sign("bob"), pick(w.seeds, []string{"", "@timer"})
+	token, topic := w.issuer.Sign("bob"), pick(w.seeds, []string{"", "@timer"})
 	for _, way := range []struct {
 		name string
 		read func(ctx context.Context, at Node, machine, topic, token string) string
@@ -145,7 +147,7 @@ func (w *Web) subscribeToAll(_ *Workload, ctx context.Context, r *rand.Rand) {
 		words := pick(r, [][]string{{"PSUBSCRIBE", "*", "[?-A]*"}, {"SUBSCRIBE", "news", "@timer"}})
 		l := redisLink{w: w.Workload, address: at.API}
 		ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-		err := l.login(ctx, w.issuer.current().sign("bob"))
+		err := l.login(ctx, w.issuer.Sign("bob"))
 		if err == nil {
 			_, err = l.exchange(ctx, words...)
 		}

@@ -23,7 +23,8 @@ const (
 	acceptTime = fetchPause + 10*time.Second
 )
 
-const mePath = "/v1/queries/me?@read=stale"
+// mePath returns the path of a query that any replica answers.
+func (w *Web) mePath() string { return rootOf(w.named()) + "/queries/me?@read=stale" }
 
 // get returns the status and the body of an answer, or zero and an error.
 func (w *Web) get(ctx context.Context, at Node, path, token string) (int, string) {
@@ -37,12 +38,12 @@ func (w *Web) get(ctx context.Context, at Node, path, token string) (int, string
 func (w *Web) AwaitTokens(delay time.Duration) {
 	limit := acceptTime + 4*delay // a fetch has two requests
 	end, left := time.Now().Add(limit), w.period().targets()
-	for token := w.issuer.current().sign("ann"); len(left) > 0; time.Sleep(time.Second / 2) {
+	for token := w.issuer.Sign("ann"); len(left) > 0; time.Sleep(time.Second / 2) {
 		left = slices.DeleteFunc(left, func(at Node) bool {
-			status, body := w.get(context.Background(), at, mePath, token)
+			status, body := w.get(context.Background(), at, w.mePath(), token)
 			isOver := status == http.StatusOK || time.Now().After(end)
 			if isOver {
-				w.judge(&w.tokens, "valid tokens", status == http.StatusOK,
+				w.tokens.Holds("valid tokens", status == http.StatusOK,
 					"%v answers a valid token after %v with %d %s", at, limit, status, body)
 			}
 			return isOver
@@ -53,10 +54,10 @@ func (w *Web) AwaitTokens(delay time.Duration) {
 // sendWrongTokens sends the tokens of keys that the issuer has never had.
 func (w *Web) sendWrongTokens(_ *Workload, ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, time.Second) {
-		key := newSigningKey(pick(r, []string{"", "other", w.issuer.current().id}))
+		key := w.issuer.newKey(pick(r, []string{"", "other", w.issuer.current().id}))
 		at := pick(r, w.period().targets())
-		status, _ := w.get(ctx, at, mePath, key.sign("eve"))
-		w.judge(&w.tokens, "wrong tokens", status != http.StatusOK, "%v accepts a wrong token", at)
+		status, _ := w.get(ctx, at, w.mePath(), key.sign("eve"))
+		w.tokens.Holds("wrong tokens", status != http.StatusOK, "%v accepts a wrong token", at)
 	}
 }
 
@@ -67,13 +68,13 @@ func (w *Web) judgeFetches(starts int) {
 	w.issuer.mu.Lock()
 	fetches := w.issuer.fetches
 	w.issuer.mu.Unlock()
-	w.judge(&w.tokens, "counts of fetches", fetches <= most, "%d fetches, at most %d", fetches, most)
+	w.tokens.Holds("counts of fetches", fetches <= most, "%d fetches, at most %d", fetches, most)
 }
 
 // AskWhy demands that why and the metrics name exactly the nodes that have had no keys for some
 // seconds. The cluster has no other fault.
 func (w *Web) AskWhy(without ...core.NodeID) {
-	at := pick(w.seeds, w.period().targets())
+	at := w.runningTarget()
 	status, body := w.get(context.Background(), at, "/v1/cluster/why", w.reader)
 	var report struct{ Findings []diagnose.Finding }
 	err := json.Unmarshal([]byte(body), &report)
@@ -83,12 +84,12 @@ func (w *Web) AskWhy(without ...core.NodeID) {
 			named = append(named, f.Nodes...)
 		}
 	}
-	w.judge(&w.tokens, "findings", err == nil && slices.Equal(named, without),
+	w.tokens.Holds("findings", err == nil && slices.Equal(named, without),
 		"the nodes without keys are %v, and why at %v says %d %.300s", without, at, status, body)
 	for _, n := range w.period().Nodes {
 		_, metrics := w.get(context.Background(), n, "/metrics", w.reader)
-		hasNone := strings.Contains(metrics, `tidelock_issuer_keys{issuer="app"} 0`)
-		w.judge(&w.tokens, "metrics", hasNone == slices.Contains(without, n.ID),
+		hasNone := strings.Contains(metrics, `tidelock_issuer_keys{issuer="`+w.issuer.Name+`"} 0`)
+		w.tokens.Holds("metrics", hasNone == slices.Contains(without, n.ID),
 			"the nodes without keys are %v, and %v has %q", without, n, excerpt(metrics, "issuer_keys{"))
 	}
 }

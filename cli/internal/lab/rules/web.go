@@ -3,124 +3,91 @@ package rules
 import (
 	"context"
 	_ "embed"
-	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strconv"
 	"time"
-
-	"github.com/tidelock-raft/tidelock/core"
-	native "github.com/tidelock-raft/tidelock/transport/client"
 )
 
 //go:embed web.lua
 var board string
 
-// WebScript returns the script of both machines of a Web. It calls the service hook.
+// WebScript returns the script of the machine of a Web.
 func WebScript() string { return board }
 
-// postPause is the mean time between two posts to a machine.
-const postPause = time.Second
+// postPause is the mean time between two posts.
+const postPause = time.Second / 2
 
-// Web is a workload of end users with browsers, on the default machine and a named one. The nodes
-// need exact clocks, the issuer app, and the service hook at ServiceURL. One goroutine calls its
-// methods.
-type Web struct {
-	*Fleet
-	issuer   *Issuer
-	machines []string // "" is the default one
-	reader   string   // the token of a user with the role read
-	sources  []*eventSource
-
-	browsers, tokens, private Verdict // guarded by Workload.mu
+// WebConfig describes the cluster of a Web. Its nodes need exact clocks, access control, the
+// issuer, and the service ServiceName at ServiceURL.
+type WebConfig struct {
+	Machine string
+	Issuer  *Issuer // its end users may read the machine
+	Reader  string  // the token of a user who may read all machines
+	Judge   func(rule, says string) *Judge
 }
 
-// StartWeb turns access control on and starts the clients, in a cluster without faults.
-func StartWeb(c Config, t Truth, issuer *Issuer, machine string) (*Web, error) {
+// Web is a workload of end users with browsers. One goroutine calls its methods.
+type Web struct {
+	*Workload
+	issuer  *Issuer
+	reader  string
+	sources []*eventSource
+
+	browsers, tokens, private *Judge
+}
+
+// StartWeb starts the clients, in a cluster without faults. Posts take the entrance of c.
+func StartWeb(c Config, t Truth, wc WebConfig) *Web {
 	w := &Web{
-		Fleet: &Fleet{Workload: newWorkload(c, t)}, issuer: issuer, machines: []string{"", machine},
+		Workload: newWorkload(c, t), issuer: wc.Issuer, reader: wc.Reader,
+		browsers: wc.Judge("browsers", browsersSay), tokens: wc.Judge("tokens", tokensSay),
+		private: wc.Judge("private", privateSays),
 	}
-	w.browsers, w.tokens = w.verdict("browsers", browsersSay), w.verdict("tokens", tokensSay)
-	w.private = w.verdict("private", privateSays)
-	if err := w.addUsers(context.Background(), machine); err != nil {
-		return nil, fmt.Errorf("set up the users: %w", err)
-	}
-	for _, name := range w.machines {
-		w.start(&w.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
-			w.keepPosting(ctx, r, name)
-		})
-	}
+	w.setMachine(wc.Machine)
+	w.start(&w.clients, (*Workload).keepPosting)
 	w.startBrowsers()
 	w.start(&w.readers, w.subscribeToAll)
 	if w.seeds.IntN(2) == 0 {
 		w.start(&w.readers, w.sendWrongTokens)
 	}
-	return w, nil
+	return w
 }
 
-func (w *Web) verdict(rule, says string) Verdict {
-	return Verdict{Rule: rule, Says: says, Judged: map[string]int{}, start: w.history.Start}
-}
-
-func (w *Web) addUsers(ctx context.Context, machine string) (err error) {
-	if _, err = w.EnableAccess(ctx); err == nil {
-		w.reader, err = w.addUser(ctx, "reader", "read")
-	}
-	for _, user := range []string{"app", "reader"} {
-		if err == nil {
-			_, err = w.Operate(ctx, "role", "grant", user, "read", "--on-machine", machine)
-		}
-	}
-	return err
-}
-
-// judge is Verdict.judge at the present time, for any goroutine.
-func (w *Web) judge(v *Verdict, kind string, holds bool, format string, args ...any) {
-	w.note(func(*History) { v.judge(kind, holds, time.Now(), format, args...) })
-}
-
-func (w *Web) keepPosting(ctx context.Context, r *rand.Rand, machine string) {
-	c, err := w.dial(machine)
-	w.judge(&w.browsers, "writers", err == nil, "%v", err)
-	if err != nil {
-		return
-	}
-	defer c.Close()
+func (w *Workload) keepPosting(ctx context.Context, r *rand.Rand) {
+	c := w.newCaller(r)
+	defer c.close()
 	for pause(ctx, r, postPause) {
-		_, _ = callText(ctx, c, core.RequestCommand, "post") // posts number themselves
+		c.send(w.config.Entrance, c.anywhere(), Request{Function: "post"}) // posts number themselves
 	}
 }
 
 // postLast posts until the query head succeeds, and returns the number of that post.
-func (w *Web) postLast(machine string) (n int, err error) {
-	err = w.with(context.Background(), machine, func(ctx context.Context, c *native.Client) error {
-		for n == 0 || n%3 == 2 {
-			text, err := callText(ctx, c, core.RequestCommand, "post")
-			if err == nil {
-				_, err = fmt.Sscan(text, &n)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+func (w *Web) postLast() (n int, err error) {
+	c := w.newCaller(w.seeds)
+	defer c.close()
+	for err == nil && (n == 0 || n%3 == 2) {
+		n, err = strconv.Atoi(c.send(HTTP, c.anywhere(), Request{Function: "post"}).Text)
+	}
 	return n, err
 }
 
-// Stop ends all clients.
-func (w *Web) Stop() {
-	w.Fleet.Stop()
-	if w.readers.ctx != nil {
-		w.readers.stop()
-	}
+// runningTarget returns a node or the gateway. One of them has to run.
+func (w *Web) runningTarget() Node {
+	isDown := func(n Node) bool { return n.State != Running }
+	return pick(w.seeds, slices.DeleteFunc(w.period().targets(), isDown))
 }
 
-// Finish is called once all faults are healed and tokens are accepted. It ends the clients. starts
-// is how often a node was started.
-func (w *Web) Finish(starts int, log string) []Verdict {
-	w.Fleet.Stop()
+// Finish is called once all faults are healed. It ends the clients. starts is how often a node was
+// started, and log returns what all processes have logged.
+func (w *Web) Finish(starts int, log func() string) {
+	w.clients.stop()
+	w.AwaitTokens(0)
+	for range 3 {
+		w.Look()
+	}
 	w.awaitBrowsers()
 	w.Stop()
 	w.judgeFetches(starts)
-	w.judgeAddress("logs", "the log", log)
-	return []Verdict{w.browsers, w.tokens, w.private}
+	w.judgeAddress("logs", "the log", log())
 }

@@ -1,6 +1,6 @@
 -- board: numbered posts for end users. Some posts set a timer that fails, and some call a service.
 
-local count, hook = state.value("count", 0), service("hook")
+local count, hook = state.value("count", 0), service("notifier")
 
 return {
   name = "board", version = 1,

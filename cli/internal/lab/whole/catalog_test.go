@@ -30,7 +30,8 @@ var presets = map[string]string{
 
 	// operated, rot
 
-	// greedy, web
+	"greedy": "greedy-user?,greedy-shrunk?,crashes,cuts",
+	"web":    "browsers,common,restarts,replacements?",
 
 	// advised, forked
 }

@@ -27,7 +27,18 @@ var knownFailures = []knownFailure{{
 	name: "snapshot that was sent", rule: "restored",
 	text:  `: files are left over: (node \d+ has a newer snapshot than [^;]*(; |$))+$`,
 	cause: "a snapshot that is in use when a newer one is installed is removed only after the next",
+}, {
+	name:  "tables filled through routes",
+	parts: "greedy-user:route|greedy-user:webhook", rule: "modest", text: fullTable,
+	cause: "the command of a route has no user, so its outside calls and timers count in no share",
+}, {
+	name:  "tables filled by deferred commands",
+	parts: "greedy-user:timer|greedy-user:answer", rule: "modest", text: fullTable,
+	cause: "what a timer or an answer adds is not charged to the user whose command has caused it",
 }}
+
+// fullTable matches a modest user's command that finds no room for an outside call or a timer.
+const fullTable = `takes (outside calls|timers) .*refused: .*(would exceed|than 1000000 timers)`
 
 // knownAs returns the name of the known failure that a violation is, or nothing.
 func knownAs(p whole.Plan, rule, violation string) string {

@@ -83,6 +83,9 @@ const (
 	LargeDisks   Trait = "the disks have room for every load"
 	SameMembers  Trait = "no node joins or leaves"
 	SameMachines Trait = "clients create and drop no machines while the rounds go on"
+
+	// DefaultLimits is needed by every load that does not break it.
+	DefaultLimits Trait = "tables, ports and the memory for clients have their default limits"
 )
 
 // The claims that parts of several packages make.

@@ -91,6 +91,9 @@ func (d *drawing) find(name string) (Part, error) {
 		return Part{}, fmt.Errorf("there is no part %q", name)
 	}
 	p := d.catalog[at]
+	if p.Kind == Work && !slices.Contains(p.Breaks, DefaultLimits) {
+		p.Needs = append(slices.Clip(p.Needs), DefaultLimits)
+	}
 	if e := rules.Entrance(entrance); hasEntrance && !slices.Contains(p.Entrances, e) {
 		return Part{}, fmt.Errorf("%s has no entrance %q; it has %v", name, e, p.Entrances)
 	} else if hasEntrance {

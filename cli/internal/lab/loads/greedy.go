@@ -1,0 +1,197 @@
+package loads
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/front"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// The hosts of a greedy load.
+const (
+	crowdIssuerAddr = "127.0.3.30:80"
+	newsletterAddr  = "127.0.3.31:80"
+	visitorIP       = "127.0.3.32"
+)
+
+// greedyLoad lets one user take as much as possible beside modest ones.
+type greedyLoad struct {
+	name         string
+	ways, tables []rules.Way // to draw from
+
+	way      rules.Way
+	table    *rules.Way // is filled after the rounds; nil: none
+	machines []*whole.Machine
+	issuer   issuer
+	crowd    *rules.Crowd
+	begun    int  // how often the greedy user has begun
+	isTaking bool // in this round
+
+	mu      sync.Mutex
+	budgets []*core.Budget // of all processes so far, if the limits are shrunk
+}
+
+// greedy returns that load for the default limits, and for lower ones.
+func greedy() []whole.Part {
+	return []whole.Part{
+		Greedy("greedy-user", 25, rules.Ways(), rules.TableWays()),
+		Greedy("greedy-shrunk", 25, rules.ShrunkWays(), nil),
+	}
+}
+
+// Greedy returns a load that draws one of some ways for the rounds, and sometimes one of some
+// tables to fill after them. Either all the ways set limits, or none does. With such limits it is
+// the only load: it sets the clocks ahead, and waits until no client holds memory.
+func Greedy(name string, odds int, ways, tables []rules.Way) whole.Part {
+	l := &greedyLoad{name: name, ways: ways, tables: tables}
+	l.issuer.Issuer = rules.NewIssuer("crowd", crowdIssuerAddr)
+	p := whole.Part{
+		Name: name, Kind: whole.Work, Odds: odds, Requires: []string{"access"},
+		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks},
+		OnlyBecause: "keys, sessions, connections and memory are taken by a client's own requests",
+		Prepare:     l.prepare, Configure: l.configure, Start: l.start, Cure: l.cure,
+		Strikes: []whole.Strike{{Name: "a user takes all", Weight: 20, AtRest: true, Begin: l.strike}},
+	}
+	for _, e := range rules.Entrances() {
+		if len(waysBy(e, ways)) > 0 {
+			p.Entrances = append(p.Entrances, e)
+		}
+	}
+	if ways[0].Shrink != 0 { // below that level, keys and sessions have no shares
+		p.Needs, p.Breaks = append(p.Needs, whole.NewestLevel), []whole.Trait{whole.DefaultLimits}
+	}
+	return p
+}
+
+func waysBy(e rules.Entrance, ways []rules.Way) []rules.Way {
+	return slices.DeleteFunc(slices.Clone(ways), func(way rules.Way) bool {
+		return !slices.Contains(way.Entrances, e)
+	})
+}
+
+// anyPart reports whether a part of the seed has a property.
+func anyPart(w *whole.World, has func(whole.Part) bool) bool {
+	return slices.ContainsFunc(w.Parts, has)
+}
+
+// holdsTrait reports whether no part of the seed breaks a trait.
+func holdsTrait(w *whole.World, t whole.Trait) bool {
+	return !anyPart(w, func(p whole.Part) bool { return slices.Contains(p.Breaks, t) })
+}
+
+func (l *greedyLoad) prepare(w *whole.World) {
+	own := slices.IndexFunc(w.Parts, func(p whole.Part) bool { return p.Name == l.name })
+	e, isNewest := w.Parts[own].Entrances[0], holdsTrait(w, whole.NewestLevel)
+	l.way = whole.Pick(w, waysBy(e, l.ways)...)
+	script := rules.CrowdScript(isNewest)
+	if l.tables != nil && isNewest && holdsTrait(w, whole.LargeDisks) && w.Rand.IntN(5) < 2 {
+		table := l.tables[whole.Pick(w, 0, 0, len(l.tables)-1)] // the last one costs most
+		m := w.PlaceNamed(l.name, rules.WithEntrance(script, e))
+		m.Entrance, m.Replicas = e, 1 // each replica would fill its own table
+		l.table, l.machines = &table, []*whole.Machine{m}
+	} else {
+		l.machines = []*whole.Machine{w.Place(l.name, script)}
+	}
+	if l.way.IsEverywhere {
+		w.Options.Nodes = 3
+		for _, suffix := range []string{"-a", "-b"} {
+			l.machines = append(l.machines, w.PlaceNamed(l.name+suffix, rules.CrowdScript(false)))
+		}
+	}
+	// The network has to carry what the greedy user asks for, or it delays the others.
+	if w.Options.SocketBytes != 0 {
+		w.Options.SocketBytes = 64 << 10
+	}
+	if l.way.Shrink != 0 {
+		w.Options.Latency, w.Options.SocketBytes = min(w.Options.Latency, time.Millisecond), 32<<10
+		adjust := w.Options.AdjustGateway
+		w.Options.AdjustGateway = func(c *front.Config) {
+			if adjust != nil {
+				adjust(c)
+			}
+			c.Connections, c.Budget = l.way.Connections, l.newBudget()
+		}
+	}
+}
+
+func (l *greedyLoad) configure(w *whole.World, c *server.Config) {
+	l.issuer.configure(w, c)
+	whole.AddService(c, rules.CrowdService, server.Service{
+		URL: "http://" + newsletterAddr, Allow: []string{"*"},
+	})
+	if holdsTrait(w, whole.NewestLevel) {
+		w.OpenRoutes(c, l.machines[0].Name)
+	}
+	if l.table != nil || l.way.Shrink == 1 {
+		c.SnapshotEntries = 0 // the state gets large
+	}
+	if l.way.Shrink != 0 {
+		c.Development.ShrinkTables, c.Development.Budget = l.way.Shrink, l.newBudget()
+		c.APIConnections = l.way.Connections
+	}
+}
+
+// newBudget returns the memory for the clients of a process that starts.
+func (l *greedyLoad) newBudget() *core.Budget {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.budgets = append(l.budgets, core.NewBudget(l.way.BudgetBytes))
+	return l.budgets[len(l.budgets)-1]
+}
+
+func (l *greedyLoad) allBudgets() []*core.Budget {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.budgets)
+}
+
+// unavailable answers as a service that is down. The pause spares the nodes further attempts.
+func unavailable(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Retry-After", "3600")
+	w.WriteHeader(http.StatusServiceUnavailable)
+}
+
+func (l *greedyLoad) start(w *whole.World) whole.Load {
+	w.Cleanup(w.Serve(newsletterAddr, http.HandlerFunc(unavailable)))
+	visitor := w.Network.Start(netip.MustParseAddr(visitorIP))
+	w.Cleanup(visitor.Kill)
+	m := l.machines[0]
+	claimsRedis := func(p whole.Part) bool { return slices.Contains(p.Claims, whole.RedisAPI) }
+	hasRedis := m.Entrance == rules.Redis || m.Name == core.DefaultMachine && !anyPart(w, claimsRedis)
+	cc := rules.CrowdConfig{
+		HasWebhook: holdsTrait(w, whole.NewestLevel), HasRedis: hasRedis,
+		DialVisitor: visitor.Dial, Budgets: l.allBudgets, Judge: w.Judge,
+	}
+	addUser(w, l.issuer.Name, "write")
+	cc.Modest = [...]string{
+		addUser(w, "modest1", "write"), l.issuer.Sign("modest2"),
+		addUser(w, "modest3", "write"), l.issuer.Sign("modest4"),
+	}
+	isEndUser := l.way.TakesTime || !l.way.IsLarge && w.Rand.IntN(2) == 0
+	if isEndUser {
+		cc.Greedy = l.issuer.Sign("greedy")
+	} else {
+		cc.Greedy = addUser(w, "greedy", "write")
+	}
+	w.Note("the greedy user is an end user: %t", isEndUser)
+	config := w.Create(m)
+	for _, m := range l.machines {
+		cc.Machines = append(cc.Machines, m.Name)
+	}
+	for _, other := range l.machines[1:] {
+		w.Create(other)
+	}
+	l.crowd = rules.NewCrowd(config, w.Truth, cc)
+	w.Cleanup(l.crowd.Stop)
+	return whole.Load{Tell: l.crowd.Tell, Finish: func() []rules.Verdict {
+		l.finish(w)
+		return nil
+	}}
+}

@@ -1,0 +1,56 @@
+package whole_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/loads"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+)
+
+func shrunkWay(name string) rules.Way {
+	ways := rules.ShrunkWays()
+	return ways[slices.IndexFunc(ways, func(way rules.Way) bool { return way.Name == name })]
+}
+
+// runGreedy lets a user take in one way, without faults. It wants some kind of observation.
+func runGreedy(t *testing.T, way rules.Way, nodes int, rule, kind string) {
+	size := whole.Part{Name: "size", Prepare: func(w *whole.World) {
+		w.Options.Nodes, w.Options.Latency, w.Options.ApplyDelay = nodes, time.Millisecond, 0
+	}}
+	s := whole.Selection{With: []string{"size", "greedy-user:native"}, Only: []string{}}
+	if nodes == 1 {
+		s.With = append(s.With, whole.OneReplica)
+	}
+	parts := append(setups.Parts(), size, loads.Greedy("greedy-user", 0, []rules.Way{way}, nil))
+	plan, err := whole.Draw(1, parts, s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result, seen := whole.RunScenario(t, plan, nil, func(*whole.World) {}), 0
+	for _, v := range result.Verdicts {
+		if err := v.Err(); err != nil {
+			t.Errorf("rule %s: %v", v.Rule, err)
+		}
+		if v.Rule == rule {
+			seen += v.Judged[kind]
+		}
+	}
+	if seen == 0 {
+		t.Errorf("the rule %s has judged no %s:\n%s", rule, kind, result.Story)
+	}
+}
+
+// TestGreedyUserAtTheRealLimits fills the keys with replies of 4 MB.
+func TestGreedyUserAtTheRealLimits(t *testing.T) {
+	way := shrunkWay("large replies with keys")
+	way.Shrink, way.IsLarge = 1, true
+	runGreedy(t, way, 1, "comeback", "returns")
+}
+
+func TestKeysOnTheirWayLeaveTheReserve(t *testing.T) {
+	runGreedy(t, shrunkWay("keys at once"), 3, "memory", "overruns")
+}
