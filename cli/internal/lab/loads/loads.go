@@ -16,8 +16,7 @@ func Parts() []whole.Part {
 		apis(),
 		writes(),
 		fills(),
-
-		// named, deliveries, tasks, functions, secrets
+		named(),
 
 		// settings, saving, libraries
 

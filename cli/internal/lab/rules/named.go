@@ -41,7 +41,7 @@ type Copy struct {
 }
 
 // Named is a workload on a machine other than the default one, and on the machines that take its
-// place. It needs exact clocks, and no access control. One goroutine calls these methods:
+// place. It needs exact clocks. One goroutine calls these methods:
 //
 //	n.Switch(name, file) or n.Recovering(survivor) // begins the next history
 //	n.Inspect(history)                             // once its machine works

@@ -43,12 +43,17 @@ const (
 	regretPause = 3 * time.Second
 )
 
-// keepRegretting calls a command that makes an outside call, and then fails.
+// keepRegretting calls a command that makes an outside call, and then fails. It avoids the
+// entrances at which a failure is held or becomes a finding.
 func (w *Workload) keepRegretting(ctx context.Context, r *rand.Rand) {
 	c := w.newCaller(r)
 	defer c.close()
 	for pause(ctx, r, regretPause) {
-		c.call(HTTP, c.anywhere(), Request{Function: "regret"})
+		via := pick(r, w.entrances())
+		if via.IsDeferred() || via == Webhook {
+			via = HTTP
+		}
+		c.call(via, c.anywhere(), Request{Function: "regret"})
 	}
 }
 

@@ -154,6 +154,9 @@ func (t Truth) IsWhole() bool {
 		t.count(func(n Node) bool { return n.State != Running }) == 0
 }
 
+// LacksRoom reports whether a load may have used up the room on the disks.
+func (t Truth) LacksRoom() bool { return slices.Contains(t.Causes, "no_room") }
+
 // isOrderly reports whether the only fault of nodes is that one of several was stopped in order.
 func (t Truth) isOrderly() bool {
 	stopped := t.count(func(n Node) bool { return n.State == Stopped })

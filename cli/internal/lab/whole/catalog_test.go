@@ -24,7 +24,7 @@ var presets = map[string]string{
 
 	"space": "fill?,fill-kv?,crashes,replacements?",
 
-	// named, deliveries, tasks, functions, secrets
+	"outside-calls": "named,machine-restores,machine-recoveries?,common,scheduled-backups?",
 
 	// settings, saving, libraries, library-moves
 
