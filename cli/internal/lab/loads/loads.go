@@ -17,6 +17,7 @@ func Parts() []whole.Part {
 		writes(),
 		fills(),
 		named(),
+		deliveries(),
 
 		// settings, saving, libraries
 

@@ -5,12 +5,11 @@ import (
 	_ "embed"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 //go:embed deliveries.lua
@@ -21,27 +20,24 @@ func DeliveriesScript(version int) string {
 	return strings.Replace(deliveriesScript, "VERSION = 1", fmt.Sprint("VERSION = ", version), 1)
 }
 
+// deliveryPause is the mean time between two posts of a client.
+const deliveryPause = time.Second
+
 // Deliveries is a workload of providers who send webhooks, and of other clients of routes. The
 // clocks have to be exact. One goroutine calls its methods.
 type Deliveries struct {
-	*Fleet
-	addresses map[core.NodeID]string
-	seen      DeliveryHistory // guarded by Workload.mu
-	newest    string          // the last mark that was acknowledged; guarded by Workload.mu
+	*Workload
+	host   string          // the name under which the nodes serve the machine
+	seen   DeliveryHistory // guarded by Workload.mu
+	newest string          // the last mark that was acknowledged; guarded by Workload.mu
 }
 
 // StartDeliveries starts the clients of a machine with DeliveriesScript(1), and an operator who
-// pushes later versions. addresses are those of the nodes for routes.
-func StartDeliveries(
-	c Config, t Truth, machine string, addresses map[core.NodeID]string,
-) *Deliveries {
-	w := &Deliveries{Fleet: &Fleet{Workload: newWorkload(c, t)}, addresses: addresses}
-	w.machine = machine
-	for _, run := range []func(context.Context, *rand.Rand){
-		w.provide, w.provide, w.post, w.guess, w.read, w.pushVersions,
-	} {
-		w.start(&w.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) { run(ctx, r) })
-	}
+// pushes later versions. The nodes have to serve its routes at HostOf(machine).
+func StartDeliveries(c Config, t Truth, machine string) *Deliveries {
+	w := &Deliveries{Workload: newWorkload(c, t), host: HostOf(machine)}
+	w.setMachine(machine)
+	w.startAll(w.provide, w.provide, w.post, w.guess, w.read, w.pushVersions)
 	return w
 }
 
@@ -70,12 +66,12 @@ func (w *Deliveries) Finish() *DeliveryHistory {
 // it. Some events come after a wrong copy or a failure, and some are repeated much later.
 func (w *Deliveries) provide(ctx context.Context, r *rand.Rand) {
 	var sent []event
-	for pause(ctx, r, 400*time.Millisecond) {
+	for pause(ctx, r, deliveryPause) {
 		e := event{kind: Genuine, scheme: pick(r, Schemes()), id: "evt_" + w.newID()}
 		e.mark = e.id
 		switch r.IntN(4) {
 		case 0:
-			w.deliver(ctx, r, e.spoiled(r), 1)
+			w.deliver(ctx, r, e.flawed(r), 1)
 		case 1:
 			e.gate = e.id
 			w.deliver(ctx, r, e, 1)
@@ -113,7 +109,7 @@ func (w *Deliveries) deliver(ctx context.Context, r *rand.Rand, e event, copies 
 
 // post is a client of a route that is not a webhook.
 func (w *Deliveries) post(ctx context.Context, r *rand.Rand) {
-	for pause(ctx, r, 400*time.Millisecond) {
+	for pause(ctx, r, deliveryPause) {
 		w.open(ctx, r, "none")
 	}
 }
@@ -128,7 +124,7 @@ func (w *Deliveries) open(ctx context.Context, r *rand.Rand, gate string) bool {
 
 // guess is a client without a secret, of the route that is a webhook in every other version.
 func (w *Deliveries) guess(ctx context.Context, r *rand.Rand) {
-	for pause(ctx, r, 400*time.Millisecond) {
+	for pause(ctx, r, deliveryPause) {
 		mark := "unsigned_" + w.newID()
 		v := w.visit(ctx, pick(r, w.period().Nodes), "/changing", fmt.Sprintf(`{"mark":%q}`, mark), nil)
 		w.record(Post{Visit: v, Kind: Unsigned, Mark: mark})
@@ -137,7 +133,7 @@ func (w *Deliveries) guess(ctx context.Context, r *rand.Rand) {
 
 // read is a client that looks for the newest mark. It does not wait for a node that is slow.
 func (w *Deliveries) read(ctx context.Context, r *rand.Rand) {
-	for pause(ctx, r, 200*time.Millisecond) {
+	for pause(ctx, r, deliveryPause/3) {
 		var mark string
 		w.note(func(*History) { mark = w.newest })
 		if mark != "" {
@@ -155,7 +151,7 @@ func (w *Deliveries) look(ctx context.Context, at Node, mark string) {
 
 // pushVersions is the operator. A push may fail, since it needs an answer from every member.
 func (w *Deliveries) pushVersions(ctx context.Context, r *rand.Rand) {
-	for version := 2; pause(ctx, r, 1500*time.Millisecond); version++ {
+	for version := 2; pause(ctx, r, 3*time.Second); version++ {
 		file, err := w.writeFile("deliveries.lua", DeliveriesScript(version))
 		if err == nil {
 			_, err = w.operateOn(ctx, "script", "push", file)
@@ -185,11 +181,13 @@ func (w *Deliveries) visit(
 	if body == "" {
 		method = http.MethodGet
 	}
-	l := w.openHTTP(w.addresses[at.ID])
+	l := w.openHTTP(at.Routes)
 	defer l.close()
 	limited, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	response, err := l.send(limited, method, path, body, headers)
+	all := map[string]string{"Host": w.host}
+	maps.Copy(all, headers)
+	response, err := l.send(limited, method, path, body, all)
 	if err == nil {
 		defer response.Body.Close()
 		var text []byte

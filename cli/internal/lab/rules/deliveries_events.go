@@ -22,6 +22,8 @@ const (
 	SignatureHeader = "X-Signature"
 	// tooOld is just beyond the age of a timestamp that a node accepts.
 	tooOld = 5*time.Minute + 10*time.Second
+	// tooNew is so far ahead that a request stays early while a fault delays it.
+	tooNew = tooOld + time.Minute
 )
 
 // event is what a provider sends.
@@ -32,9 +34,9 @@ type event struct {
 	kind       PostKind
 }
 
-// spoiled returns a copy with a flaw and a mark of its own. The id remains, so that a node that
+// flawed returns a copy with a flaw and a mark of its own. The id remains, so that a node that
 // stores it loses the genuine event.
-func (e event) spoiled(r *rand.Rand) event {
+func (e event) flawed(r *rand.Rand) event {
 	kinds := []PostKind{Altered, OtherSecret, Late, Early}
 	if e.scheme == "body" {
 		kinds = kinds[:2] // it has no timestamp
@@ -61,7 +63,7 @@ func (e event) sign() (body string, headers map[string]string) {
 	case Late:
 		at = at.Add(-tooOld)
 	case Early:
-		at = at.Add(tooOld)
+		at = at.Add(tooNew)
 	}
 	mac, stamp := hmac.New(sha256.New, key), fmt.Sprint(at.Unix())
 	switch e.scheme {

@@ -76,7 +76,7 @@ func (h *TaskHistory) Check() []Verdict {
 	}
 }
 
-// verdict runs a checker. Each reports the mishaps too.
+// verdict runs a checker. Each reports History.Errors too.
 func (h *History) verdict(rule, says string, check func(*Verdict)) Verdict {
 	v := Verdict{Rule: rule, Says: says, Judged: map[string]int{}, start: h.Start}
 	for _, m := range h.Errors {
@@ -89,7 +89,8 @@ func (h *History) verdict(rule, says string, check func(*Verdict)) Verdict {
 // isCalm reports whether the cluster has no fault during a span, and has recovered from the last.
 func (h *History) isCalm(s Span) bool {
 	t, ok := h.steady(s)
-	return ok && t.IsWhole() || len(h.Periods) > 1 && s.End.Before(h.Periods[1].Since)
+	return ok && t.IsWhole() && !t.LacksRoom() ||
+		len(h.Periods) > 1 && s.End.Before(h.Periods[1].Since)
 }
 
 func (h *TaskHistory) checkLocks(v *Verdict) {

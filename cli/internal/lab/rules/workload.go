@@ -121,6 +121,13 @@ func (w *Workload) start(in *crew, run client) {
 	in.start(func(ctx context.Context) { run(w, ctx, r) })
 }
 
+// startAll starts clients that are methods of a type that embeds w.
+func (w *Workload) startAll(clients ...func(context.Context, *rand.Rand)) {
+	for _, run := range clients {
+		w.start(&w.clients, func(_ *Workload, ctx context.Context, r *rand.Rand) { run(ctx, r) })
+	}
+}
+
 // Tell records the truth from now on. Call it before a fault is injected, and before it is healed.
 // Clients use the nodes that it names.
 func (w *Workload) Tell(t Truth) {

@@ -25,6 +25,7 @@ var presets = map[string]string{
 	"space": "fill?,fill-kv?,crashes,replacements?",
 
 	"outside-calls": "named,machine-restores,machine-recoveries?,common,scheduled-backups?",
+	"providers":     "deliveries,common,full-disks?",
 
 	// settings, saving, libraries, library-moves
 
