@@ -1,7 +1,7 @@
 package main
 
-// The tests that run the checkers of upgrades and settings, and of locks, waits and imports.
-const settingsSeeds, tasksSeeds = "TestSettingsSeeds", "TestTasksSeeds"
+// settingsSeeds is the test that runs the checkers of upgrades and settings.
+const settingsSeeds = "TestSettingsSeeds"
 
 // settings breaks the upgrade of machines, their size limits and their numbers of replicas.
 var settings = []Mutant{
@@ -52,17 +52,17 @@ var settings = []Mutant{
 var tasks = []Mutant{
 	{
 		Name: "tasks: a command outlives its lock",
-		File: "cli/internal/lock/lease.go", Test: tasksSeeds, Package: wholeNodes,
+		File: "cli/internal/lock/lease.go", Parts: "locks", Rule: "locks",
 		Old: "killAt    = 4",
 		New: "killAt    = 20",
 	}, {
 		Name: "tasks: a resumed import sends its last batch under a new key",
-		File: "cli/internal/importer/send.go", Test: tasksSeeds, Package: wholeNodes,
+		File: "cli/internal/importer/send.go", Parts: "locks", Rule: "imports",
 		Old: "return s.send(ctx, calls, false)",
 		New: "s.at.Batch++\n\t\treturn s.send(ctx, calls, false)",
 	}, {
 		Name: "tasks: an event does not wake a command that waits",
-		File: "transport/api/wait.go", Test: tasksSeeds, Package: wholeNodes,
+		File: "transport/api/wait.go", Parts: "locks", Rule: "waits",
 		Old: "case <-w.streams.beyond(idle, w.since):",
 		New: "case <-w.streams.beyond(idle, w.since+1000):",
 	}, {

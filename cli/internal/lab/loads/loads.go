@@ -18,6 +18,7 @@ func Parts() []whole.Part {
 		fills(),
 		named(),
 		deliveries(),
+		tasks(),
 
 		// settings, saving, libraries
 

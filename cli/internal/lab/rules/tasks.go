@@ -28,47 +28,40 @@ import (
 //go:embed jobs.lua
 var jobsScript string
 
+// JobsMachine is the machine on which Tasks waits and imports.
+const JobsMachine = "jobs"
+
+// JobsScript returns the script of JobsMachine.
+func JobsScript() string { return jobsScript }
+
 const (
-	jobsMachine = "jobs"
-	lockTTL     = 2 * time.Second
+	lockTTL = 2 * time.Second
 	// importRows is the number of rows in a file, and importBatch that in a batch.
 	importRows, importBatch = 24, 3
 )
 
 // Tasks is a workload of requests that outlast a call: locks, commands that wait, and imports. The
-// default machine has to be kv, and the clocks exact. One goroutine calls its methods.
+// clocks have to be exact. One goroutine calls its methods.
 type Tasks struct {
-	*Fleet
-	seen TaskHistory // guarded by Workload.mu
+	*Workload
+	locks string      // the machine of the lock
+	seen  TaskHistory // guarded by Workload.mu
 }
 
 // Dialer is like Config.Dial.
 type Dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// StartTasks creates a machine in a cluster without faults, and starts the clients. Each of holders
-// connects a client of the lock, on a host of its own.
-func StartTasks(c Config, t Truth, holders []Dialer) (*Tasks, error) {
-	w := &Tasks{Fleet: &Fleet{Workload: newWorkload(c, t)}}
-	err := w.with(context.Background(), "", func(ctx context.Context, c *native.Client) error {
-		_, err := c.CreateMachine(ctx, native.NewMachine{Name: jobsMachine, Script: []byte(jobsScript)})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
+// StartTasks starts the clients of JobsMachine, and of a lock on a machine that runs kv. Each of
+// holders connects a client of the lock, on a host of its own.
+func StartTasks(c Config, t Truth, locks string, holders []Dialer) *Tasks {
+	w := &Tasks{Workload: newWorkload(c, t), locks: locks}
 	for _, dial := range holders {
-		w.start(&w.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
-			w.hold(ctx, r, dial)
-		})
+		w.startAll(func(ctx context.Context, r *rand.Rand) { w.hold(ctx, r, dial) })
 	}
-	for _, run := range []func(context.Context, *rand.Rand){
-		w.add, w.importFiles,
+	w.startAll(w.add, w.importFiles,
 		func(ctx context.Context, r *rand.Rand) { w.take(ctx, r, w.takeByGo) },
-		func(ctx context.Context, r *rand.Rand) { w.take(ctx, r, w.takeByHTTP) },
-	} {
-		w.start(&w.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) { run(ctx, r) })
-	}
-	return w, nil
+		func(ctx context.Context, r *rand.Rand) { w.take(ctx, r, w.takeByHTTP) })
+	return w
 }
 
 // Finish is Workload.Finish.
@@ -77,22 +70,24 @@ func (w *Tasks) Finish() *TaskHistory {
 	w.seen.End = time.Now()
 	w.Stop()
 	time.Sleep(wakeTime) // for the commands of clients that have just left
-	for query, into := range map[string]*map[string][]string{
-		"taken": &w.seen.Taken, "rows": &w.seen.Rows,
-	} {
-		*into = map[string][]string{}
-		read := func(ctx context.Context, c *native.Client) error {
-			text, err := callText(ctx, c, core.RequestQuery, query)
-			for line := range strings.Lines(text) {
-				fields := strings.Fields(line)
-				(*into)[fields[0]] = fields[1:]
-			}
-			return err
-		}
-		w.recordError(w.with(context.Background(), jobsMachine, read))
-	}
-	w.seen.History = &w.history
+	w.seen.Taken, w.seen.Rows, w.seen.History = w.list("taken"), w.list("rows"), &w.history
 	return &w.seen
+}
+
+// list returns the fields of each line that a query returns, by the first.
+func (w *Tasks) list(query string) map[string][]string {
+	c := w.adminClient(JobsMachine, w.period().Nodes...)
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	text, err := callText(ctx, c, core.RequestQuery, query)
+	w.recordError(err)
+	lines := map[string][]string{}
+	for line := range strings.Lines(text) {
+		fields := strings.Fields(line)
+		lines[fields[0]] = fields[1:]
+	}
+	return lines
 }
 
 // hold is a client that works under a lock again and again, sometimes for several of its lifetimes.
@@ -104,7 +99,8 @@ func (w *Tasks) hold(ctx context.Context, r *rand.Rand, dial Dialer) {
 			o.Endpoints = append(o.Endpoints, connect.Endpoint{ID: n.ID, Address: n.API})
 		}
 		o.Connect = func(c native.Config) (connect.Client, error) {
-			c.Dial, c.Seed = dial, r.Uint64()
+			own := w.adminConfig(w.locks)
+			c.Dial, c.Seed, c.Machine, c.Credentials = dial, own.Seed, own.Machine, own.Credentials
 			return connect.Dial(c)
 		}
 		var h Holding
@@ -133,13 +129,9 @@ func number(text string) int64 {
 
 // add is a client that adds jobs.
 func (w *Tasks) add(ctx context.Context, r *rand.Rand) {
-	c, err := w.dial(jobsMachine)
-	w.recordError(err)
-	if err != nil {
-		return
-	}
+	c := w.adminClient(JobsMachine, w.period().Nodes...)
 	defer c.Close()
-	for pause(ctx, r, 600*time.Millisecond) {
+	for pause(ctx, r, time.Second) {
 		job := w.newID()
 		if _, err := callText(ctx, c, core.RequestCommand, "add", job); err == nil {
 			w.note(func(*History) { w.seen.Jobs = append(w.seen.Jobs, Job{job, time.Now()}) })
@@ -168,12 +160,8 @@ func (w *Tasks) take(
 	}
 }
 
-func (w *Tasks) takeByGo(ctx context.Context, r *rand.Rand, t *Take) {
-	config := native.Config{Dial: w.config.Dial, Seed: r.Uint64(), Machine: jobsMachine}
-	for _, n := range w.period().Nodes {
-		config.Endpoints = append(config.Endpoints, n.API)
-	}
-	c, err := tidelock.DialConfig(ctx, config)
+func (w *Tasks) takeByGo(ctx context.Context, _ *rand.Rand, t *Take) {
+	c, err := tidelock.DialConfig(ctx, w.adminConfig(JobsMachine, w.period().Nodes...))
 	t.Begin = time.Now()
 	if err != nil {
 		t.Outcome, t.Text = Later, err.Error()
@@ -190,8 +178,9 @@ func (w *Tasks) takeByGo(ctx context.Context, r *rand.Rand, t *Take) {
 func (w *Tasks) takeByHTTP(ctx context.Context, r *rand.Rand, t *Take) {
 	l := w.openHTTP(pick(r, w.period().targets()).API)
 	defer l.close()
-	response, err := l.send(ctx, http.MethodPost, "/v1/machines/"+jobsMachine+"/commands/take",
-		"["+quoted(t.Attempt)+"]", map[string]string{"Raft-Wait": t.Most.String()})
+	response, err := l.send(ctx, http.MethodPost, "/v1/machines/"+JobsMachine+"/commands/take",
+		"["+quoted(t.Attempt)+"]",
+		map[string]string{"Raft-Wait": t.Most.String(), "Authorization": bearer(w.config.Users.App)})
 	var body struct{ Value, Outcome, Message string }
 	if err == nil {
 		defer response.Body.Close()
@@ -209,7 +198,7 @@ func (w *Tasks) takeByHTTP(ctx context.Context, r *rand.Rand, t *Take) {
 
 // importFiles is an operator who imports files, interrupts the imports, and resumes them.
 func (w *Tasks) importFiles(ctx context.Context, r *rand.Rand) {
-	for pause(ctx, r, 500*time.Millisecond) {
+	for pause(ctx, r, 2*time.Second) {
 		file := Import{Name: w.newID()}
 		text := "id\n"
 		for n := range importRows {
@@ -239,7 +228,7 @@ func (w *Tasks) importOnce(ctx context.Context, path string, limit time.Duration
 	defer time.AfterFunc(limit, interrupt).Stop()
 	words := []string{
 		"import", path, "--command", "row", "--batch", fmt.Sprint(importBatch),
-		"--on-machine", jobsMachine,
+		"--on-machine", JobsMachine,
 	}
 	if _, err := os.Stat(path + ".import"); !errors.Is(err, os.ErrNotExist) {
 		words = append(words, "--resume")

@@ -137,6 +137,31 @@ func passOn(ctx context.Context, c *native.Client, token string, r native.Reques
 	return reply.Result.Value, err
 }
 
+// adminConfig returns the configuration of an admin's client of a machine, which begins with some
+// nodes or the gateway.
+func (w *Workload) adminConfig(machine string, targets ...Node) native.Config {
+	c := native.Config{Dial: w.config.Dial, Seed: w.config.Seed + uint64(w.ids.Add(1))}
+	for _, n := range targets {
+		c.Endpoints = append(c.Endpoints, n.API)
+	}
+	if machine != core.DefaultMachine {
+		c.Machine = machine
+	}
+	if w.config.Users.Admin != "" {
+		c.Credentials = &core.Credentials{Token: w.config.Users.Admin}
+	}
+	return c
+}
+
+// adminClient returns a client with adminConfig.
+func (w *Workload) adminClient(machine string, targets ...Node) *native.Client {
+	c, err := native.New(w.adminConfig(machine, targets...))
+	if err != nil {
+		panic(err) // the configuration is valid
+	}
+	return c
+}
+
 // onlyOutcome returns the result of the one call of a batch.
 func onlyOutcome(result []byte) ([]byte, error) {
 	outcomes, _, err := batch.DecodeOutcomes(nil, result)

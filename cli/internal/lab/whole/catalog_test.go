@@ -26,6 +26,7 @@ var presets = map[string]string{
 
 	"outside-calls": "named,machine-restores,machine-recoveries?,common,scheduled-backups?",
 	"providers":     "deliveries,common,full-disks?",
+	"locks":         "tasks,common",
 
 	// settings, saving, libraries, library-moves
 
