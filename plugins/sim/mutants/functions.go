@@ -4,7 +4,7 @@ package main
 var functions = []Mutant{
 	{
 		Name: "functions: the commands of all replicas are added up",
-		File: "scripting/internal/stats/report.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "scripting/internal/stats/report.go", Parts: "statistics", Rule: "functions",
 		Old: "if f.Kind.IsLogged() && r != longest {",
 		New: "if false {",
 	}, {
@@ -15,27 +15,27 @@ var functions = []Mutant{
 		New:  "true",
 	}, {
 		Name: "functions: crashes outlast a push",
-		File: "scripting/internal/stats/recorder.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "scripting/internal/stats/recorder.go", Parts: "statistics", Rule: "functions",
 		Old: "\t\tw.health = health{}\n",
 		New: "",
 	}, {
 		Name: "functions: each replica's copy of a line is shown",
-		File: "scripting/internal/stats/lines.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "scripting/internal/stats/lines.go", Parts: "statistics", Rule: "functions",
 		Old: "line.Index <= next.Index && !seen[id]",
 		New: "line.Index <= next.Index",
 	}, {
 		Name: "functions: a refusal is a crash",
-		File: "scripting/internal/script/count.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "scripting/internal/script/count.go", Parts: "statistics", Rule: "functions",
 		Old: "case f.Code != Error && f.Code != Limit:",
 		New: "case false:",
 	}, {
 		Name: "functions: a new leader ignores how long a call has failed",
-		File: "plugins/internal/outbox/caller.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "plugins/internal/outbox/caller.go", Parts: "statistics", Rule: "functions",
 		Old: "if call.Queued < c.ledSince-inheritedAge.Milliseconds() {",
 		New: "if false {",
 	}, {
 		Name: "functions: cluster why ignores the crashes",
-		File: "transport/api/diagnose/functions.go", Package: wholeNodes, Test: "TestFunctionSeeds",
+		File: "transport/api/diagnose/functions.go", Parts: "statistics", Rule: "functions",
 		Old: "v.isCurrent(r, c) {",
 		New: "false {",
 	}, {

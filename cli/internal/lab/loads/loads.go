@@ -19,6 +19,7 @@ func Parts() []whole.Part {
 		named(),
 		deliveries(),
 		tasks(),
+		functions(),
 
 		// settings, saving, libraries
 

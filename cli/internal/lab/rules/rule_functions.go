@@ -16,26 +16,38 @@ import (
 	native "github.com/tidelock-raft/tidelock/transport/client"
 )
 
-const functionsRule = "The statistics count each call once, and a follower of the lines gets " +
+// FunctionsSays is the rule of a Shop.
+const FunctionsSays = "The statistics count each call once, and a follower of the lines gets " +
 	"each once. cluster why reports a function that keeps crashing and a call that keeps failing, " +
 	"but no other."
 
-// crashStreak is the number of crashes in a row from which a function keeps crashing.
-const crashStreak = 5
+const (
+	// crashStreak is the number of crashes in a row from which a function keeps crashing.
+	crashStreak = 5
+	// refusedOutcome is the outcome of an attempt that ShopService refuses.
+	refusedOutcome = "status 507"
+)
+
+// Texts of the findings that a Shop can cause.
+const (
+	CommandCrashes = "command risky"
+	QueryCrashes   = "query peek"
+	CallFails      = "to the service " + ShopService + " keeps failing"
+)
 
 // readStats compares the counts of commands with what the clients have seen, under any faults.
 func (s *Shop) readStats(ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, 2*time.Second) {
 		var report scripting.Statistics
 		if began := time.Now(); s.report(ctx, r, reserved.Stats, "", &report) == nil {
-			s.note(func(*History) { checkCounts(&s.verdict, s.calls, &report, began) })
+			s.note(func(*History) { checkCounts(s.judge, s.calls, &report, began) })
 		}
 	}
 }
 
 // checkCounts checks a report that was asked for at a time. It must count the commands from its
 // first index on that were answered before, and may count those that were not.
-func checkCounts(v *Verdict, calls []*shopCall, report *scripting.Statistics, asked time.Time) {
+func checkCounts(j *Judge, calls []*shopCall, report *scripting.Statistics, asked time.Time) {
 	for _, name := range []string{"sell", "refuse", "risky"} {
 		f := functionIn(report, name, "command")
 		for code, got := range map[string]uint64{
@@ -47,14 +59,14 @@ func checkCounts(v *Verdict, calls []*shopCall, report *scripting.Statistics, as
 				case c.function != name:
 				case c.End.IsZero():
 					most++
-				case c.index < report.From || c.code != code:
+				case c.index == 0 || c.index < report.From || c.code != code:
 				case c.End.Before(asked):
 					least, most = least+1, most+1
 				default:
 					most++
 				}
 			}
-			v.judge("counts of commands", least <= got && got <= most, time.Now(),
+			j.Holds("counts of commands", least <= got && got <= most,
 				"node %d counts %d calls of %s with the code %q from index %d on, want %d to %d",
 				report.Node, got, name, code, report.From, least, most)
 		}
@@ -78,13 +90,13 @@ func (s *Shop) CheckQueries() error {
 	if err := s.operate(&before, "script", "stats"); err != nil {
 		return err
 	}
-	ctx, nodes := context.Background(), s.period().Nodes
-	c := s.connect(nodes...)
-	defer c.Close()
-	s.command(ctx, c, "later")
-	s.command(ctx, c, "pay", "usual")
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	nodes := s.period().Nodes
+	s.run(1, "later")
+	s.run(1, "pay")
 	for _, n := range nodes {
-		at := s.connect(n)
+		at := s.adminClient(s.name, n)
 		for _, function := range slices.Repeat([]string{"look", "peek"}, each) {
 			data, _ := scripting.EncodeCall(function)
 			_, _ = at.Do(ctx, native.Request{ // the counts show an error
@@ -100,12 +112,12 @@ func (s *Shop) CheckQueries() error {
 	more := func(name, kind string) int {
 		return int(functionIn(&after, name, kind).Calls - functionIn(&before, name, kind).Calls)
 	}
-	s.judge("counts of queries", more("look", "query") == each*len(nodes),
+	s.judge.Holds("counts of queries", more("look", "query") == each*len(nodes),
 		"%d queries have added %d calls: %+v", each*len(nodes), more("look", "query"), after.Replicas)
 	if before.From == after.From {
-		s.judge("counts of timers", more("tick", "timer") == 1, "one timer has added %d calls",
+		s.judge.Holds("counts of timers", more("tick", "timer") == 1, "one timer has added %d calls",
 			more("tick", "timer"))
-		s.judge("counts of callbacks", more("paid", "callback") > 0, "an answer has added no call")
+		s.judge.Holds("counts of callbacks", more("paid", "callback") > 0, "an answer has added no call")
 	}
 	return nil
 }
@@ -119,12 +131,11 @@ func (s *Shop) readLines(ctx context.Context, r *rand.Rand) {
 		}
 		from, to := indexIn(cursor), indexIn(log.Cursor)
 		s.note(func(*History) {
-			s.verdict.judge("cursors", to >= from, time.Now(), "%s follows %s",
-				log.Cursor, cursor)
+			s.judge.Holds("cursors", to >= from, "%s follows %s", log.Cursor, cursor)
 			for _, l := range log.Lines {
 				if l.Index != 0 {
 					isRight := entryIn(l.Text) == l.Index && strings.HasPrefix(l.Place, "shop.lua:")
-					s.verdict.judge("lines", isRight && !s.lines[l.Index], time.Now(),
+					s.judge.Holds("lines", isRight && !s.lines[l.Index],
 						"the line %+v is wrong, or has come before", l)
 					s.lines[l.Index] = true
 				}
@@ -149,7 +160,7 @@ func (s *Shop) checkLines() {
 	for _, c := range s.calls {
 		isRead := func(r [2]core.Index) bool { return r[0] < c.index && c.index <= r[1] }
 		if (c.function == "sell" || c.code == "error") && slices.ContainsFunc(s.read, isRead) {
-			s.verdict.judge("commands with a line", s.lines[c.index], c.End,
+			s.judge.Holds("commands with a line", s.lines[c.index],
 				"the line of %s at index %d is missing", c.function, c.index)
 		}
 	}
@@ -162,42 +173,63 @@ func (s *Shop) readFindings(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// why returns the findings about functions and calls, and checks that they are true.
+// why returns the findings about the functions and calls of the machine, and checks that they are
+// true.
 func (s *Shop) why(ctx context.Context) (texts []string) {
 	began := time.Now()
 	out, _ := s.Operate(ctx, "cluster", "why", "--output", "json") // findings give an exit status
 	var report diagnose.Report
 	_ = json.NewDecoder(strings.NewReader(out)).Decode(&report) // without one, there are no findings
-	isMeanwhile := func(p Span) bool { return p.End.IsZero() || !p.End.Before(began) }
+	var isBroken, isStuck bool
+	s.note(func(*History) {
+		isMeanwhile := func(p Span) bool { return p.End.IsZero() || !p.End.Before(began) }
+		isBroken = slices.ContainsFunc(s.broken, isMeanwhile)
+		isStuck = slices.ContainsFunc(s.stuck, isMeanwhile)
+	})
 	for _, f := range report.Findings {
 		text := f.Cause + ": " + f.Text + " " + strings.Join(f.Evidence, " ")
-		var isTrue bool
-		s.note(func(*History) {
-			if f.Cause == "function_crashes" {
-				isTrue = slices.ContainsFunc(s.broken, isMeanwhile) &&
-					(strings.Contains(text, "command risky") || strings.Contains(text, "query peek"))
-			} else {
-				isTrue = slices.ContainsFunc(s.stuck, isMeanwhile) && strings.Contains(text, "507")
-			}
-		})
-		if f.Cause == "function_crashes" || f.Cause == "call_fails" {
-			isTrue = isTrue && (s.name == core.DefaultMachine) != slices.Contains(f.Machines, s.name)
-			s.judge("findings "+f.Cause, isTrue, "cluster why says %s", text)
+		has := func(part string) bool { return strings.Contains(text, part) }
+		isOfMachine := slices.Contains(f.Machines, s.name)
+		if s.name == core.DefaultMachine {
+			isOfMachine = len(f.Machines) == 0
 		}
+		crashes, fails := has(CommandCrashes) || has(QueryCrashes), has(CallFails)
+		isOwn := isOfMachine || crashes || fails
+		if !isOwn || f.Cause != "function_crashes" && f.Cause != "call_fails" {
+			continue
+		}
+		isTrue := crashes && isBroken ||
+			fails && (isStuck && has(refusedOutcome) || s.wasUnreachable(text))
+		s.judge.Holds("findings "+f.Cause, isOfMachine && isTrue, "cluster why says %s, of %v", text,
+			f.Machines)
 		texts = append(texts, text)
 	}
 	return texts
 }
 
-// CheckFindings checks that cluster why has findings with these texts.
-func (s *Shop) CheckFindings(when string, want ...string) {
-	got := strings.Join(s.why(context.Background()), "\n")
-	for _, text := range want {
-		s.judge("findings wanted "+when, strings.Contains(got, text), "%s, cluster why lacks %q: %s",
-			when, text, got)
-	}
-	if len(want) == 0 {
-		s.judge("reports "+when, !strings.Contains(got, "function_crashes") &&
-			!strings.Contains(got, "call_fails"), "%s, cluster why says %s", when, got)
+// wasUnreachable reports whether an attempt got no response, and a node had lost its network.
+func (s *Shop) wasUnreachable(outcome string) (was bool) {
+	s.note(func(h *History) {
+		was = h.ever(Span{h.Start, time.Now()}, func(t Truth) bool {
+			return t.count(func(n Node) bool { return n.State == Silent }) > 0
+		})
+	})
+	return was && !strings.Contains(outcome, "status ")
+}
+
+// AwaitFinding checks that cluster why has a finding with a text within some time. A call succeeds
+// before each report, or the finding would be that the whole service fails.
+func (s *Shop) AwaitFinding(when, want string, within time.Duration) {
+	for end := time.Now().Add(within); ; {
+		s.run(1, "pay")
+		time.Sleep(time.Second / 2)
+		got := strings.Join(s.why(context.Background()), "\n")
+		if has := strings.Contains(got, want); has || time.Now().After(end) {
+			s.judge.Holds("findings wanted "+when, has, "%s, cluster why lacks %q: %s", when, want, got)
+			return
+		}
 	}
 }
+
+// CheckFindings checks that cluster why has no finding about the machine that is not true.
+func (s *Shop) CheckFindings() { s.why(context.Background()) }

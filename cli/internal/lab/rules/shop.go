@@ -9,7 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
+	"regexp"
 	"strings"
 	"time"
 
@@ -26,51 +26,51 @@ func ShopScript(version int) string {
 	return strings.Replace(shopScript, "local version = 1", fmt.Sprint("local version = ", version), 1)
 }
 
+// ShopService is the service that ShopScript calls.
+const ShopService = "till"
+
+// shopPause is the mean time between two commands.
+const shopPause = 300 * time.Millisecond
+
 // Shop is a workload on a machine that runs ShopScript, and the checker of rule_functions.go. It
-// judges what it sees at once. It is also the service bank. One goroutine calls its methods.
+// judges what it sees at once. It is also ShopService. One goroutine calls its methods.
 type Shop struct {
 	*Workload
+	judge   *Judge
 	name    string
 	version int // the highest that was pushed
 
 	// Guarded by Workload.mu.
-	verdict Verdict
-	calls   []*shopCall
-	lines   map[core.Index]bool // the entries whose lines were read
-	read    [][2]core.Index     // the ranges (lo, hi] that were read without a loss
-	broken  []Span              // when a version that crashes may have run
-	stuck   []Span              // when a call that the bank refuses may have been pending
+	calls  []*shopCall
+	lines  map[core.Index]bool // the entries whose lines were read
+	read   [][2]core.Index     // the ranges (lo, hi] that were read without a loss
+	broken []Span              // when a version that crashes may have run
+	stuck  []Span              // when a call that the service refuses may have been pending
 }
 
 // shopCall is a command that a client has sent.
 type shopCall struct {
 	Span     // End is zero until it has an answer
 	function string
-	index    core.Index
-	code     string // of its failure
+	index    core.Index // zero with End: it has not run
+	code     string     // of its failure
 }
 
-// StartShop starts the clients of a machine that runs ShopScript(1), in a cluster without faults.
-func StartShop(c Config, t Truth, machine string) *Shop {
+// StartShop starts the clients of a machine that runs ShopScript(1). The entrance of c has to be
+// one of APIs.
+func StartShop(c Config, t Truth, machine string, j *Judge) *Shop {
 	s := &Shop{
-		Workload: newWorkload(c, t), name: machine, version: 1, lines: map[core.Index]bool{},
-		verdict: Verdict{
-			Rule: "functions", Says: functionsRule, Judged: map[string]int{}, start: time.Now(),
-		},
+		Workload: newWorkload(c, t), judge: j, name: machine, version: 1, lines: map[core.Index]bool{},
 	}
-	for _, run := range []func(context.Context, *rand.Rand){
-		s.sendCommands, s.readStats, s.readLines, s.readFindings,
-	} {
-		s.start(&s.clients, func(_ *Workload, ctx context.Context, r *rand.Rand) { run(ctx, r) })
-	}
+	s.setMachine(machine)
+	s.startAll(s.sendCommands, s.readStats, s.readLines, s.readFindings)
 	return s
 }
 
-// Finish ends the clients, and returns the verdict.
-func (s *Shop) Finish() Verdict {
-	s.clients.stop()
+// Finish ends the clients, and checks the lines.
+func (s *Shop) Finish() {
+	s.Stop()
 	s.checkLines()
-	return s.verdict
 }
 
 // ServeHTTP answers calls, except those with the body "odd".
@@ -80,60 +80,77 @@ func (s *Shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// connect returns a client of the machine that begins with some nodes, or the gateway.
-func (s *Shop) connect(targets ...Node) *native.Client {
-	c := native.Config{Dial: s.config.Dial, Seed: s.config.Seed + uint64(s.ids.Add(1))}
-	for _, n := range targets {
-		c.Endpoints = append(c.Endpoints, n.API)
-	}
-	if s.name != core.DefaultMachine {
-		c.Machine = s.name
-	}
-	client, err := native.New(c)
-	if err != nil {
-		panic(err) // the configuration is fixed
-	}
-	return client
-}
-
-// sendCommands sends commands in a session, which repeats them under faults.
+// sendCommands sends commands by the entrance. The Go client repeats them in its session for as
+// long as a fault lasts.
 func (s *Shop) sendCommands(ctx context.Context, r *rand.Rand) {
-	c := s.connect(s.period().Nodes...)
-	defer c.Close()
-	for pause(ctx, r, writePause) {
+	session, c := s.adminClient(s.name, s.period().Nodes...), s.newCaller(r)
+	defer session.Close()
+	defer c.close()
+	for pause(ctx, r, shopPause) {
 		function := pick(r, []string{"sell", "sell", "refuse", "risky", "risky", "pay"})
-		if function == "pay" {
-			s.command(ctx, c, function, "usual")
-		} else {
-			s.command(ctx, c, function)
+		if s.config.Entrance == Native {
+			s.command(ctx, session, function)
+			continue
 		}
+		s.record(function, func() Reply {
+			return c.send(s.config.Entrance, c.anywhere(), Request{Function: function}).Reply
+		})
 	}
 }
 
+// command sends a command by the Go client.
 func (s *Shop) command(ctx context.Context, c *native.Client, function string, args ...any) {
+	s.record(function, func() Reply {
+		text, err := callText(ctx, c, core.RequestCommand, function, args...)
+		if err != nil {
+			return Reply{Outcome: Unknown, Text: err.Error()}
+		}
+		return Reply{Outcome: Done, Text: text}
+	})
+}
+
+// run is command with a client of its own, while there is no fault.
+func (s *Shop) run(times int, function string, args ...any) {
+	c := s.adminClient(s.name, s.period().Nodes...)
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	for range times {
+		s.command(ctx, c, function, args...)
+	}
+}
+
+// failureCodes has the code with which each command of the script can fail.
+var failureCodes = map[string]string{"refuse": "sold_out", "risky": "error"}
+
+// record records the command that send sends. One that has run names its entry in its reply.
+func (s *Shop) record(function string, send func() Reply) {
 	call := &shopCall{Span: Span{Begin: time.Now()}, function: function}
 	s.note(func(*History) { s.calls = append(s.calls, call) })
-	text, err := callText(ctx, c, core.RequestCommand, function, args...)
+	reply := send()
 	s.note(func(*History) {
-		if f, ok := errors.AsType[*core.Failure](err); ok {
-			text, call.code = f.Message, f.Code
+		if reply.Outcome != Done {
+			call.code = failureCodes[function]
 		}
-		if call.index = entryIn(text); call.index != 0 {
+		if call.index = entryIn(reply.Text); call.index != 0 || reply.Outcome == Later {
 			call.End = time.Now()
 		}
 	})
 }
 
-// entryIn returns the index that a text of the script ends with, or zero.
+var entryText = regexp.MustCompile(`shop entry (\d+)`)
+
+// entryIn returns the index that a text of the script names, or zero.
 func entryIn(text string) core.Index {
-	_, number, _ := strings.Cut(text, "entry ")
-	index, _ := strconv.ParseUint(number, 10, 64)
-	return core.Index(index)
+	if found := entryText.FindStringSubmatch(text); found != nil {
+		return core.Index(number(found[1]))
+	}
+	return 0
 }
 
 // report asks a random node or the gateway for @stats or @logs.
 func (s *Shop) report(ctx context.Context, r *rand.Rand, query, argument string, into any) error {
-	c := s.connect(pick(r, s.period().targets()))
+	c := s.adminClient(s.name, pick(r, s.period().targets()))
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
@@ -160,18 +177,18 @@ func (s *Shop) operate(into any, words ...string) error {
 	})
 }
 
-// Break pushes a version that crashes, and calls it. Like the methods below, it is called while
-// there is no fault.
+// Settle waits until the present truth has lasted for SettleTime. The methods below are called
+// after it, while there is no fault.
+func (s *Shop) Settle() { time.Sleep(time.Until(s.period().Since.Add(SettleTime))) }
+
+// Break pushes a version that crashes.
 func (s *Shop) Break() error {
 	s.note(func(*History) { s.broken = append(s.broken, Span{Begin: time.Now()}) })
-	err := s.push(s.version + 1)
-	c := s.connect(s.period().Nodes...)
-	defer c.Close()
-	for range crashStreak {
-		s.command(context.Background(), c, "risky")
-	}
-	return err
+	return s.push(s.version + 2 - s.version%2)
 }
+
+// Crash calls a command of that version until it keeps crashing.
+func (s *Shop) Crash() { s.run(crashStreak, "risky") }
 
 // Mend ends Break, by a push or a rollback.
 func (s *Shop) Mend(byRollback bool) (err error) {
@@ -193,31 +210,36 @@ func (s *Shop) push(version int) error {
 	return s.operate(nil, "script", "push", file)
 }
 
-// Stick makes a call that the bank refuses for ever.
+// Stick makes a call that the service refuses for ever.
 func (s *Shop) Stick() {
 	s.note(func(*History) { s.stuck = append(s.stuck, Span{Begin: time.Now()}) })
-	c := s.connect(s.period().Nodes...)
-	defer c.Close()
-	s.command(context.Background(), c, "pay", "odd")
+	s.run(1, "pay", "odd")
 }
 
 // Unstick ends Stick: it finds the call, checks what calls list says about it, and drops it.
 func (s *Shop) Unstick() error {
-	var call struct {
+	type listed struct {
 		ID, Body, Outcome string
 		Attempts          int
 	}
-	if err := s.operate(&call, "calls", "list"); err != nil {
+	var call listed
+	err := insist(func() error {
+		out, err := s.operateOn(context.Background(), "calls", "list", "--output", "json")
+		for line := range strings.Lines(out) {
+			call = listed{}
+			if json.Unmarshal([]byte(line), &call) == nil && call.Body == `"odd"` && call.Outcome != "" {
+				return nil
+			}
+		}
+		return errors.Join(fmt.Errorf("calls list lacks an outcome of the call: %s", out), err)
+	})
+	if err != nil {
 		return err
 	}
-	s.judge("listed calls", call.Body == `"odd"` && call.Attempts > 0 && call.Outcome == "status 507",
-		"calls list begins with %+v", call)
-	err := s.operate(nil, "calls", "drop", call.ID)
+	isRight := call.Outcome == refusedOutcome || s.wasUnreachable(call.Outcome)
+	s.judge.Holds("listed calls", isRight && call.Attempts > 0, "calls list has %+v", call)
+	err = s.operate(nil, "calls", "drop", call.ID)
+	time.Sleep(ServiceTime) // the leader forgets the attempts once no other call is pending
 	s.note(func(*History) { s.stuck[len(s.stuck)-1].End = time.Now() })
 	return err
-}
-
-// judge is Verdict.judge for any goroutine.
-func (s *Shop) judge(kind string, holds bool, format string, args ...any) {
-	s.note(func(*History) { s.verdict.judge(kind, holds, time.Now(), format, args...) })
 }

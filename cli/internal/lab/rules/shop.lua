@@ -2,14 +2,14 @@
 -- In even versions, risky and peek crash.
 
 local version = 1
-local bank = service("bank")
+local till = service("till")
 
 local function risk(text)
   if version % 2 == 0 then error(text) end
   return text
 end
 
-local function entry() return "entry " .. ctx.index() end
+local function entry() return "shop entry " .. ctx.index() end
 
 return {
   name = "shop",
@@ -20,7 +20,7 @@ return {
     refuse = function() fail("sold_out", entry()) end,
     risky = function() return risk(entry()) end,
     later = function() timer.at(ctx.time() + 10, "tick") return entry() end,
-    pay = function(what) bank:call(what, "paid") return entry() end,
+    pay = function(what) till:call(what or "usual", "paid") return entry() end,
   },
 
   internal = {

@@ -27,6 +27,7 @@ var presets = map[string]string{
 	"outside-calls": "named,machine-restores,machine-recoveries?,common,scheduled-backups?",
 	"providers":     "deliveries,common,full-disks?",
 	"locks":         "tasks,common",
+	"statistics":    "functions,common",
 
 	// settings, saving, libraries, library-moves
 
