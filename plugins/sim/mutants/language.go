@@ -33,7 +33,7 @@ var language = []Mutant{
 	}, {
 		Name: "a new leader keeps the key of state.random", File: "scripting/timekeeper/seeder.go",
 		Old: "g.Term != s.term ||", New: "g.Term == 1 && s.term == 0 || g.Term == 0 &&",
-		Test: "TestSecretSeeds", Package: wholeNodes,
+		Parts: "random", Rule: "secrets",
 	}, {
 		Name: "through is exclusive", File: "scripting/internal/language/places.go",
 		Old:      `hi = min(hi, s.rankOfCursor(f, c, "through", through))`,

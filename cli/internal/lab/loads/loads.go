@@ -20,6 +20,7 @@ func Parts() []whole.Part {
 		deliveries(),
 		tasks(),
 		functions(),
+		secrets(),
 
 		// settings, saving, libraries
 

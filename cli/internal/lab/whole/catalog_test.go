@@ -28,6 +28,7 @@ var presets = map[string]string{
 	"providers":     "deliveries,common,full-disks?",
 	"locks":         "tasks,common",
 	"statistics":    "functions,common",
+	"random":        "secrets,common",
 
 	// settings, saving, libraries, library-moves
 
