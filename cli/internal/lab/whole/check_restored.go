@@ -50,6 +50,10 @@ func (w *World) CheckRestored() {
 var lastingFile = regexp.MustCompile(
 	`^(\w+\.json|(?i:lock)|audit|reserve(\.start)?|(wal|slow|bbolt|pebble)/.*)$`)
 
+// uploadFile matches what a node keeps of a restore or a recovery for five minutes, which is longer
+// than a seed. The first snapshot of a group stays as long as the file GROUP.seed.
+var uploadFile = regexp.MustCompile(`^uploads/\w+\.(upload|seed)$`)
+
 var snapshotFile = regexp.MustCompile(`^snapshots/snapshot-([0-9a-f]{16})-.*\.snap$`)
 
 // leftovers describes the files that no replica needs. A replica needs its newest snapshot.
@@ -61,7 +65,7 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 			left = append(left, fmt.Sprintf("node %d has %s %s", id, what, file))
 		}
 		visit := func(file string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() || lastingFile.MatchString(file) {
+			if err != nil || e.IsDir() || lastingFile.MatchString(file) || uploadFile.MatchString(file) {
 				return err
 			}
 			found := snapshotFile.FindStringSubmatch(file)
@@ -72,6 +76,10 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 			number, err := strconv.ParseUint(found[1], 16, 64)
 			group := core.GroupID(number)
 			g := d.Group(group)
+			_, unmarked := os.Stat(fmt.Sprintf("%s/uploads/%d.seed", w.Host(id).Dir(), number))
+			if g == nil && unmarked == nil {
+				return err
+			}
 			if group != core.DefaultGroup && (g == nil || !slices.Contains(g.Replicas, id)) {
 				add(file, "no replica for")
 			} else if older := newest[group]; older != "" { // names ascend with the index
