@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/core"
@@ -89,10 +90,17 @@ func (w *World) Member(id core.NodeID) (m core.MemberStatus, err error) {
 	return m, nil
 }
 
-// AwaitVoter waits until the vote of a node that runs counts.
+// maxVoters is the number of voters beyond which a cluster with machines promotes no node.
+const maxVoters = 5
+
+// AwaitVoter waits until the vote of a node that runs counts. It promotes one beyond maxVoters.
 func (w *World) AwaitVoter(id core.NodeID) {
 	w.Await(fmt.Sprintf("wait for node %d to count", id), func() error {
 		m, err := w.Member(id)
+		if m.Role == "learner" && len(w.IDs()) > maxVoters {
+			_, _ = w.Try("cluster promote", id) // it is refused until the node has caught up
+			w.Pass(time.Second)
+		}
 		g := w.Host(id).Group()
 		if err == nil && (m.Role != "voter" || m.Place != "" || g.Leader == 0 || g.Unready != "") {
 			err = fmt.Errorf("it is %+v, and says %q", m, g.Unready)
