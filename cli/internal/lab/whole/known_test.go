@@ -24,6 +24,10 @@ var knownFailures = []knownFailure{{
 	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
 	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
 }, {
+	name: "finding of a failed snapshot", parts: "full-disks", rule: "restored",
+	text:  `says no_snapshots: .*no space left on the disk`,
+	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
+}, {
 	name: "snapshot that was sent", rule: "restored",
 	text:  `: files are left over: (node \d+ has a newer snapshot than [^;]*(; |$))+$`,
 	cause: "a snapshot that is in use when a newer one is installed is removed only after the next",
