@@ -92,11 +92,18 @@ func (f family) send(s syscall.Signal) (reached, refused int) {
 func (f family) killOrphans(log io.Writer) {
 	f.kill(log, func() bool { return len(f.members()) == 0 })
 	for _, p := range f.search() {
-		if p.isZombie && p.parent == os.Getpid() {
+		if p.isZombie && wasKilled(p.pid) {
 			f.ended.add(p.pid, p.name, "SIGKILL")
 		}
 	}
 	f.ended.print(log)
+}
+
+// wasKilled reaps a zombie if it is a child of this process, and reports whether SIGKILL ended it.
+func wasKilled(pid int) bool {
+	var status syscall.WaitStatus
+	reaped, _ := syscall.Wait4(pid, &status, syscall.WNOHANG, nil)
+	return reaped == pid && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
 // kill sends SIGKILL until isEmpty, since processes may be started while others are killed. It
