@@ -40,8 +40,14 @@ func credentialFlags() []cli.Flag {
 // useCredentials reads the credentials, and has every client of o send them. saved has the secrets
 // of a context.
 func (o *Options) useCredentials(c *cli.Context, saved core.Credentials) error {
-	o.who = chooseCredentials(c, saved)
-	credentials, err := readCredentials(c, o.who)
+	o.anonymous = o.Connect
+	return o.sendCredentials(c, chooseCredentials(c, saved))
+}
+
+// sendCredentials is useCredentials for credentials that are already chosen.
+func (o *Options) sendCredentials(c *cli.Context, who Context) error {
+	o.who = who
+	credentials, err := readCredentials(c, who)
 	if err != nil || credentials == (core.Credentials{}) {
 		return exit.Mark(err, exit.ErrUsage)
 	}

@@ -34,7 +34,7 @@ func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source 
 		return secrets, "", err
 	}
 	o.machineFrom = machineSourceOf(c, in)
-	if in != nil && in.appliesTo(c, callerEnvironment{o.Streams}) {
+	if in != nil && in.appliesTo(c, o.Files) {
 		secrets, err = o.useInherited(c, *in)
 		return secrets, "the connection of lock", err
 	}

@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,27 +19,57 @@ import (
 // Environment returns the environment of this process, changed so that a client started in it uses
 // the same cluster, TLS, user and machine. c is the command that o was parsed from.
 //
-// If the flags of c override a connection that the environment names, the client gets that one
-// instead, and no credentials or TLS settings of o except those that the environment has. A warning
-// then names its cluster.
-func (o Options) Environment(c *cli.Context) ([]string, error) {
-	in, err := o.connectionOf(c)
+// If the environment names another cluster than that of o, the client keeps the connection of the
+// environment, a warning names its cluster, and o stops sending the secret of that connection.
+func (o *Options) Environment(c *cli.Context) ([]string, error) {
+	lock, err := o.connectionOf(c)
 	if err != nil {
 		return nil, err
 	}
-	if program.Said(c, "endpoints") {
-		in.Chosen = "" // a command that names the context gets the endpoints of that
+	if program.Said(c, "endpoints") && program.Said(c, "context") {
+		lock.Chosen = "" // a command that names the context gets the endpoints of that
 	}
 	if o.isChosen {
-		in.Machine, in.MachineFrom = cmp.Or(o.OnMachine, core.DefaultMachine), o.machineFrom
+		lock.Machine, lock.MachineFrom = cmp.Or(o.OnMachine, core.DefaultMachine), o.machineFrom
 	}
-	in, err = callerEnvironment{o.Streams}.choose(c.Context, in)
-	if err != nil { // the command gets the same error, unless it removes the cause
+	variable := clusterVariable(o.Files)
+	if variable == "" {
+		return lock.environment(lock.variables())
+	}
+	warn := func(in inherited) {
+		quote.Fprintf(o.Err, "warning: because of %s, the command uses %s, not the connection of lock\n",
+			variable, in.describe())
+	}
+	l := lockOptions{o}
+	own, anonymous, unusable := l.withoutFlags(c.Context, (*Options).useDefaults)
+	if unusable == nil && l.isSameCluster(c.Context, lock.Context, own.Context, anonymous) {
+		named, _, err := l.withoutFlags(c.Context, useNamedDefaults)
+		if err != nil { // only the connection of an outer lock is usable
+			named = own
+		}
+		in := lock.withUserOf(named)
+		if in.Context != lock.Context {
+			warn(in)
+		}
+		return in.environment(in.variables())
+	}
+	if unusable != nil || lock.sharesSecret(own.Context) {
+		if err := l.withholdSecret(c, variable); err != nil {
+			return nil, err
+		}
+	}
+	if own.Machine == "" && lock.MachineFrom != fromContext {
+		own.Machine, own.MachineFrom = lock.Machine, lock.MachineFrom
+	}
+	if unusable != nil { // the command gets the same error, unless it removes the cause
 		quote.Fprintf(o.Err, "warning: the command uses the connection that its environment names, "+
-			"not that of lock: %v\n", err)
-		return changed(os.Environ(), map[string]string{machineVariable: in.Machine}), nil
+			"not that of lock: %v\n", unusable)
+		return changed(os.Environ(), map[string]string{machineVariable: own.Machine}), nil
 	}
-	return in.environment()
+	warn(own)
+	changes := own.variables()
+	maps.DeleteFunc(changes, func(_, value string) bool { return value == "" }) // none is overridden
+	return own.environment(changes)
 }
 
 // MachineEnvironment returns the variables with which another process acts on the same machine.
@@ -69,15 +100,31 @@ func (o Options) connectionOf(c *cli.Context) (in inherited, err error) {
 	return in, err
 }
 
-// environment returns the environment of this process with the connection added. It adds no
-// variable of a credential, which a command would also send to a cluster that it names itself.
-func (in inherited) environment() ([]string, error) {
-	changes, values := map[string]string{machineVariable: in.Machine}, in.Flags()
-	for _, flag := range []string{"tls.ca", "tls.cert", "tls.key", "password-file", "token-file"} {
-		if name := variableOf(flag); os.Getenv(name) != "" && values[flag] != "" {
-			changes[name] = values[flag] // the same file, by its absolute path
+// variables returns new values for the variables that are set, so that none overrides the
+// connection. A credential that it does not use is removed rather than replaced: a command would
+// also send the new one to a cluster that it names itself.
+func (in inherited) variables() map[string]string {
+	changes, values := map[string]string{}, in.Flags()
+	values["context"], values["password"], values["token"] = in.Chosen, in.Password, in.Token
+	for _, flag := range connectionFlags {
+		name, value := variableOf(flag), values[flag]
+		old := strings.TrimSpace(os.Getenv(name))
+		if os.Getenv(name) == "" {
+			continue
 		}
+		path, _ := filepath.Abs(old) // without a directory, the variable is removed
+		isSetting := slices.Contains([]string{"context", "endpoints", "tls", "tls.ca", "tls.name"}, flag)
+		if !isSetting && strings.TrimSpace(value) != old && value != path {
+			value = ""
+		}
+		changes[name] = value
 	}
+	return changes
+}
+
+// environment returns the environment of this process with the changes and the connection.
+func (in inherited) environment(changes map[string]string) ([]string, error) {
+	changes[machineVariable] = in.Machine
 	in.Password, in.Token = "", ""
 	if in.Machine == core.DefaultMachine {
 		in.Machine = ""

@@ -78,14 +78,14 @@ func readInherited() (in *inherited, err error) {
 }
 
 // appliesTo reports whether a command names no cluster, except by the variables that lock had too.
-func (in inherited) appliesTo(c *cli.Context, e callerEnvironment) bool {
+func (in inherited) appliesTo(c *cli.Context, files program.Files) bool {
 	for flag, value := range map[string]string{"context": in.Chosen, "endpoints": in.Endpoints} {
 		if program.Said(c, flag) || isGiven(c, flag) && c.String(flag) != value {
 			return false
 		}
 	}
 	return isGiven(c, "context") || isGiven(c, "endpoints") ||
-		os.Getenv(configVariable) == in.Config || !e.usesConfigVariable()
+		os.Getenv(configVariable) == in.Config || clusterVariable(files) == ""
 }
 
 func (o *Options) useInherited(c *cli.Context, in inherited) (core.Credentials, error) {

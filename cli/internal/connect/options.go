@@ -64,6 +64,8 @@ type Options struct {
 
 	who         Context // see chooseCredentials
 	machineFrom machineSource
+	dial        connector // Connect as Parse has got it
+	anonymous   connector // Connect without Credentials and OnMachine
 	// unbound is Connect without OnMachine; nil: the same.
 	unbound func(client.Config) (Client, error)
 }
@@ -182,6 +184,7 @@ func Parse(env Env, c *cli.Context, least, most int) (Options, error) {
 
 // parseConnection reads the endpoints, TLS and the credentials.
 func (o *Options) parseConnection(c *cli.Context) error {
+	o.dial = o.Connect
 	secrets, source, err := o.useDefaults(c)
 	if err == nil {
 		o.Endpoints, err = ParseEndpoints(c.String("endpoints"))

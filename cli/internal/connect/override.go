@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -14,7 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // connectionFlags say where a cluster is and who asks it. Each has the variable of variableOf;
@@ -24,150 +25,152 @@ var connectionFlags = []string{
 	"user", "password", "password-file", "token", "token-file",
 }
 
-// callerEnvironment is the variables of this process, and the files that they refer to.
-type callerEnvironment struct{ program.Streams }
+// lockOptions are the options of lock, which it compares with the connection of its environment.
+type lockOptions struct{ *Options }
 
-// choose returns the connection for the command of lock: that of lock, unless its flags override
-// what the environment names. After an error it returns that of lock.
-func (e callerEnvironment) choose(ctx context.Context, lock inherited) (inherited, error) {
-	variables := e.connectionVariables()
-	if len(variables) == 0 {
-		return lock, nil
+// clusterVariable returns the variable that names a cluster, or nothing if there is none.
+func clusterVariable(files program.Files) string {
+	name := strings.TrimSpace(os.Getenv(variableOf("context")))
+	switch {
+	case os.Getenv(variableOf("endpoints")) != "":
+		return variableOf("endpoints")
+	case name == NoContext:
+		return ""
+	case name != "":
+		return variableOf("context")
+	case os.Getenv(configVariable) == "":
+		return ""
 	}
-	named, err := e.withoutFlags(ctx, e.useNamedDefaults)
-	if err != nil {
-		return lock, err
+	if all, _ := ReadContexts(files.Contexts); all.Current != "" { // useOwnDefaults reports the error
+		return ""
 	}
-	if e.namesCluster() {
-		named.Endpoints = cmp.Or(named.Endpoints, defaultEndpoints)
-	}
-	if !lock.overrides(named.Context) {
-		lock.Chosen = cmp.Or(named.Chosen, lock.Chosen)
-		if os.Getenv(variableOf("endpoints")) != "" {
-			lock.Endpoints = named.Endpoints // in the spelling that appliesTo compares
-		}
-		return lock, nil
-	}
-	own, err := e.withoutFlags(ctx, (*Options).useDefaults)
-	if err != nil {
-		return lock, err
-	}
-	own.Machine, own.MachineFrom = machineBeside(lock, own)
-	quote.Fprintf(e.Err, "warning: because of %s, the command uses %s, not the connection of lock\n",
-		strings.Join(variables, ", "), own.describe())
-	return own, nil
+	return configVariable
 }
 
-// connectionVariables lists the variables by which the environment names a connection.
-func (e callerEnvironment) connectionVariables() (names []string) {
-	for _, flag := range connectionFlags {
-		if name := variableOf(flag); os.Getenv(name) != "" {
-			names = append(names, name)
-		}
-	}
-	if e.usesConfigVariable() {
-		names = append(names, configVariable)
-	}
-	return names
-}
-
-// usesConfigVariable reports whether RAFT_CONFIG is set, and no current context comes before it.
-func (e callerEnvironment) usesConfigVariable() bool {
-	if os.Getenv(configVariable) == "" {
-		return false
-	}
-	all, _ := ReadContexts(e.Files.Contexts) // useOwnDefaults reports the error
-	return all.Current == ""
-}
-
-// namesCluster reports whether a variable says where the cluster is.
-func (e callerEnvironment) namesCluster() bool {
-	return os.Getenv(variableOf("context")) != "" || os.Getenv(variableOf("endpoints")) != "" ||
-		e.usesConfigVariable()
-}
-
-// useNamedDefaults is useDefaults with only the context or the file that a variable names.
-func (e callerEnvironment) useNamedDefaults(
-	o *Options, c *cli.Context,
-) (core.Credentials, string, error) {
-	if !e.namesCluster() {
-		return core.Credentials{}, "", nil
-	}
-	return o.useOwnDefaults(c, nil)
-}
-
-// withoutFlags returns the connection of a client that has this environment and no flags, with the
-// machine of its context. It reads no file with a secret, which may be a pipe.
-func (e callerEnvironment) withoutFlags(
+// withoutFlags returns the connection of a client that has this environment and no flags, and a
+// function that connects with its TLS settings. It reads no secret: the file may be a pipe.
+func (o lockOptions) withoutFlags(
 	ctx context.Context, useDefaults func(*Options, *cli.Context) (core.Credentials, string, error),
-) (in inherited, err error) {
+) (in inherited, anonymous connector, err error) {
 	var report strings.Builder
-	streams := program.Streams{Out: io.Discard, Err: &report, Files: e.Files}
-	client := &cli.Command{Flags: slices.DeleteFunc(Flags(), func(f cli.Flag) bool {
+	e := Env{Streams: program.Streams{Out: io.Discard, Err: &report, Files: o.Files}, Connect: o.dial}
+	command := &cli.Command{Flags: slices.DeleteFunc(Flags(), func(f cli.Flag) bool {
 		return f.Names()[0] != "cluster" && !slices.Contains(connectionFlags, f.Names()[0])
 	})}
-	client.Action = func(c *cli.Context) error {
-		bare := Options{Env: Env{Streams: streams}}
+	command.Action = func(c *cli.Context) error {
+		bare := Options{Env: e}
 		secrets, _, err := useDefaults(&bare, c)
 		if err != nil {
 			return err
 		}
+		anonymous = func(config client.Config) (Client, error) {
+			if err := bare.parseTLS(c); err != nil {
+				return nil, err
+			}
+			return bare.Connect(config)
+		}
 		bare.who = chooseCredentials(c, secrets)
 		in, err = bare.connectionOf(c)
-		all, _ := ReadContexts(e.Files.Contexts) // useDefaults has reported the error, if it matters
-		in.Machine, in.MachineFrom = all.ByName[in.Name].Machine, bare.machineFrom
+		in.MachineFrom = bare.machineFrom
+		if in.MachineFrom == fromContext && in.Name != "" {
+			all, _ := ReadContexts(e.Files.Contexts) // useDefaults has reported the error, if it matters
+			in.Machine = all.ByName[in.Name].Machine
+		} else {
+			in.Machine = strings.TrimRight(os.Getenv(machineVariable), "\r\n")
+		}
 		return err
 	}
-	if program.Run(ctx, streams, client, []string{"raft-client"}) != exit.OK {
+	if program.Run(ctx, e.Streams, command, []string{"raft-client"}) != exit.OK {
 		first, _, _ := strings.Cut(report.String(), "\n")
-		return in, errors.New(strings.TrimPrefix(first, "raft-client: "))
+		return in, nil, errors.New(strings.TrimPrefix(first, "raft-client: "))
 	}
-	return in, nil
+	return in, anonymous, nil
 }
 
-// overrides reports whether x differs from a setting that named has. A machine that x has chosen
-// does not count, because the token of a lock is valid only on that machine.
-func (x Context) overrides(named Context) bool {
-	differs := func(own, named string) bool { return named != "" && named != own }
-	return named.Endpoints != "" && !slices.Equal(x.addresses(), named.addresses()) ||
-		differs(x.Cluster, named.Cluster) ||
-		x.Machine == "" && differs(core.DefaultMachine, named.Machine) ||
-		x.TLS != named.TLS && (named.TLS || os.Getenv(variableOf("tls")) != "") ||
-		differs(x.CA, named.CA) || differs(x.ServerName, named.ServerName) ||
-		differs(x.Cert, named.Cert) || differs(x.Key, named.Key) ||
-		differs(x.User, named.User) ||
-		differs(x.Password, named.Password) || differs(x.PasswordFile, named.PasswordFile) ||
-		differs(x.Token, named.Token) || differs(x.TokenFile, named.TokenFile)
+// useNamedDefaults is useDefaults without the connection of an outer lock.
+func useNamedDefaults(o *Options, c *cli.Context) (core.Credentials, string, error) {
+	return o.useOwnDefaults(c, nil)
 }
 
-// addresses returns the sorted addresses of the endpoints, or none if they are invalid.
-func (x Context) addresses() (addresses []string) {
-	endpoints, _ := ParseEndpoints(cmp.Or(x.Endpoints, defaultEndpoints))
-	for _, e := range endpoints {
-		addresses = append(addresses, e.Address)
+// withUserOf returns the connection of lock for a command whose environment names the same cluster.
+// That keeps its secret and its certificate, and its machine unless lock has chosen one.
+func (in inherited) withUserOf(own inherited) inherited {
+	if own.hasSecret() && own.credentials() != in.credentials() {
+		in.User, in.Password, in.PasswordFile = own.User, own.Password, own.PasswordFile
+		in.Token, in.TokenFile, in.origin = own.Token, own.TokenFile, own.origin
 	}
-	slices.Sort(addresses)
-	return slices.Compact(addresses)
-}
-
-// sharesNode reports whether two connections are known to lead to the same cluster.
-func (x Context) sharesNode(y Context) bool {
-	others := y.addresses()
-	return (x.Cluster == y.Cluster || x.Cluster == "" || y.Cluster == "") &&
-		slices.ContainsFunc(x.addresses(), func(a string) bool { return slices.Contains(others, a) })
-}
-
-// machineBeside returns the machine for a command that has its own connection. On another cluster,
-// it is the one that the command would get by naming that context or those endpoints itself.
-func machineBeside(lock, own inherited) (string, machineSource) {
-	switch {
-	case lock.Machine != "" && lock.sharesNode(own.Context):
-	case own.MachineFrom == fromVariable:
-		return strings.TrimRight(os.Getenv(machineVariable), "\r\n"), fromVariable
-	case own.Machine != "", own.Name != "" && lock.MachineFrom != fromFlag:
-		return own.Machine, fromContext
+	if in.TLS && own.Cert != "" && own.Key != "" {
+		in.Cert, in.Key = own.Cert, own.Key
 	}
-	return lock.Machine, lock.MachineFrom
+	if in.Machine == "" && own.Machine != "" {
+		in.Machine, in.MachineFrom = own.Machine, own.MachineFrom
+	}
+	in.Chosen = cmp.Or(own.Chosen, in.Chosen)
+	return in
+}
+
+// credentials returns only the user and the secrets of x.
+func (x Context) credentials() Context {
+	return Context{
+		User: x.User, Password: x.Password, PasswordFile: x.PasswordFile,
+		Token: x.Token, TokenFile: x.TokenFile,
+	}
+}
+
+// hasSecret reports whether x has a token, or a user with a password.
+func (x Context) hasSecret() bool {
+	return x.Token+x.TokenFile != "" || x.User != "" && x.Password+x.PasswordFile != ""
+}
+
+// sharesSecret reports whether x has the secret of y, even for another user.
+func (x Context) sharesSecret(y Context) bool {
+	x.User = y.User
+	return y.hasSecret() && x.credentials() == y.credentials()
+}
+
+// withholdSecret stops o from sending the secret that belongs to the cluster of a variable. o then
+// has the credentials of its flags or of its --context, or none.
+func (o lockOptions) withholdSecret(c *cli.Context, variable string) error {
+	if o.Credentials == nil || program.Said(c, "token-file") || program.Said(c, "password-file") {
+		return nil
+	}
+	var who Context
+	if program.Said(c, "context") {
+		all, _ := ReadContexts(o.Files.Contexts) // Parse has reported the error, if it matters
+		who = all.ByName[c.String("context")].credentials()
+	}
+	connect := o.anonymous
+	o.Connect, o.unbound, o.Credentials = connect, nil, nil
+	if who.hasSecret() && (!program.Said(c, "user") || c.String("user") == who.User) {
+		if err := o.sendCredentials(c, who); err != nil {
+			return err
+		}
+	} else {
+		o.Connect = func(config client.Config) (Client, error) {
+			nodes, err := connect(config)
+			return withheldClient{nodes, variable}, err
+		}
+	}
+	if o.OnMachine != "" {
+		*o.Options = o.OfMachine(o.OnMachine)
+	}
+	return nil
+}
+
+// withheldClient is a client that says in a refusal why it has sent no secret.
+type withheldClient struct {
+	Client
+	variable string
+}
+
+func (w withheldClient) Do(ctx context.Context, r client.Request) (client.Reply, error) {
+	reply, err := w.Client.Do(ctx, r)
+	if core.IsDenied(err) {
+		err = fmt.Errorf("%w; lock has withheld the credentials that go with %s, because its cluster "+
+			"is not known to be that one; give lock its own by --token-file, or by --user and "+
+			"--password-file", err, w.variable)
+	}
+	return reply, err
 }
 
 // describe returns the cluster of a connection, for a message.

@@ -1,19 +1,58 @@
 package connect
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
+
+// guardedNodes is a client of nodes with access control. The hosts d and l are two clusters of one
+// name, the nodes at old report no history, and all others are down.
+type guardedNodes struct {
+	Client
+	t      *testing.T
+	config client.Config
+}
+
+func (g guardedNodes) Close() error { return nil }
+
+func (g guardedNodes) Status(_ context.Context, address string) (s core.NodeStatus, _ error) {
+	if g.config.Credentials != nil {
+		g.t.Errorf("%s was asked for its status with credentials", address)
+	}
+	switch host, _, _ := strings.Cut(address, ":"); host {
+	case "d", "l":
+		s.History = &core.History{ID: core.HistoryID(host[0])}
+	case "old":
+	default:
+		return s, client.ErrUnavailable
+	}
+	return s, &core.Failure{Code: core.CodeUnauthenticated}
+}
+
+// Do replies with the machine and the secret that it has got.
+func (g guardedNodes) Do(context.Context, client.Request) (client.Reply, error) {
+	who := g.config.Credentials
+	if who == nil {
+		return client.Reply{}, &core.Failure{Code: core.CodeUnauthenticated, Message: "no user"}
+	}
+	return client.Reply{Value: []byte(g.config.Machine + "/" + who.Token + who.Password)}, nil
+}
 
 // twoClusters writes contexts and files for the clusters d:1 and l:1 into a new working directory.
 func twoClusters(t *testing.T) program.Files {
 	t.Chdir(t.TempDir())
 	files := program.Files{Contexts: filepath.Join(t.TempDir(), "contexts.json")}
-	all := Contexts{ByName: map[string]Context{
+	all := Contexts{Current: "data", ByName: map[string]Context{
 		"data":  {Endpoints: "d:1"},
 		"shop":  {Endpoints: "d:1", Machine: "shop", Token: "of-shop"},
 		"first": {Endpoints: "d:1", Cluster: "first"},
@@ -51,11 +90,16 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 		{"RAFT_CONTEXT=data", toLocks, "--context data", atData},
 		{"RAFT_CONTEXT=shop", "--context locks", "--context shop", "the machine shop of " + atData},
 		{"RAFT_CONTEXT=first", "--cluster second", "--context first", atData},
-		{"RAFT_CONTEXT=none", "--context locks --on-machine m", "--on-machine m", defaultEndpoints},
-		{"RAFT_CONFIG=node.ini", toLocks, "--endpoints 1=d:1", "because of RAFT_CONFIG"},
-		// Credentials and TLS without a cluster are meant for the default one.
-		{"RAFT_TOKEN=own", toLocks, "--token-file own", defaultEndpoints},
-		{"RAFT_TLS_NAME=own", toLocks, "--tls.name own", defaultEndpoints},
+		{"RAFT_ENDPOINTS=old:1", "--endpoints old:2 --token-file secret", "--endpoints old:1", "old:1"},
+		// The environment names no cluster.
+		{"RAFT_USER=ann RAFT_PASSWORD=p", "--context locks --user u --password-file secret",
+			"--context locks --user u --password-file secret", silently},
+		{"RAFT_USER=ann", toLocks, toLocks, silently},
+		{"RAFT_TOKEN=own", toLocks, toLocks, silently},
+		{"RAFT_CONTEXT=none", "--endpoints l:1", "--endpoints l:1", silently},
+		{"RAFT_CONTEXT=none", "--context locks", "--context locks", silently},
+		{"RAFT_CONFIG=node.ini", toLocks, toLocks, silently}, // the current context comes before it
+		{"RAFT_TOKEN=of-lock RAFT_TLS_NAME=a", "--endpoints l:1 --tls.name of-lock", toLocks, silently},
 		// The same cluster.
 		{data + "RAFT_TOKEN=own", "--token-file secret", "--endpoints d:1 --token-file own", atData},
 		{"RAFT_CONTEXT=shop", "--context data", "--context shop", atData},
@@ -63,8 +107,12 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 		{data, "--token-file secret", "--endpoints d:1 --token-file secret", silently},
 		{data, "--context shop", "--context shop", silently},
 		{"RAFT_CONTEXT=data", "--context shop", "--context shop", silently},
-		{"RAFT_ENDPOINTS=d:2,d:1", "--endpoints d:1,d:2 --token-file secret",
-			"--endpoints d:2,d:1 --token-file secret", silently},
+		{data, "--endpoints d:1,d:2 --token-file secret", "--endpoints d:1,d:2 --token-file secret",
+			silently},
+		{data, "--endpoints d:2 --token-file secret", "--endpoints d:2 --token-file secret", silently},
+		{data + "RAFT_USER=ann", "--token-file secret", "--endpoints d:1 --token-file secret", silently},
+		{data + "RAFT_TOKEN=own", "--token-file secret --tls.name n",
+			"--endpoints d:1 --token-file own --tls.name n", atData},
 		{"RAFT_PASSWORD=own", "--context data --user u", "--context data --user u --password-file own",
 			silently},
 		// The machine.
@@ -74,7 +122,8 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 		{"RAFT_CONTEXT=shop", toLocks + "--on-machine m", "--context shop", "the machine shop"},
 		{data + "RAFT_ON_MACHINE=v", "--on-machine m", "--endpoints d:1 --on-machine m", silently},
 		{data + "RAFT_ON_MACHINE=v", "--endpoints d:1,d:2 --on-machine m",
-			"--endpoints d:1 --on-machine m", "the machine m"},
+			"--endpoints d:1,d:2 --on-machine m", silently},
+		{data, "--context locks", "--endpoints d:1", "uses " + atData},
 	} {
 		want, _ := connection(t, files, nil, c.want)
 		_, child, warning := connectionAndWarning(t, files, strings.Split(c.variables, " "), c.lock)
@@ -91,12 +140,58 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 	}
 }
 
+func TestCredentialsOfTheEnvironmentStayWithItsCluster(t *testing.T) {
+	const (
+		data     = "RAFT_ENDPOINTS=d:1 RAFT_TOKEN=of-data"
+		ann      = "RAFT_ENDPOINTS=d:1 RAFT_USER=ann RAFT_PASSWORD=of-data"
+		withheld = "give lock its own by --token-file"
+	)
+	files := twoClusters(t)
+	for _, c := range []struct{ variables, lock, want string }{
+		{"RAFT_CONTEXT=shop", "--endpoints l:1", withheld},
+		{"RAFT_CONTEXT=later RAFT_TOKEN=of-data", "--context none", withheld},
+		{"RAFT_ENDPOINTS=d:1 RAFT_TOKEN_FILE=own", "--endpoints l:1", withheld},
+		{data, "--endpoints l:1", withheld},
+		{data, "--endpoints down:1", withheld},
+		{ann, "--endpoints l:1", withheld},
+		{ann, "--endpoints l:1 --user u", withheld},
+		{data, "--context locks", "locks/of-lock"},
+		{ann, "--context locks", "locks/of-lock"},
+		{data, "--endpoints l:1 --token-file secret", "/of-lock"},
+		{"RAFT_ENDPOINTS=d:1 RAFT_TOKEN_FILE=own", "--endpoints l:1 --token-file own", "/own"},
+		{"RAFT_ENDPOINTS=d:1 RAFT_PASSWORD=p", "--endpoints l:1 --user u", "/p"},
+		{"RAFT_TOKEN=t", "--endpoints l:1", "/t"},
+		{data, "--endpoints down:1,d:2", "/of-data"},
+		{"RAFT_CONTEXT=shop", "--endpoints d:2", "shop/of-shop"},
+	} {
+		env, got := environmentOf(t, files, strings.Fields(c.variables)), ""
+		lock := &cli.Command{Name: "lock", Flags: MachineFlags()}
+		lock.Action = Action(env, 0, 0, func(c *cli.Context, o Options) error {
+			if _, err := o.Environment(c); err != nil {
+				return err
+			}
+			nodes, err := o.OpenClient()
+			if err != nil {
+				return err
+			}
+			reply, err := nodes.Do(c.Context, client.Request{})
+			got = fmt.Sprint(string(reply.Value), " ", core.IsDenied(err), " ", err)
+			return nil
+		})
+		program.Run(t.Context(), env.Streams, lock, strings.Fields("lock "+c.lock))
+		if !strings.Contains(got, c.want) || strings.Contains(got, " true ") != (c.want == withheld) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestCredentialsOfLockStayWithItsCluster(t *testing.T) {
 	files := twoClusters(t)
 	for _, c := range []struct{ variables, lock string }{
 		{"", "--context locks"},
 		{"", "--endpoints l:1 --token-file secret"},
 		{"RAFT_TLS=true", "--context locks"},
+		{"RAFT_TOKEN_FILE=own", "--endpoints l:1 --token-file secret"},
 		{"RAFT_ENDPOINTS=l:1", "--user u --password-file secret"},
 		{"RAFT_ENDPOINTS=d:1", "--context locks"},
 		{"RAFT_CONTEXT=data", "--context locks"},
@@ -116,9 +211,16 @@ func TestCredentialsOfLockStayWithItsCluster(t *testing.T) {
 func TestCommandOfLockNamesAConfiguration(t *testing.T) {
 	files := twoClusters(t)
 	_, child := connection(t, files, nil, "--context locks")
+	if err := (Contexts{}).Write(files.Contexts); err != nil { // no current context
+		t.Fatal(err)
+	}
 	got, _ := connection(t, files, append(child, "RAFT_CONFIG=node.ini"), "")
 	if want, _ := connection(t, files, nil, "--endpoints 1=d:1"); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+	_, child = connection(t, files, []string{"RAFT_CONFIG=node.ini"}, "--endpoints l:1")
+	if got, _ := connection(t, files, child, ""); !strings.Contains(got, "d:1") {
+		t.Errorf("got %s, want the cluster of the configuration", got)
 	}
 }
 
