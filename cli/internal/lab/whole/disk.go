@@ -238,7 +238,11 @@ func openSlowStore(e plugins.Env, _ struct{}) (core.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slowStore{store.(core.RoomStore), e.FS.(*Volume)}, nil
+	volume, ok := e.FS.(*Volume)
+	if !ok {
+		return store, nil // a command has opened the directory of a stopped node
+	}
+	return slowStore{store.(core.RoomStore), volume}, nil
 }
 
 // Write implements core.Store.
