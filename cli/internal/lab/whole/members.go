@@ -47,8 +47,9 @@ func (w *World) Replica(id core.NodeID, machine string) (core.GroupStatus, bool)
 		return w.Host(id).Group(), true
 	}
 	var own directory.Census
-	if w.Ask(id, directory.Request{Verb: directory.Survey, Stale: true}, &own) != nil {
-		return core.GroupStatus{}, false // it has no machine directory yet
+	err := w.Ask(id, directory.Request{Verb: directory.Survey, Stale: true}, &own)
+	if err != nil || len(own.Nodes) == 0 {
+		return core.GroupStatus{}, false // it has no machine directory yet, or is no member
 	}
 	if len(own.Nodes) == 0 {
 		return core.GroupStatus{}, false // it is still joining
