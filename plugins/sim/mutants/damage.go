@@ -4,17 +4,17 @@ package main
 var damage = []Mutant{
 	{
 		Name: "damage: one replica keeps the node from starting",
-		File: "core/node/open.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		File: "core/node/open.go", Parts: "rot",
 		Old: "if replica != nil && h.isDamage(g, err) {",
 		New: "if replica == nil && h.isDamage(g, err) {",
 	}, {
 		Name: "damage: a replica is deleted without a majority",
-		File: "plugins/server/internal/machines/repair.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		File: "plugins/server/internal/machines/repair.go", Parts: "rot",
 		Old: "\tif reply.Err != nil {",
 		New: "\tif false {",
 	}, {
 		Name: "damage: a replica is fetched again under its old disk id",
-		File: "plugins/internal/reconcile/replicas.go", Package: wholeNodes, Test: "TestDamagedDisks",
+		File: "plugins/internal/reconcile/replicas.go", Parts: "rot",
 		Old: "\tvar first *core.SnapshotMeta\n",
 		New: "\tvar first *core.SnapshotMeta\n" +
 			"if at, ok := r.recordAt(g.ID); ok { record.Disk = r.records[at].Disk }\n",

@@ -1,13 +1,10 @@
 package main
 
-// operated is the test whose operator draws commands.
-const operated = "TestOperatedSeeds"
-
 // operators breaks the rules about commands, placement and lost nodes.
 var operators = []Mutant{
 	{
 		Name: "operators: a resync under writes ends the node",
-		File: "core/raft/output.go", Package: wholeNodes, Test: operated,
+		File: "core/raft/output.go", Parts: "machines,moves",
 		Old: "if r.staged.restore != nil {\n\t\treturn //", New: "if false {\n\t\treturn //",
 		With: &Mutant{File: "core/engine/quarantine.go", Old: "g.raft.Rebuild(false) //", New: "//"},
 	}, {
@@ -17,31 +14,33 @@ var operators = []Mutant{
 		Old:  "case s.proving &&", New: "case false &&",
 	}, {
 		Name: "operators: a drain before the first machine is not recorded",
-		File: "plugins/server/internal/machines/moves.go", Test: operated, Rule: "placement",
+		File: "plugins/server/internal/machines/moves.go", Parts: "machines", Rule: "placement",
 		Old: "(a.Plan || s.FeatureLevel < core.LevelDirectory)", New: "true",
 	}, {
 		Name: "operators: placement ignores services",
-		File: "plugins/internal/placement/facts.go", Test: operated, Rule: "placement",
+		File: "plugins/internal/placement/facts.go", Parts: "partial-service", Rule: "placement",
 		Old: "\t\treturn 2\n", New: "\t\treturn 0\n",
 	}, {
 		Name: "operators: a replica goes to a node without space",
-		File: "plugins/internal/placement/facts.go", Test: operated, Rule: "placement",
-		Old: "need.Bytes <= n.RoomBytes", New: "true",
+		File: "plugins/internal/placement/facts.go", Parts: "machines,moves,small-disks",
+		Rule: "placement",
+		Old:  "need.Bytes <= n.RoomBytes", New: "true",
 	}, {
 		Name: "operators: a node that is back counts as down",
-		File: "plugins/server/internal/machines/facts.go", Test: operated, Rule: "placement",
+		File: "plugins/server/internal/machines/facts.go", Parts: "machines", Rule: "placement",
 		Old: "offers[id]; hasAnswered {", New: "offers[id]; hasAnswered && false {",
 	}, {
 		Name: "operators: a move that cannot end holds up the others",
-		File: "plugins/internal/reconcile/stalls.go", Test: operated, Rule: "placement",
+		File: "plugins/internal/reconcile/stalls.go", Parts: "machines,moves", Rule: "placement",
 		Old: "if g.Stalled != is {", New: "if false {",
 	}, {
 		Name: "operators: a leftover replica is kept",
-		File: "plugins/internal/reconcile/replicas.go", Test: operated, Rule: "placement",
-		Old: "!isMember && s.Epoch == g.Epoch", New: "!isMember && false",
+		File: "plugins/internal/reconcile/replicas.go", Parts: "writes,moves,older-copies",
+		Rule: "rest",
+		Old:  "!isMember && s.Epoch == g.Epoch", New: "!isMember && false",
 	}, {
 		Name: "operators: a removed node keeps leading a machine",
-		File: "core/engine/replicas.go", Test: operated, Rule: "placement",
+		File: "core/engine/replicas.go", Parts: "machines,members", Rule: "rest",
 		Old: "(g.id == core.DefaultGroup || g.root != nil)", New: "g.id == core.DefaultGroup",
 	}, {
 		Name: "operators: a node answers the old address of a leader",
@@ -50,11 +49,11 @@ var operators = []Mutant{
 		Old:  " || addr == g.outdated && id == g.raft.Leader()", New: "",
 	}, {
 		Name: "operators: a node counts as lost if one member misses it",
-		File: "plugins/server/internal/relay/survey.go", Test: operated, Rule: "losses",
+		File: "plugins/server/internal/relay/survey.go", Parts: "machines,members", Rule: "losses",
 		Old: "detours{through: r.others(node, members)}", New: "detours{}",
 	}, {
 		Name: "operators: a restart forgets the removal",
-		File: "plugins/server/internal/records/records.go", Test: operated, Rule: "losses",
+		File: "plugins/server/internal/records/records.go", Parts: "members", Rule: "losses",
 		Old: "owner.Removed = true", New: "owner.Removed = false",
 	},
 }

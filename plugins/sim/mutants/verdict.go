@@ -49,7 +49,7 @@ func (m *Mutant) arguments(seeds int) []string {
 	switch {
 	case m.Parts != "":
 		return append(args, "-whole.only", m.Parts, "-whole.seeds", n, "-whole.until", m.Rule)
-	case m.Rule != "" || m.Test == "TestOperatedSeeds":
+	case m.Rule != "":
 		return append(args, "-whole.seeds", n, "-whole.until", m.Rule)
 	case m.Test == "":
 		return append(args, "-sim.until", n, "-sim.rule", m.Violates)

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 func lostDisks() whole.Part {
@@ -21,15 +19,15 @@ func lostDisks() whole.Part {
 
 // loseDisk starts a node again on an empty directory.
 func loseDisk(w *whole.World) bool {
-	ids := slices.DeleteFunc(w.Shuffled(), func(id core.NodeID) bool { return w.OnlyOn(id) != nil })
-	if len(ids) == 0 {
+	id, ok := expendable(w)
+	if !ok {
 		return false
 	}
 	w.Unsettle("lose a disk")
-	End(w, "lose a disk", rules.Killed, ids[0])
-	w.Host(ids[0]).LoseDisk()
+	End(w, "lose a disk", rules.Killed, id)
+	w.Host(id).LoseDisk()
 	w.Pass(w.Between(0, 2*time.Second))
-	Restart(w, ids[0])
+	Restart(w, id)
 	return true
 }
 

@@ -8,11 +8,11 @@ import "github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 
 // Parts returns new faults and commands.
 func Parts() []whole.Part {
-	return []whole.Part{
+	return append([]whole.Part{
 		crashes(), hangs(), cuts(), delays(), clocks(), gateway(), brokenBackups(),
-		lostDisks(), fullDisks(),
+		lostDisks(), fullDisks(), damagedFiles(), olderCopies(),
 		restarts(), replacements(),
-	}
+	}, commands()...)
 }
 
 // How many of n members a fault strikes.

@@ -32,7 +32,9 @@ var presets = map[string]string{
 
 	// settings, saving, libraries, library-moves
 
-	// operated, rot
+	"operated": "writes,moves,members,machines,scripts?,users?,zones,partial-service,older-copies," +
+		"small-disks?,crashes,cuts,delays?",
+	"rot": "writes,damaged-files,older-copies,machines?,one-replica?,pebble?,bbolt?",
 
 	"greedy": "greedy-user?,greedy-shrunk?,crashes,cuts",
 	"web":    "browsers,common,restarts,replacements?",
