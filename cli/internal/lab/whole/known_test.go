@@ -39,6 +39,10 @@ var knownFailures = []knownFailure{{
 	name:  "tables filled by deferred commands",
 	parts: "greedy-user:timer|greedy-user:answer", rule: "modest", text: fullTable,
 	cause: "what a timer or an answer adds is not charged to the user whose command has caused it",
+}, {
+	name: "relay to a hung node", parts: "hangs", rule: "serving",
+	text:  `node \d+ hung.*, but a read of \S+ fails: client: no endpoint could answer in time`,
+	cause: "the relay of a node answers pings while its event loop hangs, so others keep asking it",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.
