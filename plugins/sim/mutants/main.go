@@ -5,7 +5,7 @@
 //	go run ./plugins/sim/mutants -run 'commit'        those whose name matches
 //	go run ./plugins/sim/mutants -package 'lab/whole' those whose test is in a matching package
 //	go run ./plugins/sim/mutants -compile             only check that they compile
-//	go run ./plugins/sim/mutants -ci -budget 90s      those of changed files, and ten others
+//	go run ./plugins/sim/mutants -ci -budget 75s      those of changed files, and ten others
 //
 // A mutant replaces an exact piece of source. The compiler gets the changed files as an overlay, so
 // the working tree stays as it is. One test binary per package contains all chosen mutants, and an
