@@ -17,6 +17,9 @@ type Part struct {
 	// Two parts conflict if one Needs a trait that the other Breaks, or if they have the same claim.
 	Needs, Breaks []Trait
 	Claims        []string
+	// Meets, if not nil, names the only parts that it does not conflict with. It is for a part that
+	// breaks what nearly all others assume, such as that no acknowledged write is lost.
+	Meets []string
 
 	// Entrances are those of a load, of which the seed draws one; see World.Place. OnlyBecause says
 	// why the load cannot take the others.

@@ -145,6 +145,10 @@ func (d *drawing) addVariant(p Part) error {
 
 // conflict returns the trait or the claim for which two parts conflict, or nothing.
 func conflict(a, b Part) string {
+	if a.Meets != nil && !slices.Contains(a.Meets, b.Name) ||
+		b.Meets != nil && !slices.Contains(b.Meets, a.Name) {
+		return "one meets only the parts that it names"
+	}
 	for _, trait := range slices.Concat(a.Needs, b.Needs) {
 		if slices.Contains(a.Needs, trait) && slices.Contains(b.Breaks, trait) ||
 			slices.Contains(b.Needs, trait) && slices.Contains(a.Breaks, trait) {
