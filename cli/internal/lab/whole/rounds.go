@@ -11,6 +11,12 @@ import (
 // A seed ends after maxRounds rounds, or with the first that ends after roundsTime.
 const maxRounds, roundsTime = 6, 30 * time.Second
 
+// Round says which parts strike in a round.
+type Round struct {
+	Struck   []string // the parts whose strikes have begun
+	Admitted []string // if not nil, only these parts may still strike
+}
+
 // round lets up to four strikes overlap, and undoes them. They last either so long that all rules
 // apply, or so briefly that the next round meets the recovery.
 func (w *World) round(n int) {
@@ -48,14 +54,16 @@ func (w *World) Disturb() {
 func (w *World) strike(isAllowed func(Part, Strike) bool, slot ...any) {
 	type lot struct {
 		Strike
+		part  string
 		score float64
 	}
 	var lots []lot
 	for _, p := range w.Parts {
 		for _, s := range p.Strikes {
-			if isAllowed(p, s) {
+			isAdmitted := w.Round.Admitted == nil || slices.Contains(w.Round.Admitted, p.Name)
+			if isAdmitted && isAllowed(p, s) {
 				score := stream(w.Seed, slot, p.Name, s.Name).ExpFloat64() / float64(s.Weight)
-				lots = append(lots, lot{s, score})
+				lots = append(lots, lot{s, p.Name, score})
 			}
 		}
 	}
@@ -67,6 +75,7 @@ func (w *World) strike(isAllowed func(Part, Strike) bool, slot ...any) {
 		w.Rand = stream(w.Seed, slot, l.Name)
 		if l.Begin(w) {
 			w.struck[l.Name]++
+			w.Round.Struck = append(w.Round.Struck, l.part)
 			return
 		}
 	}
@@ -107,6 +116,7 @@ func (w *World) undo() {
 	w.isUnsettled = w.isUnsettled || len(w.afterHeal) > 0
 	w.Heal()
 	unwind(&w.afterHeal)
+	w.Round = Round{}
 	if !w.isUnsettled {
 		return
 	}

@@ -33,6 +33,8 @@ type World struct {
 	BackupDir string
 	// IsSlow says that links or machines are so slow that requests may time out, until Heal.
 	IsSlow bool
+	// Round is about the present round.
+	Round Round
 
 	start    time.Time
 	story    strings.Builder
