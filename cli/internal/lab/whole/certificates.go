@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -19,29 +20,31 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// year is how long a certificate lasts unless it is meant to expire.
-const year = 365 * 24 * time.Hour
+// Year is how long a certificate lasts unless it is meant to expire.
+const Year = 365 * 24 * time.Hour
 
-type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
+// DialFunc connects to an address.
+type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
-// authority issues the certificates of nodes, for peers and clients, in virtual time.
-type authority struct {
+// Authority issues the certificates of nodes, for peers and clients, in virtual time.
+type Authority struct {
 	cluster *Cluster
 	own     *x509.Certificate
 	key     *ecdsa.PrivateKey
 }
 
-func (c *Cluster) newAuthority(name string) *authority {
-	a := &authority{cluster: c}
+// NewAuthority returns an authority with a new key.
+func NewAuthority(c *Cluster, name string) *Authority {
+	a := &Authority{cluster: c}
 	a.own, a.key = a.sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageCertSign, NotAfter: time.Now().Add(year),
+		KeyUsage: x509.KeyUsageCertSign, NotAfter: time.Now().Add(Year),
 	})
 	return a
 }
 
 // sign signs a new key. The first certificate signs itself.
-func (a *authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
+func (a *Authority) sign(template *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	a.cluster.Check(err)
 	parent, signer := a.own, a.key
@@ -62,8 +65,8 @@ func (h *Host) tlsFiles() secure.Files {
 	return secure.Files{Cert: base + ".pem", Key: base + ".key", CA: base + "-ca.pem"}
 }
 
-// issue replaces the certificate and the key of a host.
-func (a *authority) issue(h *Host, lasts time.Duration) {
+// Issue replaces the certificate and the key of a host.
+func (a *Authority) Issue(h *Host, lasts time.Duration) {
 	signed, key := a.sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: secure.Name(h.ID)}, DNSNames: []string{secure.Name(h.ID)},
 		IPAddresses: []net.IP{h.IP.AsSlice()}, NotAfter: time.Now().Add(lasts),
@@ -74,28 +77,32 @@ func (a *authority) issue(h *Host, lasts time.Duration) {
 	a.write(h.tlsFiles().Cert, "CERTIFICATE", signed.Raw)
 }
 
-// install makes a host trust this authority, and no other.
-func (a *authority) install(h *Host) { a.write(h.tlsFiles().CA, "CERTIFICATE", a.own.Raw) }
+// Install makes a host trust this authority, and no other.
+func (a *Authority) Install(h *Host) { a.write(h.tlsFiles().CA, "CERTIFICATE", a.own.Raw) }
 
-func (a *authority) write(path, kind string, der []byte) {
+func (a *Authority) write(path, kind string, der []byte) {
 	a.cluster.Check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 }
 
-// configure gives a node TLS for peers and clients.
-func (a *authority) configure(c *server.Config) {
+// Configure gives a node TLS for peers and clients, with the files of Issue and Install.
+func (a *Authority) Configure(c *server.Config) {
 	files := a.cluster.Host(c.ID).tlsFiles()
 	c.PeerTLS, c.APITLS = secure.Peers{Files: files}, secure.API{Files: files}
-	c.APITLS.CA, c.DialAPI = "", a.over(c.DialAPI)
+	c.APITLS.CA, c.DialAPI = "", a.cluster.Secure(c.DialAPI)
 }
 
-// over returns a function that dials by TLS, and trusts this authority.
-func (a *authority) over(dial dialFunc) dialFunc {
+// Secure returns a function that dials the client ports of nodes by TLS, if the cluster has an
+// Authority, and all other addresses without.
+func (c *Cluster) Secure(dial DialFunc) DialFunc {
+	if c.Authority == nil {
+		return dial
+	}
 	config := &tls.Config{RootCAs: x509.NewCertPool(), CurvePreferences: []tls.CurveID{tls.X25519}}
-	config.RootCAs.AddCert(a.own)
+	config.RootCAs.AddCert(c.Authority.own)
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		raw, err := dial(ctx, address)
-		if err != nil {
-			return nil, err
+		if err != nil || address != apiAddr(netip.MustParseAddrPort(address).Addr()) {
+			return raw, err
 		}
 		return secure.Handshake(ctx, raw, address, config)
 	}

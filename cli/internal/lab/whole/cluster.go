@@ -53,6 +53,9 @@ type Options struct {
 type Cluster struct {
 	*memnet.Network
 	Dir string // for the files of the test
+	// Authority is the one that clients trust; nil: the nodes have no TLS. It is set before the first
+	// node starts.
+	Authority *Authority
 
 	report func(error) // records a failure
 	abort  func()      // ends the calling goroutine after a failure
@@ -167,7 +170,7 @@ func (c *Cluster) Pass(d time.Duration) {
 
 // Dial connects a client to an address.
 func (c *Cluster) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return c.clients.Dial(ctx, address)
+	return c.Secure(c.clients.Dial)(ctx, address)
 }
 
 func (c *Cluster) logger() *slog.Logger {
@@ -190,7 +193,7 @@ func (c *Cluster) StartGateway(ids ...core.NodeID) {
 	g := &gateway{c.Network.Start(GatewayIP()), stop, make(chan error)}
 	config := front.Config{
 		Listen: GatewayAddr, Open: g.process.Listen, Log: c.logger().With("node", "gateway"),
-		Client:     client.Config{Dial: g.process.Dial, Seed: c.options.Seed + 1},
+		Client:     client.Config{Dial: c.Secure(g.process.Dial), Seed: c.options.Seed + 1},
 		NewMonitor: func() (*monitor.Monitor, error) { return monitor.New(monitor.Config{}) },
 	}
 	if c.options.AdjustGateway != nil {

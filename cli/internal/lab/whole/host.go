@@ -60,13 +60,19 @@ func (c *Cluster) Host(id core.NodeID) *Host {
 	if c.hosts[id] == nil {
 		ip := netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}) // others would be reported as open
 		c.hosts[id] = &Host{
-			ID: id, IP: ip, API: fmt.Sprint(ip, ":", 7000+7*id*id), cluster: c,
+			ID: id, IP: ip, API: apiAddr(ip), cluster: c,
 			Routes: fmt.Sprint(ip, ":8200"),
 			clock:  newClock(c.options.Seed<<8 + uint64(id)),
 		}
 		c.hosts[id].SlowApply(c.options.ApplyDelay)
 	}
 	return c.hosts[id]
+}
+
+// apiAddr returns the address for clients on the host of a node.
+func apiAddr(ip netip.Addr) string {
+	id := int(ip.As4()[3])
+	return fmt.Sprint(ip, ":", 7000+7*id*id)
 }
 
 // PeerAddr returns the address of the node for its peers.
