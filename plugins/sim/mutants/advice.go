@@ -1,17 +1,17 @@
 package main
 
-// advised is the test whose operator follows the remedies of cluster why.
-const advised = "TestAdvisedSeeds"
+// advicePackage has the operator who follows the remedies of cluster why.
+const advicePackage = "cli/internal/lab/advice"
 
 // advice breaks what cluster why concludes and advises.
 var advice = []Mutant{
 	{
 		Name: "advice: the only copy on a removed node may be deleted",
-		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "kept",
+		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "kept",
 		Old: "case v.machines[at].worksWithout(r.ID):", New: "case at >= 0:",
 	}, {
 		Name: "advice: a removed node that is asked alone offers to delete its data",
-		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "kept",
+		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "kept",
 		Old: `f.saw("no majority elsewhere has confirmed that it has the machines of this node")`,
 		New: `f.advise(do(actRetire, "stop it").at(r.ID), do(actDelete, "keep or delete it").at(r.ID))`,
 		With: &Mutant{
@@ -20,36 +20,40 @@ var advice = []Mutant{
 		},
 	}, {
 		Name: "advice: a node that denies access is called down",
-		File: "transport/api/diagnose/refusals.go", Test: advised, Rule: "true",
+		File: "transport/api/diagnose/refusals.go", Parts: "advised", Rule: "true",
 		Old: "\t\treturn gotDenied\n", New: "\t\treturn gotNothing\n",
 	}, {
 		Name: "advice: a node whose certificate has expired is called down",
-		File: "transport/api/diagnose/refusals.go", Test: advised, Rule: "true",
+		File: "transport/api/diagnose/refusals.go", Parts: "tls", Rule: "true",
 		Old: "\t\treturn gotExpired\n", New: "\t\treturn gotNothing\n",
 	}, {
 		Name: "advice: the only replica stays closed after a rejoin",
-		File: "plugins/internal/reconcile/replicas.go", Test: advised, Rule: "cured",
+		File: "plugins/internal/reconcile/replicas.go", Parts: "data-losses", Rule: "cured",
 		Old: "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
 	}, {
 		Name: "advice: a machine is recovered onto more nodes than are left",
-		File: "transport/api/diagnose/losses.go", Test: advised, Rule: "cured",
+		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "cured",
 		Old: "if !a.view.hasRoomFor(m) {", New: "if false {",
 	}, {
 		Name: "advice: a wrong address is called a wrong certificate",
-		File: "transport/link/trouble.go", Test: advised, Rule: "true",
+		File: "transport/link/trouble.go", Parts: "tls,mistakes", Rule: "true",
 		Old: "\t\treturn trouble.WrongNode\n", New: "\t\treturn trouble.TLS\n",
 	}, {
 		Name: "advice: a removed node saves its only copy without its last writes",
-		File: "core/raft/change.go", Test: advised, Rule: "cured",
+		File: "core/raft/change.go", Parts: "data-losses", Rule: "cured",
 		Old: "if r.isSoleVoter() {", New: "if false {",
 	}, {
 		Name: "advice: an older copy of a directory passes at its second start",
-		File: "plugins/server/internal/records/peers.go", Package: wholeNodes,
+		File: "plugins/server/internal/records/peers.go", Package: advicePackage,
 		Test: "TestOlderCopyIsRefusedAtEveryStart",
 		Old:  "r.isRevoked = true", New: "r.isRevoked = false",
 	}, {
+		Name: "advice: a history that has forked is not reported",
+		File: "transport/api/diagnose/forks.go", Package: advicePackage, Test: "TestForkedSeeds",
+		Old: "return v.Leader != nil && r != v.Leader && r.differs() }", New: "return false }",
+	}, {
 		Name: "advice: a healthy disk is called slow",
-		File: "transport/api/diagnose/disks.go", Test: advised, Rule: "quiet",
+		File: "transport/api/diagnose/disks.go", Parts: "advised", Rule: "quiet",
 		Old: "case d.MeanMS >= slowWrite:", New: "case d.MeanMS >= 0:",
 	}, {
 		Name: "advice: data is given up while a node could not be asked",

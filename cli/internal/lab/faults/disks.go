@@ -78,9 +78,16 @@ func breakBackups(w *whole.World) bool {
 	dir := filepath.Join(w.BackupDir, w.Name())
 	w.Check(os.Rename(dir, dir+".away"))
 	w.Check(os.WriteFile(dir, nil, 0o600))
-	w.OnHeal(func() {
+	w.OnHeal(func() { RepairBackups(w) })
+	return true
+}
+
+// RepairBackups puts the directory of scheduled backups back, if it is away.
+func RepairBackups(w *whole.World) {
+	dir := filepath.Join(w.BackupDir, w.Name())
+	if _, err := os.Stat(dir + ".away"); w.BackupDir != "" && err == nil {
+		w.Truth.BackupsFail = false
 		w.Check(os.Remove(dir))
 		w.Check(os.Rename(dir+".away", dir))
-	})
-	return true
+	}
 }

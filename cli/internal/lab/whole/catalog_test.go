@@ -3,6 +3,7 @@ package whole_test
 import (
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/advice"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/loads"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
@@ -11,7 +12,7 @@ import (
 
 // catalog returns new parts for one seed.
 func catalog() []whole.Part {
-	return slices.Concat(setups.Parts(), loads.Parts(), faults.Parts())
+	return slices.Concat(setups.Parts(), loads.Parts(), faults.Parts(), advice.Parts())
 }
 
 // presets are names for lists of parts in -whole.only. A part with a question mark is drawn by its
@@ -39,5 +40,6 @@ var presets = map[string]string{
 	"greedy": "greedy-user?,greedy-shrunk?,crashes,cuts",
 	"web":    "browsers,common,restarts,replacements?",
 
-	// advised, forked
+	"advised": "data-losses,mistakes,outages,crashes,cuts,tls?,learner?,access?,clocks?,full-disks?," +
+		"webhook-mistakes?",
 }

@@ -37,6 +37,9 @@ func (d *Disk) Release() {
 // Seize lets another program take all free space, and all that becomes free later.
 func (d *Disk) Seize() { d.isSeized.Store(true) }
 
+// IsFilled reports whether another program has taken space since Release.
+func (d *Disk) IsFilled() bool { return d.isSeized.Load() || d.outside.Load() > 0 }
+
 // Volume is a disk as one process sees it: a server.Config.StoreFS that stands for the whole disk.
 // The files are real, and Volume counts their blocks. A removed file counts as free at once.
 type Volume struct {

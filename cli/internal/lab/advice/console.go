@@ -1,0 +1,177 @@
+package advice
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/cluster"
+	"github.com/tidelock-raft/tidelock/cli/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/cli/internal/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/outside"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/timers"
+	"github.com/tidelock-raft/tidelock/cli/log"
+	"github.com/tidelock-raft/tidelock/cli/rejoin"
+	"github.com/tidelock-raft/tidelock/cli/script"
+	"github.com/tidelock-raft/tidelock/cli/status"
+	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// asking is how the operator asks.
+type asking struct {
+	endpoints []*host // nil: the gateway
+	isHTTP    bool    // GET /v1/cluster/why at the only endpoint
+	hasToken  bool
+	data      *host // whose directory is checked too; may be nil
+}
+
+func (y asking) isAtGateway() bool { return y.endpoints == nil }
+
+// String describes the way for the story.
+func (y asking) String() string {
+	at := fmt.Sprint(idsOf(y.endpoints))
+	if y.isAtGateway() {
+		at = "the gateway"
+	}
+	return fmt.Sprintf("why at %s (HTTP %t, token %t)", at, y.isHTTP, y.hasToken)
+}
+
+// console is the operator's computer. It is not that of the clients, so that it can be cut off.
+type console struct {
+	w       *whole.World
+	dial    whole.DialFunc // without TLS
+	parsing *sync.Mutex    // see rules.Config
+}
+
+// line returns a command of raft-client with the flags for a way.
+func (c *console) line(y asking, words ...string) []string {
+	var endpoints []string
+	for _, h := range y.endpoints {
+		endpoints = append(endpoints, fmt.Sprintf("%d=%s", h.ID, h.API))
+	}
+	if y.isAtGateway() {
+		endpoints = []string{whole.GatewayAddr}
+	}
+	line := append([]string{"raft-client"}, words...)
+	if y.hasToken && c.w.Users.AdminFile != "" {
+		line = append(line, "--token-file", c.w.Users.AdminFile)
+	}
+	return append(line, "--endpoints", strings.Join(endpoints, ","))
+}
+
+// run runs raft-client or tidelock, and returns its standard output.
+func (c *console) run(line []string) (string, error) {
+	c.parsing.Lock()
+	parsed := sync.OnceFunc(c.parsing.Unlock)
+	defer parsed()
+	var out, complaints strings.Builder
+	env := connect.Env{
+		Streams: program.Streams{In: strings.NewReader(""), Out: &out, Err: &complaints},
+		Connect: func(config client.Config) (connect.Client, error) {
+			parsed()
+			config.Dial = c.w.Secure(c.dial)
+			return connect.Dial(config)
+		},
+		DialPeer: c.dial,
+	}
+	root := rootOf(line[0], env)
+	if root == nil {
+		return "", fmt.Errorf("there is no program %s", line[0])
+	}
+	if code := program.Run(context.Background(), env.Streams, root, line); code != exit.OK {
+		return out.String(), &commandError{code, strings.TrimSpace(out.String() + complaints.String())}
+	}
+	return out.String(), nil
+}
+
+// rootOf returns the commands of a program that the operator uses, or nil.
+func rootOf(name string, env connect.Env) *cli.Command {
+	root := &cli.Command{Name: name}
+	switch name {
+	case "tidelock":
+		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams), log.New(env)}
+	case "raft-client":
+		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
+			outside.New(env), machine.New(env), log.New(env), timers.New(env))
+	default:
+		return nil
+	}
+	return root
+}
+
+// commandError is the error of a command that has run.
+type commandError struct {
+	code exit.Code
+	said string
+}
+
+// Error implements error.
+func (e *commandError) Error() string { return fmt.Sprintf("exit code %d: %s", e.code, e.said) }
+
+// why returns the report that one way gives. The error says that there is none.
+func (c *console) why(y asking) (r diagnose.Report, err error) {
+	var text string
+	if y.isHTTP {
+		text, err = c.getWhy(y)
+	} else {
+		line := c.line(y, "cluster", "why", "--output", "json", "--timeout", "1s")
+		if y.data != nil {
+			line = append(line, "--data", y.data.Dir())
+		}
+		text, err = c.run(line)
+	}
+	if json.Unmarshal([]byte(text), &r) != nil || r.Findings == nil {
+		return r, errors.Join(err, fmt.Errorf("no report in %.200q", text))
+	}
+	return r, nil
+}
+
+func (c *console) getWhy(y asking) (string, error) {
+	address := whole.GatewayAddr
+	if !y.isAtGateway() {
+		address = y.endpoints[0].API
+	}
+	request, err := http.NewRequest("GET", "http://"+address+"/v1/cluster/why", nil)
+	c.w.Check(err)
+	if y.hasToken && c.w.Users.Admin != "" {
+		request.Header.Set("Authorization", "Bearer "+c.w.Users.Admin)
+	}
+	_, text, err := send(c.w.Secure(c.dial), request)
+	return text, err
+}
+
+// requestTime bounds a request by HTTP.
+const requestTime = 10 * time.Second
+
+// send sends a request on a connection of its own.
+func send(dial whole.DialFunc, r *http.Request) (status int, body string, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTime)
+	defer cancel()
+	response, err := (&http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+			return dial(ctx, address)
+		},
+	}).RoundTrip(r.WithContext(ctx))
+	if err != nil {
+		return 0, "", err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	return response.StatusCode, string(text), err
+}

@@ -1,0 +1,107 @@
+package advice
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+)
+
+var seeds = flag.Uint64("advice.seeds", 4, "the number of seeds of TestSeedsCureEachFinding")
+
+// coveringSeeds is the number of seeds from which on each finding must have been raised and cured.
+const coveringSeeds = 1000
+
+// notAdvised has the findings that the operator's seeds need not raise and cure, by the reason.
+var notAdvised = map[string]string{
+	"no write to a disk takes as long":                        "disk_hung disk_slow",
+	"all nodes run one program, and no script has language 6": "version_skew lost_keys",
+	"all nodes share these settings": "wrong_cluster other_machine wrong_transport tls_mismatch " +
+		"tls_optional issuers_differ zone_missing shared_zone script_mismatch",
+	"the network in memory has only addresses on loopback":      "unresolved_name open_peer_port",
+	"TestForkedSeeds cures it":                                  "other_entries quarantined",
+	"it needs faulty memory, or a fork while a replica is down": "diverged",
+	"it needs two processes on copies of one directory":         "runs_twice",
+	"a script takes no virtual time":                            "long_command",
+	"no user of these seeds is limited to some machines":        "service_shared",
+	"the remedy is a decision about the data of the script": "conversion_stopped " +
+		"calls_held calls_forbidden timers_held timers_lost",
+	"the tests may read every file that exists":             "unreadable",
+	"the cure is to wait ten times the error of the clocks": "log_ahead",
+	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +
+		"not_ready change_pending not_promoted create_stuck move_stuck drop_stuck no_leader lagging " +
+		"unknown_replica issuer_keys_stale",
+}
+
+// documentedCauses returns the causes in the tables of findings in the manual.
+func documentedCauses(t *testing.T) (causes []string) {
+	page, err := os.ReadFile("../../../../docs/findings.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, tables, _ := strings.Cut(string(page), "| error | meaning |")
+	tables, _, _ = strings.Cut(tables, "\n#")
+	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]+)\\|").FindAllStringSubmatch(tables, -1) {
+		causes = append(causes, regexp.MustCompile(`\w+`).FindAllString(row[1], -1)...)
+	}
+	return causes
+}
+
+func hasReason(cause string) bool {
+	for _, causes := range notAdvised {
+		if slices.Contains(strings.Fields(causes), cause) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestEveryFindingIsJudgedOrHasAReason(t *testing.T) {
+	causes := documentedCauses(t)
+	if !slices.Contains(causes, "down") {
+		t.Fatalf("got the causes %q", causes)
+	}
+	for _, cause := range causes {
+		if claims[cause] == nil && clusterClaims[cause] == nil && !slices.Contains(transient, cause) &&
+			!hasReason(cause) {
+			t.Errorf("%s needs a fault and a claim, or a reason in notAdvised", cause)
+		}
+	}
+}
+
+// TestSeedsCureEachFinding runs seeds of the operator without other loads. In enough of them, each
+// finding must be raised and cured, or have a reason. TestSeeds of package whole judges the rules.
+func TestSeedsCureEachFinding(t *testing.T) {
+	cured := map[string]int{}
+	for seed := range *seeds {
+		with := []string{"mistakes", "outages", []string{"data-losses", "crashes"}[seed%2]}
+		plan, err := whole.Draw(seed, slices.Concat(setups.Parts(), faults.Parts(), Parts()),
+			whole.Selection{With: with})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, v := range whole.RunSeed(t, plan, nil).Verdicts {
+			for kind, n := range v.Judged {
+				if v.Rule == ruleCured {
+					cured[kind] += n
+				}
+			}
+		}
+	}
+	causes := documentedCauses(t)
+	missing := slices.DeleteFunc(slices.Clone(causes), func(c string) bool { return cured[c] > 0 })
+	report := fmt.Sprintf("%d seeds have cured %d of %d findings", *seeds, len(causes)-len(missing),
+		len(causes))
+	t.Log(report)
+	unexcused := slices.DeleteFunc(slices.Clone(missing), hasReason)
+	if len(missing) == len(causes) || *seeds >= coveringSeeds && len(unexcused) > 0 {
+		t.Errorf("%s, but not %q", report, unexcused)
+	}
+}
