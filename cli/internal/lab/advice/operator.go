@@ -75,8 +75,10 @@ func (o *operator) operate() {
 	o.askEarly()
 	o.Pass(settleTime)
 	o.askStruck()
+	var findings []diagnose.Finding
 	for n := range maxAsks {
-		findings, ok := o.ask(n == 0)
+		var ok bool
+		findings, ok = o.ask(n == 0)
 		if ok && len(findings) == 0 {
 			return
 		}
@@ -88,7 +90,8 @@ func (o *operator) operate() {
 			o.Pass(settleTime)
 		}
 	}
-	o.demand(ruleCured, "cures", false, "something is still wrong after %d reports", maxAsks)
+	o.demand(ruleCured, "cures", false, "something is still wrong after %d reports: %.600s", maxAsks,
+		fmt.Sprint(findings))
 }
 
 // ask asks why, and judges the findings. It returns those that are the operator's to cure, and
