@@ -28,8 +28,9 @@ var advice = []Mutant{
 		Old: "\t\treturn gotExpired\n", New: "\t\treturn gotNothing\n",
 	}, {
 		Name: "advice: the only replica stays closed after a rejoin",
-		File: "plugins/internal/reconcile/replicas.go", Parts: "data-losses", Rule: "cured",
-		Old: "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
+		File: "plugins/internal/reconcile/replicas.go", Package: advicePackage,
+		Test: "TestOnlyReplicaIsOpenedAfterItsRecordWasLost",
+		Old:  "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
 	}, {
 		Name: "advice: a machine is recovered onto more nodes than are left",
 		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "cured",
@@ -40,8 +41,9 @@ var advice = []Mutant{
 		Old: "\t\treturn trouble.WrongNode\n", New: "\t\treturn trouble.TLS\n",
 	}, {
 		Name: "advice: a removed node saves its only copy without its last writes",
-		File: "core/raft/change.go", Parts: "data-losses", Rule: "cured",
-		Old: "if r.isSoleVoter() {", New: "if false {",
+		File: "core/raft/change.go", Package: advicePackage,
+		Test: "TestRemovedNodeSavesItsOnlyCopy",
+		Old:  "if r.isSoleVoter() {", New: "if false {",
 	}, {
 		Name: "advice: an older copy of a directory passes at its second start",
 		File: "plugins/server/internal/records/peers.go", Package: advicePackage,

@@ -196,3 +196,27 @@ func TestDirectoryIsComparedWithWhatItsPeersHaveSeen(t *testing.T) {
 		o.cure()
 	})
 }
+
+func TestOnlyReplicaIsOpenedAfterItsRecordWasLost(t *testing.T) {
+	losing(1, 3).run(t, func(o *operator) {
+		h := holders(o, single)[0]
+		o.end(h)
+		o.damage(h, faults.Damages[1], false, nodedir.ReplicasName)
+		mustCure(o, "damaged")
+	})
+}
+
+// TestRemovedNodeSavesItsOnlyCopy has a node that returns without knowing what it has committed.
+func TestRemovedNodeSavesItsOnlyCopy(t *testing.T) {
+	losing(1, 3).run(t, func(o *operator) {
+		h := holders(o, single)[0]
+		o.Check(o.tally.writeAll(time.Second, 0))
+		o.end(h)
+		o.Pass(5 * time.Second)
+		o.remove(h)
+		o.launch(h)
+		o.Pass(settleTime)
+		o.reboot(h) // now it starts as a removed node
+		mustCure(o, "removed")
+	})
+}
