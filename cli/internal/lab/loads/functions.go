@@ -113,7 +113,7 @@ func (l *functionsLoad) stick(w *whole.World) {
 func (l *functionsLoad) checkLasting(w *whole.World, finding string) {
 	l.shop.Settle()
 	l.shop.AwaitFinding("after faults", finding, findingTime)
-	if l.machine.Replicas == 1 {
+	if !toleratesFailure(w, l.machine.Name) {
 		return
 	}
 	old := killLeader(w, l.machine.Name)
@@ -122,6 +122,24 @@ func (l *functionsLoad) checkLasting(w *whole.World, finding string) {
 	l.shop.AwaitFinding("after an election", finding, findingTime)
 	faults.Restart(w, old)
 	w.Rest()
+}
+
+// toleratesFailure reports whether a machine and the default one each have three voters or more.
+// An operator may have changed their numbers.
+func toleratesFailure(w *whole.World, machine string) bool {
+	for _, name := range []string{machine, core.DefaultMachine} {
+		g, _ := w.Replica(awaitLeader(w, name), name)
+		voters := 0
+		for _, m := range g.Members {
+			if m.Role == "voter" {
+				voters++
+			}
+		}
+		if voters < 3 {
+			return false
+		}
+	}
+	return true
 }
 
 // killLeader kills the node that leads a machine, and returns it.

@@ -42,9 +42,9 @@ func replaceKey(w *whole.World, m *whole.Machine) bool {
 	if w.Truth.LacksRoom() {
 		return false
 	}
-	before := storedKey(w, m.Name)
+	before, hasSuccessor := storedKey(w, m.Name), toleratesFailure(w, m.Name)
 	old := killLeader(w, m.Name)
-	if m.Replicas == 1 {
+	if !hasSuccessor {
 		faults.Restart(w, old)
 	}
 	leader := awaitLeader(w, m.Name)
