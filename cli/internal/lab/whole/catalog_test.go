@@ -25,8 +25,8 @@ var presets = map[string]string{
 
 	"space": "fill?,fill-kv?,crashes,replacements?",
 
-	"outside-calls": "named,machine-restores,machine-recoveries?,common,scheduled-backups?",
-	"providers":     "deliveries,common,full-disks?",
+	"outside-calls": "named,machine-restores,machine-recoveries?,common,moves?,scheduled-backups?",
+	"providers":     "deliveries,common,moves?,full-disks?",
 	"locks":         "tasks,common",
 	"statistics":    "functions,common",
 	"random":        "secrets,common",
