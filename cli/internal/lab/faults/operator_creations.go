@@ -109,7 +109,7 @@ type candidate struct {
 // disk or a node that has just come back. It returns the check of the creations that follow.
 func (f *fleet) arrange(calls bool) creationCheck {
 	ids, w := f.Shuffled(), f.World
-	if f.Rand.IntN(2) == 0 {
+	if f.Rand.IntN(3) == 0 || len(f.Rest().Groups) == 0 {
 		f.drain(ids[0])
 		f.Rest()
 	}

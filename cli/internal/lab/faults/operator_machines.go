@@ -19,6 +19,9 @@ import (
 // maxMachines bounds the operator's own machines, and so the cost of a seed.
 const maxMachines = 3
 
+// ownPrefix begins their names.
+const ownPrefix = "own"
+
 // fleet is the operator's own machines, on which it runs the commands that give up data. Each is a
 // ledger under the rule writes. World.Replicas has those that are known to exist.
 type fleet struct {
@@ -66,7 +69,7 @@ func (f *fleet) part() whole.Part {
 
 // start creates up to two machines.
 func (f *fleet) start(w *whole.World) whole.Load {
-	for range whole.Pick(w, 0, 1, 2, 2) {
+	for range whole.Pick(w, 0, 0, 1, 2, 2) {
 		m := f.newMachine(false)
 		w.Create(&whole.Machine{Name: m.name, Script: rules.Script(1), Replicas: m.replicas})
 		f.startClients(m)
@@ -88,8 +91,11 @@ func (f *fleet) start(w *whole.World) whole.Load {
 
 func (f *fleet) newMachine(calls bool) *machine {
 	f.names++
-	m := &machine{name: fmt.Sprint("own", f.names), calls: calls}
-	m.replicas, f.machines[m.name] = whole.Pick(f.World, 1, 3, 3), m
+	m := &machine{name: fmt.Sprint(ownPrefix, f.names), replicas: 3, calls: calls}
+	if f.Rand.IntN(3) == 0 && !breaks(f.World, whole.ExactClocks) {
+		m.replicas = 1 // it would follow a wrong clock, and forget its keys
+	}
+	f.machines[m.name] = m
 	return m
 }
 

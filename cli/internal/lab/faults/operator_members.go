@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
@@ -232,7 +233,7 @@ func (m membership) restartRemoved(id core.NodeID) {
 	m.Check(m.Ask(id, directory.Request{Verb: directory.List, Stale: true}, &own))
 	var served []string
 	for _, g := range own.Groups {
-		if m.own.machines[g.Name] == nil && m.Replicas[g.Name] != 0 {
+		if !strings.HasPrefix(g.Name, ownPrefix) {
 			continue // its load would not know the write
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)

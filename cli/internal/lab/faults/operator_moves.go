@@ -22,7 +22,7 @@ func (o *operator) moves() whole.Part {
 		command("cluster drain --cancel", 2, o.cancelDrain),
 		command("cluster rebalance", 2, o.rebalance),
 		command("cluster transfer", 2, func() bool { return o.transfer(o.anyMachine()) }),
-		command("cluster resync", 2, o.resync),
+		command("cluster resync", 3, o.resync),
 		command("machine set --replicas", 2, o.setReplicas),
 		command("cluster snapshot save", 1, o.save),
 		atRest(command("cluster resync at rest", 1, o.resyncAtRest)),
@@ -31,9 +31,26 @@ func (o *operator) moves() whole.Part {
 	}}
 }
 
+// namedMachines returns those of all parts, as far as any node that runs knows them.
+func (o *operator) namedMachines() []string {
+	names := slices.Collect(maps.Keys(o.Replicas))
+	for _, n := range o.Truth.Nodes {
+		var d directory.Directory
+		list := directory.Request{Verb: directory.List, Stale: true}
+		if n.State != rules.Running || o.request(n.ID, core.RequestDirectory, list, &d) != nil {
+			continue
+		}
+		for _, g := range d.Groups {
+			names = append(names, g.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // anyMachine returns a machine of any part, and sometimes the default one.
 func (o *operator) anyMachine() string {
-	names := slices.Sorted(maps.Keys(o.Replicas))
+	names := o.namedMachines()
 	return whole.Pick(o.World, slices.Concat(names, names, []string{core.DefaultMachine})...)
 }
 
@@ -58,7 +75,7 @@ func (o *operator) holder(name string) core.NodeID {
 
 // mayBeRestored reports whether a restore could bring back what the operator has taken back.
 func (o *operator) mayBeRestored() bool {
-	return breaks(o.World, whole.Kept) && len(o.Replicas) > 0
+	return breaks(o.World, whole.Kept) && len(o.namedMachines()) > 0
 }
 
 func (o *operator) drain(id core.NodeID) bool {
@@ -95,18 +112,22 @@ func (o *operator) transfer(name string) bool {
 	return true
 }
 
-// setReplicas changes the number of replicas of a machine until the round ends.
+// setReplicas changes the number of replicas of a machine until the round ends. It leaves alone a
+// machine that is not in World.Replicas, whose load follows that number itself.
 func (o *operator) setReplicas() bool {
 	name, w := o.anyMachine(), o.World
+	if o.Replicas[name] == 0 || o.changing != 0 || o.mayBeRestored() {
+		return false
+	}
 	var counts []int
 	// An only replica follows a wrong clock, and may outgrow the other disks.
 	if o.Replicas[name] > 1 && !breaks(w, whole.ExactClocks) && !breaks(w, whole.LargeDisks) {
 		counts = append(counts, 1)
 	}
-	for n := o.Replicas[name] + 2; n <= len(o.IDs()) && o.changing == 0; n += 2 {
+	for n := o.Replicas[name] + 2; n <= len(o.IDs()); n += 2 {
 		counts = append(counts, n)
 	}
-	if name == core.DefaultMachine || counts == nil || o.mayBeRestored() {
+	if counts == nil {
 		return false
 	}
 	o.change("change the replicas of", name)
@@ -124,6 +145,9 @@ func (o *operator) save() bool {
 // write without a pause.
 func (o *operator) resync() bool {
 	name := o.anyMachine()
+	if m := o.own.any(); m != nil && o.Rand.IntN(2) == 0 {
+		name = m.name
+	}
 	o.change("resync", name)
 	for range 3 {
 		stop := o.own.rush(name)
