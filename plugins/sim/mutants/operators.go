@@ -31,7 +31,7 @@ var operators = []Mutant{
 		Old: "offers[id]; hasAnswered {", New: "offers[id]; hasAnswered && false {",
 	}, {
 		Name: "operators: a move that cannot end holds up the others",
-		File: "plugins/internal/reconcile/stalls.go", Parts: "machines,moves", Rule: "placement",
+		File: "plugins/internal/reconcile/stalls.go", Parts: "writes,moves", Rule: "placement",
 		Old: "if g.Stalled != is {", New: "if false {",
 	}, {
 		Name: "operators: a leftover replica is kept",

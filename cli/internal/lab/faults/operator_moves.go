@@ -26,8 +26,8 @@ func (o *operator) moves() whole.Part {
 		command("machine set --replicas", 2, o.setReplicas),
 		command("cluster snapshot save", 1, o.save),
 		atRest(command("cluster resync at rest", 1, o.resyncAtRest)),
-		atRest(command("cluster drain to a dead node", 2, o.drainToDeadNode)),
-		atRest(command("cluster drain to a full disk", 2, o.drainToFullDisk)),
+		atRest(command("cluster drain to a dead node", 6, o.drainToDeadNode)),
+		atRest(command("cluster drain to a full disk", 5, o.drainToFullDisk)),
 	}}
 }
 
@@ -194,7 +194,8 @@ func (o *operator) drainToDeadNode() bool {
 	}
 	End(o.World, "kill a node of a move", rules.Killed, whole.Pick(o.World, m.From, m.To, m.To))
 	o.drain(m.From)
-	return whole.Pick(o.World, o.rebalance, func() bool { return o.transfer(o.anyMachine()) })()
+	o.rebalance()
+	return o.transfer(o.anyMachine())
 }
 
 // drainToFullDisk fills the disk to which a drain would move a replica.
