@@ -1,48 +1,45 @@
 package main
 
-// settingsSeeds is the test that runs the checkers of upgrades and settings.
-const settingsSeeds = "TestSettingsSeeds"
-
 // settings breaks the upgrade of machines, their size limits and their numbers of replicas.
 var settings = []Mutant{
 	{
 		Name: "settings: a new machine takes the newest level of its node",
-		File: "core/raft/places.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "core/raft/places.go", Parts: "upgrade,writes", Rule: "upgrades",
 		Old: "level = min(level, core.LevelDirectory)",
 		New: "level = max(level, core.LevelDirectory)",
 	}, {
 		Name: "settings: only a new machine is raised to the level of the cluster",
-		File: "plugins/internal/reconcile/leader.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "plugins/internal/reconcile/leader.go", Parts: "whole-upgrade", Rule: "upgrades",
 		Old: "case s.FeatureLevel < r.level:",
 		New: "case s.FeatureLevel < r.level && g.State == directory.Creating:",
 	}, {
 		Name: "settings: an upgrade does not wait for the machines",
-		File: "cli/cluster/upgrade/upgrade.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "cli/cluster/upgrade/upgrade.go", Parts: "whole-upgrade", Rule: "upgrades",
 		Old: "return out, out.awaitMachines(ctx, s, o)\n}",
 		New: "return out, nil\n}",
 	}, {
 		Name: "settings: a write that is refused for its size stays",
-		File: "scripting/store.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "scripting/store.go", Parts: "whole-settings", Rule: "size limits",
 		Old: "m.space.Rollback(0)",
 		New: "m.space.Commit()",
 	}, {
 		Name: "settings: a deletion fails above the size limit",
-		File: "scripting/size.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "scripting/size.go", Parts: "whole-settings", Rule: "size limits",
 		Old: "return max(a.limit.bytes, a.size())",
 		New: "return a.limit.bytes",
 	}, {
 		Name: "settings: a snapshot loses the size limit",
-		File: "scripting/snapshot.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "scripting/snapshot.go", Parts: "whole-settings", Rule: "size limits",
 		Old: "m.limit = limit",
 		New: "_ = limit",
 	}, {
 		Name: "settings: machine set does not wait for the replicas",
-		File: "transport/client/settings.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "transport/client/settings.go", Parts: "whole-settings", Rule: "numbers of replicas",
 		Old: "case now.IsMoving():",
 		New: "case now.Cancelled:",
 	}, {
 		Name: "settings: a machine cannot get fewer replicas",
-		File: "plugins/internal/reconcile/leader.go", Test: settingsSeeds, Package: wholeNodes,
+		File: "plugins/internal/reconcile/leader.go", Parts: "whole-settings",
 		Old: "(len(target)%2 == 0 || len(extra) > 1)",
 		New: "len(target)%2 == 0",
 	},

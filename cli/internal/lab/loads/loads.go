@@ -22,7 +22,8 @@ func Parts() []whole.Part {
 		functions(),
 		secrets(),
 
-		// settings, saving, libraries
+		settings(),
+		upgrade(),
 
 		web(),
 		greedy(), // its last steps leave tables full, and clocks ahead

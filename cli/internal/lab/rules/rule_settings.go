@@ -2,27 +2,28 @@ package rules
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // SettingHistory is what Settings has seen.
 type SettingHistory struct {
 	*History
-	Level  core.FeatureLevel // of the cluster at first
-	Orders []Order           // ascending; they do not overlap
-	Puts   map[string][]Put  // by machine, ascending
-	Sights []Sight           // ascending
+	Orders []Order          // ascending; they do not overlap
+	Puts   map[string][]Put // by machine, ascending
+	End    Sight
 
 	Original, Copy string // Copy was restored from a backup of Original after all else
 }
 
-// Order is a command of the operator: machine create or set, or without a Machine cluster upgrade.
-// After an error it may still take effect, at any time.
+// Order is a command of the operator: machine create or set. After an error it may still take
+// effect, at any time.
 type Order struct {
 	Span
 	Machine  string
@@ -30,8 +31,20 @@ type Order struct {
 	Replicas int
 	Err      error
 
-	// After has all replicas that the command can have heard of, at its end; nil: not known.
+	// After has all replicas at its end; nil: not known, or another command has moved them.
 	After *Sight
+}
+
+// Words returns the arguments of raft-client for machine set.
+func (o Order) Words() []string {
+	words := []string{"machine", "set", o.Machine}
+	if o.MaxSize != nil {
+		words = append(words, "--max-size", fmt.Sprint(*o.MaxSize))
+	}
+	if o.Replicas != 0 {
+		words = append(words, "--replicas", fmt.Sprint(o.Replicas))
+	}
+	return words
 }
 
 // Put writes a value of 32 to 255 bytes under a key of one byte. Without Bytes it is a deletion.
@@ -44,9 +57,21 @@ type Put struct {
 
 // Sight is the status of replicas at one instant.
 type Sight struct {
-	At       time.Time
-	Machines map[string][]core.GroupStatus // including core.DefaultMachine
-	IsWhole  bool                          // no node is missing
+	At        time.Time
+	Directory *directory.Directory          // the newest that a node has
+	Machines  map[string][]core.GroupStatus // those that are ready, and core.DefaultMachine
+	Down      int                           // the members that do not run
+	Unseen    int                           // those that run and do not answer
+}
+
+// Level returns the highest feature level that a replica of a machine has committed.
+func (s Sight) Level(machine string) (level core.FeatureLevel) {
+	for _, g := range s.Machines[machine] {
+		if !g.Upgrading {
+			level = max(level, g.FeatureLevel)
+		}
+	}
+	return level
 }
 
 // Check compares the history with the rules.
@@ -56,8 +81,6 @@ func (h *SettingHistory) Check() []Verdict {
 			"it grows its machine beyond the size limit.", h.checkLimits),
 		h.verdict("numbers of replicas", "A machine gets the number of replicas that was set, and has "+
 			"it when the command succeeds.", h.checkReplicas),
-		h.verdict("upgrades", "No machine is ahead of the cluster's feature level, and each follows it "+
-			"by itself. An upgrade succeeds only once all have.", h.checkLevels),
 	}
 }
 
@@ -81,10 +104,8 @@ func possible[T any](h *SettingHistory, machine string, s Span, of func(Order) (
 func limitOf(o Order) (int64, bool)  { return *cmp.Or(o.MaxSize, new(int64)), o.MaxSize != nil }
 func replicasOf(o Order) (int, bool) { return o.Replicas, o.Replicas != 0 }
 
-func (h *SettingHistory) last() Sight { return h.Sights[len(h.Sights)-1] }
-
 func (h *SettingHistory) checkLimits(v *Verdict) {
-	end := h.last()
+	end := h.End
 	for _, machine := range slices.Sorted(maps.Keys(h.Puts)) {
 		size, replicas := h.checkPuts(v, machine), end.Machines[machine]
 		limits := possible(h, machine, Span{end.At, end.At}, limitOf)
@@ -147,8 +168,7 @@ func voters(replicas []core.GroupStatus) (n int) {
 func (h *SettingHistory) checkReplicas(v *Verdict) {
 	isDoubtful := map[string]bool{} // an order that has failed may be under way
 	for _, o := range h.Orders {
-		if o.Replicas != 0 && o.Err == nil && o.After != nil && o.After.IsWhole &&
-			!isDoubtful[o.Machine] {
+		if o.Replicas != 0 && o.Err == nil && o.After != nil && !isDoubtful[o.Machine] {
 			got := voters(o.After.Machines[o.Machine])
 			v.judge("commands", got == o.Replicas, o.End, "%s has %d voters, want %d", o.Machine, got,
 				o.Replicas)
@@ -157,54 +177,11 @@ func (h *SettingHistory) checkReplicas(v *Verdict) {
 			isDoubtful[o.Machine] = o.Err != nil
 		}
 	}
-	end := h.last()
+	end := h.End
 	for _, machine := range slices.Sorted(maps.Keys(h.Puts)) {
 		replicas, want := end.Machines[machine], possible(h, machine, Span{end.At, end.At}, replicasOf)
 		v.judge("machines", voters(replicas) == len(replicas) && slices.Contains(want, len(replicas)),
 			end.At, "%s has %d replicas and %d voters, want one of %v", machine, len(replicas),
 			voters(replicas), want)
-	}
-}
-
-// levelOf returns the highest level that some replicas have committed.
-func levelOf(replicas []core.GroupStatus) (level core.FeatureLevel) {
-	for _, g := range replicas {
-		if !g.Upgrading {
-			level = max(level, g.FeatureLevel)
-		}
-	}
-	return level
-}
-
-func (h *SettingHistory) checkLevels(v *Verdict) {
-	newest, asked := core.NewestFeatureLevel(), h.last().At
-	for _, o := range slices.Backward(h.Orders) {
-		if o.Machine != "" {
-			continue
-		}
-		asked = o.Begin
-		if o.Err != nil {
-			v.Judged["unfinished upgrades"]++
-		} else if o.After != nil {
-			for _, machine := range slices.Sorted(maps.Keys(h.Puts)) {
-				got := levelOf(o.After.Machines[machine])
-				v.judge("upgraded machines", got == newest, o.End,
-					"the upgrade has succeeded, and %s is at level %d", machine, got)
-			}
-		}
-	}
-	for i, s := range h.Sights {
-		for _, machine := range slices.Sorted(maps.Keys(s.Machines)) {
-			for _, g := range s.Machines[machine] {
-				switch {
-				case h.Level < newest && !s.At.After(asked):
-					v.judge("replicas before the upgrade", g.FeatureLevel <= h.Level && g.MaxSize == 0, s.At,
-						"%s is at level %d with the limit %d", machine, g.FeatureLevel, g.MaxSize)
-				case i == len(h.Sights)-1:
-					v.judge("replicas in the end", g.FeatureLevel == newest, s.At, "%s stays at level %d",
-						machine, g.FeatureLevel)
-				}
-			}
-		}
 	}
 }

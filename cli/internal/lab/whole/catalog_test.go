@@ -31,7 +31,8 @@ var presets = map[string]string{
 	"statistics":    "functions,common",
 	"random":        "secrets,common",
 
-	// settings, saving, libraries, library-moves
+	"whole-settings": "settings,common",
+	"whole-upgrade":  "upgrade,settings,common",
 
 	"operated": "writes,moves,members,machines,scripts?,users?,zones,partial-service,older-copies," +
 		"small-disks?,crashes,cuts,delays?",
