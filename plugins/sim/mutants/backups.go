@@ -1,18 +1,15 @@
 package main
 
-// savingSeeds is the test that runs the checker of backups of a whole cluster.
-const savingSeeds = "TestSavingSeeds"
-
 // backups breaks the backup and the restore of all machines.
 var backups = []Mutant{
 	{
 		Name: "backups: a machine that cannot be saved is left out silently",
-		File: "cli/cluster/snapshot/all.go", Test: savingSeeds, Package: wholeNodes,
+		File: "cli/cluster/snapshot/all.go", Parts: "whole-backups", Rule: "cluster backups",
 		Old: "if cause != nil && !c.options.partial {",
 		New: "if cause != nil && c.options.partial {",
 	}, {
 		Name: "backups: machines are restored with the default number of replicas",
-		File: "cli/internal/machine/restoreall.go", Test: savingSeeds, Package: wholeNodes,
+		File: "cli/internal/machine/restoreall.go", Parts: "whole-backups", Rule: "cluster backups",
 		Old: "replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))",
 		New: "replicas := r.maxReplicas",
 	}, {

@@ -24,6 +24,7 @@ func Parts() []whole.Part {
 
 		settings(),
 		upgrade(),
+		savings(),
 
 		web(),
 		greedy(), // its last steps leave tables full, and clocks ahead

@@ -18,70 +18,44 @@ import (
 // writePause is the mean time between two writes to a machine of a Fleet.
 const writePause = 150 * time.Millisecond
 
-// Fleet is a workload on several machines, which an operator creates, drops and saves together.
-// The default machine has to run Script(1). One goroutine calls its methods.
+// savesPerStart bounds the backups of one StartSaving.
+const savesPerStart = 4
+
+// Fleet is a workload on several machines that run Script(1), which an operator creates, drops and
+// saves together with all others. One goroutine calls its methods.
 type Fleet struct {
 	*Workload
 	writers, operators crew
 	seen               FleetHistory // guarded by Workload.mu
 }
 
-// StartFleet starts a client of the default machine, in a cluster without faults.
-func StartFleet(c Config, t Truth) (*Fleet, error) {
-	f := &Fleet{Workload: newWorkload(c, t)}
-	f.seen.Start = time.Now()
-	if c.Access {
-		_, err := f.EnableAccess(context.Background())
-		if err == nil {
-			_, err = f.Operate(context.Background(), "role", "grant", "app", "write", "--on-machine", "m*")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("set up the users: %w", err)
-		}
-	}
-	f.begin(&Life{Name: core.DefaultMachine})
-	return f, nil
+// NewFleet returns a workload without machines.
+func NewFleet(c Config, t Truth) *Fleet {
+	return &Fleet{Workload: newWorkload(c, t), seen: FleetHistory{Start: time.Now()}}
 }
 
-// Create creates a machine, and starts its client.
-func (f *Fleet) Create(name string, replicas int) error {
-	life, err := f.create(context.Background(), name, replicas)
-	if err == nil {
-		f.begin(life)
-	}
-	return err
-}
-
-// Drop drops a machine that Create has made, while there is no fault.
-func (f *Fleet) Drop(name string) error {
-	var life *Life
-	f.note(func(*History) { life = f.seen.newest(name) })
-	return f.drop(context.Background(), life)
-}
-
-// StartOperators starts one operator who saves the cluster, and one who creates and drops machines.
-func (f *Fleet) StartOperators() {
+// StartSaving starts an operator who saves the cluster a few times.
+func (f *Fleet) StartSaving() {
 	f.start(&f.operators, func(_ *Workload, ctx context.Context, r *rand.Rand) {
-		for pause(ctx, r, time.Second) {
+		for n := 0; n < savesPerStart && pause(ctx, r, time.Second>>max(0, 2-n)); n++ {
 			endpoints := pick(r, []string{f.period().endpoints(), pick(r, f.period().Nodes).API})
 			_ = f.save(ctx, endpoints) // a backup that fails promises nothing
 		}
 	})
-	f.start(&f.operators, func(_ *Workload, ctx context.Context, r *rand.Rand) {
-		for pause(ctx, r, time.Second/4) {
-			life, err := f.create(ctx, "t"+f.newID(), 1+2*r.IntN(2))
-			if err == nil && pause(ctx, r, time.Second) {
-				_ = f.drop(ctx, life) // the checker then allows both outcomes
-			}
-		}
-	})
 }
 
-// StopOperators ends StartOperators, and saves the cluster once more, while there is no fault.
-func (f *Fleet) StopOperators() ([]ClusterBackup, error) {
-	f.operators.stop()
-	err := insist(func() error { return f.save(context.Background(), f.period().Nodes[0].API) })
-	return f.seen.Saves, err
+// StopSaving interrupts that operator.
+func (f *Fleet) StopSaving() { f.operators.stop() }
+
+// Save saves the cluster while there is no fault.
+func (f *Fleet) Save() error {
+	return insist(func() error { return f.save(context.Background(), f.period().Nodes[0].API) })
+}
+
+// Saves returns the backups that have succeeded, oldest first.
+func (f *Fleet) Saves() (saves []ClusterBackup) {
+	f.note(func(*History) { saves = f.seen.Saves })
+	return saves
 }
 
 // Stop ends all clients.
@@ -122,23 +96,38 @@ func (f *Fleet) with(
 	return do(ctx, c)
 }
 
-func (f *Fleet) create(ctx context.Context, name string, replicas int) (*Life, error) {
-	life := &Life{Name: name, Replicas: replicas, MaxSize: int64(replicas-1) << 30}
-	return life, f.with(ctx, "", func(ctx context.Context, c *native.Client) error {
+// Create creates a machine without a client.
+func (f *Fleet) Create(ctx context.Context, life *Life) error {
+	return f.with(ctx, "", func(ctx context.Context, c *native.Client) error {
 		_, err := c.CreateMachine(ctx, native.NewMachine{
-			Name: name, Replicas: replicas, Script: []byte(Script(1)), MaxSize: life.MaxSize,
+			Name: life.Name, Replicas: life.Replicas, Script: []byte(Script(1)), MaxSize: life.MaxSize,
 		})
 		if err == nil {
-			f.note(func(*History) { life.Created, f.seen.Lives = time.Now(), append(f.seen.Lives, life) })
+			f.add(life)
 		}
 		return err
 	})
 }
 
-func (f *Fleet) drop(ctx context.Context, life *Life) error {
-	f.note(func(*History) { life.Drop.Begin = time.Now() })
+func (f *Fleet) add(life *Life) {
+	f.note(func(*History) { life.Created, f.seen.Lives = time.Now(), append(f.seen.Lives, life) })
+}
+
+// knows reports whether the fleet has had a machine of a name.
+func (f *Fleet) knows(name string) (ok bool) {
+	f.note(func(*History) { ok = f.seen.newest(name) != nil })
+	return ok
+}
+
+// Drop drops a machine of the fleet. After an error the checker allows both outcomes.
+func (f *Fleet) Drop(ctx context.Context, name string) error {
+	var life *Life
+	f.note(func(*History) {
+		life = f.seen.newest(name)
+		life.Drop.Begin = time.Now()
+	})
 	return f.with(ctx, "", func(ctx context.Context, c *native.Client) error {
-		err := c.DropMachine(ctx, life.Name)
+		err := c.DropMachine(ctx, name)
 		if err == nil {
 			f.note(func(*History) { life.Drop.End = time.Now() })
 		}
@@ -146,11 +135,9 @@ func (f *Fleet) drop(ctx context.Context, life *Life) error {
 	})
 }
 
-// begin starts a client that writes to a machine until its drop begins.
-func (f *Fleet) begin(life *Life) {
-	if life.Name == core.DefaultMachine {
-		f.note(func(*History) { f.seen.Lives = append(f.seen.Lives, life) })
-	}
+// Follow adds a new machine, and starts a client that writes to it until its drop begins.
+func (f *Fleet) Follow(life *Life) {
+	f.add(life)
 	f.start(&f.writers, func(_ *Workload, ctx context.Context, r *rand.Rand) {
 		c, err := f.dial(life.Name)
 		f.recordError(err)
@@ -158,7 +145,7 @@ func (f *Fleet) begin(life *Life) {
 			return
 		}
 		defer c.Close()
-		for isLive := true; isLive && pause(ctx, r, writePause); {
+		for isLive := true; isLive && pause(ctx, r, 2*writePause); {
 			text, err := callText(ctx, c, core.RequestCommand, "write", f.newID(), "")
 			f.note(func(*History) {
 				if isLive = life.Drop.Begin.IsZero(); isLive && err == nil {
@@ -192,22 +179,13 @@ func (f *Fleet) save(ctx context.Context, endpoints string) error {
 		return err
 	}
 	b.End, b.Fresh = time.Now(), b.Begin
-	b.Machines, err = machinesOfFile(b.File)
+	b.Machines, err = machinesOfFile(b.File, f.knows)
 	f.recordError(err)
 	f.note(func(*History) { f.seen.Saves = append(f.seen.Saves, b) })
 	return err
 }
 
-// Users returns the users with their grants, while there is no fault.
-func (f *Fleet) Users() (list string, err error) {
-	err = insist(func() error {
-		list, err = f.Operate(context.Background(), "user", "list", "--output", "json")
-		return err
-	})
-	return list, err
-}
-
-// Machines reads all machines, while there is no fault.
+// Machines lists all machines and reads those of the fleet, while there is no fault.
 func (f *Fleet) Machines() (map[string]MachineState, error) {
 	found := map[string]MachineState{core.DefaultMachine: {}}
 	err := f.with(context.Background(), "", func(ctx context.Context, c *native.Client) error {
@@ -223,6 +201,9 @@ func (f *Fleet) Machines() (map[string]MachineState, error) {
 		return nil
 	})
 	for name, state := range found {
+		if !f.knows(name) {
+			continue
+		}
 		read := func(ctx context.Context, c *native.Client) error {
 			text, err := callText(ctx, c, core.RequestQuery, "page", 1, maxFleetWrites)
 			state.Records = parseRecords(text)
@@ -240,9 +221,12 @@ func (f *Fleet) Machines() (map[string]MachineState, error) {
 	return found, err
 }
 
-// WriteToAll writes once to each of the machines, while there is no fault.
+// WriteToAll writes once to those of some machines that the fleet has, while there is no fault.
 func (f *Fleet) WriteToAll(machines map[string]MachineState) (err error) {
 	for name := range machines {
+		if !f.knows(name) {
+			continue
+		}
 		write := func(ctx context.Context, c *native.Client) error {
 			_, err := callText(ctx, c, core.RequestCommand, "write", f.newID(), "")
 			return err
@@ -252,8 +236,8 @@ func (f *Fleet) WriteToAll(machines map[string]MachineState) (err error) {
 	return err
 }
 
-// Finish ends the clients, and returns what was seen.
-func (f *Fleet) Finish(r ClusterRestore) *FleetHistory {
+// Finish ends the clients, and returns what was seen. r is nil if there was no restore.
+func (f *Fleet) Finish(r *ClusterRestore) *FleetHistory {
 	f.Stop()
 	f.seen.Restore, f.seen.Errors = r, slices.Clone(f.history.Errors)
 	return &f.seen

@@ -25,7 +25,7 @@ type FleetHistory struct {
 	Start   time.Time
 	Lives   []*Life // in the order of their creation
 	Saves   []ClusterBackup
-	Restore ClusterRestore
+	Restore *ClusterRestore // nil: there was none
 	Errors  []TimedError
 }
 
@@ -48,8 +48,8 @@ type Written struct {
 // MachineState is a machine in a backup or in a cluster.
 type MachineState struct {
 	Replicas int
-	Records  []Record
-	MaxSize  int64 // only in a cluster
+	Records  []Record // only of the machines of a Fleet
+	MaxSize  int64    // only in a cluster
 }
 
 // ClusterBackup is a backup of all machines that was reported as good. It has the machines that
@@ -93,8 +93,14 @@ func (h *FleetHistory) Check() Verdict {
 	for _, b := range h.Saves {
 		h.checkMachines(&v, "saved", b, b.Machines)
 	}
-	r := h.Restore
-	h.checkMachines(&v, "restored", r.From, r.Found)
+	if h.Restore != nil {
+		h.checkRestore(&v, h.Restore)
+	}
+	return v
+}
+
+func (h *FleetHistory) checkRestore(v *Verdict, r *ClusterRestore) {
+	h.checkMachines(v, "restored", r.From, r.Found)
 	for _, name := range slices.Sorted(maps.Keys(r.Found)) {
 		if life, got := h.newest(name), r.Found[name].MaxSize; life != nil {
 			v.judge("size limits", got == life.MaxSize, r.At,
@@ -104,16 +110,20 @@ func (h *FleetHistory) Check() Verdict {
 	v.judge("lists of users", r.UsersAfter == r.UsersBefore, r.At, "the users are %s, want %s",
 		r.UsersAfter, r.UsersBefore)
 	for _, name := range slices.Sorted(maps.Keys(r.From.Machines)) {
-		got, want := r.Found[name].Records, r.From.Machines[name].Records
+		found, exists := r.Found[name]
+		v.judge("machines of the file", exists, r.At, "machine %s is not restored", name)
+		got, want := found.Records, r.From.Machines[name].Records
 		v.judge("states equal to their files", slices.Equal(got, want), r.At,
 			"machine %s has %d writes that differ from the %d of its backup", name, len(got), len(want))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Found)) {
+		if h.newest(name) == nil {
+			continue
+		}
 		got, want := len(r.Again[name].Records), len(r.Found[name].Records)+1
 		v.judge("repeated restores", got == want, r.At,
 			"machine %s has %d writes after a second restore, want %d", name, got, want)
 	}
-	return v
 }
 
 // checkMachines compares the machines in a backup, or those restored from it, with their lives.
@@ -151,8 +161,8 @@ func parseRecords(text string) (records []Record) {
 }
 
 // machinesOfFile reads a backup of a cluster as the manual describes it, not with the product's
-// reader.
-func machinesOfFile(name string) (map[string]MachineState, error) {
+// reader. It reads the records of the machines that are ledgers.
+func machinesOfFile(name string, isLedger func(string) bool) (map[string]MachineState, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -172,8 +182,10 @@ func machinesOfFile(name string) (map[string]MachineState, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if machine, ok := strings.CutSuffix(path.Base(header.Name), ".snap"); ok {
+		if machine, ok := strings.CutSuffix(path.Base(header.Name), ".snap"); ok && isLedger(machine) {
 			found[machine], err = stateOfBackup(members, name+".snap")
+		} else if ok {
+			found[machine] = MachineState{}
 		} else if header.Name == "manifest.json" {
 			err = json.NewDecoder(members).Decode(&manifest)
 		}

@@ -24,13 +24,13 @@ func TestClusterBackupRuleRejects(t *testing.T) {
 				{Name: "m", Replicas: 3, Writes: []Written{{second(1), first}}},
 				{Name: "gone", Drop: Span{second(1), second(2)}},
 			},
-			Restore: ClusterRestore{
+			Restore: &ClusterRestore{
 				From:  ClusterBackup{Span: Span{second(3), second(4)}, Fresh: second(3)},
 				Found: map[string]MachineState{"m": {3, []Record{first}, 0}},
 				Again: map[string]MachineState{"m": {3, []Record{first, next}, 0}},
 			},
 		}
-		spoil(&h.Restore)
+		spoil(h.Restore)
 		got := strings.Join(h.Check().Violations, "\n")
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)

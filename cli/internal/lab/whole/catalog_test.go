@@ -33,6 +33,7 @@ var presets = map[string]string{
 
 	"whole-settings": "settings,common",
 	"whole-upgrade":  "upgrade,settings,common",
+	"whole-backups":  "restore-all,common,access?,scheduled-backups?",
 
 	"operated": "writes,moves,members,machines,scripts?,users?,zones,partial-service,older-copies," +
 		"small-disks?,crashes,cuts,delays?",
