@@ -25,6 +25,7 @@ func Parts() []whole.Part {
 		settings(),
 		upgrade(),
 		savings(),
+		libraries(),
 
 		web(),
 		greedy(), // its last steps leave tables full, and clocks ahead

@@ -31,9 +31,10 @@ var presets = map[string]string{
 	"statistics":    "functions,common",
 	"random":        "secrets,common",
 
-	"whole-settings": "settings,common",
-	"whole-upgrade":  "upgrade,settings,common",
-	"whole-backups":  "restore-all,common,access?,scheduled-backups?",
+	"whole-settings":  "settings,common",
+	"whole-upgrade":   "upgrade,settings,common",
+	"whole-backups":   "restore-all,common,access?,scheduled-backups?",
+	"whole-libraries": "libraries,crashes,cuts",
 
 	"operated": "writes,moves,members,machines,scripts?,users?,zones,partial-service,older-copies," +
 		"small-disks?,crashes,cuts,delays?",

@@ -1,0 +1,67 @@
+package whole
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Program says whether the program of a node has the library stamp.
+type Program string
+
+// The programs.
+const (
+	WithLibrary    Program = ""
+	WithoutLibrary Program = "lacks the library"
+	OtherLibrary   Program = "has the library with another hash" // its function returns "wrong"
+)
+
+// Programs has the Program of each node. The zero value gives all of them the library.
+type Programs struct{ byNode sync.Map }
+
+// Set sets the program of a node, from its next start on.
+func (p *Programs) Set(id core.NodeID, program Program) { p.byNode.Store(id, program) }
+
+// Configure gives a node its program.
+func (p *Programs) Configure(c *server.Config) {
+	program, _ := p.byNode.Load(c.ID)
+	c.Development.OpenLibrary = func(name string, version int) (core.Library, error) {
+		switch {
+		case name == "stamp" && program == WithoutLibrary:
+			return core.Library{}, errors.New("this program has no library stamp v1")
+		case name == "stamp" && program == OtherLibrary:
+			return stampLibrary("wrong"), nil
+		}
+		return plugins.OpenLibrary(name, version)
+	}
+}
+
+// Stamping returns a script that appends a word to its state: plain, or that of the library.
+func Stamping(version int, hasLibrary bool) string {
+	word := `function() return "plain" end`
+	if hasLibrary {
+		word = `library("stamp", 1).word`
+	}
+	return fmt.Sprintf(`local word, words = %s, state.value("words", "")
+		return { name = "stamping", version = %d,
+		  commands = { add = function() words:set(words:get() .. " " .. word()) end },
+		  queries = { words = function() return "%[2]d" .. words:get() end } }`, word, version)
+}
+
+func init() { plugins.RegisterLibrary("stamp", 1, stampLibrary("right")) }
+
+// stampLibrary has one function, which returns a word.
+func stampLibrary(word string) core.Library {
+	return core.Library{
+		Functions: map[string]core.LibraryFunction{"word": {
+			Price: func([]byte) int64 { return 1 },
+			Call:  func(dst, _ []byte) ([]byte, error) { return value.AppendString(dst, word), nil },
+		}},
+		Examples: []core.LibraryExample{{Function: "word"}},
+	}
+}
