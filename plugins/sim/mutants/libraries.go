@@ -1,11 +1,5 @@
 package main
 
-// The tests in which the program of one node lacks a library, or has another.
-const (
-	librarySeeds     = "TestLibrarySeeds"
-	libraryMoveSeeds = "TestLibraryMoveSeeds"
-)
-
 // libraries breaks the checks that all replicas have the libraries of their script.
 var libraries = []Mutant{
 	{
@@ -19,21 +13,21 @@ var libraries = []Mutant{
 		Old: "\ta.links, err = installed.Link(", New: "\ta.links, _ = installed.Link(",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",
-		File: "plugins/server/internal/machines/libraries.go", Package: wholeNodes, Test: librarySeeds,
-		Old: "list != nil || reserved.LoadsPrevious(command)", New: "list != nil",
+		File: "plugins/server/internal/machines/libraries.go", Parts: "whole-libraries",
+		Rule: "libraries",
+		Old:  "list != nil || reserved.LoadsPrevious(command)", New: "list != nil",
 	}, {
 		Name: "libraries: the hashes of the members are not compared",
-		File: "plugins/server/internal/machines/libraries.go", Package: wholeNodes, Test: librarySeeds,
-		Old: "case offer.Libraries[at].Hash != want.Hash:", New: "case false:",
+		File: "plugins/server/internal/machines/libraries.go", Parts: "whole-libraries",
+		Rule: "libraries",
+		Old:  "case offer.Libraries[at].Hash != want.Hash:", New: "case false:",
 	}, {
 		Name: "libraries: a replica is placed on a node without its library",
-		File: "plugins/internal/placement/facts.go", Package: wholeNodes,
-		Test: libraryMoveSeeds,
-		Old:  "if !slices.Contains(n.Libraries, l) {", New: "if false {",
+		File: "plugins/internal/placement/facts.go", Parts: "whole-library-moves",
+		Old: "if !slices.Contains(n.Libraries, l) {", New: "if false {",
 	}, {
 		Name: "libraries: a new replica needs only the libraries of the running script",
-		File: "scripting/reserved.go", Package: wholeNodes,
-		Test: libraryMoveSeeds,
-		Old:  "\tm.linked.add(a.links.List())\n", New: "",
+		File: "scripting/reserved.go", Parts: "whole-library-moves",
+		Old: "\tm.linked.add(a.links.List())\n", New: "",
 	},
 }

@@ -26,6 +26,7 @@ func Parts() []whole.Part {
 		upgrade(),
 		savings(),
 		libraries(),
+		libraryMoves(),
 
 		web(),
 		greedy(), // its last steps leave tables full, and clocks ahead

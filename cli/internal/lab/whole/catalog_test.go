@@ -31,10 +31,11 @@ var presets = map[string]string{
 	"statistics":    "functions,common",
 	"random":        "secrets,common",
 
-	"whole-settings":  "settings,common",
-	"whole-upgrade":   "upgrade,settings,common",
-	"whole-backups":   "restore-all,common,access?,scheduled-backups?",
-	"whole-libraries": "libraries,crashes,cuts",
+	"whole-settings":      "settings,common",
+	"whole-upgrade":       "upgrade,settings,common",
+	"whole-backups":       "restore-all,common,access?,scheduled-backups?",
+	"whole-libraries":     "libraries,crashes,cuts",
+	"whole-library-moves": "library-moves,crashes,cuts",
 
 	"operated": "writes,moves,members,machines,scripts?,users?,zones,partial-service,older-copies," +
 		"small-disks?,crashes,cuts,delays?",
