@@ -10,17 +10,21 @@ import (
 )
 
 // TestMutantsFitTheSource checks that each file contains the source of its mutants exactly once. A
-// change of that source has to update the mutant. The package of its test must exist, too.
+// change of that source has to update the mutant. Its test must exist, too.
 func TestMutantsFitTheSource(t *testing.T) {
 	t.Chdir(filepath.Join("..", "..", ".."))
-	seen := map[string]bool{}
+	seen, tests := map[string]bool{}, map[string]string{}
 	for _, list := range lists {
 		for _, m := range list {
 			if _, err := m.sources(); err != nil {
 				t.Errorf("%s: %s: %v", m.Name, m.File, err)
 			}
-			if _, err := os.Stat(m.folder()); err != nil {
-				t.Errorf("%s: %v", m.Name, err)
+			if tests[m.folder()] == "" {
+				tests[m.folder()] = testSource(t, m.folder())
+			}
+			test, _, _ := strings.Cut(m.test(), "/")
+			if !strings.Contains(tests[m.folder()], "\nfunc "+test+"(") {
+				t.Errorf("%s: %s has no %s", m.Name, m.folder(), test)
 			}
 			if seen[m.Name] || m.Old == m.New {
 				t.Errorf("%s: the name is not unique, or nothing changes", m.Name)
@@ -28,6 +32,23 @@ func TestMutantsFitTheSource(t *testing.T) {
 			seen[m.Name] = true
 		}
 	}
+}
+
+// testSource returns the text of all test files in a folder.
+func testSource(t *testing.T, folder string) string {
+	files, err := filepath.Glob(filepath.Join(folder, "*_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []byte
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, text...)
+	}
+	return string(all)
 }
 
 // TestStaleMutantsAreReported has mutants whose source occurs once, twice and never.
