@@ -74,9 +74,7 @@ func choose(all []Mutant, files []string, today int) (chosen, omitted []Mutant) 
 	at := today * inTurn % len(all)
 	others := except(slices.Concat(all[at:], all[:at]), changed[:n])
 	chosen = slices.Concat(changed[:n], others[:min(len(others), inTurn)])
-	quick := slices.DeleteFunc(slices.Clone(chosen), func(m Mutant) bool {
-		return m.folder() == wholeNodes
-	})
+	quick := slices.DeleteFunc(slices.Clone(chosen), runsWholeNodes)
 	return append(quick, except(chosen, quick)...), except(changed, chosen)
 }
 
@@ -94,5 +92,8 @@ func isExcused(m *Mutant, err error) bool {
 	if errors.Is(err, errBudget) || errors.Is(err, errLate) {
 		return true
 	}
-	return m.folder() == wholeNodes && (errors.Is(err, errSurvived) || errors.Is(err, errControl))
+	return runsWholeNodes(*m) && (errors.Is(err, errSurvived) || errors.Is(err, errControl))
 }
+
+// runsWholeNodes reports whether the test of a mutant is in one of the packages of the lab.
+func runsWholeNodes(m Mutant) bool { return strings.HasPrefix(m.folder(), "cli/internal/lab/") }

@@ -78,4 +78,7 @@ func TestOnlyRepeatableResultsFailCI(t *testing.T) {
 			t.Errorf("%v: got excused %v, want %v", err, got, want)
 		}
 	}
+	if !isExcused(&Mutant{Package: "cli/internal/lab/advice"}, errSurvived) {
+		t.Error("a survivor in another package of the lab fails CI")
+	}
 }
