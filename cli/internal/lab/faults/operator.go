@@ -68,9 +68,10 @@ func atRest(s whole.Strike) whole.Strike {
 	return s
 }
 
-// addSpareNode gives most clusters of three nodes a fourth, to which replicas can move.
+// addSpareNode gives most clusters of three nodes a fourth, to which replicas can move. A load
+// with lower limits checks those of a node only for machines that are on the same nodes.
 func addSpareNode(w *whole.World) {
-	if w.Options.Nodes == 3 && w.Rand.IntN(4) > 0 {
+	if w.Options.Nodes == 3 && w.Rand.IntN(4) > 0 && !breaks(w, whole.DefaultLimits) {
 		w.Options.Nodes = 4
 	}
 }

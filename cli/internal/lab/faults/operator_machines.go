@@ -50,8 +50,9 @@ type offer struct {
 func (f *fleet) part() whole.Part {
 	f.machines, f.offers = map[string]*machine{}, map[core.NodeID]offer{}
 	return whole.Part{
-		Name: "machines", Odds: 25, Needs: []whole.Trait{whole.Kept}, Start: f.start,
-		Causes: []string{"calls_paused"}, // after a restore or a recovery
+		Name: "machines", Odds: 25, Start: f.start,
+		Needs:  []whole.Trait{whole.Kept, whole.DefaultLimits}, // it has clients, as a load does
+		Causes: []string{"calls_paused"},                       // after a restore or a recovery
 		Configure: func(_ *whole.World, c *server.Config) {
 			_, has := c.Services[setups.PartialService]
 			f.offers[c.ID] = offer{c.Zone, has}

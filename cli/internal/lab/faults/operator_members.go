@@ -22,7 +22,8 @@ type membership struct{ *operator }
 func (m membership) part() whole.Part {
 	return whole.Part{
 		Name: "members", Odds: 25, Prepare: addSpareNode,
-		Breaks: []whole.Trait{whole.SameMembers}, Needs: []whole.Trait{whole.SameMachines},
+		Breaks: []whole.Trait{whole.SameMembers},
+		Needs:  []whole.Trait{whole.SameMachines, whole.DefaultLimits}, // see addSpareNode
 		Strikes: []whole.Strike{
 			atRest(command("cluster add", 2, m.add)),
 			atRest(command("cluster demote", 1, m.demote)),

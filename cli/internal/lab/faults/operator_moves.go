@@ -121,7 +121,8 @@ func (o *operator) setReplicas() bool {
 	}
 	var counts []int
 	// An only replica follows a wrong clock, and may outgrow the other disks.
-	if o.Replicas[name] > 1 && !breaks(w, whole.ExactClocks) && !breaks(w, whole.LargeDisks) {
+	if o.Replicas[name] > 1 && !breaks(w, whole.ExactClocks) && !breaks(w, whole.LargeDisks) &&
+		!breaks(w, whole.DefaultLimits) { // see addSpareNode
 		counts = append(counts, 1)
 	}
 	for n := o.Replicas[name] + 2; n <= len(o.IDs()); n += 2 {
