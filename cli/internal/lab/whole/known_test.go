@@ -25,7 +25,7 @@ var knownFailures = []knownFailure{{
 	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
 }, {
 	name: "finding of a failed snapshot", parts: "full-disks", rule: "restored",
-	text:  `says no_snapshots: .*no space left on the disk`,
+	text:  `says no_snapshots: .*no space left on (the disk|device)`,
 	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
 }, {
 	name: "snapshot that was sent", rule: "restored",
