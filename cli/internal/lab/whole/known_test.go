@@ -24,7 +24,11 @@ var knownFailures = []knownFailure{{
 	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
 	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
 }, {
-	name: "finding of a failed snapshot", parts: "full-disks", rule: "restored",
+	name: "finding of a failed snapshot", parts: "full-disks|fill|fill-kv", rule: "restored",
+	text:  `says no_snapshots: .*no space left on (the disk|device)`,
+	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
+}, {
+	name: "probe after a failed snapshot", parts: "full-disks|fill|fill-kv", rule: "7 findings",
 	text:  `says no_snapshots: .*no space left on (the disk|device)`,
 	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
 }, {
