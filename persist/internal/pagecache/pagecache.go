@@ -11,6 +11,7 @@ package pagecache
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -22,7 +23,7 @@ type Evicter interface {
 	Evict() error
 }
 
-// Reset syncs a file, which writes its dirty pages, and evicts its pages if it is an Evicter. Reads
+// Reset syncs a file, which writes its dirty pages, and evicts its pages if the system can. Reads
 // then return only what is durable. The file must not be mapped, because mapped pages stay.
 func Reset(fsys vfs.FS, path string) error {
 	f, err := fsys.OpenReadWrite(path)
@@ -38,6 +39,9 @@ func Reset(fsys vfs.FS, path string) error {
 	}
 	if e, ok := f.(Evicter); ok {
 		err = e.Evict()
+	}
+	if errors.Is(err, errors.ErrUnsupported) { // a kernel or a sandbox without fadvise
+		err = nil
 	}
 	return cmp.Or(err, f.Close())
 }
