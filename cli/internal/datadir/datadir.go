@@ -35,17 +35,17 @@ type Data struct {
 
 // Open opens a data directory. Errors: exit.ErrUsage if it is not a data directory, or is that of a
 // running node; core.ErrCorrupt.
-func Open(dir string) (*Data, error) { return open(dir, "") }
+func Open(dir string) (*Data, error) { return open(lockToRead, dir, "") }
 
-// open is Open. The name of the store may end in suffix.
-func open(dir, suffix string) (*Data, error) {
+// open is Open with some way to lock. The name of the store may end in suffix.
+func open(acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string) (*Data, error) {
 	fsys := vfs.OS()
 	owner, err := readOwner(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
 	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
-	if d.lock, err = Lock(dir); err != nil {
+	if d.lock, err = acquire(fsys, dir); err != nil {
 		return nil, err
 	}
 	if err = d.openStore(fsys, owner, dir, suffix); err == nil {
@@ -76,9 +76,14 @@ func OriginOf(dir string) (core.ClusterID, core.History, error) {
 	return core.ClusterIDOf(owner.Cluster), owner.History, err
 }
 
-// Lock locks a data directory, so that its node cannot start. Errors: exit.ErrUsage if it runs.
-func Lock(dir string) (io.Closer, error) { return lock(vfs.OS(), dir) }
+// Lock locks a data directory for a command that only reads, so that its node cannot start. Errors:
+// exit.ErrUsage if it runs.
+func Lock(dir string) (io.Closer, error) { return lockToRead(vfs.OS(), dir) }
 
+// lockToRead is lock without the sync, which fails on a failing disk and on some shared folders.
+func lockToRead(fsys vfs.FS, dir string) (io.Closer, error) { return lock(readOnly{fsys}, dir) }
+
+// lock locks and syncs a data directory, for a command that changes it.
 func lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := nodedir.Lock(fsys, dir)
 	if errors.Is(err, vfs.ErrLocked) {

@@ -157,7 +157,7 @@ func (v *recovery) gather() error {
 // read locks a directory and opens a copy of its store.
 func (v *recovery) read(dir string) (s Survivor, err error) {
 	s.Dir = dir
-	if s.data, err = open(dir, asideSuffix+v.RecoverRequest.Confirm); err != nil {
+	if s.data, err = open(lock, dir, asideSuffix+v.RecoverRequest.Confirm); err != nil {
 		return s, err
 	}
 	if s.owner, err = nodedir.ReadIdentity(v.fs, dir); err != nil {

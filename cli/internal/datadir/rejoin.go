@@ -44,7 +44,7 @@ func Rejoin(dir string) (done Rejoined, err error) {
 		return done, err
 	}
 	data := &Data{Node: owner.Node, Cluster: owner.Cluster}
-	if data.lock, err = Lock(dir); err != nil {
+	if data.lock, err = lock(vfs.OS(), dir); err != nil {
 		return done, err
 	}
 	defer func() { err = closeAll(err, data) }()

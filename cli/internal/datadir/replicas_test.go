@@ -98,7 +98,7 @@ func TestRecoveryKeepsOtherMachines(t *testing.T) {
 			t.Error("the replicas have lost their votes")
 		}
 	}
-	aside, err := open(three, asideSuffix+plan.Confirm)
+	aside, err := open(lock, three, asideSuffix+plan.Confirm)
 	noError(t, err)
 	defer aside.Close()
 	if state, err := aside.Store.State(core.DefaultGroup); err != nil || state.Last.Index != 2 {
