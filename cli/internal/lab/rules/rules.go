@@ -47,8 +47,9 @@ func (h *History) rules() []rule {
 	}
 }
 
-// maxViolations bounds the violations that a Verdict keeps.
-const maxViolations = 5
+// A Verdict keeps far more violations than its error shows, because a caller may first delete those
+// that it knows.
+const maxViolations, shownViolations = 1000, 5
 
 // Verdict is the result of one checker.
 type Verdict struct {
@@ -75,7 +76,8 @@ func (v Verdict) Err() error {
 	if len(v.Violations) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s\n  %s", v.Says, strings.Join(v.Violations, "\n  "))
+	shown := v.Violations[:min(len(v.Violations), shownViolations)]
+	return fmt.Errorf("%s\n  %s", v.Says, strings.Join(shown, "\n  "))
 }
 
 // Summary lists what was judged.
