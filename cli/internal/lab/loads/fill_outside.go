@@ -51,6 +51,7 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 			w.Host(id).Disk.Release()
 		}
 	}
+	l.space.Verify()
 	l.dropDeferred(w)
 	l.space.DeleteAll()
 	l.space.AwaitRoom(l.valueBytes)
