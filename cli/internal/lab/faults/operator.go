@@ -71,7 +71,7 @@ func atRest(s whole.Strike) whole.Strike {
 // addSpareNode gives most clusters of three nodes a fourth, to which replicas can move. A load
 // with lower limits checks those of a node only for machines that are on the same nodes.
 func addSpareNode(w *whole.World) {
-	if w.Options.Nodes == 3 && w.Rand.IntN(4) > 0 && !breaks(w, whole.DefaultLimits) {
+	if w.Options.Nodes == 3 && w.Rand.IntN(4) > 0 && w.Keeps(whole.DefaultLimits) {
 		w.Options.Nodes = 4
 	}
 }

@@ -69,7 +69,7 @@ func (f *fleet) place(
 ) []outcome {
 	f.change(verb, "machines")
 	check, calls := creationCheck(func(*machine, outcome) {}), machines[0].calls
-	if arrange != nil && !isShortOfRoom(f.World) {
+	if arrange != nil && !f.Truth.LacksRoom() {
 		check = arrange(calls)
 	}
 	var at string
@@ -120,7 +120,7 @@ func (f *fleet) arrange(calls bool) creationCheck {
 		f.Pass(downTime)
 		Restart(w, ids[1])
 		isBack = true
-	case n == 1 && !calls && breaks(w, whole.LargeDisks):
+	case n == 1 && !calls && !w.Keeps(whole.LargeDisks):
 		full, isFull = ids[1], f.fillIntoReserve(ids[1])
 	}
 	return func(m *machine, r outcome) {

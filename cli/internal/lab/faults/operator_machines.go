@@ -93,7 +93,7 @@ func (f *fleet) start(w *whole.World) whole.Load {
 func (f *fleet) newMachine(calls bool) *machine {
 	f.names++
 	m := &machine{name: fmt.Sprint(ownPrefix, f.names), replicas: 3, calls: calls}
-	if f.Rand.IntN(3) == 0 && !breaks(f.World, whole.ExactClocks) {
+	if f.Rand.IntN(3) == 0 && f.Keeps(whole.ExactClocks) {
 		m.replicas = 1 // it would follow a wrong clock, and forget its keys
 	}
 	f.machines[m.name] = m
@@ -179,7 +179,7 @@ func (f *fleet) drop(name string) error {
 // does.
 func (f *fleet) recover() bool {
 	m := f.any()
-	if m == nil || f.Replicas[m.name] != 3 || breaks(f.World, whole.ExactClocks) {
+	if m == nil || f.Replicas[m.name] != 3 || !f.Keeps(whole.ExactClocks) {
 		return false
 	}
 	g := f.Rest().Find(m.name, directory.Ready)

@@ -114,7 +114,7 @@ func (m membership) changeAddress() bool {
 }
 
 // mayRemove reports whether the other members can take the replicas of one.
-func (m membership) mayRemove() bool { return len(m.IDs()) > minMembers && !isShortOfRoom(m.World) }
+func (m membership) mayRemove() bool { return len(m.IDs()) > minMembers && !m.Truth.LacksRoom() }
 
 // remove asks to remove a node, which is mostly drained.
 func (m membership) remove() bool {

@@ -75,7 +75,7 @@ func (o *operator) holder(name string) core.NodeID {
 
 // mayBeRestored reports whether a restore could bring back what the operator has taken back.
 func (o *operator) mayBeRestored() bool {
-	return breaks(o.World, whole.Kept) && len(o.namedMachines()) > 0
+	return !o.Keeps(whole.Kept) && len(o.namedMachines()) > 0
 }
 
 func (o *operator) drain(id core.NodeID) bool {
@@ -121,8 +121,8 @@ func (o *operator) setReplicas() bool {
 	}
 	var counts []int
 	// An only replica follows a wrong clock, and may outgrow the other disks.
-	if o.Replicas[name] > 1 && !breaks(w, whole.ExactClocks) && !breaks(w, whole.LargeDisks) &&
-		!breaks(w, whole.DefaultLimits) { // see addSpareNode
+	if o.Replicas[name] > 1 && w.Keeps(whole.ExactClocks) && w.Keeps(whole.LargeDisks) &&
+		w.Keeps(whole.DefaultLimits) { // see addSpareNode
 		counts = append(counts, 1)
 	}
 	for n := o.Replicas[name] + 2; n <= len(o.IDs()); n += 2 {
@@ -201,7 +201,7 @@ func (o *operator) drainToDeadNode() bool {
 
 // drainToFullDisk fills the disk to which a drain would move a replica.
 func (o *operator) drainToFullDisk() bool {
-	if !breaks(o.World, whole.LargeDisks) || isShortOfRoom(o.World) {
+	if o.Keeps(whole.LargeDisks) || o.Truth.LacksRoom() {
 		return false
 	}
 	m, ok := o.firstMove()
@@ -239,9 +239,9 @@ func (o *operator) fillIntoReserve(id core.NodeID) (isFull func() bool) {
 func (o *operator) move(name string, words ...any) outcome {
 	o.change(words...)
 	r := o.run(words...)
-	mayCrawl := o.IsSlow || isShortOfRoom(o.World) || o.Has("full-disks")
+	mayCrawl := o.IsSlow || o.Truth.LacksRoom() || o.Has("full-disks")
 	if r.code != directory.CodePending || name == core.DefaultMachine || mayCrawl ||
-		breaks(o.World, whole.NewestLevel) { // a lower level does not record that a move has stalled
+		!o.Keeps(whole.NewestLevel) { // a lower level does not record that a move has stalled
 		return r
 	}
 	before := o.unfinishedMoves()

@@ -19,7 +19,7 @@ func (o *operator) users() whole.Part {
 		return true
 	}
 	disable := func() bool {
-		if breaks(o.World, whole.OpenAccess) { // the loads count on their refusals
+		if !o.Keeps(whole.OpenAccess) { // the loads count on their refusals
 			return false
 		}
 		o.run("access disable")

@@ -23,12 +23,3 @@ func holders(w *whole.World, g *directory.Group) []core.NodeID {
 	isOther := func(id core.NodeID) bool { return !slices.Contains(g.Replicas, id) }
 	return slices.DeleteFunc(w.Shuffled(), isOther)
 }
-
-// isShortOfRoom reports whether a load of this round may fill the disks.
-func isShortOfRoom(w *whole.World) bool { return slices.Contains(w.Truth.Causes, "no_room") }
-
-// breaks reports whether a part of the seed breaks a trait.
-func breaks(w *whole.World, t whole.Trait) bool {
-	does := func(p whole.Part) bool { return slices.Contains(p.Breaks, t) }
-	return slices.ContainsFunc(w.Parts, does)
-}

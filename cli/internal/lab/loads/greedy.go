@@ -76,22 +76,12 @@ func waysBy(e rules.Entrance, ways []rules.Way) []rules.Way {
 	})
 }
 
-// anyPart reports whether a part of the seed has a property.
-func anyPart(w *whole.World, has func(whole.Part) bool) bool {
-	return slices.ContainsFunc(w.Parts, has)
-}
-
-// holdsTrait reports whether no part of the seed breaks a trait.
-func holdsTrait(w *whole.World, t whole.Trait) bool {
-	return !anyPart(w, func(p whole.Part) bool { return slices.Contains(p.Breaks, t) })
-}
-
 func (l *greedyLoad) prepare(w *whole.World) {
 	own := slices.IndexFunc(w.Parts, func(p whole.Part) bool { return p.Name == l.name })
-	e, isNewest := w.Parts[own].Entrances[0], holdsTrait(w, whole.NewestLevel)
+	e, isNewest := w.Parts[own].Entrances[0], w.Keeps(whole.NewestLevel)
 	l.way = whole.Pick(w, waysBy(e, l.ways)...)
 	script := rules.CrowdScript(isNewest)
-	if l.tables != nil && isNewest && holdsTrait(w, whole.LargeDisks) && w.Rand.IntN(5) < 2 {
+	if l.tables != nil && isNewest && w.Keeps(whole.LargeDisks) && w.Rand.IntN(5) < 2 {
 		table := l.tables[whole.Pick(w, 0, 0, len(l.tables)-1)] // the last one costs most
 		m := w.PlaceNamed(l.name, rules.WithEntrance(script, e))
 		m.Entrance, m.Replicas = e, 1 // each replica would fill its own table
@@ -126,7 +116,7 @@ func (l *greedyLoad) configure(w *whole.World, c *server.Config) {
 	whole.AddService(c, rules.CrowdService, server.Service{
 		URL: "http://" + newsletterAddr, Allow: []string{"*"},
 	})
-	if holdsTrait(w, whole.NewestLevel) {
+	if w.Keeps(whole.NewestLevel) {
 		w.OpenRoutes(c, l.machines[0].Name)
 	}
 	if l.table != nil || l.way.Shrink == 1 {
@@ -164,9 +154,10 @@ func (l *greedyLoad) start(w *whole.World) whole.Load {
 	w.Cleanup(visitor.Kill)
 	m := l.machines[0]
 	claimsRedis := func(p whole.Part) bool { return slices.Contains(p.Claims, whole.RedisAPI) }
-	hasRedis := m.Entrance == rules.Redis || m.Name == core.DefaultMachine && !anyPart(w, claimsRedis)
+	hasRedis := m.Entrance == rules.Redis ||
+		m.Name == core.DefaultMachine && !slices.ContainsFunc(w.Parts, claimsRedis)
 	cc := rules.CrowdConfig{
-		HasWebhook: holdsTrait(w, whole.NewestLevel), HasRedis: hasRedis,
+		HasWebhook: w.Keeps(whole.NewestLevel), HasRedis: hasRedis,
 		DialVisitor: visitor.Dial, Budgets: l.allBudgets, Judge: w.Judge,
 	}
 	addUser(w, l.issuer.Name, "write")

@@ -65,7 +65,7 @@ func (l *greedyLoad) watch(w *whole.World, steps func()) {
 	l.crowd.Watch(func() bool {
 		before := l.terms(w)
 		steps()
-		return slices.Equal(before, l.terms(w)) && !slices.Contains(w.Truth.Causes, "no_room")
+		return slices.Equal(before, l.terms(w)) && !w.Truth.LacksRoom()
 	})
 }
 

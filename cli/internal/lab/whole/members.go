@@ -51,9 +51,6 @@ func (w *World) Replica(id core.NodeID, machine string) (core.GroupStatus, bool)
 	if err != nil || len(own.Nodes) == 0 {
 		return core.GroupStatus{}, false // it has no machine directory yet, or is no member
 	}
-	if len(own.Nodes) == 0 {
-		return core.GroupStatus{}, false // it is still joining
-	}
 	g := own.Directory.Find(machine, directory.Ready)
 	for _, r := range own.Nodes[0].Replicas {
 		if g != nil && r.Group == g.ID && r.Error == "" {
