@@ -45,10 +45,10 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// selection returns what the flags select.
-func selection() whole.Selection {
-	s := whole.Selection{With: expand(*with), Without: expand(*without)}
-	for _, name := range expand(*only) {
+// selectionOf returns what the flags with these names select.
+func selectionOf(with, without, only string) whole.Selection {
+	s := whole.Selection{With: expand(with), Without: expand(without)}
+	for _, name := range expand(only) {
 		if s.Only == nil {
 			s.Only = []string{}
 		}
@@ -86,7 +86,7 @@ type series struct {
 }
 
 func (s *series) run(t *testing.T, seed uint64) {
-	plan, err := whole.Draw(seed, catalog(), selection())
+	plan, err := whole.Draw(seed, catalog(), selectionOf(*with, *without, *only))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func (s *series) run(t *testing.T, seed uint64) {
 		t.Logf("\n%sagain: %s", result.Story, command(plan))
 	}
 	if broken != nil && *shrinks && *until == "-" {
-		t.Logf("smallest: %s", command(shrink(t, plan, broken[0].Rule)))
+		t.Logf("smallest: %s", command(shrink(t, catalog, plan, broken[0].Rule)))
 	}
 }
 
@@ -141,7 +141,7 @@ func violations(p whole.Plan, r whole.Result) (broken []rules.Verdict, known map
 const shrinkRuns = 2
 
 // shrink takes each part out of a plan without which a rule is still broken.
-func shrink(t *testing.T, p whole.Plan, rule string) whole.Plan {
+func shrink(t *testing.T, catalog func() []whole.Part, p whole.Plan, rule string) whole.Plan {
 	for _, name := range slices.Backward(p.Names()) {
 		s := whole.Selection{Only: []string{}}
 		s.With = slices.DeleteFunc(p.Names(), func(other string) bool { return other == name })
