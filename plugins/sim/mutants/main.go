@@ -137,7 +137,7 @@ func matching(all []Mutant, names, packages string) ([]Mutant, error) {
 
 // folder returns the folder of the package whose tests must fail.
 func (m *Mutant) folder() string {
-	if m.Rule != "" || m.Parts != "" {
+	if m.Parts != "" {
 		return wholeNodes
 	}
 	return cmp.Or(m.Package, "plugins/sim")

@@ -63,7 +63,7 @@ var tasks = []Mutant{
 		Old: "case <-w.streams.beyond(idle, w.since):",
 		New: "case <-w.streams.beyond(idle, w.since+1000):",
 	}, {
-		Name: "tasks: a followed query is answered late", Rule: "3 streams",
+		Name: "tasks: a followed query is answered late", Rule: "3 streams", Parts: "apis",
 		File: "transport/api/feed.go",
 		Old:  "const followRest = 50 * time.Millisecond",
 		New:  "const followRest = 900 * time.Millisecond",

@@ -23,7 +23,7 @@ var space = []Mutant{
 		New: "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
 	}, {
 		Name: "space: a route is taken for a deletion",
-		File: "scripting/growth.go", Package: "scripting", Test: "TestGrowthOfEachRouteIsWatched",
+		File: "scripting/growth.go", Parts: "fill:route", Rule: "space",
 		Old: "o.route.RouteSpec != nil",
 		New: "false",
 	}, {

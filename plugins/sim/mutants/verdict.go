@@ -33,11 +33,8 @@ func (f failure) String() string { return "caught by " + f.by }
 
 // test returns the name of the test that must notice the mutant.
 func (m *Mutant) test() string {
-	switch {
-	case m.Parts != "":
+	if m.Parts != "" {
 		return "TestSeeds"
-	case m.Rule != "":
-		return cmp.Or(m.Test, "TestSeeds")
 	}
 	return cmp.Or(m.Test, "TestUntilCaught")
 }
@@ -49,8 +46,6 @@ func (m *Mutant) arguments(seeds int) []string {
 	switch {
 	case m.Parts != "":
 		return append(args, "-whole.only", m.Parts, "-whole.seeds", n, "-whole.until", m.Rule)
-	case m.Rule != "":
-		return append(args, "-whole.seeds", n, "-whole.until", m.Rule)
 	case m.Test == "":
 		return append(args, "-sim.until", n, "-sim.rule", m.Violates)
 	}

@@ -24,7 +24,7 @@ func TestVerdicts(t *testing.T) {
 		{Mutant{Parts: "p"}, whole + "panic: entry 3 conflicts", 100, nil},
 		{Mutant{Parts: "p"}, whole + "no part has the name p", 0, errSurvived},
 		{Mutant{Parts: "p"}, "flag provided but not defined: -whole.only", 0, errNoTest},
-		{Mutant{Rule: "r"}, whole + "rule other: broken", 0, errSurvived},
+		{Mutant{Parts: "p", Rule: "r"}, whole + "rule other: broken", 0, errSurvived},
 		{Mutant{Test: "TestSeeds"}, whole + "rule other: broken", 100, nil},
 	} {
 		got, err := c.mutant.judge(c.out, true, 100)
