@@ -40,7 +40,7 @@ func (o *operator) lossesPart() whole.Part {
 // learnerPart adds a node that does not vote.
 func (o *operator) learnerPart() whole.Part {
 	return whole.Part{
-		Name: "learner", Odds: 30, Requires: []string{"data-losses"}, Meets: companions(),
+		Name: "learner", Odds: 40, Requires: []string{"data-losses"}, Meets: companions(),
 		Start: func(w *whole.World) whole.Load {
 			h := o.host(w.NewMember().ID)
 			h.isLearner = true

@@ -19,6 +19,9 @@ func smallDisks() whole.Part {
 		Needs: []whole.Trait{whole.WAL}, Breaks: []whole.Trait{whole.LargeDisks},
 		Prepare: func(w *whole.World) {
 			size, small = whole.Pick[int64](w, 4, 6, 8)<<20, whole.Pick(w, 1, 2, 5, 5)
+			if w.Has("crowded-disks") {
+				size += 2 << 20 // the loads must fit into what is left
+			}
 			delay = whole.Pick(w, 0, time.Millisecond, 10*time.Millisecond)
 			w.Note("%d disks have %d bytes and the others twice that; delay %v", small, size, delay)
 		},

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
@@ -23,11 +24,19 @@ func (w *World) checkServing() {
 	for _, machine := range w.machineNames() {
 		for _, n := range w.Truth.Nodes {
 			if isDue, err := w.serves(n, machine); isDue {
-				j.Holds("reads at ready nodes", err == nil, "%v is ready in %v, but a read of %s fails: %v",
-					n, w.Truth, machine, err)
+				j.Holds("reads at ready nodes", err == nil,
+					"%v is ready in %v with the full disks %v, but a read of %s fails: %v", n, w.Truth,
+					w.fullDisks(), machine, err)
 			}
 		}
 	}
+}
+
+// fullDisks returns the members whose disks other programs have filled.
+func (w *World) fullDisks() []core.NodeID {
+	return slices.DeleteFunc(w.IDs(), func(id core.NodeID) bool {
+		return w.Host(id).Disk == nil || !w.Host(id).Disk.IsFilled()
+	})
 }
 
 // machineNames returns the machines that any node knows.

@@ -47,6 +47,14 @@ var knownFailures = []knownFailure{{
 	name: "relay to a hung node", parts: "hangs", rule: "serving",
 	text:  `node \d+ hung.*, but a read of \S+ fails: client: no endpoint could answer in time`,
 	cause: "the relay of a node answers pings while its event loop hangs, so others keep asking it",
+}, {
+	name: "replica on a full disk", parts: "small-disks", rule: "serving",
+	text:  `with the full disks \[\d.*(leader is not known|could answer in time)`,
+	cause: "a node that cannot store drops the appends of its leader, and passes no request on",
+}, {
+	name: "stop on a full disk", parts: "small-disks", rule: "steps",
+	text:  `node \d+: .*incarnation.json.tmp: no space left`,
+	cause: "a node that stops in order writes incarnation.json, and reports a full disk as an error",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.

@@ -98,6 +98,9 @@ func TestPrintedPlanRepeatsItself(t *testing.T) {
 
 func TestEveryPresetCanBeDrawn(t *testing.T) {
 	for name := range presets {
+		if slices.ContainsFunc(catalog(), func(p whole.Part) bool { return p.Name == name }) {
+			t.Fatalf("%s is the name of a preset and of a part", name)
+		}
 		if _, err := whole.Draw(1, catalog(), selectionOf("", "", name)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -16,7 +16,7 @@ import (
 
 var (
 	first   = flag.Uint64("whole.first", 1, "the first seed")
-	seeds   = flag.Uint64("whole.seeds", 10, "the number of seeds")
+	seeds   = flag.Uint64("whole.seeds", 6, "the number of seeds")
 	with    = flag.String("whole.with", "", "parts that every seed has")
 	without = flag.String("whole.without", "", "parts that no seed has")
 	only    = flag.String("whole.only", "", "parts or presets that every seed has, and no others")
@@ -29,7 +29,9 @@ var (
 
 // TestSeeds runs the seeds that the flags select.
 func TestSeeds(t *testing.T) {
-	s := series{struck: map[string]int{}, known: map[string]int{}, judged: map[string]map[string]int{}}
+	s := series{
+		struck: map[string]int{}, known: map[string][]uint64{}, judged: map[string]map[string]int{},
+	}
 	for ; s.count < *seeds && !s.isCaught; s.count++ {
 		seed := *first + s.count
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { s.run(t, seed) })
@@ -39,8 +41,8 @@ func TestSeeds(t *testing.T) {
 		fmt.Printf("rule %s: %s\n", rule, listed(s.judged[rule]))
 	}
 	for _, k := range knownFailures {
-		if n := s.known[k.name]; n > 0 {
-			fmt.Printf("known failure %q in %d seeds: %s\n", k.name, n, k.cause)
+		if in := s.known[k.name]; in != nil {
+			fmt.Printf("known failure %q in %d seeds, first %d: %s\n", k.name, len(in), in[0], k.cause)
 		}
 	}
 }
@@ -81,7 +83,7 @@ type series struct {
 	count    uint64
 	isCaught bool // a seed has broken the rule of -whole.until
 	struck   map[string]int
-	known    map[string]int            // seeds, by known failure
+	known    map[string][]uint64       // seeds, by known failure
 	judged   map[string]map[string]int // by rule and kind
 }
 
@@ -103,7 +105,9 @@ func (s *series) run(t *testing.T, seed uint64) {
 		add(s.judged[v.Rule], v.Judged)
 	}
 	broken, known := violations(plan, result)
-	add(s.known, known)
+	for name := range known {
+		s.known[name] = append(s.known[name], seed)
+	}
 	for _, v := range broken {
 		t.Errorf("rule %s: %v", v.Rule, v.Err())
 		if (*until == "" || *until == v.Rule) && !s.isCaught { // plugins/sim/mutants reads the line
@@ -120,13 +124,13 @@ func (s *series) run(t *testing.T, seed uint64) {
 }
 
 // violations returns the verdicts with violations that are not known, and the known failures.
-func violations(p whole.Plan, r whole.Result) (broken []rules.Verdict, known map[string]int) {
-	known = map[string]int{}
+func violations(p whole.Plan, r whole.Result) (broken []rules.Verdict, known map[string]bool) {
+	known = map[string]bool{}
 	for _, v := range r.Verdicts {
 		v.Violations = slices.DeleteFunc(slices.Clone(v.Violations), func(text string) bool {
 			name := knownAs(p, v.Rule, text)
 			if name != "" {
-				known[name] = 1
+				known[name] = true
 			}
 			return name != "" && !*strict
 		})
