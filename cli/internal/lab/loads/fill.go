@@ -1,7 +1,6 @@
 package loads
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -99,15 +98,8 @@ func (l *fillLoad) endIfViolated(w *whole.World) {
 }
 
 // status returns that of the leader of the large machine.
-func (l *fillLoad) status(w *whole.World) (g core.GroupStatus) {
-	w.Await("a leader of "+l.large.Name, func() error {
-		leader := w.LeaderOf(l.large.Name)
-		if leader == 0 {
-			return errors.New("there is none")
-		}
-		g, _ = w.Replica(leader, l.large.Name)
-		return nil
-	})
+func (l *fillLoad) status(w *whole.World) core.GroupStatus {
+	g, _ := w.Replica(awaitLeader(w, l.large.Name), l.large.Name)
 	return g
 }
 

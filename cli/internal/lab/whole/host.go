@@ -193,7 +193,7 @@ func (h *Host) Stop() {
 	h.process.Kill()
 	h.Node = nil
 	if err != nil {
-		h.cluster.Check(fmt.Errorf("node %d: %w", h.ID, err))
+		h.cluster.report(fmt.Errorf("node %d: %w", h.ID, err))
 	}
 }
 

@@ -84,10 +84,14 @@ func (w *World) Create(m *Machine) rules.Config {
 	if m.Name != core.DefaultMachine {
 		r.Replicas, w.Replicas[m.Name] = m.Replicas, m.Replicas
 		w.Await("create "+m.Name, func() error {
-			if d, err := w.List(); err != nil || d.Find(m.Name, directory.Ready) != nil {
+			d, err := w.List()
+			if err != nil || d.Find(m.Name, directory.Ready) != nil {
 				return err
 			}
-			return errors.Join(errors.New("it is not ready"), w.Ask(w.IDs()[0], r, nil))
+			if d.Find(m.Name, directory.Creating) == nil {
+				err = w.Ask(w.IDs()[0], r, nil)
+			}
+			return errors.Join(errors.New("it is not ready"), err)
 		})
 	} else if m.MaxSize != 0 {
 		w.Must("machine set", m.Name, "--max-size", m.MaxSize)

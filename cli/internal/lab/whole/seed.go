@@ -47,7 +47,7 @@ func RunScenario(t *testing.T, p Plan, log slog.Handler, steps func(*World)) Res
 	o.Nodes = 0 // begin starts them
 	Run(t, o, func(_ *testing.T, c *Cluster) {
 		w.Cluster, w.start = c, time.Now()
-		j := w.Judge("steps", "No node ends by itself, and a step that needs no fault to end succeeds.")
+		j := w.stepsJudge()
 		c.report = func(err error) { j.Holds("failures", false, "%v", err) }
 		c.abort = runtime.Goexit
 		done := make(chan struct{})
@@ -151,6 +151,11 @@ func (w *World) finish(verdicts *[]rules.Verdict) {
 		}
 	}
 	w.checkRunning()
+	w.stepsJudge().Succeeds("seeds that have ended", nil)
+}
+
+func (w *World) stepsJudge() *rules.Judge {
+	return w.Judge("steps", "No node ends by itself, and a step that no fault prevents succeeds.")
 }
 
 // checkRunning ends the seed if a member has stopped by itself.

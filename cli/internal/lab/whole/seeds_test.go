@@ -27,10 +27,14 @@ var (
 		"stop at the first violation of the rule with this name; empty: of any rule")
 )
 
+// enoughVerdicts is the number of verdicts after which a rule must have judged something.
+const enoughVerdicts = 30
+
 // TestSeeds runs the seeds that the flags select.
 func TestSeeds(t *testing.T) {
 	s := series{
 		struck: map[string]int{}, known: map[string][]uint64{}, judged: map[string]map[string]int{},
+		verdicts: map[string]int{},
 	}
 	for ; s.count < *seeds && !s.isCaught; s.count++ {
 		seed := *first + s.count
@@ -39,6 +43,9 @@ func TestSeeds(t *testing.T) {
 	fmt.Printf("%d seeds from %d on\nstrikes: %s\n", s.count, *first, listed(s.struck))
 	for _, rule := range slices.Sorted(maps.Keys(s.judged)) {
 		fmt.Printf("rule %s: %s\n", rule, listed(s.judged[rule]))
+		if len(s.judged[rule]) == 0 && s.verdicts[rule] >= enoughVerdicts {
+			t.Errorf("rule %s has judged nothing in %d verdicts", rule, s.verdicts[rule])
+		}
 	}
 	for _, k := range knownFailures {
 		if in := s.known[k.name]; in != nil {
@@ -85,6 +92,7 @@ type series struct {
 	struck   map[string]int
 	known    map[string][]uint64       // seeds, by known failure
 	judged   map[string]map[string]int // by rule and kind
+	verdicts map[string]int            // by rule
 }
 
 func (s *series) run(t *testing.T, seed uint64) {
@@ -103,6 +111,7 @@ func (s *series) run(t *testing.T, seed uint64) {
 			s.judged[v.Rule] = map[string]int{}
 		}
 		add(s.judged[v.Rule], v.Judged)
+		s.verdicts[v.Rule]++
 	}
 	broken, known := violations(plan, result)
 	for name := range known {
