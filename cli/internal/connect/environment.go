@@ -36,10 +36,6 @@ func (o *Options) Environment(c *cli.Context) ([]string, error) {
 	if variable == "" {
 		return lock.environment(lock.variables())
 	}
-	warn := func(in inherited) {
-		quote.Fprintf(o.Err, "warning: because of %s, the command uses %s, not the connection of lock\n",
-			variable, in.describe())
-	}
 	l := lockOptions{o}
 	own, anonymous, unusable := l.withoutFlags(c.Context, (*Options).useDefaults)
 	if unusable == nil && l.isSameCluster(c.Context, lock.Context, own.Context, anonymous) {
@@ -49,7 +45,8 @@ func (o *Options) Environment(c *cli.Context) ([]string, error) {
 		}
 		in := lock.withUserOf(named)
 		if in.Context != lock.Context {
-			warn(in)
+			quote.Fprintf(o.Err, "warning: the command uses %s with the credentials of its environment, "+
+				"not those of lock\n", in.describe())
 		}
 		return in.environment(in.variables())
 	}
@@ -66,7 +63,8 @@ func (o *Options) Environment(c *cli.Context) ([]string, error) {
 			"not that of lock: %v\n", unusable)
 		return changed(os.Environ(), map[string]string{machineVariable: own.Machine}), nil
 	}
-	warn(own)
+	quote.Fprintf(o.Err, "warning: because of %s, the command uses %s, not the connection of lock\n",
+		variable, own.describe())
 	changes := own.variables()
 	maps.DeleteFunc(changes, func(_, value string) bool { return value == "" }) // none is overridden
 	return own.environment(changes)

@@ -101,7 +101,8 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 		{"RAFT_CONFIG=node.ini", toLocks, toLocks, silently}, // the current context comes before it
 		{"RAFT_TOKEN=of-lock RAFT_TLS_NAME=a", "--endpoints l:1 --tls.name of-lock", toLocks, silently},
 		// The same cluster.
-		{data + "RAFT_TOKEN=own", "--token-file secret", "--endpoints d:1 --token-file own", atData},
+		{data + "RAFT_TOKEN=own", "--token-file secret", "--endpoints d:1 --token-file own",
+			atData + " with the credentials of its environment"},
 		{"RAFT_CONTEXT=shop", "--context data", "--context shop", atData},
 		{"RAFT_CONTEXT=shop", "--on-machine m", "--context shop --on-machine m", silently},
 		{data, "--token-file secret", "--endpoints d:1 --token-file secret", silently},
