@@ -8,6 +8,8 @@ var largeTypes = []struct {
 }{
 	{"cli/dev", "shell", 60},
 	{"cli/internal/lab/chaos", "nemesis", 41},
+	{"cli/internal/lab/rules", "Workload", 56},
+	{"cli/internal/lab/whole", "World", 56},
 	{"core/directory", "Directory", 45},
 	{"core/engine", "Engine", 49},
 	{"core/engine", "group", 118},

@@ -10,9 +10,6 @@ import (
 // maxMethods is the number of methods that a type may have unless it is in largeTypes.
 const maxMethods = 40
 
-// uncounted are the packages whose types may have any number of methods.
-var uncounted = []string{"cli/internal/lab/rules", "cli/internal/lab/whole"}
-
 // methodSet has the position of each method that a type declares, by name. Files for different
 // systems may declare the same one.
 type methodSet map[string]token.Pos
@@ -20,9 +17,6 @@ type methodSet map[string]token.Pos
 // checkMethods is rule 22 for types. A listed count must be exact, so that a type which has lost
 // methods cannot regain them.
 func checkMethods(p *Package, report Report) {
-	if slices.Contains(uncounted, p.Path) {
-		return
-	}
 	const list = "core/internal/tidy/large.go"
 	sets := p.methodSets()
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
