@@ -103,7 +103,7 @@ sim-machines: ## simulate many machines, moves and revocations with faults: SEED
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 .PHONY: whole
-whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1
+whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
 	cd cli/internal/lab/whole && go test -count=1 -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
 		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)

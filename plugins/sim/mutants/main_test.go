@@ -87,7 +87,8 @@ func TestCompileErrorsAreReported(t *testing.T) {
 
 func TestMutantsAreSelectedByNameAndPackage(t *testing.T) {
 	all := []Mutant{
-		{Name: "a"}, {Name: "b", Package: "core"}, {Name: "c", Parts: "p", Rule: "r"}, {Name: "d", Parts: "p"},
+		{Name: "a"}, {Name: "b", Package: "core"}, {Name: "c", Parts: "p", Rule: "r"},
+		{Name: "d", Parts: "p"},
 	}
 	for _, c := range []struct{ names, packages, want string }{
 		{"", "", "a b c d"}, {"", "lab/whole", "c d"}, {"[ab]", "sim$", "a"}, {"a", "core", ""},

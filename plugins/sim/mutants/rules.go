@@ -40,13 +40,13 @@ var rules = []Mutant{
 		New:   "return p.History == 0 || h.ID != 0 ||",
 	}, {
 		Name: "whole: a node that knows a leader is ready", Rule: "4 readiness",
-		Parts: "whole",
+		Parts: "apis,cuts",
 		File:  "transport/api/health.go",
 		Old:   `g.Unready == "" && g.Role != "removed"`,
 		New:   `g.Role != "removed"`,
 	}, {
 		Name: "whole: a node whose event loop hangs is alive", Rule: "4 readiness",
-		Parts: "whole",
+		Parts: "apis,hangs",
 		File:  "transport/api/internal/pulse/pulse.go",
 		Old:   "return core.NodeStatus{}, ErrHung",
 		New:   "return core.NodeStatus{}, nil",

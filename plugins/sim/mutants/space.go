@@ -33,7 +33,7 @@ var space = []Mutant{
 		New: "if !isShort || u.LogBytes >= 0 {",
 	}, {
 		Name: "space: a node on a full disk opens no port",
-		File: "plugins/server/waiting.go", Parts: "space",
+		File: "plugins/server/waiting.go", Parts: "fill-kv",
 		Old: "if w.server == nil {\n\t\tw.config.Log",
 		New: "if w.server != nil {\n\t\tw.config.Log",
 	},

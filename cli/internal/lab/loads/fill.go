@@ -53,7 +53,7 @@ func fill(name string, odds int, kind rules.ShelfKind, entrances []rules.Entranc
 		},
 	}
 	if kind != rules.RedisShelf { // its script alone makes a snapshot larger than these reserves
-		p.Strikes = append(p.Strikes, l.strike("a machine meets full disks", 10, true, l.meetFullDisks))
+		p.Strikes = append(p.Strikes, l.strike("a machine meets full disks", 15, true, l.meetFullDisks))
 	}
 	return p
 }

@@ -71,7 +71,7 @@ func holds(d *directory.Directory, machine string, id core.NodeID) bool {
 // one of an earlier version has never had them. It has to answer, and starts once there is room.
 func (l *fillLoad) restart(w *whole.World, id core.NodeID, isFull bool) {
 	h := w.Host(id)
-	isBare := isFull && w.Rand.IntN(3) == 0
+	isBare := isFull && w.Rand.IntN(2) == 0
 	if isBare {
 		w.Note("node %d has no reserve", id)
 		v := h.Disk.Mount(h.Dir(), 0)

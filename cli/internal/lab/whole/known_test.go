@@ -13,7 +13,7 @@ import (
 type knownFailure struct {
 	name, cause string
 	parts       string // the seed has all of these, or for a|b one of the two
-	rule        string
+	rule        string // or several, as a|b
 	text        string // a regular expression for the violation
 }
 
@@ -24,11 +24,7 @@ var knownFailures = []knownFailure{{
 	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
 	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
 }, {
-	name: "finding of a failed snapshot", parts: "full-disks|fill|fill-kv", rule: "restored",
-	text:  `says no_snapshots: .*no space left on (the disk|device)`,
-	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
-}, {
-	name: "probe after a failed snapshot", parts: "full-disks|fill|fill-kv", rule: "7 findings",
+	name: "finding of a failed snapshot", parts: "small-disks", rule: "restored|7 findings",
 	text:  `says no_snapshots: .*no space left on (the disk|device)`,
 	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
 }, {
@@ -55,6 +51,10 @@ var knownFailures = []knownFailure{{
 	name: "stop on a full disk", parts: "small-disks", rule: "steps",
 	text:  `node \d+: .*incarnation.json.tmp: no space left`,
 	cause: "a node that stops in order writes incarnation.json, and reports a full disk as an error",
+}, {
+	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
+	text:  `the stream of events by Redis .* is refused: OOM `,
+	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.
@@ -64,7 +64,8 @@ const fullTable = `takes (outside calls|timers) .*refused: .*(would exceed|than 
 func knownAs(p whole.Plan, rule, violation string) string {
 	lacks := func(names string) bool { return !slices.ContainsFunc(strings.Split(names, "|"), p.Has) }
 	for _, k := range knownFailures {
-		if k.rule == rule && !slices.ContainsFunc(strings.Fields(k.parts), lacks) &&
+		isOfRule := slices.Contains(strings.Split(k.rule, "|"), rule)
+		if isOfRule && !slices.ContainsFunc(strings.Fields(k.parts), lacks) &&
 			regexp.MustCompile(k.text).MatchString(violation) {
 			return k.name
 		}

@@ -32,6 +32,9 @@ const enoughVerdicts = 30
 
 // TestSeeds runs the seeds that the flags select.
 func TestSeeds(t *testing.T) {
+	if *seeds == 0 {
+		t.Fatal("-whole.seeds must be positive")
+	}
 	s := series{
 		struck: map[string]int{}, known: map[string][]uint64{}, judged: map[string]map[string]int{},
 		verdicts: map[string]int{},
@@ -128,7 +131,8 @@ func (s *series) run(t *testing.T, seed uint64) {
 		t.Logf("\n%sagain: %s", result.Story, command(plan))
 	}
 	if broken != nil && *shrinks && *until == "-" {
-		t.Logf("smallest: %s", command(shrink(t, catalog, plan, broken[0].Rule)))
+		rule := broken[0].Rule
+		t.Logf("smallest for rule %s: %s", rule, command(shrink(t, catalog, plan, rule)))
 	}
 }
 
