@@ -48,12 +48,12 @@ func fill(name string, odds int, kind rules.ShelfKind, entrances []rules.Entranc
 		},
 		Start: l.start,
 		Strikes: []whole.Strike{
-			l.strike("a machine grows until it is refused", 20, true, l.grow),
+			l.strike("a machine grows until it is refused", 50, true, l.grow),
 			l.strike("a machine is overwritten", 10, false, l.churn),
 		},
 	}
 	if kind != rules.RedisShelf { // its script alone makes a snapshot larger than these reserves
-		p.Strikes = append(p.Strikes, l.strike("a machine meets full disks", 15, true, l.meetFullDisks))
+		p.Strikes = append(p.Strikes, l.strike("a machine meets full disks", 30, true, l.meetFullDisks))
 	}
 	return p
 }
@@ -129,6 +129,7 @@ func (l *fillLoad) grow(w *whole.World) {
 	}, l.serve)
 	l.endIfViolated(w)
 	l.space.Serve(false)
+	l.space.GrowSmall()
 	if full != 0 && w.Rand.IntN(2) == 0 {
 		w.Pass(time.Second)
 		l.space.ExplainRefusal(full, l.valueBytes)

@@ -156,6 +156,15 @@ func (s *Space) Serve(mayRefuse bool) {
 	}
 }
 
+// GrowSmall adds more to the small machine than the 4 KiB that every function may add.
+func (s *Space) GrowSmall() {
+	s.Small.use(func(c *caller) {
+		for i := 0; i < 8 && !s.IsViolated(); i++ {
+			s.Room.Succeeds("writes of small machines", s.Small.add(c, 1<<10))
+		}
+	})
+}
+
 // Delete deletes up to so many keys of the large machine.
 func (s *Space) Delete(most int) {
 	keys := s.Large.keys(mayBe)
