@@ -42,6 +42,9 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 		switch {
 		case acts[s.Act] == nil,
 			s.Act == "start_node" && len(r.Steps) == 1 && !some(o.canStart) && !o.missesGateway(),
+			// A finding offers each removed node that may have a replica, also one that was read already.
+			s.Act == "start_node" && s.Nodes != nil &&
+				!some(func(h *host) bool { return !h.isRemoved || !h.isDismissed }),
 			s.Act == "start_empty" && some(func(h *host) bool { return h.isRetired }),
 			s.Act == "put_back" && !some(func(h *host) bool { return h.spare != nil }),
 			s.Act == "replace_file" && !some(func(h *host) bool { return h.mend != nil }),
