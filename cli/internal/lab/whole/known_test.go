@@ -55,6 +55,10 @@ var knownFailures = []knownFailure{{
 	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
 	text:  `the stream of events by Redis .* is refused: OOM `,
 	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
+}, {
+	name: "no room for a snapshot", parts: "fill|fill-kv|fill-redis", rule: "rest",
+	text:  `(?s)is applied, \d+ s behind; .*cannot take snapshots.*no space left`,
+	cause: "the log of a full machine can take the room of its snapshot, and the replica stays behind",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.

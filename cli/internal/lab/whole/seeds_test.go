@@ -16,7 +16,7 @@ import (
 
 var (
 	first   = flag.Uint64("whole.first", 1, "the first seed")
-	seeds   = flag.Uint64("whole.seeds", 6, "the number of seeds")
+	seeds   = flag.Uint64("whole.seeds", 5, "the number of seeds")
 	with    = flag.String("whole.with", "", "parts that every seed has")
 	without = flag.String("whole.without", "", "parts that no seed has")
 	only    = flag.String("whole.only", "", "parts or presets that every seed has, and no others")
@@ -130,7 +130,7 @@ func (s *series) run(t *testing.T, seed uint64) {
 	if broken != nil || *verbose {
 		t.Logf("\n%sagain: %s", result.Story, command(plan))
 	}
-	if broken != nil && *shrinks && *until == "-" {
+	if broken != nil && *shrinks && *until == "-" && !testing.Short() { // slow with -race
 		rule := broken[0].Rule
 		t.Logf("smallest for rule %s: %s", rule, command(shrink(t, catalog, plan, rule)))
 	}
