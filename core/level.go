@@ -13,8 +13,9 @@ const (
 	FeatureLevel2 FeatureLevel = 2 // version 0.2: votes belong to disks; language 6
 	FeatureLevel3 FeatureLevel = 3 // version 0.3: language 7
 	FeatureLevel4 FeatureLevel = 4 // version 0.4: language 8
+	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
 
-	newestLevel = FeatureLevel4
+	newestLevel = FeatureLevel5
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -42,6 +43,9 @@ const (
 	LevelShares = FeatureLevel4 // each user has a share of the replicated tables
 
 	LevelLanguage8 = FeatureLevel4 // scripts may run in version 8 of the language
+
+	LevelBackup6   = FeatureLevel5 // a backup has version 6: readers of version 5 refuse the level
+	LevelLanguage9 = FeatureLevel5 // scripts may run in version 9 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -7,13 +7,13 @@
 //	0    magic      8   "tideback"
 //	8    version    4   1, or 2 if a history is known, or 3 if the membership has a Level too,
 //	                    or 4 for a machine other than core.DefaultMachine,
-//	                    or 5 for any machine from core.LevelBackup5 on
+//	                    or 5 for any machine at core.LevelBackup5, or 6 from core.LevelBackup6 on
 //	12   length     4   of the fields, at most 64 KiB
 //	16   fields         cluster 8, node 8, group 8, taken 8 (Unix ns);
 //	                    from version 2 on, core.History: id 8, not zero, after 8, from 8;
 //	                    length 2 and bytes of the machine's name, the same of the program's version;
-//	                    from version 4 on, the same of the name in the directory (in 5, it may
-//	                    be empty);
+//	                    from version 4 on, the same of the name in the directory (from 5 on, it
+//	                    may be empty);
 //	                    core.SnapshotMeta, in which size and checksum are zero
 //	     sum        4   CRC-32C of all bytes before it
 //	     blocks         of the body: all but the last have 65,536 bytes

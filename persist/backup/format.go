@@ -20,7 +20,8 @@ const (
 	withHistory = 2
 	withLevel   = 3 // as 2, with a feature level in the membership
 	withName    = 4 // as 3, with the name of a machine of the directory
-	latest      = 5 // as 4, with a level of at least core.LevelBackup5; the name may be empty
+	withLevel4  = 5 // as 4, with the level core.LevelBackup5; the name may be empty
+	latest      = 6 // as 5, with a level of at least core.LevelBackup6
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -97,8 +98,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup5:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup6:
 		format, texts = latest, append(texts, m.Name)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup5:
+		format, texts = withLevel4, append(texts, m.Name)
 	case m.Name != "":
 		format, texts = withName, append(texts, m.Name)
 	}

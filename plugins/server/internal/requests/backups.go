@@ -223,9 +223,12 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	return w.Close()
 }
 
-// readableIn returns m without what the readers of a version of the file cannot decode: before 5
+// readableIn returns m without what the readers of a version of the file cannot decode: before 6
 // a level that they do not know, before 3 any level and the client addresses, before 2 the disks.
 func readableIn(format int, m core.Membership) core.Membership {
+	if format < 6 {
+		m.Level = min(m.Level, core.LevelBackup6-1)
+	}
 	if format < 5 {
 		m.Level = min(m.Level, core.LevelBackup5-1)
 	}
