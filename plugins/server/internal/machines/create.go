@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -95,14 +96,15 @@ func (cr *creator) installOf(
 	if len(src.Text) == 0 {
 		return nil, nil, answer.Refusal(directory.CodeInvalid, "a machine needs a script")
 	}
-	language := cmp.Or(cr.language, scripting.NewestLanguage)
-	hint := ""
-	switch err := cr.editor.needLevel(core.LevelLanguage8, "version 8 of the language"); {
-	case errors.Is(err, core.ErrBusy):
-		return nil, nil, err
-	case err != nil: // the directory needs the level of version 7
-		language, hint = min(language, 7), "; the cluster has version 7 of the language until "+
-			"raft-client cluster upgrade has run"
+	language, hint := cmp.Or(cr.language, scripting.NewestLanguage), ""
+	g := cr.cluster.Group(core.DefaultGroup)
+	if g.Upgrading {
+		return nil, nil, core.ErrBusy
+	}
+	// The directory needs the level of version 7.
+	if known := max(scripting.LanguageOf(g), 7); known < language {
+		language, hint = known, fmt.Sprintf("; the cluster has version %d of the language until "+
+			"raft-client cluster upgrade has run", known)
 	}
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
