@@ -303,7 +303,7 @@ func (g *group) applyVerdict(at core.Position, v verdict, out *Effects) {
 		g.addFinding(Finding{Kind: FoundUndecided, Node: g.node, At: at, Collections: v.parts}, out)
 		g.resyncFailed(at, out)
 	}
-	g.finishSnapshot()
+	g.finishSnapshot(out)
 }
 
 // addFinding reports a finding to the operator. Differences between states are reported at most
@@ -331,7 +331,7 @@ func (g *group) tickAudit(out *Effects) {
 	a.idle++
 	news := a.idle == limit && a.requested < g.lastHandedOut
 	// A snapshot that had to wait for other groups is due.
-	late := a.idle > limit && g.lastHandedOut > g.newestBody && g.mayTakeSnapshot()
+	late := a.idle > limit && (g.lastHandedOut > g.newestBody || g.isDue()) && g.mayTakeSnapshot()
 	if (news || late) && !g.halted() {
 		out.Work = append(out.Work, g.addCheckpoint(Work{Group: g.id}))
 	}

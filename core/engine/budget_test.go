@@ -125,7 +125,8 @@ func (l *logger) run(steps int, last core.GroupID) {
 			}
 			if w.Save {
 				l.snapshots[w.Group]++
-				l.in.Saved = append(l.in.Saved, Saved{w.Group, true, core.SnapshotMeta{Position: at}})
+				saved := Saved{Group: w.Group, OK: true, Meta: core.SnapshotMeta{Position: at}}
+				l.in.Saved = append(l.in.Saved, saved)
 			}
 		}
 	}

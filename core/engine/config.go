@@ -48,7 +48,8 @@ type Config struct {
 	// group takes a snapshot, whichever comes first. At least as many bytes are applied between
 	// snapshots as the last one has, so snapshots at most double what is written. Defaults:
 	// 1,000,000 and 64 MiB. Several groups take theirs earlier if together they have applied four
-	// times SnapshotBytes beyond the sizes of their snapshots.
+	// times SnapshotBytes beyond the sizes of their snapshots. A snapshot is also due when the
+	// machines have spent 5 s on entries after their snapshots, and when most of a state is gone.
 	SnapshotEntries int
 	SnapshotBytes   int64
 

@@ -132,6 +132,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 		if g := e.touched(a.Group); g != nil && a.Restores == g.restores {
 			g.raft.Applied(a.Index)
 			g.readiness.applied = a.Index
+			g.noteProgress(&a)
 			e.forwards.applied(g.id, a.Index, out)
 		}
 	}
@@ -233,7 +234,7 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 func (e *Engine) snapshots(in *Events) {
 	for i := range in.Saved {
 		if g := e.touched(in.Saved[i].Group); g != nil {
-			g.snapshotWritten(in.Saved[i])
+			g.snapshotWritten(in.Saved[i], e.out)
 		}
 	}
 	for _, l := range in.Lost {

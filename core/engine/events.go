@@ -38,6 +38,11 @@ type Applied struct {
 	Group    core.GroupID
 	Restores uint64 // how often Work has replaced its state
 	Index    core.Index
+
+	// Spent is the time that it has spent on entries since its state was last replaced or opened, in
+	// nanoseconds. Size is the size of its state in bytes, and Peak the highest since the last
+	// report. They decide when a snapshot is due. Zero: unknown.
+	Spent, Size, Peak int64
 }
 
 // Served reports that a group's machine has answered queries; Queries is their number as Waited
@@ -60,8 +65,10 @@ type Noted struct {
 // Saved is the result of taking a snapshot (Work.Save).
 type Saved struct {
 	Group core.GroupID
-	OK    bool              // false: it could not be taken; Meta is empty
+	OK    bool              // false: it could not be taken; Meta has at most the position
 	Meta  core.SnapshotMeta // without Membership, which the engine knows
+
+	Spent, Size int64 // as in Applied, at the position of the snapshot
 }
 
 // Lost reports that the transfer of a snapshot (Effects.Transfers) to a peer was interrupted.
@@ -96,6 +103,7 @@ type Effects struct {
 	Hurry      []core.GroupID // groups whose snapshot is to be written without pauses
 	Transfers  []core.Message // snapshots to send, and chunks and acks that arrived
 	Installed  []Installed
+	Discarded  []Installed // snapshots of Work.Save that are not recorded, and may be removed
 	Answers    []Answer
 	Roles      []RoleChange
 	Findings   []Finding
@@ -112,6 +120,7 @@ func (e *Effects) reset(batch uint64) {
 	e.Write, e.Work, e.Transfers = e.Write[:0], e.Work[:0], e.Transfers[:0]
 	e.Installed, e.Answers, e.Roles = e.Installed[:0], e.Answers[:0], e.Roles[:0]
 	e.Findings, e.Hurry, e.Broken = e.Findings[:0], e.Hurry[:0], nil
+	e.Discarded = e.Discarded[:0]
 }
 
 // Work is a task of a group's machine. At most one of Restore, Entries and Queries is set. Note and

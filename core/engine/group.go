@@ -84,6 +84,7 @@ type group struct {
 	sinceBytes   int64
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
+	due          due
 
 	audit      audit
 	quarantine *core.Quarantine // nil: none; never modified, as a Status may refer to it
@@ -325,6 +326,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
+	g.resetDue()
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }
@@ -355,9 +357,7 @@ func (g *group) workFor(entries []core.Entry) Work {
 		}
 	}
 	g.sinceEntries += len(entries)
-	for i := range entries {
-		g.sinceBytes += int64(entries[i].Size())
-	}
+	g.sinceBytes += sizeOf(entries)
 	return Work{Group: g.id, Entries: entries, Calls: calls}
 }
 

@@ -135,7 +135,7 @@ func (g *group) startResync(q *core.Request, out *Effects) {
 			g.resync.suspect = g.raft.Commit()
 		}
 		g.saving.wanted = false
-		g.finishSnapshot()
+		g.finishSnapshot(out)
 	}
 }
 

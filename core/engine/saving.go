@@ -54,14 +54,14 @@ func (t turn) share(whole int64) int64 {
 //
 // It ends the pauses of a snapshot being written if a member or a resync waits for it (see
 // tickResync), if the snapshot is no longer useful and only keeps an old state in memory, if the
-// store is short of space, if half of the distance to the next has been applied, or if the node's
-// log exceeds its budget by a quarter.
+// store is short of space, if it is urgent, if half of the distance to the next has been applied,
+// or if the node's log exceeds its budget by a quarter.
 func (g *group) scheduleSnapshot(out *Effects) {
 	s := &g.saving
 	switch {
 	case s.at != 0 && s.written == nil:
 		useless := !g.stateTrusted() || s.at < g.raft.Snapshot().Index
-		waited := s.hasty || s.wanted || s.trusted || g.relief.isShort
+		waited := s.hasty || s.wanted || s.trusted || g.relief.isShort || g.isUrgent()
 		if *g.short || useless || waited || g.covered(turn{1, 2}) || g.budget.exceedsLog(turn{5, 4}) {
 			out.Hurry = append(out.Hurry, g.id)
 		}
@@ -88,11 +88,14 @@ func (g *group) replaceSnapshot(i core.Index, wall int64) {
 // mayTakeSnapshot reports whether to take a snapshot at a checkpoint now. A node writes one
 // snapshot at a time, slowly (see Effects.Hurry). Other groups wait before they freeze their state,
 // because writes to a frozen state make copies. They stop waiting when a member has requested the
-// snapshot, or after 1.5 times the distance or the budget of the node's log.
+// snapshot, when it is urgent, or after 1.5 times the distance or the budget of the node's log.
 func (g *group) mayTakeSnapshot() bool {
 	s := &g.saving
-	return s.at == 0 && (s.wanted || g.holdsTooMuchLog()) && (*g.writing == 0 || s.trusted ||
-		g.covers(g.sinceEntries/3*2, g.sinceBytes/3*2, g.turn) || g.budget.exceedsLog(turn{3, 2}))
+	if s.at != 0 || !s.wanted && !g.holdsTooMuchLog() && !g.isDue() {
+		return false
+	}
+	return *g.writing == 0 || s.trusted || *g.writing < maxUrgent && g.isUrgent() ||
+		g.covers(g.sinceEntries/3*2, g.sinceBytes/3*2, g.turn) || g.budget.exceedsLog(turn{3, 2})
 }
 
 // covered reports whether the fraction t of the distance between two snapshots has been applied,
@@ -115,28 +118,33 @@ func (g *group) addCheckpoint(w Work) Work {
 	g.audit.tail.mark(g.lastHandedOut, g.sinceBytes, oldest, g.config)
 	if g.mayTakeSnapshot() {
 		w.Save = true
-		g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
-		*g.writing++
-		g.unsavedBytes += g.sinceBytes
-		g.sinceEntries, g.sinceBytes, g.audit.tail.counted = 0, 0, 0
-		g.turn = turn{1, 1}
-		g.account()
+		g.beginSnapshot()
 	}
 	return w
 }
 
+// beginSnapshot begins a snapshot after the newest entry passed to the machine.
+func (g *group) beginSnapshot() {
+	g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
+	*g.writing++
+	g.unsavedBytes += g.sinceBytes
+	g.audit.tail.counted -= g.sinceBytes
+	g.sinceEntries, g.sinceBytes, g.turn = 0, 0, turn{1, 1}
+	g.account()
+}
+
 // snapshotWritten handles the result of writing a snapshot.
-func (g *group) snapshotWritten(s Saved) {
+func (g *group) snapshotWritten(s Saved, out *Effects) {
 	g.newestBody = max(g.newestBody, s.Meta.Index)
 	g.saving.written, g.relief.hasFailed = &s, !s.OK
 	*g.writing--
-	g.finishSnapshot()
+	g.finishSnapshot(out)
 }
 
 // tickSaving discards a written snapshot if no verdict arrives within three times DigestTicks. A
 // leader to which no member reports records it, because no other node could send a verdict, and the
 // log must be compacted.
-func (g *group) tickSaving() {
+func (g *group) tickSaving(out *Effects) {
 	const patience = 3 // times DigestTicks
 	s := &g.saving
 	if s.written == nil {
@@ -149,18 +157,27 @@ func (g *group) tickSaving() {
 	if g.leads() && g.audit.sinceVerdict >= s.age {
 		s.ruling = agreed
 	}
-	g.finishSnapshot()
+	g.finishSnapshot(out)
 }
 
 // finishSnapshot records a snapshot that is written and agrees with the majority, or discards it.
-func (g *group) finishSnapshot() {
+func (g *group) finishSnapshot(out *Effects) {
 	s := &g.saving
 	if s.written == nil || s.ruling == 0 && s.written.OK && g.stateTrusted() {
 		return
 	}
 	right := s.ruling == agreed || s.ruling == undecided && s.trusted
-	if s.written.OK && right && g.stateTrusted() {
+	discarded := Installed{g.id, s.written.Meta.Position}
+	switch {
+	case s.at < g.raft.Snapshot().Index: // a newer one has been installed
+		g.relief.hasFailed = false
+		out.Discarded = append(out.Discarded, discarded)
+	case s.written.OK && right && g.stateTrusted():
+		g.noteRecorded(s.written)
 		g.record(s.written.Meta)
+	default:
+		g.noteUnrecorded()
+		out.Discarded = append(out.Discarded, discarded)
 	}
 	*s = saving{wanted: s.wanted, trusted: s.wanted && s.trusted}
 }

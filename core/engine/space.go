@@ -19,6 +19,7 @@ type DiskUse struct {
 	LogBytes      int64 // of the entries after it
 	Leader        core.NodeID
 	Members       []core.Member // read-only
+	HasFailed     bool          // its last snapshot could not be written
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -43,7 +44,9 @@ type relief struct {
 func (e *Engine) DiskUses() []DiskUse {
 	uses := make([]DiskUse, len(e.groups))
 	for i, g := range e.groups {
-		uses[i] = DiskUse{g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members}
+		uses[i] = DiskUse{
+			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, g.relief.hasFailed,
+		}
 	}
 	return uses
 }
