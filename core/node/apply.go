@@ -90,6 +90,7 @@ func (m *machine) applyCommands(commands []core.Entry) error {
 			bytes += len(results[i].Value)
 		}
 		m.results = results
+		m.usage.measureSize()
 	}
 	return nil
 }

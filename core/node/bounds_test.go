@@ -233,7 +233,8 @@ func (b *bench) body(t *testing.T, at core.Index) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = b.write(core.DefaultGroup, frozenState{frozen, *snapshotAt(at, 0)}, b.newPace())
+	state := frozenState{snapshot: frozen, meta: *snapshotAt(at, 0)}
+	_, err = b.write(core.DefaultGroup, state, b.newPace())
 	return err
 }
 
@@ -252,7 +253,7 @@ func TestBodyIsKeptUntilItIsRestored(t *testing.T) {
 	m.add(restoring(20))
 	m.start()
 	m.add(restoring(30))
-	b.removeOldSnapshots(engine.Installed{Group: core.DefaultGroup, At: snapshotAt(40, 0).Position})
+	b.installed(engine.Installed{Group: core.DefaultGroup, At: snapshotAt(40, 0).Position})
 	b.work(WorkerSave)
 	held, err := b.config.Snapshots.List(core.DefaultGroup)
 	if got := fmt.Sprint(held); err != nil || got != "[t1/i20 t1/i30 t1/i40 t1/i50]" {

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
@@ -131,7 +130,7 @@ func (d *disk) wrote(err error) {
 	h.send(&d.writing.after)
 	h.observeUpdates(StageDisk, d.writing.updates, now)
 	for _, i := range d.writing.installed {
-		h.removeOldSnapshots(i)
+		h.installed(i)
 	}
 	for _, f := range d.writing.then {
 		f()
@@ -144,31 +143,4 @@ func (b *diskBatch) reset() {
 	b.updates = b.updates[:0]
 	b.after.Reset()
 	b.installed, b.then = b.installed[:0], nil
-}
-
-// removeOldSnapshots removes the bodies of snapshots before the one that was recorded. It keeps
-// those that are being sent to a peer or restored, and newer ones, which are not recorded yet.
-func (h *Handler) removeOldSnapshots(i engine.Installed) {
-	used := h.machine(i.Group).restoring()
-	for _, s := range h.sending {
-		if s.group == i.Group {
-			used = append(used, s.meta.Position)
-		}
-	}
-	h.workers.Go(Worker{Kind: WorkerSave, Group: i.Group}, func() func() {
-		keep := used
-		held, err := h.config.Snapshots.List(i.Group)
-		for _, at := range held {
-			if at.Index >= i.At.Index && !slices.Contains(keep, at) {
-				keep = append(keep, at)
-			}
-		}
-		if err == nil {
-			err = h.config.Snapshots.Retain(i.Group, keep...)
-		}
-		if err != nil {
-			h.config.Log.Warn("removing old snapshots", "group", i.Group, "err", err)
-		}
-		return func() { h.stopOnSyncError(err) }
-	})
 }

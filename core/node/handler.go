@@ -33,7 +33,8 @@ type Handler struct {
 	broken    []engine.Broken // for closeBroken
 	sending   []*sending
 	receiving []*receiving
-	received  bool // a transfer in receiving may have bytes to write
+	received  bool         // a transfer in receiving may have bytes to write
+	expireAt  core.Instant // when to look for transfers in receiving that have expired
 	contacts  []contact
 	greeted   []contact    // the voters that greet has kept in touch with, and since when
 	started   core.Instant // when announce was called
@@ -172,6 +173,9 @@ func (h *Handler) carryOut(out *engine.Effects) {
 		return len(m.gathering) == 0
 	})
 	h.large.expire(h.now)
+	for _, d := range out.Discarded {
+		h.discarded(d)
+	}
 	for _, g := range out.Hurry {
 		if p := h.machine(g).pace; p != nil {
 			p.hurry()

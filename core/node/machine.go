@@ -27,6 +27,8 @@ type machine struct {
 	commandKeys int                   // after the same batch
 	pace        *pace                 // of the newest snapshot; nil: there was none
 	failure     *core.SnapshotFailure // never modified, as a status may refer to it
+	saving      core.Position         // of the newest snapshot that was begun, unless it is discarded
+	recorded    core.Position         // of the newest snapshot that the store has durably recorded
 	leadership  leadership
 	queries     queryLoad
 	slow        slowUsers
@@ -47,6 +49,7 @@ type machine struct {
 	replies      engine.Outbox
 	noted        []engine.Noted
 	frozenStates []frozenState
+	usage        usage
 }
 
 func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
@@ -54,6 +57,7 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m.sm.Shrink(max(1, h.config.ShrinkTables))
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
 	m.reader, _ = sm.(core.Reader)
+	m.usage.stateBytes = stateBytesOf(sm)
 	m.refreshName()
 	return m
 }
@@ -134,6 +138,7 @@ func (m *machine) start() {
 	}
 	brief := m.freezing == 0 && m.onlyViews()
 	m.since = m.handler.now
+	m.handler.engine.SaveEarly(m.group, m.gathering)
 	m.gathering, m.running = m.running[:0], m.gathering
 	if brief {
 		m.check(m.run())
@@ -143,11 +148,11 @@ func (m *machine) start() {
 	m.busy = true
 	m.handler.observeWork(StageApplyWait, m.running, m.since)
 	m.handler.workers.Go(Worker{Kind: WorkerApply, Group: m.group}, func() func() {
-		if c, ok := m.handler.config.Clock.(applyDelayer); ok {
-			c.DelayApply()
+		n, err := m.runSlice()
+		return func() {
+			m.postpone(n)
+			m.done(err)
 		}
-		err := m.run()
-		return func() { m.done(err) }
 	})
 }
 
@@ -169,11 +174,15 @@ func (m *machine) done(err error) {
 	h := m.handler
 	m.busy = false
 	m.count()
+	restored := m.restoring()
 	clear(m.running)
 	m.check(err)
 	if h.err != nil || m.failed {
 		m.failGathered()
 		return
+	}
+	for _, at := range restored {
+		h.released(m.group, at.Index)
 	}
 	for _, t := range m.frozenStates {
 		h.save(m, t)
@@ -203,6 +212,7 @@ func (m *machine) count() {
 		entries += len(m.running[i].Entries)
 		if m.running[i].Restore != nil {
 			m.handler.stats.SnapshotsRestored++
+			m.failure = nil // the leader's snapshot has replaced the log
 		}
 	}
 	if w := &m.handler.work; entries > 0 {
@@ -227,20 +237,32 @@ func (m *machine) publish() {
 	m.published = [...]published{newest, m.published[0]}
 	m.sessions, m.commandKeys = m.sm.Len(), m.sm.Keys()
 	m.handler.keeper.Note(m.sm)
-	applied := engine.Applied{Group: m.group, Restores: m.restores, Index: m.at.Index}
-	m.handler.completed.Applied = append(m.handler.completed.Applied, applied)
+	u := &m.usage
+	m.handler.completed.Applied = append(m.handler.completed.Applied, engine.Applied{
+		Group: m.group, Restores: m.restores, Index: m.at.Index,
+		Spent: u.spent, Size: u.size, Peak: u.peak,
+	})
+	u.peak = u.size
 }
 
-// run runs the tasks, on the apply worker or in start.
+// run runs the tasks in start.
 func (m *machine) run() error {
 	for i := range m.running {
-		if err := m.do(&m.running[i]); err != nil {
-			m.failed = true
-			m.failTasks(m.running[i:])
+		if err := m.runTask(i); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// runTask runs one task of the batch. After an error it answers the callers of the rest.
+func (m *machine) runTask(i int) error {
+	err := m.do(&m.running[i])
+	if err != nil {
+		m.failed = true
+		m.failTasks(m.running[i:])
+	}
+	return err
 }
 
 func (m *machine) do(t *engine.Work) (err error) {
@@ -255,6 +277,10 @@ func (m *machine) do(t *engine.Work) (err error) {
 	}
 	if err == nil && t.Note {
 		m.recordDigest()
+		m.usage.measureSize() // a machine in Go encodes its state for the digest
+	}
+	if t.Entries != nil {
+		m.usage.spent += m.usage.lap(m.handler.config.Clock)
 	}
 	if err == nil && t.Save {
 		err = m.freeze()
@@ -291,6 +317,7 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	if t, ok := m.sm.Inner().(core.Timed); ok {
 		t.Resume(m.time)
 	}
+	m.usage.restart()
 	return nil
 }
 

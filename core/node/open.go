@@ -96,6 +96,11 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 			return nil, state, err
 		}
 	}
+	m.recorded = state.Snapshot.Position
+	if err := h.removeLeftovers(g, state.Snapshot.Position); err != nil {
+		m.close()
+		return nil, state, err
+	}
 	return m, state, nil
 }
 

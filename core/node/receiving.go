@@ -8,8 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// receiving is the transfer of a snapshot from a peer. After it is complete, it is kept until the
-// next begins, to acknowledge chunks that the sender repeats.
+// receiving is the transfer of a snapshot from a peer. After it is complete, it is kept for
+// forgetAfter, to acknowledge chunks that the sender repeats.
 //
 // Invariants:
 //  1. have bytes are written. waiting holds the bytes that follow, up to expect, except those that
@@ -29,8 +29,10 @@ type receiving struct {
 	early    []piece
 	expect   int64 // the end of the bytes written, being written, or waiting
 	busy     bool
+	replaced *receiving // an earlier transfer, which yields its space after the write in progress
 	complete bool
-	over     bool // replaced by another transfer
+	over     bool         // replaced by another transfer, or expired
+	heard    core.Instant // when the last chunk arrived, or the last write ended
 }
 
 // maxEarly bounds the number of chunks in early.
@@ -54,7 +56,7 @@ func (h *Handler) receive(m *core.Message) {
 	if r == nil {
 		return
 	}
-	h.received = true
+	h.received, r.heard = true, h.now
 	r.from, r.term, r.history = m.From, m.Term, m.History()
 	switch {
 	case r.complete:
@@ -100,11 +102,13 @@ func (h *Handler) receiver(m *core.Message) *receiving {
 		if m.Term < r.term || m.Term == r.term && m.Snapshot.Index < r.meta.Index {
 			return nil
 		}
-		r.over = true
-		if !r.busy {
-			r.discard()
-		}
 		h.receiving[i] = fresh
+		r.abandon()
+		if r.busy {
+			fresh.replaced = r
+		} else if r.replaced != nil && r.replaced.busy {
+			fresh.replaced = r.replaced
+		}
 		h.logReceiving(fresh, m.From)
 		return fresh
 	}
@@ -140,7 +144,10 @@ func (r *receiving) pump() {
 	if r.busy || r.complete || r.over || len(r.waiting) == 0 {
 		return
 	}
-	r.busy = true
+	if r.replaced != nil && r.replaced.busy {
+		return
+	}
+	r.busy, r.replaced = true, nil
 	chunks := r.waiting
 	r.waiting = nil
 	last := r.expect == r.meta.Size
@@ -187,17 +194,19 @@ func (r *receiving) write(chunks [][]byte, last bool) (int64, error) {
 func (r *receiving) wrote(written int64, last bool, err error) {
 	r.busy = false
 	h := r.handler
-	h.received = true
+	h.received, r.heard = true, h.config.Clock.Now()
 	if r.over {
-		r.discard()
+		h.stopOnSyncError(err)
+		r.abandon()
 		return
 	}
 	if err != nil {
 		h.stopOnSyncError(err)
 		h.config.Log.Error("receiving snapshot", "group", r.group, "from", r.from, "err", err)
-		r.discard()
-		r.have, r.expect, r.waiting, r.early = 0, 0, nil, nil
+		r.have = 0
 		r.ack(true)
+		h.receiving = slices.DeleteFunc(h.receiving, func(other *receiving) bool { return other == r })
+		r.abandon()
 		return
 	}
 	r.have += written

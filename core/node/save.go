@@ -14,6 +14,8 @@ import (
 type frozenState struct {
 	snapshot core.Snapshot
 	meta     core.SnapshotMeta
+
+	spent, size int64 // of usage
 }
 
 // freeze freezes the state on the apply worker. The save worker writes it to a file.
@@ -23,7 +25,7 @@ func (m *machine) freeze() error {
 		return fmt.Errorf("take snapshot at %v: %w", m.at, err)
 	}
 	meta := core.SnapshotMeta{Position: m.at, Time: m.time}
-	m.frozenStates = append(m.frozenStates, frozenState{snapshot, meta})
+	m.frozenStates = append(m.frozenStates, frozenState{snapshot, meta, m.usage.spent, m.usage.size})
 	return nil
 }
 
@@ -43,11 +45,11 @@ func (h *Handler) replaceSnapshot(g core.GroupID, i core.Index) {
 // be removed from the log. If a snapshot cannot be written, the log grows, and nothing is lost.
 func (h *Handler) save(m *machine, t frozenState) {
 	g, since, p := m.group, h.config.Clock.Now(), h.newPace()
-	m.pace = p
+	m.pace, m.saving = p, t.meta.Position
 	h.workers.Go(Worker{Kind: WorkerSave, Group: g}, func() func() {
 		meta, err := h.write(g, t, p)
 		return func() {
-			saved := engine.Saved{Group: g, OK: err == nil, Meta: meta}
+			saved := engine.Saved{Group: g, OK: err == nil, Meta: meta, Spent: t.spent, Size: t.size}
 			h.completed.Saved = append(h.completed.Saved, saved)
 			if errors.Is(err, core.ErrClosed) { // the node stops
 				return

@@ -65,6 +65,7 @@ func (s *sending) opened(r core.SnapshotReader, err error) {
 	switch {
 	case err != nil:
 		s.readFailed(err)
+		s.handler.released(s.group, s.meta.Index)
 	case s.over:
 		s.close()
 	}
@@ -111,6 +112,7 @@ func (s *sending) pump() {
 	}
 	idle := h.now - s.since
 	if s.acked == s.meta.Size {
+		s.close()
 		if idle > settledAfter {
 			h.transferFailed(s.group, s.to)
 			s.end()
@@ -179,5 +181,6 @@ func (s *sending) close() {
 	if s.reader != nil {
 		s.reader.Close()
 		s.reader = nil
+		s.handler.released(s.group, s.meta.Index)
 	}
 }

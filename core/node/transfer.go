@@ -21,6 +21,9 @@ const (
 	resendAfter  core.Instant = 500e6 // ns without progress before going back to the newest ack
 	giveUpAfter  core.Instant = 10e9  // ns without progress before the transfer is abandoned
 	settledAfter core.Instant = 2e9   // ns for the receiver to install what it has received
+
+	forgetAfter  core.Instant = 3e9  // ns without chunks before the receiver forgets a transfer
+	resumeWithin core.Instant = 60e9 // the same, for one that is incomplete and still needed
 )
 
 // window returns the number of bytes that may be in flight.
@@ -49,7 +52,8 @@ func (h *Handler) pumpTransfers() {
 		s.pump()
 	}
 	h.sending = slices.DeleteFunc(h.sending, func(s *sending) bool { return s.over })
-	if !h.received { // each group that was sent a snapshot stays in receiving
+	h.expireReceiving()
+	if !h.received {
 		return
 	}
 	h.received = false

@@ -109,6 +109,8 @@ func (w *writer) Commit() (size int64, checksum uint64, err error) {
 	if err == nil {
 		w.d.known.add(w.name)
 		err = syncError(w.d.fs.SyncDir(w.d.dir))
+	} else {
+		w.d.fs.Remove(path + temporary) // as in Abort
 	}
 	if err != nil {
 		return 0, 0, fmt.Errorf("commit snapshot: %w", err)

@@ -53,6 +53,8 @@ type Host struct {
 	lastWrites  writeOffsets
 	busy        map[node.Worker]core.Instant
 
+	jobTakes, jobTook core.Instant // of the job that runs; see nodeClock
+
 	// DiskFault, if set, is called before each operation of the disk, as in vfs.NewFaulty.
 	DiskFault func(vfs.Op) error
 	// Takes draws the duration of a job of a worker.
@@ -138,7 +140,7 @@ func (h *Host) open() error {
 		Engine: settings, Cluster: 1,
 		OnHistory: func(known core.History) error { h.history = known; return nil },
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: h.bootstrap}},
-		Store:     &watchedStore{store, h}, Snapshots: snapshots, Clock: h,
+		Store:     &watchedStore{store, h}, Snapshots: snapshots, Clock: nodeClock{h},
 		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes,
 		Machine: func(core.GroupID) (core.StateMachine, error) {
 			return &watchedMachine{lua, h}, nil
@@ -203,6 +205,16 @@ func (h *Host) stop(how StopKind) {
 // Now implements core.Clock.
 func (h *Host) Now() core.Instant { return h.Clock.now(h.w.now) }
 
+// nodeClock is the clock of a host for its node. The job of a machine runs at one instant, but
+// finds that its duration has passed, so that snapshots are due by the time of a replay here too.
+type nodeClock struct{ *Host }
+
+// Now implements core.Clock.
+func (c nodeClock) Now() core.Instant { return c.Host.Now() + c.jobTook }
+
+// DelayApply is called by the node before each batch of a machine.
+func (c nodeClock) DelayApply() { c.jobTook = c.jobTakes }
+
 // Wall implements core.Clock.
 func (h *Host) Wall() int64 { return h.Clock.wall(h.w.now) }
 
@@ -219,7 +231,9 @@ func (h *Host) Go(worker node.Worker, job func() func()) {
 	var done func()
 	work := func() {
 		if h.incarnation == incarnation {
+			h.jobTakes = end - start
 			done = job()
+			h.jobTook = 0
 		}
 	}
 	if early {

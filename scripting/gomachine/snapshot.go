@@ -86,6 +86,10 @@ func (m *machine) Digest() uint64 {
 // digests are compared.
 func (m *machine) IsDigestCostly() bool { return len(m.journal) > 0 }
 
+// EncodedBytes returns the size of the state when it was last encoded. The node takes a snapshot
+// when that has fallen by half.
+func (m *machine) EncodedBytes() int64 { return int64(len(m.saved)) }
+
 func (m *machine) header() []byte { return []byte(format + m.description.Name + "\n") }
 
 // Snapshot implements core.StateMachine.
