@@ -107,6 +107,7 @@ type tree struct {
 	space         func(dir string) (free, size uint64) // nil until the store is open
 	memtableBytes uint64
 	short         atomic.Bool // see store.Short
+	shrinker      shrinker
 
 	mu      sync.Mutex
 	failure error         // the first error, after which the store writes no more
@@ -223,12 +224,13 @@ func (t *tree) Commit(do func(keyed.Batch) error) error {
 	changes := &batch{b: b}
 	err := do(changes)
 	if err == nil {
-		if full := t.checkRoom(b, changes.deletes); full != nil {
+		if full := t.checkRoom(b, len(changes.deleted) > 0); full != nil {
 			return errors.Join(full, b.Close())
 		}
 		err = t.run(func() error { return t.db.Apply(b, db.Sync) })
 	}
-	if err == nil && changes.deletes {
+	if err == nil && len(changes.deleted) > 0 {
+		t.shrinkLater(changes.deleted)
 		err = t.files.tables.reclaim()
 	}
 	if err == nil {
@@ -245,6 +247,7 @@ func (*tree) DeletesRanges() {}
 
 // Close implements keyed.Tree.
 func (t *tree) Close() error {
+	t.stopShrinking()
 	if t.failed() != nil {
 		return t.abandon()
 	}
@@ -284,7 +287,7 @@ func (v *view) Scan(lo, hi []byte, do func(key, value []byte) (bool, error)) err
 
 type batch struct {
 	b       *db.Batch
-	deletes bool
+	deleted []keyRange
 }
 
 // Put implements keyed.Batch.
@@ -292,6 +295,6 @@ func (b *batch) Put(key, value []byte) error { return b.b.Set(key, value, nil) }
 
 // DeleteRange implements keyed.Batch.
 func (b *batch) DeleteRange(lo, hi []byte) error {
-	b.deletes = true
+	b.deleted = append(b.deleted, keyRange{lo, hi})
 	return b.b.DeleteRange(lo, hi, nil)
 }

@@ -19,6 +19,7 @@ const (
 	firstFraction       = 16      // the first segment has SegmentBytes/firstFraction
 	growthFactor        = 4       // each segment is this many times larger, up to SegmentBytes
 	freeFraction        = 8       // a new segment takes at most this fraction of the free space
+	diskFraction        = 64      // and of the disk, so that two fit well into its reserve
 	meanFrames          = 16      // number of frames in the mean length
 	largeFrame          = 64 << 10
 )
@@ -37,12 +38,13 @@ var (
 type Config struct {
 	// SegmentBytes is the length of a segment. It may change between Opens. The first segment of a
 	// new log is a sixteenth as long, and later ones grow. Default 64 MiB, at least 4 KiB, at most
-	// 1 GiB. Segments are shorter while less than eight times as much is free on the disk.
+	// 1 GiB. Segments are shorter while less than eight times as much is free on the disk, and on
+	// a disk of less than 64 times that size.
 	SegmentBytes int64
 	// MaxRecordBytes bounds the Data of an entry. Default 64 MiB.
 	MaxRecordBytes int
 	// Inline creates and removes segments within Write, which is deterministic. Default: a
-	// goroutine does it, and Write does not wait for it.
+	// goroutine does it, and Write does not wait for it. Only that goroutine shrinks an idle log.
 	Inline bool
 	// BlockingSync calls fdatasync from the goroutine of Write. Default: on Linux the kernel runs it
 	// (io_submit), so that no thread blocks; if the system refuses that, the Log logs it and blocks.

@@ -11,7 +11,7 @@
 //   - recover.go distinguishes an unfinished write from damage; damage.go ties damage to a group.
 //   - write.go writes, read.go reads.
 //   - maintain.go makes new segments and removes old ones; clean.go moves live entries out of an
-//     old segment so that it can be removed.
+//     old segment so that it can be removed; tidy.go does so for a log without load.
 //
 // Asynchronous writes past the cache (O_DIRECT with RWF_DSYNC, or io_uring) would take a third less
 // processor time than fdatasync, but under load the goroutine that the poller wakes waits for a

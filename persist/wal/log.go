@@ -56,6 +56,10 @@ type Log struct {
 	removalFailed bool          // guarded by maintaining; segments are no longer removed
 	wake          chan struct{} // nil: Config.Inline
 	ended         chan struct{}
+
+	untidy  atomic.Bool  // entries were removed since tidy last looked
+	written atomic.Int64 // bytes of all Writes
+	tidier  tidier
 }
 
 var _ core.RoomStore = (*Log)(nil)
@@ -78,6 +82,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open log: %w", err), lock.Close())
 	}
+	l.untidy.Store(true)
 	if !l.config.Inline {
 		l.wake, l.ended = make(chan struct{}, 1), make(chan struct{})
 		go l.maintainLoop() // ended by Close

@@ -13,9 +13,9 @@ import (
 // as long. During steady writes there is no proof, and no cost.
 const proveAfter = time.Second
 
-// wakeMaintenance runs maintain, or wakes its goroutine. needsProof reports the first batch after a
-// proof, which needs another one.
-func (l *Log) wakeMaintenance(needsProof bool) {
+// wakeMaintenance runs maintain, or wakes its goroutine. needsTimer reports the first batch after a
+// proof, which needs another one, or the first removal since the log was tidied.
+func (l *Log) wakeMaintenance(needsTimer bool) {
 	if l.wake == nil {
 		l.maintain()
 		return
@@ -23,7 +23,7 @@ func (l *Log) wakeMaintenance(needsProof bool) {
 	l.mu.RLock()
 	idle := !l.wanted && len(l.retired) == 0
 	l.mu.RUnlock()
-	if idle && !needsProof {
+	if idle && !needsTimer {
 		return
 	}
 	select {
@@ -36,22 +36,35 @@ func (l *Log) maintainLoop() {
 	defer close(l.ended)
 	timer := time.NewTimer(proveAfter)
 	defer timer.Stop()
+	tidying := time.NewTimer(tidyPause)
+	defer tidying.Stop()
 	var seen uint64 // sequence at the last check
-	for resting := false; ; {
+	for resting, isTidy := false, false; ; {
 		select {
 		case _, open := <-l.wake:
 			if !open {
 				return
 			}
-			l.maintain()
-			if resting {
-				resting = false
-				timer.Reset(proveAfter)
+		case <-tidying.C:
+			pause := l.tidy()
+			isTidy = pause == 0
+			if !isTidy {
+				tidying.Reset(pause)
 			}
 		case <-timer.C:
 			if seen, resting = l.proveIdle(seen); !resting {
 				timer.Reset(proveAfter)
 			}
+			continue
+		}
+		l.maintain()
+		if resting {
+			resting = false
+			timer.Reset(proveAfter)
+		}
+		if isTidy && l.untidy.Load() {
+			isTidy, l.tidier.written = false, l.written.Load()
+			tidying.Reset(tidyPause)
 		}
 	}
 }
@@ -75,39 +88,51 @@ func (l *Log) proveIdle(seen uint64) (sequence uint64, resting bool) {
 // the Write that needs it tries again, or fails. If it cannot remove one, that segment and all
 // later ones stay until the next Open. After a failed sync, the log accepts no more writes.
 func (l *Log) maintain() {
+	for l.maintainOnce() {
+	}
+}
+
+// maintainOnce makes or removes one segment, and reports whether it did. A Write that needs the
+// next segment thus waits for one removal at most.
+func (l *Log) maintainOnce() bool {
 	l.maintaining.Lock()
 	defer l.maintaining.Unlock()
-	for {
-		l.measure()
-		l.mu.RLock()
-		wanted, retired := l.wanted && l.next == nil, l.retired
-		if l.removalFailed {
-			retired = nil
-		}
-		size := l.nextSize()
-		l.mu.RUnlock()
-		var err error
-		switch {
-		case len(retired) > 0:
-			err = l.recycle(retired[0])
-			l.removalFailed = err != nil
-		case wanted:
-			err = l.makeNext(size)
-		default:
-			return
-		}
-		if errors.Is(err, core.ErrSync) {
-			l.config.Logger.Error("the log is no longer writable", "cause", err)
-			l.mu.Lock()
-			l.syncFailure = err
-			l.mu.Unlock()
-			return
-		}
-		if err != nil {
-			l.config.Logger.Warn("log maintenance is postponed", "cause", err)
-			return
-		}
+	l.measure()
+	l.mu.RLock()
+	wanted, retired := l.wanted && l.next == nil, l.retired
+	if l.removalFailed {
+		retired = nil
 	}
+	size, hasFailed := l.nextSize(), l.syncFailure != nil
+	l.mu.RUnlock()
+	var err error
+	switch {
+	case hasFailed:
+		return false
+	case len(retired) > 0:
+		err = l.recycle(retired[0])
+		l.removalFailed = err != nil
+	case wanted:
+		err = l.makeNext(size)
+	default:
+		return false
+	}
+	if err != nil {
+		l.reportMaintenance(err)
+	}
+	return err == nil
+}
+
+// reportMaintenance logs an error of maintain or tidy. After a failed sync, no Write succeeds.
+func (l *Log) reportMaintenance(err error) {
+	if !errors.Is(err, core.ErrSync) {
+		l.config.Logger.Warn("log maintenance is postponed", "cause", err)
+		return
+	}
+	l.config.Logger.Error("the log is no longer writable", "cause", err)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.syncFailure = err
 }
 
 // nextSize returns the length of the next segment unless a large batch needs more.
@@ -119,10 +144,15 @@ func (l *Log) nextSize() int64 {
 // freed only as a whole. So segments are short on a disk that is small or nearly full.
 func (l *Log) measure() {
 	fitting := l.config.SegmentBytes
-	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 && free/freeFraction < uint64(fitting) {
-		fitting = max(int64(free/freeFraction)/minSegmentBytes, 1) * minSegmentBytes
+	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 {
+		fitting = min(fitting, fittingBytes(free, size))
 	}
 	l.fitting.Store(fitting)
+}
+
+// fittingBytes returns the length of the longest segment for a disk.
+func fittingBytes(free, size uint64) int64 {
+	return max(int64(min(free/freeFraction, size/diskFraction))/minSegmentBytes, 1) * minSegmentBytes
 }
 
 // makeNext makes the next segment. The caller holds maintaining.
@@ -152,6 +182,12 @@ func (l *Log) makeNext(size int64) error {
 
 // ensureNext makes a next segment of at least this size, unless there is one.
 func (l *Log) ensureNext(size int64) error {
+	l.mu.RLock()
+	isReady := l.next != nil && l.next.size >= size
+	l.mu.RUnlock()
+	if isReady { // without waiting for a removal
+		return nil
+	}
 	l.maintaining.Lock()
 	defer l.maintaining.Unlock()
 	l.measure()
@@ -206,6 +242,7 @@ func (l *Log) recycle(s *segment) error {
 	l.retired = l.retired[1:]
 	if keep {
 		l.spares = append(l.spares, s)
+		l.untidy.Store(true)
 	}
 	l.wanted = l.wanted || l.next == nil && l.short.Load()
 	return nil

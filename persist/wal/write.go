@@ -38,7 +38,12 @@ func (l *Log) Write(batch []core.Update) error {
 		l.failed = err
 		return err
 	}
-	l.wakeMaintenance(needsProof)
+	l.written.Add(length)
+	needsTidying := false
+	for i := range batch {
+		needsTidying = needsTidying || removes(&batch[i]) && !l.untidy.Swap(true)
+	}
+	l.wakeMaintenance(needsProof || needsTidying)
 	return nil
 }
 
@@ -73,17 +78,23 @@ const reserved = frameHeader + firstFrame
 // room returns the space for a batch in the active segment.
 func (l *Log) room() int64 { return l.active().size - l.end.at - reserved }
 
-func (l *Log) write(batch []core.Update, length int64) error {
+// makeRoom makes sure that the active segment takes a frame that needs this much room.
+func (l *Log) makeRoom(need int64) error {
 	if l.end.kind == frameSeal { // the disk was full after the seal
 		if err := l.checkpoint(); err != nil {
 			return err
 		}
 	}
-	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
 	if l.room() < need {
-		if err := l.rotate(need); err != nil {
-			return err
-		}
+		return l.rotate(need)
+	}
+	return nil
+}
+
+func (l *Log) write(batch []core.Update, length int64) error {
+	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
+	if err := l.makeRoom(need); err != nil {
+		return err
 	}
 	b := &l.builder
 	b.reset(l.end.chain)

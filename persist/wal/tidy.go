@@ -1,0 +1,284 @@
+package wal
+
+import (
+	"errors"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// A log under load reuses its files, and its Writes clean it (clean.go). Without load, the files of
+// removed entries would stay. So after a removal, once the log is quiet or the disk is short of
+// space, the goroutine of maintain tidies the log:
+//
+//  1. It removes the spares.
+//  2. It replaces the active segment by a short one, if that frees much.
+//  3. It moves the live entries out of the oldest segments, as far as these are mostly dead.
+//
+// It reads, creates and removes files without holding Log.writing. A Write waits for at most one
+// frame of tidyBytes, or one change of segments.
+const (
+	tidyPause  = 500 * time.Millisecond // between two looks at the log
+	stepPause  = 2 * time.Millisecond   // between two frames
+	quietBytes = 512 << 10              // a quiet log gets less in tidyPause
+
+	tidyBytes = 256 << 10 // of the entries in a frame, unless one is longer
+	tidySlots = 64 << 10  // that are examined for a frame
+
+	// shortBytes is the length of a short segment, and the least that is worth freeing. Both are less
+	// on a disk that is nearly full.
+	shortBytes = defaultSegmentBytes / firstFraction
+)
+
+// errWriting is returned by the steps of tidy if a Write or Close is in progress.
+var errWriting = errors.New("the log is being written")
+
+// tidier is the progress of tidying. It belongs to the goroutine of maintain.
+type tidier struct {
+	written int64  // Log.written at the last look
+	until   uint64 // the newest segment to be emptied; zero: none
+	from    cursor // the entries before it have been moved
+}
+
+// cursor is the position of an entry in the order of groups and indexes.
+type cursor struct {
+	group core.GroupID
+	index core.Index
+}
+
+// movable is a live entry in a segment that is being emptied.
+type movable struct {
+	cursor
+	slot  slot
+	entry core.Entry
+}
+
+// removes reports whether an update may remove entries.
+func removes(u *core.Update) bool { return u.Remove || u.Install != nil || u.Compact != 0 }
+
+// tidy takes one step, and returns the pause before the next, or zero if the log is tidy. The
+// caller runs maintain afterwards, which removes the segments.
+func (l *Log) tidy() time.Duration {
+	var err error
+	if l.tidier.until == 0 {
+		err = l.planTidying()
+	} else {
+		err = l.moveNext()
+	}
+	switch {
+	case errors.Is(err, errWriting):
+		return stepPause
+	case errors.Is(err, core.ErrFull):
+		l.untidy.Store(true)
+		l.tidier.until = 0
+	case err != nil:
+		l.tidier.until = 0
+		l.reportMaintenance(err)
+	case l.tidier.until != 0:
+		return stepPause
+	}
+	if l.untidy.Load() {
+		return tidyPause
+	}
+	return 0
+}
+
+// planTidying removes the spares and sets tidier.until, unless the log is under load.
+func (l *Log) planTidying() error {
+	t, written := &l.tidier, l.written.Load()
+	room, worth := int64(maxSegmentBytes), int64(shortBytes)
+	isBusy := written-t.written >= quietBytes
+	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 {
+		isBusy = isBusy && free/freeFraction >= uint64(l.fitting.Load())*2
+		room = int64(min(free/2, maxSegmentBytes))
+		worth = min(worth, fittingBytes(free, size))
+	}
+	t.written = written
+	if isBusy || !l.untidy.Swap(false) {
+		return nil
+	}
+	if err := l.removeSpares(); err != nil {
+		return err
+	}
+	last, fresh := l.sparse(room, worth)
+	if fresh > 0 {
+		return l.shorten(last, fresh)
+	}
+	if last != nil {
+		t.until, t.from = last.number, cursor{}
+	}
+	return nil
+}
+
+// sparse returns the last of the oldest segments that are worth emptying, or nil: their entries fit
+// into room, and at least half of their space and worth bytes become free. If that is the active
+// segment, fresh is the length of the one that replaces it.
+func (l *Log) sparse(room, worth int64) (last *segment, fresh int64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var size, live int64
+	for _, s := range l.index.segments {
+		size, live = size+s.size, live+s.live
+		taken, next := live, int64(0)
+		if s == l.active() {
+			next = max(worth, firstFrame+frameRoom(l.checkpointBytes())+2*live+reserved)
+			taken = 2 * next // so the active segment is replaced only by a much shorter one
+		}
+		if taken <= min(room, size/2) && size-taken >= worth && 2*next < s.size {
+			last, fresh = s, next
+		}
+	}
+	return last, fresh
+}
+
+func (l *Log) removeSpares() error {
+	l.maintaining.Lock()
+	l.mu.Lock()
+	spares := l.spares
+	l.spares = nil
+	l.mu.Unlock()
+	l.maintaining.Unlock()
+	var errs error
+	for _, s := range spares {
+		errs = errors.Join(errs, l.remove(s))
+	}
+	return errs
+}
+
+// shorten replaces the active segment s by one of this length, unless a Write has replaced it.
+func (l *Log) shorten(s *segment, size int64) error {
+	if !l.writing.TryLock() {
+		l.untidy.Store(true)
+		return errWriting
+	}
+	if isUnwritable := l.isUnwritable(); isUnwritable || l.active() != s {
+		l.writing.Unlock()
+		l.untidy.Store(!isUnwritable)
+		return nil
+	}
+	l.maintaining.Lock() // before a Write can look for the next segment
+	l.mu.Lock()
+	long := l.next
+	l.next = nil
+	l.mu.Unlock()
+	l.writing.Unlock()
+	var err error
+	if long != nil {
+		err = l.remove(long)
+	}
+	if err == nil {
+		err = l.makeNext(size)
+	}
+	l.maintaining.Unlock()
+	if err != nil {
+		return err
+	}
+	l.tidier.until, l.tidier.from = s.number, cursor{} // moveNext seals it
+	return nil
+}
+
+// isUnwritable reports whether the log has failed. The caller holds writing.
+func (l *Log) isUnwritable() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.failed != nil || l.syncFailure != nil
+}
+
+// moveNext moves the next live entries out of the segments up to tidier.until.
+func (l *Log) moveNext() error {
+	t := &l.tidier
+	list, next, isLast := l.findMovable()
+	for i := range list {
+		m := &list[i]
+		read, err := l.Entries(nil, m.group, m.index, m.index+1, tidyBytes)
+		switch {
+		case errors.Is(err, core.ErrCompacted), errors.Is(err, core.ErrUnavailable),
+			errors.Is(err, core.ErrNoGroup), errors.Is(err, core.ErrClosed):
+			return errWriting
+		case err != nil:
+			return err
+		}
+		m.entry = read[0]
+	}
+	if !l.writing.TryLock() {
+		return errWriting
+	}
+	defer l.writing.Unlock()
+	if l.isUnwritable() {
+		t.until = 0
+		return nil
+	}
+	isSealed := l.active().number > t.until
+	var err error
+	if isSealed {
+		err = l.writeMoved(list)
+	} else if err = l.makeRoom(0); err == nil && l.active().number == t.until {
+		err = l.rotate(0)
+	}
+	if err != nil && !errors.Is(err, core.ErrFull) {
+		l.failed = err
+	}
+	if err == nil && isSealed { // until then, Writes may add entries before the cursor
+		l.retire()
+		t.from = next
+		if isLast {
+			if l.index.segments[0].number > t.until { // there may be room for more now
+				l.untidy.Store(true)
+			}
+			t.until = 0
+		}
+	}
+	return err
+}
+
+// findMovable returns the next entries to move, without their data, and the cursor after them.
+func (l *Log) findMovable() (list []movable, next cursor, isLast bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	from, bytes, seen := l.tidier.from, 0, 0
+	if l.active().number == l.tidier.until {
+		return nil, from, false
+	}
+	for _, id := range l.index.ids() {
+		g := l.index.groups[id]
+		if id < from.group || l.index.damage(id) != nil {
+			continue
+		}
+		at := cursor{id, g.Start.Index + 1}
+		if id == from.group {
+			at.index = max(at.index, from.index)
+		}
+		for ; at.index <= g.Last.Index; at.index++ {
+			if seen++; seen > tidySlots || bytes >= tidyBytes {
+				return list, at, false
+			}
+			if s := g.table.at(at.index); uint64(s.segment) <= l.tidier.until {
+				list, bytes = append(list, movable{cursor: at, slot: s}), bytes+int(s.length)
+			}
+		}
+	}
+	return list, cursor{}, true
+}
+
+// writeMoved writes a frame with those of the entries that are still where they were found. The
+// caller holds writing.
+func (l *Log) writeMoved(list []movable) error {
+	live, length := list[:0], int64(0)
+	for _, m := range list {
+		if g := l.index.groups[m.group]; g != nil && g.table.at(m.index) == m.slot {
+			live, length = append(live, m), length+int64(m.slot.length)
+		}
+	}
+	if len(live) == 0 {
+		return nil
+	}
+	if err := l.makeRoom(frameRoom(length)); err != nil {
+		return err
+	}
+	l.builder.reset(l.end.chain)
+	for i := range live {
+		l.builder.entry(recordMoved, live[i].group, &live[i].entry)
+	}
+	return l.append(frameBatch)
+}
