@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/core/raft"
@@ -194,6 +195,7 @@ func (p *parts) openSeeds() (err error) {
 		},
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
 		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
+		Directory: func() *directory.Directory { return p.cluster.Directory() },
 	})
 	return err
 }

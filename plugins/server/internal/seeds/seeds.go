@@ -43,6 +43,7 @@ type Config struct {
 	Snapshots  core.Snapshots
 	NewMachine func(core.GroupID) (core.StateMachine, error) // without a script
 	FreeBytes  func() (n int64, isKnown bool)                // of the disk, beyond its reserve
+	Directory  func() *directory.Directory                   // the newest; it must not block
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
 	WebhooksOf func(core.StateMachine) []string              // those that its routes name
 
@@ -77,6 +78,8 @@ type seed struct {
 	first core.SnapshotMeta // without members
 	key   string            // identifies the job that created it
 	made  time.Time
+
+	isAbandoned bool // that job has failed, but may have proposed the group
 
 	services  []string // that its script calls
 	webhooks  []string
@@ -155,6 +158,9 @@ func (k *Keeper) join(key string, run func(context.Context) (any, error)) (*job,
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		delete(k.jobs, key)
+		if j.err != nil {
+			k.abandon(key)
+		}
 		close(j.done)
 	})
 	return j, nil

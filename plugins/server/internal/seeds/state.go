@@ -194,6 +194,9 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 		return err
 	}
 	defer snapshot.Release()
+	if _, err := k.yieldSeeds(0); err != nil {
+		return fmt.Errorf("remove the state of an earlier attempt: %w", err)
+	}
 	var out core.SnapshotWriter
 	if err = k.mark(to.Group); err == nil {
 		out, err = k.config.Snapshots.Create(to.Group, first.Position)

@@ -25,6 +25,7 @@ type upload struct {
 	user    string
 	size    int64
 	last    int64 // the offset of the last piece
+	began   time.Time
 	touched time.Time
 	readers int // it neither grows nor expires while it is read
 }
@@ -41,12 +42,11 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 			len(data))
 	case u == nil && offset != 0, u != nil && u.user != user:
 		return errNoUpload()
-	case u == nil && len(k.uploads) == maxUploads:
-		return answer.Refusal(directory.CodePending,
-			"a node accepts %d uploads at a time; an abandoned one expires after %v",
-			maxUploads, patience)
 	case u == nil:
-		u = &upload{user: user}
+		if err := k.makePlace(user, stream); err != nil {
+			return err
+		}
+		u = &upload{user: user, began: time.Now()}
 		k.uploads[stream] = u
 	case offset == u.last && offset+int64(len(data)) == u.size:
 		return nil
@@ -64,8 +64,50 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 
 func errNoUpload() error {
 	return answer.Refusal(directory.CodeNotFound,
-		"this node has no such upload: it was restarted, the pieces went to another, or none "+
-			"came for %v; restore again", patience)
+		"this node has no such upload: it was restarted, the pieces went to another, none "+
+			"came for %v, or a later upload needed the room; restore again", patience)
+}
+
+// makePlace makes sure that there are fewer than maxUploads. The caller holds uploadMu.
+func (k *Keeper) makePlace(user string, stream uint64) error {
+	if len(k.uploads) < maxUploads {
+		return nil
+	}
+	switch hasYielded, err := k.yieldUpload(stream, user, time.Now().Add(-placeTime)); {
+	case err != nil:
+		return answer.Refusal(directory.CodeInvalid, "remove an abandoned upload: %v", err)
+	case !hasYielded:
+		return answer.Refusal(directory.CodePending,
+			"a node accepts %d uploads at a time; an abandoned one yields its place after %v",
+			maxUploads, silentTime)
+	}
+	return nil
+}
+
+// makeRoom makes sure that the disk has room for n more bytes of an upload. The caller holds
+// uploadMu.
+func (k *Keeper) makeRoom(stream uint64, u *upload, n int64) error {
+	for {
+		needed := 2 * n // each upload also becomes a snapshot
+		for _, other := range k.uploads {
+			needed += other.size
+		}
+		free, isKnown := k.config.FreeBytes()
+		if !isKnown || free >= needed {
+			return nil
+		}
+		hasYielded, err := k.yieldSeeds(needed)
+		if !hasYielded {
+			hasYielded, err = k.yieldUpload(stream, u.user, u.began)
+		}
+		if err != nil {
+			return err
+		}
+		if !hasYielded {
+			return fmt.Errorf("the disk of the node has %d bytes free beyond its reserve, want %d; free "+
+				"some space, or restore through another node", free, needed)
+		}
+	}
 }
 
 // append adds a piece to an upload. The caller holds uploadMu.
@@ -73,13 +115,8 @@ func (k *Keeper) append(stream uint64, u *upload, data []byte) error {
 	if u.size+int64(len(data)) > maxUploadBytes {
 		return fmt.Errorf("it has more than %d bytes", int64(maxUploadBytes))
 	}
-	needed := 2 * int64(len(data)) // each upload also becomes a snapshot
-	for _, other := range k.uploads {
-		needed += other.size
-	}
-	if free, isKnown := k.config.FreeBytes(); isKnown && free < needed {
-		return fmt.Errorf("the disk of the node has %d bytes free beyond its reserve, want %d; free "+
-			"some space, or restore through another node", free, needed)
+	if err := k.makeRoom(stream, u, int64(len(data))); err != nil {
+		return err
 	}
 	if err := vfs.OS().MkdirAll(k.config.Dir); err != nil {
 		return err

@@ -103,7 +103,7 @@ func (k *Keeper) Admit(c Command) *core.Failure {
 		}
 	} else if d.effect = c.effect(); d.effect != grows && v.lacking(g, d) == nil {
 		// It may grow the state after all. By the time that a unit of them has run, that is known.
-		if tried := g.tried.recent(v.round); tried > 0 && tried+n > full.unit() {
+		if tried := g.tried.recent(v.round); tried > 0 && tried+n > full.unit() || v.holds(g, d) {
 			return busy()
 		}
 		g.tried.now, full = g.tried.now+n, nil

@@ -15,7 +15,7 @@
 //	nothing                      elections, reads, changes of directory, users and members
 //
 // So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk
-// is full, counts as free.
+// is full, counts as free. Commands that would take the room of a snapshot wait for it (hold.go).
 //
 // Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses.
 package space

@@ -217,14 +217,18 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 			g.machine.WatchGrowth(isShort)
 		}
 		*r = engine.Relief{Group: u.Group, IsShort: own.isShort, Bar: u.Leader != 0 && v.bars(g)}
+		isRested := k.round-g.snapshotAt >= minPauseRounds+int(g.size/pauseBytes)
+		if u.HasFailed && isRested && own.free >= own.snapshotRoom(g.size) {
+			r.Snapshot, g.snapshotAt, isRested = true, k.round, false
+		}
 		if !isShort || u.LogBytes == 0 {
 			continue
 		}
 		isWorth := u.LogBytes >= max(u.SnapshotBytes/4, own.unit()/4) || g.hasDrifted(own.unit())
 		isLow := v.isLow(g) || own.isShort && own.free < 3*own.reserve/2+k.largest
-		isRested := k.round-g.snapshotAt >= minPauseRounds+int(g.size/pauseBytes)
-		switch hasFailed := k.config.Snapshots.leastSize(u.Group) > 0; {
-		case isWorth && !hasFailed && (own.isShort || g.hasDrifted(own.unit())):
+		isPressed := v.isPressed(g, u.LogBytes, 2*own.worthFreeing())
+		switch hasFailed := u.HasFailed || k.config.Snapshots.leastSize(u.Group) > 0; {
+		case !hasFailed && (isPressed || isWorth && (own.isShort || g.hasDrifted(own.unit()))):
 			r.Snapshot, g.snapshotAt = true, k.round
 		case (isLow || isWorth && own.isShort) && isRested && extra < maxExtraSnapshots:
 			r.Snapshot, g.snapshotAt = true, k.round

@@ -3,6 +3,7 @@ package space
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -17,14 +18,17 @@ type Snapshots struct {
 	core.Snapshots
 	disk *Disk
 
+	writing atomic.Int64 // bytes of the bodies that are neither committed nor aborted
+
 	mu     sync.Mutex
 	newest map[core.GroupID]attempt
 }
 
-// attempt is the newest body of a group, until it has replaced the older ones.
+// attempt is the newest body of a group that was committed or did not fit, until the next begins or
+// the older ones are removed.
 type attempt struct {
 	bytes     int64
-	committed time.Time // zero: not yet
+	committed time.Time // zero: it did not fit
 	didNotFit bool
 }
 
@@ -48,7 +52,9 @@ func (s *Snapshots) Create(g core.GroupID, at core.Position) (core.SnapshotWrite
 
 // Retain implements core.Snapshots.
 func (s *Snapshots) Retain(g core.GroupID, keep ...core.Position) error {
-	s.note(g, attempt{})
+	if s.leastSize(g) == 0 || len(keep) == 0 {
+		s.note(g, attempt{})
+	}
 	return s.Snapshots.Retain(g, keep...)
 }
 
@@ -66,11 +72,11 @@ func (s *Snapshots) passing() (bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, a := range s.newest {
-		if !a.didNotFit && (a.committed.IsZero() || time.Since(a.committed) < settleTime) {
+		if !a.didNotFit && time.Since(a.committed) < settleTime {
 			bytes += a.bytes
 		}
 	}
-	return bytes
+	return bytes + s.writing.Load()
 }
 
 // leastSize returns the size that the last body of a group had when it did not fit, or zero.
@@ -89,7 +95,6 @@ type writer struct {
 	snapshots        *Snapshots
 	group            core.GroupID
 	written, allowed int64
-	didNotFit        bool
 }
 
 // minAllowance is the least that a writer writes between two measurements, in bytes.
@@ -101,7 +106,6 @@ func (w *writer) makeRoom(n int64) error {
 	r := d.measure()
 	w.allowed = w.written + max(n, r.unit()/2, minAllowance)
 	if floor := r.snapshotFloor(w.written + n); r.size > 0 && r.free-n < floor {
-		w.didNotFit = true
 		w.snapshots.note(w.group, attempt{bytes: max(w.written+n, 1), didNotFit: true})
 		return fmt.Errorf("no space left on the disk after %d bytes: %d are free, and %d are kept for "+
 			"the log", w.written, r.free, floor)
@@ -109,7 +113,9 @@ func (w *writer) makeRoom(n int64) error {
 	if r.size > 0 && r.free-d.held.Load()-n < r.unit() {
 		d.Release()
 	}
-	w.snapshots.note(w.group, attempt{bytes: w.written + n})
+	if n == 0 {
+		w.snapshots.note(w.group, attempt{})
+	}
 	return nil
 }
 
@@ -121,6 +127,7 @@ func (w *writer) Write(p []byte) (int, error) {
 		}
 	}
 	w.written += int64(len(p))
+	w.snapshots.writing.Add(int64(len(p)))
 	return w.SnapshotWriter.Write(p)
 }
 
@@ -130,6 +137,7 @@ func (w *writer) Commit() (size int64, checksum uint64, err error) {
 	if size, checksum, err = w.SnapshotWriter.Commit(); err == nil {
 		a = attempt{bytes: size, committed: time.Now()}
 	}
+	w.end()
 	w.snapshots.note(w.group, a)
 	return size, checksum, err
 }
@@ -137,7 +145,10 @@ func (w *writer) Commit() (size int64, checksum uint64, err error) {
 // Abort implements core.SnapshotWriter.
 func (w *writer) Abort() {
 	w.SnapshotWriter.Abort()
-	if !w.didNotFit {
-		w.snapshots.note(w.group, attempt{})
-	}
+	w.end()
+}
+
+func (w *writer) end() {
+	w.snapshots.writing.Add(-w.written)
+	w.written = 0
 }

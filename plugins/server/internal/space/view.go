@@ -26,6 +26,7 @@ type group struct {
 	members []core.Member
 	machine Machine // nil: it is none
 	used    int64   // by its snapshot and its log
+	log     int64   // the second of these
 	size    int64   // the estimate of its next snapshot
 	least   int64   // the same, if the log has not grown a machine that does not know its size
 	state   int64   // Machine.Size, which counts more for each row than a snapshot needs, and events
@@ -51,12 +52,16 @@ type account struct {
 	tried     meter // those of admitted that had no room for growth
 	isWaiting bool  // commands have lacked room since the round waitingAt
 	waitingAt int
+	isHeld    bool // commands have waited for a snapshot since the round heldAt
+	heldAt    int
+	heldLog   int64 // group.log when the last of them came
 }
 
 // newGroup estimates the next snapshot of a replica. It has at most the old one and the log, unless
 // an attempt has shown more; and at most the state, and what the old one had beyond the state.
 func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group {
 	g := &group{account: a, members: u.Members, machine: m, used: u.SnapshotBytes + u.LogBytes}
+	g.log = u.LogBytes
 	g.size, g.least = max(g.used, attempted), max(u.SnapshotBytes, attempted)
 	if m == nil {
 		return g
