@@ -21,17 +21,6 @@ var knownFailures = []knownFailure{{
 	name: "deleted keys of Redis", parts: "fill-redis", rule: "shrunk", text: "has the size",
 	cause: "the machine redis keeps a row for each deletion, for WATCH",
 }, {
-	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
-	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
-}, {
-	name: "finding of a failed snapshot", parts: "small-disks", rule: "restored|7 findings",
-	text:  `says no_snapshots: .*no space left on (the disk|device)`,
-	cause: "a snapshot that has failed for lack of space is not repeated until the next one is due",
-}, {
-	name: "snapshot that was sent", rule: "restored",
-	text:  `: files are left over: (node \d+ has a newer snapshot than [^;]*(; |$))+$`,
-	cause: "a snapshot that is in use when a newer one is installed is removed only after the next",
-}, {
 	name:  "tables filled through routes",
 	parts: "greedy-user:route|greedy-user:webhook", rule: "modest", text: fullTable,
 	cause: "the command of a route has no user, so its outside calls and timers count in no share",
@@ -55,10 +44,6 @@ var knownFailures = []knownFailure{{
 	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
 	text:  `the stream of events by Redis .* is refused: OOM `,
 	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
-}, {
-	name: "no room for a snapshot", parts: "fill|fill-kv|fill-redis", rule: "rest",
-	text:  `(?s)is applied, \d+ s behind; .*cannot take snapshots.*no space left`,
-	cause: "the log of a full machine can take the room of its snapshot, and the replica stays behind",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.
