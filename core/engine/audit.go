@@ -331,7 +331,8 @@ func (g *group) tickAudit(out *Effects) {
 	a.idle++
 	news := a.idle == limit && a.requested < g.lastHandedOut
 	// A snapshot that had to wait for other groups is due.
-	late := a.idle > limit && (g.lastHandedOut > g.newestBody || g.isDue()) && g.mayTakeSnapshot()
+	late := a.idle > limit && (g.lastHandedOut > g.newestBody || g.due.isDue()) &&
+		g.mayTakeSnapshot()
 	if (news || late) && !g.halted() {
 		out.Work = append(out.Work, g.addCheckpoint(Work{Group: g.id}))
 	}

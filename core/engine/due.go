@@ -36,6 +36,8 @@ const (
 
 // due is the state of these rules in a group. Points in time are values of group.ticks.
 type due struct {
+	group *group
+
 	spent, saved int64 // Applied.Spent: the newest, and that of the recorded snapshot
 	size, peak   int64 // Applied.Size: the newest, and the highest since the state last shrank
 	smallTicks   int   // for which hasShrunk has held
@@ -46,72 +48,77 @@ type due struct {
 }
 
 // noteProgress records what the machine has reported.
-func (g *group) noteProgress(a *Applied) {
-	d := &g.due
-	g.setDue(a.Spent, d.saved)
+func (d *due) noteProgress(a *Applied) {
+	d.setTimes(a.Spent, d.saved)
 	d.size, d.peak = a.Size, max(d.peak, a.Peak)
 }
 
-// setDue sets the times in due, and keeps their sum in the budget up to date.
-func (g *group) setDue(spent, saved int64) {
-	g.budget.replay -= g.replayTime()
-	g.due.spent, g.due.saved = spent, saved
-	g.budget.replay += g.replayTime()
+// setTimes sets the times in due, and keeps their sum in the budget up to date.
+func (d *due) setTimes(spent, saved int64) {
+	g := d.group
+	g.budget.replay -= d.replayTime()
+	d.spent, d.saved = spent, saved
+	g.budget.replay += d.replayTime()
 }
 
-// resetDue is called when the state of the machine is replaced, or the group is closed.
-func (g *group) resetDue() {
-	g.setDue(0, 0)
-	g.due, g.relief.hasFailed = due{}, false
+// resetTimes is called when the state of the machine is replaced, or the group is closed.
+func (d *due) resetTimes() {
+	g := d.group
+	d.setTimes(0, 0)
+	*d, g.relief.hasFailed = due{group: g}, false
 }
 
 // replayTime returns how long the machine took to apply the entries after its snapshot.
-func (g *group) replayTime() int64 { return max(g.due.spent-g.due.saved, 0) }
+func (d *due) replayTime() int64 { return max(d.spent-d.saved, 0) }
 
 // slowsReplay reports whether the replay of the node takes longer than limit, and that of this
 // group at least the mean.
-func (g *group) slowsReplay(limit int64) bool {
+func (d *due) slowsReplay(limit int64) bool {
+	g := d.group
 	b := g.budget
-	return b.replay >= limit && g.replayTime() >= b.replay/int64(b.groups)
+	return b.replay >= limit && d.replayTime() >= b.replay/int64(b.groups)
 }
 
 // hasShrunk reports whether a state of this size is less than half of what it was, and its snapshot
 // frees a good part of the files. A snapshot also has sessions and keys, which size does not count.
-func (g *group) hasShrunk(size int64) bool {
-	freed := g.due.peak - size + g.unsavedBytes + g.sinceBytes
-	return size < g.due.peak/2 && freed >= max(minFreedBytes, g.snapshotSize/4)
+func (d *due) hasShrunk(size int64) bool {
+	g := d.group
+	freed := d.peak - size + g.unsavedBytes + g.sinceBytes
+	return size < d.peak/2 && freed >= max(minFreedBytes, g.snapshotSize/4)
 }
 
 // isUrgent reports whether the snapshot of this group must neither pause nor wait for others.
-func (g *group) isUrgent() bool {
-	return g.slowsReplay(overdueReplay) || g.due.smallTicks >= shrunkAfter*g.config.DigestTicks
+func (d *due) isUrgent() bool {
+	g := d.group
+	return d.slowsReplay(overdueReplay) || d.smallTicks >= shrunkAfter*g.config.DigestTicks
 }
 
 // isDue reports whether one of the rules of this file calls for a snapshot. Its verdict needs a
 // leader. On a disk that is short of space, a Relief decides when one that has failed is repeated.
-func (g *group) isDue() bool {
-	if g.due.failures == 0 && !g.slowsReplay(longReplay) && !g.isUrgent() {
+func (d *due) isDue() bool {
+	g := d.group
+	if d.failures == 0 && !d.slowsReplay(longReplay) && !d.isUrgent() {
 		return false
 	}
-	isPaused := g.ticks < g.due.pausedUntil || g.relief.hasFailed && g.relief.isShort
+	isPaused := g.ticks < d.pausedUntil || g.relief.hasFailed && g.relief.isShort
 	return (!isPaused || g.saving.wanted) && g.stateTrusted() && g.raft.Leader() != 0 &&
 		g.lastHandedOut > g.raft.Snapshot().Index
 }
 
-// tickDue follows a state that has shrunk, and requests a checkpoint for a snapshot that is due. A
+// tick follows a state that has shrunk, and requests a checkpoint for a snapshot that is due. A
 // group with slow or few commands would not reach one in time. An idle group needs no entry for it:
 // see tickAudit.
-func (g *group) tickDue(at moment, out *Effects) {
-	d := &g.due
+func (d *due) tick(at moment, out *Effects) {
+	g := d.group
 	d.smallTicks++
-	if !g.hasShrunk(d.size) {
+	if !d.hasShrunk(d.size) {
 		d.smallTicks = 0
 	}
 	if d.dropTailAt != 0 && g.ticks >= d.dropTailAt {
-		g.dropTail()
+		d.dropTail()
 	}
 	isIdle := g.audit.idle > g.config.DigestTicks
-	if isIdle || g.ticks < d.askAt || g.sick || !g.isDue() || !g.mayTakeSnapshot() {
+	if isIdle || g.ticks < d.askAt || g.sick || !d.isDue() || !g.mayTakeSnapshot() {
 		return
 	}
 	d.askAt = g.ticks + g.config.DigestTicks
@@ -126,30 +133,31 @@ func (g *group) tickDue(at moment, out *Effects) {
 
 // dropTail removes the entries before the snapshot. It tries again later while raft keeps some for
 // a follower that is receiving a snapshot.
-func (g *group) dropTail() {
+func (d *due) dropTail() {
+	g := d.group
 	snapshot := g.raft.Snapshot()
 	_ = g.raft.Snapshotted(*snapshot, snapshot.Index) // refused while the snapshot is being restored
-	g.due.dropTailAt = 0
+	d.dropTailAt = 0
 	if g.raft.Status().First <= snapshot.Index {
-		g.due.dropTailAt = g.ticks + g.config.DigestTicks
+		d.dropTailAt = g.ticks + g.config.DigestTicks
 	}
 }
 
 // noteRecorded is called before a snapshot is recorded. If the state has shrunk, the entries before
 // the snapshot are removed as soon as the followers have had time to fetch them.
-func (g *group) noteRecorded(s *Saved) {
-	d := &g.due
-	g.setDue(d.spent, s.Spent)
+func (d *due) noteRecorded(s *Saved) {
+	g := d.group
+	d.setTimes(d.spent, s.Spent)
 	d.failures, d.pausedUntil, d.askAt = 0, 0, 0
-	if g.hasShrunk(s.Size) {
+	if d.hasShrunk(s.Size) {
 		d.peak, d.smallTicks = max(s.Size, d.size), 0
 		d.dropTailAt = g.ticks + g.config.DigestTicks
 	}
 }
 
 // noteUnrecorded is called for a snapshot that has failed or has no verdict.
-func (g *group) noteUnrecorded() {
-	d := &g.due
+func (d *due) noteUnrecorded() {
+	g := d.group
 	d.failures++
 	d.pausedUntil = g.ticks + g.config.DigestTicks<<min(d.failures, maxDoublings)
 }
@@ -160,13 +168,13 @@ func (g *group) noteUnrecorded() {
 //
 // A Step can put a snapshot only after the work that it has handed out. For a replica that replays
 // or catches up, that may be minutes away, and a crash would lose all its progress.
-func (e *Engine) SaveEarly(id core.GroupID, waiting []Work) {
+func SaveEarly(e *Engine, id core.GroupID, waiting []Work) {
 	if e.budget.replay < longReplay {
 		return
 	}
 	g := e.byID[id]
 	first := slices.IndexFunc(waiting, func(w Work) bool { return w.Note && len(w.Entries) > 0 })
-	if g == nil || first < 0 || !g.slowsReplay(longReplay) || g.saving.trusted ||
+	if g == nil || first < 0 || !g.due.slowsReplay(longReplay) || g.saving.trusted ||
 		slices.ContainsFunc(waiting, func(w Work) bool { return w.Restore != nil }) {
 		return
 	}
@@ -175,7 +183,7 @@ func (e *Engine) SaveEarly(id core.GroupID, waiting []Work) {
 		waiting[planned].Save = false
 		waiting = waiting[:planned+1]
 	case g.mayTakeSnapshot():
-		g.beginSnapshot()
+		beginSnapshot(g)
 	default:
 		return
 	}

@@ -174,11 +174,11 @@ func TestSnapshotMovesToTheFirstCheckpointThatWaits(t *testing.T) {
 		}
 		d.until("work", func() bool { return g.lastHandedOut > 20 })
 		waiting, logBytes := slices.Clone(d.out.Work), g.logBytes()
-		g.setDue(longReplay, 0)
+		g.due.setTimes(longReplay, 0)
 		if isPlanned {
 			waiting = append(waiting, g.addCheckpoint(Work{Group: g.id}))
 		}
-		d.engine.SaveEarly(g.id, waiting)
+		SaveEarly(d.engine, g.id, waiting)
 		isSaved := func(w Work) bool { return w.Save }
 		if !waiting[0].Save || slices.ContainsFunc(waiting[1:], isSaved) || g.saving.at != 4 ||
 			g.sinceEntries != int(g.lastHandedOut)-4 || g.logBytes() != logBytes || *g.writing != 1 {

@@ -90,6 +90,7 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 		writing: &e.writing, short: &e.short, budget: &e.budget, ticks: e.ticks,
 		duplicates: duplicates{startTerm: st.Hard.Term, senders: map[core.NodeID]*sender{}},
 	}
+	g.due.group = g
 	r.AlignHeartbeats(e.ticks)
 	if g.sick = e.sick; g.sick {
 		g.bar()
@@ -132,7 +133,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 		if g := e.touched(a.Group); g != nil && a.Restores == g.restores {
 			g.raft.Applied(a.Index)
 			g.readiness.applied = a.Index
-			g.noteProgress(&a)
+			g.due.noteProgress(&a)
 			e.forwards.applied(g.id, a.Index, out)
 		}
 	}

@@ -326,7 +326,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
-	g.resetDue()
+	g.due.resetTimes()
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }

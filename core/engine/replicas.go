@@ -64,7 +64,7 @@ func (e *Engine) Close(id core.GroupID, out *Effects) {
 	e.writes = slices.DeleteFunc(e.writes, func(w groupWrite) bool { return w.group == g })
 	e.awake = slices.DeleteFunc(e.awake, isClosed)
 	e.budget.used.replace(&g.used, &usage{})
-	g.resetDue()
+	g.due.resetTimes()
 	e.divide()
 	a := &e.gathering
 	a.waiting, a.calls = slices.DeleteFunc(a.waiting, isClosed), a.calls-g.pending

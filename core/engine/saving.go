@@ -61,7 +61,7 @@ func (g *group) scheduleSnapshot(out *Effects) {
 	switch {
 	case s.at != 0 && s.written == nil:
 		useless := !g.stateTrusted() || s.at < g.raft.Snapshot().Index
-		waited := s.hasty || s.wanted || s.trusted || g.relief.isShort || g.isUrgent()
+		waited := s.hasty || s.wanted || s.trusted || g.relief.isShort || g.due.isUrgent()
 		if *g.short || useless || waited || g.covered(turn{1, 2}) || g.budget.exceedsLog(turn{5, 4}) {
 			out.Hurry = append(out.Hurry, g.id)
 		}
@@ -91,10 +91,10 @@ func (g *group) replaceSnapshot(i core.Index, wall int64) {
 // snapshot, when it is urgent, or after 1.5 times the distance or the budget of the node's log.
 func (g *group) mayTakeSnapshot() bool {
 	s := &g.saving
-	if s.at != 0 || !s.wanted && !g.holdsTooMuchLog() && !g.isDue() {
+	if s.at != 0 || !s.wanted && !g.holdsTooMuchLog() && !g.due.isDue() {
 		return false
 	}
-	return *g.writing == 0 || s.trusted || *g.writing < maxUrgent && g.isUrgent() ||
+	return *g.writing == 0 || s.trusted || *g.writing < maxUrgent && g.due.isUrgent() ||
 		g.covers(g.sinceEntries/3*2, g.sinceBytes/3*2, g.turn) || g.budget.exceedsLog(turn{3, 2})
 }
 
@@ -118,13 +118,13 @@ func (g *group) addCheckpoint(w Work) Work {
 	g.audit.tail.mark(g.lastHandedOut, g.sinceBytes, oldest, g.config)
 	if g.mayTakeSnapshot() {
 		w.Save = true
-		g.beginSnapshot()
+		beginSnapshot(g)
 	}
 	return w
 }
 
 // beginSnapshot begins a snapshot after the newest entry passed to the machine.
-func (g *group) beginSnapshot() {
+func beginSnapshot(g *group) {
 	g.saving = saving{at: g.lastHandedOut, trusted: g.saving.trusted, hasty: *g.writing > 0}
 	*g.writing++
 	g.unsavedBytes += g.sinceBytes
@@ -173,10 +173,10 @@ func (g *group) finishSnapshot(out *Effects) {
 		g.relief.hasFailed = false
 		out.Discarded = append(out.Discarded, discarded)
 	case s.written.OK && right && g.stateTrusted():
-		g.noteRecorded(s.written)
+		g.due.noteRecorded(s.written)
 		g.record(s.written.Meta)
 	default:
-		g.noteUnrecorded()
+		g.due.noteUnrecorded()
 		out.Discarded = append(out.Discarded, discarded)
 	}
 	*s = saving{wanted: s.wanted, trusted: s.wanted && s.trusted}

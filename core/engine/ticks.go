@@ -61,7 +61,7 @@ func (e *Engine) catchUp(g *group) {
 		g.tickClock(e.moment())
 		g.tickAudit(e.out)
 		g.tickSaving(e.out)
-		g.tickDue(e.moment(), e.out)
+		g.due.tick(e.moment(), e.out)
 		g.tickResync(e.out)
 		g.tickTransfer()
 		g.tickReads(e.config.ForwardTicks, e.out)

@@ -253,7 +253,7 @@ func TestBodyIsKeptUntilItIsRestored(t *testing.T) {
 	m.add(restoring(20))
 	m.start()
 	m.add(restoring(30))
-	b.installed(engine.Installed{Group: core.DefaultGroup, At: snapshotAt(40, 0).Position})
+	b.remover.installed(engine.Installed{Group: core.DefaultGroup, At: snapshotAt(40, 0).Position})
 	b.work(WorkerSave)
 	held, err := b.config.Snapshots.List(core.DefaultGroup)
 	if got := fmt.Sprint(held); err != nil || got != "[t1/i20 t1/i30 t1/i40 t1/i50]" {

@@ -130,7 +130,7 @@ func (d *disk) wrote(err error) {
 	h.send(&d.writing.after)
 	h.observeUpdates(StageDisk, d.writing.updates, now)
 	for _, i := range d.writing.installed {
-		h.installed(i)
+		h.remover.installed(i)
 	}
 	for _, f := range d.writing.then {
 		f()

@@ -25,6 +25,7 @@ type Handler struct {
 	out       engine.Effects
 	completed engine.Events // results of jobs since the last Handle
 	disk      disk
+	remover   remover
 	machines  []*machine      // ascending by group
 	states    sync.Map        // *session.Machine by core.GroupID, for other goroutines
 	due       []*machine      // those with gathered tasks
@@ -72,7 +73,7 @@ func newHandler(c Config, workers Workers) (*Handler, error) {
 		closing: make(chan struct{}),
 	}
 	h.engine = engine.New(h.engineConfig())
-	h.disk.handler = h
+	h.disk.handler, h.remover.handler = h, h
 	h.disk.room, _ = c.Store.(core.RoomStore)
 	if err := h.open(); err != nil {
 		h.closeMachines()
@@ -174,7 +175,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	})
 	h.large.expire(h.now)
 	for _, d := range out.Discarded {
-		h.discarded(d)
+		h.remover.discarded(d)
 	}
 	for _, g := range out.Hurry {
 		if p := h.machine(g).pace; p != nil {

@@ -138,7 +138,7 @@ func (m *machine) start() {
 	}
 	brief := m.freezing == 0 && m.onlyViews()
 	m.since = m.handler.now
-	m.handler.engine.SaveEarly(m.group, m.gathering)
+	engine.SaveEarly(m.handler.engine, m.group, m.gathering)
 	m.gathering, m.running = m.running[:0], m.gathering
 	if brief {
 		m.check(m.run())
@@ -182,7 +182,7 @@ func (m *machine) done(err error) {
 		return
 	}
 	for _, at := range restored {
-		h.released(m.group, at.Index)
+		h.remover.released(m.group, at.Index)
 	}
 	for _, t := range m.frozenStates {
 		h.save(m, t)

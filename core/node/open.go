@@ -97,7 +97,7 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 		}
 	}
 	m.recorded = state.Snapshot.Position
-	if err := h.removeLeftovers(g, state.Snapshot.Position); err != nil {
+	if err := h.remover.removeLeftovers(g, state.Snapshot.Position); err != nil {
 		m.close()
 		return nil, state, err
 	}

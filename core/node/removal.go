@@ -19,55 +19,63 @@ import (
 //
 // Workers remove them, so no commit waits for that.
 
+// remover removes the snapshots of a handler.
+type remover struct{ handler *Handler }
+
 // installed is called once the store has recorded a snapshot.
-func (h *Handler) installed(i engine.Installed) {
+func (v remover) installed(i engine.Installed) {
+	h := v.handler
 	m := h.machine(i.Group)
 	m.recorded = i.At
-	h.removeOldSnapshots(m)
+	v.removeOldSnapshots(m)
 }
 
 // released is called when a transfer or a restore has ended its use of a body.
-func (h *Handler) released(g core.GroupID, at core.Index) {
+func (v remover) released(g core.GroupID, at core.Index) {
+	h := v.handler
 	if h.err == nil && h.engine.IsOpen(g) && at < h.machine(g).recorded.Index {
-		h.removeOldSnapshots(h.machine(g))
+		v.removeOldSnapshots(h.machine(g))
 	}
 }
 
 // removeOldSnapshots removes the bodies before the recorded one that are not in use.
-func (h *Handler) removeOldSnapshots(m *machine) {
+func (v remover) removeOldSnapshots(m *machine) {
 	recorded := m.recorded.Index
-	h.removeSnapshots(m, WorkerSave, func(at core.Position) bool { return at.Index < recorded })
+	v.removeSnapshots(m, WorkerSave, func(at core.Position) bool { return at.Index < recorded })
 }
 
 // removeUnrecorded removes a body that will not be recorded, on the worker that has written it and
 // may write it again. One at or before the newest snapshot of the engine may be on its way to the
 // store, and is left to removeOldSnapshots.
-func (h *Handler) removeUnrecorded(g core.GroupID, at core.Position, writer WorkerKind) {
+func (v remover) removeUnrecorded(g core.GroupID, at core.Position, writer WorkerKind) {
+	h := v.handler
 	if h.err != nil || !h.engine.IsOpen(g) {
 		return
 	}
 	if at.Index <= h.engine.StatusOf(g).SnapshotIndex {
-		h.released(g, at.Index)
+		v.released(g, at.Index)
 		return
 	}
 	m := h.machine(g)
 	isReceived := func(r *receiving) bool { return r.group == g && r.meta.Position == at }
 	if m.saving != at && !slices.ContainsFunc(h.receiving, isReceived) {
-		h.removeSnapshots(m, writer, func(held core.Position) bool { return held == at })
+		v.removeSnapshots(m, writer, func(held core.Position) bool { return held == at })
 	}
 }
 
 // discarded removes a snapshot that this node has taken, and the engine has not recorded.
-func (h *Handler) discarded(d engine.Installed) {
+func (v remover) discarded(d engine.Installed) {
+	h := v.handler
 	if m := h.machine(d.Group); m.saving == d.At {
 		m.saving = core.Position{}
 	}
-	h.removeUnrecorded(d.Group, d.At, WorkerSave)
+	v.removeUnrecorded(d.Group, d.At, WorkerSave)
 }
 
 // removeSnapshots removes the bodies of a group that are unwanted and not in use.
-func (h *Handler) removeSnapshots(m *machine, kind WorkerKind, unwanted func(core.Position) bool) {
-	g, keep := m.group, h.snapshotsInUse(m)
+func (v remover) removeSnapshots(m *machine, kind WorkerKind, unwanted func(core.Position) bool) {
+	h := v.handler
+	g, keep := m.group, v.snapshotsInUse(m)
 	h.workers.Go(Worker{Kind: kind, Group: g}, func() func() {
 		held, err := h.config.Snapshots.List(g)
 		if err == nil {
@@ -82,7 +90,8 @@ func (h *Handler) removeSnapshots(m *machine, kind WorkerKind, unwanted func(cor
 
 // snapshotsInUse returns the bodies of a group that are recorded, or being written, sent or
 // restored.
-func (h *Handler) snapshotsInUse(m *machine) []core.Position {
+func (v remover) snapshotsInUse(m *machine) []core.Position {
+	h := v.handler
 	used := append(m.restoring(), m.recorded)
 	if m.saving.Index > m.recorded.Index {
 		used = append(used, m.saving)
@@ -102,7 +111,8 @@ func (h *Handler) snapshotsInUse(m *machine) []core.Position {
 
 // removeLeftovers removes the bodies of a group that is not open yet, except the one that its
 // machine was restored from. A process has ended before it could remove or record them.
-func (h *Handler) removeLeftovers(g core.GroupID, recorded core.Position) error {
+func (v remover) removeLeftovers(g core.GroupID, recorded core.Position) error {
+	h := v.handler
 	held, err := h.config.Snapshots.List(g)
 	isLeft := func(at core.Position) bool { return at != recorded }
 	if err == nil && slices.ContainsFunc(held, isLeft) {
@@ -163,5 +173,5 @@ func (r *receiving) abandon() {
 	h.completed.Messages = slices.DeleteFunc(h.completed.Messages, func(m core.Message) bool {
 		return m.Snapshot == r.meta // see deliver
 	})
-	h.removeUnrecorded(r.group, r.meta.Position, WorkerReceive)
+	h.remover.removeUnrecorded(r.group, r.meta.Position, WorkerReceive)
 }

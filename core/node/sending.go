@@ -65,7 +65,7 @@ func (s *sending) opened(r core.SnapshotReader, err error) {
 	switch {
 	case err != nil:
 		s.readFailed(err)
-		s.handler.released(s.group, s.meta.Index)
+		s.handler.remover.released(s.group, s.meta.Index)
 	case s.over:
 		s.close()
 	}
@@ -181,6 +181,6 @@ func (s *sending) close() {
 	if s.reader != nil {
 		s.reader.Close()
 		s.reader = nil
-		s.handler.released(s.group, s.meta.Index)
+		s.handler.remover.released(s.group, s.meta.Index)
 	}
 }

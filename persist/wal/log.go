@@ -82,6 +82,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open log: %w", err), lock.Close())
 	}
+	l.tidier.log = l
 	l.untidy.Store(true)
 	if !l.config.Inline {
 		l.wake, l.ended = make(chan struct{}, 1), make(chan struct{})

@@ -46,7 +46,7 @@ func (l *Log) maintainLoop() {
 				return
 			}
 		case <-tidying.C:
-			pause := l.tidy()
+			pause := l.tidier.tidy()
 			isTidy = pause == 0
 			if !isTidy {
 				tidying.Reset(pause)
@@ -88,13 +88,13 @@ func (l *Log) proveIdle(seen uint64) (sequence uint64, resting bool) {
 // the Write that needs it tries again, or fails. If it cannot remove one, that segment and all
 // later ones stay until the next Open. After a failed sync, the log accepts no more writes.
 func (l *Log) maintain() {
-	for l.maintainOnce() {
+	for maintainOnce(l) {
 	}
 }
 
 // maintainOnce makes or removes one segment, and reports whether it did. A Write that needs the
 // next segment thus waits for one removal at most.
-func (l *Log) maintainOnce() bool {
+func maintainOnce(l *Log) bool {
 	l.maintaining.Lock()
 	defer l.maintaining.Unlock()
 	l.measure()
@@ -118,13 +118,13 @@ func (l *Log) maintainOnce() bool {
 		return false
 	}
 	if err != nil {
-		l.reportMaintenance(err)
+		reportMaintenance(l, err)
 	}
 	return err == nil
 }
 
 // reportMaintenance logs an error of maintain or tidy. After a failed sync, no Write succeeds.
-func (l *Log) reportMaintenance(err error) {
+func reportMaintenance(l *Log, err error) {
 	if !errors.Is(err, core.ErrSync) {
 		l.config.Logger.Warn("log maintenance is postponed", "cause", err)
 		return

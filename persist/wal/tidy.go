@@ -36,6 +36,7 @@ var errWriting = errors.New("the log is being written")
 
 // tidier is the progress of tidying. It belongs to the goroutine of maintain.
 type tidier struct {
+	log     *Log
 	written int64  // Log.written at the last look
 	until   uint64 // the newest segment to be emptied; zero: none
 	from    cursor // the entries before it have been moved
@@ -59,23 +60,24 @@ func removes(u *core.Update) bool { return u.Remove || u.Install != nil || u.Com
 
 // tidy takes one step, and returns the pause before the next, or zero if the log is tidy. The
 // caller runs maintain afterwards, which removes the segments.
-func (l *Log) tidy() time.Duration {
+func (t *tidier) tidy() time.Duration {
+	l := t.log
 	var err error
-	if l.tidier.until == 0 {
-		err = l.planTidying()
+	if t.until == 0 {
+		err = t.planTidying()
 	} else {
-		err = l.moveNext()
+		err = t.moveNext()
 	}
 	switch {
 	case errors.Is(err, errWriting):
 		return stepPause
 	case errors.Is(err, core.ErrFull):
 		l.untidy.Store(true)
-		l.tidier.until = 0
+		t.until = 0
 	case err != nil:
-		l.tidier.until = 0
-		l.reportMaintenance(err)
-	case l.tidier.until != 0:
+		t.until = 0
+		reportMaintenance(l, err)
+	case t.until != 0:
 		return stepPause
 	}
 	if l.untidy.Load() {
@@ -85,8 +87,9 @@ func (l *Log) tidy() time.Duration {
 }
 
 // planTidying removes the spares and sets tidier.until, unless the log is under load.
-func (l *Log) planTidying() error {
-	t, written := &l.tidier, l.written.Load()
+func (t *tidier) planTidying() error {
+	l := t.log
+	written := l.written.Load()
 	room, worth := int64(maxSegmentBytes), int64(shortBytes)
 	isBusy := written-t.written >= quietBytes
 	if free, size := vfs.SpaceOf(l.fs, l.dir); size > 0 {
@@ -98,12 +101,12 @@ func (l *Log) planTidying() error {
 	if isBusy || !l.untidy.Swap(false) {
 		return nil
 	}
-	if err := l.removeSpares(); err != nil {
+	if err := t.removeSpares(); err != nil {
 		return err
 	}
-	last, fresh := l.sparse(room, worth)
+	last, fresh := t.sparse(room, worth)
 	if fresh > 0 {
-		return l.shorten(last, fresh)
+		return t.shorten(last, fresh)
 	}
 	if last != nil {
 		t.until, t.from = last.number, cursor{}
@@ -114,7 +117,8 @@ func (l *Log) planTidying() error {
 // sparse returns the last of the oldest segments that are worth emptying, or nil: their entries fit
 // into room, and at least half of their space and worth bytes become free. If that is the active
 // segment, fresh is the length of the one that replaces it.
-func (l *Log) sparse(room, worth int64) (last *segment, fresh int64) {
+func (t *tidier) sparse(room, worth int64) (last *segment, fresh int64) {
+	l := t.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	var size, live int64
@@ -132,7 +136,8 @@ func (l *Log) sparse(room, worth int64) (last *segment, fresh int64) {
 	return last, fresh
 }
 
-func (l *Log) removeSpares() error {
+func (t *tidier) removeSpares() error {
+	l := t.log
 	l.maintaining.Lock()
 	l.mu.Lock()
 	spares := l.spares
@@ -147,12 +152,13 @@ func (l *Log) removeSpares() error {
 }
 
 // shorten replaces the active segment s by one of this length, unless a Write has replaced it.
-func (l *Log) shorten(s *segment, size int64) error {
+func (t *tidier) shorten(s *segment, size int64) error {
+	l := t.log
 	if !l.writing.TryLock() {
 		l.untidy.Store(true)
 		return errWriting
 	}
-	if isUnwritable := l.isUnwritable(); isUnwritable || l.active() != s {
+	if isUnwritable := t.isUnwritable(); isUnwritable || l.active() != s {
 		l.writing.Unlock()
 		l.untidy.Store(!isUnwritable)
 		return nil
@@ -174,21 +180,22 @@ func (l *Log) shorten(s *segment, size int64) error {
 	if err != nil {
 		return err
 	}
-	l.tidier.until, l.tidier.from = s.number, cursor{} // moveNext seals it
+	t.until, t.from = s.number, cursor{} // moveNext seals it
 	return nil
 }
 
 // isUnwritable reports whether the log has failed. The caller holds writing.
-func (l *Log) isUnwritable() bool {
+func (t *tidier) isUnwritable() bool {
+	l := t.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.failed != nil || l.syncFailure != nil
 }
 
 // moveNext moves the next live entries out of the segments up to tidier.until.
-func (l *Log) moveNext() error {
-	t := &l.tidier
-	list, next, isLast := l.findMovable()
+func (t *tidier) moveNext() error {
+	l := t.log
+	list, next, isLast := t.findMovable()
 	for i := range list {
 		m := &list[i]
 		read, err := l.Entries(nil, m.group, m.index, m.index+1, tidyBytes)
@@ -205,15 +212,15 @@ func (l *Log) moveNext() error {
 		return errWriting
 	}
 	defer l.writing.Unlock()
-	if l.isUnwritable() {
+	if t.isUnwritable() {
 		t.until = 0
 		return nil
 	}
 	isSealed := l.active().number > t.until
 	var err error
 	if isSealed {
-		err = l.writeMoved(list)
-	} else if err = l.makeRoom(0); err == nil && l.active().number == t.until {
+		err = t.writeMoved(list)
+	} else if err = makeRoom(l, 0); err == nil && l.active().number == t.until {
 		err = l.rotate(0)
 	}
 	if err != nil && !errors.Is(err, core.ErrFull) {
@@ -233,11 +240,12 @@ func (l *Log) moveNext() error {
 }
 
 // findMovable returns the next entries to move, without their data, and the cursor after them.
-func (l *Log) findMovable() (list []movable, next cursor, isLast bool) {
+func (t *tidier) findMovable() (list []movable, next cursor, isLast bool) {
+	l := t.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	from, bytes, seen := l.tidier.from, 0, 0
-	if l.active().number == l.tidier.until {
+	from, bytes, seen := t.from, 0, 0
+	if l.active().number == t.until {
 		return nil, from, false
 	}
 	for _, id := range l.index.ids() {
@@ -253,7 +261,7 @@ func (l *Log) findMovable() (list []movable, next cursor, isLast bool) {
 			if seen++; seen > tidySlots || bytes >= tidyBytes {
 				return list, at, false
 			}
-			if s := g.table.at(at.index); uint64(s.segment) <= l.tidier.until {
+			if s := g.table.at(at.index); uint64(s.segment) <= t.until {
 				list, bytes = append(list, movable{cursor: at, slot: s}), bytes+int(s.length)
 			}
 		}
@@ -263,7 +271,8 @@ func (l *Log) findMovable() (list []movable, next cursor, isLast bool) {
 
 // writeMoved writes a frame with those of the entries that are still where they were found. The
 // caller holds writing.
-func (l *Log) writeMoved(list []movable) error {
+func (t *tidier) writeMoved(list []movable) error {
+	l := t.log
 	live, length := list[:0], int64(0)
 	for _, m := range list {
 		if g := l.index.groups[m.group]; g != nil && g.table.at(m.index) == m.slot {
@@ -273,7 +282,7 @@ func (l *Log) writeMoved(list []movable) error {
 	if len(live) == 0 {
 		return nil
 	}
-	if err := l.makeRoom(frameRoom(length)); err != nil {
+	if err := makeRoom(l, frameRoom(length)); err != nil {
 		return err
 	}
 	l.builder.reset(l.end.chain)

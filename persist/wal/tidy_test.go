@@ -75,7 +75,7 @@ func TestTidyingSurvivesAPowerCutAtEveryOperation(t *testing.T) {
 			return nil
 		})}, c)
 		left = cut
-		for l.tidy() > 0 && left >= 0 {
+		for l.tidier.tidy() > 0 && left >= 0 {
 			l.maintain()
 		}
 		l.maintain()
@@ -96,14 +96,14 @@ func TestEntryThatIsReplacedMeanwhileIsNotMoved(t *testing.T) {
 	c.SegmentBytes = 64 << 10
 	l := open(t, smallDisk{vfs.NewMemory(1)}, c)
 	emptied(t, l, 10, 20<<10)
-	must(t, l.planTidying())
-	list, _, _ := l.findMovable()
+	must(t, l.tidier.planTidying())
+	list, _, _ := l.tidier.findMovable()
 	if len(list) == 0 {
 		t.Fatal("there is nothing to move")
 	}
 	write(t, l, core.Update{Group: 1, Entries: entries(2, 1, 3, 30)})
 	want, sequence := text(t, l), l.end.sequence
-	must(t, l.writeMoved(list))
+	must(t, l.tidier.writeMoved(list))
 	if got := text(t, l); got != want || l.end.sequence != sequence {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -79,7 +79,7 @@ const reserved = frameHeader + firstFrame
 func (l *Log) room() int64 { return l.active().size - l.end.at - reserved }
 
 // makeRoom makes sure that the active segment takes a frame that needs this much room.
-func (l *Log) makeRoom(need int64) error {
+func makeRoom(l *Log, need int64) error {
 	if l.end.kind == frameSeal { // the disk was full after the seal
 		if err := l.checkpoint(); err != nil {
 			return err
@@ -93,7 +93,7 @@ func (l *Log) makeRoom(need int64) error {
 
 func (l *Log) write(batch []core.Update, length int64) error {
 	need := frameRoom(length) + alignUp(l.cleaner.need) // so that clean has room for its next record
-	if err := l.makeRoom(need); err != nil {
+	if err := makeRoom(l, need); err != nil {
 		return err
 	}
 	b := &l.builder
