@@ -59,7 +59,8 @@ func slowCommands() []whole.Part {
 	hasStruck := false // the commands of an earlier strike may have been replayed in no time since
 	return []whole.Part{{
 		Name: "slow-commands", Kind: whole.Work, Odds: 8,
-		Needs: []whole.Trait{whole.Kept, whole.LargeDisks},
+		OnlyBecause: "a start replays the same entries, whichever entrance has brought them",
+		Needs:       []whole.Trait{whole.Kept, whole.LargeDisks},
 		Prepare: func(w *whole.World) {
 			for i := range l.machines {
 				l.machines[i] = w.PlaceNamed(fmt.Sprint("slow", i), slowScript)
