@@ -25,6 +25,7 @@ type Handler struct {
 	out       engine.Effects
 	completed engine.Events // results of jobs since the last Handle
 	disk      disk
+	remover   remover
 	machines  []*machine      // ascending by group
 	states    sync.Map        // *session.Machine by core.GroupID, for other goroutines
 	due       []*machine      // those with gathered tasks
@@ -33,7 +34,8 @@ type Handler struct {
 	broken    []engine.Broken // for closeBroken
 	sending   []*sending
 	receiving []*receiving
-	received  bool // a transfer in receiving may have bytes to write
+	received  bool         // a transfer in receiving may have bytes to write
+	expireAt  core.Instant // when to look for transfers in receiving that have expired
 	contacts  []contact
 	greeted   []contact    // the voters that greet has kept in touch with, and since when
 	started   core.Instant // when announce was called
@@ -71,7 +73,7 @@ func newHandler(c Config, workers Workers) (*Handler, error) {
 		closing: make(chan struct{}),
 	}
 	h.engine = engine.New(h.engineConfig())
-	h.disk.handler = h
+	h.disk.handler, h.remover.handler = h, h
 	h.disk.room, _ = c.Store.(core.RoomStore)
 	if err := h.open(); err != nil {
 		h.closeMachines()
@@ -172,6 +174,9 @@ func (h *Handler) carryOut(out *engine.Effects) {
 		return len(m.gathering) == 0
 	})
 	h.large.expire(h.now)
+	for _, d := range out.Discarded {
+		h.remover.discarded(d)
+	}
 	for _, g := range out.Hurry {
 		if p := h.machine(g).pace; p != nil {
 			p.hurry()
