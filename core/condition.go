@@ -10,6 +10,13 @@ type DiskStatus struct {
 
 	// ReserveBytes is the free space that large machines must leave; 0: the node keeps none.
 	ReserveBytes uint64 `json:"reserve_bytes,omitempty"`
+
+	FreeInodes uint64 `json:"free_inodes,omitempty"`
+	Inodes     uint64 `json:"inodes,omitempty"` // of the file system; 0: unknown or unlimited
+	// OutOfInodes says that too few inodes are free for the node's files. FreeBytes is 0 then.
+	OutOfInodes bool `json:"out_of_inodes,omitempty"`
+
+	Usage *DiskUsage `json:"usage,omitempty"` // nil: unknown, as before version 0.5
 }
 
 // CodeDiskFull is the code of the Failure with which a leader refuses a command that a disk has no

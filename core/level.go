@@ -46,6 +46,8 @@ const (
 
 	LevelBackup6   = FeatureLevel5 // a backup has version 6: readers of version 5 refuse the level
 	LevelLanguage9 = FeatureLevel5 // scripts may run in version 9 of the language
+
+	LevelRelayedDefault = FeatureLevel5 // nodes serve requests for DefaultMachine that others relay
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

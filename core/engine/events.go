@@ -18,6 +18,10 @@ type Events struct {
 	Unreachable []core.Addr // messages to these were lost
 	Short       bool        // the store will soon be full unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
+
+	// Stalled are followers that cannot store. Their queries that wait for entries get a
+	// *core.NotLeaderError.
+	Stalled []core.GroupID
 }
 
 // Reset empties e and keeps its memory.

@@ -119,6 +119,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	events.Lost = append(events.Lost, h.completed.Lost...)
 	events.Damaged = append(events.Damaged, h.completed.Damaged...)
 	events.Reliefs = append(events.Reliefs, h.completed.Reliefs...)
+	events.Stalled = append(events.Stalled, h.completed.Stalled...)
 	events.Requests = append(events.Requests, h.completed.Requests...)
 	h.relieve(events)
 	wrote := h.completed.Wrote

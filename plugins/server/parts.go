@@ -63,6 +63,7 @@ type parts struct {
 	served atomic.Pointer[clients.Server]  // nil: not yet
 	routes atomic.Pointer[routes.Server]   // nil: closed
 	ports  atomic.Pointer[[]core.PeerPort] // nil: not yet open
+	usage  atomic.Pointer[core.DiskUsage]  // nil: not yet known
 }
 
 // openParts opens the store and the snapshots, and makes the parts that need no node.

@@ -54,6 +54,9 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 		return err
 	}
 	defer lock.Close()
+	if err := records.RemoveLeftovers(fsys, c.Dir); err != nil {
+		c.Log.Warn("removing leftovers of a crash", "err", err)
+	}
 	disk, err := c.openDisk(fsys)
 	if err != nil {
 		return err

@@ -57,6 +57,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
+		LeaderIfStalled: p.keeper.LeaderIfStalled,
 	})
 	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
 		return l, err
@@ -113,13 +114,25 @@ func (p *parts) relayConfig() relay.Config {
 		Answer: func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error) {
 			return p.machines.AnswerCall(ctx, from, kind, data) // which needs the relay
 		},
-		Local: func(g core.GroupID) core.Service {
-			if r := p.replicas.Get(g); r != nil && r != p.replicas.Default() {
-				return r.Service()
-			}
-			return nil
-		},
+		Local: p.relayedTo, Ping: func() { p.cluster.Group(core.DefaultGroup) },
+		DefaultLeader: func() core.NodeID { return p.keeper.LeaderIfStalled(core.DefaultGroup) },
 	}
+}
+
+// relayedTo implements relay.Config.Local.
+func (p *parts) relayedTo(g core.GroupID) core.Service {
+	r := p.replicas.Get(g)
+	if r == nil {
+		return nil
+	}
+	s := r.Service()
+	if g == core.DefaultGroup {
+		s = guard.Relayed(s, r.Access)
+	}
+	if leader := p.keeper.LeaderIfStalled(g); leader != 0 {
+		s = route.Stalled(s, leader)
+	}
+	return s
 }
 
 // admitFor implements engine.Config.AdmitFor: it checks the user, and then the request.

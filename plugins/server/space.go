@@ -60,9 +60,8 @@ func (p *parts) admitSpace(r *replicas.Replica, kind core.RequestKind, data []by
 
 // addSpace adds the figures of the file system to the status of the disk.
 func (p *parts) addSpace(s *core.DiskStatus) {
-	free, size := p.disk.Space()
-	s.FreeBytes, s.SizeBytes = uint64(free), uint64(size)
-	if size > 0 {
-		s.ReserveBytes = uint64(p.disk.Reserve(size))
-	}
+	m := p.disk.Status()
+	s.FreeBytes, s.SizeBytes, s.ReserveBytes = m.FreeBytes, m.SizeBytes, m.ReserveBytes
+	s.FreeInodes, s.Inodes, s.OutOfInodes = m.FreeInodes, m.Inodes, m.OutOfInodes
+	s.Usage = p.usage.Load()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 )
@@ -57,6 +58,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
 	defer background.Go(p.watch)()
 	defer background.Go(p.keeper.Run)()
+	defer background.Go(func(ctx context.Context) { p.keeper.WatchStalls(ctx, n) })()
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
@@ -86,7 +88,18 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	if err = closeAll(err, closeFunc(p.closeRoutes), api, layers, n, follower); err != nil {
 		return err
 	}
-	return p.ended.RecordEnd()
+	return p.recordEnd()
+}
+
+// recordEnd records the end of the log. On a full disk the node still stops in order: its data is
+// durable, and the next start checks the log as after a crash.
+func (p *parts) recordEnd() error {
+	err := p.ended.RecordEnd()
+	if vfs.IsFull(err) {
+		p.config.Log.Warn("the disk is full: the end of the log is not recorded", "err", err)
+		return nil
+	}
+	return err
 }
 
 // serve opens the ports for clients and for routes.
@@ -184,7 +197,7 @@ func logAudit(c Config) error {
 // openSeeds sets p.seeds, which removes what unfinished restores and recoveries have left.
 func (p *parts) openSeeds() (err error) {
 	p.seeds, err = seeds.Open(seeds.Config{
-		Dir: filepath.Join(p.config.Dir, "uploads"), Store: p.store, Snapshots: p.snapshots,
+		Dir: filepath.Join(p.config.Dir, records.UploadsName), Store: p.store, Snapshots: p.snapshots,
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) {
 			m, err := replicas.EmptyMachine(g)
 			if err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -23,6 +24,8 @@ type waiting struct {
 	config *Config
 	server *clients.Server // nil: the node does not wait
 	isOver bool            // the node has opened its groups
+
+	disk atomic.Pointer[core.DiskStatus] // after the last attempt
 }
 
 func isFull(err error) bool { return vfs.IsFull(err) || errors.Is(err, core.ErrFull) }
@@ -32,6 +35,7 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	if w.isOver || !isFull(err) {
 		return false, err
 	}
+	w.disk.Store(w.config.fullDisk())
 	if w.server == nil {
 		w.config.Log.Error("the disk is full: the node starts as soon as there is room", "err", err)
 		if failed := w.serve(); failed != nil {
@@ -66,8 +70,15 @@ func (w *waiting) Close() error {
 }
 
 func (w *waiting) refusal() error {
-	return fmt.Errorf("the disk of node %d is full, and it starts as soon as there is room: %w",
-		w.config.ID, &core.NotLeaderError{})
+	return fmt.Errorf("the disk of node %d is %s, and it starts as soon as there is room: %w",
+		w.config.ID, w.lack(), &core.NotLeaderError{})
+}
+
+func (w *waiting) lack() string {
+	if w.disk.Load().OutOfInodes {
+		return "out of inodes"
+	}
+	return "full"
 }
 
 // Submit implements core.Service.
@@ -78,8 +89,8 @@ func (w *waiting) Status() core.NodeStatus {
 	c := w.config
 	return core.NodeStatus{
 		Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version, Time: time.Now().UnixNano(),
-		Groups: []core.GroupStatus{}, Disk: &core.DiskStatus{State: core.DiskFull},
-		Unreached: "its disk is full, and it starts as soon as there is room",
+		Groups: []core.GroupStatus{}, Disk: new(*w.disk.Load()),
+		Unreached: "its disk is " + w.lack() + ", and it starts as soon as there is room",
 	}
 }
 

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
 
 // watchPeriod is the time between two checks of the data directory.
 const watchPeriod = time.Second
 
-// watch checks the data directory and records the end of the log, until ctx ends.
+// watch checks and tidies the data directory, and records the end of the log, until ctx ends.
 func (p *parts) watch(ctx context.Context) {
 	ticker := time.NewTicker(watchPeriod)
 	defer ticker.Stop()
@@ -25,13 +26,15 @@ func (p *parts) watch(ctx context.Context) {
 		if err == nil {
 			err = p.noteApplied()
 		}
-		if err == nil {
-			err = errors.Join(p.replicas.CheckSnapshots(round), p.seeds.Sweep(p.cluster.Directory()))
+		if err == nil || vfs.IsFull(err) { // no removal waits for space
+			err = errors.Join(err, p.replicas.CheckSnapshots(round), p.seeds.Sweep(p.cluster.Directory()),
+				records.RemoveExpiredToken(p.config.fs(), p.config.Dir, p.clock.Wall()))
 		}
 		if records.IsFatal(err) {
 			p.end(err)
 			return
 		}
+		p.surveyFiles()
 		if err != nil && err.Error() != last {
 			last = err.Error()
 			p.config.Log.Warn("checking the data directory", "error", err)

@@ -82,7 +82,9 @@ func run(ctx context.Context, o Options, flags []string) error {
 		}
 	}
 	r.Connect(flags)
-	r.Healthy = diagnose.Healthy(r.Findings)
+	if r.Healthy = diagnose.Healthy(r.Findings); !r.Healthy {
+		r.Notes = nil // a damaged directory may need the files that they advise to remove
+	}
 	err := cmp.Or(o.print(r, denied), denied, diagnose.Reachable(nodes))
 	if err == nil && !r.Healthy {
 		err = exit.ErrUnhealthy
@@ -117,6 +119,12 @@ func printReport(w io.Writer, r diagnose.Report) error {
 			quote.Fprintf(&b, "  seen  %s\n", line)
 		}
 		for _, line := range f.Next {
+			quote.Fprintf(&b, "  next  %s\n", line)
+		}
+	}
+	for _, n := range r.Notes {
+		quote.Fprintf(&b, "\nnote: %s\n", n.Text)
+		for _, line := range n.Next {
 			quote.Fprintf(&b, "  next  %s\n", line)
 		}
 	}

@@ -134,6 +134,11 @@ func (m *migration) lock(dir string) error {
 }
 
 func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
+	if !m.dry { // first, because the copy may need their space
+		if err := m.clean(); err != nil {
+			return r, fmt.Errorf("remove the files of an earlier attempt: %w", err)
+		}
+	}
 	src, err := m.openCopy(m.from.Store, m.from.path())
 	if err != nil {
 		return r, fmt.Errorf("open %v: %w", m.from, err)
@@ -143,9 +148,6 @@ func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
 		return m.compare(ctx, src)
 	}
 	building := m.to.path() + newSuffix
-	if err := os.RemoveAll(building); err != nil {
-		return r, fmt.Errorf("remove the files of an earlier attempt: %w", err)
-	}
 	if r, err = m.write(ctx, building, src); err != nil {
 		return r, err
 	}

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,9 +21,8 @@ func badDisks(v *View, r *Replica) *Finding {
 	var f Finding
 	switch {
 	case d.State == core.DiskFull:
-		f = r.finding(Error, causeDiskFull, "the disk of node %d is full: it cannot store entries and "+
-			"does not lead", r.ID)
-		f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it resumes automatically"))
+		f = r.finding(Error, causeDiskFull, "the disk of node %d %s: it cannot store entries and "+
+			"does not lead", r.ID, orNoInodes(d, "is full"))
 	case d.State == core.DiskHung:
 		f = r.finding(Error, causeDiskHung, "the disk of node %d hangs: a write has not returned, and "+
 			"it does not lead", r.ID)
@@ -37,8 +37,10 @@ func badDisks(v *View, r *Replica) *Finding {
 		return nil
 	}
 	f.saw("recent writes take %d ms each; one has been running for %d ms", d.MeanMS, d.PendingMS)
-	if d.SizeBytes > 0 {
-		f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
+	f.sawFree(d)
+	if d.State == core.DiskFull {
+		f.explainDisk(r.ID, d)
+		f.advise(append(makeRoom(r.ID, d), do(actWait, "it resumes automatically"))...)
 	}
 	return &f
 }
@@ -53,12 +55,17 @@ var causeDiskLow = declareCause(cause{name: "disk_low"})
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
 	if d == nil || d.SizeBytes == 0 || d.State == core.DiskFull ||
-		d.FreeBytes >= max(min(littleSpace, d.SizeBytes/4), d.ReserveBytes) {
+		!isLowOnBytes(d) && !isLowOnInodes(d) {
 		return nil
 	}
-	f := r.finding(Warning, causeDiskLow, "the disk of node %d is almost full", r.ID)
-	f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
-	f.advise(look("df -h").at(r.ID), freeSpace(r.ID))
+	state := "is almost full"
+	if !isLowOnBytes(d) {
+		state = "is almost out of inodes"
+	}
+	f := r.finding(Warning, causeDiskLow, "the disk of node %d %s", r.ID, orNoInodes(d, state))
+	f.sawFree(d)
+	f.explainDisk(r.ID, d)
+	f.advise(makeRoom(r.ID, d)...)
 	return &f
 }
 
@@ -77,8 +84,10 @@ func noSnapshots(v *View, r *Replica) *Finding {
 		"the disk is full", r.ID)
 	f.saw("%d attempts have failed since %s; the latest: %s", s.Attempts,
 		time.Unix(0, s.Since).UTC().Format(time.RFC3339), s.Error)
-	if d := r.Node.Status.Disk; d != nil && d.SizeBytes > 0 {
-		f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
+	d := r.Node.Status.Disk
+	f.sawFree(d)
+	if d != nil && (isLowOnInodes(d) || strings.Contains(s.Error, "no space left")) {
+		f.explainDisk(r.ID, d)
 	}
 	f.advise(look("df -h").at(r.ID), look("df -i").at(r.ID),
 		freeSpace(r.ID).saying("free some space, or fix the cause that the error names"),

@@ -84,6 +84,7 @@ const (
 	actDecideTimers = "decide_timers" // retry or drop held timers
 	actCopyData     = "copy_data"     // keep a copy of its data directory
 	actStopClients  = "stop_clients"  // of a machine, until the remedy is finished
+	actDeleteAside  = "delete_aside"  // run Command, which removes files that were set aside
 )
 
 // The names of conditions.

@@ -7,12 +7,13 @@ type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Headline string    `json:"headline"`
 	Findings []Finding `json:"findings"`
+	Notes    []Note    `json:"notes,omitempty"`
 }
 
 // Report returns what cluster why prints.
 func (v *View) Report() Report {
 	findings := v.Findings()
-	return Report{Healthy(findings), v.Summary(), findings}
+	return Report{Healthy(findings), v.Summary(), findings, notes(v, findings)}
 }
 
 // Overview is the health of a cluster with a row for each node. Its JSON form is stable.

@@ -20,9 +20,12 @@ func (r *Replica) waitsForRoom() bool {
 func startsWithoutRoom(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
 		if r.waitsForRoom() {
-			f := r.finding(Error, causeDiskFull, "the disk of node %d is full: it cannot start", r.ID)
+			d := r.Node.Status.Disk
+			f := r.finding(Error, causeDiskFull, "the disk of node %d %s: it cannot start", r.ID,
+				orNoInodes(d, "is full"))
 			f.saw("it answers, but has no room for the files that a start writes")
-			f.advise(look("df -h").at(r.ID), freeSpace(r.ID), do(actWait, "it starts automatically"))
+			f.explainDisk(r.ID, d)
+			f.advise(append(makeRoom(r.ID, d), do(actWait, "it starts automatically"))...)
 			list = append(list, f)
 		}
 	}
@@ -48,13 +51,16 @@ func cannotGrow(v *View) []Finding {
 	}
 	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Disk != nil }
 	canDelete := true
+	var d *core.DiskStatus
 	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
-		d := nodes.answered()[at].Node.Status.Disk
-		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
-			d.ReserveBytes>>10)
+		if d = nodes.answered()[at].Node.Status.Disk; !d.OutOfInodes {
+			f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
+				d.ReserveBytes>>10)
+		}
 		canDelete = d.FreeBytes >= min(d.ReserveBytes/8, maxSnapshotFloor)
 	}
-	f.advise(look("df -h").at(full.ID), freeSpace(full.ID))
+	f.explainDisk(full.ID, d)
+	f.advise(makeRoom(full.ID, d)...)
 	hasEvents := adviseOnEvents(&f, g)
 	if canDelete && (!hasEvents || g.Size > g.EventBytes/8) {
 		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),

@@ -1,5 +1,5 @@
-// Package relay passes requests from a node without a replica of a group to one that has one. The
-// requests are checked already: the receiver trusts them as it trusts every message of a peer.
+// Package relay passes requests from a node without a usable replica of a group to one that has
+// one. They are checked already: the receiver trusts them as it trusts every message of a peer.
 //
 // The transport may lose, repeat, delay and reorder messages. So a node first opens a session with
 // the other, which has a reliable channel in each direction (channel.go). The serving node draws

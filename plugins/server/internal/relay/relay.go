@@ -38,6 +38,11 @@ type Config struct {
 	Directory func() *directory.Directory
 	// Local returns the service of this node's replica of a group, or nil. It must not block.
 	Local func(core.GroupID) core.Service
+	// DefaultLeader returns the node that serves core.DefaultGroup for this one, or zero. It must not
+	// block. Nil: that group is not relayed.
+	DefaultLeader func() core.NodeID
+	// Ping returns once the event loop of the node has run, or has ended. Nil: it never hangs.
+	Ping func()
 	// Holding returns the replicas of this node, for a Survey.
 	Holding func() []directory.Replica
 	// Answer serves a Call, in its own goroutine. It must return when ctx ends. Nil: calls are
@@ -73,6 +78,7 @@ type Relay struct {
 	working     int  // those of them that have a goroutine
 	batches     map[core.GroupID][]core.Request
 	ticks       int
+	pulse       pulse
 }
 
 // mail is what has happened since run last looked.
@@ -120,7 +126,8 @@ func (r *Relay) Close() error {
 	return nil
 }
 
-// Submit implements core.Service for groups of the directory. Credentials are not passed on.
+// Submit implements core.Service for groups of the directory, and for core.DefaultGroup.
+// Credentials are not passed on.
 //
 // A request with Local is not relayed, unless it is for a backup or the log: the answer names the
 // leader or, if this node's own state is asked for, is a Failure with the code CodeNoReplica. If no
@@ -201,10 +208,10 @@ func (r *Relay) run() {
 
 func (r *Relay) handle(m mail) {
 	for i := range m.messages {
-		if msg := &m.messages[i]; msg.Kind == core.MsgRelay {
-			r.receiveAsServer(msg)
-		} else {
+		if msg := &m.messages[i]; msg.Kind != core.MsgRelay {
 			r.receiveAsClient(msg)
+		} else if !r.pulse.isHung() {
+			r.receiveAsServer(msg)
 		}
 	}
 	r.submitBatches()
@@ -228,6 +235,7 @@ func (r *Relay) tick() {
 	for _, s := range r.inbound {
 		r.tickInbound(s)
 	}
+	r.pulse.tick(r)
 	if r.ticks++; r.ticks%idleTicks == 0 {
 		r.forgetDropped()
 	}

@@ -78,6 +78,10 @@ func (r *Relay) start(c *call) {
 // lookUp returns the group of a call and its route. If there is none, it answers the call.
 func (r *Relay) lookUp(c *call) (*directory.Group, *route) {
 	g := r.config.Directory().Group(c.Group)
+	if c.Group == core.DefaultGroup && r.config.DefaultLeader != nil {
+		g = &directory.Group{ID: c.Group, Name: core.DefaultMachine, State: directory.Ready,
+			Replicas: []core.NodeID{r.config.DefaultLeader()}}
+	}
 	if g == nil || g.State == directory.Dropped {
 		r.finish(c, core.Reply{Err: core.ErrNoMachine})
 		return nil, nil
@@ -187,7 +191,7 @@ func (to *route) learn(c *call, from core.NodeID, reply *core.Reply) {
 func (r *Relay) forgetDropped() {
 	d := r.config.Directory()
 	for g := range r.routes {
-		if d.Group(g) == nil {
+		if d.Group(g) == nil && g != core.DefaultGroup {
 			delete(r.routes, g)
 		}
 	}

@@ -35,6 +35,7 @@ type world struct {
 	leader core.NodeID
 	lacks  map[core.NodeID]bool
 	served []arrival
+	hangs  map[core.NodeID]chan struct{} // closed when the event loop of the node runs again
 }
 
 // arrival is a request that a replica has got.
@@ -84,6 +85,11 @@ func (w *world) restart(id core.NodeID) {
 		},
 		Holding: func() []directory.Replica { return []directory.Replica{{Error: string(addrOf(id))}} },
 		Answer:  answer,
+		Ping: func() {
+			if resumed := locked(w, func() chan struct{} { return w.hangs[id] }); resumed != nil {
+				<-resumed
+			}
+		},
 	})
 	r.Start(w)
 	old := w.relay(id)

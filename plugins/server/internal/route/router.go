@@ -23,6 +23,10 @@ type Config struct {
 	Replicas *replicas.Set
 	Relay    *relay.Relay
 
+	// LeaderIfStalled returns the leader of a group whose replica is behind because the node cannot
+	// store, and else zero. It must not block.
+	LeaderIfStalled func(core.GroupID) core.NodeID
+
 	Directory     func(core.Request) // answers a core.RequestDirectory
 	ChangeMembers func(core.Request) // answers a core.RequestChange; see isChecked
 	Transfer      func(core.Request) // answers a core.RequestTransfer of a group of the directory
@@ -91,7 +95,7 @@ func isForDirectory(r *core.Request) bool {
 // core.DefaultGroup.
 func (t *Router) submitTo(id core.GroupID, isLocal bool, requests []core.Request) {
 	if id == core.DefaultGroup {
-		t.config.Replicas.Default().Service().Submit(requests)
+		t.submitToReplica(t.config.Replicas.Default(), requests)
 		return
 	}
 	d := t.config.Cluster.Directory()
@@ -103,7 +107,7 @@ func (t *Router) submitTo(id core.GroupID, isLocal bool, requests []core.Request
 	case t.config.Cluster.IsRemoved():
 		submitAsRemoved(r, requests)
 	case r != nil && (isLocal || r.Serves(g)):
-		r.Service().Submit(requests)
+		t.submitToReplica(r, requests)
 	default:
 		t.config.Relay.Submit(requests)
 	}
@@ -125,7 +129,7 @@ func submitAsRemoved(r *replicas.Replica, requests []core.Request) {
 // servingReplica returns the replica of a group that the clients of this node use, or nil.
 func (t *Router) servingReplica(id core.GroupID) *replicas.Replica {
 	g, r := t.config.Cluster.Directory().Group(id), t.config.Replicas.Get(id)
-	if g != nil && r != nil && r.Serves(g) {
+	if g != nil && r != nil && r.Serves(g) && t.config.LeaderIfStalled(id) == 0 {
 		return r
 	}
 	return nil

@@ -25,6 +25,7 @@ type upload struct {
 	user    string
 	size    int64
 	last    int64 // the offset of the last piece
+	began   time.Time
 	touched time.Time
 	readers int // it neither grows nor expires while it is read
 }
@@ -35,6 +36,11 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 	k.uploadMu.Lock()
 	defer k.uploadMu.Unlock()
 	u := k.uploads[stream]
+	if u == nil && offset == 0 && len(k.uploads) == maxUploads {
+		if err := k.removeAbandoned(user, time.Now().Add(-idleTime)); err != nil {
+			return answer.Refusal(directory.CodeInvalid, "remove an abandoned upload: %v", err)
+		}
+	}
 	switch {
 	case len(data) == 0 || len(data) > maxPieceBytes:
 		return answer.Refusal(directory.CodeInvalid, "a piece has 1 to %d bytes, got %d", maxPieceBytes,
@@ -46,7 +52,8 @@ func (k *Keeper) Upload(user string, stream uint64, offset int64, data []byte) e
 			"a node accepts %d uploads at a time; an abandoned one expires after %v",
 			maxUploads, patience)
 	case u == nil:
-		u = &upload{user: user}
+		now := time.Now()
+		u = &upload{user: user, began: now, touched: now}
 		k.uploads[stream] = u
 	case offset == u.last && offset+int64(len(data)) == u.size:
 		return nil
@@ -73,13 +80,10 @@ func (k *Keeper) append(stream uint64, u *upload, data []byte) error {
 	if u.size+int64(len(data)) > maxUploadBytes {
 		return fmt.Errorf("it has more than %d bytes", int64(maxUploadBytes))
 	}
-	needed := 2 * int64(len(data)) // each upload also becomes a snapshot
-	for _, other := range k.uploads {
-		needed += other.size
-	}
-	if free, isKnown := k.config.FreeBytes(); isKnown && free < needed {
-		return fmt.Errorf("the disk of the node has %d bytes free beyond its reserve, want %d; free "+
-			"some space, or restore through another node", free, needed)
+	if k.checkRoom(len(data)) != nil {
+		if err := errors.Join(k.removeAbandoned(u.user, u.began), k.checkRoom(len(data))); err != nil {
+			return err
+		}
 	}
 	if err := vfs.OS().MkdirAll(k.config.Dir); err != nil {
 		return err
@@ -91,6 +95,20 @@ func (k *Keeper) append(stream uint64, u *upload, data []byte) error {
 	_, err = file.WriteAt(data, u.size)
 	u.last, u.size, u.touched = u.size, u.size+int64(len(data)), time.Now()
 	return errors.Join(err, file.Close())
+}
+
+// checkRoom returns an error if the disk has no room for a piece of n bytes. The caller holds
+// uploadMu.
+func (k *Keeper) checkRoom(n int) error {
+	needed := 2 * int64(n) // each upload also becomes a snapshot
+	for _, other := range k.uploads {
+		needed += other.size
+	}
+	if free, isKnown := k.config.FreeBytes(); isKnown && free < needed {
+		return fmt.Errorf("the disk of the node has %d bytes free beyond its reserve, want %d; free "+
+			"some space, or restore through another node", free, needed)
+	}
+	return nil
 }
 
 // openUpload opens an upload. It stays until release is called.

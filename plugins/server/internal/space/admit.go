@@ -131,6 +131,9 @@ func busy() *core.Failure { return &core.Failure{Code: engine.CodeBusy} }
 
 // refusal explains a demand that does not fit into a room.
 func refusal(machine string, g *group, r *room, d demand) *core.Failure {
+	if r.lacksInodes {
+		return inodeRefusal(machine, r)
+	}
 	remedy := fmt.Sprintf("Delete keys, or free space on node %d", r.node)
 	if g.events >= minNamedEvents && g.events > g.state/2 {
 		remedy = fmt.Sprintf("Events take %s, and a size limit drops those beyond a quarter of it: "+

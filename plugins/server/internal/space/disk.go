@@ -30,6 +30,8 @@ type Disk struct {
 	forStore atomic.Int64 // see SetStoreReserve
 	held     atomic.Int64 // the size of the ballast
 
+	lacksInodes atomic.Bool // at the last call of Space
+
 	mu         sync.Mutex // held while the files change
 	hasStarter bool
 }
@@ -53,10 +55,12 @@ func OpenDisk(fsys vfs.FS, dir string, reserve int64, log *slog.Logger) *Disk {
 
 func (d *Disk) path(name string) string { return filepath.Join(d.dir, name) }
 
-// Space returns the free bytes of the file system, and its size. Zeros mean unknown.
+// Space returns the free bytes of the file system, and its size, as Measure does. Zeros mean
+// unknown.
 func (d *Disk) Space() (free, size int64) {
-	f, s := vfs.SpaceOf(d.fs, d.dir)
-	return int64(min(f, maxReported)), int64(min(s, maxReported))
+	s := Measure(d.fs, d.dir)
+	d.lacksInodes.Store(s.OutOfInodes)
+	return int64(min(s.FreeBytes, maxReported)), int64(min(s.SizeBytes, maxReported))
 }
 
 // SetStoreReserve sets the free space without which the store does not write.
@@ -77,7 +81,10 @@ func (d *Disk) Spare() (bytes int64, isKnown bool) {
 func (d *Disk) measure() room {
 	free, size := d.Space()
 	free = max(free+d.held.Load()-d.forStore.Load(), 0)
-	return room{free: free, size: size, reserve: d.Reserve(size), writesTwice: d.forStore.Load() > 0}
+	return room{
+		free: free, size: size, reserve: d.Reserve(size), writesTwice: d.forStore.Load() > 0,
+		lacksInodes: d.lacksInodes.Load(),
+	}
 }
 
 // Release removes the ballast, and reports whether there was one. It is called after a write has

@@ -6,10 +6,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Inbox returns an inbox that keeps reports, drops the messages that the disk has no room for, and
-// passes all others to next. The log is shared, so a write that waits for space would stop all
-// machines. Leaders refuse commands much earlier, unless they run an earlier version, this node is
-// catching up, or other programs have filled its disk.
+// Inbox returns an inbox that keeps reports, drops the entries and snapshots that the disk has no
+// room for, and passes all else to next. The log is shared, so a write that waits for space would
+// stop all machines. Leaders refuse commands much earlier, unless they run an earlier version, this
+// node is catching up, or other programs have filled its disk.
 func (k *Keeper) Inbox(next core.Inbox) core.Inbox { return inbox{next, k} }
 
 type inbox struct {
@@ -29,12 +29,22 @@ func (in inbox) Deliver(msgs []core.Message) int {
 				return from
 			}
 		}
+		if msgs[i].Kind == core.MsgAppend && in.Inbox.Deliver(withoutEntries(msgs[i])) == 0 {
+			return i
+		}
 		from = i + 1
 	}
 	if from < len(msgs) {
 		from += in.Inbox.Deliver(msgs[from:])
 	}
 	return from
+}
+
+// withoutEntries returns an append that only tells the replica of its leader and the commit index.
+// It asks for no reply, because an acknowledgment would make the leader send all entries again.
+func withoutEntries(m core.Message) []core.Message {
+	m.Entries, m.Round = nil, 0
+	return []core.Message{m}
 }
 
 // hear keeps a report of a member, and reports whether the message is a report.
@@ -70,6 +80,7 @@ func (k *Keeper) fits(v *view, m *core.Message) bool {
 	}
 	if !fits {
 		k.declined.Store(uint64(m.Group))
+		k.stalls.decline(m.Group)
 	}
 	return fits
 }

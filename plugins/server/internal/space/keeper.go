@@ -64,6 +64,8 @@ type Keeper struct {
 	mu      sync.Mutex
 	reports map[core.NodeID]heard
 
+	stalls stalls
+
 	// The rest belongs to the goroutine of Run.
 	node       Node
 	transport  core.Transport

@@ -32,6 +32,7 @@ type room struct {
 	isShort bool  // the node compacts its logs early
 
 	writesTwice bool // its store may keep an entry in two files for a while
+	lacksInodes bool
 }
 
 func (r *room) unit() int64 { return min(r.reserve/16, maxUnit) }
@@ -71,7 +72,7 @@ func (r *room) binds(size int64) bool {
 // A report is the Data of a core.MsgReadIndexReply without a term, which all versions ignore.
 //
 //	0   version  1 byte, 1; later versions may only add bytes at the end
-//	1   flags    1 byte, 1: isShort, 2: writesTwice
+//	1   flags    1 byte, 1: isShort, 2: writesTwice, 128: lacksInodes
 //	2   free     8 bytes, little endian, as all below
 //	10  size     8
 //	18  reserve  8
@@ -92,6 +93,9 @@ func (r *room) report(to core.NodeID) core.Message {
 	if r.writesTwice {
 		data[1] |= 2
 	}
+	if r.lacksInodes {
+		data[1] |= 128
+	}
 	for _, n := range []int64{r.free, r.size, r.reserve, r.used} {
 		data = binary.LittleEndian.AppendUint64(data, uint64(n))
 	}
@@ -111,5 +115,8 @@ func decodeReport(m *core.Message) (room, bool) {
 		return int64(min(binary.LittleEndian.Uint64(m.Data[2+8*i:]), maxReported))
 	}
 	flags := m.Data[1]
-	return room{m.From, field(0), field(1), field(2), field(3), flags&1 != 0, flags&2 != 0}, true
+	return room{
+		node: m.From, free: field(0), size: field(1), reserve: field(2), used: field(3),
+		isShort: flags&1 != 0, writesTwice: flags&2 != 0, lacksInodes: flags&128 != 0,
+	}, true
 }

@@ -83,7 +83,7 @@ func (n *fakeNode) Deliver(m []core.Message) int {
 func (n *fakeNode) next(free ...int64) {
 	n.disk.other = 64*mib - free[0]
 	for i, bytes := range free[1:] {
-		r := room{core.NodeID(i + 2), bytes, 64 * mib, 8 * mib, n.bytes, true, false}
+		r := room{core.NodeID(i + 2), bytes, 64 * mib, 8 * mib, n.bytes, true, false, false}
 		n.Inbox(n).Deliver([]core.Message{r.report(1)})
 	}
 	n.round++
@@ -304,8 +304,11 @@ func TestFollowerStoresOnlyWhatFits(t *testing.T) {
 	var got []uint64
 	for _, m := range n.messages {
 		got = append(got, m.Round)
+		if m.Round == 0 && m.Entries != nil {
+			t.Errorf("got the entries of %v", m.Kind)
+		}
 	}
-	if want := []uint64{1, 3, 4, 5}; taken != 6 || !slices.Equal(got, want) {
+	if want := []uint64{1, 0, 3, 4, 5}; taken != 6 || !slices.Equal(got, want) {
 		t.Errorf("got %v of %d, want %v of 6", got, taken, want)
 	}
 }
@@ -372,7 +375,7 @@ const goldenReport = "0103" + "0100000000000000" + "0200000000000000" + "0300000
 	"0400000000000000"
 
 func TestReportHasItsFormat(t *testing.T) {
-	want := room{7, 1, 2, 3, 4, true, true}
+	want := room{7, 1, 2, 3, 4, true, true, false}
 	m := want.report(8)
 	if got, ok := decodeReport(&m); hex.EncodeToString(m.Data) != goldenReport || got != want || !ok {
 		t.Errorf("got %x, %+v", m.Data, got)

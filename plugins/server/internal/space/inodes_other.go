@@ -1,0 +1,5 @@
+//go:build !linux
+
+package space
+
+func hostInodes(string) (free, all uint64) { return 0, 0 }

@@ -1,0 +1,113 @@
+package space
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// stallRounds is how long a replica stays stalled after a message has found no room.
+const stallRounds = 5
+
+// Follower is what WatchStalls needs of a *node.Node.
+type Follower interface {
+	Status() core.NodeStatus
+	StatusOf(core.GroupID) core.NodeStatus
+	RedirectReads([]core.GroupID)
+}
+
+// stalls holds the stalled replicas. A replica is stalled from when the node cannot store what its
+// leader sends, until it has caught up. Meanwhile the node passes its requests on. A replica that
+// leads or knows no leader is never stalled, since no other could serve them.
+type stalls struct {
+	leaders atomic.Pointer[map[core.GroupID]core.NodeID] // of the stalled replicas; nil: none
+
+	mu       sync.Mutex
+	declined map[core.GroupID]int // for how many rounds a message without room still counts
+}
+
+// decline records that a message of a group has found no room.
+func (s *stalls) decline(g core.GroupID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.declined == nil {
+		s.declined = map[core.GroupID]int{}
+	}
+	s.declined[g] = stallRounds
+}
+
+// age returns the groups whose messages have recently found no room.
+func (s *stalls) age() map[core.GroupID]int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.declined, func(_ core.GroupID, rounds int) bool { return rounds == 0 })
+	for g := range s.declined {
+		s.declined[g]--
+	}
+	return maps.Clone(s.declined)
+}
+
+// LeaderIfStalled returns the leader of a group if the replica of this node is stalled, and else
+// zero. It does not block.
+func (k *Keeper) LeaderIfStalled(g core.GroupID) core.NodeID {
+	if leaders := k.stalls.leaders.Load(); leaders != nil {
+		return (*leaders)[g]
+	}
+	return 0
+}
+
+// WatchStalls keeps LeaderIfStalled up to date until ctx ends.
+func (k *Keeper) WatchStalls(ctx context.Context, n Follower) {
+	ticker := time.NewTicker(period)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			k.findStalls(n)
+		}
+	}
+}
+
+// findStalls is one round of WatchStalls.
+func (k *Keeper) findStalls(n Follower) {
+	declined, isLow := k.stalls.age(), k.isBelowReserve()
+	if len(declined) == 0 && !isLow && k.stalls.leaders.Load() == nil &&
+		!isWaiting(n.StatusOf(core.DefaultGroup).Disk) {
+		return
+	}
+	status, leaders := n.Status(), map[core.GroupID]core.NodeID{}
+	for i := range status.Groups {
+		g := &status.Groups[i]
+		_, wasDeclined := declined[g.Group]
+		isBehind := g.KnownIndex > g.AppliedIndex
+		switch {
+		case g.Leader == 0 || g.Leader == status.Node || g.Role == "removed":
+		case g.Group == core.DefaultGroup && g.FeatureLevel < core.LevelRelayedDefault:
+		case wasDeclined, isWaiting(status.Disk),
+			isBehind && (isLow || k.LeaderIfStalled(g.Group) != 0):
+			leaders[g.Group] = g.Leader
+		}
+	}
+	if len(leaders) == 0 {
+		k.stalls.leaders.Store(nil)
+		return
+	}
+	k.stalls.leaders.Store(&leaders)
+	n.RedirectReads(slices.Collect(maps.Keys(leaders))) // those that arrived before the stall
+}
+
+// isWaiting reports whether a write of the log waits for space, or hangs.
+func isWaiting(d *core.DiskStatus) bool { return d != nil && d.State != core.DiskOK }
+
+// isBelowReserve reports whether the free space of this node is less than its reserve.
+func (k *Keeper) isBelowReserve() bool {
+	v := k.view.Load()
+	return v != nil && v.rooms[v.self] != nil && v.rooms[v.self].free < v.rooms[v.self].reserve
+}
