@@ -1,10 +1,13 @@
 package advice
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
@@ -38,6 +41,7 @@ var acts = map[string]act{
 	"trust_ca":     onEach(trust),
 	"fix_clock":    onEach(synchronize),
 	"free_space":   onEach(func(_ *operator, h *host) { h.freeSpace() }),
+	"delete_aside": deleteAside,
 	"fix_service":  onEach(repairServices),
 }
 
@@ -50,6 +54,21 @@ func onEach(do func(*operator, *host)) act {
 		}
 		return nil
 	}
+}
+
+// deleteAside runs the command rm -r -- PATH… on the host of a node.
+func deleteAside(o *operator, step diagnose.Step) (err error) {
+	h := o.host(step.Nodes[0])
+	for _, path := range step.Command[3:] {
+		if name, ok := strings.CutPrefix(path, "DIR/"); ok {
+			path = filepath.Join(h.Dir(), name)
+		}
+		if !strings.HasPrefix(path, h.Dir()+"/") {
+			return fmt.Errorf("%s is not in the data directory of node %d", path, h.ID)
+		}
+		err = errors.Join(err, h.RemoveAll(path))
+	}
+	return err
 }
 
 // synchronize corrects all clocks: of two that differ, a finding may name either.

@@ -39,16 +39,18 @@ func fullDisks() whole.Part {
 }
 
 // fillDisks lets other programs take the space of one, most or all disks: all but a little, all
-// that is free, or also all that becomes free.
+// that is free, or also all that becomes free. Or they take the inodes.
 func fillDisks(w *whole.World) bool {
 	ids := w.Shuffled()
 	ids = ids[:whole.Pick(w, one, one, majority, everyone)(len(ids))]
-	how := whole.Pick(w, "almost", "once", "for good")
+	how := whole.Pick(w, "almost", "once", "for good", "with files")
 	w.Unsettle(fmt.Sprint("other programs fill the disks of ", ids, " ", how))
 	for _, id := range ids {
 		switch h := w.Host(id); {
 		case how == "for good":
 			h.Disk.Seize()
+		case how == "with files":
+			h.Disk.TakeInodes()
 		case h.Node == nil: // the volume is that of an earlier process
 		case how == "once":
 			h.Volume.Fill(0)

@@ -199,6 +199,10 @@ func (s *Space) explain(full core.NodeID) error {
 	if !regexp.MustCompile(fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b`, full)).MatchString(out) {
 		return fmt.Errorf("cluster why does not name the disk of node %d: %s", full, out)
 	}
+	if before, _, ok := strings.Cut(out, "no longer needed"); ok && strings.Contains(before,
+		"the reserve is") && !strings.Contains(before, "taken by") {
+		return fmt.Errorf("cluster why advises deletions, and does not say what takes the disk: %s", out)
+	}
 	return nil
 }
 

@@ -45,11 +45,6 @@ func (w *World) CheckRestored() {
 	j.Holds("files", len(left) == 0, "files are left over: %s", strings.Join(left, "; "))
 }
 
-// lastingFile matches the files of a data directory that have no end, and those that only their
-// store knows.
-var lastingFile = regexp.MustCompile(
-	`^(\w+\.json|(?i:lock)|audit|reserve(\.start)?|(wal|slow|bbolt|pebble)/.*)$`)
-
 // uploadFile matches what a node keeps of a restore or a recovery for five minutes, which is longer
 // than a seed. The first snapshot of a group stays as long as the file GROUP.seed.
 var uploadFile = regexp.MustCompile(`^uploads/\w+\.(upload|seed)$`)
@@ -65,7 +60,7 @@ func (w *World) leftovers(d *directory.Directory) (left []string) {
 			left = append(left, fmt.Sprintf("node %d has %s %s", id, what, file))
 		}
 		visit := func(file string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() || lastingFile.MatchString(file) || uploadFile.MatchString(file) {
+			if err != nil || e.IsDir() || isLasting(file) || uploadFile.MatchString(file) {
 				return err
 			}
 			found := snapshotFile.FindStringSubmatch(file)

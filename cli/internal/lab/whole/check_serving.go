@@ -17,7 +17,7 @@ const servingAttempts = 3
 // runs under faults too, once they have lasted for rules.SettleTime.
 func (w *World) checkServing() {
 	j := w.Judge("serving", "A node that says it is ready serves every machine that has a leader "+
-		"within its reach, if need be by passing requests on.")
+		"within its reach, if need be by passing requests on. So does one whose log waits for space.")
 	if w.IsSlow {
 		return
 	}
@@ -59,7 +59,7 @@ func (w *World) serves(n rules.Node, machine string) (isDue bool, err error) {
 		return false, nil
 	}
 	for range servingAttempts {
-		if !w.operator.IsReady(n) {
+		if !mustServe(w, n, machine) {
 			return false, nil
 		}
 		if err = w.operator.Read(n, machine); err == nil {
@@ -71,5 +71,20 @@ func (w *World) serves(n rules.Node, machine string) (isDue bool, err error) {
 		}
 		w.Pass(time.Second)
 	}
-	return w.operator.IsReady(n), err
+	return mustServe(w, n, machine), err
+}
+
+// mustServe reports whether a node is ready, or passes on the requests for the default machine
+// because its log waits for space. Such a node may lack the newest users and machines.
+func mustServe(w *World, n rules.Node, machine string) bool {
+	if w.operator.IsReady(n) {
+		return true
+	}
+	if machine != core.DefaultMachine || w.Users.Admin != "" || !w.answers(n.ID) {
+		return false
+	}
+	s := w.Host(n.ID).Status()
+	g, _ := s.Group(core.DefaultGroup)
+	return s.Disk != nil && s.Disk.State == core.DiskFull && g.Role == "follower" &&
+		g.FeatureLevel >= core.LevelRelayedDefault && g.Leader == w.LeaderOf(machine)
 }

@@ -26,19 +26,24 @@ type Disk struct {
 
 	outside  atomic.Int64 // bytes that they use beyond that
 	isSeized atomic.Bool  // they take all that becomes free
+
+	lacksInodes atomic.Bool // see TakeInodes
 }
 
-// Release ends Volume.Fill and Seize.
+// Release ends Volume.Fill, Seize and TakeInodes.
 func (d *Disk) Release() {
 	d.outside.Store(0)
 	d.isSeized.Store(false)
+	d.lacksInodes.Store(false)
 }
 
 // Seize lets another program take all free space, and all that becomes free later.
 func (d *Disk) Seize() { d.isSeized.Store(true) }
 
-// IsFilled reports whether another program has taken space since Release.
-func (d *Disk) IsFilled() bool { return d.isSeized.Load() || d.outside.Load() > 0 }
+// IsFilled reports whether another program has taken space or inodes since Release.
+func (d *Disk) IsFilled() bool {
+	return d.isSeized.Load() || d.outside.Load() > 0 || d.lacksInodes.Load()
+}
 
 // Volume is a disk as one process sees it: a server.Config.StoreFS that stands for the whole disk.
 // The files are real, and Volume counts their blocks. A removed file counts as free at once.
@@ -106,6 +111,9 @@ func (v *Volume) Fill(left int64) {
 
 // Create implements vfs.FS.
 func (v *Volume) Create(path string) (vfs.File, error) {
+	if err := v.checkInodes(path); err != nil {
+		return nil, err
+	}
 	f, err := v.FS.Create(path)
 	if err != nil {
 		return nil, err

@@ -40,18 +40,6 @@ var knownFailures = []knownFailure{{
 	parts: "greedy-user:timer|greedy-user:answer", rule: "modest", text: fullTable,
 	cause: "what a timer or an answer adds is not charged to the user whose command has caused it",
 }, {
-	name: "relay to a hung node", parts: "hangs", rule: "serving",
-	text:  `node \d+ hung.*, but a read of \S+ fails: client: no endpoint could answer in time`,
-	cause: "the relay of a node answers pings while its event loop hangs, so others keep asking it",
-}, {
-	name: "replica on a full disk", parts: "small-disks", rule: "serving",
-	text:  `with the full disks \[\d.*(leader is not known|could answer in time)`,
-	cause: "a node that cannot store drops the appends of its leader, and passes no request on",
-}, {
-	name: "stop on a full disk", parts: "small-disks", rule: "steps",
-	text:  `node \d+: .*incarnation.json.tmp: no space left`,
-	cause: "a node that stops in order writes incarnation.json, and reports a full disk as an error",
-}, {
 	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
 	text:  `the stream of events by Redis .* is refused: OOM `,
 	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
