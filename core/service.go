@@ -113,6 +113,9 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if the running and local scripts differ
 
+	// Memory is nil for a gateway, and for a version before 0.5.
+	Memory *MemoryStatus `json:"memory,omitempty"`
+
 	// UptimeMS is how long the node has been open to its peers. Zero: a version before 0.3.
 	UptimeMS int64 `json:"uptime_ms,omitempty"`
 
@@ -244,6 +247,8 @@ type GroupStatus struct {
 	DiskBytes int64 `json:"disk_bytes,omitempty"`
 	// FullNode is a node whose disk has no room for the growth of the machine; zero: none.
 	FullNode NodeID `json:"full_node,omitempty"`
+	// LacksMemory says that it is the memory of FullNode that has no room, not its disk.
+	LacksMemory bool `json:"lacks_memory,omitempty"`
 }
 
 // SnapshotFailure describes snapshots that could not be written. The log is not compacted

@@ -19,6 +19,7 @@ type DiskUse struct {
 	LogBytes      int64 // of the entries after it
 	Leader        core.NodeID
 	Members       []core.Member // read-only
+	Applied, Last core.Index    // the newest entries in the state, and in the log
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -43,7 +44,10 @@ type relief struct {
 func (e *Engine) DiskUses() []DiskUse {
 	uses := make([]DiskUse, len(e.groups))
 	for i, g := range e.groups {
-		uses[i] = DiskUse{g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members}
+		s := g.raft.Status()
+		uses[i] = DiskUse{
+			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
+		}
 	}
 	return uses
 }

@@ -30,10 +30,16 @@ func FindLimit() Limit {
 	if os.Getenv("GOMEMLIMIT") != "" { // otherwise the limit may be one that Tend has set
 		least = Limit{debug.SetMemoryLimit(-1), "GOMEMLIMIT"}
 	}
+	return thisSystem().least(least)
+}
+
+// FindHardLimit is FindLimit without GOMEMLIMIT: a process that exceeds this limit ends.
+func FindHardLimit() Limit { return thisSystem().least(Limit{Bytes: none}) }
+
+func thisSystem() system {
 	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
 	metrics.Read(mapped)
-	system := system{os.DirFS("/"), int64(mapped[0].Value.Uint64())}
-	return system.least(least)
+	return system{os.DirFS("/"), int64(mapped[0].Value.Uint64())}
 }
 
 // system reads limits from the kernel's files.

@@ -19,7 +19,8 @@ func (h *Handler) engineConfig() engine.Config {
 			g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
 		) *core.Failure {
 			f := admit(g, level, kind, data)
-			if f != nil && f.Code == core.CodeDiskFull && h.keeper.Knows(h.machine(g).sm, kind, data) {
+			isFull := f != nil && (f.Code == core.CodeDiskFull || f.Code == core.CodeMemoryFull)
+			if isFull && h.keeper.Knows(h.machine(g).sm, kind, data) {
 				return nil // it was executed before, and only gets its result
 			}
 			if f != nil || kind != core.RequestKeyed && kind != core.RequestStamped {

@@ -18,7 +18,7 @@ type machine struct {
 	group       core.GroupID
 	name        string
 	busy        bool
-	freezing    int          // jobs of Freeze on the worker
+	freezing    int          // jobs of Freeze and Reclaim on the worker
 	since       core.Instant // when the batch in running began
 	gathering   []engine.Work
 	running     []engine.Work
@@ -280,6 +280,9 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 		return err
 	}
 	defer r.Close()
+	if d, ok := m.sm.Inner().(discarder); ok {
+		d.Discard()
+	}
 	if err := m.sm.Restore(body(r)); err != nil {
 		return fmt.Errorf("restore snapshot %v: %w", meta.Position, err)
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -42,6 +43,8 @@ type pace struct {
 	closing <-chan struct{} // closed when the node stops
 	hurried bool            // resume has been closed
 	since   core.Instant    // when the work after the last pause began
+
+	isAbandoned atomic.Bool // set by the handler; see Node.Reclaim
 }
 
 func (h *Handler) newPace() *pace {
@@ -67,8 +70,12 @@ func (p *pace) begin() error {
 	}
 }
 
-// step pauses if workSlice has passed. It returns core.ErrClosed if the node stops.
+// step pauses if workSlice has passed. It returns core.ErrClosed if the node stops, or the snapshot
+// is abandoned.
 func (p *pace) step() error {
+	if p.isAbandoned.Load() {
+		return core.ErrClosed
+	}
 	select {
 	case <-p.closing:
 		return core.ErrClosed

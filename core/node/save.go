@@ -49,7 +49,7 @@ func (h *Handler) save(m *machine, t frozenState) {
 		return func() {
 			saved := engine.Saved{Group: g, OK: err == nil, Meta: meta}
 			h.completed.Saved = append(h.completed.Saved, saved)
-			if errors.Is(err, core.ErrClosed) { // the node stops
+			if errors.Is(err, core.ErrClosed) { // the node stops, or has abandoned the snapshot
 				return
 			}
 			m.recordSnapshotFailure(err)

@@ -1,0 +1,41 @@
+package garbage
+
+import (
+	"runtime/debug"
+	"testing"
+)
+
+func TestOtherProcessesReduceTheLimitAndThePageCacheDoesNot(t *testing.T) {
+	const own = "RssAnon:\t 1 kB\n"
+	for name, c := range map[string]struct {
+		files files
+		by    string
+		want  int64
+	}{
+		"nothing is told": {nil, "RLIMIT_DATA", 9000},
+		"version 1": {files{
+			"proc/self/status": own,
+			"g/memory.stat": "rss 5\ntotal_cache 6000\ntotal_rss_huge 7\ntotal_rss 3024\n" +
+				"total_shmem 100\n",
+		}, "/g/memory.limit_in_bytes", 6900},
+		"version 2": {files{
+			"proc/self/status": own, "g/memory.stat": "anon_thp 7\nanon 3024\nfile 6000\nshmem 100\n",
+		}, "/g/memory.max", 6900},
+		"the own part is unknown": {files{"g/memory.stat": "anon 3024\n"}, "/g/memory.max", 9000},
+		"a busy host": {files{
+			"proc/self/status": own, "proc/meminfo": "MemFree: 1 kB\nMemAvailable: 3 kB\n",
+		}, Machine, 4096},
+	} {
+		if got := c.files.system(0).available(Limit{9000, c.by}); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestHardLimitIgnoresGOMEMLIMIT(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "64MiB")
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(64 << 20))
+	if got := FindHardLimit(); got.By == "GOMEMLIMIT" || got.Bytes == 64<<20 {
+		t.Errorf("got %v", got)
+	}
+}
