@@ -47,6 +47,7 @@ type Config struct {
 // Machine is a core.StateMachine, a core.Reader and a core.Itemizer that runs a script.
 type Machine struct {
 	active
+	footprint
 
 	// Each part owns the state of one concern, and has no pointer to the Machine. Apply is the only
 	// writer of all. withoutScript connects them.
@@ -162,6 +163,7 @@ func withoutScript(local Source, c Config) *Machine {
 	c.Language = cmp.Or(c.Language, OldestLanguage)
 	m := &Machine{config: c, local: local}
 	m.effects = effects.New()
+	m.footprint = footprint{of: &m.active, sizes: &m.sizes}
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.timers = timers{

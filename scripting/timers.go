@@ -79,6 +79,7 @@ func (m *Machine) OnEvents(f func([]Event)) { m.effects.OnEvents(f) }
 // notify calls the functions passed to OnEvents and OnTimer after a batch, if they have news.
 func (m *Machine) notify() {
 	m.sizes.publish(&m.active)
+	m.publishMemory(m.last.Index)
 	m.effects.Notify()
 	m.timers.failures.publish(m.effects)
 	m.outside.publishOutbox()

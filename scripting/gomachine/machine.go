@@ -36,6 +36,8 @@ type machine struct {
 	journal      []command     // commands that succeeded since saved
 	journalBytes int
 	hasWarned    bool // a state that does not survive a restore was reported
+
+	growth growth
 }
 
 type command struct {

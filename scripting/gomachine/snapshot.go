@@ -35,6 +35,7 @@ func (m *machine) save() error {
 	if err != nil {
 		return err
 	}
+	m.growth.add(m.journal, len(saved)-len(m.saved))
 	m.saved, m.digest, m.journal, m.journalBytes = saved, 0, nil, 0
 	if m.hasWarned {
 		return nil

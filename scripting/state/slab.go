@@ -36,6 +36,8 @@ type slab struct {
 	open   [classes]int32  // the first of the blocks with room, by number from 1; zero: none
 	made   [classes]uint32 // blocks in use
 
+	held, inUse int64 // bytes of the blocks, and of the cells that are allocated
+
 	loading bool // new blocks will be filled at once
 }
 
@@ -97,7 +99,8 @@ func (s *slab) replace(c cell, b []byte) (cell, bool) {
 // alloc returns a new cell of n bytes, from 1 to value.MaxLargeSize. Its content is arbitrary.
 func (s *slab) alloc(n int) cell {
 	if n > maxShared {
-		return cell(s.add(block{used: 1}, n))<<(lengthBits+granuleBits) | cell(n)
+		s.inUse += int64(granules(n)) * granule
+		return cell(s.add(block{used: 1, end: granules(n)}, n))<<(lengthBits+granuleBits) | cell(n)
 	}
 	class, size := classOf(granules(n))
 	if s.open[class] == 0 {
@@ -116,6 +119,7 @@ func (s *slab) alloc(n int) cell {
 		b.free = *(*uint32)(unsafe.Add(b.base, at*granule))
 	}
 	b.used++
+	s.inUse += int64(size) * granule
 	if b.full() {
 		s.unlink(i)
 	}
@@ -127,9 +131,11 @@ func (s *slab) free(c cell) {
 	i := int32(c.block())
 	b := &s.blocks[i]
 	if b.size == 0 {
+		s.inUse -= int64(b.end) * granule
 		s.drop(i)
 		return
 	}
+	s.inUse -= int64(b.size) * granule
 	if b.full() {
 		s.link(i)
 	}
@@ -147,6 +153,7 @@ func (b *block) full() bool { return b.free == 0 && b.fresh+b.size > b.end }
 // add allocates a block of so many bytes.
 func (s *slab) add(b block, bytes int) int {
 	memory := make([]byte, bytes)
+	s.held += int64(b.end) * granule
 	if s.loading && bytes >= fullBlock {
 		populate(memory)
 	}
@@ -171,6 +178,7 @@ func (s *slab) add(b block, bytes int) int {
 func (s *slab) left() int { return maxBlocks - len(s.blocks) + len(s.gone) - s.spent }
 
 func (s *slab) drop(i int32) {
+	s.held -= int64(s.blocks[i].end) * granule
 	s.blocks[i] = block{}
 	s.gone = append(s.gone, i)
 }

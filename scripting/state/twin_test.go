@@ -3,6 +3,7 @@ package state
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -232,9 +233,14 @@ func checkTrees(t *testing.T, s *Space) {
 func checkMemory(t *testing.T, s *Space, want int) {
 	t.Helper()
 	s.slab.valid(t)
-	used := 0
+	used, held, inUse := 0, int64(0), int64(0)
 	for _, b := range s.slab.blocks {
 		used += int(b.used)
+		held += int64(b.end) * granule
+		inUse += int64(b.used*cmp.Or(b.size, b.end)) * granule
+	}
+	if gotHeld, gotInUse := MemoryOf(s).Bytes(); gotHeld != held || gotInUse != inUse {
+		t.Fatalf("%d bytes are held and %d in use, want %d and %d", gotHeld, gotInUse, held, inUse)
 	}
 	if used != want {
 		t.Fatalf("%d cells in use, want %d", used, want)
