@@ -25,6 +25,10 @@ type Development struct {
 	ShrinkTables int
 	// Budget is the memory for clients, for tests that shrink or watch it; default core.NewBudget(0).
 	Budget *core.Budget
+	// Memory returns the memory limit of the node, or zero for none, and the bytes that it uses beside
+	// the states of its Lua machines. It is for tests of several nodes in one process; default the
+	// limit and the use of the process.
+	Memory func() (limit, used int64)
 	// OpenLibrary replaces or hides registered libraries, for tests of nodes with different programs
 	// in one process; default plugins.OpenLibrary.
 	OpenLibrary func(name string, version int) (core.Library, error)

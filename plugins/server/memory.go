@@ -4,7 +4,9 @@ import (
 	"log/slog"
 	"math"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 )
 
 // memoryLimit is that of the process, in bytes. It is divided among the queues and tables of a
@@ -45,4 +47,22 @@ func logMemory(log *slog.Logger) {
 	if l := garbage.FindLimit(); l.By != "" && l.By != garbage.Machine {
 		log.Info("memory is limited", "bytes", l.Bytes, "by", l.By)
 	}
+}
+
+// memory returns what the keeper needs to guard the memory of the node.
+func (p *parts) memory() space.Memory {
+	m := space.Memory{
+		Gauge:   space.FixedGauge(p.config.Development.Memory),
+		Reclaim: func(g core.GroupID) { p.node.Reclaim(g) },
+		Machine: func(g core.GroupID) core.StateMachine {
+			if r := p.replicas.Get(g); r != nil {
+				return r.Machine()
+			}
+			return nil
+		},
+	}
+	if p.config.Development.Memory == nil {
+		m.Gauge = space.ProcessGauge(p.budget.Used)
+	}
+	return m
 }

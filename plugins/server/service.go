@@ -51,6 +51,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Seeds: p.seeds, Router: func() core.Service { return below },
 		Webhooks: c.webhookMachines(), UnsignedRoutes: c.Development.UnsignedRoutes,
 		Libraries: p.libraries, RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
+		Memory: p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{

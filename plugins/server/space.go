@@ -34,7 +34,7 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	p.disk.SetStoreReserve(p.ended.ReservedBytes())
 	p.keeper = space.New(space.Config{
 		Node: p.config.ID, Log: p.replicas.GroupLog(), Disk: p.disk, Snapshots: guarded,
-		Address: p.cluster.MemberAddr,
+		Address: p.cluster.MemberAddr, Memory: p.memory(),
 		Machine: func(g core.GroupID) (m space.Machine) {
 			if r := p.replicas.Get(g); r != nil {
 				m, _ = r.Machine().(space.Machine)
@@ -44,7 +44,7 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	})
 }
 
-// admitSpace refuses a command for which a disk lacks room.
+// admitSpace refuses a command for which a disk or the memory of a node lacks room.
 func (p *parts) admitSpace(r *replicas.Replica, kind core.RequestKind, data []byte) *core.Failure {
 	if !p.keeper.IsCounting() {
 		return nil

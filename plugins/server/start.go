@@ -194,6 +194,7 @@ func (p *parts) openSeeds() (err error) {
 		},
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
 		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
+		CheckMemory: p.keeper.CheckMemory,
 	})
 	return err
 }

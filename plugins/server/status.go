@@ -21,6 +21,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	if s.Disk != nil {
 		p.addSpace(s.Disk)
 	}
+	s.Memory = p.keeper.MemoryStatus()
 	r.AddStatus(&s)
 	for i := range s.Groups {
 		p.keeper.AddStatus(&s.Groups[i])

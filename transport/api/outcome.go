@@ -84,6 +84,7 @@ var Refusals = map[string]Outcome{
 	"keys_full":       {"keys_full", 503, unavailable, No},
 	"machine-full":    {"machine-full", 507, resourceExhausted, No},
 	"disk-full":       {"disk-full", 507, resourceExhausted, No},
+	"memory-full":     {"memory-full", 507, resourceExhausted, No},
 	"no_keys":         {"no_keys", 501, unimplemented, No},
 }
 

@@ -233,7 +233,8 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error) {
 	failure := &core.Failure{Code: r.Code, Message: r.Message}
 	isUnlogged := reply.Index == 0 &&
-		(r.Code == "bad_arguments" || r.Code == session.CodeKeysFull || r.Code == core.CodeDiskFull)
+		(r.Code == "bad_arguments" || r.Code == session.CodeKeysFull || r.Code == core.CodeDiskFull ||
+			r.Code == core.CodeMemoryFull)
 	if t.unknown != nil && isUnlogged {
 		// The leader kept this attempt out of the log, but may have admitted an earlier one.
 		return Reply{}, true, t.unknown

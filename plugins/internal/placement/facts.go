@@ -23,12 +23,17 @@ type Offer struct {
 	Webhooks map[string]access.Machines `json:"webhooks,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
+
+	// The memory of the node, in bytes. A zero limit is unknown.
+	MemoryLimit int64 `json:"memory_limit,omitempty"`
+	MemoryUsed  int64 `json:"memory_used,omitempty"`
 }
 
 // Need is what a replica of a machine needs. Nodes send it to each other in JSON.
 type Need struct {
 	Machine  string   `json:"machine,omitempty"` // its name; empty: not known
 	Bytes    int64    `json:"bytes,omitempty"`   // on the disk
+	Memory   int64    `json:"memory,omitempty"`  // bytes in memory
 	Services []string `json:"services,omitempty"`
 
 	Libraries []core.LibraryStatus `json:"libraries,omitempty"`
@@ -44,9 +49,21 @@ func (n *node) missing(need Need) (core.LibraryStatus, bool) {
 	return core.LibraryStatus{}, false
 }
 
-// fits reports whether a node may have the space for a replica. An empty one fits everywhere.
+// fits reports whether a node may have the space and the memory for a replica. An empty one fits
+// everywhere.
 func (n *node) fits(need Need) bool {
-	return !n.hasAnswered || need.Bytes == 0 || need.Bytes <= n.RoomBytes
+	return n.hasMemory(need) && (!n.hasAnswered || need.Bytes == 0 || need.Bytes <= n.RoomBytes)
+}
+
+// hasMemory reports whether a node may have the memory for a replica. The bound is above the one
+// for growth, so that a full machine fits on a node like those that it has filled.
+func (n *node) hasMemory(need Need) bool {
+	return n.MemoryLimit == 0 || need.Memory == 0 || n.MemoryUsed+need.Memory <= n.MemoryLimit/4*3
+}
+
+// reserve subtracts a replica that a node is to get from its offer.
+func (n *node) reserve(need Need) {
+	n.RoomBytes, n.MemoryUsed = n.RoomBytes-need.Bytes, n.MemoryUsed+need.Memory
 }
 
 // lack ranks a node by the services of a machine: 0 if it has them, 1 if that is not known, and 2
@@ -64,5 +81,8 @@ func (n *node) lack(need Need) int {
 }
 
 // isShort reports whether a node would have no space for the next snapshot of a replica, which is
-// written beside the old one.
-func (n *node) isShort(need Need) bool { return n.hasAnswered && n.RoomBytes <= 2*need.Bytes }
+// written beside the old one, or would use more than half of its memory.
+func (n *node) isShort(need Need) bool {
+	return n.hasAnswered && n.RoomBytes <= 2*need.Bytes ||
+		n.MemoryLimit > 0 && n.MemoryUsed+need.Memory > n.MemoryLimit/2
+}

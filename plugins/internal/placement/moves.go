@@ -142,6 +142,8 @@ func (l *layout) obstacles(g *group) string {
 			reason = "down"
 		case lacks:
 			reason = without(library)
+		case !n.hasMemory(g.need):
+			reason = fmt.Sprintf("without memory for its %d bytes", g.need.Memory)
 		case !n.fits(g.need):
 			reason = fmt.Sprintf("without space for its %d bytes", g.need.Bytes)
 		}
@@ -159,7 +161,7 @@ func (l *layout) obstacles(g *group) string {
 func (g *group) move(from, to *node) {
 	g.on[slices.Index(g.on, from)] = to
 	from.replicas, to.replicas = from.replicas-1, to.replicas+1
-	to.RoomBytes -= g.need.Bytes
+	to.reserve(g.need)
 	if g.leader == from {
 		g.lead(bestLeader(g.on, g.need))
 	}

@@ -1,9 +1,9 @@
 // Package placement decides on which nodes the replicas and the leaders of machines are to be. Its
 // functions are pure. Their aims are, in this order: nodes with the services that a machine calls,
-// nodes with space to spare, the replicas of a machine in different zones, nodes
+// nodes with space and memory to spare, the replicas of a machine in different zones, nodes
 // that have answered, even numbers of replicas, even numbers of leaders, and few moves.
 //
-// A node gets no replica while it is down, is drained, lacks the space or a library for it, or has
+// A node gets no replica while it is down, is drained, lacks the room or a library for it, or has
 // directory.MaxNodeReplicas. A node without a zone shares its zone with no other.
 package placement
 
@@ -54,7 +54,7 @@ func newLayout(d *directory.Directory, f Facts) *layout {
 		l.assign(g, from)
 		for _, n := range g.on {
 			if from.From != nil && !slices.Contains(from.From, n.ID) {
-				n.RoomBytes -= g.need.Bytes
+				n.reserve(g.need)
 			}
 		}
 		if from.State == directory.Ready && len(g.on) == len(from.Replicas) {
@@ -211,7 +211,7 @@ func (l *layout) fill(
 	return ids, leader, nil
 }
 
-// shortage returns clauses that name the nodes besides on that only lack a library or space.
+// shortage returns clauses that name the nodes besides on that only lack a library or room.
 func (l *layout) shortage(on []*node, need Need) (clauses string) {
 	var ids []core.NodeID
 	for _, n := range l.nodes {
@@ -219,6 +219,9 @@ func (l *layout) shortage(on []*node, need Need) (clauses string) {
 		case !n.canTake(Need{}) || slices.Contains(on, n):
 		case lacks:
 			clauses += fmt.Sprintf(", besides node %d, which is %s", n.ID, without(library))
+		case !n.hasMemory(need):
+			clauses += fmt.Sprintf(", besides node %d, which lacks the memory for %d bytes", n.ID,
+				need.Memory)
 		default:
 			ids = append(ids, n.ID)
 		}

@@ -56,7 +56,7 @@ func isUnknownCall(err error) bool {
 var errorCodes = map[string]string{
 	"error": "ERR", "limit": "ERR", "bad_arguments": "ERR", "unknown_command": "ERR",
 	"unknown_query": "ERR", core.CodeForbidden: "NOPERM", "machine-full": "OOM",
-	core.CodeDiskFull: "OOM",
+	core.CodeDiskFull: "OOM", core.CodeMemoryFull: "OOM",
 }
 
 // ownCodes are the codes on which clients act: they repeat the command, log in again, or go to

@@ -45,6 +45,9 @@ type inventory struct {
 	libraries    []core.LibraryStatus
 	roomBytes    func() int64
 	replicaBytes func(core.GroupID) int64
+
+	memory        func() *core.MemoryStatus
+	replicaMemory func(core.GroupID) int64
 }
 
 func newInventory(c Config) *inventory {
@@ -52,6 +55,7 @@ func newInventory(c Config) *inventory {
 		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay,
 		services: c.Services, webhooks: c.Webhooks, libraries: c.Libraries,
 		roomBytes: c.RoomBytes, replicaBytes: c.ReplicaBytes,
+		memory: c.Memory, replicaMemory: c.ReplicaMemory,
 	}
 }
 
@@ -68,6 +72,9 @@ func (in *inventory) ownFacts() nodeFacts {
 		Libraries: in.libraries, Machines: map[string]access.Machines{},
 		Webhooks: in.webhooks,
 	}}
+	if m := in.memory(); m != nil {
+		f.Offer.MemoryLimit, f.Offer.MemoryUsed = m.LimitBytes, m.UsedBytes
+	}
 	for name, s := range in.services {
 		if machines := s.Machines(); len(machines) > 0 {
 			f.Offer.Machines[name] = machines
@@ -77,6 +84,7 @@ func (in *inventory) ownFacts() nodeFacts {
 		f.Needs[r.ID()] = placement.Need{
 			Bytes: in.replicaBytes(r.ID()), Services: replicas.ServicesOf(r.Machine()),
 			Libraries: replicas.LibrariesOf(r.Machine()), Machine: r.Name(),
+			Memory: in.replicaMemory(r.ID()),
 		}
 	}
 	return f
@@ -119,6 +127,7 @@ func (in *inventory) factsOf(ctx context.Context, ids []core.NodeID) placement.F
 				Bytes: max(f.Needs[g].Bytes, need.Bytes), Services: slices.Compact(services),
 				Libraries: append(f.Needs[g].Libraries, libraries...),
 				Machine:   cmp.Or(need.Machine, f.Needs[g].Machine),
+				Memory:    max(f.Needs[g].Memory, need.Memory),
 			}
 		}
 	}

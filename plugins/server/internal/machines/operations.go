@@ -34,6 +34,9 @@ type Config struct {
 	RoomBytes    func() int64             // see placement.Offer
 	ReplicaBytes func(core.GroupID) int64 // the space that a replica of this node takes
 
+	Memory        func() *core.MemoryStatus // of this node; it may return nil
+	ReplicaMemory func(core.GroupID) int64  // the memory that a replica of this node takes
+
 	Store    core.Store
 	Records  *records.Records
 	Cluster  *cluster.State

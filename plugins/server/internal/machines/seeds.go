@@ -94,7 +94,7 @@ func (cr *creator) placeSeeded(
 	first, _ := cr.seeds.First(g.ID)
 	a.facts = cr.inventory.facts(ctx)
 	a.need = placement.Need{Bytes: first.Size, Services: cr.seeds.Services(g.ID)}
-	a.need.Libraries = cr.seeds.Libraries(g.ID)
+	a.need.Libraries, a.need.Memory = cr.seeds.Libraries(g.ID), cr.seeds.Memory(g.ID)
 	if a.Verb == directory.Restore { // a recovery has lost members
 		if err := cr.scripts.checkLibraries(ctx, a.need.Libraries); err != nil {
 			return err
@@ -105,6 +105,7 @@ func (cr *creator) placeSeeded(
 	}
 	if own, ok := a.facts.Offers[cr.id]; ok { // it has the state already
 		own.RoomBytes = min(own.RoomBytes, math.MaxInt64-first.Size) + first.Size
+		own.MemoryLimit = 0 // it has just loaded the state, which may still count as in use
 		a.facts.Offers[cr.id] = own
 	}
 	select {

@@ -46,6 +46,9 @@ type Config struct {
 	ServicesOf func(core.StateMachine) []string              // those that its script calls
 	WebhooksOf func(core.StateMachine) []string              // those that its routes name
 
+	// CheckMemory returns an error once the memory has no room for more of a state that is loaded.
+	CheckMemory func() error
+
 	LibrariesOf func(core.StateMachine) []core.LibraryStatus // those that a replica needs
 }
 
@@ -81,6 +84,7 @@ type seed struct {
 	services  []string // that its script calls
 	webhooks  []string
 	libraries []core.LibraryStatus
+	memory    int64 // bytes that the state takes
 }
 
 // Open returns a Keeper, and removes the leftovers of an earlier incarnation. No group may be open
@@ -187,6 +191,13 @@ func (k *Keeper) Libraries(g core.GroupID) []core.LibraryStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.seeds[g].libraries
+}
+
+// Memory returns the bytes that the state in the first snapshot of a group takes in memory.
+func (k *Keeper) Memory(g core.GroupID) int64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.seeds[g].memory
 }
 
 // Created returns the group whose state was made under a key, unless it is dropped, or else nil.

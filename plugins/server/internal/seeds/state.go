@@ -1,6 +1,7 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ func (k *Keeper) FromUpload(
 			return core.SnapshotMeta{}, err
 		}
 		defer release()
-		if meta, err = readBackup(ctx, m, file); err == nil {
+		if meta, err = readBackup(m, interruptible{k.checker(ctx), file}); err == nil {
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
 			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
 		}
@@ -66,8 +67,8 @@ func (to Target) adopt(m *session.Machine, level core.FeatureLevel) error {
 }
 
 // readBackup restores a machine from a whole file.
-func readBackup(ctx context.Context, m *session.Machine, file io.Reader) (backup.Meta, error) {
-	body, err := backup.NewReader(interruptible{ctx, file}, "the backup")
+func readBackup(m *session.Machine, file io.Reader) (backup.Meta, error) {
+	body, err := backup.NewReader(file, "the backup")
 	if err != nil {
 		return backup.Meta{}, err
 	}
@@ -123,7 +124,8 @@ func (k *Keeper) restore(
 	if body.Size() != from.Size || body.Checksum() != from.Checksum {
 		return fmt.Errorf("snapshot %v is not the one that the log has recorded", from.Position)
 	}
-	if err := m.Restore(interruptible{ctx, io.NewSectionReader(body, 0, body.Size())}); err != nil {
+	state := interruptible{k.checker(ctx), io.NewSectionReader(body, 0, body.Size())}
+	if err := m.Restore(state); err != nil {
 		return err
 	}
 	if p, ok := m.Inner().(core.Placed); ok {
@@ -143,9 +145,10 @@ func (k *Keeper) replay(
 		return k.config.Store.Entries(dst, g, lo, hi, pageBytes)
 	}
 	var results []core.Result
+	check := k.checker(ctx)
 	for e, err := range core.EachEntry(at.Index+1, last+1, read) {
 		if err == nil {
-			err = ctx.Err()
+			err = check()
 		}
 		if err == nil && (e.Kind == core.EntryCommand || e.Kind == core.EntrySession) {
 			results, err = m.Apply(results[:0], []core.Entry{*e})
@@ -209,7 +212,11 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	if err != nil {
 		return fmt.Errorf("write the state: %w", errors.Join(err, k.discard(to.Group)))
 	}
-	made := seed{first: first, key: to.Key, made: time.Now()}
+	made := seed{first: first, key: to.Key, made: time.Now(), memory: first.Size}
+	if inner, ok := m.Inner().(session.Sized); ok {
+		size, _ := inner.Size()
+		made.memory = max(made.memory, size)
+	}
 	if k.config.WebhooksOf != nil {
 		made.webhooks = k.config.WebhooksOf(m.Inner())
 	}
@@ -225,15 +232,20 @@ func (k *Keeper) write(to Target, m *session.Machine, first core.SnapshotMeta) e
 	return nil
 }
 
-// interruptible is a reader that fails once a context has ended.
+// checker returns a function that fails once ctx has ended, or the memory is used up.
+func (k *Keeper) checker(ctx context.Context) func() error {
+	return func() error { return cmp.Or(ctx.Err(), k.config.CheckMemory()) }
+}
+
+// interruptible is a reader that fails once a check does.
 type interruptible struct {
-	ctx context.Context
-	r   io.Reader
+	check func() error
+	r     io.Reader
 }
 
 // Read implements io.Reader.
 func (i interruptible) Read(p []byte) (int, error) {
-	if err := i.ctx.Err(); err != nil {
+	if err := i.check(); err != nil {
 		return 0, err
 	}
 	return i.r.Read(p)

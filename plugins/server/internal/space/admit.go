@@ -75,13 +75,12 @@ func (m *meter) recent(round int) int64 {
 	return m.now + m.before
 }
 
-// IsCounting reports whether Admit has to be called. It is false while all disks have plenty of
-// room.
-func (k *Keeper) IsCounting() bool { return k.view.Load() != nil }
+// IsCounting reports whether Admit has to be called. It is false while all nodes have plenty of
+// room, on their disks and in memory.
+func (k *Keeper) IsCounting() bool { return k.view.Load() != nil || k.memory.isCounting() }
 
-// Admit returns why a leader must keep a command out of the log, or nil. One goroutine calls it at
-// a time.
-func (k *Keeper) Admit(c Command) *core.Failure {
+// admitToDisks is the part of Admit that concerns the disks.
+func (k *Keeper) admitToDisks(c Command) *core.Failure {
 	v := k.view.Load()
 	if v == nil {
 		return nil

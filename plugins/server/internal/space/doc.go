@@ -17,5 +17,15 @@
 // So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk
 // is full, counts as free.
 //
-// Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses.
+// The memory is guarded in the same rounds, and by the same reports. With the limit L of a node and
+// the size of a machine in memory, what goes on depends on the memory in use:
+//
+//	at most          what needs it
+//	2L/5             snapshots with pauses; beyond it, machines observe their functions
+//	2L/3 − size/8    growth of a machine
+//	7L/10            its commands that neither grow nor shrink the state
+//	any              deletions, and all that is no command
+//
+// Read next: disk.go and gauge.go measure, keeper.go compacts and reports, admit.go and
+// memory_admit.go refuse.
 package space

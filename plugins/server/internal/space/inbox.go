@@ -21,7 +21,8 @@ type inbox struct {
 func (in inbox) Deliver(msgs []core.Message) int {
 	v, from := in.keeper.view.Load(), 0
 	for i := range msgs {
-		if m := &msgs[i]; (m.Term != 0 || !in.keeper.hear(m)) && (v == nil || in.keeper.fits(v, m)) {
+		if m := &msgs[i]; (m.Term != 0 || !in.keeper.hear(m)) && (v == nil || in.keeper.fits(v, m)) &&
+			in.keeper.memory.holds(m) {
 			continue
 		}
 		if from < i {
@@ -44,6 +45,7 @@ func (k *Keeper) hear(m *core.Message) bool {
 		return isReport
 	}
 	if _, isMember := k.config.Address(m.From); isMember {
+		k.memory.hear(m.From, m.Data)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.reports[m.From] = heard{r, reportRounds}

@@ -46,6 +46,7 @@ type Config struct {
 	Log       *slog.Logger
 	Disk      *Disk
 	Snapshots *Snapshots
+	Memory    Memory
 
 	// Address returns the address of a member of the cluster. It must not block.
 	Address func(core.NodeID) (core.Addr, bool)
@@ -53,13 +54,14 @@ type Config struct {
 	Machine func(core.GroupID) Machine
 }
 
-// Keeper measures the disk, makes the replicas compact their logs in time, and exchanges reports
-// with the other nodes. Its methods may be called from several goroutines.
+// Keeper measures disk and memory, makes the replicas compact their logs in time, and exchanges
+// reports with the other nodes. Its methods may be called from several goroutines.
 type Keeper struct {
 	config   Config
 	view     atomic.Pointer[view] // nil: all nodes have plenty of room
 	declined atomic.Uint64        // the last group whose message found no room; zero: none
 	admitted meter                // all commands; only for Admit
+	memory   memoryGuard
 
 	mu      sync.Mutex
 	reports map[core.NodeID]heard
@@ -81,7 +83,11 @@ type heard struct {
 }
 
 // New returns a Keeper, which admits everything until Start.
-func New(c Config) *Keeper { return &Keeper{config: c, reports: map[core.NodeID]heard{}} }
+func New(c Config) *Keeper {
+	k := &Keeper{config: c, reports: map[core.NodeID]heard{}}
+	k.memory.reports = map[core.NodeID]heardMemory{}
+	return k
+}
 
 // Start connects the Keeper to a node that has started, and measures the disk for the first time.
 func (k *Keeper) Start(n Node, t core.Transport) {
@@ -91,6 +97,9 @@ func (k *Keeper) Start(n Node, t core.Transport) {
 
 // Run continues after Start until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
+	var collecting sync.WaitGroup
+	defer collecting.Wait()
+	collecting.Go(func() { k.config.Memory.Gauge.run(ctx) }) // ends with ctx
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	for {
@@ -111,14 +120,17 @@ func (k *Keeper) step() {
 	k.logTrouble(k.config.Disk.tend(own))
 	own.free += k.config.Snapshots.passing()
 	rooms, before := k.ageReports(), k.view.Load()
-	if before == nil && len(rooms) == 0 && k.hasPlenty(&own) && k.round%calmRounds != 0 {
+	if !k.IsCounting() && len(rooms) == 0 && k.hasPlenty(&own) && k.round%calmRounds != 0 {
 		return
 	}
 	uses := k.node.DiskUses()
 	v := k.newView(&own, rooms, uses)
+	memory := k.stepMemory(uses)
 	if own.size > 0 && (own.isShort || !k.hasPlenty(&own)) {
 		rooms[own.node] = &own
-		k.report(&own, uses)
+	}
+	if rooms[own.node] != nil || !memory.hasPlenty() {
+		k.report(own, memory, uses)
 	}
 	if len(rooms) == 0 && before == nil {
 		return
@@ -191,8 +203,11 @@ func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.D
 	return v
 }
 
-// report sends the room to the nodes that share a machine with this one.
-func (k *Keeper) report(own *room, uses []engine.DiskUse) {
+// report sends the rooms to the nodes that share a machine with this one.
+func (k *Keeper) report(own room, memory *memoryRoom, uses []engine.DiskUse) {
+	if own.size == 0 { // a disk of unknown size limits nothing
+		own.free = maxReported
+	}
 	told := map[core.NodeID]bool{own.node: true}
 	for _, u := range uses {
 		for _, m := range u.Members {
@@ -201,7 +216,7 @@ func (k *Keeper) report(own *room, uses []engine.DiskUse) {
 			}
 			told[m.ID] = true
 			if addr, ok := k.config.Address(m.ID); ok {
-				k.transport.Send(addr, []core.Message{own.report(m.ID)})
+				k.transport.Send(addr, []core.Message{memory.addTo(own.report(m.ID))})
 			}
 		}
 	}
@@ -214,7 +229,7 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 		g, r := v.groups[u.Group], &list[i]
 		isShort := v.isShort(g)
 		if g.machine != nil {
-			g.machine.WatchGrowth(isShort)
+			g.machine.WatchGrowth(isShort || k.memory.watches(u.Group))
 		}
 		*r = engine.Relief{Group: u.Group, IsShort: own.isShort, Bar: u.Leader != 0 && v.bars(g)}
 		if !isShort || u.LogBytes == 0 {
@@ -240,8 +255,9 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 
 // AddStatus adds what the Keeper knows to the status of a replica.
 func (k *Keeper) AddStatus(s *core.GroupStatus) {
+	k.memory.addStatus(s)
 	v := k.view.Load()
-	if v == nil || v.groups[s.Group] == nil {
+	if s.LacksMemory || v == nil || v.groups[s.Group] == nil {
 		return
 	}
 	g := v.groups[s.Group]

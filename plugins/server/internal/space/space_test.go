@@ -47,6 +47,10 @@ func newFakeNode(t *testing.T) *fakeNode {
 		Node: 1, Log: log, Disk: d, Snapshots: d.Guard(memory.New()),
 		Address: func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
 		Machine: func(core.GroupID) Machine { return nil },
+		Memory: Memory{
+			Gauge:   FixedGauge(func() (limit, used int64) { return 0, 0 }),
+			Machine: func(core.GroupID) core.StateMachine { return nil },
+		},
 	})
 	n.Start(n, n)
 	n.round = youngRounds

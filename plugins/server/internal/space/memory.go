@@ -1,0 +1,268 @@
+package space
+
+import (
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+)
+
+// A machine that does not report its memory is written in Go. It is taken to hold all that no other
+// machine does, but at most maxExpansion times its snapshot and log. To encode, restore or undo its
+// state, it needs goCopies times as much again.
+const (
+	maxExpansion = 8
+	goCopies     = 2
+)
+
+// Memory describes the memory of a node. All fields are required.
+type Memory struct {
+	Gauge Gauge
+	// Machine returns the machine of a group, or nil if it is not open.
+	Machine func(core.GroupID) core.StateMachine
+	// Reclaim is node.Node.Reclaim.
+	Reclaim func(core.GroupID)
+}
+
+// measured is a machine that reports its memory; *scripting.Machine is one.
+type measured interface {
+	Size() (bytes, limit int64)
+	EventBytes() int64
+	MemoryUse() (held, idle, past, perEntry int64)
+}
+
+// watcher is a machine that observes the effects of its functions on request.
+type watcher interface{ WatchGrowth(on bool) }
+
+// memoryGuard is the part of a Keeper that guards the memory.
+type memoryGuard struct {
+	view     atomic.Pointer[memoryView] // nil: it has not measured yet
+	declined atomic.Uint64              // the last group whose snapshot found no room; zero: none
+	admitted meter                      // the expected growth by all commands; only for Admit
+
+	mu      sync.Mutex
+	reports map[core.NodeID]heardMemory
+
+	// Only for Run: the rounds from which the two messages are logged again.
+	warnAt, complainAt int
+}
+
+// heardMemory is a report, and for how many rounds it still holds.
+type heardMemory struct {
+	room   memoryRoom
+	rounds int
+}
+
+// memoryView is what a node knows of memory in one round.
+type memoryView struct {
+	round   int
+	own     memoryRoom
+	status  core.MemoryStatus
+	current int64                       // the use of this node, with all that passes
+	rooms   map[core.NodeID]*memoryRoom // of the nodes that do not have plenty
+	groups  map[core.GroupID]*tenant
+}
+
+// tenant is a replica in a memoryView.
+type tenant struct {
+	*tenancy
+	members   []core.Member
+	machine   core.StateMachine
+	measured  measured // nil: it is written in Go, or not open
+	size      int64    // the memory of its state, with the copies of a machine in Go
+	past      int64
+	isWatched bool
+}
+
+// tenancy is the part of a tenant that outlasts a round.
+type tenancy struct {
+	refusal atomic.Pointer[memoryRefusal] // the last one; nil: none
+	tried   meter                         // commands that had no room for growth; only for Admit
+
+	// Only for Run.
+	applied   core.Index
+	appliedAt int // the round in which that changed
+}
+
+// hear keeps the memory in the data of a member's report.
+func (m *memoryGuard) hear(from core.NodeID, data []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := decodeMemory(data); r.hasPlenty() {
+		delete(m.reports, from)
+	} else {
+		m.reports[from] = heardMemory{r, reportRounds}
+	}
+}
+
+// ageReports returns the rooms of the other nodes that have recently reported.
+func (m *memoryGuard) ageReports() map[core.NodeID]*memoryRoom {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.reports, func(_ core.NodeID, h heardMemory) bool { return h.rounds == 0 })
+	rooms := map[core.NodeID]*memoryRoom{}
+	for id, h := range m.reports {
+		rooms[id], m.reports[id] = &h.room, heardMemory{h.room, h.rounds - 1}
+	}
+	return rooms
+}
+
+// isCounting reports whether a node does not have plenty of memory.
+func (m *memoryGuard) isCounting() bool {
+	v := m.view.Load()
+	return v != nil && len(v.rooms) > 0
+}
+
+// watches reports whether the machine of a group has to observe its functions.
+func (m *memoryGuard) watches(g core.GroupID) bool { return m.view.Load().groups[g].isWatched }
+
+// stepMemory is the part of a round that concerns the memory. It returns the room of this node.
+func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
+	c, before := k.config.Memory, k.memory.view.Load()
+	if before == nil {
+		before = new(memoryView)
+	}
+	v := &memoryView{
+		round: k.round, rooms: k.memory.ageReports(), groups: make(map[core.GroupID]*tenant, len(uses)),
+	}
+	for _, u := range uses {
+		t := &tenant{tenancy: new(tenancy), members: u.Members, machine: c.Machine(u.Group)}
+		if was := before.groups[u.Group]; was != nil {
+			t.tenancy, t.isWatched = was.tenancy, was.isWatched
+		}
+		t.measured, _ = t.machine.(measured)
+		v.groups[u.Group] = t
+	}
+	v.measure(c.Gauge, uses)
+	if !v.own.hasPlenty() {
+		v.rooms[k.config.Node] = &v.own
+	}
+	for id, t := range v.groups {
+		t.watch(v.isShort(t))
+		if v.own.isShort() && (t.past > 0 || t.size > v.own.limit/16) {
+			c.Reclaim(id)
+		}
+	}
+	k.memory.view.Store(v)
+	k.memory.logTrouble(k.config.Log, v)
+	return &v.own
+}
+
+// tally is the sum of the replicas of a node, in bytes.
+type tally struct {
+	held, idle, past int64 // see scripting.Machine.MemoryUse
+	backlog          int64 // the expected growth by entries that are not applied yet
+}
+
+// add adds a replica that reports its memory, and sets its size.
+func (sum *tally) add(t *tenant, u *engine.DiskUse, round int) {
+	held, idle, past, perEntry := t.measured.MemoryUse()
+	size, _ := t.measured.Size()
+	t.size, t.past = size+t.measured.EventBytes(), past
+	sum.held, sum.idle, sum.past = sum.held+held, sum.idle+idle, sum.past+past
+	if u.Applied != t.applied {
+		t.applied, t.appliedAt = u.Applied, round
+	}
+	if round-t.appliedAt < reportRounds { // a replica that is stuck must not stop the others
+		sum.backlog += int64(u.Last-min(u.Applied, u.Last)) * perEntry
+	}
+}
+
+// measure sets the room and the status of this node, and the sizes of its replicas.
+func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
+	var sum tally
+	leaders := map[core.NodeID]bool{}
+	for _, u := range uses {
+		if t := v.groups[u.Group]; t.measured != nil {
+			sum.add(t, &u, v.round)
+		}
+		if u.Leader != 0 {
+			leaders[u.Leader] = true
+		}
+	}
+	r := gauge.read(sum.held)
+	// The room of deleted rows counts as free only in part, because rows of other lengths cannot use
+	// it. Old versions of rows, and requests in progress, go away by themselves.
+	rows := sum.held - min(sum.idle, r.limit/16)
+	used, most := rows-sum.past+r.lasting, sum.held+r.most
+	peak := rows + max(r.lasting, r.current-r.limit/5)
+	for _, u := range uses {
+		if t := v.groups[u.Group]; t.measured == nil && t.machine != nil {
+			bound := maxExpansion * (u.SnapshotBytes + u.LogBytes)
+			t.size = (1 + goCopies) * min(r.lasting, bound)
+			used, most = used+goCopies*min(r.lasting, bound), most+goCopies*min(r.most, bound)
+			peak = max(peak, rows+r.current+goCopies*min(r.current, bound))
+		}
+	}
+	v.own = memoryRoom{r.limit, used, max(used, peak) + sum.backlog, int64(max(len(leaders), 1))}
+	v.current = sum.held + r.current
+	v.status = core.MemoryStatus{
+		UsedBytes: used, LimitBytes: r.limit, LimitBy: r.limitBy, SoftLimitBytes: r.softLimit,
+	}
+	if r.limit > 0 && most >= r.limit/2 || v.exceedsSoftLimit() {
+		gauge.refresh()
+	}
+}
+
+func (v *memoryView) exceedsSoftLimit() bool {
+	return v.status.SoftLimitBytes > 0 && v.status.UsedBytes > v.status.SoftLimitBytes
+}
+
+// isShort reports whether a member of a group is short of memory.
+func (v *memoryView) isShort(t *tenant) bool {
+	for _, m := range t.members {
+		if r := v.rooms[m.ID]; r != nil && r.isShort() {
+			return true
+		}
+	}
+	return false
+}
+
+// watch starts or ends the observation of the machine's functions.
+func (t *tenant) watch(on bool) {
+	if w, ok := t.machine.(watcher); ok && (on || t.isWatched) {
+		w.WatchGrowth(on)
+	}
+	t.isWatched = on
+}
+
+// logTrouble logs that the memory runs low, and snapshots that found no room.
+func (m *memoryGuard) logTrouble(log *slog.Logger, v *memoryView) {
+	const warnEvery, complainEvery = 3000, 50 // rounds
+	s := &v.status
+	switch {
+	case v.round < m.warnAt:
+	case s.LimitBytes > 0 && s.UsedBytes > s.LimitBytes/2:
+		m.warnAt = v.round + warnEvery
+		log.Warn("more than half of the memory is in use: large machines will soon be refused growth",
+			"used", s.UsedBytes, "limit", s.LimitBytes)
+	case v.exceedsSoftLimit():
+		m.warnAt = v.round + warnEvery
+		log.Warn("more memory is in use than GOMEMLIMIT: the garbage collector slows the node down",
+			"used", s.UsedBytes, "limit", s.SoftLimitBytes)
+	}
+	if g := m.declined.Swap(0); g != 0 && v.round >= m.complainAt {
+		m.complainAt = v.round + complainEvery
+		log.Error("the memory has no room for the leader's snapshot: this replica falls behind",
+			"group", core.GroupID(g), "used", s.UsedBytes, "limit", s.LimitBytes)
+	}
+}
+
+// MemoryStatus returns the memory of the node as it was last measured, or nil before Start.
+func (k *Keeper) MemoryStatus() *core.MemoryStatus {
+	if v := k.memory.view.Load(); v != nil {
+		return new(v.status)
+	}
+	return nil
+}
+
+// MemoryOf returns the memory that a replica takes, in bytes.
+func (k *Keeper) MemoryOf(g core.GroupID) int64 {
+	if v := k.memory.view.Load(); v != nil && v.groups[g] != nil {
+		return v.groups[g].size
+	}
+	return 0
+}

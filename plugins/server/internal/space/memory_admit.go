@@ -1,0 +1,190 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// rowBytes is the memory that a command is expected to need beyond its data.
+const rowBytes = 256
+
+// memoryRefusal records that a machine was refused a command.
+type memoryRefusal struct {
+	round       int
+	bytes, size int64 // of the command in memory, and of the machine
+}
+
+// Admit returns why a leader must keep a command out of the log, or nil. One goroutine calls it at
+// a time.
+func (k *Keeper) Admit(c Command) *core.Failure {
+	v := k.memory.view.Load()
+	if v == nil || len(v.rooms) == 0 {
+		return k.admitToDisks(c)
+	}
+	growth, f := v.admit(&c, k.memory.admitted.recent(v.round))
+	if f == nil {
+		f = k.admitToDisks(c)
+	}
+	if f == nil {
+		k.memory.admitted.now += growth
+	}
+	return f
+}
+
+// admit returns the expected growth by a command, or why it must not get into the log. pending is
+// the growth that was admitted, and that the rooms may not show yet.
+func (v *memoryView) admit(c *Command, pending int64) (growth int64, _ *core.Failure) {
+	t := v.groups[c.Group]
+	if t == nil { // it was opened in this round
+		return 0, busy()
+	}
+	least, growth := t.growthBy(c.Bytes)
+	needs := least // so that an estimate that is too high cannot stop the machine
+	if pending > 0 {
+		needs = growth
+	}
+	full, isLasting := v.lacking(t, grows, least, needs, pending)
+	if full == 0 {
+		return growth, nil
+	}
+	e := c.effectOnMemory()
+	if e == keeps {
+		full, isLasting = v.lacking(t, keeps, least, needs, pending)
+	}
+	switch {
+	case full == 0:
+		return growth, nil
+	case e <= shrinks:
+		// It may grow the state after all. By the time that so many have run, that is known.
+		if tried := t.tried.recent(v.round); tried > 0 && tried+growth > v.rooms[full].trial() {
+			return 0, busy()
+		}
+		t.tried.now += growth
+		return growth, nil
+	case !isLasting:
+		return 0, busy()
+	}
+	t.refusal.Store(&memoryRefusal{v.round, least, t.size})
+	return 0, refuseMemory(cmp.Or(c.Name, core.DefaultMachine), t.size, full, v.rooms[full])
+}
+
+// growthBy returns the memory that a command of this length needs if its data is stored, and the
+// same or more if the newest entries have needed more.
+func (t *tenant) growthBy(length int) (least, expected int64) {
+	least = int64(length+length/4) + rowBytes
+	if t.measured == nil { // it holds its state, and the encoding of that
+		least *= 2 * (1 + goCopies)
+		return least, least
+	}
+	_, _, _, perEntry := t.measured.MemoryUse()
+	return least, max(least, perEntry+perEntry/4)
+}
+
+// effectOnMemory is effect, but also asks a machine in Go that observes its functions.
+func (c *Command) effectOnMemory() effect {
+	if _, isKnown := c.Machine.(Machine); !isKnown && len(c.Data) > 0 {
+		if m, ok := c.Machine.(interface{ ExpectedGrowth(command []byte) int }); ok {
+			return effect(m.ExpectedGrowth(c.Data))
+		}
+	}
+	return c.effect()
+}
+
+// lacking returns a member that has no memory for a command, or zero. Each member counts, because
+// each applies all entries. The lack is lasting if least bytes do not fit beside what stays in use.
+// Otherwise needs bytes do not fit beside what passes and what is pending.
+func (v *memoryView) lacking(
+	t *tenant, e effect, least, needs, pending int64,
+) (full core.NodeID, isLasting bool) {
+	wasRefused := v.refusalOf(t) != nil
+	for i := range t.members {
+		id := t.members[i].ID
+		r := v.rooms[id]
+		if r == nil {
+			continue
+		}
+		ceiling := r.ceiling(e, t.size)
+		if wasRefused && e == grows { // or growth would resume whenever a buffer is freed
+			ceiling -= r.limit / 32
+		}
+		if r.used+least > ceiling {
+			return id, true
+		}
+		if r.peak+pending*r.leaders+needs > ceiling {
+			full = id
+		}
+	}
+	return full, false
+}
+
+// refusalOf returns the last refusal of a machine, if it is recent and the machine has not shrunk
+// since.
+func (v *memoryView) refusalOf(t *tenant) *memoryRefusal {
+	if r := t.refusal.Load(); r != nil && v.round-r.round <= refusalRounds && t.size >= r.size {
+		return r
+	}
+	return nil
+}
+
+// refuseMemory explains that a node has no memory for the growth of a machine.
+func refuseMemory(machine string, size int64, node core.NodeID, r *memoryRoom) *core.Failure {
+	remedy := fmt.Sprintf("Delete keys, or restart node %d with more memory", node)
+	if machine == core.DefaultMachine || size < r.used/4 {
+		remedy += ", or drop or move another machine: raft-client cluster why"
+	} else {
+		remedy += fmt.Sprintf("; or add a node and move the machine: raft-client cluster drain %d; or "+
+			"drop it: raft-client machine drop %s", node, quote.Shell(machine))
+	}
+	return &core.Failure{Code: core.CodeMemoryFull, Message: fmt.Sprintf(
+		"machine %s (%s) cannot grow: node %d uses %s of its %s of memory, and must keep the rest for "+
+			"snapshots, requests and garbage. The command was not executed. %s", machine, inUnits(size),
+		node, inUnits(r.used), inUnits(r.limit), remedy)}
+}
+
+// addStatus adds a lack of memory to the status of a replica.
+func (m *memoryGuard) addStatus(s *core.GroupStatus) {
+	v := m.view.Load()
+	if v == nil || len(v.rooms) == 0 || v.groups[s.Group] == nil {
+		return
+	}
+	t := v.groups[s.Group]
+	least, _ := t.growthBy(0)
+	if r := v.refusalOf(t); r != nil {
+		least = r.bytes
+	}
+	if full, isLasting := v.lacking(t, grows, least, 0, 0); isLasting {
+		s.FullNode, s.LacksMemory = full, true
+	}
+}
+
+// holds reports whether a message may be passed on. It may not if it brings a snapshot that would
+// end the node, and with it the node's other replicas. A state is at least as large as its
+// snapshot, and replaces the one that the replica has.
+func (m *memoryGuard) holds(msg *core.Message) bool {
+	if msg.Kind != core.MsgSnapshotChunk || msg.Snapshot == nil {
+		return true
+	}
+	v := m.view.Load()
+	if v == nil || v.own.limit == 0 || v.groups[msg.Group] == nil {
+		return true
+	}
+	size := v.groups[msg.Group].size
+	if msg.Snapshot.Size <= max(size, v.own.limit*9/10-v.own.used+size) {
+		return true
+	}
+	m.declined.Store(uint64(msg.Group))
+	return false
+}
+
+// CheckMemory returns an error if the node must stop loading a state that is not yet a replica's.
+func (k *Keeper) CheckMemory() error {
+	v := k.memory.view.Load()
+	if v == nil || v.own.limit == 0 || v.current <= v.own.limit*3/4 {
+		return nil
+	}
+	return fmt.Errorf("node %d has no memory to load the state: it uses %s of %s; restart it with "+
+		"more memory, or use another node", k.config.Node, inUnits(v.current), inUnits(v.own.limit))
+}
