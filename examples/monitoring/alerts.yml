@@ -117,8 +117,18 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "A disk has no room for a machine of {{ $labels.instance }} to grow"
-          description: Delete keys, free some space, or move the machine; see raft-client cluster why.
+          summary: "Disk or memory has no room for a machine of {{ $labels.instance }} to grow"
+          description: Delete keys, add space or memory, or move the machine; see raft-client cluster why.
+
+      - alert: TidelockMemoryLow
+        expr: |
+          tidelock_memory_used_bytes > tidelock_memory_limit_bytes / 2
+          or tidelock_memory_used_bytes > tidelock_memory_soft_limit_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is nearly full"
+          description: Add memory or delete keys. From about 60% of the limit on, large machines cannot grow.
 
       - alert: TidelockDiskSpaceLow
         expr: |

@@ -194,6 +194,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: tidelock_memory_used_bytes
+        values: 45x30 55x30 45x30
+      - series: tidelock_memory_limit_bytes
+        values: 100x92
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMemoryLow"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
+      - series: tidelock_memory_used_bytes
+        values: 10x30 30x30 10x30
+      - series: tidelock_memory_limit_bytes
+        values: 100x92
+      - series: tidelock_memory_soft_limit_bytes
+        values: 20x92
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockMemoryLow"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: tidelock_snapshot_failing
         values: 0x30 1x30 0x30
     promql_expr_test:

@@ -37,6 +37,9 @@ func (c *collector) collect(s scrape) {
 	if status.Disk != nil {
 		s.disk(status.Disk)
 	}
+	if m := status.Memory; m != nil {
+		s.memory(m)
+	}
 	s.certificates(status.Certificates)
 	for _, i := range status.Issuers {
 		if i.Keys != nil {
@@ -122,6 +125,16 @@ func (s scrape) disk(d *core.DiskStatus) {
 		s.put("disk_free_bytes", float64(d.FreeBytes))
 		s.put("disk_size_bytes", float64(d.SizeBytes))
 		s.put("disk_reserve_bytes", float64(d.ReserveBytes))
+	}
+}
+
+func (s scrape) memory(m *core.MemoryStatus) {
+	s.put("memory_used_bytes", float64(m.UsedBytes))
+	if m.LimitBytes > 0 {
+		s.put("memory_limit_bytes", float64(m.LimitBytes))
+	}
+	if m.SoftLimitBytes > 0 {
+		s.put("memory_soft_limit_bytes", float64(m.SoftLimitBytes))
 	}
 }
 

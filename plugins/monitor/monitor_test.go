@@ -106,6 +106,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 	c := core.CertificateStatus{File: "\xff.pem", Ends: "1970-01-01T00:01:00Z"}
 	s.Certificates = []core.CertificateStatus{c, c, {File: c.File, Clients: true, Error: "gone"}}
 	s.Issuers = []core.IssuerStatus{{Name: "app", Keys: &core.IssuerKeys{Usable: 2, FailingMS: 3000}}}
+	s.Memory = &core.MemoryStatus{UsedBytes: 1, LimitBytes: 3, SoftLimitBytes: 2}
 	m.node.status = func() core.NodeStatus { return s }
 	for _, d := range definitions {
 		wantMetrics(t, m, d.name+map[bool]string{true: "_count"}[d.kind == histogram]+

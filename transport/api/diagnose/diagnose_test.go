@@ -219,6 +219,14 @@ var problems = []struct {
 		"transfer"},
 	{func(w []Node) { w[0].Status.Disk.FreeBytes = 1 << 20 }, "disk_low", "[1]", Warning, "df -h"},
 	{func(w []Node) { groupOf(&w[0]).FullNode = 2 }, "no_room", "[2]", Error, "delete them"},
+	{func(w []Node) { groupOf(&w[0]).FullNode, groupOf(&w[0]).LacksMemory = 2, true }, "no_memory",
+		"[2]", Error, "restart node 2 with more memory"},
+	{func(w []Node) { w[1].Status.Memory = &core.MemoryStatus{UsedBytes: 51, LimitBytes: 100} },
+		"memory_low", "[2]", Warning, "restart node 2 with more memory"},
+	{func(w []Node) { w[1].Status.Memory = &core.MemoryStatus{UsedBytes: 51, SoftLimitBytes: 50} },
+		"memory_low", "[2]", Warning, "a higher GOMEMLIMIT"},
+	{func(w []Node) { w[1].Status.Memory = &core.MemoryStatus{UsedBytes: 50, LimitBytes: 100} },
+		"", "", "", ""},
 	{func(w []Node) {
 		silent(w, 3)
 		w[2].Status = &core.NodeStatus{

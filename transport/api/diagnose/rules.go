@@ -17,7 +17,7 @@ var nodeRules = []rule{
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
-	logAhead,
+	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers,

@@ -31,12 +31,15 @@ func startsWithoutRoom(v *View) (list []Finding) {
 
 var causeNoRoom = declareCause(cause{name: "no_room"})
 
-// cannotGrow detects a machine whose growth is refused for lack of space.
+// cannotGrow detects a machine whose growth is refused for lack of space or memory.
 func cannotGrow(v *View) []Finding {
 	if v.Leader == nil || v.Leader.Group.FullNode == 0 {
 		return nil
 	}
 	g := v.Leader.Group
+	if g.LacksMemory {
+		return []Finding{lacksMemory(v, g)}
+	}
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, causeNoRoom, "the disk of node %d has no room for growth: such writes "+
 		"are refused; reads go on, and deletions while they can be written", full.ID)

@@ -1,0 +1,77 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+var causeMemoryLow = declareCause(cause{name: "memory_low"})
+
+// memoryLow detects a node that uses more than half of its memory, or more than GOMEMLIMIT.
+func memoryLow(_ *View, r *Replica) *Finding {
+	m := r.Node.Status.Memory
+	var f Finding
+	switch {
+	case m == nil:
+		return nil
+	case m.LimitBytes > 0 && m.UsedBytes > m.LimitBytes/2:
+		f = r.finding(Warning, causeMemoryLow, "the memory of node %d is almost full: from about 60%% "+
+			"on, large machines are refused growth", r.ID)
+		sawMemory(&f, m)
+		f.advise(look("raft-client machine list"), addMemory(r.ID))
+	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:
+		f = r.finding(Warning, causeMemoryLow, "node %d uses more memory than GOMEMLIMIT: the garbage "+
+			"collector slows it down", r.ID)
+		f.saw("%d MiB are in use, and GOMEMLIMIT is %d MiB", m.UsedBytes>>20, m.SoftLimitBytes>>20)
+		f.advise(do(actReconfigure, "restart node %d with a higher GOMEMLIMIT, or none", r.ID).at(r.ID))
+	default:
+		return nil
+	}
+	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"), do(actFixScript, "delete them"))
+	return &f
+}
+
+var causeNoMemory = declareCause(cause{name: "no_memory", sparesReplicas: true})
+
+// lacksMemory returns the finding about a machine whose growth is refused for lack of memory.
+func lacksMemory(v *View, g *core.GroupStatus) Finding {
+	full := &Replica{ID: g.FullNode}
+	f := full.finding(Error, causeNoMemory, "the memory of node %d has no room for growth: such "+
+		"writes are refused; reads and deletions go on", full.ID)
+	if g.Size > 0 {
+		f.saw("the state of the machine has %d KiB", g.Size>>10)
+	}
+	nodes := v
+	if v.cluster != nil {
+		nodes = v.cluster
+	}
+	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Memory != nil }
+	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
+		sawMemory(&f, nodes.answered()[at].Node.Status.Memory)
+	}
+	f.advise(addMemory(full.ID))
+	if !adviseOnEvents(&f, g) || g.Size > g.EventBytes/8 {
+		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
+			do(actFixScript, "delete them; writes resume at once"))
+	}
+	if g.Name != "" {
+		f.adviseIf(when(ifChosen, nil, "another node has room, or you have added one"),
+			run("raft-client cluster drain %d", full.ID))
+		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
+			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
+	}
+	return f
+}
+
+func sawMemory(f *Finding, m *core.MemoryStatus) {
+	f.saw("%d MiB of %d MiB are in use", m.UsedBytes>>20, m.LimitBytes>>20)
+	if m.LimitBy != "" {
+		f.saw("the limit is that of %s, less what other processes hold", m.LimitBy)
+	}
+}
+
+// addMemory returns the act of giving a node more memory.
+func addMemory(id core.NodeID) Step {
+	return do(actFixHost, "restart node %d with more memory", id).at(id)
+}
