@@ -29,6 +29,7 @@ var notAdvised = map[string]string{
 	"TestForkedSeeds cures it":                                  "other_entries quarantined",
 	"it needs faulty memory, or a fork while a replica is down": "diverged",
 	"it needs two processes on copies of one directory":         "runs_twice",
+	"only the loads that fill a machine use up the memory":      "memory_low no_memory",
 	"a script takes no virtual time":                            "long_command",
 	"no user of these seeds is limited to some machines":        "service_shared",
 	"the remedy is a decision about the data of the script": "conversion_stopped " +

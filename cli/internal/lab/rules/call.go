@@ -182,7 +182,7 @@ func (w *Workload) callBy(ctx context.Context, l link, r Request) Reply {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout()+graceTime+w.config.Slack)
 	defer cancel()
 	reply := l.call(ctx, r)
-	if reply.Code == core.CodeDiskFull && reply.Outcome == Refused {
+	if lacksRoom(reply.Code) && reply.Outcome == Refused {
 		reply.Outcome = Later // gRPC and Redis report it as they do a limit
 	}
 	return reply

@@ -18,7 +18,8 @@ import (
 const (
 	SpaceSays = "A machine cannot take the disk from the others: its growth is refused with the " +
 		"cause and the remedy, and all else goes on."
-	EmptySays = "Whatever is full can be emptied. Reads and deletions pass at every limit, and " +
+	MemorySays = "Memory is guarded as the disk is: the machines of a node leave a quarter of it free."
+	EmptySays  = "Whatever is full can be emptied. Reads and deletions pass at every limit, and " +
 		"the machine then takes writes again."
 )
 
@@ -108,7 +109,7 @@ var nodeName = regexp.MustCompile(`node (\d+)`)
 func (s *Space) judgeRefusal(of *Shelf, err error) (full core.NodeID) {
 	r, _ := errors.AsType[refusal](err)
 	isRight := isNoRoom(err)
-	if r.Code == core.CodeDiskFull {
+	if lacksRoom(r.Code) {
 		if found := nodeName.FindStringSubmatch(r.Text); found != nil {
 			_, _ = fmt.Sscan(found[1], &full) // they are digits
 		}
@@ -196,8 +197,9 @@ func (s *Space) ExplainRefusal(full core.NodeID, length int) {
 
 func (s *Space) explain(full core.NodeID) error {
 	out, _ := s.Small.Operate(context.Background(), "cluster", "why") // it fails for findings
-	if !regexp.MustCompile(fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b`, full)).MatchString(out) {
-		return fmt.Errorf("cluster why does not name the disk of node %d: %s", full, out)
+	names := fmt.Sprintf(`disks? of nodes? [\d, ]*\b%d\b|memory of node %[1]d has no room`, full)
+	if !regexp.MustCompile(names).MatchString(out) {
+		return fmt.Errorf("cluster why does not name the disk or the memory of node %d: %s", full, out)
 	}
 	return nil
 }

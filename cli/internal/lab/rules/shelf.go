@@ -96,9 +96,12 @@ func (r refusal) Error() string {
 // routes does not tell visitors about disks, and a deferred command is held.
 func isNoRoom(err error) bool {
 	r, ok := errors.AsType[refusal](err)
-	return ok && (r.Code == core.CodeDiskFull || r.Code == codeMachineFull || r.Code == codeDeferred ||
+	return ok && (lacksRoom(r.Code) || r.Code == codeMachineFull || r.Code == codeDeferred ||
 		r.Via.UsesRoutes() && r.Code == "unavailable")
 }
+
+// lacksRoom reports whether a code is that of a leader's refusal for a full disk or memory.
+func lacksRoom(code string) bool { return code == core.CodeDiskFull || code == core.CodeMemoryFull }
 
 // do sends a request until it is done or refused for good, for at most serviceTime. mayHaveRun says
 // that an attempt had an unknown outcome.

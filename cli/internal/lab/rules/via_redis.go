@@ -65,13 +65,15 @@ func (l *redisLink) leave(ctx context.Context, r Request) {
 	}
 }
 
-// redisCode returns the code of a refusal for lack of room. Redis has one error for two codes.
+// redisCode returns the code of a refusal for lack of room. Redis has one error for all codes.
 func redisCode(text string) string {
 	switch {
 	case !strings.HasPrefix(text, "OOM "):
 		return ""
 	case strings.Contains(text, "disk"):
 		return core.CodeDiskFull
+	case strings.Contains(text, "of memory"):
+		return core.CodeMemoryFull
 	}
 	return codeMachineFull
 }

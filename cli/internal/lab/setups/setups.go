@@ -22,7 +22,7 @@ import (
 func Parts() []whole.Part {
 	return []whole.Part{
 		store("pebble"), store("bbolt"), smallDisks(), crowdedDisks(), oldLevel(), access(),
-		scheduledBackups(), zones(), partialService(),
+		scheduledBackups(), zones(), partialService(), smallMemory(),
 		{Name: whole.OneReplica, Odds: 20},
 		{Name: whole.SizeLimit, Odds: 35, Needs: []whole.Trait{whole.NewestLevel}},
 	}

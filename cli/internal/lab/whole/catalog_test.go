@@ -25,6 +25,8 @@ var presets = map[string]string{
 
 	"space": "fill?,fill-kv?,crashes,replacements?",
 
+	"memory": "fill?,fill-kv?,small-memory,crashes",
+
 	"outside-calls": "named,machine-restores,machine-recoveries?,common,moves?,scheduled-backups?",
 	"providers":     "deliveries,common,moves?,full-disks?",
 	"locks":         "tasks,common",

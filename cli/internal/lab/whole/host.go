@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -45,6 +46,9 @@ type Host struct {
 	Routes string  // its address for routes, if it serves any
 	Disk   *Disk   // nil: the disk has no size
 	Volume *Volume // the Disk as the newest process sees it
+
+	// MemoryLimit is in bytes; zero: none. Only the states of its machines count towards it.
+	MemoryLimit atomic.Int64
 
 	Moves int            // counts the changes of its address for peers
 	Taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
@@ -147,6 +151,7 @@ func (h *Host) TryStart() error {
 		Seed:       c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
 		DiskReserve: reserveBytes,
 	}
+	config.Development.Memory = func() (limit, used int64) { return h.MemoryLimit.Load(), 0 }
 	if c.script != "" {
 		config.Machine.Options = map[string]string{"script": c.script}
 	}

@@ -20,6 +20,9 @@ const (
 	SizeLimit  = "size-limit"  // it has a size limit
 )
 
+// SmallMemory is the setup that gives each node a memory limit.
+const SmallMemory = "small-memory"
+
 const (
 	// farLimit is a size limit that no load reaches by accident.
 	farLimit = 256 << 20

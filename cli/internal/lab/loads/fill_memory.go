@@ -1,0 +1,78 @@
+package loads
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+const (
+	// spareMemory is what fillMemory leaves to a node beyond twice its use. About half of it holds
+	// data, which the smallest disk has room for.
+	spareMemory = 1 << 20
+	// memoryValueBytes is the length of the values with which it is filled.
+	memoryValueBytes = 8 << 10
+)
+
+// memoryStrike returns the strike of fillMemory. Other loads would use up so little memory, and
+// the size of what a deferred command stores is not known before it runs.
+func (l *fillLoad) memoryStrike(part string) whole.Strike {
+	s := l.strike("a machine fills the memory", 100, true, l.fillMemory)
+	begin := s.Begin
+	s.Begin = func(w *whole.World) bool {
+		isOther := func(p whole.Part) bool { return p.Kind == whole.Work && p.Name != part }
+		return w.Has(whole.SmallMemory) && !slices.ContainsFunc(w.Parts, isOther) &&
+			l.large.MaxSize == 0 && !l.large.Entrance.IsDeferred() && begin(w)
+	}
+	return s
+}
+
+// fillMemory lowers the memory limit of one or all nodes, and writes until the machine is refused.
+// A full node then starts again, and deletions make room under the same limit.
+func (l *fillLoad) fillMemory(w *whole.World) {
+	w.Expect("memory_low", "no_memory")
+	w.Tell("the memory is limited")
+	w.Pass(time.Second)
+	ids := slices.DeleteFunc(w.Shuffled(), func(id core.NodeID) bool {
+		_, isThere := w.Replica(id, l.large.Name)
+		return !isThere
+	})
+	ids = ids[:whole.Pick(w, min(1, len(ids)), len(ids))]
+	most := int64(0)
+	for _, id := range ids {
+		h := w.Host(id)
+		limit := 2*h.Status().Memory.UsedBytes + spareMemory
+		defer h.MemoryLimit.Store(h.MemoryLimit.Swap(limit))
+		most = max(most, limit)
+		w.Note("node %d has %d bytes of memory", id, limit)
+	}
+	w.Pass(time.Second)
+	full := l.space.Fill(rules.Filling{
+		ValueBytes: memoryValueBytes, Writers: whole.Pick(w, 1, 8, 32), Least: spareMemory / 8,
+		Most: most,
+	}, l.serve)
+	l.endIfViolated(w)
+	w.Pass(time.Second)
+	j := w.Judge("memory", rules.MemorySays)
+	for _, id := range ids {
+		m := w.Host(id).Status().Memory
+		j.Holds("uses", m.UsedBytes <= m.LimitBytes*3/4, "node %d uses %d bytes of %d", id, m.UsedBytes,
+			m.LimitBytes)
+	}
+	l.space.Serve(false)
+	if full != 0 {
+		l.space.ExplainRefusal(full, memoryValueBytes)
+	}
+	if w.Rand.IntN(2) == 0 && faults.End(w, "end a full node", rules.Killed, ids[0]) {
+		faults.Restart(w, ids[0])
+		w.Pass(rules.SettleTime)
+	}
+	l.space.Verify()
+	l.space.DeleteAll()
+	l.space.AwaitRoom(memoryValueBytes)
+	w.AfterHeal(func() { l.empty(w) })
+}
