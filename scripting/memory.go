@@ -11,8 +11,8 @@ import (
 // reclaimRows bounds the work of one call of Reclaim, during which commands and queries wait.
 const reclaimRows = 128 << 10
 
-// footprint publishes the memory of the state to other goroutines, and frees what the state does not
-// need. It is not replicated, and no result depends on it.
+// footprint publishes the memory of the state to other goroutines, and frees what the state does
+// not need. It is not replicated, and no result depends on it.
 type footprint struct {
 	of    *active
 	sizes *sizes

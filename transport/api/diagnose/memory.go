@@ -39,6 +39,7 @@ func lacksMemory(v *View, g *core.GroupStatus) Finding {
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, causeNoMemory, "the memory of node %d has no room for growth: such "+
 		"writes are refused; reads and deletions go on", full.ID)
+	f.saw("its leader, node %d, answers them with %s", v.Leader.ID, core.CodeMemoryFull)
 	if g.Size > 0 {
 		f.saw("the state of the machine has %d KiB", g.Size>>10)
 	}
