@@ -19,6 +19,7 @@ type DiskUse struct {
 	LogBytes      int64 // of the entries after it
 	Leader        core.NodeID
 	Members       []core.Member // read-only
+	Applied, Last core.Index    // the newest entries in the state, and in the log
 	HasFailed     bool          // its last snapshot could not be written
 }
 
@@ -44,8 +45,10 @@ type relief struct {
 func (e *Engine) DiskUses() []DiskUse {
 	uses := make([]DiskUse, len(e.groups))
 	for i, g := range e.groups {
+		s := g.raft.Status()
 		uses[i] = DiskUse{
-			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, g.relief.hasFailed,
+			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
+			g.relief.hasFailed,
 		}
 	}
 	return uses

@@ -209,6 +209,7 @@ func (p *parts) openSeeds() (err error) {
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
 		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
 		Directory: func() *directory.Directory { return p.cluster.Directory() },
+		CheckMemory: p.keeper.CheckMemory,
 	})
 	return err
 }

@@ -17,6 +17,16 @@
 // So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk
 // is full, counts as free. Commands that would take the room of a snapshot wait for it (hold.go).
 //
-// Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses. stalls.go finds
-// the replicas that have fallen behind for lack of room.
+// The memory is guarded in the same rounds, and by the same reports. With the limit L of a node and
+// the size of a machine in memory, what goes on depends on the memory in use:
+//
+//	at most          what needs it
+//	2L/5             snapshots with pauses; beyond it, machines observe their functions
+//	2L/3 − size/8    growth of a machine
+//	7L/10            its commands that neither grow nor shrink the state
+//	any              deletions, and all that is no command
+//
+// Read next: disk.go and gauge.go measure, keeper.go compacts and reports, admit.go and
+// memory_admit.go refuse.
+// stalls.go finds the replicas that have fallen behind for lack of room.
 package space
