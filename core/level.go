@@ -46,6 +46,8 @@ const (
 
 	LevelBackup6   = FeatureLevel5 // a backup has version 6: readers of version 5 refuse the level
 	LevelLanguage9 = FeatureLevel5 // scripts may run in version 9 of the language
+
+	LevelBounds = FeatureLevel5 // an entry may bound growth; timers and answers wait for room
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -68,9 +68,12 @@ func (r *row) client() string {
 }
 
 func rowOf(e *core.Entry, commit core.Index) row {
+	bytes := len(e.Data)
+	inner, _ := session.CutBound(*e)
+	e = &inner
 	r := row{
 		Index: e.Index, Term: e.Term, Time: time.Unix(0, e.Time).UTC().Format(time.RFC3339Nano),
-		Kind: e.Kind.String(), Committed: e.Index <= commit, Bytes: len(e.Data),
+		Kind: e.Kind.String(), Committed: e.Index <= commit, Bytes: bytes,
 	}
 	if s, content, ok := new(access.Policy).DecodeStamp(e.Data); ok && e.Kind == core.EntrySession {
 		r.User, e = s.User, &core.Entry{Kind: core.EntrySession, Data: content}

@@ -74,14 +74,17 @@ func answeredLocally(l core.ReadLevel) bool { return l == core.Stale || l == cor
 func (g *group) handleAsLeader(
 	kind core.RequestKind, data []byte, wall int64, c Call, out *Effects,
 ) {
-	if f := g.refusal(kind, data); f != nil && f.Code == CodeBusy {
-		g.refuse(&c, core.ErrBusy, out)
-		return
-	} else if f != nil {
-		g.fail(&c, f.Code, f.Message, out)
-		return
+	f := g.refusal(kind, data)
+	if f != nil && f.Code == CodePrefix {
+		f, kind, data = nil, core.RequestSession, append([]byte(f.Message), data...)
 	}
 	switch {
+	case f != nil && f.Code == CodeBusy:
+		g.refuse(&c, core.ErrBusy, out)
+	case f != nil:
+		g.fail(&c, f.Code, f.Message, out)
+	case g.isTooLarge(data): // with its prefix
+		g.refuse(&c, core.ErrTooLarge, out)
 	case kind == core.RequestCommand:
 		g.command(core.EntryCommand, data, wall, c)
 	case kind.IsCommand(), kind == core.RequestStamped: // the data begins with a header

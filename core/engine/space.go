@@ -8,6 +8,10 @@ import (
 // CodeBusy is the code with which a function such as Config.AdmitFor asks for core.ErrBusy.
 const CodeBusy = "@busy"
 
+// CodePrefix is the code with which such a function admits a command, as an entry of kind
+// core.EntrySession that has the message of the failure before the data of the request.
+const CodePrefix = "@prefix"
+
 // maxTrimWaits is the number of reliefs for which a leader keeps entries before its snapshot for a
 // follower that lags.
 const maxTrimWaits = 10

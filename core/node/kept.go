@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -22,10 +23,11 @@ func (h *Handler) engineConfig() engine.Config {
 			if f != nil && f.Code == core.CodeDiskFull && h.keeper.Knows(h.machine(g).sm, kind, data) {
 				return nil // it was executed before, and only gets its result
 			}
-			if f != nil || kind != core.RequestKeyed && kind != core.RequestStamped {
+			if f != nil && f.Code != engine.CodePrefix ||
+				kind != core.RequestKeyed && kind != core.RequestStamped {
 				return f
 			}
-			return h.keeper.Admit(h.machine(g).sm, level, kind, data, h.config.Clock)
+			return cmp.Or(h.keeper.Admit(h.machine(g).sm, level, kind, data, h.config.Clock), f)
 		}
 	}
 	return c

@@ -33,7 +33,8 @@ const (
 )
 
 // codeWaits is the failure of a command that was undone in order to wait, and will be sent again.
-// It leaves the key free. No script can choose this code.
+// It leaves the key free, so it is also recorded for the refusal of a Bound. No script can choose
+// this code.
 const codeWaits = "@wait"
 
 // keyTable holds the keys of the last hour.
@@ -146,6 +147,9 @@ func (m *Machine) applyKeyed(
 // setKeyResult records the result of a staged command with a key. One result must not take the
 // reserve of all other users.
 func (m *Machine) setKeyResult(to *target, r core.Result) {
+	if r.Failure != nil && r.Failure == m.refusal {
+		r = failure(codeWaits, "")
+	}
 	if len(r.Value) > int(to.room) {
 		r = failure(CodeReply, fmt.Sprintf(replyTooLarge+"%d bytes and was not kept: the keys had "+
 			"room for %d", len(r.Value), to.room))

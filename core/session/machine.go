@@ -50,6 +50,9 @@ type Machine struct {
 	most        limits
 	hasShares   bool // the feature level is at least core.LevelShares
 
+	hasBounds bool          // the feature level is at least core.LevelBounds
+	refusal   *core.Failure // of the Bound of the current entry; nil: it has none
+
 	keysMu    sync.Mutex // held to change keys, and by a Keeper to read them
 	lacksKeys bool       // owned by the Keeper; see load
 	pausedAt  int64      // likewise; see relievePause
@@ -109,6 +112,8 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		switch e := &entries[i]; {
 		case e.Kind == core.EntrySession && access.IsStamped(e.Data):
 			dst, err = m.applyStamped(dst, *e)
+		case m.hasBounds && hasBoundMark(e):
+			dst, err = applyBounded(m, dst, *e)
 		case m.needsUser(e):
 			dst = append(dst, core.Result{Failure: access.Anonymous()})
 		default:

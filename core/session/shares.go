@@ -38,7 +38,7 @@ func (m *Machine) Shrink(divisor int) {
 //
 // An inner machine that has such a method gets the level too.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
-	m.hasShares = level >= core.LevelShares
+	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
 	if inner, ok := m.inner.(interface{ SetLevel(core.FeatureLevel) }); ok {
 		inner.SetLevel(level)
 	}

@@ -32,7 +32,7 @@ func showCommands(items []logItem, entries []core.Entry) {
 // commandOf returns the call in an entry as a JSON array, or nil if the entry has none.
 func commandOf(e *core.Entry) json.RawMessage {
 	var call []byte
-	switch e.Kind {
+	switch e, _ := sessions.CutBound(*e); e.Kind {
 	case core.EntryCommand:
 		call = e.Data
 	case core.EntrySession:

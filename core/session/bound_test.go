@@ -1,0 +1,84 @@
+package session
+
+import (
+	"bytes"
+	"encoding/hex"
+	"slices"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// boundTape is a tape that refuses the command "grow" under a bound.
+type boundTape struct {
+	tape
+	refusal *core.Failure
+}
+
+func (m *boundTape) SetBound(_ int64, refusal *core.Failure) { m.refusal = refusal }
+
+func (m *boundTape) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	if m.refusal != nil && string(entries[0].Data) == "grow" {
+		return append(dst, core.Result{Failure: m.refusal}), nil
+	}
+	return m.tape.Apply(dst, entries)
+}
+
+var testBound = Bound{300, core.Failure{Code: "disk-full", Message: "no"}}
+
+func bounded(e core.Entry) core.Entry {
+	e.Kind, e.Data = core.EntrySession, append(testBound.Append(nil, e.Kind), e.Data...)
+	return e
+}
+
+func TestBoundHoldsForOneEntryAndLeavesItsKeyFree(t *testing.T) {
+	w := &writer{}
+	entries := []core.Entry{
+		w.open(), w.keyed("a", "grow"), bounded(w.keyed("a", "grow")),
+		bounded(w.keyed("k", "grow")), w.keyed("k", "grow"), w.keyed("k", "grow"),
+		bounded(w.call(1, 1, 0, "grow")), w.call(1, 1, 0, "grow"),
+		bounded(w.entry(core.EntryCommand, []byte("grow"))), bounded(w.keyed("l", "delete")),
+		bounded(bounded(w.keyed("m", "delete"))),
+	}
+	const full = "disk-full"
+	want := []string{"id1", "1", "1", full, "2", "2", full, full, full, "3", CodeHeader}
+	for _, size := range []int{1, len(entries)} {
+		m := Wrap(&boundTape{})
+		m.SetLevel(core.LevelBounds)
+		var got []string
+		for batch := range slices.Chunk(entries, size) {
+			got = append(got, apply(t, m, batch...)...)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("batches of %d:\n got %v\nwant %v", size, got, want)
+		}
+	}
+	m := Wrap(&boundTape{})
+	m.SetLevel(core.LevelBounds - 1)
+	if got := apply(t, m, entries[9]); got[0] != CodeHeader {
+		t.Errorf("below its level: got %v, want %s", got, CodeHeader)
+	}
+}
+
+func TestBoundKeepsItsFormat(t *testing.T) {
+	const want = "06544c4f434b4244" + "02" + "ac02" + "096469736b2d66756c6c" + "026e6f" + "78"
+	e := bounded(core.Entry{Kind: core.EntryCommand, Data: []byte("x")})
+	inner, b := CutBound(e)
+	if got := hex.EncodeToString(e.Data); got != want || b == nil || *b != testBound ||
+		inner.Kind != core.EntryCommand || string(inner.Data) != "x" {
+		t.Errorf("got %s, %+v and %+v, want %s", got, b, inner, want)
+	}
+}
+
+func FuzzCutBound(f *testing.F) {
+	whole := bounded(core.Entry{Kind: core.EntryCommand, Data: []byte("x")}).Data
+	for n := range len(whole) + 1 {
+		f.Add(whole[:n])
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		inner, b := CutBound(core.Entry{Kind: core.EntrySession, Data: data})
+		if !bytes.HasSuffix(data, inner.Data) || (b == nil) != (len(inner.Data) == len(data)) {
+			t.Errorf("got %q and %+v", inner.Data, b)
+		}
+	})
+}
