@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // IsPublic reports whether a command needs no user: nodes fire timers, propose seeds and pass on
@@ -140,5 +141,8 @@ func noteTarget(name string, a *arguments) string {
 
 // The tests for commands that need no user; see also isSeed.
 
-func never([]byte) bool          { return false }
-func isFire(command []byte) bool { return bytes.Equal(command, Fire()) }
+func never([]byte) bool { return false }
+
+func isFire(command []byte) bool {
+	return bytes.Equal(command, Fire()) || string(command) == names.Resume
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // answer reads the id, the status and the body of an answer.
@@ -39,14 +40,20 @@ func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 	}
 	if ok {
 		c.AnswerHeaders = headers
-		o.deliver(e, c, status, body)
+		o.deliver(e, c, status, body, 1)
 	}
 	return reply(ok)
 }
 
 // deliver ends a call with an answer, and commits. If its command fails, or it has none and the
-// status is not 2xx, the call is held with the answer.
-func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string) *core.Failure {
+// status is not 2xx, the call is held with the answer. For salt, see Machine.execute.
+func (o *outside) deliver(
+	e *core.Entry, c OutsideCall, status int, body *string, salt uint64,
+) *core.Failure {
+	if o.bounds.isEnabled { // the command may use the room of its call
+		o.timerRoom, o.bounds.deferredSize = o.room(), o.size()
+		defer func() { o.timerRoom, o.bounds.deferredSize = 0, 0 }()
+	}
 	o.box().Remove(&c)
 	o.space.Commit()
 	c.Status, c.Answer = status, body
@@ -54,13 +61,16 @@ func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string
 	if _, ok := o.writer.Internal[c.Command]; !ok && c.Command != "" {
 		failure = script.Failed(UnknownCommand, "internal has no function '"+c.Command+"'").Failure
 	} else if ok {
-		failure = o.execute(e, callbackOf(&c))
+		failure = o.execute(e, callbackOf(&c), salt)
 	} else if status/100 != 2 {
 		failure = &core.Failure{Code: Refused, Message: fmt.Sprintf("the answer has the status %d, "+
 			"and the call has no command for it", status)}
 	}
 	if failure != nil {
 		c.Held = failure.Error()
+		if o.bounds.isEnabled && names.IsNoRoom(failure.Code) {
+			c.Held = script.WaitingForRoom + c.Held
+		}
 		o.box().Add(&c)
 		o.space.Commit()
 	}
@@ -68,10 +78,10 @@ func (o *outside) deliver(e *core.Entry, c OutsideCall, status int, body *string
 }
 
 // executeCallback runs the command that gets an answer.
-func (m *Machine) executeCallback(e *core.Entry, call []byte) *core.Failure {
+func (m *Machine) executeCallback(e *core.Entry, call []byte, salt uint64) *core.Failure {
 	m.inCallback = true
 	defer func() { m.inCallback = false }()
-	return m.executeOwn(e, call, 1)
+	return m.executeOwn(e, call, salt)
 }
 
 // callbackOf returns the call of the command that gets the answer.
@@ -141,13 +151,13 @@ func (o *outside) operateCalls(e *core.Entry, a *arguments) core.Result {
 	case c.Held == "":
 		return script.Failed(NoCall, fmt.Sprintf("the call %s is not held; it is still sent", id))
 	case verb == "answer":
-		if failure = o.deliver(e, c, status, body); failure != nil { // the service's answer stays
+		if failure = o.deliver(e, c, status, body, 1); failure != nil { // the service's answer stays
 			held, _ := o.box().Find(script.HeldCalls, id)
 			o.box().Remove(&held)
 			o.box().Add(&c)
 		}
 	case c.Status != 0 && c.Command != "":
-		failure = o.deliver(e, c, c.Status, c.Answer)
+		failure = o.deliver(e, c, c.Status, c.Answer, 1)
 	default:
 		o.box().Remove(&c)
 		c.ID, c.Queued = script.CallID(c.Service, o.effects.NewID()), e.Time/1e6

@@ -151,9 +151,10 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 		return m.runBatch(e), nil
 	}
 	owned, room := m.sweeper.ownedRows(), m.room()
+	m.beginTransaction()
 	m.inTransaction = true
 	result := m.runBatch(e)
-	if f := m.exceeds(room); f != nil && result.Failure == nil {
+	if f := m.judgeTransaction(room); f != nil && result.Failure == nil {
 		result = core.Result{Failure: f}
 	}
 	m.inTransaction = false

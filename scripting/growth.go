@@ -5,16 +5,17 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-// Only running a command shows whether it deletes. So while a disk is nearly full, a machine adds
-// up for each function what its calls do to the size of the state. The sums are not replicated,
-// and no result depends on them.
+// While room is short, a machine adds up for each function what its calls do to the size of the
+// state, so that a leader can keep growing calls out of the log. Under a bound, the last call of a
+// function replaces its sum. The sums are not replicated, and no result depends on them.
 const (
 	// growthSlack is how much a function may grow the state before it counts as growing, in bytes.
-	// One that deletes may also leave a marker or count its calls.
+	// One that deletes may also count its calls.
 	growthSlack = 4 << 10
 	// maxTrialBytes bounds a call of a function that has not shrunk the state yet.
 	maxTrialBytes = 16 << 10
@@ -60,20 +61,21 @@ func neverGrows(*growth, []byte) int { return -1 }
 // bySize is the rule of commands that are treated like a function which has not run yet.
 func bySize(g *growth, command []byte) int { return g.expected(nil, command) }
 
-// byFunctions is the rule of wrappers: the command that grows most decides. A wrapper without a
-// function only grows the log.
+// byFunctions is the rule of wrappers: a command that grows decides, and otherwise one that may
+// shrink. A wrapper without a function only grows the log.
 func byFunctions(g *growth, command []byte) int {
-	most, isEmpty := -1, true
+	least, most, isEmpty := 0, -1, true
 	for f := range calls.Functions(command, false) {
 		isEmpty = false
 		if !f.IsQuery {
-			most = max(most, g.expected(f.Name, f.Call))
+			e := g.expected(f.Name, f.Call)
+			least, most = min(least, e), max(most, e)
 		}
 	}
-	if isEmpty {
+	if isEmpty || most > 0 {
 		return 1
 	}
-	return most
+	return min(least, most)
 }
 
 // expected is ExpectedGrowth for one call of a function.
@@ -92,8 +94,30 @@ func (g *growth) expected(name, call []byte) int {
 	return -1
 }
 
-// add adds a call of a command, or of a route, whose name is its pattern.
+// observe records a call that has grown the state by so many bytes, and then perhaps failed.
+func (g *growth) observe(a *active, o *opened, bytes int64, f *core.Failure) {
+	refusal := a.bounds.refusal
+	switch {
+	case f != nil && f == refusal:
+		g.update(o, func(growthSum) growthSum { return growthSum{bytes: growthSlack + 1} })
+		return
+	case f != nil:
+		bytes = 0
+	}
+	if refusal == nil || a.inTransaction || bytes > 0 {
+		g.add(o, bytes)
+		return
+	}
+	g.update(o, func(s growthSum) growthSum { return growthSum{min(s.bytes, bytes), s.calls + 1} })
+}
+
+// add adds a call to the sum of its function.
 func (g *growth) add(o *opened, bytes int64) {
+	g.update(o, func(s growthSum) growthSum { return growthSum{s.bytes + bytes, s.calls + 1} })
+}
+
+// update changes the sum of a command, or of a route, whose name is its pattern.
+func (g *growth) update(o *opened, next func(growthSum) growthSum) {
 	name, isRoute := script.Text(o.Name), o.route.RouteSpec != nil
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -102,7 +126,7 @@ func (g *growth) add(o *opened, bytes int64) {
 		g.sums = map[string]growthSum{}
 	}
 	if ok || len(g.sums) < maxWatched && (isRoute || script.IsName(name)) {
-		g.sums[strings.Clone(name)] = growthSum{sum.bytes + bytes, sum.calls + 1}
+		g.sums[strings.Clone(name)] = next(sum)
 	}
 }
 

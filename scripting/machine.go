@@ -102,6 +102,8 @@ type active struct {
 
 	limit     sizeLimit
 	timerRoom int64 // while a timer fires, the result of room from before it was removed
+	bounds    bounds
+	waiting   waiting
 
 	inTransaction bool // commands are not committed, because a later one may undo them
 }
@@ -189,6 +191,7 @@ func (m *Machine) activate(next *installed.Script, s *script.Script, space *stat
 		next.Open = openRegistered
 	}
 	m.growth.forget()
+	m.waiting.needed.Store(0)
 	m.timers.failures.forgetLost()
 	if was := m.installed.Swap(next); was != nil {
 		was.Close()
@@ -324,7 +327,7 @@ func (m *Machine) apply(e *core.Entry, n int) (core.Result, error) {
 		m.sweeper.beforeEntry(e)
 	}
 	p := &m.ahead.calls[n]
-	if p.Store != nil {
+	if p.Store != nil && m.bounds.refusal == nil {
 		if m.growth.isWatched.Load() {
 			m.growth.add(&m.ahead.others[n], int64(len(p.key)+len(p.val)))
 		}
@@ -365,10 +368,8 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if !m.inTransaction { // which is checked as a whole
 		room = max(m.room(), m.timerRoom)
 	}
-	before, isWatched := int64(0), m.growth.isWatched.Load()
-	if isWatched {
-		before = m.size()
-	}
+	grown, isWatched := int64(0), m.growth.isWatched.Load()
+	m.beginCommand(o, isWatched)
 	if s.Counter != nil {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
@@ -378,8 +379,9 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	} else if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}
-	if room != 0 && result.Failure == nil {
-		if f := m.exceeds(room); f != nil {
+	if (room != 0 || m.bounds.command.isTaken) && result.Failure == nil {
+		var f *core.Failure
+		if grown, f = m.judgeCommand(room); f != nil {
 			result, s.Wait = core.Result{Failure: f}, nil
 		}
 	}
@@ -395,7 +397,7 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 		m.effects.Rollback(0)
 	}
 	if isWatched {
-		m.growth.add(o, m.size()-before+m.effects.Growth())
+		m.growth.observe(&m.active, o, grown, result.Failure)
 	}
 	if s.IsTimer && m.onOwnCall != nil {
 		m.onOwnCall(script.Text(o.Name))

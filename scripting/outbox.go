@@ -271,7 +271,7 @@ func (v *view) knowsService(name string, at int) bool {
 // outside ends the calls to outside services, and publishes their summary.
 type outside struct {
 	*active
-	execute func(e *core.Entry, call []byte) *core.Failure // runs the command that gets an answer
+	execute func(e *core.Entry, call []byte, salt uint64) *core.Failure // runs an answer's command
 
 	outboxAt  int // the number of script.OutboxName, or -1
 	outbox    atomic.Pointer[Outbox]

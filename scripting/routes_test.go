@@ -424,3 +424,32 @@ return { name = "inbox", version = 1, commands = { idle = function() end }, rout
 		}
 	}
 }
+
+func TestIDOfADeliveryPreventsNoDeletion(t *testing.T) {
+	for _, limit := range []string{"none", "bound", "size"} {
+		m := newRouted(t, `local rows = state.map("rows")
+return { name = "rows", version = 1, commands = { idle = function() end }, routes = {
+  ["POST /put"] = { webhook = "pay", run = function(r) rows:set(r.body, 1) end },
+  ["POST /del"] = { webhook = "pay", run = function(r) rows:delete(r.body) end } } }`)
+		m.SetLevel(core.LevelBounds)
+		for i := range 100 {
+			m.request("POST /put", fmt.Sprint(i), fmt.Sprint("put", i))
+		}
+		m.WatchGrowth(true)
+		if limit == "bound" {
+			m.SetBound(0, &core.Failure{Code: core.CodeDiskFull})
+		} else if limit == "size" {
+			m.SetMaxSize("rows", 1000)
+		}
+		for i := range 100 {
+			data, _ := m.encode("POST /del", fmt.Sprint(i), fmt.Sprint("del", i))
+			if e, f := m.ExpectedGrowth(data), m.submit(data).Failure; e != -1 || f != nil {
+				t.Fatalf("%s, delivery %d: got the growth %d and %v", limit, i, e, f)
+			}
+		}
+		data, _ := m.encode("POST /put", "new", "new")
+		if f := m.submit(data).Failure; (f == nil) != (limit == "none") {
+			t.Errorf("%s: got %v for a new row", limit, f)
+		}
+	}
+}

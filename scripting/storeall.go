@@ -97,9 +97,9 @@ func (b *bulk) storeSome(st *script.Store, data []byte, some []item, index core.
 }
 
 // write writes a value of a command that cannot fail. It commits, unless there is an observer, a
-// transaction or a size limit.
+// transaction, a size limit or a bound.
 func (b *bulk) write(st *script.Store, q *state.Sought, val []byte, index core.Index) {
-	if b.observers.observed() || b.inTransaction || b.limit.bytes != 0 {
+	if b.observers.observed() || b.inTransaction || b.limit.bytes != 0 || b.bounds.refusal != nil {
 		b.space.SetStamped(q, val, st.Stamping, int64(index))
 		b.sweeper.findExpiry()
 	} else if b.space.PutStamped(q, val, st.Stamping, int64(index)) {

@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The limits of events and timers. They decide which commands fail, so all nodes have the same.
@@ -89,11 +90,17 @@ func (m *Machine) notify() {
 	}
 	next, _ := m.NextTimer()
 	m.timers.publishNext(next)
+	if m.waiting.publish(&m.outside) {
+		m.timers.changed()
+	}
 }
 
 // fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
 // else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
+	if m.bounds.isEnabled && string(a.request) == names.Resume {
+		return resume(m, e)
+	}
 	if failure := a.end(); failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
@@ -130,7 +137,7 @@ func (ts *timers) changed() {
 // many steps as one command may.
 func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error) {
 	for most := ts.writer.Limits().Steps; fired < MaxFired && spent.Steps < most; fired++ {
-		room := ts.room() // with the timer, so that one which sets itself again fits
+		room, size := ts.room(), ts.size() // with the timer, so that one which sets itself again fits
 		timer, ok, err := ts.take(e.Time / 1e6)
 		if err != nil {
 			return fired, spent, fmt.Errorf("fire timers at index %d: %w", e.Index, err)
@@ -138,7 +145,7 @@ func (ts *timers) fireDue(e *core.Entry) (fired int, spent script.Usage, _ error
 		if !ok {
 			break
 		}
-		ts.run(e, &timer, room, uint64(fired+1))
+		ts.run(e, &timer, room, size, uint64(fired+1))
 		spent.Steps, spent.Bytes = spent.Steps+ts.spent.Steps, spent.Bytes+ts.spent.Bytes
 		if err := ts.reload(e.Index); err != nil {
 			return fired, spent, err
@@ -166,15 +173,24 @@ func (ts *timers) take(now int64) (effects.Timer, bool, error) {
 	}
 }
 
-// run executes the command of a timer that was taken, and returns its failure, or nil. room is the
-// result of the method room before the timer was taken.
-func (ts *timers) run(e *core.Entry, t *effects.Timer, room int64, salt uint64) *FailedTimer {
+// run executes the command of a timer that was taken, and returns its failure, or nil. room and size
+// are the results of these methods before the timer was taken.
+func (ts *timers) run(
+	e *core.Entry, t *effects.Timer, room, size int64, salt uint64,
+) *FailedTimer {
 	before := ts.effects.TimersSet()
-	ts.timerRoom = room
+	ts.timerRoom, ts.bounds.deferredSize = room, size
 	f := ts.execute(e, t.Call, salt)
-	ts.timerRoom = 0
+	ts.timerRoom, ts.bounds.deferredSize = 0, 0
 	if f == nil {
 		return nil
+	}
+	if ts.bounds.isEnabled && names.IsNoRoom(f.Code) {
+		ts.effects.BeginHolding() // in any version of the language
+	}
+	if f == ts.bounds.refusal { // an event and a line for each timer would take more room
+		effects.HoldForRoom(ts.effects, t, f.Code)
+		return &FailedTimer{Failure: *f, Fate: TimerHeld}
 	}
 	return ts.endFailed(e, t, f, ts.effects.TimersSet() != before)
 }

@@ -15,7 +15,8 @@ import (
 
 // A timer that fails against the intent of its script is held: it keeps its id and its room, and
 // runs again after pauses and after each change of the script. A machine holds timers from the
-// first script with lua.Rules.HeldTimers on, whatever scripts follow.
+// first script with lua.Rules.HeldTimers on, or from the first timer that waits for room, whatever
+// scripts follow.
 const (
 	failuresTopic = "@timer"     // of the events about timers whose command has failed
 	timersCommand = names.Timers // "retry" or "drop", id
@@ -199,12 +200,12 @@ func (ts *timers) operate(e *core.Entry, a *arguments) core.Result {
 	case verb == "drop":
 		return ts.drop(id)
 	}
-	room := ts.room()
+	room, size := ts.room(), ts.size()
 	t, ok := ts.effects.TakeHeld(id)
 	if !ok {
 		return ts.noTimer(id, "is not held; it fires when it is due")
 	}
-	if failed := ts.run(e, &t, room, 1); failed != nil {
+	if failed := ts.run(e, &t, room, size, 1); failed != nil {
 		return script.Failed(TimerFailed, fmt.Sprintf("the timer %s has failed again, and %s: %v", id,
 			failed.Consequence(), &failed.Failure))
 	}

@@ -25,9 +25,14 @@ func (m *Machine) ApplyWithClaims(
 }
 
 // SetLevel sets the feature level of the group for the following entries. From core.LevelShares on,
-// users have shares of the timers and of the outbox. It is not in a snapshot; nodes call it.
+// users have shares of the timers and of the outbox; see also core.LevelBounds. It is not in a
+// snapshot; nodes call it.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.effects.UseShares(level >= core.LevelShares)
+	m.bounds.isEnabled = level >= core.LevelBounds
+	if m.waiting.publish(&m.outside) {
+		m.timers.changed()
+	}
 }
 
 // QueryAs is Query with a result of ctx.user().

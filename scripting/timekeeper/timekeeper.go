@@ -7,7 +7,8 @@
 // Without a timer, a Keeper sleeps until the machine has one. A machine with rows to free reports a
 // timer that stays due; the pause after each command leaves time for the commands of clients.
 //
-// The leader's Keeper also proposes the seeds of a script that uses state.random.
+// The leader's Keeper also proposes the seeds of a script that uses state.random, and resumes the
+// timers and answers that wait for room.
 package timekeeper
 
 import (
@@ -64,6 +65,7 @@ type Keeper struct {
 	changed chan struct{}   // capacity 1
 	replies chan core.Reply // capacity 1; at most one command is outstanding
 	seeder  seeder
+	resumer resumer
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -80,6 +82,8 @@ func New(group core.GroupID, m Machine) *Keeper {
 	}
 	k.seeder = seeder{group: group, replies: make(chan core.Reply, 1)}
 	k.seeder.machine, _ = m.(drawer)
+	k.resumer = resumer{group: group, replied: make(chan struct{}, 1)}
+	k.resumer.machine, _ = m.(awaiter)
 	m.OnTimer(k.wake)
 	return k
 }
@@ -113,9 +117,10 @@ func (k *Keeper) run(s core.Service, c Clock) {
 	if settable, ok := c.(Settable); ok {
 		settable.OnSet(k.wake)
 	}
-	timer, seedTimer := time.NewTimer(0), time.NewTimer(0)
+	timer, seedTimer, resumeTimer := time.NewTimer(0), time.NewTimer(0), time.NewTimer(0)
 	defer timer.Stop()
 	defer seedTimer.Stop()
+	defer resumeTimer.Stop()
 	var asked int64         // when the timer is due for which a command is outstanding
 	var waiting bool        // for a reply
 	var notBefore time.Time // no command is submitted earlier
@@ -127,6 +132,9 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		case <-k.changed:
 		case <-timer.C:
 		case <-seedTimer.C:
+		case <-resumeTimer.C:
+		case <-k.resumer.replied:
+			k.resumer.ended()
 		case r := <-k.seeder.replies:
 			k.seeder.ended(r)
 		case r := <-k.replies:
@@ -139,6 +147,7 @@ func (k *Keeper) run(s core.Service, c Clock) {
 			waiting, notBefore = false, time.Now().Add(k.pause(r, asked))
 		}
 		k.seeder.step(s, seedTimer)
+		k.resumer.step(s, resumeTimer)
 		ms, ok := k.machine.NextTimer()
 		switch wait := max(log.until(ms), time.Until(notBefore)); {
 		case waiting || !ok:

@@ -28,6 +28,10 @@ const (
 	firstRetry = time.Second // the pause doubles with each attempt
 	lastRetry  = 5 * time.Minute
 	pause      = 200 * time.Millisecond // after a node has refused a request, or does not lead
+
+	// maxWaitingBytes bounds the answers of a service that wait for room. Beyond it no call is sent,
+	// because each further answer would grow a machine that is full.
+	maxWaitingBytes = 1 << 20
 )
 
 // Host is what a Caller needs of a node. It calls the Caller and all functions that it is given on
@@ -197,7 +201,8 @@ func (c *Caller) wake() {
 	}
 	c.forget(o)
 	for _, load := range o.Loads {
-		if p := c.host.Policy(load.Service); load.Pending > 0 && p != nil {
+		p := c.host.Policy(load.Service)
+		if load.Pending > 0 && p != nil && load.WaitingBytes <= maxWaitingBytes {
 			c.read(c.queueOf(load.Service, p), now)
 		}
 	}

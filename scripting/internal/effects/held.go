@@ -150,6 +150,9 @@ func (s *Store) HoldTimer(t *Timer, f *core.Failure, now int64) {
 // writeHeld adds the row of a held timer if n is 1, and removes it if n is -1 and row is nil.
 func (s *Store) writeHeld(t *Timer, row []byte, n int) {
 	s.charge(t.User, n)
+	if t.waitsForRoom() {
+		s.charge(waitingUser, n)
+	}
 	s.space.Set(heldAt, t.ID.appendKey(nil), row)
 	if t.RetryAt != Never {
 		var queued []byte

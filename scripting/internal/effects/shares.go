@@ -81,6 +81,9 @@ func (s *Store) recountTimers() {
 		if t.User != "" {
 			s.countTimers(t.User, 1)
 		}
+		if t.waitsForRoom() {
+			s.countTimers(waitingUser, 1)
+		}
 	}
 	for lo := ""; ; lo = s.page[len(s.page)-1].Key + "\x00" {
 		if s.page = s.live.Page(s.page[:0], timersAt, lo, "", pageSize); len(s.page) == 0 {

@@ -37,8 +37,12 @@ type deliveries struct {
 }
 
 func (s *Script) deliveries() deliveries {
-	at := len(s.Collections) + len(s.Companions) + min(len(s.Services), 1)
-	return deliveries{s.Space, s.View, at, max(s.Entry.Time/1e6, 0)}
+	return deliveries{s.Space, s.View, DeliveriesAt(s), max(s.Entry.Time/1e6, 0)}
+}
+
+// DeliveriesAt returns the number of the collection DeliveriesName, for a script with a webhook.
+func DeliveriesAt(s *Script) int {
+	return len(s.Collections) + len(s.Companions) + min(len(s.Services), 1)
 }
 
 func deliveryID(r Routed) string {

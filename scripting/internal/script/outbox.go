@@ -21,6 +21,7 @@ import (
 //	"n" service              [pending calls, held calls, bytes of both]
 //	"u" service 00 user      the same for the calls that are charged to a user
 //	"f" service              the same for the requests that are held as forbidden
+//	"w" service              the same for the calls that wait for room, with the bytes of answers
 //	"p" service 00 number    a pending call; see OutsideCall.encode
 //	"h" service 00 number    a held call
 //
@@ -68,6 +69,12 @@ type OutsideCall struct {
 func (c *OutsideCall) IsForbidden() bool {
 	return c.Status == 0 && strings.HasPrefix(c.Held, Forbidden)
 }
+
+// WaitingForRoom begins OutsideCall.Held of a call whose answer runs again once there is room.
+const WaitingForRoom = "waiting-for-room: "
+
+// WaitsForRoom reports whether a call is held for that reason.
+func WaitsForRoom(c *OutsideCall) bool { return strings.HasPrefix(c.Held, WaitingForRoom) }
 
 // Key returns the idempotency key of the call. It depends only on the stored call, so it stays the
 // same when a restore or a recovery moves the state to another group. Indexes and terms repeat
@@ -179,6 +186,7 @@ const (
 	callCounts      = "n"
 	userCounts      = "u"
 	forbiddenCounts = "f"
+	waitingCounts   = "w"
 )
 
 // CallsKey returns the prefix of the keys of pending or held calls, of all services if service is
@@ -206,6 +214,7 @@ type ServiceLoad struct {
 	Service              string
 	Pending, Held, Bytes int
 	Forbidden            int // among Held; set only by Outbox.Loads
+	WaitingBytes         int // of the answers that wait for room; likewise
 }
 
 // Outbox is the collection OutboxName of a state.
@@ -262,6 +271,7 @@ func (o Outbox) Loads() (all []ServiceLoad) {
 		load := o.Load(strings.Clone(p.Key[len(lo):]))
 		if load.Held > 0 {
 			load.Forbidden = o.loadIn(forbiddenCounts+load.Service, "").Held
+			load.WaitingBytes = o.loadIn(waitingCounts+load.Service, "").Bytes
 		}
 		all = append(all, load)
 	}
@@ -306,6 +316,13 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 	}
 	if c.IsForbidden() {
 		o.count(forbiddenCounts+c.Service, change)
+	}
+	if WaitsForRoom(c) {
+		bytes := len(c.Held) + len(c.AnswerHeaders)
+		if c.Answer != nil {
+			bytes += len(*c.Answer)
+		}
+		o.count(waitingCounts+c.Service, ServiceLoad{Held: sign, Bytes: sign * bytes})
 	}
 }
 

@@ -1,0 +1,164 @@
+package scripting
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// Only running a command shows whether it deletes. So a leader that is short of room proposes it
+// with a bound, which every replica enforces as it does the size limit: it runs the command, and
+// undoes it if it has grown the machine. A bound counts events too. It does not apply to changes of
+// the script, to conversions, or to the building of indexes.
+
+// markerBytes is what a command may add under a bound for each row by which a collection has
+// shrunk. A deletion may leave a marker, and a consumer may move a row to another collection.
+const markerBytes = 256
+
+// bounds has what the limits of room need besides the size limit.
+type bounds struct {
+	isEnabled bool          // the feature level is at least core.LevelBounds
+	refusal   *core.Failure // of the current entry; nil: it has no bound
+	bytes     int64         // of the state and the events, under that bound
+
+	// deferredSize is the size from before the timer or the call was removed whose command runs. It
+	// is zero for other commands.
+	deferredSize int64
+
+	command, transaction baseline
+}
+
+// baseline is the state before a command or a transaction.
+type baseline struct {
+	isTaken bool
+	size    int64
+	rows    []int // of each collection that the script declares
+	events  int64 // the bytes that its commands have added to the history
+
+	isDelivery bool  // the command stores the id of a webhook's delivery
+	ids        int64 // then the size of all such ids
+}
+
+// sizeChange is what a command or a transaction has done, in bytes.
+type sizeChange struct {
+	state  int64 // to the size, without id
+	id     int64 // to the ids of deliveries
+	growth int64 // with the events; negative if it has shrunk the state, or has only left markers
+}
+
+// SetBound makes the commands of the following entries fail with a refusal if they grow the machine
+// beyond so many bytes of Size and EventBytes together. A nil refusal ends that.
+//
+// Nodes call it for a session.Bound: all replicas must do so before and after the same entry.
+func (a *active) SetBound(bytes int64, refusal *core.Failure) {
+	a.bounds.bytes, a.bounds.refusal = bytes, refusal
+}
+
+// RoomFor tells a leader how to admit a command. It may be called from any goroutine.
+//
+//   - isBoundable: it runs functions of the script, to which SetBound applies.
+//   - isDeferred: these are of timers or answers, which wait for room if they are refused.
+//   - least: it is in vain unless the machine may grow by so many bytes.
+func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred bool) {
+	switch string(calls.Name(command)) {
+	case fireCommand, timersCommand, answerCommand, callsCommand:
+		if string(command) == names.Resume {
+			least = a.waiting.least()
+		}
+		return least, true, true
+	}
+	for range calls.Functions(command, false) {
+		return 0, true, false
+	}
+	return 0, false, false
+}
+
+// beginCommand takes the baseline of a command, unless its growth does not matter.
+func (a *active) beginCommand(o *opened, isWatched bool) {
+	b, isDelivery := &a.bounds, o.route.Delivery != ""
+	b.command.isTaken = false
+	if isWatched || b.refusal != nil ||
+		a.limit.bytes != 0 && b.isEnabled && (isDelivery || b.deferredSize != 0) {
+		b.command.take(a, isDelivery)
+	}
+}
+
+// beginTransaction is beginCommand for a transaction.
+func (a *active) beginTransaction() {
+	if a.bounds.refusal != nil {
+		a.bounds.transaction.take(a, false)
+	}
+}
+
+// judgeCommand returns the growth of a command that has succeeded, if that was measured, and a
+// failure if it has to be undone. room is a result of the method room.
+func (a *active) judgeCommand(room int64) (growth int64, f *core.Failure) {
+	b := &a.bounds
+	if !b.command.isTaken {
+		return 0, a.exceeds(room)
+	}
+	b.command.events = a.effects.Growth()
+	c := b.command.change(a)
+	if a.inTransaction { // which is judged as a whole
+		b.transaction.events += b.command.events
+		return c.growth, nil
+	}
+	if room != 0 && b.isEnabled && c.state < 0 { // the id of a delivery must not prevent a deletion
+		room += max(c.id, 0)
+	}
+	needed := c.state
+	if f = a.exceeds(room); f == nil {
+		f, needed = a.exceedsBound(&b.command, c), c.growth
+	}
+	if f != nil && b.deferredSize != 0 {
+		a.waiting.note(needed)
+	}
+	return c.growth, f
+}
+
+// judgeTransaction returns a failure if a transaction has to be undone.
+func (a *active) judgeTransaction(room int64) *core.Failure {
+	if f := a.exceeds(room); f != nil || a.bounds.refusal == nil {
+		return f
+	}
+	return a.exceedsBound(&a.bounds.transaction, a.bounds.transaction.change(a))
+}
+
+// exceedsBound returns the refusal of the entry's bound if a change violates that.
+func (a *active) exceedsBound(from *baseline, c sizeChange) *core.Failure {
+	if c.growth <= 0 || a.size()+a.effects.EventBytes()+from.events <= a.bounds.bytes {
+		return nil
+	}
+	return a.bounds.refusal
+}
+
+func (b *baseline) take(a *active, isDelivery bool) {
+	*b = baseline{
+		isTaken: true, size: max(a.size(), a.bounds.deferredSize), rows: b.rows[:0],
+		isDelivery: isDelivery,
+	}
+	for number := range a.writer.Collections {
+		b.rows = append(b.rows, a.live.Len(number))
+	}
+	if isDelivery {
+		b.ids = a.space.SizeOf(script.DeliveriesAt(a.writer))
+	}
+}
+
+// change compares the current state with the baseline.
+func (b *baseline) change(a *active) (c sizeChange) {
+	if b.isDelivery {
+		c.id = a.space.SizeOf(script.DeliveriesAt(a.writer)) - b.ids
+	}
+	c.state = a.size() - b.size - c.id
+	var removed int64
+	for number, rows := range b.rows {
+		removed += int64(max(rows-a.live.Len(number), 0))
+	}
+	c.growth = c.state + b.events
+	if c.state < removed*markerBytes {
+		c.growth = min(c.state, -1)
+	}
+	return c
+}
