@@ -126,6 +126,10 @@ func (p *parts) relayConfig() relay.Config {
 func (p *parts) admitFor(
 	g core.GroupID, level core.FeatureLevel, kind core.RequestKind, data []byte,
 ) *core.Failure {
+	if f := refuseBound(kind, data); f != nil {
+		return f
+	}
+	entry := entryKindOf(kind)
 	r, state := p.replicas.InNode(g)
 	if f := p.guard.AdmitFor(g, state, r.Machine(), level, kind, data); f != nil {
 		return f
@@ -142,5 +146,5 @@ func (p *parts) admitFor(
 	if f := r.Admit(level, kind, data); f != nil {
 		return f
 	}
-	return p.admitSpace(r, kind, data)
+	return p.admitSpace(r, level, entry, kind, data)
 }

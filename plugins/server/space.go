@@ -2,6 +2,8 @@ package server
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -44,8 +46,12 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 	})
 }
 
-// admitSpace refuses a command for which a disk lacks room.
-func (p *parts) admitSpace(r *replicas.Replica, kind core.RequestKind, data []byte) *core.Failure {
+// admitSpace refuses a command for which a disk lacks room, or gives a bound to its entry, which
+// would otherwise be of the given kind.
+func (p *parts) admitSpace(
+	r *replicas.Replica, level core.FeatureLevel, entry core.EntryKind, kind core.RequestKind,
+	data []byte,
+) *core.Failure {
 	if !p.keeper.IsCounting() {
 		return nil
 	}
@@ -53,9 +59,34 @@ func (p *parts) admitSpace(r *replicas.Replica, kind core.RequestKind, data []by
 	if !ok {
 		return nil
 	}
-	return p.keeper.Admit(space.Command{
+	c := space.Command{
 		Group: r.ID(), Name: r.Name(), Machine: r.Machine(), Data: command, Bytes: len(data),
-	})
+	}
+	if level < core.LevelBounds {
+		return p.keeper.Admit(c)
+	}
+	b, f := p.keeper.AdmitBounded(c)
+	if b != nil {
+		return &core.Failure{Code: engine.CodePrefix, Message: string(b.Append(nil, entry))}
+	}
+	return f
+}
+
+// entryKindOf returns the kind of the entry for a command.
+func entryKindOf(kind core.RequestKind) core.EntryKind {
+	if kind == core.RequestCommand {
+		return core.EntryCommand
+	}
+	return core.EntrySession
+}
+
+// refuseBound refuses a request that has a bound already. No check would see what follows that.
+func refuseBound(kind core.RequestKind, data []byte) *core.Failure {
+	_, b := session.CutBound(core.Entry{Kind: entryKindOf(kind), Data: data})
+	if b == nil {
+		return nil
+	}
+	return &core.Failure{Code: "invalid", Message: "only the leader may set the bound of an entry"}
 }
 
 // addSpace adds the figures of the file system to the status of the disk.

@@ -17,5 +17,6 @@
 // So the largest machine is refused first. The ballast, a file of 4u that is removed when the disk
 // is full, counts as free.
 //
-// Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses.
+// Read next: disk.go measures, keeper.go compacts and reports, admit.go refuses, and bound.go
+// leaves doubtful commands to the replicas.
 package space

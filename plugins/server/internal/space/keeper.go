@@ -61,6 +61,9 @@ type Keeper struct {
 	declined atomic.Uint64        // the last group whose message found no room; zero: none
 	admitted meter                // all commands; only for Admit
 
+	lastRound atomic.Int64 // round, for other goroutines
+	bounding  bounding     // only for AdmitBounded
+
 	mu      sync.Mutex
 	reports map[core.NodeID]heard
 
@@ -106,6 +109,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // step is one round.
 func (k *Keeper) step() {
+	k.lastRound.Store(int64(k.round))
 	own := k.config.Disk.measure()
 	own.node = k.config.Node
 	k.logTrouble(k.config.Disk.tend(own))

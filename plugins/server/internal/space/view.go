@@ -30,6 +30,7 @@ type group struct {
 	least   int64   // the same, if the log has not grown a machine that does not know its size
 	state   int64   // Machine.Size, which counts more for each row than a snapshot needs, and events
 	events  int64   // Machine.EventBytes
+	unsaved int64   // the growth of state since its snapshot that size may lack
 }
 
 // account is the part of a group that outlasts a round.
@@ -72,6 +73,7 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 	a.stateLast, a.statePeak = g.state, max(a.statePeak, g.state)
 	g.size = min(g.size, g.state+max(u.SnapshotBytes-a.stateThen, 0))
 	g.least = g.size
+	g.unsaved = max(u.SnapshotBytes+g.state-a.stateThen-g.size, 0)
 	return g
 }
 
@@ -197,9 +199,10 @@ func (v *view) isShort(g *group) bool {
 }
 
 // isLow reports whether the growth of the group is refused because of a member, or soon will be.
+// That of timers and answers is refused earlier, until a snapshot shows the size.
 func (v *view) isLow(g *group) bool {
 	for _, m := range g.members {
-		if r := v.rooms[m.ID]; r != nil && r.free < r.needs(grows, g.size)+r.unit() {
+		if r := v.rooms[m.ID]; r != nil && r.free-2*g.unsaved < r.needs(grows, g.size)+r.unit() {
 			return true
 		}
 	}

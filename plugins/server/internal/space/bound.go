@@ -1,0 +1,201 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/bits"
+	"sort"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
+)
+
+const (
+	// maxHeadroom is the room, in bytes, from which timers and answers get no bound.
+	maxHeadroom = 256 << 20
+
+	// A call that is expected to grow the state is tried nevertheless. The calls of one length may
+	// add unit/trialShare to the log in each round, and trialRounds times that at once.
+	trialShare, trialRounds = 256, 50
+	// maxExactBytes is the length up to which each length has its own trials. Longer calls share them
+	// with those whose length has the same three highest bits.
+	maxExactBytes = 1 << 10
+)
+
+// boundable is a Machine that enforces a session.Bound; *scripting.Machine is one.
+type boundable interface {
+	Machine
+	RoomFor(command []byte) (least int64, isBoundable, isDeferred bool)
+}
+
+// bounding is the state of AdmitBounded.
+type bounding struct {
+	round  int
+	sizes  map[core.GroupID]int64 // with the events, at the first deferred command of the round
+	trials map[trialKey]float64   // the round by which the trials so far are paid; not in the past
+}
+
+type trialKey struct {
+	group  core.GroupID
+	length int
+}
+
+// begin forgets what does not outlast a round.
+func (b *bounding) begin(round int) {
+	if b.sizes == nil {
+		b.sizes, b.trials = map[core.GroupID]int64{}, map[trialKey]float64{}
+	}
+	if round != b.round {
+		b.round = round
+		clear(b.sizes)
+		maps.DeleteFunc(b.trials, func(_ trialKey, paid float64) bool { return paid <= float64(round) })
+	}
+}
+
+// AdmitBounded is Admit from core.LevelBounds on. It may admit a command under a bound, which every
+// replica enforces. The expected growth then only keeps a flood of refused calls out of the log.
+func (k *Keeper) AdmitBounded(c Command) (*session.Bound, *core.Failure) {
+	m, isBoundable := c.Machine.(boundable)
+	least, isDeferred := int64(0), false
+	if isBoundable = isBoundable && len(c.Data) > 0; isBoundable {
+		least, isBoundable, isDeferred = m.RoomFor(c.Data)
+	}
+	if !isBoundable {
+		return nil, k.Admit(c)
+	}
+	k.bounding.begin(int(k.lastRound.Load()))
+	if least > 0 {
+		if f := k.lacks(&c, least, true); f != nil {
+			k.noteWaiting(&c, least)
+			return nil, f
+		}
+	}
+	var b *session.Bound
+	switch f := k.Admit(c); {
+	case f == nil && isDeferred:
+		b = k.deferredBound(&c, m)
+	case f == nil:
+		if f := k.lacks(&c, int64(c.Bytes+core.EntryOverhead), false); f != nil {
+			b = &session.Bound{Refusal: *f}
+		}
+	case f.Code == engine.CodeBusy || isDeferred || !k.tries(&c, len(f.Message)):
+		return nil, f
+	default:
+		b = &session.Bound{Refusal: *f}
+	}
+	if b != nil {
+		k.countLog(&c, int64(len(b.Append(nil, core.EntryCommand))))
+	}
+	return b, nil
+}
+
+// deferredBound returns a bound that leaves timers and answers all the room that there is, or nil
+// if that is plenty.
+func (k *Keeper) deferredBound(c *Command, m Machine) *session.Bound {
+	f := k.lacks(c, maxHeadroom, true)
+	if f == nil {
+		return nil
+	}
+	tooMuch := sort.Search(maxHeadroom, func(n int) bool {
+		lack := k.lacks(c, int64(n), true)
+		f = cmp.Or(lack, f)
+		return lack != nil
+	})
+	size, ok := k.bounding.sizes[c.Group]
+	if !ok { // the rooms show later growth only in the next round
+		size, _ = m.Size()
+		size += m.EventBytes()
+		k.bounding.sizes[c.Group] = size
+	}
+	if tooMuch == 0 {
+		return &session.Bound{Refusal: *f}
+	}
+	return &session.Bound{Bytes: size + int64(tooMuch) - 1, Refusal: *f}
+}
+
+// tries reports whether a call that Admit has refused gets a trial, with a refusal of this length.
+// Calls of the same length mostly do the same, so a flood uses up only its own trials.
+func (k *Keeper) tries(c *Command, refusalBytes int) bool {
+	b, key := &k.bounding, trialKey{c.Group, len(c.Data)}
+	if key.length > maxExactBytes {
+		key.length &^= 1<<(bits.Len(uint(key.length))-3) - 1
+	}
+	n, now := int64(c.Bytes+core.EntryOverhead), float64(b.round)
+	paid, unit := max(b.trials[key], now), k.trialUnit(c, n)
+	if unit == 0 || paid >= now+trialRounds {
+		return false
+	}
+	b.trials[key] = paid + min(float64((n+int64(refusalBytes))*trialShare)/float64(unit), trialRounds)
+	k.countLog(c, n)
+	return true
+}
+
+// groupOf returns the view of the disks with the group of a command. The group is nil if all disks
+// have plenty of room.
+func (k *Keeper) groupOf(c *Command) (*view, *group) {
+	v := k.view.Load()
+	if v == nil {
+		return nil, nil
+	}
+	return v, v.groups[c.Group]
+}
+
+// lacks returns a refusal if the machine of a command cannot grow by n bytes, and waiting will not
+// change that. The text is brief, because it takes room in the log even if the command deletes.
+func (k *Keeper) lacks(c *Command, n int64, isDeferred bool) *core.Failure {
+	v, g := k.groupOf(c)
+	if g == nil || v.bars(g) { // the next leader has room
+		return nil
+	}
+	if isDeferred { // the log does not show their growth
+		n += g.unsaved
+	}
+	size, refused := g.sizeAt(v.round)
+	r := v.lacking(g, demand{grows, size + n, n})
+	atBest := demand{grows, g.least + n, n - max(g.used-g.least, 0)} // a snapshot frees the log
+	if r == nil || refused == 0 && v.lacking(g, atBest) == nil {
+		return nil
+	}
+	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
+		"machine %s cannot grow: the disk of node %d lacks room; see raft-client cluster why",
+		cmp.Or(c.Name, core.DefaultMachine), r.node)}
+}
+
+// noteWaiting makes the status show that timers or answers wait for room for n bytes.
+func (k *Keeper) noteWaiting(c *Command, n int64) {
+	if v, g := k.groupOf(c); g != nil {
+		g.refused.Store(n + g.unsaved)
+		g.refusedAt.Store(int64(v.round))
+	}
+}
+
+// trialUnit returns the unit of the smallest disk that is short of room, or zero if the log has no
+// room for a trial of n bytes. Trials leave the last room to calls that are known to delete.
+func (k *Keeper) trialUnit(c *Command, n int64) int64 {
+	v, g := k.groupOf(c)
+	if g == nil {
+		return maxUnit
+	}
+	d, unit := demand{shrinks, g.size, g.admitted.recent(v.round) + n}, int64(maxUnit)
+	if n > maxSmallBytes {
+		d.effect = keeps
+	}
+	if v.lacking(g, d) != nil {
+		return 0
+	}
+	for _, m := range g.members {
+		if r := v.rooms[m.ID]; r != nil && r.isShort {
+			unit = min(unit, r.unit())
+		}
+	}
+	return unit
+}
+
+// countLog counts bytes of the log that Admit has not.
+func (k *Keeper) countLog(c *Command, n int64) {
+	if _, g := k.groupOf(c); g != nil {
+		g.admitted.now, k.admitted.now = g.admitted.now+n, k.admitted.now+n
+	}
+}

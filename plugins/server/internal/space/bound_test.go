@@ -1,0 +1,89 @@
+package space
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
+)
+
+// guessed is an empty machine that says the same of all commands.
+type guessed struct {
+	core.StateMachine
+	sized
+	growth     int
+	least      int64
+	isDeferred bool
+}
+
+func (m *guessed) ExpectedGrowth([]byte) int          { return m.growth }
+func (m *guessed) RoomFor([]byte) (int64, bool, bool) { return m.least, true, m.isDeferred }
+
+func (n *fakeNode) admitTo(m *guessed, bytes int) (*session.Bound, *core.Failure) {
+	return n.AdmitBounded(Command{
+		Group: 2, Name: "m", Machine: m, Data: make([]byte, bytes), Bytes: bytes,
+	})
+}
+
+func TestDoubtfulCallGetsABoundOnlyWithoutRoom(t *testing.T) {
+	n, m := newFakeNode(t), &guessed{growth: -1}
+	n.bytes = 20 * mib
+	n.next(40 * mib)
+	if b, f := n.admitTo(m, 100); b != nil || f != nil {
+		t.Errorf("with room: got %v, %v", b, f)
+	}
+	n.next(40*mib, 20*mib)
+	b, f := n.admitTo(m, 100)
+	if f != nil || b == nil || b.Bytes != 0 || !strings.Contains(b.Refusal.Message, "node 2") {
+		t.Errorf("without room: got %v, %v", b, f)
+	}
+}
+
+func TestFloodUsesUpOnlyItsOwnTrials(t *testing.T) {
+	n, m := newFakeNode(t), &guessed{growth: 1}
+	n.bytes = 20 * mib
+	n.next(20 * mib)
+	flood := func(length int) (tried int) {
+		for range 1000 {
+			if b, f := n.admitTo(m, length); b != nil {
+				tried++
+			} else if f == nil || f.Code != core.CodeDiskFull {
+				t.Fatalf("got %v, want a bound or a refusal", f)
+			}
+		}
+		return tried
+	}
+	for _, length := range []int{30_000, 200, 201} {
+		if tried := flood(length); tried == 0 || tried*length > 128<<10 {
+			t.Errorf("%d calls of %d bytes were tried, want some, and at most 128 KiB", tried, length)
+		}
+	}
+	n.next(20 * mib)
+	if tried := flood(200); tried == 0 || tried > 10 {
+		t.Errorf("%d calls were tried in the next round, want a few", tried)
+	}
+}
+
+func TestTimersGetTheRoomThatIsLeft(t *testing.T) {
+	n, m := newFakeNode(t), &guessed{growth: -1, isDeferred: true}
+	n.bytes = 20 * mib
+	n.next(30 * mib) // 2 MiB beyond the snapshot and the reserve, and growth counts twice
+	for range 2 {
+		if b, f := n.admitTo(m, 10); f != nil || b == nil || b.Bytes != mib {
+			t.Errorf("got %v, %v, want a bound of 1 MiB", b, f)
+		}
+		m.bytes = mib / 2 // within the round
+	}
+	m.least = 2 * mib
+	s := core.GroupStatus{Group: 2}
+	_, f := n.admitTo(m, 10)
+	n.AddStatus(&s)
+	if f == nil || s.FullNode != 1 {
+		t.Errorf("got %v and full node %d for a timer that does not fit", f, s.FullNode)
+	}
+	n.next(40 * mib)
+	if b, f := n.admitTo(m, 10); f != nil || b == nil || b.Bytes < 2*mib {
+		t.Errorf("got %v, %v, although the timer fits now", b, f)
+	}
+}
