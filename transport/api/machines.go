@@ -157,6 +157,7 @@ func NewMachines(s core.Service, g core.Guard) *Machines {
 		host: s, first: &Machine{Service: Batched(s), Guard: g, Streams: NewStreams(s)},
 		kept: map[core.MachineService]*Machine{},
 	}
+	ms.first.Streams.quota, _ = g.(waitCounter)
 	ms.ctx, ms.cancel = context.WithCancel(context.Background())
 	return ms
 }
@@ -205,6 +206,7 @@ func (ms *Machines) use(name string, view core.MachineService) (*Machine, error)
 		Name: name, Service: Batched(view), Guard: view, Streams: NewStreams(view),
 		owner: ms, view: view, evicted: make(chan struct{}), users: 1,
 	}
+	m.Streams.quota = ms.first.Streams.quota
 	if ms.ctx.Err() != nil {
 		m.Streams.Close()
 		return m, nil

@@ -18,6 +18,7 @@ const rest = 20 * time.Millisecond
 // has been taken.
 type Streams struct {
 	service core.Service
+	quota   waitCounter     // nil: none
 	ctx     context.Context // ended by Close, or with a cause when the machine has ended
 	cancel  context.CancelCauseFunc
 	running sync.WaitGroup

@@ -52,6 +52,13 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 	if !waits {
 		return reply, err
 	}
+	if s.quota != nil {
+		end, err := s.quota.CountWaiting(ctx, len(w.Call))
+		if err != nil {
+			return core.Reply{}, err
+		}
+		defer end()
+	}
 	left := w.Most - time.Since(began)
 	if w.ms > 0 && w.ms < left.Milliseconds() {
 		left = time.Duration(w.ms) * time.Millisecond
@@ -60,6 +67,12 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 		reply, _, err = w.call(ctx, false)
 	}
 	return reply, err
+}
+
+// waitCounter is a core.Guard that counts waiting commands in the quota of their user.
+type waitCounter interface {
+	// CountWaiting counts a command of the client of ctx until end is called, or refuses it.
+	CountWaiting(ctx context.Context, bytes int) (end func(), err error)
 }
 
 // waiter is one client of Wait. Its methods report whether the command still waits.

@@ -2,6 +2,7 @@ package redisapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"hash/crc32"
 	"slices"
@@ -43,6 +44,12 @@ type waitingCall struct {
 	db          uint8
 }
 
+// waitCounter is a core.Guard that counts waiting commands in the quota of their user.
+type waitCounter interface {
+	// CountWaiting counts a command of the client of ctx until end is called, or refuses it.
+	CountWaiting(ctx context.Context, bytes int) (end func(), err error)
+}
+
 // block answers a command that has asked to wait. Its reply has this index.
 func (c *conn) block(one *call, wait *batch.Wait, index core.Index) {
 	await := func(w *waiter) error { return c.await(w, one, wait.MS) }
@@ -66,6 +73,14 @@ func (c *conn) whileBlocked(
 		return err
 	}
 	defer held.release()
+	if s := c.server; s.quota != nil {
+		end, err := s.quota.CountWaiting(core.WithCredentials(s.ctx, c.login.Load()), len(one.data))
+		if err != nil {
+			c.w.error(errorText(err))
+			return err
+		}
+		defer end()
+	}
 	w := &waiter{
 		call: waitingCall{c.login.Load().Key(), string(one.data), one.db}, ticket: t,
 		turn: make(chan struct{}, 1), unblock: make(chan error, 1), served: make(chan bool, 1),

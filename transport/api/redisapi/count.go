@@ -81,7 +81,8 @@ func (h *hub) renew(ctx context.Context, f *feed) {
 	}
 }
 
-// announce sends the present counts of some channels, if the machine keeps counts.
+// announce sends the present counts of some channels, if the machine keeps counts. A log without
+// room fails no subscription: only the counts are too low meanwhile.
 func (h *hub) announce(ctx context.Context, f *feed, channels []channel) (err error) {
 	if len(channels) > 0 && !h.sharesCounts.Load() { // a query keeps refusals out of the log
 		_, err = h.ask(ctx, core.Request{Level: core.Linearizable, Data: receiversCall("", 0)})
@@ -91,7 +92,7 @@ func (h *hub) announce(ctx context.Context, f *feed, channels []channel) (err er
 			_, err = h.ask(ctx, core.Request{Kind: core.RequestCommand, Data: h.announcement(f, some)})
 		}
 	}
-	if err == errOwnCounts {
+	if err == errOwnCounts || reserved.IsNoRoom(codeOf(err)) { // renew repeats it
 		return nil
 	}
 	return err

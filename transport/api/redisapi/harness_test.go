@@ -34,6 +34,7 @@ type node struct {
 	slow    atomic.Int64 // the next query runs for so many milliseconds, unless it is abandoned
 	ended   atomic.Int64 // slow queries that were abandoned
 
+	noRoom    atomic.Bool                         // the leader refuses all commands
 	onCommand atomic.Pointer[func(*core.Request)] // sees the requests of sessions first
 	refusal   atomic.Pointer[core.Failure]        // the answer to queries for counts of subscribers
 }
@@ -154,6 +155,10 @@ func (n *node) Submit(requests []core.Request) {
 	for _, r := range requests {
 		if f := n.refusal.Load(); f != nil && countQuery.Match(r.Data) {
 			r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: f}})
+			continue
+		}
+		if r.Kind.IsCommand() && n.noRoom.Load() {
+			r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: diskFull}})
 			continue
 		}
 		if r.Kind == core.RequestQuery && n.slow.Load() > 0 {

@@ -96,6 +96,7 @@ func (n *named) open(view core.MachineService) {
 		MaxRequestBytes: s.maxBatchBytes + headerBytes, Guard: view, Budget: s.budget,
 		MaxConns: s.maxConns, Log: s.log,
 	})
+	inner.quota = s.quota
 	inner.use(view)
 	n.view, n.inner, n.isLogged = view, inner, false
 	n.appear()

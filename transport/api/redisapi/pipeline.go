@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -98,7 +99,7 @@ func (c *conn) runPipeline() {
 func mayConcernOne(err error) bool {
 	code := codeOf(err)
 	return code == core.CodeForbidden || code == "bad_arguments" || isUnknownCall(err) ||
-		err == errDatabase
+		err == errDatabase || reserved.IsNoRoom(code)
 }
 
 // runSome answers the first n calls, at least one, or returns their error.

@@ -60,6 +60,7 @@ type Server struct {
 	maxBatchBytes int
 	maxConns      int
 	guard         core.Guard
+	quota         waitCounter // nil: none
 	log           *slog.Logger
 	started       time.Time
 	service       core.Service // set by Serve
@@ -103,6 +104,7 @@ func New(c Config, n Node) *Server {
 	}
 	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)
 	s.lasting.ShareBy(n.Guard)
+	s.quota, _ = n.Guard.(waitCounter)
 	s.machine.Store(new(machine))
 	s.slow.threshold.Store(defaultSlowMicros)
 	s.slow.most.Store(defaultSlowEntries)

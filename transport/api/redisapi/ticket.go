@@ -41,7 +41,11 @@ func (c *conn) runBlocking(one *call) error {
 	var dropped *ticket    // its last ticket
 	var topic string       // the first of that
 	for {
-		t, o, index, err := c.attemptBlocking(one)
+		t, o, index, err := c.attemptBlocking(one, one.isServed)
+		if t != nil && o.Failure != nil && reserved.IsNoRoom(o.Failure.Code) ||
+			reserved.IsNoRoom(codeOf(err)) { // a ticket takes room, and waiting at the server does not
+			t, o, index, err = c.attemptBlocking(one, false)
+		}
 		if err != nil {
 			c.giveUp(one, err)
 			return err
@@ -116,11 +120,13 @@ func (c *conn) followRollback(one *call, refusal error, dropped *ticket, topic s
 	return nil
 }
 
-// attemptBlocking submits a call, with a ticket if it can have one. The ticket is closed unless the
-// outcome grants it.
-func (c *conn) attemptBlocking(one *call) (t *ticket, _ batch.Outcome, _ core.Index, _ error) {
+// attemptBlocking submits a call, with a ticket if it wants and can have one. The ticket is closed
+// unless the outcome grants it.
+func (c *conn) attemptBlocking(
+	one *call, wantsTicket bool,
+) (t *ticket, _ batch.Outcome, _ core.Index, _ error) {
 	item := one.item(batch.Blocking)
-	if one.isServed && len(one.data) <= maxTicketedBytes {
+	if wantsTicket && len(one.data) <= maxTicketedBytes {
 		var spent []int64
 		t, spent = c.openTicket(one.function)
 		item.Data = t.desk.call(map[string]any{

@@ -27,6 +27,8 @@ type call struct {
 
 	mayRoute bool // it may be reserved.Route
 
+	waiting *waitingCommand // that it identifies the user of; else nil
+
 	revocation access.Op // set for a change that the other groups may need; else empty
 	isListing  bool      // it only reads the directory
 	isRecorded bool      // its note is in the audit trail, or could not be put there

@@ -108,6 +108,9 @@ func (b *batch) authorize(c *call, in *intent) error {
 		b.credentials, b.who = from, who
 	}
 	c.user, c.claims = b.who.name, b.who.claims
+	if c.waiting != nil {
+		return c.waiting.count(c.user, b.who.account.Quota, b.now)
+	}
 	if err := b.share(c); err != nil {
 		return err
 	}

@@ -61,6 +61,8 @@ type Namer interface {
 
 // Guard is the service for clients. It implements core.Service and core.Guard.
 type Guard struct {
+	waits
+
 	config    Config
 	namer     Namer                         // may be nil
 	lua       Namer                         // of all other machines
@@ -89,6 +91,7 @@ type Guard struct {
 func New(c Config) (*Guard, error) {
 	g := &Guard{config: c, lua: new(scripting.Machine)}
 	g.passwords, g.retries.queues = g.newPasswords(), map[core.GroupID]*queue{}
+	g.waits = waits{g}
 	g.confirmed.floors = map[core.GroupID]access.Floor{}
 	g.namer, _ = c.Machine.(Namer)
 	g.buffers.New = func() any { return new([]core.Request) }

@@ -21,6 +21,7 @@ type quotas struct {
 // usage is a user's use of this node.
 type usage struct {
 	bytes       atomic.Int64 // size of unanswered calls
+	waiting     int64        // size of the commands that wait; see waits
 	requests    bucket
 	polls       bucket          // counts only those that had news
 	connections map[string]bool // by remote address; some may already be closed
@@ -69,7 +70,7 @@ func (g *Guard) usageOf(user string, now core.Instant) *usage {
 		maps.DeleteFunc(q.users, func(_ string, u *usage) bool {
 			maps.DeleteFunc(u.connections, func(a string, _ bool) bool { return !g.config.IsOpen(a) })
 			return len(u.connections) == 0 && u.bytes.Load() == 0 && u.requests.isFull(now) &&
-				u.polls.isFull(now)
+				u.polls.isFull(now) && u.waiting == 0
 		})
 		q.swept = len(q.users)
 	}
