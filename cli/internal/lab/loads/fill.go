@@ -134,6 +134,7 @@ func (l *fillLoad) grow(w *whole.World) {
 		w.Pass(time.Second)
 		l.space.ExplainRefusal(full, l.valueBytes)
 	}
+	l.space.DeleteByGrowingFunction(l.valueBytes)
 	l.space.Delete(2)
 	w.AfterHeal(func() { l.leave(w, full) })
 }

@@ -26,6 +26,7 @@ func (l *fillLoad) leave(w *whole.World, full core.NodeID) {
 		})
 	switch n := w.Rand.IntN(4); {
 	case l.large.Name == core.DefaultMachine || n < 2:
+		l.space.AwaitDeferred()
 		l.empty(w)
 	case n == 2 && isOnlySmall && w.Has("replacements"):
 		w.Note("move the machine off node %d", full)
@@ -79,6 +80,7 @@ func (l *fillLoad) dropDeferred(w *whole.World) {
 		command = "calls drop --held --service " + rules.EchoService
 	}
 	_, _ = w.Try(command, "--on-machine", l.large.Name) // it fails if there is none
+	l.space.Large.ForgetDeferred()
 }
 
 // drop replaces the machine by a new one.

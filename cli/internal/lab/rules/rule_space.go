@@ -202,7 +202,8 @@ func (s *Space) explain(full core.NodeID) error {
 	return nil
 }
 
-// AwaitRoom judges whether the large machine takes a value of this length in time.
+// AwaitRoom judges whether the large machine takes a value of this length in time. It ends with
+// AwaitDeferred.
 func (s *Space) AwaitRoom(length int) {
 	s.Large.use(func(c *caller) {
 		err := s.Large.add(c, length)
@@ -212,6 +213,7 @@ func (s *Space) AwaitRoom(length int) {
 		}
 		s.Empty.Succeeds("writes after a way out", err)
 	})
+	s.AwaitDeferred()
 }
 
 // Verify reads all keys: each acknowledged write is there, and no refused one.

@@ -76,6 +76,7 @@ type Shelf struct {
 type item struct {
 	length         int
 	mayBe, mayLack bool
+	isDeferred     bool // its first write was accepted, and had not run when its client gave up
 }
 
 // NewShelf returns a client of an empty machine, which uses the entrance of c.
@@ -134,13 +135,16 @@ func (s *Shelf) valueOf(key string, length int) (part string, times int) {
 }
 
 // add writes a new key.
-func (s *Shelf) add(c *caller, length int) error {
+func (s *Shelf) add(c *caller, length int) error { return s.write(c, s.newKey(length)) }
+
+// newKey returns a key that was never written.
+func (s *Shelf) newKey(length int) string {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.count++
 	key := fmt.Sprintf("k%06d", s.count)
 	s.items[key] = item{length: length, mayLack: true}
-	s.mu.Unlock()
-	return s.write(c, key)
+	return key
 }
 
 func (s *Shelf) write(c *caller, key string) error {
@@ -150,22 +154,39 @@ func (s *Shelf) write(c *caller, key string) error {
 	if times > 1 {
 		r.Args = append(r.Args, fmt.Sprint(times))
 	}
-	_, mayHaveRun, err := s.do(c, s.config.Entrance, r)
+	return s.writeBy(c, s.config.Entrance, key, r)
+}
+
+// writeBy sends a request that writes a key.
+func (s *Shelf) writeBy(c *caller, via Entrance, key string, r Request) error {
+	_, mayHaveRun, err := s.do(c, via, r)
+	last, _ := errors.AsType[refusal](err)
 	s.change(key, func(i *item) {
+		i.isDeferred = i.isDeferred || !i.mayBe && last.Code == codeDeferred
 		i.mayBe, i.mayLack = i.mayBe || mayHaveRun || err == nil, i.mayLack && err != nil
 	})
 	return err
 }
 
-// delete deletes a key. To defer a command takes room, so it then uses HTTP.
-func (s *Shelf) delete(c *caller, key string) error {
-	via := s.config.Entrance
-	if via.IsDeferred() {
-		via = HTTP
+// direct returns the entrance for deletions. To defer a command takes room, so they then use HTTP.
+func (s *Shelf) direct() Entrance {
+	if s.config.Entrance.IsDeferred() {
+		return HTTP
 	}
-	_, del := s.kind.commands(via)
-	_, mayHaveRun, err := s.do(c, via, Request{Function: del, Args: []string{quoted(key)}})
+	return s.config.Entrance
+}
+
+// delete deletes a key.
+func (s *Shelf) delete(c *caller, key string) error {
+	_, del := s.kind.commands(s.direct())
+	return s.deleteBy(c, s.direct(), key, Request{Function: del, Args: []string{quoted(key)}})
+}
+
+// deleteBy sends a request that deletes a key.
+func (s *Shelf) deleteBy(c *caller, via Entrance, key string, r Request) error {
+	_, mayHaveRun, err := s.do(c, via, r)
 	s.change(key, func(i *item) {
+		i.isDeferred = false
 		i.mayBe, i.mayLack = i.mayBe && err != nil, i.mayLack || mayHaveRun || err == nil
 	})
 	return err

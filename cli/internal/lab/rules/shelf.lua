@@ -10,6 +10,7 @@ return {
 
   commands = {
     stow = function(key, value, times) items:set(key, string.rep(value, times or 1)) end,
+    shift = function(key, value) items:set(key, value) end, -- without a value, it deletes
     scrap = function(key)
       items:delete(key)
       discarded:set(discarded:get() + 1)

@@ -52,10 +52,6 @@ var knownFailures = []knownFailure{{
 	text:  `node \d+: .*incarnation.json.tmp: no space left`,
 	cause: "a node that stops in order writes incarnation.json, and reports a full disk as an error",
 }, {
-	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
-	text:  `the stream of events by Redis .* is refused: OOM `,
-	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
-}, {
 	name: "no room for a snapshot", parts: "fill|fill-kv|fill-redis", rule: "rest",
 	text:  `(?s)is applied, \d+ s behind; .*cannot take snapshots.*no space left`,
 	cause: "the log of a full machine can take the room of its snapshot, and the replica stays behind",
