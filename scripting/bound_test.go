@@ -40,7 +40,7 @@ func TestBoundRefusesOnlyWhatGrowsInThisCall(t *testing.T) {
 		l.call("put", key, "value")
 	}
 	l.SetBound(0, noRoom)
-	put := encode(t, "put", "new", "value")
+	put := encode(t, "put", "n", "value")
 	for _, grows := range [][]byte{
 		put, txn("put", "new"), transaction(put), encode(t, "put_all", map[string]any{"new": "v"}),
 	} {
