@@ -173,8 +173,8 @@ func (ts *timers) take(now int64) (effects.Timer, bool, error) {
 	}
 }
 
-// run executes the command of a timer that was taken, and returns its failure, or nil. room and size
-// are the results of these methods before the timer was taken.
+// run executes the command of a timer that was taken, and returns its failure, or nil. room and
+// size are the results of these methods before the timer was taken.
 func (ts *timers) run(
 	e *core.Entry, t *effects.Timer, room, size int64, salt uint64,
 ) *FailedTimer {

@@ -8,7 +8,8 @@ const spacePath = "plugins/server/internal/space/"
 var space = []Mutant{
 	{
 		Name: "space: the leader admits all growth",
-		File: spacePath + "admit.go", Parts: "space",
+		File: spacePath + "admit.go",
+		Test: "TestWhichDiskRefusesAMachine", Package: "plugins/server/internal/space",
 		Old: "\tif full == nil {\n\t\tg.admitted.now",
 		New: "\tif true {\n\t\tg.admitted.now",
 	}, {
@@ -18,12 +19,13 @@ var space = []Mutant{
 		New: "k.reports[m.From] = heard{r, 0}",
 	}, {
 		Name: "space: deletions are refused like growth",
-		File: spacePath + "admit.go", Parts: "space",
-		Old: "return effect(m.ExpectedGrowth(c.Data))",
-		New: "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
+		File: spacePath + "admit.go", Package: "plugins/server/internal/space",
+		Test: "TestSmallDeletionsGoOnAndRefusalsAdviseWhatWorks",
+		Old:  "return effect(m.ExpectedGrowth(c.Data))",
+		New:  "return max(grows, effect(m.ExpectedGrowth(c.Data)))",
 	}, {
 		Name: "space: a route is taken for a deletion",
-		File: "scripting/growth.go", Parts: "fill:route", Rule: "space",
+		File: "scripting/growth.go", Test: "TestGrowthOfEachRouteIsWatched", Package: "scripting",
 		Old: "o.route.RouteSpec != nil",
 		New: "false",
 	}, {
