@@ -48,6 +48,8 @@ const (
 	LevelLanguage9 = FeatureLevel5 // scripts may run in version 9 of the language
 
 	LevelRelayedDefault = FeatureLevel5 // nodes serve requests for DefaultMachine that others relay
+
+	LevelBounds = FeatureLevel5 // an entry may bound growth; timers and answers wait for room
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -28,10 +28,6 @@ var knownFailures = []knownFailure{{
 	name:  "tables filled by deferred commands",
 	parts: "greedy-user:timer|greedy-user:answer", rule: "modest", text: fullTable,
 	cause: "what a timer or an answer adds is not charged to the user whose command has caused it",
-}, {
-	name: "subscription on a full disk", parts: "small-disks", rule: "5 refusals",
-	text:  `the stream of events by Redis .* is refused: OOM `,
-	cause: "SUBSCRIBE writes the number of subscribers to the log, and fails if that is refused",
 }}
 
 // fullTable matches a modest user's command that finds no room for an outside call or a timer.

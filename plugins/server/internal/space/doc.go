@@ -27,6 +27,6 @@
 //	any              deletions, and all that is no command
 //
 // Read next: disk.go and gauge.go measure, keeper.go compacts and reports, admit.go and
-// memory_admit.go refuse.
-// stalls.go finds the replicas that have fallen behind for lack of room.
+// memory_admit.go refuse, and bound.go leaves doubtful commands to the replicas. stalls.go finds
+// the replicas that have fallen behind for lack of room.
 package space

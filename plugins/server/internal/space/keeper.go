@@ -63,6 +63,9 @@ type Keeper struct {
 	admitted meter                // all commands; only for Admit
 	memory   memoryGuard
 
+	lastRound atomic.Int64 // round, for other goroutines
+	bounding  bounding     // only for AdmitBounded
+
 	mu      sync.Mutex
 	reports map[core.NodeID]heard
 
@@ -117,6 +120,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // step is one round.
 func (k *Keeper) step() {
+	k.lastRound.Store(int64(k.round))
 	own := k.config.Disk.measure()
 	own.node = k.config.Node
 	k.logTrouble(k.config.Disk.tend(own))
