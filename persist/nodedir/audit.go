@@ -3,7 +3,6 @@ package nodedir
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 
@@ -38,16 +37,21 @@ func DecodeAudit(data []byte) (a Audit, ok bool) {
 // recovered. Errors: core.ErrCorrupt.
 func ReadAudit(fsys vfs.FS, dir string) ([]byte, error) {
 	path := filepath.Join(dir, AuditName)
-	content, err := vfs.ReadFile(fsys, path, maxAudit)
+	content, err := readObject(fsys, path, maxAudit)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, err
 	}
 	if _, ok := DecodeAudit(content); !ok {
 		return nil, &core.CorruptError{Path: path, Offset: -1,
 			Err: errors.New("is not a recovery record")}
 	}
 	return content, nil
+}
+
+// WriteAudit makes an encoded Audit the one of a data directory.
+func WriteAudit(fsys vfs.FS, dir string, audit []byte) error {
+	return vfs.WriteFile(fsys, filepath.Join(dir, AuditName), fileOf(audit))
 }

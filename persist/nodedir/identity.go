@@ -103,5 +103,5 @@ func (i Identity) Write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("encode identity: %w", err)
 	}
-	return vfs.WriteFile(fsys, filepath.Join(dir, IdentityName), append(content, '\n'))
+	return vfs.WriteFile(fsys, filepath.Join(dir, IdentityName), fileOf(content))
 }

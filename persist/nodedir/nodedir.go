@@ -7,6 +7,8 @@
 //	replicas.json     its replicas of machines other than the default, if it has ever had any
 //	recovered.json    the audit of the last recovery without a quorum
 //
+// Each JSON file has a checksum, in the format of persist/internal/jsonsum.
+//
 // The running node (plugins/server) and the commands for stopped nodes (cli/internal/datadir) share
 // it. It does not open stores.
 package nodedir
@@ -75,14 +77,14 @@ func readJSON(fsys vfs.FS, path string, found any) error {
 }
 
 func readLimited(fsys vfs.FS, path string, maxBytes int64, found any) error {
-	content, err := vfs.ReadFile(fsys, path, maxBytes)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+	object, err := readObject(fsys, path, maxBytes)
+	if err != nil && !errors.Is(err, ErrFlippedBit) {
+		return err
 	}
-	if err := json.Unmarshal(content, found); err != nil {
+	if err := json.Unmarshal(object, found); err != nil {
 		return &core.CorruptError{Path: path, Offset: -1, Err: err}
 	}
-	return nil
+	return err
 }
 
 // HasFiles reports whether a directory has files. The directory need not exist. Files that the

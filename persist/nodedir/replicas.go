@@ -65,7 +65,7 @@ func (r Replicas) Write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("encode replicas: %w", err)
 	}
-	return vfs.WriteFile(fsys, filepath.Join(dir, ReplicasName), append(content, '\n'))
+	return vfs.WriteFile(fsys, filepath.Join(dir, ReplicasName), fileOf(content))
 }
 
 // WithReplicas returns the identity of a directory that may have Replicas. Earlier versions refuse

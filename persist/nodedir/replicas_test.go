@@ -12,7 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-const goldenReplicas = `{"format":1,"replicas":[{"group":7,"name":"bank","history":` +
+const goldenReplicas = `{"crc64":"1f0e3f153bb5a081",` +
+	`"format":1,"replicas":[{"group":7,"name":"bank","history":` +
 	`{"history":"0000000000000001","continues":"0000000000000002","from":3},` +
 	`"disk":"0000000000000004","epoch":5}]}` + "\n"
 

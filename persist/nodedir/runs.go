@@ -21,7 +21,7 @@ const runsFormat = 1
 // check.
 type Runs struct {
 	Format int    `json:"format"`
-	Last   uint32 `json:"last"` // the newest incarnation
+	Last   uint32 `json:"last"` // the newest incarnation; it also rises while that writes entries
 
 	Before uint32                  `json:"before,omitzero"` // the previous incarnation
 	Disk   core.DiskID             `json:"disk,omitzero"`   // Identity.Disk of the same directory
@@ -30,12 +30,29 @@ type Runs struct {
 
 	// Written holds the last entries of the most recently written other groups, newest first.
 	Written []Written `json:"written,omitempty"`
+
+	// Older is the evidence that this directory is an older copy. The node does not start with it.
+	Older core.OlderCopy `json:"older,omitzero"`
 }
 
 // PeerRun is an incarnation of a peer that this node has accepted messages from.
 type PeerRun struct {
 	Disk core.DiskID `json:"disk"`
 	Run  uint32      `json:"run"`
+
+	Reached uint32         `json:"reached,omitzero"` // the newest Runs.Last that it has reported
+	Older   core.OlderCopy `json:"older,omitzero"`   // the evidence that Disk was set back since
+}
+
+// Newest returns the highest incarnation number that the directory of the peer has had.
+func (p PeerRun) Newest() uint32 { return max(p.Run, p.Reached) }
+
+// worth orders the peers that Runs.Write omits, the lowest first.
+func (p PeerRun) worth() uint64 {
+	if p.Older.Node != 0 {
+		return 1<<32 + uint64(p.Newest())
+	}
+	return uint64(p.Newest())
 }
 
 // Reach is an entry that the log holds durably, unless it is compacted: the last committed one
@@ -47,7 +64,7 @@ type Reach struct {
 }
 
 // Write stores r durably in a data directory. If the file would be longer than earlier versions can
-// read, it omits the peers with the oldest incarnations.
+// read, it omits the peers with the oldest incarnations, and older copies last.
 func (r Runs) Write(fsys vfs.FS, dir string) error {
 	r.Format = runsFormat
 	for {
@@ -55,13 +72,13 @@ func (r Runs) Write(fsys vfs.FS, dir string) error {
 		if err != nil {
 			return fmt.Errorf("encode incarnation: %w", err)
 		}
-		if len(content) < maxFile {
-			return vfs.WriteFile(fsys, filepath.Join(dir, RunsName), append(content, '\n'))
+		if content = fileOf(content); len(content) <= maxFile {
+			return vfs.WriteFile(fsys, filepath.Join(dir, RunsName), content)
 		}
 		r.Heard = maps.Clone(r.Heard)
 		oldest := core.NodeID(0)
 		for id, h := range r.Heard {
-			if o := r.Heard[oldest]; oldest == 0 || h.Run < o.Run || h.Run == o.Run && id < oldest {
+			if o := r.Heard[oldest].worth(); oldest == 0 || h.worth() < o || h.worth() == o && id < oldest {
 				oldest = id
 			}
 		}
