@@ -56,9 +56,12 @@ type PeerStatus struct {
 	GreetedMS int64 `json:"greeted_ms,omitempty"`
 
 	// Disk and Incarnation are those of the newest process of it that the node has accepted. Zero:
-	// there was none, or the node runs an earlier version.
+	// there was none, or the node runs an earlier version. Incarnation rises while the peer writes.
 	Disk        DiskID `json:"disk,omitzero"`
 	Incarnation uint32 `json:"incarnation,omitzero"`
+
+	// OlderCopy is the node's evidence that Disk was set back, until the peer is accepted again.
+	OlderCopy OlderCopy `json:"older_copy,omitzero"`
 
 	// Cause and Unresolved are those of the Trouble behind Error. Nodes up to 0.3 report neither.
 	Cause      string `json:"cause,omitempty"`

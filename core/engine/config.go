@@ -105,6 +105,11 @@ type Config struct {
 	// of the machine directory, once per four.
 	Readiness bool
 
+	// PeerWait is the longest time after the start, in nanoseconds, for which a Replica that is the
+	// only voter of its group neither leads nor answers queries, so that other nodes can report that
+	// the data are an older copy. It ends early only with Readiness. Default 0: no wait.
+	PeerWait int64
+
 	// MaxForwards bounds the commands forwarded to the leader and not yet answered. Default 16,384.
 	MaxForwards int
 

@@ -40,6 +40,7 @@ type Engine struct {
 
 	budget    budget
 	gathering gathering
+	wait      startWait
 }
 
 // groupWrite is a write of a group that is part of a batch.
@@ -122,6 +123,9 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	e.setSick(in.Sick)
 	if e.config.Removed {
 		e.retire()
+	}
+	if !e.wait.isOver {
+		e.wait.step(e, in.Messages)
 	}
 	e.short = in.Short
 	wrote := e.wrote(in.Wrote)

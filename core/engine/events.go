@@ -100,6 +100,9 @@ type Effects struct {
 	Roles      []RoleChange
 	Findings   []Finding
 	Broken     []Broken
+
+	OlderCopies []core.OlderCopy // see raft.Output; to be recorded before Send is sent
+	Unheard     []core.NodeID    // the members that were silent when Config.PeerWait ran out
 }
 
 func (e *Effects) reset(batch uint64) {
@@ -112,6 +115,7 @@ func (e *Effects) reset(batch uint64) {
 	e.Write, e.Work, e.Transfers = e.Write[:0], e.Work[:0], e.Transfers[:0]
 	e.Installed, e.Answers, e.Roles = e.Installed[:0], e.Answers[:0], e.Roles[:0]
 	e.Findings, e.Hurry, e.Broken = e.Findings[:0], e.Hurry[:0], nil
+	e.OlderCopies, e.Unheard = nil, nil
 }
 
 // Work is a task of a group's machine. At most one of Restore, Entries and Queries is set. Note and

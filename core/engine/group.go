@@ -50,6 +50,7 @@ type group struct {
 	leaderTransfer *pendingTransfer // a leadership transfer that a caller waits for, or nil
 	removed        bool             // this node was removed, and a Finding has reported it
 	sick           bool             // the disk hangs or is full
+	awaitsPeers    bool             // see startWait
 
 	clock         logClock
 	majority      majorityClock
@@ -210,6 +211,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	if o.History != (core.History{}) && g.id == core.DefaultGroup {
 		out.History = o.History
 	}
+	out.OlderCopies = append(out.OlderCopies, o.OlderCopies...)
 	if o.DroppedFrom != 0 {
 		g.dropped(o.DroppedFrom, out)
 	}

@@ -30,7 +30,9 @@ func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Rest
 
 // bar tells raft whether this replica must not lead, because its state has diverged or its disk is
 // sick, and whether it must not apply entries, because its state has diverged.
-func (g *group) bar() { g.raft.Bar(g.quarantine != nil || g.sick || g.relief.isBarred, g.halted()) }
+func (g *group) bar() {
+	g.raft.Bar(g.quarantine != nil || g.sick || g.relief.isBarred || g.awaitsPeers, g.halted())
+}
 
 // stateTrusted reports whether this replica may take snapshots of its state.
 func (g *group) stateTrusted() bool { return g.quarantine == nil && !g.resync.wanted }

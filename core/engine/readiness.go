@@ -86,6 +86,8 @@ func (g *group) unready() string {
 	case !g.config.Readiness:
 	case g.raft.Removed():
 		return "the node was removed"
+	case g.awaitsPeers:
+		return "the node has just started, and waits for the others to accept its data directory"
 	case leader == 0 || g.quarantine != nil:
 	case g.raft.Differs():
 		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)

@@ -27,6 +27,8 @@ func (e *Engine) requests(in *Events, out *Effects) {
 			g.answer(q.Caller, q.Token, core.ErrQuarantined, out)
 		case q.Kind == core.RequestQuery && g.removed && !q.Local: // its state will never advance
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
+		case g.awaitsPeers:
+			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		case q.Local && !g.leads() && (q.Kind != core.RequestQuery || !answeredLocally(q.Level)):
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{Leader: g.raft.Leader()}, out)
 		case g.isTooLarge(q.Data):

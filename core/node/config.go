@@ -24,6 +24,11 @@ type Config struct {
 	// a removal that the log does not show.
 	OnRemoved func()
 
+	// OnOlderCopy is called when this node, as a leader, finds a follower without entries that the
+	// same disk had acknowledged, before it sends them again. It should persist the evidence, and
+	// stop that node. Default: the evidence is only logged.
+	OnOlderCopy func(core.OlderCopy)
+
 	// Cluster and Version are reported by Status.
 	Cluster core.ClusterID
 	Version string

@@ -133,6 +133,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 		return
 	}
 	h.keepRemoval(h.out.Findings)
+	reportCopies(&h.config, &h.out)
 	h.carryOut(&h.out)
 	h.closeBroken()
 }

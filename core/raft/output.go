@@ -41,6 +41,10 @@ type Output struct {
 	// DroppedFrom is the first index at which entries were removed from the log or replaced, or
 	// zero. Proposals at those indexes have an unknown outcome.
 	DroppedFrom core.Index
+
+	// OlderCopies are the followers that this leader has found without entries that they had
+	// acknowledged. Each is reported once, because the messages in Send repair its log.
+	OlderCopies []core.OlderCopy
 }
 
 // ReadState is a confirmed read. It may be answered once the entry at Index is applied.
@@ -67,6 +71,7 @@ type staged struct {
 	reads            []ReadState
 	lostReads        []uint64
 	droppedFrom      core.Index
+	olderCopies      []core.OlderCopy
 	reported         softState
 	reportedHistory  core.History // the last Output.History
 }
@@ -100,11 +105,12 @@ func (r *Raft) Take(out *Output) bool {
 	out.Reads, r.staged.reads = r.staged.reads, out.Reads
 	out.LostReads, r.staged.lostReads = r.staged.lostReads, out.LostReads
 	out.DroppedFrom, r.staged.droppedFrom = r.staged.droppedFrom, 0
+	out.OlderCopies, r.staged.olderCopies = r.staged.olderCopies, nil
 	now := softState{r.role, r.term, r.leader}
 	out.RoleChanged, r.staged.reported = now != r.staged.reported, now
 	out.Role, out.Term, out.Leader = r.role, r.term, r.leader
 	return out.HasWrite || out.RoleChanged || out.DroppedFrom != 0 || out.Restore != nil ||
-		out.History != (core.History{}) ||
+		out.History != (core.History{}) || out.OlderCopies != nil ||
 		len(out.Send)+len(out.AfterWrite)+len(out.Apply)+len(out.Reads)+len(out.LostReads) > 0
 }
 

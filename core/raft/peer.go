@@ -51,6 +51,8 @@ type peer struct {
 	priority       uint64     // its Config.Priority, or ineligible
 	declined       bool       // it was asked to take over and did not in time
 	matchRound     uint64     // the newest round when match last rose
+
+	matchDisk core.DiskID // the disk that has acknowledged match
 }
 
 // startProbing searches for the last matching entry, from next-1 down (Raft §5.3).

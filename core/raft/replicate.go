@@ -285,7 +285,7 @@ func (r *Raft) hasEntry(at core.Position) bool {
 func (r *Raft) appendAccepted(p *peer, i core.Index) {
 	news := i > p.match
 	if news {
-		p.match, p.matchRound = i, r.round
+		p.match, p.matchRound, p.matchDisk = i, r.round, p.disk
 		if p.hold > 0 {
 			p.hold = max(p.hold, i)
 		}
@@ -324,6 +324,9 @@ func (r *Raft) appendRejected(p *peer, m core.Message) {
 		// acknowledged the entry, the follower has lost its log since.
 		if m.Round <= p.matchRound {
 			return
+		}
+		if c, ok := p.olderCopy(&m); ok {
+			r.staged.olderCopies = append(r.staged.olderCopies, c)
 		}
 		p.match = 0
 	case p.state == Probing && m.Log.Index != p.next-1:

@@ -37,6 +37,14 @@ func (c *durabilityChecker) Started(h *Host) {
 	c.s.w.Fail("durability", "host %d kept %v, but wrote %v", h.ID, found, want)
 }
 
+// checkOlderCopy checks a leader's evidence that a disk has lost acknowledged entries. Only damage
+// to its files can cause that here. A new disk, or one that returns, has lost none.
+func checkOlderCopy(w *World, c core.OlderCopy) {
+	if h := w.Host(c.Node); !h.damaged || h.amnesia != nil {
+		w.Fail("durability", "host %d is taken for an older copy: %v", c.Node, c)
+	}
+}
+
 // String describes the state on one line.
 func (d *diskState) String() string {
 	return fmt.Sprintf("%v, log from %v to %v, snapshot %v", d.hard, d.start, d.last(),

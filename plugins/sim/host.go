@@ -136,9 +136,10 @@ func (h *Host) open() error {
 	}
 	h.handler, err = node.NewHandler(node.Config{
 		Engine: settings, Cluster: 1,
-		OnHistory: func(known core.History) error { h.history = known; return nil },
-		Groups:    []node.Group{{ID: core.DefaultGroup, Members: h.bootstrap}},
-		Store:     &watchedStore{store, h}, Snapshots: snapshots, Clock: h,
+		OnHistory:   func(known core.History) error { h.history = known; return nil },
+		OnOlderCopy: func(c core.OlderCopy) { checkOlderCopy(h.w, c) },
+		Groups:      []node.Group{{ID: core.DefaultGroup, Members: h.bootstrap}},
+		Store:       &watchedStore{store, h}, Snapshots: snapshots, Clock: h,
 		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes,
 		Machine: func(core.GroupID) (core.StateMachine, error) {
 			return &watchedMachine{lua, h}, nil

@@ -145,6 +145,9 @@ func (p *process) open() (err error) {
 			p.history, p.lostLog = known, false
 			return nil
 		},
+		OnOlderCopy: func(c core.OlderCopy) {
+			p.w.fail(ruleDisks, "node %d is taken for an older copy: %v", c.Node, c)
+		},
 		Replica: func(g core.GroupID) (engine.Replica, bool) {
 			at := slices.IndexFunc(records, func(r reconcile.Record) bool { return r.Group == g })
 			if at < 0 {
