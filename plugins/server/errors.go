@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -86,6 +87,8 @@ func advise(err error, dir string) error {
 			"only replica of a machine", dir)
 	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {
 		next = "start over from a backup: tidelock restore"
+	} else if at.Path == filepath.Join(dir, nodedir.RunsName) && lost != nil {
+		next = "if this is the only node of its cluster, move that file away; " + next
 	}
 	return fmt.Errorf("%w. Restore the missing files, or, %s", err, next)
 }

@@ -35,7 +35,8 @@ func checkMachine(c Config, recorded string, store core.Store, snapshots core.Sn
 	err = recognize(c, storedData{store, snapshots, state})
 	if doubt, ok := errors.AsType[doubt](err); ok {
 		return mismatch("Machine", "%s names no machine, and the data do not look like those of machine "+
-			"%s: %s. Set %s to the machine that wrote them; if that is %s, add \"machine\": %q to the file",
+			"%s: %s. Set %s to the machine that wrote them; if that is %s, add \"machine\": %q to the "+
+			"file, and remove its field crc64 if it has one",
 			path, c.Machine.Name, string(doubt), Field("Machine"), c.Machine.Name, c.Machine.Name)
 	}
 	return err

@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -54,6 +55,7 @@ type parts struct {
 	// Set before the node starts.
 	node     *node.Node
 	seeds    *seeds.Keeper
+	witness  *peers.Witness
 	relay    *relay.Relay
 	machines *machines.Operations
 	guard    *guard.Guard

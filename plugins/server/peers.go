@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
@@ -20,9 +22,10 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 			Name: t.Name, Options: c.optionsOf(t), Listen: c.listen[i], TLS: c.tlsOf(t).InForce(),
 		})
 	}
-	transport, ports, err := peers.Open(open, inbox)
+	transport, ports, err := peers.Open(open, p.witness.Inbox(inbox))
 	if err == nil {
 		p.ports.Store(&ports)
+		p.witness.Connect(transport)
 	}
 	return transport, err
 }
@@ -39,3 +42,15 @@ func (p *parts) verifier() core.PeerVerifier {
 	}
 	return peers.NewVerifier(c)
 }
+
+func (p *parts) newWitness() *peers.Witness {
+	return peers.NewWitness(peers.WitnessConfig{
+		Records: p.records, Cluster: p.cluster, Dir: p.config.Dir, Log: p.config.Log, End: p.end,
+	})
+}
+
+// minPeerWait is the least engine.Config.PeerWait.
+const minPeerWait = 2 * time.Second
+
+// peerWait returns engine.Config.PeerWait. A long election timeout indicates a slow network.
+func (c Config) peerWait() time.Duration { return max(minPeerWait, 2*c.Election) }

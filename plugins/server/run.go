@@ -61,6 +61,9 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 	r, err := records.Open(records.Config{
 		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
 		Machine: c.Machine.Name, MakeRoom: disk.Release,
+		Repaired: func(path string) {
+			c.Log.Warn("a bit of a file had flipped, and was corrected: check the disk", "file", path)
+		},
 	})
 	if err != nil {
 		return advise(asConfigError(err), c.Dir)

@@ -28,6 +28,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		return closeAll(err, p.store)
 	}
 	defer p.records.Release()
+	p.witness = p.newWitness()
 	n, err := node.New(p.nodeConfig())
 	if err != nil {
 		return closeAll(fmt.Errorf("open node: %w", err), p.store)
@@ -56,6 +57,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	defer p.replicas.Start(service)()
 	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
 	defer background.Go(p.watch)()
+	defer background.Go(p.witness.Run)()
 	defer background.Go(p.keeper.Run)()
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
@@ -156,8 +158,10 @@ func (p *parts) nodeConfig() node.Config {
 			ClockDriftPPM:   c.ClockDrift,
 			AdmitFor:        p.admitFor,
 			SnapshotEntries: c.SnapshotEntries, SnapshotBytes: c.SnapshotBytes, Readiness: true,
-			MaxLargeCommandBytes: engine.MaxLargeCommandBytes,
+			MaxLargeCommandBytes: engine.MaxLargeCommandBytes, PeerWait: c.peerWait().Nanoseconds(),
 		},
+		OnOlderCopy: p.witness.Found,
+
 		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
@@ -173,6 +177,11 @@ func (p *parts) nodeConfig() node.Config {
 // logAudit logs the last recovery without a quorum, if there was one.
 func logAudit(c Config) error {
 	audit, err := nodedir.ReadAudit(vfs.OS(), c.Dir)
+	if errors.Is(err, core.ErrCorrupt) {
+		c.Log.Warn("the record of a recovery is damaged; the node does not need it: put an intact "+
+			"copy back, or move the file away", "error", err)
+		return nil
+	}
 	if err != nil || audit == nil {
 		return err
 	}

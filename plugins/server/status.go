@@ -40,8 +40,9 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	p.addRoutes(&s)
 	for i := range s.Peers {
 		peer := &s.Peers[i]
-		heard := p.records.Heard(peer.Node)
-		peer.API, peer.Disk, peer.Incarnation = p.cluster.APIAddr(peer.Node), heard.Disk, heard.Run
+		heard := p.records.Heard()[peer.Node]
+		peer.API, peer.Disk, peer.Incarnation = p.cluster.APIAddr(peer.Node), heard.Disk, heard.Newest()
+		peer.OlderCopy = heard.Older
 	}
 	return s
 }

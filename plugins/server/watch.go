@@ -44,12 +44,14 @@ func (p *parts) watch(ctx context.Context) {
 	}
 }
 
-// noteApplied records the members and the last applied entry of core.DefaultGroup.
+// noteApplied records the members and the last applied entry of core.DefaultGroup, and reports to
+// the other members.
 func (p *parts) noteApplied() error {
 	g, isOpen := p.node.GroupStatus(core.DefaultGroup)
 	if !isOpen {
 		return nil
 	}
 	p.cluster.SetMembers(g.Members)
+	defer p.witness.Report()
 	return p.records.NoteApplied(p.store, g.AppliedIndex)
 }

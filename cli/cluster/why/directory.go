@@ -43,6 +43,8 @@ func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.F
 	f := diagnose.Finding{Cause: "unreadable", Severity: diagnose.Error, Nodes: []core.NodeID{id},
 		Evidence: []string{err.Error()}}
 	switch _, isOfReplica := errors.AsType[datadir.ReplicaError](err); {
+	case errors.Is(err, nodedir.ErrFlippedBit), isOfReplica && isOfAudit(err):
+		harmless(&f, id, err)
 	case isOfReplica:
 		f.Cause = "damaged"
 		f.Text = fmt.Sprintf("the data of one machine on node %d are damaged: the others are intact", id)
@@ -52,6 +54,9 @@ func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.F
 		f.Text = fmt.Sprintf("this program cannot inspect the data directory %s of node %d", dir, id)
 		advise(&f, diagnose.Step{Act: "ask_there", Text: "use the program that runs the node, or",
 			Command: []string{"tidelock", "client", "cluster", "why", "--data", operand(dir)}})
+	case errors.Is(err, errLostEntries):
+		e.addTo(&f)
+		lostEntries(&f, id, dir, e)
 	case errors.Is(err, errOlderCopy):
 		e.addTo(&f)
 		setBack(&f, id, dir, e)
@@ -78,6 +83,24 @@ func badDirectory(id core.NodeID, dir string, err error, e elsewhere) diagnose.F
 			Text: "check its path and its owner; nothing was changed"})
 	}
 	return f
+}
+
+func isOfAudit(err error) bool {
+	at, ok := errors.AsType[*core.CorruptError](err)
+	return ok && filepath.Base(at.Path) == nodedir.AuditName
+}
+
+// harmless describes damage to a small file that costs no data, and adds the remedy.
+func harmless(f *diagnose.Finding, id core.NodeID, err error) {
+	f.Cause = "damaged"
+	if errors.Is(err, nodedir.ErrFlippedBit) {
+		f.Text = fmt.Sprintf("a bit has flipped in a small file of node %d: no data are lost", id)
+		advise(f, start(id, "start or restart it as before: it corrects the file"))
+		return
+	}
+	f.Text = fmt.Sprintf("the record of a recovery on node %d is damaged: it runs without it", id)
+	advise(f, diagnose.Step{Act: "fix_host", Nodes: f.Nodes,
+		Text: "put an intact copy of " + nodedir.AuditName + " back, or move the file away"})
 }
 
 // repair adds the remedies for a damaged directory.

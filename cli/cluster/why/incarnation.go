@@ -16,16 +16,21 @@ import (
 var (
 	errLostRuns  = errors.New("the file is missing, or was written anew")
 	errOlderCopy = errors.New("it is an older copy")
+
+	errLostEntries = errors.New("it is an older copy, and was in use")
 )
 
 // checkIncarnation runs the check that the peers of a node run once it has started: none may know a
-// later incarnation of its disk than the directory. Errors: core.ErrCorrupt, with errOlderCopy or
-// errLostRuns.
+// later incarnation of its disk than the directory. Errors: core.ErrCorrupt, with errOlderCopy,
+// errLostEntries or errLostRuns.
 func checkIncarnation(v *diagnose.View, id core.NodeID, dir string) error {
 	owner, unknown := nodedir.ReadIdentity(vfs.OS(), dir)
 	own, err := nodedir.ReadRuns(vfs.OS(), dir)
 	if err := cmp.Or(unknown, err); err != nil {
 		return nodedir.Damaged(err, dir)
+	}
+	if c := lossOf(v, owner, own); c.LostEntries {
+		return &core.CorruptError{Path: dir, Offset: -1, Err: fmt.Errorf("%w: %v", errLostEntries, c)}
 	}
 	for _, r := range v.Replicas {
 		if r.Group == nil {
@@ -44,7 +49,36 @@ func checkIncarnation(v *diagnose.View, id core.NodeID, dir string) error {
 				Err: fmt.Errorf("%w: %s, and the newest here is %d", errOlderCopy, seen, own.Last)}
 		}
 	}
+	if own.Older.Node != 0 {
+		return &core.CorruptError{Path: dir, Offset: -1,
+			Err: fmt.Errorf("%w: %v", errOlderCopy, own.Older)}
+	}
 	return nil
+}
+
+// lossOf returns the evidence of a peer that the disk has lost entries, or else that of the
+// directory itself.
+func lossOf(v *diagnose.View, owner nodedir.Identity, own nodedir.Runs) core.OlderCopy {
+	for _, r := range v.Replicas {
+		if r.Group == nil {
+			continue
+		}
+		for _, p := range r.Node.Status.Peers {
+			if p.Node == owner.Node && p.Disk == owner.Disk && p.OlderCopy.LostEntries {
+				return p.OlderCopy
+			}
+		}
+	}
+	return own.Older
+}
+
+// lostEntries describes a directory whose disk id may not be used again, and adds the remedies.
+func lostEntries(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
+	f.Cause = "set_back"
+	f.Text = fmt.Sprintf("the directory of node %d is an older copy: it exits after its start", id)
+	f.Evidence = append(f.Evidence, "if there is a newer copy, put that back first; it needs the "+
+		"same remedy")
+	rejoin(f, id, dir, e, nil)
 }
 
 // setBack describes a directory that is an older copy, and adds the remedies.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -135,7 +134,23 @@ func (v *recovery) beginHistory(s *Survivor, audit []byte) error {
 	} else if begun := core.DecodeHistory(audit); begun.ID != 0 {
 		owner.History = begun
 	}
-	return setOwner(v.fs, s.Dir, owner)
+	if err := setOwner(v.fs, s.Dir, owner); err != nil {
+		return err
+	}
+	return forgetCopies(v.fs, s.Dir)
+}
+
+// forgetCopies removes the evidence that peers are older copies. The operator has chosen the
+// survivors, and one of them may be such a copy.
+func forgetCopies(fsys vfs.FS, dir string) error {
+	runs, err := nodedir.ReadRuns(fsys, dir)
+	if err != nil || len(runs.Heard) == 0 {
+		return err
+	}
+	for id, heard := range runs.Heard {
+		runs.Heard[id] = nodedir.PeerRun{Disk: heard.Disk, Run: heard.Run}
+	}
+	return runs.Write(fsys, dir)
 }
 
 // newAudit returns the audit of this recovery. It begins a new history, by which clients and the
@@ -176,5 +191,5 @@ func (v *recovery) writeAudit(s *Survivor, audit []byte) error {
 			return err
 		}
 	}
-	return vfs.WriteFile(v.fs, path, append(slices.Clip(audit), '\n'))
+	return nodedir.WriteAudit(v.fs, s.Dir, audit)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
-// ReplicaError is damage in the data of a machine other than the default one. The node starts
-// despite it.
+// ReplicaError is damage despite which the node starts: in the data of a machine other than the
+// default one, in the record of a recovery, or a nodedir.ErrFlippedBit.
 type ReplicaError struct{ error }
 
 // Unwrap returns the damage.
@@ -40,14 +40,25 @@ func ofReplica(err error, dir string) error {
 // node, it reads only the small files. Errors: core.ErrCorrupt, which may be a ReplicaError, and
 // fs.ErrNotExist.
 func Examine(dir string) (core.NodeID, error) {
+	id, err := examine(dir)
+	if err == nil {
+		_, err = nodedir.ReadAudit(vfs.OS(), dir)
+		err = ofReplica(err, dir)
+	} else if errors.Is(err, nodedir.ErrFlippedBit) {
+		err = ReplicaError{err}
+	}
+	return id, err
+}
+
+// examine is Examine without the record of a recovery.
+func examine(dir string) (core.NodeID, error) {
 	fsys := vfs.OS()
 	owner, err := nodedir.ReadIdentity(fsys, dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, nodedir.ErrFlippedBit) {
 		return 0, nodedir.Damaged(err, dir)
 	}
 	_, unlisted := readReplicas(dir)
-	_, unread := nodedir.ReadAudit(fsys, dir)
-	if err := cmp.Or(unlisted, unread); err != nil {
+	if err := cmp.Or(unlisted, err); err != nil {
 		return owner.Node, nodedir.Damaged(err, dir)
 	}
 	data, err := openInPlace(fsys, dir, owner)

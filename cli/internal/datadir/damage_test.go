@@ -45,8 +45,6 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		{"lock", "directory", true, true},
 		{"wal/lock", "directory", true, false},
 		{nodedir.AuditName, "directory", true, true},
-		{nodedir.AuditName, "\x00\x00\x00", true, true},
-		{nodedir.AuditName, audit[:9], true, true},
 	} {
 		d := whole
 		d.Dir = filepath.Join(t.TempDir(), "co[py") // which is no valid pattern
@@ -81,6 +79,23 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 			}
 		} else {
 			wantDamage(t, what+": opened", err, named, true)
+		}
+	}
+}
+
+func TestDamagedRecordOfARecoveryCostsNothing(t *testing.T) {
+	c := server.Config{ID: 7, Dir: filepath.Join(t.TempDir(), "data"), Cluster: "new"}
+	if _, err := restoreForTest(t, c, saved(t)); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(c.Dir, nodedir.AuditName)
+	for _, content := range []string{"\x00\x00\x00", `{"recover`} {
+		write(t, path, content)
+		runForTest(t, c).close(t)
+		_, err := Examine(c.Dir)
+		wantDamage(t, content, err, path, true)
+		if !errors.As(err, &ReplicaError{}) {
+			t.Errorf("%q: got %v, want damage despite which the node starts", content, err)
 		}
 	}
 }

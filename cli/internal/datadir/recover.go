@@ -188,14 +188,16 @@ func (s *Survivor) readMachines() error {
 	return nil
 }
 
-// hasLostEnd reports whether the store lacks entries, of any group, that the node has recorded.
+// hasLostEnd reports whether the store lacks entries, of any group, that the node has recorded, or
+// is known to be an older copy.
 func (s *Survivor) hasLostEnd() bool {
 	runs, err := nodedir.ReadRuns(vfs.OS(), s.Dir)
 	if err != nil {
 		return false
 	}
 	found, err := runs.Compare(s.data.Store, s.state)
-	return err != nil || found != "" || runs.CheckWritten(s.data.Store, s.Dir, s.owner) != nil
+	return err != nil || found != "" || runs.Older.Node != 0 ||
+		runs.CheckWritten(s.data.Store, s.Dir, s.owner) != nil
 }
 
 // rewind resets the survivor to its state before this recovery, if an earlier attempt has extended

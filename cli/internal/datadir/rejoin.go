@@ -226,6 +226,6 @@ func setOwner(fsys vfs.FS, dir string, owner nodedir.Identity) error {
 	if err != nil || runs.Last == 0 {
 		return err
 	}
-	runs.Disk, runs.Reach, runs.Written = owner.Disk, nil, nil
+	runs.Disk, runs.Reach, runs.Written, runs.Older = owner.Disk, nil, nil, core.OlderCopy{}
 	return runs.Write(fsys, dir)
 }

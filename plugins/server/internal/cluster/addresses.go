@@ -18,6 +18,14 @@ type Peer struct {
 // SetMembers records the members of core.DefaultGroup. The caller must not change the list later.
 func (s *State) SetMembers(members []core.MemberStatus) { s.members.Store(&members) }
 
+// Members returns the list of the last SetMembers, which the caller must not change.
+func (s *State) Members() []core.MemberStatus {
+	if members := s.members.Load(); members != nil {
+		return *members
+	}
+	return nil
+}
+
 // MemberAddr returns the peer address of a member of core.DefaultGroup.
 func (s *State) MemberAddr(id core.NodeID) (core.Addr, bool) {
 	m, ok := s.member(id)

@@ -111,7 +111,7 @@ func (c *call) logAudit(r *core.Reply) {
 // recordRecovery adds the last recovery without a quorum to the audit trail, unless it is there.
 // The recovery was made while the node was stopped.
 func (g *Guard) recordRecovery() {
-	data, _ := nodedir.ReadAudit(vfs.OS(), g.config.Dir) // after an error the node does not start
+	data, _ := nodedir.ReadAudit(vfs.OS(), g.config.Dir) // the start has reported an error
 	a, ok := nodedir.DecodeAudit(data)
 	if !ok || !g.policy().Enabled {
 		return

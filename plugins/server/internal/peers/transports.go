@@ -1,6 +1,6 @@
 // Package peers opens the transports of a node, and decides which peers may connect.
 //
-// It sends no messages itself. Read next: Open, then NewVerifier.
+// Read next: Open, NewVerifier, then Witness.
 package peers
 
 import (

@@ -57,14 +57,12 @@ func (v *verifier) VerifyPeer(
 	if err := v.forgotten(peer, own, is); err != nil {
 		return err
 	}
-	known := nodedir.PeerRun{Disk: own.HeardDisk, Run: own.HeardRun}
-	switch now := incarnationOf(is); {
-	case now == known, is.Disk == 0:
+	if err := v.setBack(peer, is); err != nil {
+		return err
+	}
+	switch now, known := incarnationOf(is), v.Records.Heard()[peer]; {
+	case now.Disk == known.Disk && now.Run == known.Run, is.Disk == 0:
 		return nil
-	case is.Disk == known.Disk && is.Before < known.Run:
-		return fmt.Errorf("%w: the newest incarnation that node %d knows of itself is %d, but "+
-			"incarnation %d has connected here",
-			core.ErrSetBack, peer, is.Before, known.Run)
 	case ask != nil:
 		there, err := ask(v.Addr(peer))
 		if err == nil && there.Disk != 0 && incarnationOf(there) != now {
@@ -81,10 +79,37 @@ func incarnationOf(is core.PeerIdentity) nodedir.PeerRun {
 	return nodedir.PeerRun{Disk: is.Disk, Run: is.Run}
 }
 
+// setBack returns core.ErrSetBack if the directory of a peer is an older copy, and records the
+// evidence.
+func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity) error {
+	known := v.Records.Heard()[peer]
+	switch {
+	case is.Disk == 0 || is.Disk != known.Disk:
+		return nil
+	case known.Older.LostEntries:
+		return fmt.Errorf("%w: %v", core.ErrSetBack, known.Older)
+	case is.Run == known.Run || is.Before >= known.Newest():
+		return nil
+	}
+	var failed error
+	if !hasLostRuns(is) {
+		_, failed = v.Records.Accuse(core.OlderCopy{
+			Node: peer, Disk: is.Disk, Witness: v.Records.Identity().Node,
+		})
+	}
+	return errors.Join(fmt.Errorf("%w: the newest incarnation that node %d knows of itself is %d, "+
+		"but incarnation %d has connected here", core.ErrSetBack, peer, is.Before, known.Newest()),
+		failed)
+}
+
+// hasLostRuns reports whether a node that was heard before has started without its record of
+// incarnations. Records.Revoke then leaves the number 1.
+func hasLostRuns(is core.PeerIdentity) bool { return is.Before <= 1 }
+
 // forgotten stops this node if a peer has accepted a later incarnation of it than the directory
 // records: the directory was replaced by an older copy, or a newer copy is in use elsewhere.
 func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error {
-	if is.HeardDisk != own.Disk || is.HeardRun == own.Run || is.HeardRun <= own.Before {
+	if is.HeardDisk != own.Disk || v.Records.Knows(is.HeardRun) {
 		return nil
 	}
 	here := fmt.Sprintf("the newest here before this start is %d", own.Before)
@@ -95,11 +120,16 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 		"use: node %d has seen its incarnation %d, and %s. Bring the newest copy back; if it is lost "+
 		"and other nodes have the data: tidelock rejoin %s",
 		v.Dir, peer, is.HeardRun, here, quote.Path(v.Dir)))
-	if failed := v.Records.Revoke(); failed != nil {
-		err = fmt.Errorf("do not start this node again (%w): %w", failed, err)
+	evidence := core.OlderCopy{Node: v.Records.Identity().Node, Disk: own.Disk, Witness: peer}
+	if is.HeardRun == records.LostRun {
+		evidence.LostEntries = true
+		err = nodedir.SetBack(v.Dir, evidence)
+	} else if hasLostRuns(own) {
+		evidence = core.OlderCopy{}
 	}
+	err = revoke(v.Records, evidence, err)
 	v.End(err)
-	return err
+	return fmt.Errorf("%w: %w", core.ErrSetBack, err) // so that the peer records the evidence too
 }
 
 // stranger stops this node if a peer with another history belongs to the cluster to join. A peer
@@ -158,6 +188,7 @@ func (v *verifier) Refused(by core.NodeID, is core.PeerIdentity, reason error) {
 			"one is %s", by,
 			v.Dir)))
 	default:
+		_ = v.setBack(by, is)        // the peer may have refused because it is the older copy
 		_ = v.forgotten(by, own, is) // stops the node
 	}
 }

@@ -84,3 +84,14 @@ func checkOwner(found nodedir.Identity, c Config) error {
 	}
 	return nil
 }
+
+// repair corrects flipped bits in the small files.
+func repair(c Config) error {
+	paths, err := nodedir.Repair(c.FS, c.Dir)
+	for _, path := range paths {
+		if c.Repaired != nil {
+			c.Repaired(path)
+		}
+	}
+	return err
+}

@@ -17,7 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// Config describes a node and its data directory. All fields but MakeRoom are required.
+// Config describes a node and its data directory. All fields but the functions are required.
 type Config struct {
 	FS      vfs.FS
 	Dir     string // the data directory, which exists and is locked
@@ -28,6 +28,8 @@ type Config struct {
 
 	// MakeRoom is called after a write has found the disk full. It reports whether it has freed space.
 	MakeRoom func() bool
+	// Repaired is called for each file in which Open has corrected a flipped bit.
+	Repaired func(path string)
 }
 
 func (c Config) storeDir() string { return filepath.Join(c.Dir, c.Store) }
@@ -49,6 +51,8 @@ type Records struct {
 	held  heldFiles // while the node runs
 	// isRevoked means that the file names the previous incarnation as the last one; see Revoke.
 	isRevoked bool
+	isUnsaved bool   // runs.Heard is newer than the file
+	run       uint32 // runs.Last at the start
 
 	known    atomic.Pointer[core.History]      // owner.History, without mu
 	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
@@ -63,14 +67,21 @@ type Records struct {
 func Open(c Config) (*Records, error) {
 	r := &Records{fs: c.FS, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
 	r.files, r.machine, r.makeRoom = newStoreFiles(r.store), c.Machine, c.MakeRoom
-	var err error
-	if r.owner, err = claim(c); err != nil {
+	err := r.withRoom(func() error { return repair(c) })
+	if err == nil {
+		r.owner, err = claim(c)
+	}
+	if err != nil {
 		return nil, err
 	}
 	known := r.owner.History
 	r.known.Store(&known)
 	r.runs, err = nodedir.ReadRuns(c.FS, c.Dir)
+	r.run = r.runs.Last
 	r.heard.Store(new(r.runs.Heard))
+	if err == nil && r.runs.Older.Node != 0 {
+		err = nodedir.SetBack(c.Dir, r.runs.Older)
+	}
 	if err != nil || r.runs.Reach == nil {
 		return r, err
 	}
@@ -110,7 +121,10 @@ func (r *Records) begin(store core.Store, now time.Time) error {
 		}
 	}
 	next.Disk = r.owner.Disk // committed may have renewed it
-	r.written.last = slices.Clone(next.Written)
+	r.written.last, r.run = slices.Clone(next.Written), next.Last
+	if err := r.withRoom(func() error { return nodedir.AddChecksums(r.fs, r.dir) }); err != nil {
+		return err
+	}
 	return r.save(next)
 }
 
@@ -139,7 +153,7 @@ func (r *Records) save(next nodedir.Runs) error {
 	}
 	err := r.withRoom(func() error { return written.Write(r.fs, r.dir) })
 	if err == nil {
-		r.runs = next
+		r.runs, r.isUnsaved = next, false
 	}
 	return r.explained(err)
 }
@@ -159,7 +173,7 @@ func (r *Records) explained(err error) error {
 func (r *Records) Incarnation() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.runs.Last
+	return r.run
 }
 
 // Identity returns the identity of the data directory.
@@ -265,7 +279,8 @@ func (r *Records) NoteApplied(store core.Store, applied core.Index) error {
 	return r.extend(nodedir.Reach{Term: term, Index: applied})
 }
 
-// extend records how far the logs reach now: that of core.DefaultGroup to an entry.
+// extend records how far the logs reach now: that of core.DefaultGroup to an entry. If they have
+// grown, it raises the incarnation number, so that peers can tell earlier copies of the directory.
 func (r *Records) extend(to nodedir.Reach) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -278,9 +293,13 @@ func (r *Records) extend(to nodedir.Reach) error {
 		}
 	case !to.Closed && to.Index <= old.Index:
 		next.Reach = old
-		if slices.Equal(next.Written, r.runs.Written) {
-			return nil
-		}
+	}
+	hasGrown := next.Reach != r.runs.Reach || !slices.Equal(next.Written, r.runs.Written)
+	if !hasGrown && !r.isUnsaved {
+		return nil
+	}
+	if hasGrown && !to.Closed && next.Last < LostRun-2*progressStep {
+		next.Last += progressStep
 	}
 	return r.save(next)
 }

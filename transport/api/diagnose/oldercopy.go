@@ -1,0 +1,65 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// olderCopyOf returns the evidence that the data directory of a member is an older copy, or zero.
+// It ignores that of a node which has missed the cure.
+func olderCopyOf(v *View, r *Replica) (found core.OlderCopy) {
+	var newest core.PeerStatus
+	for _, o := range v.answered() {
+		if p := o.peer(r.ID); p != nil && p.Incarnation > newest.Incarnation {
+			newest = *p
+		}
+	}
+	if r.Group != nil {
+		newest.Disk = r.Node.Status.DiskID
+	}
+	for _, o := range v.answered() {
+		if p := o.peer(r.ID); p != nil && r.Member != nil && p.OlderCopy.Node == r.ID &&
+			p.OlderCopy.Disk == newest.Disk && !found.LostEntries &&
+			(p.OlderCopy.LostEntries || r.Group == nil && !r.Member.Alive) {
+			found = p.OlderCopy
+		}
+	}
+	return found
+}
+
+// olderCopy detects a member whose data directory other nodes know to be an older copy.
+func olderCopy(v *View, r *Replica) *Finding {
+	c := olderCopyOf(v, r)
+	if c.Node == 0 {
+		return nil
+	}
+	f := r.finding(Error, causeSetBack, "the data directory of node %d is an older copy: the other "+
+		"nodes refuse it", r.ID)
+	f.saw("%s", c.String())
+	_, atRisk := v.placedOn(r.ID)
+	if atRisk != nil {
+		f.saw("without this node, there is no majority for %s: only a newer copy may have the last "+
+			"writes, and a recovery must follow the rejoin", machineNames(atRisk))
+	}
+	if !v.worksWithout(r.ID) {
+		atRisk = slices.Insert(atRisk, 0, core.DefaultMachine)
+	}
+	halt := do(actStop, "stop node %d if it runs", r.ID)
+	var rejoin Remedy
+	if c.LostEntries {
+		halt.Text += "; if there is a newer copy of its data directory, put that back"
+	} else {
+		f.adviseIf(when(ifChosen, f.Nodes, "a copy from the end of its last run exists"), putBack(r.ID))
+		rejoin.If = when(ifChosen, f.Nodes, "no such copy exists")
+	}
+	if atRisk != nil {
+		rejoin.Loses = &Loss{atRisk, f.Nodes}
+	}
+	rejoin.Steps = []Step{halt.at(r.ID), run("tidelock rejoin DIR").at(r.ID), start(r.ID)}
+	f.Advise(rejoin)
+	f.adviseIf(when(ifDirGone, f.Nodes, "the data directory of node %d is gone", r.ID),
+		v.startEmpty(r.ID))
+	newAdviser(v, &f).adviseToRemove(r.ID)
+	return &f
+}
