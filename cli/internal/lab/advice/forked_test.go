@@ -46,9 +46,9 @@ type side struct {
 	writes    map[string]int // by machine
 }
 
-// TestForkedSeeds puts back a copy of a directory from its node's last run, which no node detects.
-// That node and a stale one then acknowledge writes while the third is away. When all run again,
-// the operator carries out the remedies of cluster why.
+// TestForkedSeeds puts back a copy of a directory, and starts its node twice, so that no node
+// detects it. That node and a stale one then acknowledge writes while the third is away. When all
+// run again, the operator carries out the remedies of cluster why.
 func TestForkedSeeds(t *testing.T) {
 	for seed := *firstFork; seed < *firstFork+*forks; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -90,6 +90,9 @@ func (f *fork) forkHistory() {
 	f.end(copied)
 	putBack()
 	copied.isHarmed, f.tally.isSetBack = true, true
+	f.Pass(settleTime) // no leader remembers what the node has acknowledged
+	f.launch(copied)
+	f.end(copied) // before it reaches a peer, which would refuse the copy
 	f.launch(copied)
 	f.launch(stale)
 	f.runSide(second, copied, stale)
@@ -114,8 +117,7 @@ func (f *fork) drawSide() side {
 	return s
 }
 
-// runSide has two nodes elect leaders and take writes. The first one keeps running, because its
-// peers would detect a copy from before a start.
+// runSide has two nodes elect leaders and take writes. The first one keeps running.
 func (f *fork) runSide(s side, copied, other *host) {
 	for range s.elections {
 		f.end(other)

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -29,6 +30,7 @@ func (o *operator) lossesPart() whole.Part {
 			o.strike("replace a host", 3, replaceHost),
 			o.strike("lose a majority", 2, loseMajority),
 			o.strike("put an older copy back", 2, setBack),
+			o.strike("put a copy of a running node back", 2, setBackRunning),
 			o.strike("damage the snapshots of a replica", 3, damageSnapshot),
 			o.strike("damage the list of replicas", 3, damageList),
 			o.strike("remove by force", 3, removeByForce),
@@ -147,6 +149,48 @@ func setBack(o *operator, h *host) bool {
 	o.tally.isSetBack = true
 	o.launchHarmed(h)
 	return true
+}
+
+// setBackRunning replaces a directory by a copy from its last run. The newest may be kept.
+func setBackRunning(o *operator, h *host) bool {
+	if !o.isIntact() || len(o.known()) < 2 {
+		return false // the others have to hear of the writes
+	}
+	o.disrupt(h)
+	o.Pass(settleTime)
+	putBack, last := o.copyDisk(h), h.Group().LastIndex
+	_ = o.tally.writeAll(time.Second, 0) // there may be an election
+	o.Pass(time.Second)
+	if h.Group().AppliedIndex <= last {
+		return true
+	}
+	o.Pass(faults.ReportTime)
+	o.end(h)
+	if o.Rand.IntN(2) == 0 {
+		h.spare = o.copyDisk(h)
+	}
+	putBack()
+	o.tally.isSetBack = true
+	startOnCopy(o, h)
+	return true
+}
+
+// startOnCopy starts a node on an older copy that its peers can detect. It must stop, and not serve
+// a machine before.
+func startOnCopy(o *operator, h *host) {
+	h.isHarmed = true
+	o.launch(h)
+	j := faults.CopiesJudge(o.World)
+	if h.Node != nil {
+		count, err := h.call(single, "count", time.Second)
+		known, isNumber := count.(int64)
+		j.Holds("reads", err != nil || isNumber && int(known) >= o.tally.acknowledged[single],
+			"machine %s serves %v of %d writes", single, count, o.tally.acknowledged[single])
+	}
+	o.Pass(faults.ReportTime)
+	o.reap()
+	j.Holds("exits", errors.Is(h.exit, core.ErrCorrupt), "node %d on an older copy: got %v", h.ID,
+		h.exit)
 }
 
 func damageSnapshot(o *operator, h *host) bool {

@@ -34,6 +34,7 @@ func damagedFiles() whole.Part {
 		Strikes: []whole.Strike{
 			{Name: "damage replicas", Weight: 7, AtRest: true, Begin: r.damageReplicas},
 			{Name: "damage any file", Weight: 2, AtRest: true, Begin: r.damageAnyFile},
+			{Name: "flip a bit in a small file", Weight: 3, AtRest: true, Begin: r.flipSmallFile},
 		},
 	}
 }
@@ -43,6 +44,7 @@ func olderCopies() whole.Part {
 		Name: "older-copies", Kind: whole.Fault, Odds: 25, Needs: []whole.Trait{whole.SameMachines},
 		Strikes: []whole.Strike{
 			{Name: "put an older copy back", Weight: 3, AtRest: true, Begin: putOlderCopyBack},
+			{Name: "start on a copy of a running node", Weight: 3, AtRest: true, Begin: startOnRunningCopy},
 		},
 	}
 }
@@ -120,8 +122,9 @@ func (r *rot) damageAnyFile(w *whole.World) bool {
 	End(w, "stop it", rules.Stopped, id)
 	names := slices.Concat(filesOf(w, id, r.store+"/*"), SnapshotsOf(w, id, core.DefaultGroup))
 	d, name := whole.Pick(w, Damages...), whole.Pick(w, names...)
-	if w.Rand.IntN(5) == 0 && len(filesOf(w, id, nodedir.ReplicasName)) > 0 {
-		d, name = whole.Pick(w, Damages[1:]...), nodedir.ReplicasName // it has no checksum
+	if w.Rand.IntN(4) == 0 {
+		small := append(filesOf(w, id, nodedir.ReplicasName), nodedir.RunsName)
+		d, name = whole.Pick(w, Damages[1:]...), whole.Pick(w, small...) // see flipSmallFile
 	}
 	w.Note("%s %s", d.Name, name)
 	DamageFiles(w, id, d, name)

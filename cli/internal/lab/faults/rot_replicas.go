@@ -147,7 +147,7 @@ func (r *rot) startDamaged(ids []core.NodeID) (found []core.NodeID) {
 	return found
 }
 
-// start starts a node on which only a named machine is damaged.
+// start starts a node whose damage must not keep it from starting.
 func (r *rot) start(id core.NodeID) { r.judge().Succeeds("starts", startOrRejoin(r.World, id)) }
 
 // hasMajority reports whether most nodes of a machine run, not counting some.

@@ -1,0 +1,46 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// flipSmallFile flips a bit in a small file of any node. That must cost no vote, and stop no node.
+func (r *rot) flipSmallFile(w *whole.World) bool {
+	id := w.Shuffled()[0]
+	r.begin(fmt.Sprint("flip a bit in a small file of node ", id), core.DefaultMachine)
+	r.end(id)
+	var names []string
+	for _, name := range []string{
+		nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, nodedir.AuditName,
+	} {
+		names = append(names, filesOf(w, id, name)...)
+	}
+	name := whole.Pick(w, names...)
+	DamageFiles(w, id, Damages[0], name)
+	j, found := r.judge(), readSmallFiles(w.Host(id).Dir())
+	w.Note("  %v", found)
+	j.Holds("checksums", errors.Is(found, core.ErrCorrupt), "a flipped bit in %s passes", name)
+	r.start(id)
+	w.Pass(0)
+	j.Succeeds("corrected files", readSmallFiles(w.Host(id).Dir()))
+	return true
+}
+
+// readSmallFiles returns the errors of the small files that a data directory has.
+func readSmallFiles(dir string) error {
+	_, identity := nodedir.ReadIdentity(vfs.OS(), dir)
+	_, runs := nodedir.ReadRuns(vfs.OS(), dir)
+	_, audit := nodedir.ReadAudit(vfs.OS(), dir)
+	_, replicas := nodedir.ReadReplicas(vfs.OS(), dir)
+	if errors.Is(replicas, fs.ErrNotExist) {
+		replicas = nil
+	}
+	return errors.Join(identity, runs, audit, replicas)
+}
