@@ -7,16 +7,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-const (
-	rounds     = 24 // repetitions of a call; a map of two keys has its rarer order in 1 of 8
-	goroutines = 4
-)
+// rounds is the number of repetitions of a call; a map of two keys has its rarer order in 1 of 8.
+const rounds = 24
 
 func checkExamples(s Subject, calls []call) error {
 	if len(s.Library.Functions) == 0 {
@@ -114,21 +111,6 @@ func checkRepeatable(s Subject, calls []call) error {
 			calls = calls[:len(s.Library.Examples)]
 		}
 		if err := repeat(calls, want); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func checkParallel(_ Subject, calls []call) error {
-	want, errs := outcomes(calls), make([]error, goroutines)
-	var running sync.WaitGroup
-	for i := range errs {
-		running.Go(func() { errs[i] = repeat(calls, want) }) // ends after the calls
-	}
-	running.Wait()
-	for _, err := range errs {
-		if err != nil {
 			return err
 		}
 	}

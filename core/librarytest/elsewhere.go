@@ -26,7 +26,7 @@ func checkElsewhere(s Subject, calls []call) error {
 	if s.Args == nil {
 		return fmt.Errorf("%w: there are no Args for a second process", ErrNotApplicable)
 	}
-	lines, err := runElsewhere(s.Args)
+	lines, err := runAgain(s.Args, "TZ="+otherZone, "LC_ALL=tr_TR")
 	if err != nil {
 		return fmt.Errorf("the second process: %w", err)
 	}
@@ -43,8 +43,17 @@ func checkElsewhere(s Subject, calls []call) error {
 	return nil
 }
 
-// runElsewhere starts this program again, and returns the lines of its report.
-func runElsewhere(args []string) ([]string, error) {
+// exitError is the error of a process that has failed.
+type exitError struct {
+	err    error
+	output string
+}
+
+func (e *exitError) Error() string { return fmt.Sprintf("%v: %.2000s", e.err, e.output) }
+func (e *exitError) Unwrap() error { return e.err }
+
+// runAgain starts this program again with further variables, and returns the lines of its report.
+func runAgain(args []string, variables ...string) ([]string, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -59,34 +68,53 @@ func runElsewhere(args []string) ([]string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Args[0] = os.Args[0] // a program may choose its commands by its name
-	cmd.Env = append(os.Environ(), reportVariable+"="+file.Name(), "TZ="+otherZone, "LC_ALL=tr_TR")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%w: %.2000s", err, out)
+	cmd.Env = append(append(os.Environ(), reportVariable+"="+file.Name()), variables...)
+	if out, err := cmd.CombinedOutput(); err != nil && cmd.ProcessState == nil {
+		return nil, err // it has not started
+	} else if err != nil {
+		return nil, &exitError{err, string(out)}
 	}
 	text, err := os.ReadFile(file.Name())
 	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' }), err
 }
 
-// report writes a line for each call to a file, in the second process.
+// report writes the report of the second process to a file.
 func report(t *testing.T, s Subject, file string) {
-	time.Local = time.FixedZone(otherZone, otherOffset) // the host may lack the rules of zones
 	calls, err := smallCalls(s.Library)
 	if err != nil {
 		t.Fatal(err)
 	}
+	var text string
+	if os.Getenv(parallelVariable) != "" {
+		text = reportParallel(s.Library, calls)
+	} else {
+		text = reportElsewhere(t, calls)
+	}
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// reportElsewhere returns a line for each call.
+func reportElsewhere(t *testing.T, calls []call) string {
+	time.Local = time.FixedZone(otherZone, otherOffset) // the host may lack the rules of zones
 	var b strings.Builder
 	synctest.Test(t, func(*testing.T) {
 		for _, c := range calls {
 			b.WriteString(lineOf(c.run()) + "\n")
 		}
 	})
-	if err := os.WriteFile(file, []byte(b.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	return b.String()
 }
 
 // lineOf returns a hash of an outcome, and its beginning. The text of a panic does not count.
 func lineOf(o outcome) string {
-	o.panic = o.panic[:min(len(o.panic), len("panic"))]
+	o = o.withoutPanicText()
 	return fmt.Sprintf("%x %v", sha256.Sum256([]byte(o.results+o.err)), o)
+}
+
+// withoutPanicText returns o without the text of its panic, which no script gets.
+func (o outcome) withoutPanicText() outcome {
+	o.panic = o.panic[:min(len(o.panic), len("panic"))]
+	return o
 }

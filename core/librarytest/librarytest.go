@@ -27,8 +27,9 @@ type Subject struct {
 	// not apply, and names the hash.
 	Hash string
 
-	// Args are the arguments with which this program, started again, verifies the check Elsewhere of
-	// the same subject. Run sets them. Without them, that check does not apply.
+	// Args are the arguments with which this program, started again, verifies a check of the same
+	// subject. Run sets them. Without them, the check Elsewhere does not apply, and Parallel runs in
+	// this process, which a library that is not safe may end.
 	Args []string
 }
 
@@ -58,7 +59,7 @@ func Checks() []Check {
 	}
 }
 
-// Run runs every check as a subtest. It runs the test again in another process.
+// Run runs every check as a subtest. It runs the test again in other processes.
 func Run(t *testing.T, s Subject) {
 	if file := os.Getenv(reportVariable); file != "" {
 		report(t, s, file)
