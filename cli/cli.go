@@ -26,6 +26,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/dev"
 	"github.com/tidelock-raft/tidelock/cli/diag"
 	"github.com/tidelock-raft/tidelock/cli/gateway"
+	"github.com/tidelock-raft/tidelock/cli/internal/acceptreplay"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/up"
@@ -63,7 +64,7 @@ func command(s program.Streams) *cli.Command {
 			program.Commands("inspect", ready.New(s), log.New(env), wal.New(s), diag.New(env),
 				bench.New(env)),
 			program.Commands("repair", restore.New(s), rejoin.New(s), recover.New(env),
-				migratestore.New(s)),
+				acceptreplay.New(s), migratestore.New(s)),
 			program.Commands("other", plugins.New(s), version.New(s), completion.New(s, programs),
 				man.New(s, programs)),
 		),

@@ -38,7 +38,8 @@ var (
 	ErrTooLarge = errors.New("core: too large")
 	// ErrUnknownOutcome answers a command that may have been carried out, or may still be.
 	ErrUnknownOutcome = errors.New("core: outcome unknown")
-	// ErrQuarantined answers a query to a replica whose state differs from the majority's.
+	// ErrQuarantined answers a query to a replica whose state differs from the majority's, or
+	// from that of its own earlier run. The latter also refuses commands while there is no leader.
 	ErrQuarantined = errors.New("core: quarantined, the state has diverged")
 	// ErrNotLeader matches every *NotLeaderError.
 	ErrNotLeader = errors.New("core: not the leader")

@@ -26,7 +26,8 @@ type Library struct {
 // and f(1) are the same call. A script can pass anything, so Price and Call must expect any number
 // of arguments of any type. They must neither change nor keep args.
 //
-// A panic in either raises an error with a fixed message in the script.
+// A panic in either raises an error with a fixed message in the script. The node logs its text and
+// its stack.
 type LibraryFunction struct {
 	// Price returns the steps that Call costs, at least 1. They are charged first, and Call does not
 	// run if the script cannot pay. For arguments that Call refuses, Price returns the cost of

@@ -237,6 +237,9 @@ type GroupStatus struct {
 	// LogTime is the Entry.Time that the leader would give an entry now; 0 on other replicas.
 	LogTime int64 `json:"log_time_ns,omitempty"`
 
+	// Replay describes the comparison with the node's earlier run; nil: none, or it has matched.
+	Replay *ReplayStatus `json:"replay,omitempty"`
+
 	// SnapshotFailure describes the latest consecutive failures to take a snapshot; nil: none.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`
 

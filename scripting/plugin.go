@@ -72,5 +72,5 @@ func openRegistered(name string, version int) (core.Library, error) {
 		return core.Library{}, fmt.Errorf("a plugin has registered the library %s v%d, but that name is "+
 			"reserved for a built-in one", name, version)
 	}
-	return l, err
+	return panicRegistry.Watch(name, version, l), err
 }

@@ -25,7 +25,7 @@ func logCatchingUp(status func() core.NodeStatus, log *slog.Logger, done <-chan 
 		case <-ticker.C:
 		}
 		switch g, _ := status().Group(core.DefaultGroup); {
-		case g.Leader == 0 || g.Quarantined != nil: // it cannot catch up now
+		case g.Leader == 0 && g.Replay == nil || g.Quarantined != nil: // it cannot catch up now
 		case g.KnownIndex > g.AppliedIndex:
 			if meter == nil {
 				meter = progress.Logged(func(line string) {

@@ -49,6 +49,8 @@ type report struct {
 	life   uint64 // see group.life
 	digest uint64
 	parts  []byte
+
+	lasting Digest // only in this replica's own report
 }
 
 // search returns the position of the checkpoint at index i, and whether there is one.
@@ -186,11 +188,15 @@ func (g *group) recordDigest(n *Noted, out *Effects) {
 	if n.Restores != g.restores {
 		return // the state has been replaced since
 	}
+	g.compareReplay(&n.Lasting, out)
+	if g.replay.isHeld {
+		return // a verdict about an unconfirmed state would hide the comparison
+	}
 	if n.Digest == 0 {
 		g.applyVerdict(n.At, verdict{ruling: agreed}, out) // the machine has no digest
 		return
 	}
-	r := report{node: g.node, life: g.life(), digest: n.Digest, parts: n.Parts}
+	r := report{node: g.node, life: g.life(), digest: n.Digest, parts: n.Parts, lasting: n.Lasting}
 	g.audit.lastReport = n.At.Index
 	if g.leads() {
 		g.addReport(n.At, r, out)
@@ -296,6 +302,7 @@ func (g *group) applyVerdict(at core.Position, v verdict, out *Effects) {
 	}
 	switch v.ruling {
 	case agreed:
+		g.keepDigest(at, out)
 		g.resyncSucceeded(at, out)
 	case differs:
 		g.diverged(at, v.parts, out)

@@ -69,6 +69,10 @@ type Config struct {
 	// time after which the newest entry becomes a checkpoint. Default 100.
 	DigestTicks int
 
+	// KeepDigests makes the engine report agreed digests in Effects.Digests, for Expect after the
+	// next start. Replicas then also compare their digests once a second, and soon after a last entry.
+	KeepDigests bool
+
 	// ClockDriftPPM promises that the monotonic clocks of all nodes run at most this many parts per
 	// million faster or slower than true time. All nodes must then have the same Tick and
 	// Raft.ElectionTicks, and a leader answers Lease queries locally. Default 0: no promise, and no

@@ -192,6 +192,9 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 	if g == nil || m.To != e.config.Node {
 		return
 	}
+	if g.replay.isHeld && g.replay.ignores(m) {
+		return
+	}
 	if m.From == g.unreachable {
 		g.unreachable = 0 // reachable again
 	}
@@ -311,6 +314,7 @@ func (e *Engine) advance(g *group, batch uint64, out *Effects) {
 		g.propose(e.now, out)
 	}
 	e.startRead(g, out)
+	g.noteSnapshot(out)
 	for g.raft.Take(&g.out) {
 		if g.out.HasWrite {
 			e.batch = batch

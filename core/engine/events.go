@@ -55,6 +55,7 @@ type Noted struct {
 	At       core.Position
 	Digest   uint64 // zero: the machine has none
 	Parts    []byte // from AppendParts; read-only from here on
+	Lasting  Digest // of the same state; needed only with Config.KeepDigests
 }
 
 // Saved is the result of taking a snapshot (Work.Save).
@@ -100,6 +101,7 @@ type Effects struct {
 	Roles      []RoleChange
 	Findings   []Finding
 	Broken     []Broken
+	Digests    []Digest // each replaces the kept digest of its group; see Config.KeepDigests
 }
 
 func (e *Effects) reset(batch uint64) {
@@ -112,6 +114,7 @@ func (e *Effects) reset(batch uint64) {
 	e.Write, e.Work, e.Transfers = e.Write[:0], e.Work[:0], e.Transfers[:0]
 	e.Installed, e.Answers, e.Roles = e.Installed[:0], e.Answers[:0], e.Roles[:0]
 	e.Findings, e.Hurry, e.Broken = e.Findings[:0], e.Hurry[:0], nil
+	e.Digests = e.Digests[:0]
 }
 
 // Work is a task of a group's machine. At most one of Restore, Entries and Queries is set. Note and
@@ -199,6 +202,9 @@ const (
 	Quarantined    FindingKind = 3 // this replica's state differs from the majority's
 	Recovered      FindingKind = 4 // its new state agrees with the majority: the quarantine ends
 	Removed        FindingKind = 5 // this replica was removed from the group
+
+	ReplayDiffers    FindingKind = 6 // its state differs from that of its earlier run: see Expect
+	OwnDigestDiffers FindingKind = 7 // the same for a replica that continues to serve
 )
 
 // Installed reports that this step's Write records a snapshot. Once it is durable, older bodies may

@@ -1,16 +1,22 @@
 package engine
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"fmt"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // Sound returns an error if the state of this replica may differ from the majority's:
-// core.ErrNoGroup or core.ErrQuarantined.
+// core.ErrNoGroup, core.ErrQuarantined, or core.ErrBusy until its replay is compared.
 func (e *Engine) Sound(id core.GroupID) error {
 	g := e.byID[id]
 	switch {
 	case g == nil:
 		return core.ErrNoGroup
+	case g.replay.isPending():
+		return fmt.Errorf("%w: the node is still replaying its log", core.ErrBusy)
 	case !g.stateTrusted():
-		return core.ErrQuarantined
+		return g.quarantineError()
 	}
 	return nil
 }

@@ -88,6 +88,7 @@ type group struct {
 	audit      audit
 	quarantine *core.Quarantine // nil: none; never modified, as a Status may refer to it
 	resync     resync
+	replay     replay
 	restores   uint64 // number of times the machine's state was replaced
 }
 
@@ -224,7 +225,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	if o.Restore != nil {
 		g.restore(o.Restore, out)
 	}
-	g.apply(o.Apply, out)
+	g.applyAndNote(o.Apply, out)
 	g.readsEnded(o, out)
 }
 
@@ -325,6 +326,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
+	g.discardDigest(out)
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }
@@ -400,6 +402,9 @@ func (g *group) takeRead(token uint64) (read, bool) {
 // release passes queries to the machine once it has been given the entries up to their index. The
 // machine works in order, so the answers reflect these entries.
 func (g *group) release(out *Effects) {
+	if g.replay.isHeld {
+		return
+	}
 	kept := g.ready[:0]
 	var early []core.Request // queries whose AtLeast lies beyond the index of their read
 	for _, r := range g.ready {

@@ -28,12 +28,17 @@ type resync struct {
 // halted reports whether the machine applies nothing, because its state has diverged.
 func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Restored }
 
-// bar tells raft whether this replica must not lead, because its state has diverged or its disk is
-// sick, and whether it must not apply entries, because its state has diverged.
-func (g *group) bar() { g.raft.Bar(g.quarantine != nil || g.sick || g.relief.isBarred, g.halted()) }
+// bar tells raft whether this replica must not lead, because its state has diverged or is not
+// compared yet, or its disk is sick; and whether it must not apply entries, because its state has
+// diverged.
+func (g *group) bar() {
+	g.raft.Bar(g.quarantine != nil || g.replay.isHeld || g.sick || g.relief.isBarred, g.halted())
+}
 
 // stateTrusted reports whether this replica may take snapshots of its state.
-func (g *group) stateTrusted() bool { return g.quarantine == nil && !g.resync.wanted }
+func (g *group) stateTrusted() bool {
+	return g.quarantine == nil && !g.resync.wanted && !g.replay.isHeld
+}
 
 // diverged quarantines this replica, because its state at a checkpoint differs from the majority's.
 // It applies no entries, answers no queries and does not lead. It still stores entries and votes,

@@ -86,6 +86,8 @@ func (g *group) unready() string {
 	case !g.config.Readiness:
 	case g.raft.Removed():
 		return "the node was removed"
+	case leader == 0 && g.replay.isPending():
+		return g.replaying()
 	case leader == 0 || g.quarantine != nil:
 	case g.raft.Differs():
 		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
@@ -97,6 +99,8 @@ func (g *group) unready() string {
 		return fmt.Sprintf("the leader, node %d, does not answer in time", leader)
 	case r.first == 0 || r.applied < min(r.first, newest):
 		return fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
+	case g.replay.isPending():
+		return g.replaying()
 	}
 	return ""
 }

@@ -24,7 +24,9 @@ func (e *Engine) requests(in *Events, out *Effects) {
 		case q.Kind == core.RequestAdmit:
 			g.admitDisk(q, out)
 		case q.Kind == core.RequestQuery && g.quarantine != nil:
-			g.answer(q.Caller, q.Token, core.ErrQuarantined, out)
+			g.answer(q.Caller, q.Token, g.quarantineError(), out)
+		case g.replay.differs() && g.raft.Leader() == 0 && !q.Local:
+			g.answer(q.Caller, q.Token, g.quarantineError(), out)
 		case q.Kind == core.RequestQuery && g.removed && !q.Local: // its state will never advance
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		case q.Local && !g.leads() && (q.Kind != core.RequestQuery || !answeredLocally(q.Level)):
@@ -150,7 +152,7 @@ func (e *Engine) query(g *group, one []core.Request, out *Effects) {
 		}
 		g.gathered = append(g.gathered, *q)
 		g.gatheredBytes += len(q.Data)
-	case index > g.lastHandedOut:
+	case index > g.lastHandedOut || g.replay.isHeld:
 		g.waitForIndex(read{index: index, requests: []core.Request{*q}}, out)
 	case !g.join(one, out):
 		g.ask([]core.Request{*q}, out)

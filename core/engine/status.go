@@ -35,6 +35,7 @@ func (g *group) status(at moment) core.GroupStatus {
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
 		FeatureLevel: s.Membership.FeatureLevel(), DiskBytes: g.snapshotSize + g.logBytes(),
 	}
+	status.Replay = g.replay.status
 	status.Upgrading = g.raft.MembershipAt(s.Commit).FeatureLevel() < status.FeatureLevel
 	if status.Unready != "" {
 		status.KnownIndex = g.newestKnown()

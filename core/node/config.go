@@ -40,6 +40,9 @@ type Config struct {
 	// continue. It must not block. Default: damage stops the node, as that of core.DefaultGroup does.
 	OnDamage func(core.GroupID, error)
 
+	// Digests keeps the digests that a replay is compared with. Default: replays are not compared.
+	Digests DigestKeeper
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 
@@ -125,6 +128,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
+	c.Engine.KeepDigests = c.Digests != nil
 	c.MaxRequests = cmp.Or(c.MaxRequests, 65_536)
 	c.MaxMessages = cmp.Or(c.MaxMessages, 65_536)
 	c.MaxRequestBytes = cmp.Or(c.MaxRequestBytes, 256<<20)

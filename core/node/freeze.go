@@ -16,7 +16,8 @@ type Frozen struct {
 // Freeze returns the state of a group's machine between two entries. It waits only for the entries
 // that are being applied. Reading the state blocks nothing.
 //
-// Errors: core.ErrNoGroup, core.ErrQuarantined, core.ErrClosed, and those of the machine.
+// Errors: core.ErrNoGroup, core.ErrQuarantined, core.ErrBusy, core.ErrClosed, and those of the
+// machine.
 func (n *Node) Freeze(g core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
 	answer := make(chan Frozen, 1)
 	if !n.mailbox.post(func() { n.handler.Freeze(g, func(f Frozen) { answer <- f }) }) {

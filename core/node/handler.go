@@ -191,6 +191,9 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	for i := range out.Findings {
 		h.logFinding(&out.Findings[i])
 	}
+	for _, d := range out.Digests {
+		h.config.Digests.Keep(d)
+	}
 }
 
 // answer passes the engine's answers to their callers.
@@ -314,12 +317,20 @@ var findings = [...]string{
 	engine.Quarantined:    "quarantined: the state of this node has diverged",
 	engine.Recovered:      "quarantine ends: the state matches the majority's again",
 	engine.Removed:        "this node was removed from the group; it may be stopped",
+
+	engine.ReplayDiffers: "this machine is not served: its replay gives another state than the run " +
+		"before it. A library, a machine in Go or the release has probably changed. Start the former " +
+		"program, or accept the new state with tidelock accept-replay",
+	engine.OwnDigestDiffers: "the replay gives another digest than the run before it: the machine " +
+		"has changed its digest, or what its commands do",
 }
 
 func (h *Handler) logFinding(f *engine.Finding) {
 	level := slog.LevelError
 	if f.Kind == engine.Recovered || f.Kind == engine.Removed {
 		level = slog.LevelInfo
+	} else if f.Kind == engine.OwnDigestDiffers {
+		level = slog.LevelWarn
 	}
 	h.config.Log.Log(context.Background(), level, findings[f.Kind], "group", f.Group,
 		"state_of", f.Node, "index", f.At.Index, "collections", f.Collections)

@@ -33,6 +33,10 @@ type machine struct {
 	drained     func()     // see closeGroup; nil: the group is open
 	relieving   unanswered // see relieve
 
+	// Set before the group is opened.
+	digestKind engine.DigestKind // zero: no digests are kept
+	earlier    engine.Digest     // that the replay is compared with; zero: none
+
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
 	reader       core.Reader      // the user's machine if it implements core.Reader, else nil
@@ -54,6 +58,9 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m.sm.Shrink(max(1, h.config.ShrinkTables))
 	m.leadership = leadership{group: g, since: h.config.Clock.Now()}
 	m.reader, _ = sm.(core.Reader)
+	if keeper := h.config.Digests; keeper != nil {
+		m.digestKind = keeper.KindOf(sm)
+	}
 	m.refreshName()
 	return m
 }
@@ -270,6 +277,7 @@ func (m *machine) recordDigest() {
 		m.parts = m.sm.Digests(m.parts[:0])
 		n.Parts = engine.AppendParts(nil, m.parts)
 	}
+	n.Lasting = m.lastingDigest(n.Digest)
 	m.noted = append(m.noted, n)
 }
 

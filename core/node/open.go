@@ -96,6 +96,10 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 			return nil, state, err
 		}
 	}
+	if err := m.expect(&state); err != nil {
+		m.close()
+		return nil, state, err
+	}
 	return m, state, nil
 }
 
@@ -112,6 +116,9 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 	if err != nil {
 		m.close()
 		return err
+	}
+	if m.earlier.Sum != 0 {
+		h.engine.Expect(m.earlier, m.awaitsComparison())
 	}
 	at, _ := h.machineAt(m.group)
 	h.machines = slices.Insert(h.machines, at, m)

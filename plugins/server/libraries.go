@@ -43,20 +43,20 @@ func (p *parts) scriptIn(r *core.Request) []byte {
 }
 
 // withLibraries gives a new machine the libraries of the node. An error then names the node.
-func (c Config) withLibraries(m core.StateMachine) {
+func (p *parts) withLibraries(m core.StateMachine) {
 	lua, ok := m.(*scripting.Machine)
 	if !ok {
 		return
 	}
-	id, open := c.ID, c.Development.OpenLibrary
+	id, open := p.config.ID, p.config.Development.OpenLibrary
 	if open == nil {
 		open = plugins.OpenLibrary
 	}
 	lua.UseLibraries(func(name string, version int) (core.Library, error) {
 		l, err := open(name, version)
 		if err != nil { // the node has checked the registrations
-			err = errors.New(machines.LacksLibrary(id, name, version).Message)
+			return l, errors.New(machines.LacksLibrary(id, name, version).Message)
 		}
-		return l, err
+		return p.panics.Watch(name, version, l), nil
 	})
 }

@@ -44,6 +44,7 @@ type parts struct {
 	webhooks  webhooks
 	budget    *core.Budget // of the clients and the routes
 	libraries []core.LibraryStatus
+	panics    scripting.PanicLog // of the libraries
 	scheduler *archive.Scheduler // nil without Config.Backup
 	records   *records.Records
 	cluster   *cluster.State
@@ -53,6 +54,7 @@ type parts struct {
 
 	// Set before the node starts.
 	node     *node.Node
+	digests  *records.Digests
 	seeds    *seeds.Keeper
 	relay    *relay.Relay
 	machines *machines.Operations
@@ -92,6 +94,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk,
 		libraries: libraries, webhooks: hooks, budget: cmp.Or(c.Development.Budget, core.NewBudget(0)),
 	}
+	p.panics.Log = c.Log
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()
 	}
@@ -116,7 +119,7 @@ func (p *parts) replicasConfig() replicas.Config {
 		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
-		Prepare: c.withLibraries,
+		Prepare: p.withLibraries,
 		Status:  p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },
 		Meter:    func(core.GroupID, *scripting.Machine) {},

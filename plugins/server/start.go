@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	defer install(ctx, *c, p.replicas.Default().Machine(), first, p.machines.CheckLibraries)()
 	defer background.Go(p.watch)()
 	defer background.Go(p.keeper.Run)()
+	stopDigests := background.Go(p.saveDigests)
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
@@ -75,6 +77,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	select {
 	case <-ctx.Done():
 		c.Log.Info("node is stopping")
+		p.awaitDigests()
 		follower.Stop()
 		handOverAll(*c, service, n, p.replicas.Others())
 	case <-n.Done():
@@ -83,10 +86,11 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		c.Log.Error("node cannot continue", "err", err)
 	}
 	stopBackups()
+	stopDigests()
 	if err = closeAll(err, closeFunc(p.closeRoutes), api, layers, n, follower); err != nil {
 		return err
 	}
-	return p.ended.RecordEnd()
+	return cmp.Or(p.ended.RecordEnd(), p.digests.Flush())
 }
 
 // serve opens the ports for clients and for routes.
@@ -122,6 +126,7 @@ func (p *parts) prepare() error {
 		err = p.records.Begin(p.store, p.clock)
 	}
 	if err == nil {
+		p.digests = p.records.OpenDigests(p.store, p.config.Log)
 		err = p.openSeeds()
 	}
 	if err == nil {
@@ -161,6 +166,7 @@ func (p *parts) nodeConfig() node.Config {
 		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
+		Digests:   digestKeeper{p.digests},
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
@@ -188,7 +194,7 @@ func (p *parts) openSeeds() (err error) {
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) {
 			m, err := replicas.EmptyMachine(g)
 			if err == nil {
-				p.config.withLibraries(m)
+				p.withLibraries(m)
 			}
 			return m, err
 		},

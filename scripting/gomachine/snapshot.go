@@ -86,6 +86,10 @@ func (m *machine) Digest() uint64 {
 // digests are compared.
 func (m *machine) IsDigestCostly() bool { return len(m.journal) > 0 }
 
+// IsDigestStable reports whether all allowed new versions have the same digest for a state. A node
+// then does not serve a replay that gives another digest than its earlier run.
+func (m *machine) IsDigestStable() bool { return !m.codec.IsCustom() }
+
 func (m *machine) header() []byte { return []byte(format + m.description.Name + "\n") }
 
 // Snapshot implements core.StateMachine.

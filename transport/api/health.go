@@ -24,13 +24,17 @@ func Checks(s core.NodeStatus, isDraining bool) (checks []Check, isReady bool) {
 	if !isDraining {
 		stopped = cmp.Or(s.Unreached, stopped)
 	}
+	differs := "the state differs from that of the majority"
+	if g.Replay != nil && g.Replay.State == core.ReplayDiffers {
+		differs = fmt.Sprintf("the state at index %d differs from that of the run before", g.Replay.Index)
+	}
 	checks = []Check{
 		{"running", !isDraining && len(s.Groups) > 0, stopped},
 		{"leader", g.Leader != 0, "no leader is known"},
 		{"replica", g.CommitIndex-min(g.AppliedIndex, g.CommitIndex) <= maxLag,
 			fmt.Sprintf("applied up to entry %d of %d", g.AppliedIndex, g.CommitIndex)},
 		{"requests", g.Unready == "" && g.Role != "removed", cmp.Or(g.Unready, "the node was removed")},
-		{"state", g.Quarantined == nil, "the state differs from that of the majority"},
+		{"state", g.Quarantined == nil, differs},
 		{"disk", s.Disk == nil || s.Disk.State == core.DiskOK, "the disk is not writable"},
 	}
 	isReady = true

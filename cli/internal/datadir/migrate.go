@@ -198,7 +198,7 @@ func (m *migration) commit(building string) error {
 	if err := m.fs.SyncDir(m.to.Dir); err != nil {
 		return fmt.Errorf("sync %s: %w", m.to.Dir, err)
 	}
-	if err := errors.Join(m.copyRuns(), m.copyReplicas()); err != nil {
+	if err := errors.Join(m.copyRuns(), m.copyReplicas(), m.copyDigests()); err != nil {
 		return err
 	}
 	m.owner.Store = m.to.Store

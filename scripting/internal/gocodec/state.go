@@ -17,6 +17,7 @@ type State struct {
 	isRecursive bool // a value may refer to itself
 	hasTime     bool
 	hasPointer  bool
+	isCustom    bool // see IsCustom
 }
 
 // NewState returns the State of a type. It refuses a type that would not be decoded as it was
@@ -44,6 +45,7 @@ func (s *State) check(t reflect.Type, open map[reflect.Type]bool) error {
 	case l.hasEncoder != l.hasDecoder:
 		return refuse("%v needs both an encoder and a decoder of its own, or neither", t)
 	case l.hasEncoder:
+		s.isCustom = s.isCustom || !slices.Contains(frozenEncoders, t.PkgPath())
 		return checkEncoder(t)
 	case k == reflect.Pointer && HasNil(t.Elem()):
 		return refuse("a %v that points to nil would become nil; leave out the pointer", t)
@@ -142,6 +144,7 @@ func (s *State) checkFields(t reflect.Type, open map[reflect.Type]bool) error {
 		case f.Anonymous && f.Type.Kind() == reflect.Pointer && !tag.HasOption("noinline"):
 			err = refuse("an embedded pointer needs the option noinline")
 		default:
+			s.isCustom = s.isCustom || tag.HasOption("alias")
 			err = s.check(f.Type, open)
 		}
 		if err != nil {

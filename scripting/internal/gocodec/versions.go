@@ -68,3 +68,11 @@ func (s *State) DecodeOlder(src, initial []byte) (reflect.Value, error) {
 	}
 	return v, nil
 }
+
+// frozenEncoders are the packages whose types keep their encodings, by Go's promise.
+var frozenEncoders = []string{"math/big", "net/netip", "net/url"}
+
+// IsCustom reports whether the program decides how a part of the state is encoded: by an encoder of
+// its own, or by a field that was renamed with an alias. A new version may then encode an equal
+// state in other bytes.
+func (s *State) IsCustom() bool { return s.isCustom }

@@ -188,6 +188,9 @@ func machinesWithoutLeader(v *View) []Finding {
 		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
 			continue
 		}
+		if m.lacksLeaderByReplay() {
+			continue // see replayDiffers and replaying
+		}
 		var states []string
 		for _, r := range m.answered() {
 			state := fmt.Sprintf("node %d is %s in term %d", r.ID, r.Group.Role, r.Group.Term)

@@ -83,6 +83,7 @@ const (
 
 	actDecideTimers = "decide_timers" // retry or drop held timers
 	actCopyData     = "copy_data"     // keep a copy of its data directory
+	actRevert       = "revert_node"   // restart it with the program that it ran before
 	actStopClients  = "stop_clients"  // of a machine, until the remedy is finished
 )
 
@@ -287,6 +288,7 @@ func (f *Finding) onMachine(name string) {
 			f.Remedies[i].Loses = &Loss{[]string{name}, r.Loses.Nodes}
 		}
 	}
+	f.acceptOn(name)
 	f.rewrite(func(c []string) []string {
 		switch line := strings.Join(c[1:], " "); {
 		case line == "cluster status":

@@ -13,7 +13,7 @@ var nodeRules = []rule{
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
 	notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
-	longCommands,
+	longCommands, replayDiffers, replaying, digestChanged,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
@@ -32,6 +32,7 @@ var machineRules = []rule{
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
 	failedTimers,
 	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
+	replayDiffers, replaying, digestChanged,
 }
 
 // surveyRules returns the rules that need a survey. Two of them add machines to own, the findings

@@ -19,6 +19,9 @@ func quarantined(v *View, r *Replica) *Finding {
 	if q == nil || v.isForked(r) { // a resync would keep its log
 		return nil
 	}
+	if r.replayIs(core.ReplayDiffers) {
+		return nil // see replayDiffers
+	}
 	f := r.finding(Error, causeQuarantined, "the state of node %d has diverged: it is in quarantine, "+
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,

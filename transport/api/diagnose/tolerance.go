@@ -106,7 +106,9 @@ func (v *View) spareByLinks() int {
 	outgoing := setOf(func(r *Replica) bool { return slices.Contains(v.Outgoing, r) })
 	reach := make([]uint, len(voters)) // empty for a voter that must not lead
 	for i, r := range voters {
-		reach[i] = setOf(func(o *Replica) bool { return r.mayLead() && v.areLinked(r, o) })
+		reach[i] = setOf(func(o *Replica) bool {
+			return r.mayLead() && v.areLinked(r, o) && !o.replayIs(core.ReplayDiffers)
+		})
 	}
 	least := len(voters)
 	for failed := range uint(1) << len(voters) {

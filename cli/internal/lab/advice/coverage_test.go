@@ -28,6 +28,8 @@ var notAdvised = map[string]string{
 	"the network in memory has only addresses on loopback":      "unresolved_name open_peer_port",
 	"TestForkedSeeds cures it":                                  "other_entries quarantined",
 	"it needs faulty memory, or a fork while a replica is down": "diverged",
+	"it needs another program, as in changed-library":           "replay_differs digest_changed",
+	"a replay takes little virtual time":                        "replaying",
 	"it needs two processes on copies of one directory":         "runs_twice",
 	"a script takes no virtual time":                            "long_command",
 	"no user of these seeds is limited to some machines":        "service_shared",

@@ -27,6 +27,7 @@ func Parts() []whole.Part {
 		savings(),
 		libraries(),
 		libraryMoves(),
+		replays(),
 
 		web(),
 		greedy(), // its last steps leave tables full, and clocks ahead

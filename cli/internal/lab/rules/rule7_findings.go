@@ -60,6 +60,7 @@ var causes = map[string]func(s scene, nodes []core.NodeID) bool{
 	"partition":      func(s scene, n []core.NodeID) bool { return s.cutsBetween(n[0], n[1]) == 2 },
 	"one_way":        func(s scene, n []core.NodeID) bool { return s.cutsBetween(n[0], n[1]) == 1 },
 	"no_leader":      func(s scene, _ []core.NodeID) bool { return s.count(s.canLead) == 0 },
+	"replaying":      func(s scene, _ []core.NodeID) bool { return s.count(s.canLead) == 0 },
 	"no_quorum":      func(s scene, _ []core.NodeID) bool { return s.running() < s.majority() },
 	"nobody_answers": func(s scene, _ []core.NodeID) bool { return s.running() == 0 },
 	"lagging":        func(s scene, nodes []core.NodeID) bool { return !s.mustWork(nodes[0]) },

@@ -19,6 +19,9 @@ const (
 	WithLibrary    Program = ""
 	WithoutLibrary Program = "lacks the library"
 	OtherLibrary   Program = "has the library with another hash" // its function returns "wrong"
+
+	// ChangedLibrary has the same hash: its function returns "wrong" only if it gets an argument.
+	ChangedLibrary Program = "has changed the library"
 )
 
 // Programs has the Program of each node. The zero value gives all of them the library.
@@ -35,7 +38,9 @@ func (p *Programs) Configure(c *server.Config) {
 		case name == "stamp" && program == WithoutLibrary:
 			return core.Library{}, errors.New("this program has no library stamp v1")
 		case name == "stamp" && program == OtherLibrary:
-			return stampLibrary("wrong"), nil
+			return stampLibrary("wrong", "wrong"), nil
+		case name == "stamp" && program == ChangedLibrary:
+			return stampLibrary("right", "wrong"), nil
 		}
 		return plugins.OpenLibrary(name, version)
 	}
@@ -53,14 +58,27 @@ func Stamping(version int, hasLibrary bool) string {
 		  queries = { words = function() return "%[2]d" .. words:get() end } }`, word, version)
 }
 
-func init() { plugins.RegisterLibrary("stamp", 1, stampLibrary("right")) }
+// Noting is a script whose command note appends a word that no example of the library shows.
+const Noting = `local stamp, words = library("stamp", 1), state.value("words", "")
+	return { name = "noting", version = 1,
+	  commands = { note = function() words:set(words:get() .. " " .. stamp.word(1)) end,
+	    nothing = function() end },
+	  queries = { words = function() return words:get() end } }`
 
-// stampLibrary has one function, which returns a word.
-func stampLibrary(word string) core.Library {
+func init() { plugins.RegisterLibrary("stamp", 1, stampLibrary("right", "right")) }
+
+// stampLibrary has one function, which returns a word, or another if it gets an argument.
+func stampLibrary(word, other string) core.Library {
+	call := func(dst, args []byte) ([]byte, error) {
+		if len(args) > len(value.AppendArray(nil, 0)) {
+			return value.AppendString(dst, other), nil
+		}
+		return value.AppendString(dst, word), nil
+	}
 	return core.Library{
 		Functions: map[string]core.LibraryFunction{"word": {
 			Price: func([]byte) int64 { return 1 },
-			Call:  func(dst, _ []byte) ([]byte, error) { return value.AppendString(dst, word), nil },
+			Call:  call,
 		}},
 		Examples: []core.LibraryExample{{Function: "word"}},
 	}

@@ -75,7 +75,7 @@ func (w *World) prepare(log slog.Handler) {
 	w.Rand = stream(w.Seed, "options")
 	snapshots := Pick(w, 0, 0, 20, 60) // entries between snapshots; zero: the default
 	w.Options = Options{
-		Nodes: Pick(w, 3, 3, 3, 4, 5), Seed: w.Seed, Log: log,
+		Nodes: Pick(w, 3, 3, 3, 4, 5), Seed: w.Seed, Log: w.alarms.beside(log),
 		Latency:     Pick(w, 100*time.Microsecond, time.Millisecond, 10*time.Millisecond),
 		SocketBytes: Pick(w, 0, 4<<10, 64<<10),
 		ApplyDelay:  Pick(w, 0, 0, time.Millisecond, 20*time.Millisecond),
@@ -151,6 +151,7 @@ func (w *World) finish(verdicts *[]rules.Verdict) {
 		}
 	}
 	w.checkRunning()
+	w.CheckReplays()
 	w.stepsJudge().Succeeds("seeds that have ended", nil)
 }
 

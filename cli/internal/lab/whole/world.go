@@ -45,6 +45,7 @@ type World struct {
 	machines []*Machine
 	allowed  []string // see Allow
 	loads    []Load
+	alarms   replayAlarms
 	judges   []*rules.Judge
 
 	onHeal, afterHeal, cleanups []func()

@@ -91,8 +91,13 @@ func (d *dispatcher) divert(requests []core.Request) (rest []core.Request) {
 func (d *dispatcher) refuse(requests []core.Request) {
 	status := d.node.Status()
 	for _, r := range requests {
+		g, _ := status.Group(r.Group)
+		if g.Replay != nil && g.Replay.State == core.ReplayDiffers { // the node knows the cause
+			d.node.Submit([]core.Request{r})
+			continue
+		}
 		var leader core.NodeID
-		if g, _ := status.Group(r.Group); g.Leader != status.Node {
+		if g.Leader != status.Node {
 			leader = g.Leader
 		}
 		reply := core.Reply{Err: &core.NotLeaderError{Leader: leader}, Leader: leader}

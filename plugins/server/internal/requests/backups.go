@@ -111,7 +111,7 @@ func replyAs(code string, r *core.Request, value []byte, err error) {
 	answer := core.Reply{Result: core.Result{Value: value}}
 	switch {
 	case errors.Is(err, core.ErrQuarantined), errors.Is(err, core.ErrNoGroup),
-		errors.Is(err, core.ErrClosed):
+		errors.Is(err, core.ErrClosed), errors.Is(err, core.ErrBusy):
 		answer.Err = err
 	case err != nil:
 		answer.Result.Failure = &core.Failure{Code: code, Message: err.Error()}

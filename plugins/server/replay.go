@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// agreementTicks limits the wait of a stopping node for the digests of its last writes.
+const agreementTicks = 30
+
+// digestKeeper implements node.DigestKeeper.
+type digestKeeper struct{ *records.Digests }
+
+// KindOf implements node.DigestKeeper.
+//
+// All that a script does is fixed by its log, including the replies. That does not hold for a
+// script that the program has installed. The replies of a machine of package gomachine may change
+// with a new version: the error for an unknown command lists the known ones.
+func (digestKeeper) KindOf(m core.StateMachine) engine.DigestKind {
+	if lua, ok := m.(*scripting.Machine); ok && !lua.Ready() {
+		return engine.DigestWhole
+	}
+	if g, ok := m.(interface{ IsDigestStable() bool }); ok && g.IsDigestStable() {
+		return engine.DigestState
+	}
+	return engine.DigestOwn
+}
+
+// saveDigests writes the digests until ctx ends.
+func (p *parts) saveDigests(ctx context.Context) {
+	if err := p.digests.Run(ctx); err != nil {
+		p.end(err)
+	}
+}
+
+// awaitDigests waits until the replicas have agreed on digests that cover the entries applied so
+// far, so that the next start compares the last writes too. It gives up after agreementTicks.
+func (p *parts) awaitDigests() {
+	isCovered := func(g core.GroupStatus) bool {
+		kept := p.digests.Kept(g.Group)
+		return g.Leader == 0 || g.Quarantined != nil || kept.Sum == 0 || kept.At.Index >= g.AppliedIndex
+	}
+	ticker := time.NewTicker(p.config.Tick)
+	defer ticker.Stop()
+	waiting := slices.DeleteFunc(p.node.Status().Groups, isCovered)
+	for n := 0; n < agreementTicks && len(waiting) > 0; n++ {
+		<-ticker.C
+		waiting = slices.DeleteFunc(waiting, isCovered)
+	}
+}

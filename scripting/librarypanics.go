@@ -1,0 +1,87 @@
+package scripting
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// panicPause is the least time between two logged panics of one function of a library.
+const panicPause = 10 * time.Second
+
+// PanicLog logs the panics of libraries with their text and stack. A script only gets a fixed
+// message, because these may differ between replicas. A PanicLog logs at most one panic of each
+// function in 10 s, and may be used from several goroutines.
+type PanicLog struct {
+	Log *slog.Logger // default slog.Default
+
+	mu        sync.Mutex
+	functions map[string]*panicCount
+}
+
+// panicCount is the state of one function in a PanicLog.
+type panicCount struct {
+	logged  time.Time
+	omitted int // since then
+}
+
+// panicRegistry has the functions that have panicked in machines without UseLibraries.
+var panicRegistry PanicLog
+
+// Watch returns a library that does the same as l, and logs its panics before it passes them on.
+func (p *PanicLog) Watch(name string, version int, l core.Library) core.Library {
+	watched := make(map[string]core.LibraryFunction, len(l.Functions))
+	for key, f := range l.Functions {
+		function := fmt.Sprintf("%s.v%d.%s", name, version, key)
+		watched[key] = core.LibraryFunction{
+			Price: func(args []byte) int64 {
+				defer p.pass(function)
+				return f.Price(args)
+			},
+			Call: func(dst, args []byte) ([]byte, error) {
+				defer p.pass(function)
+				return f.Call(dst, args)
+			},
+		}
+	}
+	l.Functions = watched
+	return l
+}
+
+// pass is deferred. It logs a panic, and continues it.
+func (p *PanicLog) pass(function string) {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	if omitted, isDue := p.count(function); isDue {
+		cmp.Or(p.Log, slog.Default()).Error("a function of a library has panicked", "function", function,
+			"cause", fmt.Sprintf("%.1000s", fmt.Sprint(cause)), "omitted", omitted,
+			"stack", string(debug.Stack()))
+	}
+	panic(cause)
+}
+
+// count counts a panic. If it is to be logged, count returns how many were not since the last.
+func (p *PanicLog) count(function string) (omitted int, isDue bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := p.functions[function]
+	if last != nil && time.Since(last.logged) < panicPause {
+		last.omitted++
+		return 0, false
+	}
+	if last != nil {
+		omitted = last.omitted
+	}
+	if p.functions == nil {
+		p.functions = map[string]*panicCount{}
+	}
+	p.functions[function] = &panicCount{logged: time.Now()}
+	return omitted, true
+}

@@ -1,0 +1,39 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
+	for _, c := range []struct{ state, want, advice string }{
+		{core.ReplayDiffers, "replay_differs error [1 2 3]", "accept-replay DIR --on-machine default"},
+		{core.ReplayPending, "replaying error [1 2 3]", "ask why again"},
+		{core.ReplayWarning, "digest_changed warning [1 2 3]", "the program of the run before"},
+	} {
+		w := healthyNodes()
+		for i := range w {
+			g := groupOf(&w[i])
+			g.Replay = &core.ReplayStatus{State: c.state, Index: 40}
+			if c.state != core.ReplayWarning {
+				g.Role, g.Leader = "follower", 0
+			}
+			if c.state == core.ReplayDiffers {
+				g.Quarantined = &core.Quarantine{Index: 40}
+			}
+		}
+		findings := NewView(w).Findings()
+		if len(findings) != 1 {
+			t.Fatalf("%s: got %+v, want one finding", c.state, findings)
+		}
+		f := findings[0]
+		got := fmt.Sprint(f.Cause, " ", f.Severity, " ", f.Nodes)
+		if got != c.want || !strings.Contains(strings.Join(f.Next, "\n"), c.advice) ||
+			!strings.Contains(f.Evidence[0], "40") {
+			t.Errorf("got %+v, want %s and %q", f, c.want, c.advice)
+		}
+	}
+}
