@@ -188,7 +188,7 @@ func (g *group) recordDigest(n *Noted, out *Effects) {
 	if n.Restores != g.restores {
 		return // the state has been replaced since
 	}
-	g.compareReplay(&n.Lasting, out)
+	g.replay.compare(g, &n.Lasting, out)
 	if g.replay.isHeld {
 		return // a verdict about an unconfirmed state would hide the comparison
 	}
@@ -302,7 +302,7 @@ func (g *group) applyVerdict(at core.Position, v verdict, out *Effects) {
 	}
 	switch v.ruling {
 	case agreed:
-		g.keepDigest(at, out)
+		g.replay.keep(g, at, out)
 		g.resyncSucceeded(at, out)
 	case differs:
 		g.diverged(at, v.parts, out)

@@ -314,7 +314,7 @@ func (e *Engine) advance(g *group, batch uint64, out *Effects) {
 		g.propose(e.now, out)
 	}
 	e.startRead(g, out)
-	g.noteSnapshot(out)
+	g.replay.noteSnapshot(g, out)
 	for g.raft.Take(&g.out) {
 		if g.out.HasWrite {
 			e.batch = batch

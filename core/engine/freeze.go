@@ -16,7 +16,7 @@ func (e *Engine) Sound(id core.GroupID) error {
 	case g.replay.isPending():
 		return fmt.Errorf("%w: the node is still replaying its log", core.ErrBusy)
 	case !g.stateTrusted():
-		return g.quarantineError()
+		return g.replay.refusal(g)
 	}
 	return nil
 }

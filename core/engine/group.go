@@ -225,7 +225,7 @@ func (e *Engine) effects(g *group, out *Effects) {
 	if o.Restore != nil {
 		g.restore(o.Restore, out)
 	}
-	g.applyAndNote(o.Apply, out)
+	g.replay.apply(g, o.Apply, out)
 	g.readsEnded(o, out)
 }
 
@@ -326,7 +326,7 @@ func (g *group) restore(meta *core.SnapshotMeta, out *Effects) {
 	g.lastHandedOut, g.readiness.applied = meta.Index, min(g.readiness.applied, meta.Index)
 	g.snapshotSize, g.sinceEntries, g.sinceBytes = meta.Size, 0, 0
 	g.unsavedBytes, g.turn = 0, turnOf(g.members(), g.node, g.raft.Leader())
-	g.discardDigest(out)
+	g.replay.discard(g, out)
 	g.restored()
 	out.Work = append(out.Work, Work{Group: g.id, Restore: meta, Note: true})
 }

@@ -87,7 +87,7 @@ func (g *group) unready() string {
 	case g.raft.Removed():
 		return "the node was removed"
 	case leader == 0 && g.replay.isPending():
-		return g.replaying()
+		return g.replay.progress(g)
 	case leader == 0 || g.quarantine != nil:
 	case g.raft.Differs():
 		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
@@ -100,7 +100,7 @@ func (g *group) unready() string {
 	case r.first == 0 || r.applied < min(r.first, newest):
 		return fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
 	case g.replay.isPending():
-		return g.replaying()
+		return g.replay.progress(g)
 	}
 	return ""
 }

@@ -53,7 +53,7 @@ type replay struct {
 // If holds is set, the replica does not serve before the comparison, nor after a difference. It
 // cannot lead meanwhile, so d.At must be committed in the state with which it was opened. Otherwise
 // a difference is only reported.
-func (e *Engine) Expect(d Digest, holds bool) {
+func Expect(e *Engine, d Digest, holds bool) {
 	g := e.byID[d.Group]
 	g.replay = replay{expected: d, from: g.lastHandedOut, isHeld: holds, kept: d.At.Index}
 	if holds {
@@ -82,20 +82,20 @@ func (r *replay) ignores(m *core.Message) bool {
 	return isRequest && (r.differs() || !r.hasHeard)
 }
 
-// applyAndNote is apply with two more digests: at the expected entry, and at the first entry of the
+// apply is group.apply with two more digests: at the expected entry, and at the first entry of the
 // newest second. The latter is the same on all replicas, so a group that is never idle and has few
 // writes still agrees on a digest every second.
-func (g *group) applyAndNote(entries []core.Entry, out *Effects) {
+func (r *replay) apply(g *group, entries []core.Entry, out *Effects) {
 	if len(entries) == 0 {
 		return
 	}
-	for _, at := range [...]core.Index{g.replay.expected.At.Index, g.firstOfSecond(entries)} {
+	for _, at := range [...]core.Index{r.expected.At.Index, r.firstOfSecond(g, entries)} {
 		if len(entries) == 0 || at < entries[0].Index || at > entries[len(entries)-1].Index {
 			continue
 		}
 		n := int(at-entries[0].Index) + 1
 		g.apply(entries[:n:n], out)
-		g.note(out)
+		r.note(g, out)
 		entries = entries[n:]
 	}
 	g.apply(entries, out)
@@ -103,13 +103,13 @@ func (g *group) applyAndNote(entries []core.Entry, out *Effects) {
 
 // firstOfSecond returns the index of the entry that begins the second of the last entry, or zero if
 // that began before these entries.
-func (g *group) firstOfSecond(entries []core.Entry) core.Index {
+func (r *replay) firstOfSecond(g *group, entries []core.Entry) core.Index {
 	i := len(entries) - 1
 	second := entries[i].Time / 1e9
-	if !g.config.KeepDigests || second == g.replay.second {
+	if !g.config.KeepDigests || second == r.second {
 		return 0
 	}
-	g.replay.second = second
+	r.second = second
 	for i > 0 && entries[i-1].Time/1e9 == second {
 		i--
 	}
@@ -119,31 +119,30 @@ func (g *group) firstOfSecond(entries []core.Entry) core.Index {
 // note requests the digest at the newest entry passed to the machine, unless it is requested
 // already. Unlike addCheckpoint it takes no snapshot: nodes of earlier versions report no digest
 // there, so the snapshot might get no verdict.
-func (g *group) note(out *Effects) {
-	if g.lastHandedOut > max(g.audit.requested, g.replay.noted) {
-		g.replay.noted = g.lastHandedOut
+func (r *replay) note(g *group, out *Effects) {
+	if g.lastHandedOut > max(g.audit.requested, r.noted) {
+		r.noted = g.lastHandedOut
 		out.Work = append(out.Work, Work{Group: g.id, Note: true})
 	}
 }
 
 // noteSnapshot requests the expected digest if the replay has no entries before it.
-func (g *group) noteSnapshot(out *Effects) {
-	if d := &g.replay.expected; d.Sum != 0 && d.At.Index == g.lastHandedOut {
-		g.note(out)
+func (r *replay) noteSnapshot(g *group, out *Effects) {
+	if d := &r.expected; d.Sum != 0 && d.At.Index == g.lastHandedOut {
+		r.note(g, out)
 	}
 }
 
-// tickReplay requests a digest soon after the last of a series of entries.
-func (g *group) tickReplay(out *Effects) {
+// tick requests a digest soon after the last of a series of entries.
+func (r *replay) tick(g *group, out *Effects) {
 	quiet := max(g.config.DigestTicks/quietShare, 1)
 	if g.config.KeepDigests && g.audit.idle == quiet && !g.halted() {
-		g.note(out)
+		r.note(g, out)
 	}
 }
 
-// compareReplay compares a digest with the expected one, if it is of that entry.
-func (g *group) compareReplay(got *Digest, out *Effects) {
-	r := &g.replay
+// compare compares a digest with the expected one, if it is of that entry.
+func (r *replay) compare(g *group, got *Digest, out *Effects) {
 	want := r.expected
 	if want.Sum == 0 || got.At.Index < want.At.Index {
 		return
@@ -163,29 +162,29 @@ func (g *group) compareReplay(got *Digest, out *Effects) {
 	r.expected = Digest{}
 	g.bar()
 	if r.differs() {
-		g.refuseReads(g.quarantineError(), out)
+		g.refuseReads(r.refusal(g), out)
 	}
 }
 
-// keepDigest passes on this replica's digest at a checkpoint on which the replicas have agreed.
-func (g *group) keepDigest(at core.Position, out *Effects) {
+// keep passes on this replica's digest at a checkpoint on which the replicas have agreed.
+func (r *replay) keep(g *group, at core.Position, out *Effects) {
 	i, found := g.audit.search(at.Index)
-	if !g.config.KeepDigests || !found || at.Index < g.replay.kept {
+	if !g.config.KeepDigests || !found || at.Index < r.kept {
 		return
 	}
-	for _, r := range g.audit.checkpoints[i].reports {
-		if r.node == g.node && r.lasting.At == at {
-			g.replay.kept = at.Index
-			out.Digests = append(out.Digests, r.lasting)
+	for _, own := range g.audit.checkpoints[i].reports {
+		if own.node == g.node && own.lasting.At == at {
+			r.kept = at.Index
+			out.Digests = append(out.Digests, own.lasting)
 		}
 	}
 }
 
-// discardDigest ends the comparison and discards the kept digest, as a snapshot of the leader
+// discard ends the comparison and discards the kept digest, as a snapshot of the leader
 // replaces the state.
-func (g *group) discardDigest(out *Effects) {
-	wasHeld := g.replay.isHeld
-	g.replay = replay{}
+func (r *replay) discard(g *group, out *Effects) {
+	wasHeld := r.isHeld
+	*r = replay{}
 	if wasHeld {
 		g.bar()
 	}
@@ -194,12 +193,12 @@ func (g *group) discardDigest(out *Effects) {
 	}
 }
 
-// quarantineError returns the error for a request that a quarantined replica refuses.
-func (g *group) quarantineError() error {
-	if !g.replay.differs() {
+// refusal returns the error for a request that a quarantined replica refuses.
+func (r *replay) refusal(g *group) error {
+	if !r.differs() {
 		return core.ErrQuarantined
 	}
-	return replayError{g.node, g.replay.status.Index}
+	return replayError{g.node, r.status.Index}
 }
 
 // replayError is the core.ErrQuarantined of a replica whose replay differs.
@@ -216,8 +215,8 @@ func (e replayError) Error() string {
 
 func (replayError) Is(target error) bool { return target == core.ErrQuarantined }
 
-// replaying returns why a replica that waits for the comparison is not ready.
-func (g *group) replaying() string {
+// progress returns why a replica that waits for the comparison is not ready.
+func (r *replay) progress(g *group) string {
 	return fmt.Sprintf("the node is replaying its log: entry %d of %d is applied", g.readiness.applied,
-		g.replay.expected.At.Index)
+		r.expected.At.Index)
 }

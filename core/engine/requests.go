@@ -24,9 +24,9 @@ func (e *Engine) requests(in *Events, out *Effects) {
 		case q.Kind == core.RequestAdmit:
 			g.admitDisk(q, out)
 		case q.Kind == core.RequestQuery && g.quarantine != nil:
-			g.answer(q.Caller, q.Token, g.quarantineError(), out)
+			g.answer(q.Caller, q.Token, g.replay.refusal(g), out)
 		case g.replay.differs() && g.raft.Leader() == 0 && !q.Local:
-			g.answer(q.Caller, q.Token, g.quarantineError(), out)
+			g.answer(q.Caller, q.Token, g.replay.refusal(g), out)
 		case q.Kind == core.RequestQuery && g.removed && !q.Local: // its state will never advance
 			g.answer(q.Caller, q.Token, &core.NotLeaderError{}, out)
 		case q.Local && !g.leads() && (q.Kind != core.RequestQuery || !answeredLocally(q.Level)):

@@ -60,7 +60,7 @@ func (e *Engine) catchUp(g *group) {
 		e.tickReadiness(g)
 		g.tickClock(e.moment())
 		g.tickAudit(e.out)
-		g.tickReplay(e.out)
+		g.replay.tick(g, e.out)
 		g.tickSaving()
 		g.tickResync(e.out)
 		g.tickTransfer()

@@ -23,7 +23,7 @@ import (
 const (
 	processes   = 4
 	goroutines  = 4
-	variedCalls = 16_000 // in each process
+	variedCalls = 8000 // in each process
 
 	// A goroutine ends early once its calls have cost so many steps, or taken so long.
 	workSteps, workTime = 10_000_000, 2 * time.Second

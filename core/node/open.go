@@ -118,7 +118,7 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 		return err
 	}
 	if m.earlier.Sum != 0 {
-		h.engine.Expect(m.earlier, m.awaitsComparison())
+		engine.Expect(h.engine, m.earlier, m.awaitsComparison())
 	}
 	at, _ := h.machineAt(m.group)
 	h.machines = slices.Insert(h.machines, at, m)

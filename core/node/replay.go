@@ -20,8 +20,9 @@ type DigestKeeper interface {
 	Kept(core.GroupID) engine.Digest
 }
 
-// earlierDigest returns the kept digest of a group if the replay passes its entry, or else zero.
-func (h *Handler) earlierDigest(g core.GroupID, state *core.State) (none engine.Digest, _ error) {
+// earlierDigest returns the kept digest if the replay passes its entry, or else zero.
+func (m *machine) earlierDigest(state *core.State) (none engine.Digest, _ error) {
+	h, g := m.handler, m.group
 	if h.config.Digests == nil {
 		return none, nil
 	}
@@ -49,7 +50,8 @@ func (h *Handler) earlierDigest(g core.GroupID, state *core.State) (none engine.
 // for the comparison cannot lead, and the stored commit index may be behind. So expect advances it
 // to the entry of the digest, which was applied, and thus committed.
 func (m *machine) expect(state *core.State) (err error) {
-	if m.earlier, err = m.handler.earlierDigest(m.group, state); m.awaitsComparison() {
+	m.earlier, err = m.earlierDigest(state)
+	if m.awaitsComparison() {
 		state.Hard.Commit = max(state.Hard.Commit, m.earlier.At.Index)
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -15,7 +16,23 @@ import (
 const agreementTicks = 30
 
 // digestKeeper implements node.DigestKeeper.
-type digestKeeper struct{ *records.Digests }
+type digestKeeper struct{ digests *records.Digests }
+
+// Keep implements node.DigestKeeper.
+func (k digestKeeper) Keep(d engine.Digest) {
+	k.digests.Keep(nodedir.Digest{
+		Group: d.Group, Term: d.At.Term, Index: d.At.Index, Time: d.Time, Kind: uint8(d.Kind), Sum: d.Sum,
+	})
+}
+
+// Kept implements node.DigestKeeper.
+func (k digestKeeper) Kept(g core.GroupID) engine.Digest {
+	d := k.digests.Kept(g)
+	return engine.Digest{
+		Group: d.Group, At: core.Position{Term: d.Term, Index: d.Index}, Time: d.Time,
+		Kind: engine.DigestKind(d.Kind), Sum: d.Sum,
+	}
+}
 
 // KindOf implements node.DigestKeeper.
 //
@@ -44,7 +61,7 @@ func (p *parts) saveDigests(ctx context.Context) {
 func (p *parts) awaitDigests() {
 	isCovered := func(g core.GroupStatus) bool {
 		kept := p.digests.Kept(g.Group)
-		return g.Leader == 0 || g.Quarantined != nil || kept.Sum == 0 || kept.At.Index >= g.AppliedIndex
+		return g.Leader == 0 || g.Quarantined != nil || kept.Sum == 0 || kept.Index >= g.AppliedIndex
 	}
 	ticker := time.NewTicker(p.config.Tick)
 	defer ticker.Stop()

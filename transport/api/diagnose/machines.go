@@ -188,7 +188,7 @@ func machinesWithoutLeader(v *View) []Finding {
 		if away, _ := m.lacksQuorum(); m.Leader != nil || m.isUnknown || away != nil {
 			continue
 		}
-		if m.lacksLeaderByReplay() {
+		if lacksLeaderByReplay(m.View) {
 			continue // see replayDiffers and replaying
 		}
 		var states []string

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
@@ -58,12 +57,9 @@ func (r *Records) hasRun() bool {
 	return r.runs.Before != 0
 }
 
-// Keep replaces the digest of a group. One without a Sum discards it.
-func (d *Digests) Keep(agreed engine.Digest) {
-	next := nodedir.Digest{
-		Group: agreed.Group, DigestOwner: d.ownerOf(agreed.Group), Term: agreed.At.Term,
-		Index: agreed.At.Index, Time: agreed.Time, Kind: uint8(agreed.Kind), Sum: agreed.Sum,
-	}
+// Keep replaces the digest of a group, and sets its owner. One without a Sum discards it.
+func (d *Digests) Keep(next nodedir.Digest) {
+	next.DigestOwner = d.ownerOf(next.Group)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.byGroup[next.Group] != next {
@@ -73,17 +69,14 @@ func (d *Digests) Keep(agreed engine.Digest) {
 }
 
 // Kept returns the digest of a group; zero if there is none, or if it is that of another replica.
-func (d *Digests) Kept(g core.GroupID) engine.Digest {
+func (d *Digests) Kept(g core.GroupID) nodedir.Digest {
 	d.mu.Lock()
 	kept := d.byGroup[g]
 	d.mu.Unlock()
 	if !d.isValid(kept) {
-		return engine.Digest{}
+		return nodedir.Digest{}
 	}
-	return engine.Digest{
-		Group: g, At: core.Position{Term: kept.Term, Index: kept.Index}, Time: kept.Time,
-		Kind: engine.DigestKind(kept.Kind), Sum: kept.Sum,
-	}
+	return kept
 }
 
 func (d *Digests) isValid(kept nodedir.Digest) bool {
