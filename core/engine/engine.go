@@ -201,6 +201,9 @@ func (e *Engine) message(m *core.Message, wall int64, out *Effects) {
 	if g == nil || m.To != e.config.Node {
 		return
 	}
+	if g.replay.isHeld && g.replay.ignores(m) {
+		return
+	}
 	if m.From == g.unreachable {
 		g.unreachable = 0 // reachable again
 	}
@@ -320,6 +323,7 @@ func (e *Engine) advance(g *group, batch uint64, out *Effects) {
 		g.propose(e.now, out)
 	}
 	e.startRead(g, out)
+	g.replay.noteSnapshot(g, out)
 	for g.raft.Take(&g.out) {
 		if g.out.HasWrite {
 			e.batch = batch

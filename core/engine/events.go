@@ -64,6 +64,7 @@ type Noted struct {
 	At       core.Position
 	Digest   uint64 // zero: the machine has none
 	Parts    []byte // from AppendParts; read-only from here on
+	Lasting  Digest // of the same state; needed only with Config.KeepDigests
 }
 
 // Saved is the result of taking a snapshot (Work.Save).
@@ -112,6 +113,7 @@ type Effects struct {
 	Roles      []RoleChange
 	Findings   []Finding
 	Broken     []Broken
+	Digests    []Digest // each replaces the kept digest of its group; see Config.KeepDigests
 
 	OlderCopies []core.OlderCopy // see raft.Output; to be recorded before Send is sent
 	Unheard     []core.NodeID    // the members that were silent when Config.PeerWait ran out
@@ -129,6 +131,7 @@ func (e *Effects) reset(batch uint64) {
 	e.Findings, e.Hurry, e.Broken = e.Findings[:0], e.Hurry[:0], nil
 	e.Discarded = e.Discarded[:0]
 	e.OlderCopies, e.Unheard = nil, nil
+	e.Digests = e.Digests[:0]
 }
 
 // Work is a task of a group's machine. At most one of Restore, Entries and Queries is set. Note and
@@ -216,6 +219,9 @@ const (
 	Quarantined    FindingKind = 3 // this replica's state differs from the majority's
 	Recovered      FindingKind = 4 // its new state agrees with the majority: the quarantine ends
 	Removed        FindingKind = 5 // this replica was removed from the group
+
+	ReplayDiffers    FindingKind = 6 // its state differs from that of its earlier run: see Expect
+	OwnDigestDiffers FindingKind = 7 // the same for a replica that continues to serve
 )
 
 // Installed reports that this step's Write records a snapshot. Once it is durable, older bodies may

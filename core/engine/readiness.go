@@ -88,6 +88,8 @@ func (g *group) unready() string {
 		return "the node was removed"
 	case g.awaitsPeers:
 		return "the node has just started, and waits for the others to accept its data directory"
+	case leader == 0 && g.replay.isPending():
+		return g.replay.progress(g)
 	case leader == 0 || g.quarantine != nil:
 	case g.raft.Differs():
 		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
@@ -99,6 +101,8 @@ func (g *group) unready() string {
 		return fmt.Sprintf("the leader, node %d, does not answer in time", leader)
 	case r.first == 0 || r.applied < min(r.first, newest):
 		return fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
+	case g.replay.isPending():
+		return g.replay.progress(g)
 	}
 	return ""
 }

@@ -60,6 +60,7 @@ func (e *Engine) catchUp(g *group) {
 		e.tickReadiness(g)
 		g.tickClock(e.moment())
 		g.tickAudit(e.out)
+		g.replay.tick(g, e.out)
 		g.tickSaving(e.out)
 		g.due.tick(e.moment(), e.out)
 		g.tickResync(e.out)

@@ -96,6 +96,9 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 			return nil, state, err
 		}
 	}
+	if err := m.expect(&state); err != nil {
+		return err
+	}
 	m.recorded = state.Snapshot.Position
 	if err := h.remover.removeLeftovers(g, state.Snapshot.Position); err != nil {
 		m.close()
@@ -117,6 +120,9 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 	if err != nil {
 		m.close()
 		return err
+	}
+	if m.earlier.Sum != 0 {
+		engine.Expect(h.engine, m.earlier, m.awaitsComparison())
 	}
 	at, _ := h.machineAt(m.group)
 	h.machines = slices.Insert(h.machines, at, m)

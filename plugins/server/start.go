@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +63,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	defer background.Go(p.witness.Run)()
 	defer background.Go(p.keeper.Run)()
 	defer background.Go(func(ctx context.Context) { p.keeper.WatchStalls(ctx, n) })()
+	stopDigests := background.Go(p.saveDigests)
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
@@ -80,6 +82,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	select {
 	case <-ctx.Done():
 		c.Log.Info("node is stopping")
+		p.awaitDigests()
 		follower.Stop()
 		handOverAll(*c, service, n, p.replicas.Others())
 	case <-n.Done():
@@ -88,10 +91,11 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		c.Log.Error("node cannot continue", "err", err)
 	}
 	stopBackups()
+	stopDigests()
 	if err = closeAll(err, closeFunc(p.closeRoutes), api, layers, n, follower); err != nil {
 		return err
 	}
-	return p.recordEnd()
+	return cmp.Or(p.recordEnd(), p.digests.Flush())
 }
 
 // recordEnd records the end of the log. On a full disk the node still stops in order: its data is
@@ -138,6 +142,7 @@ func (p *parts) prepare() error {
 		err = p.records.Begin(p.store, p.clock)
 	}
 	if err == nil {
+		p.digests = p.records.OpenDigests(p.store, p.config.Log)
 		err = p.openSeeds()
 	}
 	if err == nil {
@@ -179,6 +184,7 @@ func (p *parts) nodeConfig() node.Config {
 		OnHistory: p.records.Learn, OnRemoved: p.removed, OnDamage: p.replicas.Damaged,
 		Cluster: core.ClusterIDOf(c.Cluster), Version: c.Version,
 		Groups:    []node.Group{{ID: core.DefaultGroup, Members: c.Members()}},
+		Digests:   digestKeeper{p.digests},
 		Store:     p.ended.ForNode(),
 		Snapshots: p.snapshots, Machine: p.replicas.MakeMachine, Replica: p.replicas.Stored,
 		Log: p.replicas.GroupLog(), IsUnplaced: p.cluster.IsUnplaced, Clock: c.Clock,
@@ -211,7 +217,7 @@ func (p *parts) openSeeds() (err error) {
 		NewMachine: func(g core.GroupID) (core.StateMachine, error) {
 			m, err := replicas.EmptyMachine(g)
 			if err == nil {
-				p.config.withLibraries(m)
+				p.withLibraries(m)
 			}
 			return m, err
 		},

@@ -91,6 +91,10 @@ func (m *machine) IsDigestCostly() bool { return len(m.journal) > 0 }
 // when that has fallen by half.
 func (m *machine) EncodedBytes() int64 { return int64(len(m.saved)) }
 
+// IsDigestStable reports whether all allowed new versions have the same digest for a state. A node
+// then does not serve a replay that gives another digest than its earlier run.
+func (m *machine) IsDigestStable() bool { return !m.codec.IsCustom() }
+
 func (m *machine) header() []byte { return []byte(format + m.description.Name + "\n") }
 
 // Snapshot implements core.StateMachine.
