@@ -14,6 +14,10 @@ type LogRequest struct {
 
 	Snapshot *Position `json:"snapshot,omitempty"` // the newest one; older ones may be gone
 	Offset   int64     `json:"offset,omitempty"`   // in the body; past its end the reply is empty
+
+	// Check has the node check all its files instead. The reply is empty, and follows the check and
+	// its repairs, or is a Failure after 5 s. NodeStatus.Files has the result.
+	Check bool `json:"check,omitempty"`
 }
 
 // LogPage is the reply to a LogRequest for entries, in JSON. A piece of a snapshot is returned as

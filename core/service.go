@@ -113,6 +113,9 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if the running and local scripts differ
 
+	// Files describes the checks of the node's files. Nil: a version before 0.5, which makes none.
+	Files *FilesStatus `json:"files,omitempty"`
+
 	// UptimeMS is how long the node has been open to its peers. Zero: a version before 0.3.
 	UptimeMS int64 `json:"uptime_ms,omitempty"`
 

@@ -243,7 +243,7 @@ func (e *Engine) snapshots(in *Events) {
 	}
 	for _, d := range in.Damaged {
 		if g := e.touched(d.Group); g != nil {
-			g.replaceSnapshot(d.Index, in.Wall)
+			g.repair.report(g, d, in.Wall)
 		}
 	}
 	for _, r := range in.Reliefs {

@@ -74,6 +74,8 @@ type Lost struct {
 type Damaged struct {
 	Group core.GroupID
 	Index core.Index
+
+	IsEntry bool // the entry at Index is damaged instead
 }
 
 // Effects is what a node has to do after a Step. The engine owns the slices and reuses them at the

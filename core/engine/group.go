@@ -84,6 +84,7 @@ type group struct {
 	sinceBytes   int64
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
+	repair       repair
 
 	audit      audit
 	quarantine *core.Quarantine // nil: none; never modified, as a Status may refer to it

@@ -61,6 +61,7 @@ func (e *Engine) catchUp(g *group) {
 		g.tickClock(e.moment())
 		g.tickAudit(e.out)
 		g.tickSaving()
+		g.repair.tick(g, e.moment(), e.out)
 		g.tickResync(e.out)
 		g.tickTransfer()
 		g.tickReads(e.config.ForwardTicks, e.out)

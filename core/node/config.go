@@ -40,6 +40,10 @@ type Config struct {
 	// continue. It must not block. Default: damage stops the node, as that of core.DefaultGroup does.
 	OnDamage func(core.GroupID, error)
 
+	// OnUnreadable is called if a read of a group's entries finds damage, with the index zero, or a
+	// read of its snapshot at an index for a peer. It must not block. Default: none.
+	OnUnreadable func(g core.GroupID, snapshot core.Index, err error)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 

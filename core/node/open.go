@@ -101,7 +101,7 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 
 // attach opens the group of a loaded machine in the engine. After an error it closes the machine.
 func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) (err error) {
-	switch log := (storeLog{h.config.Store, m.group}); {
+	switch log := (storeLog{h.config.Store, m.group, &h.config}); {
 	case h.err != nil:
 		err = core.ErrClosed
 	case replica != nil:
@@ -126,10 +126,14 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 type storeLog struct {
 	store core.Store
 	group core.GroupID
+
+	config *Config
 }
 
 func (l storeLog) Entries(dst []core.Entry, lo, hi core.Index, maxBytes int) ([]core.Entry, error) {
-	return l.store.Entries(dst, l.group, lo, hi, maxBytes)
+	entries, err := l.store.Entries(dst, l.group, lo, hi, maxBytes)
+	noteRead(l.config, l.group, 0, err)
+	return entries, err
 }
 
 func (l storeLog) Term(i core.Index) (core.Term, error) { return l.store.Term(l.group, i) }

@@ -77,6 +77,7 @@ func (s *sending) readFailed(err error) {
 	if errors.Is(err, core.ErrCorrupt) || errors.Is(err, core.ErrNoSnapshot) {
 		h.replaceSnapshot(s.group, s.meta.Index)
 	}
+	noteRead(&h.config, s.group, s.meta.Index, err)
 	h.transferFailed(s.group, s.to)
 	s.end()
 }

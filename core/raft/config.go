@@ -106,6 +106,10 @@ type Config struct {
 	SnapshotTicks int
 	// MaxReads limits the reads that wait for confirmation. Default 65536.
 	MaxReads int
+
+	// OutlivesDamage lets a leader continue if applied entries that a follower needs are damaged. The
+	// caller must then take a snapshot: see Damage. Default: the damage stops the replica.
+	OutlivesDamage bool
 }
 
 // withDefaults returns c with its defaults filled in, or an error if a field is invalid.

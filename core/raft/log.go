@@ -38,6 +38,10 @@ type raftLog struct {
 	bytes     int
 	joined    []core.Entry // the result of the last join
 
+	// anchor is the entry that was the last when one was appended to an empty cache; zero: none.
+	// Followers name it next, and a disk may be unable to return it.
+	anchor core.Position
+
 	chunkLimit int // the bytes up to which a chunk grows by further appends; zero: chunkBytes
 }
 
@@ -82,6 +86,8 @@ func (l *raftLog) term(i core.Index) (core.Term, error) {
 		return 0, core.ErrCompacted
 	case i > l.last.Index:
 		return 0, core.ErrUnavailable
+	case i == l.anchor.Index:
+		return l.anchor.Term, nil
 	case i < l.firstCached():
 		return l.disk.Term(i)
 	}
@@ -156,6 +162,9 @@ func (l *raftLog) join(n int, lo, hi core.Index) []core.Entry {
 
 // append adds entries, the first of which must have index last+1.
 func (l *raftLog) append(entries []core.Entry) {
+	if len(l.chunks) == 0 {
+		l.anchor = l.last
+	}
 	for len(entries) > 0 {
 		n, bytes := fit(entries)
 		c := l.chunkFor(n, bytes)
@@ -221,6 +230,9 @@ func (l *raftLog) truncate(before core.Position) {
 			break
 		}
 		l.chunks = slices.Delete(l.chunks, n, n+1)
+	}
+	if l.anchor.Index >= from {
+		l.anchor = before
 	}
 	l.joined = nil
 	l.last = before

@@ -40,6 +40,8 @@ type peer struct {
 	holdStart uint64     // Raft.appendedBytes when the hold began
 	holdTicks int        // ticks since the hold began, as of the last quorum check
 
+	unreadable core.Index // next, when the log could not be read for it: see failToSend
+
 	snapshotTicks int // Snapshotting: ticks without news of the transfer
 	snapshotsLost int // consecutive snapshots that were considered lost
 

@@ -39,6 +39,8 @@ type Raft struct {
 	halted    bool // returns no entries to apply: see Bar
 	rebuild   bool // the next snapshot replaces the machine's state: see Rebuild
 
+	damaged core.Index // see Damage
+
 	snapshot     *core.SnapshotMeta // the newest recorded; immutable, as messages share it
 	memberships  []membershipRecord
 	history      core.History    // committed; ID zero: unknown

@@ -160,7 +160,7 @@ func (r *Raft) takeLeader() {
 // does not know the commit index. The commit index alone waits for the end of the leader's own
 // write: entries proposed meanwhile carry it, which halves the messages of a busy group.
 func (r *Raft) replicateTo(p *peer) {
-	if !r.mayReplicateTo(p) {
+	if !r.mayReplicateTo(p) || p.awaitsRepair(r) {
 		if p.heartbeatDue || p.sentRound == 0 {
 			r.sendAppend(p, nil, true) // the reply names its disk
 		}
@@ -205,7 +205,7 @@ func (r *Raft) sendEntries(p *peer, maxBytes int) {
 		r.sendSnapshot(p)
 		return
 	case err != nil:
-		r.fail("read entries to send", err)
+		p.failToSend(r, "read entries to send", err)
 		return
 	}
 	r.sendAppend(p, entries, true)
@@ -220,10 +220,11 @@ func (r *Raft) sendEntries(p *peer, maxBytes int) {
 // every log, and commits nothing. If asked is true, it requests a reply.
 func (r *Raft) sendAppend(p *peer, entries []core.Entry, asked bool) {
 	m := core.Message{Kind: core.MsgAppend, To: p.id, Entries: entries}
-	if p.state != Snapshotting && p.next > r.log.start.Index && r.mayReplicateTo(p) {
+	if p.state != Snapshotting && p.next > r.log.start.Index && r.mayReplicateTo(p) &&
+		!p.awaitsRepair(r) {
 		term, err := r.log.term(p.next - 1)
 		if err != nil {
-			r.fail("read the term before entries to send", err)
+			p.failToSend(r, "read the term before entries to send", err)
 			return
 		}
 		m.Log = core.Position{Term: term, Index: p.next - 1}

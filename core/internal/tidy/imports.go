@@ -132,6 +132,7 @@ var arrows = []arrow{
 	part("seeds", "answer", "core", "persist"),
 	part("answer", "", "core!"),
 	part("space", "", "core", "persist/vfs"),
+	part("scrub", "", "core!", "persist/vfs"),
 	part("background", ""),
 	{"plugins/server", []string{"plugins/internal",
 		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
