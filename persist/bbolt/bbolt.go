@@ -29,6 +29,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -200,6 +201,11 @@ type tree struct {
 	lock     io.Closer
 	failed   bool
 	short    atomic.Bool // the last transaction ran out of space
+
+	isInvalid atomic.Bool // Check has found an invalid page, at which a rollback of bbolt panics
+
+	committing sync.Mutex // held by Commit, so that Check reads no half of a meta page
+	committed  int        // the id of the last transaction
 }
 
 // guard runs code that reads the mapped file. It converts page faults and panics of bbolt, which
@@ -237,9 +243,16 @@ func (t *tree) View(do func(keyed.View) error) error {
 
 // Commit implements keyed.Tree.
 func (t *tree) Commit(do func(keyed.Batch) error) error {
+	t.committing.Lock()
+	defer t.committing.Unlock()
 	err := t.guard(func() error {
 		return t.db.Update(func(tx *bolt.Tx) error {
 			b, err := bucket(tx)
+			id := tx.ID()
+			if id <= t.committed { // bbolt has fallen back to the other meta page
+				err = errLostCommit
+			}
+			tx.OnCommit(func() { t.committed = id })
 			if err != nil {
 				return &core.CorruptError{Path: t.path, Offset: -1, Err: err}
 			}
@@ -275,7 +288,7 @@ func noChanges(keyed.Batch) error { return nil }
 
 // Close implements keyed.Tree. An empty transaction leaves two meta pages for the same state.
 func (t *tree) Close() error {
-	if t.failed {
+	if t.failed || t.isInvalid.Load() {
 		return t.release()
 	}
 	return errors.Join(t.Commit(noChanges), t.release())

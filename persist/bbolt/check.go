@@ -75,6 +75,9 @@ type walk struct {
 	end     uint64 // of the pages in use
 	seen    []bool
 	pending []subtree
+
+	transaction uint64                  // of the meta page
+	pair        func(key, value []byte) // called for each value; may be nil
 }
 
 // run checks the pages in use. After an error it returns the offset of the damage.
@@ -115,7 +118,7 @@ func (w *walk) meta() (root uint64, err error) {
 			continue
 		}
 		if number := little.Uint64(m[48:]); !found || number > newest {
-			newest, found = number, true
+			newest, found, w.transaction = number, true, number
 			root, w.end = little.Uint64(m[16:]), little.Uint64(m[40:])
 		}
 	}

@@ -49,6 +49,8 @@ func (w *walk) elements(page []byte, s subtree) error {
 			if err := w.bucket(e.value); err != nil {
 				return err
 			}
+		case w.pair != nil:
+			w.pair(e.key, e.value)
 		}
 		hi = e.key
 	}

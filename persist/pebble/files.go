@@ -28,6 +28,8 @@ type files struct {
 	mu    sync.RWMutex // held for reading during each operation
 	ended bool
 	fault faults
+
+	written sync.Map // *appended by path
 }
 
 // faults holds the first error of the file system.
@@ -88,6 +90,9 @@ func (f *files) open(path string, open func(string) (ours.File, error)) (vfs.Fil
 // the earlier ones. So the names of manifests and markers are synced at once.
 func (f *files) Create(path string) (vfs.File, error) {
 	created, err := f.open(path, f.fs.Create)
+	if err == nil {
+		f.record(created.(*file))
+	}
 	name := filepath.Base(path)
 	isOrdered := strings.HasPrefix(name, manifestPrefix) || strings.HasPrefix(name, markerPrefix)
 	if err != nil || !isOrdered {
@@ -124,22 +129,36 @@ func (f *files) OpenDir(path string) (vfs.File, error) {
 	return &directory{files: f, path: path}, nil
 }
 
-// ReuseForWrite implements vfs.FS.
+// ReuseForWrite implements vfs.FS. It creates a file in the place of one that Repair has removed.
 func (f *files) ReuseForWrite(from, to string) (vfs.File, error) {
-	if err := f.Rename(from, to); err != nil {
+	f.written.Delete(from)
+	if err := f.Rename(from, to); errors.Is(err, fs.ErrNotExist) {
+		return f.Create(to)
+	} else if err != nil {
 		return nil, err
 	}
-	return f.OpenReadWrite(to)
+	reused, err := f.OpenReadWrite(to)
+	if err == nil {
+		f.record(reused.(*file))
+	}
+	return reused, err
 }
 
 // Remove implements vfs.FS.
 func (f *files) Remove(path string) error {
+	f.written.Delete(path)
 	return f.use(func() error { return f.fs.Remove(path) })
 }
 
 // Rename implements vfs.FS.
 func (f *files) Rename(from, to string) error {
-	return f.use(func() error { return f.fs.Rename(from, to) })
+	f.written.Delete(to)
+	w, isRecorded := f.written.LoadAndDelete(from)
+	err := f.use(func() error { return f.fs.Rename(from, to) })
+	if isRecorded && err == nil {
+		f.written.Store(to, w)
+	}
+	return err
 }
 
 // MkdirAll implements vfs.FS.
@@ -199,6 +218,8 @@ type file struct {
 	file  ours.File
 	path  string
 	at    int64
+
+	written *appended // nil: a table, or a file that is only read
 }
 
 func (f *file) Read(p []byte) (int, error) {
@@ -220,6 +241,9 @@ func (f *file) ReadAt(p []byte, off int64) (n int, err error) {
 
 func (f *file) Write(p []byte) (int, error) {
 	n, err := f.WriteAt(p, f.at)
+	if f.written != nil {
+		f.written.add(p[:n])
+	}
 	f.at += int64(n)
 	return n, err
 }

@@ -136,7 +136,7 @@ func (t *tree) open(c Config) error {
 			FS: t.files, Cache: cache, MemTableSize: uint64(c.MemtableBytes), Logger: logger{t},
 			EventListener:      t.files.tables.listener(),
 			FormatMajorVersion: formatVersion, ErrorIfNotExists: exists,
-			L0StopWritesThreshold: maxUncompacted,
+			L0StopWritesThreshold: maxUncompacted, MaxManifestFileSize: maxManifestBytes,
 		})
 		return err
 	})

@@ -12,6 +12,7 @@
 //   - write.go writes, read.go reads.
 //   - maintain.go makes new segments and removes old ones; clean.go moves live entries out of an
 //     old segment so that it can be removed.
+//   - check.go finds damage while the log is open, and repair.go removes the damaged segments.
 //
 // Asynchronous writes past the cache (O_DIRECT with RWF_DSYNC, or io_uring) would take a third less
 // processor time than fdatasync, but under load the goroutine that the poller wakes waits for a

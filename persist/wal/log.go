@@ -19,6 +19,8 @@ const lockName = "lock"
 
 // Log is an open log. It is a core.Store.
 type Log struct {
+	checker
+
 	fs     vfs.FS
 	dir    string
 	config Config
@@ -74,6 +76,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 		return nil, fmt.Errorf("open log: %w", err)
 	}
 	l := &Log{fs: fsys, dir: dir, config: c.withDefaults(), lock: lock}
+	l.checker = checker{l}
 	l.syncer = syncer{blocking: c.BlockingSync, log: l.config.Logger}
 	if err := l.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open log: %w", err), lock.Close())

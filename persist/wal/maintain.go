@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -190,6 +191,7 @@ func (l *Log) recycle(s *segment) error {
 	l.mu.RLock()
 	keep := s.size == l.config.SegmentBytes && s.size == l.fitting.Load() && len(l.spares) < maxSpares
 	l.mu.RUnlock()
+	keep = keep && !s.isDamaged.Load()
 	if keep = keep && s.refs.Load() == 1; keep { // no read is in progress, and none can begin
 		if err := l.fs.Rename(s.path, s.path+temporary); err != nil {
 			return fmt.Errorf("retire segment: %w", err)
@@ -212,7 +214,7 @@ func (l *Log) recycle(s *segment) error {
 }
 
 func (l *Log) remove(s *segment) error {
-	if err := l.fs.Remove(s.path); err != nil {
+	if err := l.fs.Remove(s.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove segment: %w", err)
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {

@@ -22,8 +22,10 @@ func OpenReadOnly(fsys vfs.FS, dir string) (*Log, error) {
 		closeFiles(append(r.segments, r.next))
 		return nil, fmt.Errorf("open log: %w", err)
 	}
-	return &Log{
+	l := &Log{
 		fs: fsys, dir: dir, lock: io.NopCloser(nil), failed: errReadOnly,
 		index: r.index, end: r.end, next: r.next,
-	}, nil
+	}
+	l.checker = checker{l}
+	return l, nil
 }

@@ -20,6 +20,8 @@ type segment struct {
 	file vfs.File
 	live int64        // bytes of entry records that the index points to
 	refs atomic.Int32 // by the index and by each read in progress; the last release closes the file
+
+	isDamaged atomic.Bool // see Repair; its file is not reused
 }
 
 func (s *segment) release() error {

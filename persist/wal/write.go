@@ -221,8 +221,8 @@ func (l *Log) checkpointBytes() (length int64) {
 func (l *Log) activate(s *segment) error {
 	l.mu.Lock()
 	l.index.segments = append(l.index.segments, s)
+	l.end.at = firstFrame // Check reads it under mu
 	l.mu.Unlock()
-	l.end.at = firstFrame
 	return l.checkpoint()
 }
 
