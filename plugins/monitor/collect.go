@@ -37,6 +37,9 @@ func (c *collector) collect(s scrape) {
 	if status.Disk != nil {
 		s.disk(status.Disk)
 	}
+	if status.Files != nil {
+		s.files(status.Files)
+	}
 	s.certificates(status.Certificates)
 	for _, i := range status.Issuers {
 		if i.Keys != nil {
@@ -123,6 +126,15 @@ func (s scrape) disk(d *core.DiskStatus) {
 		s.put("disk_size_bytes", float64(d.SizeBytes))
 		s.put("disk_reserve_bytes", float64(d.ReserveBytes))
 	}
+}
+
+func (s scrape) files(f *core.FilesStatus) {
+	s.put("file_checks_total", float64(f.Checks))
+	s.put("file_check_age_seconds", float64(f.AgoMS)/1e3)
+	s.putBool("file_check_incomplete", len(f.Unchecked) > 0)
+	s.put("file_damage_total", float64(f.Found), "found")
+	s.put("file_damage_total", float64(f.Repaired), "repaired")
+	s.put("files_damaged", float64(f.Found-f.Repaired))
 }
 
 // certificates adds each file once for each use, although several transports may list it.

@@ -76,6 +76,12 @@ var definitions = []definition{
 	{"disk_used_bytes", gauge, "", "Size of the snapshot and of the log after it."},
 	{"growth_refused", gauge, "", "1 if a member's disk has no room for the machine to grow."},
 
+	{"file_checks_total", counter, "", "Checks of the node's files that have ended."},
+	{"file_check_age_seconds", gauge, "", "Time since the last check ended, or the node started."},
+	{"file_check_incomplete", gauge, "", "1 if the last check has left files out."},
+	{"file_damage_total", counter, "event", "Cases of damage that were found, or repaired."},
+	{"files_damaged", gauge, "", "Cases of damage that are not repaired."},
+
 	{"snapshot_index", gauge, "", "Index of the newest snapshot."},
 	{"snapshot_size_bytes", gauge, "", "Size of the newest snapshot taken since the start."},
 	{"snapshots_total", counter, "event",

@@ -23,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/seeds"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -50,6 +51,7 @@ type parts struct {
 	replicas  *replicas.Set
 	disk      *space.Disk
 	keeper    *space.Keeper
+	scrubber  *scrub.Scrubber
 
 	// Set before the node starts.
 	node     *node.Node
@@ -103,6 +105,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}
+	p.scrubber = p.newScrubber(fsys, p.snapshots)
 	guarded := disk.Guard(p.snapshots)
 	p.snapshots = guarded
 	p.replicas = replicas.New(p.replicasConfig())
@@ -116,6 +119,7 @@ func (p *parts) replicasConfig() replicas.Config {
 		Node: c.ID, Log: c.Log, Clock: p.clock, Records: p.records, Cluster: p.cluster,
 		Store: p.store, Snapshots: p.snapshots, SnapshotDir: c.snapshotDir(), Services: p.services,
 		AllowSameVersion: c.AllowSameVersion, Printer: c.Development.Printer,
+		CheckFiles: p.scrubber.Request, OnLostSnapshot: p.scrubber.Report,
 		Prepare: c.withLibraries,
 		Status:  p.status, BackupStatus: p.backupStatus,
 		AddSpace: func(s *core.GroupStatus) { p.keeper.AddStatus(s) },

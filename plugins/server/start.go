@@ -66,6 +66,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	c.Log.Info("node is running", "cluster", c.Cluster, "peers", c.peersAt(), "clients", api.Addr(),
 		"data", c.Dir, "seed", c.Seed, "version", c.Version)
 	stopBackups := p.scheduleBackups()
+	stopChecks := background.Go(func(ctx context.Context) { p.scrubber.Run(ctx, n) })
 	follower := machines.Follow(machines.FollowerConfig{
 		Node: c.ID, Zone: c.Zone, Store: p.store, Records: p.records, Cluster: p.cluster,
 		Replicas: p.replicas, Seeds: p.seeds, Changed: layers.endDropped, End: p.end,
@@ -83,6 +84,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		c.Log.Error("node cannot continue", "err", err)
 	}
 	stopBackups()
+	stopChecks()
 	if err = closeAll(err, closeFunc(p.closeRoutes), api, layers, n, follower); err != nil {
 		return err
 	}
@@ -135,6 +137,7 @@ func (p *parts) nodeConfig() node.Config {
 	c := &p.config
 	owner := p.records.Identity()
 	room := findMemory()
+	_, isChecked := p.store.(core.CheckedStore)
 	return node.Config{
 		Engine: engine.Config{
 			Node: c.ID, Incarnation: p.records.Incarnation(), Tick: c.Tick.Nanoseconds(),
@@ -150,6 +153,7 @@ func (p *parts) nodeConfig() node.Config {
 				RestoredIndex:  owner.RestoredIndex,
 				FeatureLevel:   core.NewestFeatureLevel(),
 				API:            c.announcedAPI(),
+				OutlivesDamage: isChecked,
 
 				MaxUncommittedBytes: room.uncommittedBytes(), MaxApplyBytes: room.applyBytes(),
 			},
@@ -167,6 +171,7 @@ func (p *parts) nodeConfig() node.Config {
 		MaxRequestBytes: room.queueBytes(), MaxMessageBytes: room.queueBytes(), Observer: c.Monitor,
 		MaxKeptBytes: room.keptBytes(c.Development.ShrinkTables),
 		ShrinkTables: c.Development.ShrinkTables,
+		OnUnreadable: p.scrubber.Report,
 	}
 }
 

@@ -36,6 +36,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	if ports := p.ports.Load(); ports != nil {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), c.Insecure
 	}
+	s.Files = p.scrubber.Status()
 	s.Backup = p.backupStatus(r.ID())
 	p.addRoutes(&s)
 	for i := range s.Peers {

@@ -18,7 +18,7 @@ func (p *parts) watch(ctx context.Context) {
 	defer ticker.Stop()
 	var last string // that was logged
 	for round := 0; ; round++ {
-		err := p.records.Present()
+		err := p.checkPresent(ctx)
 		if err == nil && p.cluster.IsRemoved() {
 			err = p.records.RecordRemoval()
 		}

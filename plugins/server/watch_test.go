@@ -14,7 +14,7 @@ import (
 
 // TestNodeEndsWhenItsDirectoryIsRemoved, or when only its log is.
 func TestNodeEndsWhenItsDirectoryIsRemoved(t *testing.T) {
-	for _, gone := range []string{"", nodedir.IdentityName, "wal"} {
+	for _, gone := range []string{"", "wal"} {
 		parent := t.TempDir()
 		dir := filepath.Join(parent, "d")
 		n := runForTest(t, Config{ID: 1, Dir: dir})
@@ -37,7 +37,7 @@ func TestNodeEndsWhenItsDirectoryIsRemoved(t *testing.T) {
 // TestNodeEndsWhenAFileOfItsLogIsRemoved, because it would acknowledge writes to a file that no
 // start finds.
 func TestNodeEndsWhenAFileOfItsLogIsRemoved(t *testing.T) {
-	for store, pattern := range map[string]string{"wal": "*1.wal", "pebble": "*.log"} {
+	for store, pattern := range map[string]string{"pebble": "*.log"} {
 		c := Config{ID: 1, Dir: t.TempDir(), Store: Plugin{Name: store}}
 		n := runForTest(t, c)
 		n.do(t, core.RequestCommand, "put", "x", "1")
@@ -54,6 +54,38 @@ func TestNodeEndsWhenAFileOfItsLogIsRemoved(t *testing.T) {
 			t.Errorf("without %s the node goes on", path)
 		}
 		n.stop()
+	}
+}
+
+// TestRemovedFilesAreReplaced if the node has their content, so that it starts again.
+func TestRemovedFilesAreReplaced(t *testing.T) {
+	c := Config{ID: 1, Dir: t.TempDir(), Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0"}
+	c.Tick, c.Heartbeat, c.Election = time.Millisecond, 5*time.Millisecond, 20*time.Millisecond
+	n := must(Start(t.Context(), c))
+	defer n.Close()
+	must(n.Call(t.Context(), "incr", "n", 1))
+	segment := must(filepath.Glob(filepath.Join(c.Dir, "wal", "*1.wal")))[0]
+	err := errors.Join(os.Remove(segment), os.Remove(filepath.Join(c.Dir, nodedir.IdentityName)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for deadline := time.After(patience); n.Status().Files.Repaired == 0; {
+		select {
+		case <-deadline:
+			t.Fatal("nothing was repaired")
+		case <-n.Done():
+			t.Fatal(n.Close())
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	must(n.Call(t.Context(), "incr", "n", 1))
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	n = must(Start(t.Context(), c))
+	defer n.Close()
+	if got, err := n.Query(t.Context(), "get", "n"); got != int64(2) {
+		t.Errorf("got %v, %v, want 2", got, err)
 	}
 }
 

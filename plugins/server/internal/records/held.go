@@ -60,9 +60,10 @@ func checkFile(path string, was os.FileInfo) error {
 }
 
 func removed(how string) error {
-	return nodedir.Corrupt(fmt.Errorf("the data directory, or a part of it, was removed or replaced "+
+	err := nodedir.Corrupt(fmt.Errorf("the data directory, or a part of it, was removed or replaced "+
 		"while the node ran: %s. Writes would be lost, so the node has stopped: bring the directory "+
 		"back, then start the node", how))
+	return removal{err, how}
 }
 
 // close closes all files.

@@ -40,6 +40,8 @@ type Records struct {
 	store string      // directory of the store's files, if it has any
 	files *storeFiles // those that the store uses
 
+	copies *copies // fs
+
 	machine  string      // the name of the running machine
 	makeRoom func() bool // may be nil
 
@@ -61,7 +63,8 @@ type Records struct {
 // the store still has files: the store would create new ones. Errors: *OwnerError,
 // core.ErrCorrupt.
 func Open(c Config) (*Records, error) {
-	r := &Records{fs: c.FS, dir: c.Dir, store: c.storeDir(), held: heldFiles{}}
+	r := &Records{dir: c.Dir, store: c.storeDir(), held: heldFiles{}, copies: newCopies(c.FS, c.Dir)}
+	r.fs, c.FS = r.copies, r.copies
 	r.files, r.machine, r.makeRoom = newStoreFiles(r.store), c.Machine, c.MakeRoom
 	var err error
 	if r.owner, err = claim(c); err != nil {
@@ -83,7 +86,7 @@ func Open(c Config) (*Records, error) {
 
 // StoreFS returns the file system for the store. If the store uses it as a vfs.Tracker, Present
 // checks its files.
-func (r *Records) StoreFS() vfs.FS { return tracker{r.fs, r.files} }
+func (r *Records) StoreFS() vfs.FS { return tracker{r.copies.FS, r.files} }
 
 // Begin checks that the log is the one that the directory has held, numbers this incarnation, and
 // records the machine. The number is durable before any peer learns it. Errors: core.ErrCorrupt.
@@ -258,6 +261,9 @@ func (r *Records) NoteApplied(store core.Store, applied core.Index) error {
 	term, err := store.Term(core.DefaultGroup, applied)
 	if errors.Is(err, core.ErrCompacted) || errors.Is(err, core.ErrClosed) {
 		return nil // the next call records it
+	}
+	if errors.Is(err, core.ErrCorrupt) { // not fatal: the check of the files reports and repairs it
+		return fmt.Errorf("read the log: %v", err)
 	}
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)

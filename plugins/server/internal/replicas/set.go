@@ -52,6 +52,10 @@ type Config struct {
 	AddSpace func(*core.GroupStatus)
 	// BackupStatus describes the scheduled backups of a group, or returns nil.
 	BackupStatus func(core.GroupID) *core.BackupStatus
+	// CheckFiles starts a check of the node's files; see requests.Logs.CheckFiles. It may be nil.
+	CheckFiles func() <-chan struct{}
+	// OnLostSnapshot is called while the newest snapshot of a group is missing. It may be nil.
+	OnLostSnapshot func(core.GroupID, core.Index, error)
 	// AskReport passes data to Set.AnswerReport on another node.
 	AskReport func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error)
 }
@@ -114,6 +118,7 @@ func (s *Set) Stored(g core.GroupID) (engine.Replica, bool) {
 func (s *Set) Attach(n *node.Node) {
 	s.node = n
 	s.logs = requests.NewLogs(s.config.Cluster.Group, s.config.Store, s.config.Snapshots)
+	s.logs.CheckFiles = s.config.CheckFiles
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
 	s.reports = newReports(&s.config)
 	s.connect(s.first)

@@ -48,6 +48,10 @@ func (s *Set) checkSnapshot(g core.GroupID) error {
 		return nil // the node has removed it meanwhile
 	}
 	s.node.ReplaceSnapshot(g, at.Index)
+	if report := s.config.OnLostSnapshot; report != nil {
+		report(g, at.Index, fmt.Errorf("snapshot %v of group %d is gone from %s", at, g,
+			s.config.SnapshotDir))
+	}
 	return fmt.Errorf("snapshot %v is gone from %s; do not stop the node before it has taken another",
 		at, s.config.SnapshotDir)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -13,11 +14,18 @@ import (
 // maxLogReads is the maximum number of concurrent reads. They compete with the node for the disk.
 const maxLogReads = 2
 
+// checkTime bounds the wait for a check of the files.
+const checkTime = 5 * time.Second
+
 // codeLog is the code of the failure if the log does not have the requested entries.
 const codeLog = "log"
 
 // Logs answers core.RequestLog from the store.
 type Logs struct {
+	// CheckFiles starts a check of the node's files, and returns a channel that is closed at its end.
+	// It is set before the first request; nil: the node makes no checks.
+	CheckFiles func() <-chan struct{}
+
 	status    func(core.GroupID) core.GroupStatus
 	store     core.Store
 	snapshots core.Snapshots
@@ -26,18 +34,22 @@ type Logs struct {
 	reading int
 	closed  bool
 	running sync.WaitGroup
+	closing chan struct{} // closed with closed
 }
 
 // NewLogs returns a reader of pages of the log, and of pieces of snapshots.
 func NewLogs(
 	status func(core.GroupID) core.GroupStatus, store core.Store, snapshots core.Snapshots,
 ) *Logs {
-	return &Logs{status: status, store: store, snapshots: snapshots}
+	return &Logs{status: status, store: store, snapshots: snapshots, closing: make(chan struct{})}
 }
 
 // Close waits for the running reads.
 func (l *Logs) Close() error {
 	l.mu.Lock()
+	if !l.closed {
+		close(l.closing)
+	}
 	l.closed = true
 	l.mu.Unlock()
 	l.running.Wait()
@@ -70,6 +82,8 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case asked.Check:
+		return nil, l.check()
 	case asked.Snapshot != nil:
 		return l.piece(r.Group, *asked.Snapshot, asked.Offset)
 	}
@@ -94,6 +108,21 @@ func (l *Logs) read(r *core.Request) ([]byte, error) {
 		}
 	}
 	return json.Marshal(page)
+}
+
+// check waits for a check of the node's files.
+func (l *Logs) check() error {
+	if l.CheckFiles == nil {
+		return errors.New("this node does not check its files")
+	}
+	select {
+	case <-l.CheckFiles():
+		return nil
+	case <-l.closing:
+		return core.ErrClosed
+	case <-time.After(checkTime):
+		return fmt.Errorf("it goes on after %v; ask again later", checkTime)
+	}
 }
 
 // piece reads a piece of the body of a snapshot. It is empty at the end.
