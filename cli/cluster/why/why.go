@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -33,8 +34,9 @@ func New(env connect.Env) *cli.Command {
 		Name: "why", Usage: "diagnose problems and suggest fixes",
 		Description: "Asks every node and compares the answers. For each problem it prints the\n" +
 			"cause, the evidence and the next command. With --data it also checks the data directory\n" +
-			"of a node that does not start, without changing it. The exit code is 0 if nothing is\n" +
-			"wrong or there are only warnings, 5 otherwise, and 2 if no node answers.\n\n" +
+			"of a stopped node, without changing it, or has a running node check its own now. The\n" +
+			"exit code is 0 if nothing is wrong or there are only warnings, 5 otherwise, and 2 if no\n" +
+			"node answers.\n\n" +
 			"  raft-client cluster why\n" +
 			"  raft-client cluster why --data data/node3\n" +
 			"  raft-client cluster why --output json",
@@ -65,11 +67,23 @@ func run(ctx context.Context, o Options, flags []string) error {
 	if denied != nil && !core.IsDenied(denied) {
 		return o.Report(denied, 0)
 	}
+	var dirs []inspection
+	for _, dir := range o.Data {
+		dirs = append(dirs, o.inspect(ctx, nodes, dir))
+	}
+	if slices.ContainsFunc(dirs, func(in inspection) bool { return in.isInUse }) {
+		if after, err := o.AskForHealth(ctx); err == nil { // with the results of the checks
+			nodes, denied = after, nil
+		}
+	}
 	v := o.ViewOf(ctx, nodes)
 	r := v.Report()
 	ofCluster := r.Findings
-	for _, dir := range o.Data {
-		id, err := examine(dir)
+	for _, in := range dirs {
+		id, dir, err := in.id, in.dir, in.err
+		if in.unchecked != "" {
+			r.Unchecked = append(r.Unchecked, quote.Sprintf("%s, which is in use: %s", dir, in.unchecked))
+		}
 		if _, isOfReplica := errors.AsType[datadir.ReplicaError](err); err == nil || isOfReplica {
 			err = cmp.Or(checkIncarnation(v, id, dir), err)
 		}
@@ -108,8 +122,13 @@ func (o Options) print(r diagnose.Report, denied error) error {
 func printReport(w io.Writer, r diagnose.Report) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, quote.Terminal(r.Headline))
-	if len(r.Findings) == 0 {
+	if len(r.Findings)+len(r.Unchecked) == 0 {
 		b.WriteString("nothing is wrong\n")
+	} else if len(r.Findings) == 0 {
+		b.WriteString("no problem was found in what was checked\n")
+	}
+	for _, what := range r.Unchecked {
+		quote.Fprintf(&b, "not checked: %s\n", what)
 	}
 	for _, f := range r.Findings {
 		quote.Fprintf(&b, "\n%s %s: %s\n", f.Severity, f.Cause, f.Text)

@@ -37,8 +37,8 @@ func ofReplica(err error, dir string) error {
 
 // Examine runs the checks of a node's start on its data directory, reads all entries and the
 // snapshots in use, and returns the node's id and its damage. It changes nothing. Of a running
-// node, it reads only the small files. Errors: core.ErrCorrupt, which may be a ReplicaError, and
-// fs.ErrNotExist.
+// node, it reads only the small files, and then returns vfs.ErrLocked. Other errors:
+// core.ErrCorrupt, which may be a ReplicaError, and fs.ErrNotExist.
 func Examine(dir string) (core.NodeID, error) {
 	fsys := vfs.OS()
 	owner, err := nodedir.ReadIdentity(fsys, dir)
@@ -52,20 +52,12 @@ func Examine(dir string) (core.NodeID, error) {
 	}
 	data, err := openInPlace(fsys, dir, owner)
 	if err != nil {
-		return owner.Node, unlessLocked(err)
+		return owner.Node, err
 	}
 	if err = nodedir.Damaged(data.checkNode(fsys, dir, owner), dir); err == nil {
 		err = ofReplica(data.checkReplicas(), dir)
 	}
 	return owner.Node, closeAll(err, data)
-}
-
-// unlessLocked returns nil for the error that a node uses the directory.
-func unlessLocked(err error) error {
-	if errors.Is(err, vfs.ErrLocked) {
-		return nil
-	}
-	return err
 }
 
 // openInPlace is Open, but reads a log of the default store in place: it may be too large for a

@@ -7,12 +7,15 @@ type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Headline string    `json:"headline"`
 	Findings []Finding `json:"findings"`
+
+	// Unchecked describes what could not be checked, beyond what the findings say.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // Report returns what cluster why prints.
 func (v *View) Report() Report {
 	findings := v.Findings()
-	return Report{Healthy(findings), v.Summary(), findings}
+	return Report{Healthy(findings), v.Summary(), findings, uncheckedFiles(v)}
 }
 
 // Overview is the health of a cluster with a row for each node. Its JSON form is stable.

@@ -13,6 +13,7 @@ var nodeRules = []rule{
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
 	notCounted, noLeader, wrongCluster, refusedLinks,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
+	each((*View).answered, damagedFiles), each((*View).answered, repairedFiles),
 	longCommands,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,

@@ -1,0 +1,115 @@
+package why
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// checkTime is the least timeout of a request for a check, which a node answers within 5 s.
+const checkTime = 7 * time.Second
+
+// inspection is the result of checking a data directory.
+type inspection struct {
+	dir       string
+	id        core.NodeID // zero: its identity cannot be read
+	err       error       // of examine; nil if that has only found the directory in use
+	isInUse   bool
+	unchecked string // why a directory in use was not checked; empty: its node has checked it
+}
+
+// inspect examines a directory. If a node runs on it, that node is asked to check it, because only
+// it knows which files are complete.
+func (o Options) inspect(ctx context.Context, nodes []diagnose.Node, dir string) inspection {
+	in := inspection{dir: dir}
+	in.id, in.err = examine(dir)
+	in.isInUse = errors.Is(in.err, vfs.ErrLocked) ||
+		in.err != nil && !errors.Is(in.err, fs.ErrNotExist) && isLocked(dir)
+	if !in.isInUse {
+		return in
+	}
+	owner, lost := nodedir.ReadIdentity(vfs.OS(), dir)
+	in.unchecked = "its node does not answer here"
+	candidates := ownersOf(nodes, owner.Disk)
+	if lost != nil || len(candidates) == 0 { // any node may be the one with a damaged identity
+		candidates = ownersOf(nodes, 0)
+	}
+	results := map[*diagnose.Node]error{}
+	for _, n := range candidates {
+		results[n] = o.requestCheck(ctx, n)
+	}
+	if len(candidates) > 1 || !errors.Is(in.err, vfs.ErrLocked) {
+		in.id, in.err = examine(dir) // its node may have repaired a small file
+		owner, _ = nodedir.ReadIdentity(vfs.OS(), dir)
+	}
+	if errors.Is(in.err, vfs.ErrLocked) {
+		in.err = nil
+	}
+	for _, n := range candidates {
+		if n.Status.Node == owner.Node && n.Status.DiskID == owner.Disk {
+			in.unchecked = describeCheck(n.Status, results[n])
+		}
+	}
+	return in
+}
+
+func isLocked(dir string) bool {
+	lock, err := datadir.Lock(dir)
+	if err == nil {
+		_ = lock.Close() // it was only tried
+	}
+	return errors.Is(err, vfs.ErrLocked)
+}
+
+// ownersOf returns the answering nodes that run on a disk, or for zero on any.
+func ownersOf(nodes []diagnose.Node, disk core.DiskID) (list []*diagnose.Node) {
+	for i := range nodes {
+		if n := &nodes[i]; n.Group() != nil && !n.IsGateway() && (disk == 0 || n.Status.DiskID == disk) {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// requestCheck has a node check its files now.
+func (o Options) requestCheck(ctx context.Context, n *diagnose.Node) error {
+	if n.Status.Files == nil {
+		return errors.ErrUnsupported
+	}
+	data, err := json.Marshal(core.LogRequest{Check: true})
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	c, err := o.OfCluster().Connect(client.Config{
+		Endpoints: []string{n.Endpoint}, Timeout: max(o.Timeout, checkTime),
+	})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	_, err = c.Do(ctx, client.Request{Kind: core.RequestLog, Data: data, Target: n.Endpoint})
+	return err
+}
+
+// describeCheck says why a request for a check has failed, and how old the last check is.
+func describeCheck(s *core.NodeStatus, failure error) string {
+	switch {
+	case failure == nil:
+		return ""
+	case s.Files == nil:
+		return fmt.Sprintf("node %d makes no checks; stop it first", s.Node)
+	}
+	ago := (time.Duration(s.Files.AgoMS) * time.Millisecond).Truncate(time.Second)
+	return quote.Sprintf("node %d has last checked it %v ago; a new check: %v", s.Node, ago, failure)
+}

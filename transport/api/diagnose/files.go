@@ -1,0 +1,109 @@
+package diagnose
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// oldCheck is the age from which a report names the last check of a node's files.
+const oldCheck = time.Hour
+
+// safeReplicas is the least number of replicas that have a majority without one of them.
+const safeReplicas = 3
+
+var (
+	causeFilesDamaged  = declareCause(cause{name: "files_damaged", sparesReplicas: true})
+	causeFilesRepaired = declareCause(cause{name: "files_repaired"})
+)
+
+// damagedFiles detects damage that a running node has found, and not repaired.
+func damagedFiles(v *View, r *Replica) *Finding {
+	files := r.Node.Status.Files
+	if files == nil || len(files.Damaged) == 0 {
+		return nil
+	}
+	f := r.finding(Error, causeFilesDamaged, "node %d has damaged files: it runs, but may not start "+
+		"again", r.ID)
+	for _, d := range files.Damaged {
+		f.saw("found %v ago: %s", age(d.AgoMS), d.Error)
+		if d.Obstacle != "" {
+			f.saw("%s", d.Obstacle)
+		}
+	}
+	c := persists()
+	if slices.ContainsFunc(files.Damaged, func(d core.FileDamage) bool { return d.IsPermanent }) {
+		c = nil
+	} else {
+		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
+		f.adviseIf(c, do(actSeeOthers, "cure the other findings: the repair needs a leader and room on "+
+			"the disk"))
+	}
+	adviseNewFiles(v, &f, r, c)
+	return &f
+}
+
+// adviseNewFiles adds the remedy for files that a running node cannot repair. Its state in memory
+// is intact, so it is copied before the node stops.
+func adviseNewFiles(v *View, f *Finding, r *Replica, c *Condition) {
+	save := run("raft-client cluster snapshot save FILE --all")
+	if len(v.Voters) < safeReplicas {
+		f.adviseIf(c, do(actFixClients, "stop all clients"), save, restoreCluster())
+		return
+	}
+	needsIt := func(m *machine) bool {
+		return len(m.group.Replicas) >= safeReplicas && m.find(r.ID) != nil && m.Tolerance() < 1
+	}
+	if v.Tolerance() < 1 || v.surveyErr != nil || slices.ContainsFunc(v.machines, needsIt) {
+		f.adviseIf(c, save, do(actSeeOthers, "cure the other findings before you stop node %d", r.ID))
+		return
+	}
+	steps := []Step{save}
+	for _, m := range v.machines {
+		if g := m.group; len(g.Replicas) < safeReplicas && slices.Contains(g.Replicas, r.ID) {
+			steps = append(steps, run("raft-client machine set %s --replicas %d", g.Name, safeReplicas))
+		}
+	}
+	f.adviseIf(c, append(steps, v.startEmpty(r.ID))...)
+}
+
+// repairedFiles detects damage that a node has repaired recently.
+func repairedFiles(_ *View, r *Replica) *Finding {
+	files := r.Node.Status.Files
+	if files == nil || len(files.Repairs) == 0 {
+		return nil
+	}
+	f := r.finding(Warning, causeFilesRepaired, "node %d has found damaged files, and has repaired "+
+		"them", r.ID)
+	for _, d := range files.Repairs {
+		f.saw("repaired %v ago: %s", age(d.AgoMS), d.Error)
+	}
+	f.advise(do(actFixHost, "no write is lost; check the disk of node %d, because damage may recur",
+		r.ID).at(r.ID), do(actWait, "this warning ends 10 minutes after the repair"))
+	return &f
+}
+
+// uncheckedFiles describes the files of the answering nodes that no recent check covers.
+func uncheckedFiles(v *View) (list []string) {
+	for _, r := range v.answered() {
+		files := r.Node.Status.Files
+		if files == nil {
+			list = append(list, quote.Sprintf("the files of node %d: it reports no check, as releases "+
+				"before 0.5 make none", r.ID))
+			continue
+		}
+		if ago := age(files.AgoMS); ago >= oldCheck {
+			list = append(list, quote.Sprintf("the files of node %d, for the last %v", r.ID, ago))
+		}
+		for _, what := range files.Unchecked {
+			list = append(list, quote.Sprintf("on node %d, %s", r.ID, what))
+		}
+	}
+	return list
+}
+
+func age(ms int64) time.Duration {
+	return (time.Duration(ms) * time.Millisecond).Truncate(time.Second)
+}

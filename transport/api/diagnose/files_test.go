@@ -1,0 +1,36 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestReportNamesFilesThatWereNotChecked(t *testing.T) {
+	w := healthyNodes()
+	w[1].Status.Files = &core.FilesStatus{Unchecked: []string{"the log: no way"}}
+	w[2].Status.Files = &core.FilesStatus{AgoMS: 2 * oldCheck.Milliseconds()}
+	r := NewView(w).Report()
+	got := strings.Join(r.Unchecked, "\n")
+	for _, want := range []string{"1: it reports no", "2, the log", "3, for the last 2h"} {
+		if !strings.Contains(got, want) || !r.Healthy {
+			t.Errorf("got %+v, want %q", r, want)
+		}
+	}
+}
+
+func TestDamagedNodeIsEmptiedOnlyBesideAMajority(t *testing.T) {
+	for _, isDown := range []bool{false, true} {
+		w := healthyNodes()
+		w[1].Status.Files = &core.FilesStatus{Damaged: []core.FileDamage{{IsPermanent: true}}}
+		if isDown {
+			w[2].Status, groupOf(&w[0]).Members[2].Alive = nil, false
+		}
+		v := NewView(w)
+		next := strings.Join(damagedFiles(v, v.find(2)).Next, "\n")
+		if !strings.Contains(next, "snapshot save") || strings.Contains(next, "--join") == isDown {
+			t.Errorf("node 3 is down: %t: got %s", isDown, next)
+		}
+	}
+}
