@@ -30,10 +30,12 @@ func damagedFiles() whole.Part {
 	r := new(rot)
 	return whole.Part{
 		Name: "damaged-files", Kind: whole.Fault, Odds: 30, Needs: []whole.Trait{whole.SameMachines},
-		Causes: []string{"replica_replaced"}, Prepare: r.prepare, Configure: r.configure,
+		Causes:  []string{"replica_replaced", "files_damaged", "files_repaired"},
+		Prepare: r.prepare, Configure: r.configure,
 		Strikes: []whole.Strike{
 			{Name: "damage replicas", Weight: 7, AtRest: true, Begin: r.damageReplicas},
 			{Name: "damage any file", Weight: 2, AtRest: true, Begin: r.damageAnyFile},
+			{Name: "damage a running node", Weight: 4, AtRest: true, Begin: r.damageRunning},
 		},
 	}
 }

@@ -254,6 +254,16 @@ func (s slowStore) Write(batch []core.Update) error {
 	return s.RoomStore.Write(batch)
 }
 
+// Check implements core.CheckedStore.
+func (s slowStore) Check(pace func(int) error) ([]core.Damage, error) {
+	return s.RoomStore.(core.CheckedStore).Check(pace)
+}
+
+// Repair implements core.CheckedStore.
+func (s slowStore) Repair(pace func(int) error) error {
+	return s.RoomStore.(core.CheckedStore).Repair(pace)
+}
+
 // ReservedBytes returns the free space that the store needs for itself.
 func (s slowStore) ReservedBytes() int64 {
 	if r, ok := s.RoomStore.(interface{ ReservedBytes() int64 }); ok {
