@@ -116,6 +116,9 @@ type NodeStatus struct {
 	// Memory is nil for a gateway, and for a version before 0.5.
 	Memory *MemoryStatus `json:"memory,omitempty"`
 
+	// Files describes the checks of the node's files. Nil: a version before 0.5, which makes none.
+	Files *FilesStatus `json:"files,omitempty"`
+
 	// UptimeMS is how long the node has been open to its peers. Zero: a version before 0.3.
 	UptimeMS int64 `json:"uptime_ms,omitempty"`
 

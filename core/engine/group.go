@@ -86,6 +86,7 @@ type group struct {
 	unsavedBytes int64 // before sinceBytes: their snapshot is not recorded
 	relief       relief
 	due          due
+	repair       repair
 
 	audit      audit
 	quarantine *core.Quarantine // nil: none; never modified, as a Status may refer to it

@@ -63,6 +63,7 @@ func (e *Engine) catchUp(g *group) {
 		g.replay.tick(g, e.out)
 		g.tickSaving(e.out)
 		g.due.tick(e.moment(), e.out)
+		g.repair.tick(g, e.moment(), e.out)
 		g.tickResync(e.out)
 		g.tickTransfer()
 		g.tickReads(e.config.ForwardTicks, e.out)

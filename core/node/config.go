@@ -48,6 +48,10 @@ type Config struct {
 	// Digests keeps the digests that a replay is compared with. Default: replays are not compared.
 	Digests DigestKeeper
 
+	// OnUnreadable is called if a read of a group's entries finds damage, with the index zero, or a
+	// read of its snapshot at an index for a peer. It must not block. Default: none.
+	OnUnreadable func(g core.GroupID, snapshot core.Index, err error)
+
 	// Store keeps the logs; the node closes it. Required.
 	Store core.Store
 

@@ -79,6 +79,12 @@ var definitions = []definition{
 	{"memory_limit_bytes", gauge, "", "Memory limit, less what other processes hold; Linux only."},
 	{"memory_soft_limit_bytes", gauge, "", "GOMEMLIMIT, if it is set."},
 
+	{"file_checks_total", counter, "", "Checks of the node's files that have ended."},
+	{"file_check_age_seconds", gauge, "", "Time since the last check ended, or the node started."},
+	{"file_check_incomplete", gauge, "", "1 if the last check has left files out."},
+	{"file_damage_total", counter, "event", "Cases of damage that were found, or repaired."},
+	{"files_damaged", gauge, "", "Cases of damage that are not repaired."},
+
 	{"snapshot_index", gauge, "", "Index of the newest snapshot."},
 	{"snapshot_size_bytes", gauge, "", "Size of the newest snapshot taken since the start."},
 	{"snapshots_total", counter, "event",

@@ -8,12 +8,15 @@ type Report struct {
 	Headline string    `json:"headline"`
 	Findings []Finding `json:"findings"`
 	Notes    []Note    `json:"notes,omitempty"`
+
+	// Unchecked describes what could not be checked, beyond what the findings say.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // Report returns what cluster why prints.
 func (v *View) Report() Report {
 	findings := v.Findings()
-	return Report{Healthy(findings), v.Summary(), findings, notes(v, findings)}
+	return Report{Healthy(findings), v.Summary(), findings, notes(v, findings), uncheckedFiles(v)}
 }
 
 // Overview is the health of a cluster with a row for each node. Its JSON form is stable.
