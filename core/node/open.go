@@ -97,7 +97,8 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 		}
 	}
 	if err := m.expect(&state); err != nil {
-		return err
+		m.close()
+		return nil, state, err
 	}
 	m.recorded = state.Snapshot.Position
 	if err := h.remover.removeLeftovers(g, state.Snapshot.Position); err != nil {

@@ -239,7 +239,8 @@ func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error
 		// The leader kept this attempt out of the log, but may have admitted an earlier one.
 		return Reply{}, true, t.unknown
 	}
-	if t.unknown != nil && t.request.Kind == core.RequestKeyed && r.Code == core.CodeDiskFull {
+	if t.unknown != nil && t.request.Kind == core.RequestKeyed &&
+		(r.Code == core.CodeDiskFull || r.Code == core.CodeMemoryFull) {
 		return Reply{}, true, t.unknown // the key stays free, so an earlier attempt may still arrive
 	}
 	if r.Code == core.CodeUnauthenticated || r.Code == core.CodeForbidden && reply.Index == 0 {

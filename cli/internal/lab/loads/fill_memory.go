@@ -26,7 +26,7 @@ func (l *fillLoad) memoryStrike(part string) whole.Strike {
 	s.Begin = func(w *whole.World) bool {
 		isOther := func(p whole.Part) bool { return p.Kind == whole.Work && p.Name != part }
 		return w.Has(whole.SmallMemory) && !slices.ContainsFunc(w.Parts, isOther) &&
-			l.large.MaxSize == 0 && !l.large.Entrance.IsDeferred() && begin(w)
+			l.large.MaxSize == 0 && begin(w)
 	}
 	return s
 }

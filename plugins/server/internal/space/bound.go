@@ -145,6 +145,9 @@ func (k *Keeper) groupOf(c *Command) (*view, *group) {
 // lacks returns a refusal if the machine of a command cannot grow by n bytes, and waiting will not
 // change that. The text is brief, because it takes room in the log even if the command deletes.
 func (k *Keeper) lacks(c *Command, n int64, isDeferred bool) *core.Failure {
+	if f := k.memory.view.Load().lacks(c, n); f != nil {
+		return f
+	}
 	v, g := k.groupOf(c)
 	if g == nil || v.bars(g) { // the next leader has room
 		return nil
@@ -165,7 +168,10 @@ func (k *Keeper) lacks(c *Command, n int64, isDeferred bool) *core.Failure {
 
 // noteWaiting makes the status show that timers or answers wait for room for n bytes.
 func (k *Keeper) noteWaiting(c *Command, n int64) {
-	if v, g := k.groupOf(c); g != nil {
+	if v := k.memory.view.Load(); v.lacks(c, n) != nil {
+		t := v.groups[c.Group]
+		t.refusal.Store(&memoryRefusal{v.round, inMemory(n), t.size})
+	} else if v, g := k.groupOf(c); g != nil {
 		g.refused.Store(n + g.unsaved)
 		g.refusedAt.Store(int64(v.round))
 	}

@@ -71,10 +71,27 @@ func (v *memoryView) admit(c *Command, pending int64) (growth int64, _ *core.Fai
 	return 0, refuseMemory(cmp.Or(c.Name, core.DefaultMachine), t.size, full, v.rooms[full])
 }
 
+// lacks is the part of Keeper.lacks that concerns the memory. v may be nil.
+func (v *memoryView) lacks(c *Command, n int64) *core.Failure {
+	if v == nil || v.groups[c.Group] == nil {
+		return nil
+	}
+	full, isLasting := v.lacking(v.groups[c.Group], grows, inMemory(n), 0, 0)
+	if !isLasting {
+		return nil
+	}
+	return &core.Failure{Code: core.CodeMemoryFull, Message: fmt.Sprintf(
+		"machine %s cannot grow: node %d lacks memory; see raft-client cluster why",
+		cmp.Or(c.Name, core.DefaultMachine), full)}
+}
+
+// inMemory returns the memory that n bytes are expected to need once they are stored.
+func inMemory(n int64) int64 { return n + n/4 + rowBytes }
+
 // growthBy returns the memory that a command of this length needs if its data is stored, and the
 // same or more if the newest entries have needed more.
 func (t *tenant) growthBy(length int) (least, expected int64) {
-	least = int64(length+length/4) + rowBytes
+	least = inMemory(int64(length))
 	if t.measured == nil { // it holds its state, and the encoding of that
 		least *= 2 * (1 + goCopies)
 		return least, least
