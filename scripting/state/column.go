@@ -98,6 +98,7 @@ func (c *collection) findHost(before []*collection) {
 		}
 		if i := slices.IndexFunc(before, hasName(name)); i >= 0 && before[i].host == nil {
 			c.host, c.slot = before[i], slot
+			c.host.order.age = 0
 		}
 	}
 }
@@ -134,8 +135,8 @@ func (s *Space) setColumn(c *collection, q *Sought, val []byte) {
 			s.move(o, at, text(it.stamps[c.slot].appendTo(room[:0])), text(val))
 		}
 	}
-	s.journal = append(s.journal, change{itemRef: p, was: it.version, column: c})
-	s.keepPast(&s.journal[len(s.journal)-1], it)
+	was := change{itemRef: itemRef{c, at}, was: uint64(it.stamps[c.slot]), epoch: it.epoch}
+	s.keepPast(s.journal.push(was), it)
 	it.epoch = s.epoch
 	s.restamp(c, at, st)
 	s.settle(p, it)

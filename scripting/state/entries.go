@@ -36,14 +36,14 @@ func (s *Space) enter(o *collection, key []byte, row cell) {
 	copy(raw(s.entryKey(at)), key)
 	o.order.set(at)
 	o.bytes += entryBytes + int64(len(key))
-	s.journal = append(s.journal, change{itemRef: itemRef{o, at}, enters: true})
+	s.journal.push(change{itemRef: itemRef{o, at}, enters: true})
 }
 
 // leave removes the entry of a key from an order, which must have it.
 func (s *Space) leave(o *collection, key []byte) {
 	at := o.order.delete(text(key))
 	o.bytes -= entryBytes + int64(len(key))
-	s.journal = append(s.journal, change{itemRef: itemRef{o, at}})
+	s.journal.push(change{itemRef: itemRef{o, at}})
 }
 
 // undoEntry reverts enter or leave.

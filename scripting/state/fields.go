@@ -96,9 +96,13 @@ func (s *Space) noteDuplicates(o *collection, entry []byte, key string) {
 	}
 	_, key = splitRow(key)
 	ranks := text(entry[:len(entry)-len(key)])
-	at := cursor{t: &o.order}
-	is := at.seek(ranks, forwards) && at.move(forwards) && strings.HasPrefix(at.key(), ranks)
-	s.noteFault(o, duplicateFault, ranks, is)
+	s.noteFault(o, duplicateFault, ranks, o.hasDuplicates(ranks))
+}
+
+// hasDuplicates reports whether several keys of an order begin with these ranks.
+func (c *collection) hasDuplicates(ranks string) bool {
+	at := cursor{t: &c.order}
+	return at.seek(ranks, forwards) && at.move(forwards) && strings.HasPrefix(at.key(), ranks)
 }
 
 func (s *Space) noteFault(o *collection, kind, what string, is bool) {

@@ -19,12 +19,12 @@ func (t *tree) key(room *[rankRoom]byte, at cell) string {
 // moveHashed adds an item to an order ByHash, or removes it.
 func (s *Space) moveHashed(o *collection, at cell, had, has bool) {
 	if had != has {
-		s.journal = append(s.journal, change{itemRef: itemRef{o, at}, enters: has})
+		s.journal.push(change{itemRef: itemRef{o, at}, enters: has})
 		o.order.include(at, has)
 	}
 }
 
-// include adds an item to a hashed tree, or removes it.
+// include adds an item or an entry to a tree of any kind, or removes it.
 func (t *tree) include(at cell, is bool) {
 	var room [rankRoom]byte
 	if key := t.key(&room, at); is {

@@ -16,8 +16,8 @@ type hints struct {
 	next   [fan]uint32
 }
 
-// maxPrefix makes a node fill its size class of 384 bytes.
-const maxPrefix = 63
+// maxPrefix makes a node fill its size class of 416 bytes.
+const maxPrefix = 71
 
 // of returns the hint of a key; ok is false if the key does not have the prefix.
 func (h *hints) of(key string) (hint uint32, ok bool) {

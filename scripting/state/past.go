@@ -16,6 +16,9 @@ const (
 	sweepPerWrite  = 2
 )
 
+// freePerCommit is the number of detached items that each commit frees.
+const freePerCommit = 256
+
 // keepPast is called before an item is written. It keeps the present version if a view needs it.
 func (s *Space) keepPast(ch *change, it *item) {
 	if it.epoch == s.epoch || !s.needed(it.epoch, s.epoch) {
@@ -26,7 +29,7 @@ func (s *Space) keepPast(ch *change, it *item) {
 	it.past, ch.kept = at, true
 	if it.flags&queued == 0 {
 		it.flags |= queued
-		s.stale.push(stale{ch.itemRef, s.epoch})
+		s.stale.push(stale{ch.row(), s.epoch})
 	}
 }
 

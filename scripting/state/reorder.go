@@ -100,7 +100,7 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 		o.faults = s.newCollection("")
 		o.faults.by, o.isEach = by, isEach(by)
 	}
-	c.orders = append(c.orders, o)
+	c.orders, c.order.age, o.order.age = append(c.orders, o), 0, 0
 	return o
 }
 

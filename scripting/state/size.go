@@ -25,5 +25,17 @@ func (s *Space) Size(by [][]string) (bytes int64) {
 	return bytes
 }
 
+// SizeWith is Size for one collection, and those of its orders that by lists.
+func (s *Space) SizeWith(number int, by []string) int64 {
+	c := s.collections[number]
+	bytes := c.bytes
+	for _, o := range c.orders {
+		if slices.Contains(by, o.by) {
+			bytes += o.bytes
+		}
+	}
+	return bytes
+}
+
 // SizeOf is Size for the items of one collection.
 func (s *Space) SizeOf(number int) int64 { return s.collections[number].bytes }

@@ -163,18 +163,18 @@ func (in *source) item(l *loader, c *collection, last string) string {
 // does not report errors; the slower path finds them.
 func (in *source) buffered() (key, val []byte, size int) {
 	all, _ := in.r.Peek(in.r.Buffered()) // never an error
-	key, rest, ok := cut(all, rowSize+1+value.MaxKey)
+	key, rest, ok := cutSized(all, rowSize+1+value.MaxKey)
 	if !ok {
 		return nil, nil, 0
 	}
-	if val, rest, ok = cut(rest, value.MaxLargeSize); !ok {
+	if val, rest, ok = cutSized(rest, value.MaxLargeSize); !ok {
 		return nil, nil, 0
 	}
 	return key, val, len(all) - len(rest)
 }
 
-// cut splits b after a length in its shortest form and the data of that length.
-func cut(b []byte, limit uint64) (data, rest []byte, ok bool) {
+// cutSized splits b after a length in its shortest form and the data of that length.
+func cutSized(b []byte, limit uint64) (data, rest []byte, ok bool) {
 	n, head := binary.Uvarint(b)
 	if head <= 0 || head > 1 && b[head-1] == 0 || n > limit || n > uint64(len(b)-head) {
 		return nil, nil, false

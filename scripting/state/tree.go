@@ -21,6 +21,10 @@ type tree struct {
 	kept    bool
 	hashed  bool // it sorts by the ranks of ByHash; see tree.key
 	entries bool // it has entries instead of items
+
+	// age rises when an item of a tally is overwritten. Zero: the leaves have no tallies, because
+	// the items are in other trees or have stamps.
+	age uint64
 }
 
 // node is a leaf or, with kids, a branch.
@@ -29,6 +33,7 @@ type node struct {
 	kids  []*node
 	size  int
 	epoch uint64 // the epoch in which it was created
+	tally tally  // only in a leaf
 	hints
 }
 
@@ -173,6 +178,7 @@ func (t *tree) refresh(n *node, i int) {
 // or adds an empty node if the index is at the end of the tree. Sizes include the new item already.
 func (t *tree) add(n *node, i int, at cell, kid *node, last bool) (right *node) {
 	into := n
+	n.tally.age = 0
 	if len(n.items) == fan {
 		half := fan / 2
 		if last && i == fan {
@@ -196,6 +202,13 @@ func (t *tree) add(n *node, i int, at cell, kid *node, last bool) (right *node) 
 	n.size -= right.size
 	t.hintAll(n)
 	t.hintAll(right)
+	switch { // the leaf with the new item is likely to change again
+	case t.age == 0 || kid != nil:
+	case into == n:
+		t.tallyLeaf(right)
+	default:
+		t.tallyLeaf(n)
+	}
 	return right
 }
 
@@ -264,6 +277,7 @@ func (t *tree) remove(n *node, key string) (at cell) {
 
 // drop removes an item, and in a branch its kid.
 func (n *node) drop(i int) {
+	n.tally.age = 0
 	copy(n.next[i:], n.next[i+1:len(n.items)])
 	n.items = slices.Delete(n.items, i, i+1)
 	if n.kids != nil {
@@ -284,7 +298,7 @@ func (t *tree) join(n *node, i int) {
 	left = t.kid(n, i)
 	left.items = append(left.items, right.items...)
 	left.kids = append(left.kids, right.kids...)
-	left.size += right.size
+	left.size, left.tally.age = left.size+right.size, 0
 	t.hintAll(left)
 	n.drop(i + 1)
 	t.join(left, border-1)

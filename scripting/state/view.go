@@ -59,7 +59,7 @@ func (s *Space) View() *View {
 	}
 	for i, c := range s.collections {
 		v.spans[i] = span{last: beyond}
-		if len(s.journal) == 0 && c.host == nil { // what is not committed may be rolled back
+		if s.journal.len() == 0 && c.host == nil { // what is not committed may be rolled back
 			v.spans[i] = c.span()
 		}
 		v.spans[i].live, v.spans[i].sum, v.roots[i] = c.live, c.sum, c.order.root
@@ -105,6 +105,9 @@ func (v *View) Get(number int, key []byte) (val string, ok bool) {
 
 // find returns the item of a key, or zero.
 func (v *View) find(c *collection, key []byte) cell {
+	if c.holder().detached > 0 {
+		return v.findAmongDetached(c, key)
+	}
 	items := &c.holder().items
 	if items.n == 0 || v.epoch == liveEpoch && c.live == 0 { // only the writer may read c.live
 		return 0
@@ -127,7 +130,13 @@ func (v *View) GetAll(sought []Sought) {
 		}
 		v.recordRow(q.Number, q.Key)
 		c := v.all[q.Number]
-		if at := v.s.locate(c.holder(), q); at != 0 {
+		var at cell
+		if c.holder().detached > 0 {
+			at = v.findAmongDetached(c, q.Key)
+		} else {
+			at = v.s.locate(c.holder(), q)
+		}
+		if at != 0 {
 			q.Val = v.s.shown(c, at, v.epoch)
 		}
 	}
@@ -222,7 +231,8 @@ func (v *View) page(dst []Pair, number int, lo, hi string, n int) ([]Pair, strin
 
 // ascend visits the items that the view may have, from the key lo on.
 func (v *View) ascend(c *collection, lo string, visit func(key string, at cell) bool) {
-	a, b := cursor{t: &c.holder().order}, cursor{t: &c.holder().gone}
+	t := v.treeByKey(c)
+	a, b := cursor{t: &t}, cursor{t: &c.holder().gone}
 	inA, inB := a.seek(lo, forwards), v.showsGone(c) && b.seek(lo, forwards)
 	for more := true; more && (inA || inB); {
 		if inA && (!inB || a.key() < b.key()) {
@@ -236,7 +246,17 @@ func (v *View) ascend(c *collection, lo string, visit func(key string, at cell) 
 }
 
 // showsGone reports whether the view may show items of c that have no value now.
-func (v *View) showsGone(c *collection) bool { return v.spans != nil || c.host != nil }
+func (v *View) showsGone(c *collection) bool {
+	return (v.spans != nil || c.host != nil) && !v.precedesCut(c)
+}
+
+// treeByKey returns the tree that has the other items of c that the view may show.
+func (v *View) treeByKey(c *collection) tree {
+	if v.precedesCut(c) {
+		return v.ownTree(c)
+	}
+	return c.holder().order
+}
 
 // Last returns the pair with the greatest key.
 func (v *View) Last(number int) (p Pair, ok bool) {
@@ -244,7 +264,8 @@ func (v *View) Last(number int) (p Pair, ok bool) {
 	v.lock()
 	defer v.unlock()
 	c, from := v.all[number], v.span(number).last
-	p, ok = v.lastOf(c, &c.holder().order, from)
+	t := v.treeByKey(c)
+	p, ok = v.lastOf(c, &t, from)
 	if v.showsGone(c) {
 		if gone, is := v.lastOf(c, &c.holder().gone, from); is && gone.Key > p.Key {
 			return gone, true

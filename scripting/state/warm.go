@@ -99,6 +99,9 @@ func (s *Space) warmRows(rows []cell) (warmth byte) {
 
 // locate finds the item of a key. It is faster after Warm, if no item was added or removed since.
 func (s *Space) locate(c *collection, q *Sought) cell {
+	if c.detached > 0 {
+		return s.recall(c, q.Key)
+	}
 	if q.at != 0 && q.moves == s.moves && s.key(q.at) == string(q.Key) {
 		return q.at
 	}
@@ -112,6 +115,9 @@ func (s *Space) recall(c *collection, key []byte) cell {
 		return s.latest.at
 	}
 	at := c.items.find(s.keyHash(key), text(key))
+	if c.detached > 0 {
+		at = s.attached(c, at)
+	}
 	if at != 0 {
 		s.latest = itemRef{c, at}
 	}
@@ -142,7 +148,7 @@ func (s *Space) PutStamped(q *Sought, val []byte, to Stamping, index int64) (del
 		deleted = s.stampAt(q, at, to, index)
 	}
 	if !s.settled() {
-		s.commit()
+		s.commit(0)
 	}
 	return deleted
 }
