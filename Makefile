@@ -108,9 +108,10 @@ whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number W
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
 		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)
 
-prices: ## measure the time of a step and the memory of a byte on the worst inputs: RUN=regexp FROM=language
+prices: ## measure the time of a step and the memory of a byte on the worst inputs, and bulk operations on a million rows: RUN=regexp FROM=language
 	go test -run '^$$' -bench Prices -benchtime 1x -timeout 30m ./scripting/internal/language -args \
 		-entries '$(RUN)' -language $(or $(FROM),0)
+	go test -run '^$$' -bench '^BenchmarkBulk$$' -benchtime 1x -timeout 30m ./scripting -args -bulk '$(RUN)'
 
 mutants: ## break production code on purpose, see the tests notice: RUN=regexp IN=package SEEDS=number
 	go run ./plugins/sim/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)

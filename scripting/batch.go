@@ -151,9 +151,9 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 		return m.runBatch(e), nil
 	}
 	owned, room := m.sweeper.ownedRows(), m.room()
-	m.inTransaction = true
+	m.inTransaction, m.exempted = true, 0
 	result := m.runBatch(e)
-	if f := m.exceeds(room); f != nil && result.Failure == nil {
+	if f := m.exceeds(room + m.exempted); f != nil && result.Failure == nil {
 		result = core.Result{Failure: f}
 	}
 	m.inTransaction = false

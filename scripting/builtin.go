@@ -44,7 +44,7 @@ type builtIn struct {
 func builtIns() []builtIn {
 	return []builtIn{
 		{"kv", NewestKV, 7, []func() Source{KV, Default}, nil},
-		{"redis", NewestRedis, 7, []func() Source{Redis}, []string{secondRedis}},
+		{"redis", NewestRedis, 7, []func() Source{Redis}, []string{secondRedis, thirdRedis}},
 	}
 }
 

@@ -103,7 +103,11 @@ type active struct {
 	limit     sizeLimit
 	timerRoom int64 // while a timer fires, the result of room from before it was removed
 
-	inTransaction bool // commands are not committed, because a later one may undo them
+	unfreed atomic.Int64 // see Unfreed; other goroutines read it
+
+	inTransaction bool         // commands are not committed, because a later one may undo them
+	exempted      int64        // growth in the transaction that the limit does not refuse
+	sizeOf        func() int64 // the method size, bound once
 }
 
 var (
@@ -161,7 +165,7 @@ func withoutScript(local Source, c Config) *Machine {
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
 	m := &Machine{config: c, local: local}
-	m.effects = effects.New()
+	m.effects, m.sizeOf = effects.New(), m.size
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
 	m.timers = timers{
@@ -372,16 +376,20 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	if s.Counter != nil {
 		s.Counter.Begin(m.kindOfCall(), script.Text(o.Name))
 	}
+	if m.limit.bytes != 0 {
+		s.Exemptions.Size = m.sizeOf
+	}
 	result, done := m.bulk.storeAll(o, e.Index)
 	if o.route.RouteSpec != nil {
 		result = s.AnswerRoute(o.route, &o.Call)
 	} else if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}
-	if room != 0 && result.Failure == nil {
-		if f := m.exceeds(room); f != nil {
-			result, s.Wait = core.Result{Failure: f}, nil
-		}
+	if m.limit.bytes != 0 {
+		result = m.checkSize(result, room)
+	}
+	if result.Failure != nil {
+		script.Remover{Script: s}.ChargeUndo(mark)
 	}
 	m.spent = s.Used()
 	if s.Counter != nil {

@@ -46,10 +46,17 @@ func (o *observers) observe(e *core.Entry) {
 	if !o.observed() {
 		return
 	}
+	if o.observer == nil && o.space.Cuts.CutRows(0) > MaxRecent {
+		o.recent.lose(e.Index)
+		return
+	}
 	var writes []Write
 	owners := o.writtenOwners()
 	o.owners.expire(e.Time)
 	o.written(func(collection, key, val string) {
+		if o.observer == nil && len(writes) > MaxRecent { // recent drops them as a whole
+			return
+		}
 		w := Write{Collection: strings.Clone(collection), Key: itemKey(key)}
 		if val != "" {
 			w.Value = []byte(val)
@@ -65,7 +72,9 @@ func (o *observers) observe(e *core.Entry) {
 	if len(writes) == 0 {
 		return
 	}
-	if o.recent.on {
+	if o.recent.on && len(writes) > MaxRecent {
+		o.recent.lose(e.Index)
+	} else if o.recent.on {
 		o.recent.add(e.Index, writes)
 	}
 	if o.observer != nil {

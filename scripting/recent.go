@@ -82,6 +82,13 @@ func (r *recent) stop() {
 	r.wanted.Store(false)
 }
 
+// lose drops all changes up to an entry that has more than can be kept.
+func (r *recent) lose(index core.Index) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.first, r.kept, r.size = index+1, nil, 0
+}
+
 // add keeps the writes of a command.
 func (r *recent) add(index core.Index, writes []Write) {
 	if !r.keep(index, writes) {

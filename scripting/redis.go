@@ -11,7 +11,11 @@ var redisFiles embed.FS
 // secondRedis is the SHA-256 of version 2 of NewestRedis, which release 0.3 installs.
 const secondRedis = "d52402ed04134bfb1a0500a2da00ad9710177bffe8c16b4bed958506de8b2e42"
 
-// NewestRedis is the machine that has the commands of Redis. It needs version 7 of the language.
+// thirdRedis is that of version 3, which release 0.4 installs.
+const thirdRedis = "fa4359e609732586c1d296db9946929143d17b5b4c0855aaa4a18918183dff8a"
+
+// NewestRedis is the machine that has the commands of Redis. It needs version 7 of the language,
+// and version 9 to delete any number of elements and to serve consumers at a size limit.
 // Replicas take its text from the log, so it may change from version to version.
 func NewestRedis() Source { return redisIn("machines/redis") }
 

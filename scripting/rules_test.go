@@ -21,6 +21,7 @@ import (
 const (
 	recorded6 = "testdata/language6/"
 	recorded7 = "testdata/language7/"
+	recorded8 = "testdata/language8/"
 )
 
 // ranCall is a line that tidelock run prints.
@@ -93,6 +94,8 @@ func TestVersion6RepeatsTheRecordedLog(t *testing.T) {
 
 func TestVersion7RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded7, 7) }
 
+func TestVersion8RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded8, 8) }
+
 func wantRecorded(t *testing.T, dir string, version uint32) {
 	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
@@ -142,7 +145,7 @@ func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
 			t.Errorf("the newest version lacks %s", field.Name)
 		}
 	}
-	dirs := map[uint32]string{Language: recorded6, 7: recorded7}
+	dirs := map[uint32]string{Language: recorded6, 7: recorded7, 8: recorded8}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))
 		for _, version := range []uint32{old, old + 1} {

@@ -63,11 +63,11 @@ func (s *sizes) publish(a *active) {
 }
 
 // size returns the size of the state, with the writes that are not committed.
-func (a *active) size() int64 { return a.sizeWith(a.orders) }
+func (a *active) size() int64 { return a.sizeWith(a.writer, a.orders) }
 
-// sizeWith is size under a script with these orders.
-func (a *active) sizeWith(orders [][]string) int64 {
-	return a.space.Size(orders) + a.effects.TimerBytes()
+// sizeWith is size under a script, which has these orders.
+func (a *active) sizeWith(s *script.Script, orders [][]string) int64 {
+	return script.SizeIn(s, a.space, orders) + a.effects.TimerBytes()
 }
 
 // room returns the size that the next writes may lead to, or zero if there is no limit.
@@ -86,12 +86,28 @@ func (a *active) exceeds(room int64) *core.Failure {
 	return a.limit.check(a.size(), room)
 }
 
+// checkSize returns the result of a command of a machine with a limit, or a failure if the state
+// exceeds room by more than the command has exempted. In a transaction room is zero.
+func (a *active) checkSize(result core.Result, room int64) core.Result {
+	exempted := a.writer.Exemptions.Take()
+	switch {
+	case result.Failure != nil:
+	case a.inTransaction:
+		a.exempted += exempted
+	default:
+		if f := a.exceeds(room + exempted); f != nil {
+			result, a.writer.Wait = core.Result{Failure: f}, nil
+		}
+	}
+	return result
+}
+
 // exceedsUnder is exceeds for a space that is arranged for another script. A rollback always fits.
 func (a *active) exceedsUnder(s *script.Script, room int64) *core.Failure {
-	if room == 0 || isRollback(s, a.writer) {
+	if room == 0 || isRollback(s, a.writer) || a.writer.Rules.Room && !s.Rules.Room {
 		return nil
 	}
-	return a.limit.check(a.sizeWith(s.Orders()), room)
+	return a.limit.check(a.sizeWith(s, s.Orders()), room)
 }
 
 // check returns a failure if a size is more than room. Sessions record its text, so that must not

@@ -89,6 +89,9 @@ func (m *Machine) notify() {
 	}
 	next, _ := m.NextTimer()
 	m.timers.publishNext(next)
+	if m.sweeper.publishUnfreed() {
+		m.timers.changed()
+	}
 }
 
 // fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
@@ -107,6 +110,7 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if !m.builder.stepConversion(e) {
 		m.builder.stepBuild()
 	}
+	m.space.Cuts.Free(freedPerFire)
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
 }

@@ -79,6 +79,19 @@ function state.value(name, initial) end
 ---@return fun(scope?:integer):integer
 function state.scopes(n) end
 
+--- Leaves a map or a value out of the size of the machine, and returns it. It is for records that
+--- the script bounds by itself, such as a cache. Load time only.
+---@param collection any
+---@return any
+function state.uncounted(collection) end
+
+--- Calls `f` and returns its results. The size limit does not refuse what `f` adds to the state.
+--- It is for the records of a command that consumes, such as the lease on a job.
+---@param f function
+---@param ... any
+---@return any ...
+function state.exempt(f, ...) end
+
 --- Declares a source of random values that clients cannot compute. Load time only.
 ---@return tidelock.SecretRandom
 function state.random() end
@@ -127,7 +140,7 @@ function v:set(value) end
 -- ```
 
 ---@class tidelock.Rows
----@field by? string "key" (default), the declared order, or an index
+---@field by? string "key" (default), the declared order, an index, or "scan" for the order of `scan`
 ---@field prefix? (string|number|boolean)[] values of the index's first fields
 ---@field from? string|number|boolean the first key or value, inclusive
 ---@field to? string|number|boolean the last one, inclusive
@@ -217,7 +230,7 @@ function m:pairs(lo, hi) end
 ---@return integer
 function m:count(rows) end
 
---- Deletes the selected rows, and returns their number.
+--- Deletes the selected rows, and returns their number. From 64 rows on, the price does not grow.
 ---@param rows tidelock.Rows
 ---@return integer
 function m:remove(rows) end

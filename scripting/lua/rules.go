@@ -81,6 +81,11 @@ type Rules struct {
 	// declare. Otherwise it may read a value as a map, or lose the maps within rows. Package
 	// scripting implements it.
 	ChecksHidden bool
+
+	// Room lets a full machine be emptied: the price of the method remove of maps does not grow with
+	// a long range, the size leaves out the ids of owners, and state.exempt, state.uncounted and the
+	// order "scan" exist. Otherwise a deletion can exceed the limit of steps.
+	Room bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -108,6 +113,8 @@ func RulesOf(version uint32) Rules {
 		EmptyInnerMaps: since8,
 		ChecksHidden:   since8,
 		HeldTimers:     since8,
+
+		Room: version >= 9,
 	}
 }
 

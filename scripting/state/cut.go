@@ -13,6 +13,9 @@ import (
 // while a collection has such items, a lookup confirms its result in the tree by key, and a View
 // from before the cut reads only its own tree.
 
+// Cutter deletes ranges of the rows of a Space, and frees their memory.
+type Cutter struct{ *Space }
+
 // cut is the record of one call of Cut. It takes 8 bytes for each row and tree.
 type cut struct {
 	shares   []share // that of the collection first, then those of its columns and orders
@@ -44,8 +47,8 @@ func (h *share) all() iter.Seq[cell] {
 
 // add records an item or an entry that has left its tree.
 func (h *share) add(at cell) {
-	if n := len(h.cells); n == 0 || len(h.cells[n-1]) >= chunkSize {
-		h.cells = append(h.cells, nil)
+	if n := len(h.cells); n == 0 || len(h.cells[n-1]) == cap(h.cells[n-1]) {
+		h.cells = append(h.cells, make([]cell, 0, min(fan*(n+1), chunkSize)))
 	}
 	h.cells[len(h.cells)-1] = append(h.cells[len(h.cells)-1], at)
 }
@@ -59,14 +62,14 @@ type Range struct {
 
 // Cut deletes the rows of a range, with their stamps. Each stamp of the collection must have a row.
 // A View of writes that were rolled back must not be read afterwards.
-func (s *Space) Cut(r Range) { s.cut(r, false) }
+func (s Cutter) Cut(r Range) { s.cut(r, false) }
 
 // Clear is Cut for all rows of a collection, which Written does not report.
-func (s *Space) Clear(number int) {
+func (s Cutter) Clear(number int) {
 	s.cut(Range{Order: Order{Number: number}, Hi: s.collections[number].live}, true)
 }
 
-func (s *Space) cut(r Range, isHidden bool) {
+func (s Cutter) cut(r Range, isHidden bool) {
 	if r.Lo == r.Hi {
 		return
 	}
@@ -96,7 +99,7 @@ func (s *Space) cut(r Range, isHidden bool) {
 }
 
 // cutPlain takes rows out of a collection without orders and columns.
-func (s *Space) cutPlain(c *collection, r Range) share {
+func (s Cutter) cutPlain(c *collection, r Range) share {
 	leaves := c.order.prune(r.Lo, r.Hi)
 	h := share{of: c, live: r.Hi - r.Lo, cells: make([][]cell, len(leaves))}
 	for i, leaf := range leaves {
@@ -110,7 +113,7 @@ func (s *Space) cutPlain(c *collection, r Range) share {
 }
 
 // cutOrdered takes rows out of all trees of a collection.
-func (s *Space) cutOrdered(c *collection, r Range) []share {
+func (s Cutter) cutOrdered(c *collection, r Range) []share {
 	shares := []share{{of: c, live: r.Hi - r.Lo}}
 	for _, column := range s.collections {
 		if column.host == c {
@@ -162,7 +165,7 @@ func (t *tree) rowAt(at cell) cell {
 }
 
 // sever flags the rows of a leaf, and adds them to the shares of their collection and its columns.
-func (s *Space) sever(shares []share, t *tree, leaf []cell) {
+func (s Cutter) sever(shares []share, t *tree, leaf []cell) {
 	var room [fan]cell
 	rows := room[:len(leaf)]
 	for i, at := range leaf {
@@ -183,7 +186,7 @@ func (s *Space) sever(shares []share, t *tree, leaf []cell) {
 
 // removeSevered takes the severed rows out of the tree of a share, which sorts the values of a
 // collection unless that is nil. If they are most of their owner's rows, it rebuilds that part.
-func (s *Space) removeSevered(h *share, values *collection, rows *share, r Range) {
+func (s Cutter) removeSevered(h *share, values *collection, rows *share, r Range) {
 	t := &h.of.order
 	lo, _ := t.rank(r.Row)
 	hi, _ := t.rank(r.Row + beyond)
@@ -211,7 +214,7 @@ func (s *Space) removeSevered(h *share, values *collection, rows *share, r Range
 }
 
 // removeRow takes one row out of the tree of a share.
-func (s *Space) removeRow(h *share, values *collection, at cell) {
+func (s Cutter) removeRow(h *share, values *collection, at cell) {
 	o, key := h.of, s.key(at)
 	switch {
 	case values == nil:
@@ -234,7 +237,7 @@ func (s *Space) removeRow(h *share, values *collection, at cell) {
 
 // reviseFaults deletes the faults of an index that a cut has removed. Only an index that is being
 // built has any.
-func (s *Space) reviseFaults(c, o *collection) {
+func (s Cutter) reviseFaults(c, o *collection) {
 	if o.faults == nil {
 		return
 	}
@@ -251,7 +254,7 @@ func (s *Space) reviseFaults(c, o *collection) {
 }
 
 // CutRows returns the number of rows that Cut and Clear have deleted since a mark.
-func (s *Space) CutRows(mark int) (rows int) {
+func (s Cutter) CutRows(mark int) (rows int) {
 	if len(s.cuts) == 0 {
 		return 0
 	}
@@ -264,7 +267,7 @@ func (s *Space) CutRows(mark int) (rows int) {
 }
 
 // undoCut reverts the newest cut.
-func (s *Space) undoCut() {
+func (s Cutter) undoCut() {
 	k := s.cuts[len(s.cuts)-1]
 	s.cuts = slices.Delete(s.cuts, len(s.cuts)-1, len(s.cuts))
 	rows := &k.shares[0]
@@ -291,7 +294,7 @@ func (s *Space) undoCut() {
 }
 
 // evict takes the item of a key out of the index, if there is one, for another with that key.
-func (s *Space) evict(c *collection, hash uint64, key string) {
+func (s Cutter) evict(c *collection, hash uint64, key string) {
 	if at := c.items.find(hash, key); at != 0 {
 		c.items.remove(hash, at)
 		s.item(at).flags |= evicted
@@ -299,7 +302,7 @@ func (s *Space) evict(c *collection, hash uint64, key string) {
 }
 
 // attached returns an item that the index of c has, or zero if it is detached.
-func (s *Space) attached(c *collection, at cell) cell {
+func (s Cutter) attached(c *collection, at cell) cell {
 	if at != 0 && s.item(at).flags&ordered != 0 && c.order.lookUp(s.key(at)) != at {
 		return 0
 	}
@@ -339,15 +342,15 @@ func (v *View) findAmongDetached(c *collection, key []byte) cell {
 		t := v.ownTree(c)
 		return t.lookUp(text(key))
 	}
-	return v.s.attached(c.holder(), c.holder().items.find(v.s.keyHash(key), text(key)))
+	return v.s.Cuts.attached(c.holder(), c.holder().items.find(v.s.keyHash(key), text(key)))
 }
 
 // Unfreed returns the number of deleted rows and past versions whose memory is not freed yet. It
 // depends on Views, so it differs between replicas.
-func (s *Space) Unfreed() int { return s.detached + s.stale.n }
+func (s Cutter) Unfreed() int { return s.detached + s.stale.n }
 
 // Free is Commit, and frees up to n more of what Unfreed counts.
-func (s *Space) Free(n int) {
+func (s Cutter) Free(n int) {
 	if s.shared() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -356,7 +359,7 @@ func (s *Space) Free(n int) {
 }
 
 // freeCuts frees about n items and entries of committed cuts that no view precedes.
-func (s *Space) freeCuts(n int) {
+func (s Cutter) freeCuts(n int) {
 	for n > 0 && len(s.cuts) > 0 && (len(s.views) == 0 || s.views[0] >= s.cuts[0].epoch) {
 		k := &s.cuts[0]
 		if len(k.shares) == 0 {
@@ -381,7 +384,7 @@ func (s *Space) freeCuts(n int) {
 }
 
 // freeDetached makes a detached item blank, and removes it unless sweep will.
-func (s *Space) freeDetached(p itemRef) {
+func (s Cutter) freeDetached(p itemRef) {
 	it := s.item(p.at)
 	if it.past != 0 {
 		s.prune(p, it)

@@ -93,7 +93,7 @@ func (w *cutTwins) cut(number int) {
 	for _, p := range live.Slice(nil, r.Order, r.Lo, r.Hi-r.Lo, false) {
 		deleteRow(w.both[1], number, raw(p.Key))
 	}
-	w.both[0].Cut(r)
+	w.both[0].Cuts.Cut(r)
 }
 
 func (w *cutTwins) step() {
@@ -195,10 +195,10 @@ func TestCutEqualsDeletingEachRow(t *testing.T) {
 		for len(w.views) > 0 {
 			w.release()
 		}
-		a.Free(1 << 30)
-		a.Free(1 << 30)
-		w.equal("unfreed", a.Unfreed(), 0)
-		b.Free(1 << 30)
+		a.Cuts.Free(1 << 30)
+		a.Cuts.Free(1 << 30)
+		w.equal("unfreed", a.Cuts.Unfreed(), 0)
+		b.Cuts.Free(1 << 30)
 		w.equal("cells in use", cellsOf(a), cellsOf(b))
 	}
 }

@@ -11,7 +11,7 @@ type tally struct {
 }
 
 // sumUp reads the sums of some items.
-func (s *Space) sumUp(items []cell) (t tally) {
+func (s Cutter) sumUp(items []cell) (t tally) {
 	for _, at := range items {
 		it := s.item(at)
 		t.sum += it.hash
@@ -22,7 +22,7 @@ func (s *Space) sumUp(items []cell) (t tally) {
 
 // tallyLeaf makes the tally of a leaf.
 func (t *tree) tallyLeaf(n *node) {
-	n.tally = t.space.sumUp(n.items)
+	n.tally = t.space.Cuts.sumUp(n.items)
 	n.tally.age = t.age
 	for _, at := range n.items {
 		t.space.item(at).flags |= tallied

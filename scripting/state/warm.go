@@ -116,7 +116,7 @@ func (s *Space) recall(c *collection, key []byte) cell {
 	}
 	at := c.items.find(s.keyHash(key), text(key))
 	if c.detached > 0 {
-		at = s.attached(c, at)
+		at = s.Cuts.attached(c, at)
 	}
 	if at != 0 {
 		s.latest = itemRef{c, at}

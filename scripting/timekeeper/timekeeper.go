@@ -7,7 +7,8 @@
 // Without a timer, a Keeper sleeps until the machine has one. A machine with rows to free reports a
 // timer that stays due; the pause after each command leaves time for the commands of clients.
 //
-// The leader's Keeper also proposes the seeds of a script that uses state.random.
+// The leader's Keeper also proposes the seeds of a script that uses state.random. Any Keeper
+// proposes the command while its own replica has memory to free.
 package timekeeper
 
 import (
@@ -64,6 +65,7 @@ type Keeper struct {
 	changed chan struct{}   // capacity 1
 	replies chan core.Reply // capacity 1; at most one command is outstanding
 	seeder  seeder
+	freer   freer
 
 	start sync.Once
 	stop  chan struct{} // closed by Close
@@ -80,6 +82,8 @@ func New(group core.GroupID, m Machine) *Keeper {
 	}
 	k.seeder = seeder{group: group, replies: make(chan core.Reply, 1)}
 	k.seeder.machine, _ = m.(drawer)
+	k.freer = freer{group: group, replies: make(chan core.Reply, 1)}
+	k.freer.machine, _ = m.(holder)
 	m.OnTimer(k.wake)
 	return k
 }
@@ -113,9 +117,10 @@ func (k *Keeper) run(s core.Service, c Clock) {
 	if settable, ok := c.(Settable); ok {
 		settable.OnSet(k.wake)
 	}
-	timer, seedTimer := time.NewTimer(0), time.NewTimer(0)
+	timer, seedTimer, freeTimer := time.NewTimer(0), time.NewTimer(0), time.NewTimer(0)
 	defer timer.Stop()
 	defer seedTimer.Stop()
+	defer freeTimer.Stop()
 	var asked int64         // when the timer is due for which a command is outstanding
 	var waiting bool        // for a reply
 	var notBefore time.Time // no command is submitted earlier
@@ -127,6 +132,9 @@ func (k *Keeper) run(s core.Service, c Clock) {
 		case <-k.changed:
 		case <-timer.C:
 		case <-seedTimer.C:
+		case <-freeTimer.C:
+		case <-k.freer.replies:
+			k.freer.ended()
 		case r := <-k.seeder.replies:
 			k.seeder.ended(r)
 		case r := <-k.replies:
@@ -139,6 +147,7 @@ func (k *Keeper) run(s core.Service, c Clock) {
 			waiting, notBefore = false, time.Now().Add(k.pause(r, asked))
 		}
 		k.seeder.step(s, seedTimer)
+		k.freer.step(s, freeTimer)
 		ms, ok := k.machine.NextTimer()
 		switch wait := max(log.until(ms), time.Until(notBefore)); {
 		case waiting || !ok:

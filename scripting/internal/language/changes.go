@@ -20,6 +20,19 @@ func (s *interpreter) touch(f *lua.Frame, number int, key []byte) {
 	}
 }
 
+// chargeChange and noteChange are the two halves of touch, for a row that no other owns.
+func (s remover) chargeChange(f *lua.Frame, number int, key []byte) {
+	if s.Collections[number].Changes {
+		f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
+	}
+}
+
+func (s remover) noteChange(number int, key []byte) {
+	if at, ok := s.Companion(number, script.LastChanges); ok {
+		s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Entry.Index)))
+	}
+}
+
 // changed is m:changed(key): the index of the last entry that wrote the row, 0 if that was before
 // the map had {changes = true}, or nil without a row.
 func (s *interpreter) changed(f *lua.Frame, args []lua.Value) []lua.Value {

@@ -77,6 +77,9 @@ func newInterpreter(rules lua.Rules) *interpreter {
 	if rules.Additions8 {
 		declarations["random"] = s.declareRandom
 	}
+	if rules.Room {
+		declarations["exempt"], declarations["uncounted"] = sizer{s}.exempt, sizer{s}.declareUncounted
+	}
 	for name, functions := range map[string]map[string]lua.Native{
 		"timer": {"at": s.timerAt, "cancel": s.timerCancel},
 		"ctx":   s.withoutConvert("ctx", s.context()),

@@ -78,7 +78,9 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 func (s *interpreter) orderOf(f *lua.Frame, number int, t *lua.Table, method string) choice {
 	c := choice{order: state.Order{Number: number}, prefix: s.row}
 	declared, by := &s.Collections[number], t.Field("by")
-	if c.index = s.indexOf(f, declared, by, method); c.index != nil {
+	if s.Rules.Room && isByScan(declared, by) {
+		c.order.By = state.ByHash
+	} else if c.index = s.indexOf(f, declared, by, method); c.index != nil {
 		c.order.By = c.index.By
 	} else if !by.IsNil() && shownValue(by) != byKey {
 		if !by.IsString() || by.Text() != declared.Order || declared.Order == "" {
@@ -196,13 +198,12 @@ func (s *interpreter) count(f *lua.Frame, args []lua.Value) []lua.Value {
 func (s *interpreter) remove(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.mayWrite(f)
 	c := s.choose(f, args, "remove")
-	f.Charge(c.n*script.SetSteps(0, 0), c.n*16)
-	keys := make([]string, 0, c.n)
-	s.each(f, c, func(p state.Pair) bool {
-		f.Charge(script.KeySteps(len(p.Key)), 0)
-		keys = append(keys, p.Key)
-		return true
-	})
+	if (script.Remover{Script: s.Script}).MayCut(c.n) {
+		remover{s}.cut(f, c)
+		return f.Give(lua.Number(float64(c.n)))
+	}
+	keys := make([]string, 0, min(c.n, script.MinCut))
+	remover{s}.chargeFinding(f, c, func(key string) { keys = append(keys, key) })
 	for _, key := range keys {
 		s.write(f, c.order.Number, script.Raw(key), nil)
 	}

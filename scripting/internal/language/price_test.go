@@ -23,7 +23,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write testdata/prices.golden anew")
 
 // audited are the versions of the language whose prices are pinned and measured, the newest last.
-var audited = []uint32{6, 7, 8}
+var audited = []uint32{6, 7, 8, 9}
 
 // prelude has what the entries of testdata/prices.txt may use.
 const prelude = `
@@ -77,7 +77,7 @@ type priced struct{ name, before, statement string }
 
 // since returns the version of the language that the entry needs, and its name without that.
 func (p priced) since() (version uint32, name string) {
-	if first, rest, _ := strings.Cut(p.name, ": "); first == "7" || first == "8" {
+	if first, rest, _ := strings.Cut(p.name, ": "); first == "7" || first == "8" || first == "9" {
 		return uint32(first[0] - '0'), rest
 	}
 	return 6, p.name
@@ -132,7 +132,7 @@ type trial struct {
 func newTrial(tb testing.TB, p priced, version uint32) *trial {
 	tb.Helper()
 	since, name := p.since()
-	source := strings.Join([]string{prelude, prelude7, prelude8}[:since-5], "")
+	source := strings.Join([]string{prelude, prelude7, prelude8, ""}[:since-5], "")
 	source += "return function() " + p.before + ` return function(n, kept) local x
 		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
 		else for i = 1, n do ` + p.statement + " end end end end"

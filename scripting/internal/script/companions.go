@@ -68,6 +68,7 @@ func (s *Script) FindCompanions() {
 			}
 		}
 	}
+	findUncounted(s)
 }
 
 // Names returns the names of the declared collections, then those of their companions,

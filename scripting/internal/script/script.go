@@ -67,14 +67,17 @@ type Script struct {
 	Wrote   bool   // a write occurred since the last of loops began
 	Buf     []byte // scratch space for encoding
 
-	// Removals counts the calls of RemoveRow and Rollback, the only operations that remove a row
-	// during a call.
+	// Removals counts the calls of RemoveRow, RemoveRows and Rollback, the only operations that
+	// remove a row during a call.
 	Removals uint64
 
 	Single  []byte // the key of the value in a state.value
 	Nothing []byte // nil, encoded: the result of a call that returns nothing
 	last    []byte // the previous result; read-only
 	room    []byte // free memory for small results; see keep
+
+	Exemptions Exemptions
+	uncounted  []int // collections that SizeIn leaves out
 
 	Losses []Loss     // losses in the current call
 	OnLoss func(Loss) // may be nil
@@ -155,6 +158,8 @@ type Collection struct {
 	Place   string // file:line: of its declaration
 	Indexes []Index
 	MapOptions
+
+	IsUncounted bool // see state.uncounted
 }
 
 // Index is an order of a map by several fields.
@@ -317,6 +322,8 @@ func (s *Script) Mark() int {
 // Rollback undoes the changes of collections and effects since mark.
 func (s *Script) Rollback(mark int) {
 	if s.Space != nil {
+		Remover{s}.ChargeUndo(mark >> markBits)
+		s.Exemptions.rollback(mark)
 		s.Space.Rollback(mark >> markBits)
 		s.Effects.Rollback(mark & (1<<markBits - 1))
 		s.Wrote = true

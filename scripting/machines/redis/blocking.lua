@@ -32,10 +32,11 @@
 local db, names, reply, waiters = require "db", require "names", require "reply", require "waiters"
 local tickets, places, ready = waiters.tickets, waiters.places, waiters.ready
 local holders, mortal, scope = waiters.holders, waiters.mortal, names.scope
+local exempt, uncounted = require("room").exempt, require("room").uncounted
 
-local replies = state.map("blocked_replies") -- number -> MessagePack
-local readers = state.map("blocked_readers") -- number -> the tickets that have this reply
-local serving = state.value("blocked_late")  -- true while the timer serve_late has not succeeded
+local replies = uncounted(state.map("blocked_replies")) -- number -> MessagePack
+local readers = uncounted(state.map("blocked_readers")) -- number -> the tickets that have this reply
+local serving = uncounted(state.value("blocked_late"))  -- true while the timer serve_late has not succeeded
 
 local CLAIM_MS, LEASE_MS = 3000, 60000
 local MAX_TICKETS, MAX_PLACES, MAX_KEYS = 32768, 32768, 1024
@@ -296,7 +297,7 @@ end
 
 -- call carries out a blocking command. f is a function of the list of its arguments, which are
 -- checked as by `strict`; that would refuse the table of the API.
-function blocking.call(f, ...)
+local function call(f, ...)
   local request = ...
   if type(request) == "table" and type(request.holder) == "string" and request.holder:find("^%w+$") then
     if request.args then return block(f, request) end
@@ -314,18 +315,21 @@ function blocking.call(f, ...)
   return need and wait_at_node(need) or result
 end
 
+-- Blocking commands consume, so they pass at the size limit. So does what serves or undoes them.
+function blocking.call(f, ...) return exempt(call, f, ...) end
+
 -- serve_blocked serves the clients whose keys have been written.
 function db.commands.serve_blocked()
-  if ready:len() > 0 then serve() end
+  if ready:len() > 0 then exempt(serve) end
 end
 
 db.private.serve_blocked = true
 
 local function overdue(map) return map:range { by = "due", to = ctx.time(), limit = MAX_OVERDUE } end
 
--- attend_blocked is the timer. It leaves the serving to another, because a command that exceeds a
+-- attend is the timer. It leaves the serving to another, because a command that exceeds a
 -- limit cannot arm the timer again.
-function db.internal.attend_blocked()
+local function attend()
   local silent, is_dismissed, taken, woken = reply.column(overdue(holders), 1), {}, {}, {}
   waiters.disarm()
   for _, row in ipairs(overdue(tickets)) do silent[#silent + 1] = row[2].holder end
@@ -346,8 +350,10 @@ function db.internal.attend_blocked()
   timer.at(0, "check_served")
 end
 
+function db.internal.attend_blocked() exempt(attend) end
+
 function db.internal.serve_late()
-  serve()
+  exempt(serve)
   serving:set(nil)
 end
 

@@ -82,11 +82,9 @@ end
 function commands.lrem(key, count, element)
   count = parse.integer(count)
   local list = open(key)
-  local found = find(list, element, count < 0, math.abs(count))
-  if #found == 0 then return 0 end
-  list:remove(count < 0 and sequence.reversed(found) or found)
-  sequence.close(key, list, "lrem")
-  return #found
+  local n = list and list:remove(element, count < 0, count == 0 and math.huge or math.abs(count)) or 0
+  if n > 0 then sequence.close(key, list, "lrem") end
+  return n
 end
 
 function queries.lpos(key, element, ...)

@@ -6,7 +6,7 @@
 
 local MAX, KEPT = require("names").MAX, 984
 local NAME = KEPT + 40
-local PAGE = 16
+local PAGE, MANY = 16, require("room").MANY
 
 local methods = {}
 local META = { __index = methods }
@@ -135,7 +135,27 @@ function methods:keys()
   return list
 end
 
+-- remove_many removes the rows behind place lo up to hi. It sorts only the runs at both ends, and
+-- returns false if there is nothing between these.
+local function remove_many(self, by, lo, hi)
+  local map = self.map
+  local head = lo > 0 and rest_of_run(map, lo, by, false) or 0
+  local tail = hi < map:len() and rest_of_run(map, map:len() - hi, by, true) or 0
+  if head + tail >= hi - lo then return false end
+  local ends = { self:range { by = by, skip = lo, limit = head }, self:range { by = by, skip = hi - tail, limit = tail } }
+  map:remove { by = by, skip = lo + head, limit = hi - lo - head - tail }
+  for _, rows in ipairs(ends) do
+    for _, row in ipairs(rows) do self:delete(row[1]) end
+  end
+  for _, name in ipairs(self.texts:keys()) do
+    if not map:has(name) then self.texts:delete(name) end
+  end
+  return true
+end
+
 function methods:remove(options)
+  local lo, hi, n = places(self, options)
+  if n >= MANY and remove_many(self, options.by, lo, hi) then return n end
   local rows = self:range(options)
   for _, row in ipairs(rows) do self:delete(row[1]) end
   return #rows

@@ -2,7 +2,7 @@
 -- a copy of the times of keys, and a timer reports them.
 
 local names = require "names"
-local rows, scope = names.rows, names.scope
+local rows, scope, exempt = names.rows, names.scope, require("room").exempt
 
 local setting = state.value("notify")           -- letters of ORDER; nil: none
 local due = state.map("due", { order = "at" })  -- name -> {at, key, since}
@@ -59,7 +59,7 @@ end
 function notify.event(class, event, key, is_new)
   local flags = setting:get()
   if not flags then return end
-  if has(flags, "x") then follow(flags, key) end
+  if has(flags, "x") then exempt(follow, flags, key) end
   if is_new then publish(flags, "n", "new", key, scope()) end
   if event then publish(flags, class, event, key, scope()) end
 end
@@ -73,7 +73,7 @@ function notify.report_expired()
     settle(setting:get() or "", row[1], row[2])
   end
   local _, soonest = due:at(1, { by = "at" })
-  if soonest then set_alarm(soonest.at) end
+  if soonest then exempt(set_alarm, soonest.at) end
 end
 
 -- set is CONFIG SET notify-keyspace-events.

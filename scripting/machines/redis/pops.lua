@@ -3,6 +3,7 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local blocking, sequence = require "blocking", require "sequence"
 local commands, LIST, ZSET = db.commands, db.LIST, db.ZSET
+local exempt, MANY = require("room").exempt, require("room").MANY
 
 local ENDS = { [LIST] = { left = false, right = true }, [ZSET] = { min = false, max = true } }
 
@@ -19,8 +20,13 @@ end
 local function take_members(key, reverse, count)
   local map = db.read(key, ZSET)
   if map == db.empty then return nil end
-  local rows = map:range { by = "value", reverse = reverse, limit = count }
-  for _, row in ipairs(rows) do map:delete(row[1]) end
+  local range = { by = "value", reverse = reverse, limit = count }
+  local rows = map:range(range)
+  if #rows >= MANY then
+    map:remove(range)
+  else
+    for _, row in ipairs(rows) do map:delete(row[1]) end
+  end
   if count > 0 then db.prune(key, ZSET, map, reverse and "zpopmax" or "zpopmin") end
   return reply.doubles(rows)
 end
@@ -139,7 +145,7 @@ for name, kind in pairs { lmpop = LIST, zmpop = ZSET } do
   end
 end
 
-function commands.lmove(source, destination, from, to)
+local function lmove(source, destination, from, to)
   from, to = parse.choice(from, ENDS[LIST]), parse.choice(to, ENDS[LIST])
   local list = sequence.open(source)
   if not list then return nil end
@@ -153,6 +159,9 @@ function commands.lmove(source, destination, from, to)
   sequence.close(source, list, POPS[from])
   return item
 end
+
+-- Workers take their jobs by a move, so it passes at the size limit.
+function commands.lmove(source, destination, from, to) return exempt(lmove, source, destination, from, to) end
 
 function commands.rpoplpush(source, destination)
   return commands.lmove(source, destination, "right", "left")

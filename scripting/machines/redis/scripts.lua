@@ -1,10 +1,8 @@
 -- EVAL and its kin. Scripts are part of the state, so EVALSHA works on every node.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local library = require "library"
+local cache, library = require "cache", require "library"
 local commands, queries = db.commands, db.queries
-
-local scripts = state.map("scripts") -- SHA-1 -> text
 
 -- A result has at most 32 tables within each other, and a map takes three.
 local MOST_DEPTH = 28
@@ -44,7 +42,7 @@ local function to_reply(value, resp, depth)
 end
 
 -- Only no-writes restricts a script here. The other flags are about states that a node is never in:
--- nothing is refused for lack of memory, no replica is stale, and there are no slots.
+-- no replica is stale, and there are no slots. No flag lifts the size limit.
 local FLAGS = {
   ["no-writes"] = true, ["allow-oom"] = true, ["allow-stale"] = true, ["no-cluster"] = true,
   ["allow-cross-slot-keys"] = true,
@@ -89,21 +87,15 @@ local function evaluate(text, numkeys, args, is_query)
   return { err = library.error_text(result) .. " script: " .. sha1(text) }
 end
 
-local function remember(text)
-  local name = sha1(text)
-  if not scripts:has(name) then scripts:set(name, text) end
-  return name
-end
-
 function queries.eval_ro(script, numkeys, ...) return evaluate(script, numkeys, { ... }, true) end
 
 function commands.eval(script, numkeys, ...)
-  remember(script)
+  cache.keep(script)
   return evaluate(script, numkeys, { ... })
 end
 
 local function recall(sha)
-  return scripts:get(sha:lower()) or fail("noscript", "No matching script. Please use EVAL.")
+  return cache.get(sha:lower()) or fail("noscript", "No matching script. Please use EVAL.")
 end
 
 function commands.evalsha(sha, numkeys, ...) return evaluate(recall(sha), numkeys, { ... }) end
@@ -114,19 +106,19 @@ local subcommands = {}
 function subcommands.load(text, extra)
   if not text or extra then parse.wrong_count("script|load") end
   compiled(text, {})
-  return remember(text)
+  return cache.load(text)
 end
 
 function subcommands.exists(...)
   local list = { ... }
   if #list == 0 then parse.wrong_count("script|exists") end
-  for i = 1, #list do list[i] = scripts:has(list[i]:lower()) end
+  for i = 1, #list do list[i] = cache.get(list[i]:lower()) ~= nil end
   return list
 end
 
 function subcommands.flush(...)
   parse.options({ ... }, { sync = 0, async = 0 })
-  scripts:remove {}
+  cache.flush()
   return reply.OK
 end
 

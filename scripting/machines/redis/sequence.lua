@@ -10,7 +10,8 @@ local db, names = require "db", require "names"
 local rows, name_of, LIST, texts = names.rows, names.of, db.LIST, db.texts
 local items, insert = db.elements[LIST], table.insert
 
-local WIDTH = 8
+local WIDTH, MANY = 8, require("room").MANY
+local PAGE = 256 -- rows that are read at a time
 local MAX_FIRST, MAX_CELL = 64, 256 -- bytes of the item that begins a packed list, and of a cell
 
 -- Pushes to a plain list leave a gap between positions, for insert. A list that is never empty has
@@ -22,6 +23,23 @@ local PLAIN, PACKED = { __index = plain }, { __index = packed }
 
 local function reversed(list)
   for i = 1, #list / 2 do list[i], list[#list + 1 - i] = list[#list + 1 - i], list[i] end
+  return list
+end
+
+-- pop_many is pop for either form, by pages.
+local function pop_many(self, right, count)
+  local list, n = {}, self:len()
+  count = math.min(count, n)
+  for done = 0, count - 1, PAGE do
+    local limit = math.min(PAGE, count - done)
+    local page = self:slice(right and n - done - limit or done, limit)
+    if right then
+      for i = 1, limit do list[done + i] = page[limit + 1 - i] end
+    else
+      for i = 1, limit do list[done + i] = page[i] end
+    end
+  end
+  self:trim(right, count)
   return list
 end
 
@@ -47,6 +65,7 @@ end
 
 -- pop removes up to count items at one end, and returns them, the outermost first.
 function plain:pop(right, count)
+  if count >= MANY then return pop_many(self, right, count) end
   local list = self.map:range { reverse = right, limit = count }
   for i, row in ipairs(list) do
     self.map:delete(row[1])
@@ -58,9 +77,22 @@ end
 -- trim is pop without a result.
 function plain:trim(right, count) self.map:remove { reverse = right, limit = count } end
 
--- remove removes the items at some ascending indexes.
-function plain:remove(indexes)
-  for i = #indexes, 1, -1 do self.map:delete((self.map:at(indexes[i] + 1))) end
+-- remove removes up to `most` items that equal an element, from one end on, and returns their number.
+function plain:remove(element, right, most)
+  local map, removed, range = self.map, 0, { reverse = right, skip = 0, limit = WIDTH }
+  repeat
+    local page, found = map:range(range), {}
+    for i = 1, #page do
+      if page[i][2] == element and removed + #found < most then found[#found + 1] = page[i][1] end
+    end
+    if #found == PAGE then
+      map:remove(range)
+    else
+      for i = 1, #found do map:delete(found[i]) end
+    end
+    removed, range.skip, range.limit = removed + #found, range.skip + #page - #found, PAGE
+  until removed == most or #page == 0
+  return removed
 end
 
 -- insert adds an item before an index, which is that of neither the first item nor the end.
@@ -137,12 +169,15 @@ function packed:save()
 end
 
 function packed:slice(skip, limit)
-  local list, before, offset = {}, locate(self, skip)
+  local list, n, before, offset = {}, 0, locate(self, skip)
   for _, row in ipairs(self.map:range { skip = before, limit = math.ceil(limit / WIDTH) + 1 }) do
-    for i = offset + 1, math.min(#row[2], offset + limit - #list) do
-      list[#list + 1] = to_item(self, row[2][i])
+    local cells, last = row[2], math.min(#row[2], offset + limit - n)
+    n = n - offset
+    for i = offset + 1, last do
+      local cell = cells[i]
+      list[n + i] = type(cell) == "number" and to_item(self, cell) or cell
     end
-    offset = 0
+    n, offset = n + last, 0
   end
   return list
 end
@@ -163,6 +198,7 @@ function packed:push(right, list)
 end
 
 function packed:pop(right, count)
+  if count >= MANY then return pop_many(self, right, count) end
   local list = pop_cells(self, right, count)
   for i, cell in ipairs(list) do
     list[i] = to_item(self, cell)
@@ -171,21 +207,145 @@ function packed:pop(right, count)
   return list
 end
 
+-- number_runs returns the numbers of the long items in some rows at one end, as runs {least, greatest}.
+local function number_runs(map, right, count)
+  local runs, run = {}, { -1, -1 }
+  for skip = 0, count - 1, PAGE do
+    for _, row in ipairs(map:range { reverse = right, skip = skip, limit = math.min(PAGE, count - skip) }) do
+      local cells = row[2]
+      for i = right and #cells or 1, right and 1 or #cells, right and -1 or 1 do
+        local cell = cells[i]
+        if cell == run[2] + 1 then
+          run[2] = cell
+        elseif cell == run[1] - 1 then
+          run[1] = cell
+        elseif type(cell) == "number" then
+          run = { cell, cell }
+          runs[#runs + 1] = run
+        end
+      end
+    end
+  end
+  return runs
+end
+
+-- free_rows frees the long items of some rows at one end. It reads these or the others, whichever
+-- are fewer.
+local function free_rows(self, right, count)
+  local long, others = texts:of(self.name), self.map:len() - count
+  if long:len() == 0 then return end
+  if count <= others then
+    for _, run in ipairs(number_runs(self.map, right, count)) do long:remove { from = run[1], to = run[2] } end
+    return
+  end
+  local kept, from = number_runs(self.map, not right, others), 0
+  table.sort(kept, function(a, b) return a[1] < b[1] end)
+  for _, run in ipairs(kept) do
+    if run[1] > from + 1 then long:remove { from = from, to = run[1], open = "both" } end
+    from = run[2]
+  end
+  long:remove { from = from, open = "from" }
+end
+
+-- trim removes whole rows as a range, and the rest cell by cell.
 function packed:trim(right, count)
+  count = math.min(count, self.n)
+  if count > WIDTH then
+    local outer = #select(2, outermost(self.map, right))
+    local full = math.floor((count - outer) / WIDTH)
+    free_rows(self, right, 1 + full)
+    self.map:remove { reverse = right, limit = 1 + full }
+    self.n, count = self.n - outer - full * WIDTH, count - outer - full * WIDTH
+  end
   for _, cell in ipairs(pop_cells(self, right, count)) do free(self, cell) end
 end
 
--- remove and insert take off the cells up to the place from the nearer end, and put them back.
-function packed:remove(indexes)
-  local n, is_removed, kept = self.n, {}, {}
-  local right = n - indexes[1] < indexes[#indexes] + 1
-  for _, index in ipairs(indexes) do is_removed[right and n - index or index + 1] = true end
-  for i, cell in ipairs(pop_cells(self, right, right and n - indexes[1] or indexes[#indexes] + 1)) do
-    if is_removed[i] then free(self, cell) else kept[#kept + 1] = cell end
-  end
-  push_cells(self, right, reversed(kept))
+local function to_items(self, cells)
+  local list = {}
+  for i, cell in ipairs(cells) do list[i] = to_item(self, cell) end
+  return list
 end
 
+-- search looks for `most` cells with an element, from one end on. It returns the first and the last
+-- of their rows, counted from that end, and how many more the last row has.
+local function search(self, element, right, most)
+  local found, first, last, is_long = 0, nil, nil, #element > MAX_CELL
+  local range = { reverse = right, skip = 0, limit = 2 }
+  repeat
+    local page = self.map:range(range)
+    for n = 1, #page do
+      local list, before = is_long and to_items(self, page[n][2]) or page[n][2], found
+      for i = 1, #list do
+        if list[i] == element then found = found + 1 end
+      end
+      if found > before then
+        last = range.skip + n
+        first = first or last
+        if found >= most then return first, last, found - most end
+      end
+    end
+    range.skip, range.limit = range.skip + #page, math.min(2 * range.limit, PAGE)
+  until #page == 0
+  return first, last, 0
+end
+
+-- compact rewrites some rows at one end without up to `most` cells that have an element, after it has
+-- passed over `spared` of those. It goes outwards, so that only the outermost row is not full.
+local function compact(self, element, right, count, most, spared)
+  local map, is_long, step = self.map, #element > MAX_CELL, right and 1 or -1
+  local from, bound = map:at(count, { reverse = right }), right and "from" or "to"
+  local inner, outer = right and 1 or WIDTH, right and WIDTH or 1
+  local position, at, seen, stop = from, inner, 0, spared + most
+  local row, range = { 0, 0, 0, 0, 0, 0, 0, 0 }, { reverse = not right, limit = PAGE }
+  for _ = 1, count, PAGE do
+    range[bound] = from
+    local page = map:range(range)
+    for _, pair in ipairs(page) do
+      local cells = pair[2]
+      local list = is_long and to_items(self, cells) or cells
+      for i = right and 1 or #cells, right and #cells or 1, step do
+        if list[i] == element then
+          seen = seen + 1
+          if seen > spared and seen <= stop then
+            if is_long then free(self, cells[i]) end
+            cells[i] = false
+          end
+        end
+        if cells[i] then
+          row[at] = cells[i]
+          if at == outer then
+            map:set(position, row)
+            position, at = position + step, inner
+          else
+            at = at + step
+          end
+        end
+      end
+    end
+    from = page[#page][1] + step
+  end
+  if at ~= inner then
+    map:set(position, { unpack(row, right and 1 or at + 1, right and at - 1 or WIDTH) })
+    position = position + step
+  end
+  map:remove { [bound] = position }
+  return math.min(seen, stop) - spared
+end
+
+-- remove is that of plain. It rewrites the rows between those with the element and the nearer end.
+function packed:remove(element, right, most)
+  local is_all, length = most >= self.n, self.map:len()
+  local first, last, surplus = search(self, element, right, is_all and 1 or most)
+  if not first then return 0 end
+  if is_all then last, surplus = length + 1 - search(self, element, not right, 1), 0 end
+  local behind = length - first + 1
+  local removed = behind < last and compact(self, element, not right, behind, most, 0)
+    or compact(self, element, right, last, most, surplus)
+  self.n = self.n - removed
+  return removed
+end
+
+-- insert takes off the cells up to the place from the nearer end, and puts them back.
 function packed:insert(index, item)
   local right = self.n - index < index
   local cells = pop_cells(self, right, right and self.n - index or index)

@@ -1,7 +1,7 @@
 -- Sets.
 
-local db, parse, reply = require "db", require "parse", require "reply"
-local commands, queries, SET = db.commands, db.queries, db.SET
+local db, parse, reply, room = require "db", require "parse", require "reply", require "room"
+local commands, queries, SET, names = db.commands, db.queries, db.SET, require "names"
 
 function commands.sadd(key, member, ...)
   local list = { member, ... }
@@ -24,7 +24,7 @@ function commands.smove(source, destination, member)
   db.read(destination, SET) -- checks its type
   if found and source ~= destination then
     commands.srem(source, member)
-    commands.sadd(destination, member)
+    room.exempt(commands.sadd, destination, member)
   end
   return found
 end
@@ -46,8 +46,36 @@ function queries.srandmember(key, ...)
   return ... and members or members[1]
 end
 
+-- pop_many removes members that follow each other in the order of their hashes, from a random one
+-- on, and returns them.
+local function pop_many(key, count)
+  local map = db.elements[SET]:of(names.of(key))
+  local range = { by = "scan", skip = ctx.random(map:len()) - 1, limit = count }
+  local members = map:keys(range)
+  map:remove(range)
+  range.skip, range.limit = 0, count - #members
+  local n = #members
+  for i, member in ipairs(map:keys(range)) do members[n + i] = member end
+  map:remove(range)
+  if db.keys:get(key) ~= SET then -- some are the names of long members
+    local texts = db.texts:of(names.of(key))
+    for i, name in ipairs(members) do
+      local text = texts:get(name)
+      if text then
+        members[i] = text
+        texts:delete(name)
+      end
+    end
+  end
+  db.prune(key, SET, map, "spop")
+  return members
+end
+
 function commands.spop(key, ...)
   local count = parse.count(parse.optional(...) or "1", 0)
+  if count >= room.MANY and room.has_scan_order and db.exists(key, SET) then
+    return { set = pop_many(key, math.min(count, 2 ^ 53)) }
+  end
   local members = reply.column(db.sample(db.read(key, SET), count), 1)
   db.remove(key, SET, members, "spop")
   return ... and { set = members } or members[1]

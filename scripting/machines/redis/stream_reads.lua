@@ -3,7 +3,7 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local ids, streams, groups = require "stream_ids", require "streams", require "stream_groups"
 local blocking = require "blocking"
-local commands, STREAM = db.commands, db.STREAM
+local commands, STREAM, exempt = db.commands, db.STREAM, require("room").exempt
 
 -- A read that waits is called again with this before each id, and with the id that `$` stood for.
 local AGAIN = "again:"
@@ -251,7 +251,7 @@ local function xreadgroup(args) return read(args, true) end
 function commands.xread(option1, key1, id1, ...) return xread { option1, key1, id1, ... } end
 
 function commands.xreadgroup(option1, group, consumer, option2, key1, id1, ...)
-  return xreadgroup { option1, group, consumer, option2, key1, id1, ... }
+  return exempt(xreadgroup, { option1, group, consumer, option2, key1, id1, ... })
 end
 
 function blocking.commands.xread(option1, key1, id1, ...)
@@ -301,8 +301,8 @@ local function parse_claim(options, args, i)
   end
 end
 
-function commands.xclaim(key, group, consumer, min_idle_time, id1, ...)
-  local g, args, wanted, claimed = groups.need(key, group), { id1, ... }, {}, {}
+local function xclaim(key, group, consumer, min_idle_time, args)
+  local g, wanted, claimed = groups.need(key, group), {}, {}
   local least_idle = parse.integer(min_idle_time, "Invalid min-idle-time argument for XCLAIM")
   for i, text in ipairs(args) do
     wanted[i] = ids.read(text)
@@ -320,10 +320,14 @@ function commands.xclaim(key, group, consumer, min_idle_time, id1, ...)
   return claimed
 end
 
+function commands.xclaim(key, group, consumer, min_idle_time, id1, ...)
+  return exempt(xclaim, key, group, consumer, min_idle_time, { id1, ... })
+end
+
 -- XAUTOCLAIM looks at so many pending entries for each that it may return.
 local ATTEMPTS = 10
 
-function commands.xautoclaim(key, group, consumer, min_idle_time, start, ...)
+local function xautoclaim(key, group, consumer, min_idle_time, start, ...)
   local least_idle = parse.integer(min_idle_time, "Invalid min-idle-time argument for XAUTOCLAIM")
   local from = ids.interval(start, "+").from
   local options = parse.options({ ... }, { count = 1, justid = 0 })
@@ -339,6 +343,10 @@ function commands.xautoclaim(key, group, consumer, min_idle_time, start, ...)
     if is_deleted then deleted[#deleted + 1] = ids.text(id) end
   end
   return { "0-0", claimed, deleted }
+end
+
+function commands.xautoclaim(key, group, consumer, min_idle_time, start, ...)
+  return exempt(xautoclaim, key, group, consumer, min_idle_time, start, ...)
 end
 
 -- blocks reports whether the arguments of a read have BLOCK.

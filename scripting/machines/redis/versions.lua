@@ -1,8 +1,8 @@
 -- Changes between versions. Version 1 had database 0 alone, and a row for each element. Those forms
 -- are still in use, so only the keys that begin with names.MARK have to move. Version 2 had the same
--- keys as this one, and no tickets for blocked clients.
+-- keys as this one, and no tickets for blocked clients. Version 3 kept the scripts of EVAL for ever.
 
-local blocking, names = require "blocking", require "names"
+local blocking, cache, names = require "blocking", require "cache", require "names"
 local rows = names.rows
 
 local versions = {}
@@ -20,6 +20,7 @@ function versions.migrate(from)
 end
 
 function versions.rollback(to)
+  if to < 4 then cache.hand_back() end
   if to < 3 then blocking.clear(true) end
   if to > 1 then return end
   for name, value in rows:pairs() do

@@ -11,14 +11,15 @@
 --   undo, due        if the reply has taken something: how to return that, and when
 
 local scope = require("names").scope
+local exempt, uncounted = require("room").exempt, require("room").uncounted
 
-local tickets = state.map("blocked", { order = "due", indexes = { served = { "holder", "turn" } } })
-local places = state.map("blocked_places")                      -- queue .. place -> {ticket, key number, group}
-local ready = state.map("blocked_ready", { order = "value" })   -- queue -> its rank among these
-local holders = state.map("blocked_holders", { order = "due" }) -- holder -> {epoch, due}
-local mortal = state.map("blocked_expiry", { order = "due" })   -- queue -> {due, database, key}
-local alarm = state.value("blocked_timer")                      -- {id, at}
-local counter = state.value("blocked_count", 0)
+local tickets = uncounted(state.map("blocked", { order = "due", indexes = { served = { "holder", "turn" } } }))
+local places = uncounted(state.map("blocked_places"))                      -- queue .. place -> {ticket, key number, group}
+local ready = uncounted(state.map("blocked_ready", { order = "value" }))   -- queue -> its rank among these
+local holders = uncounted(state.map("blocked_holders", { order = "due" })) -- holder -> {epoch, due}
+local mortal = uncounted(state.map("blocked_expiry", { order = "due" }))   -- queue -> {due, database, key}
+local alarm = uncounted(state.value("blocked_timer"))                      -- {id, at}
+local counter = uncounted(state.value("blocked_count", 0))
 
 local waiters = { tickets = tickets, places = places, ready = ready, holders = holders, mortal = mortal }
 
@@ -54,6 +55,8 @@ function waiters.walk(queue)
   end
 end
 
+local function attend_at(at) return timer.at(at, "attend_blocked") end
+
 -- arm sets the timer to the next time at which there is work.
 function waiters.arm()
   local at, old = ready:len() > 0 and 0 or nil, alarm:get()
@@ -63,7 +66,7 @@ function waiters.arm()
   end
   if at == (old and old.at) then return end
   if old then timer.cancel(old.id) end
-  alarm:set(at and { id = timer.at(at, "attend_blocked"), at = at })
+  alarm:set(at and { id = exempt(attend_at, at), at = at })
 end
 
 -- disarm is called when the timer has fired.

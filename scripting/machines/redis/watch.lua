@@ -3,11 +3,11 @@
 -- key, it counts for all keys of its slot. So no deletion is missed, and one is wrongly reported
 -- only if two other keys of the same slot have been deleted since WATCH.
 
-local names = require "names"
+local names, uncounted = require "names", require("room").uncounted
 local rows = names.rows
 
-local deletions = state.map("deletions") -- slot -> {hash, index, index of the displaced one}
-local flushed = state.value("flushed")   -- the index at which any key may have been deleted
+local deletions = uncounted(state.map("deletions")) -- slot -> {hash, index, index of the displaced one}
+local flushed = uncounted(state.value("flushed"))   -- the index at which any key may have been deleted
 
 local SLOT_DIGITS = 4 -- 65,536 slots
 local MAX_NOTED = 10000 -- keys of one flush

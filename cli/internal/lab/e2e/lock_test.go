@@ -127,6 +127,6 @@ func TestReleasedRedisIsPushed(t *testing.T) {
 	c.Client(t, "script", "show").Want(t, exit.OK, "of redis is available")
 	c.Client(t, "script", "push", "redis").Want(t, exit.Refused, "cluster upgrade must run first")
 	c.Client(t, "cluster", "upgrade").Want(t, exit.OK, "")
-	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=3")
+	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=4")
 	c.Client(t, "get", "p16").Want(t, exit.OK, "700")
 }

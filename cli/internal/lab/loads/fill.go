@@ -134,6 +134,9 @@ func (l *fillLoad) grow(w *whole.World) {
 		w.Pass(time.Second)
 		l.space.ExplainRefusal(full, l.valueBytes)
 	}
+	if l.large.MaxSize != 0 {
+		l.space.Consume(l.valueBytes)
+	}
 	l.space.Delete(2)
 	w.AfterHeal(func() { l.leave(w, full) })
 }

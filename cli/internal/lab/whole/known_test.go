@@ -18,9 +18,6 @@ type knownFailure struct {
 }
 
 var knownFailures = []knownFailure{{
-	name: "deleted keys of Redis", parts: "fill-redis", rule: "shrunk", text: "has the size",
-	cause: "the machine redis keeps a row for each deletion, for WATCH",
-}, {
 	name: "log of an emptied machine", rule: "shrunk", text: "the files of the emptied",
 	cause: "a snapshot is due by the entries and bytes of the log, not when the state has shrunk",
 }, {

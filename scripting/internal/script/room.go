@@ -1,0 +1,69 @@
+package script
+
+import "github.com/tidelock-raft/tidelock/scripting/state"
+
+// SizeIn returns the size of the rows of a space that is arranged for s, whose Orders are given.
+func SizeIn(s *Script, space *state.Space, orders [][]string) int64 {
+	bytes := space.Size(orders)
+	for _, number := range s.uncounted {
+		bytes -= state.SizeWith(space, number, orders[number])
+	}
+	return bytes
+}
+
+// findUncounted lists the collections that are not part of the size. An owner has an id from the
+// first use of its maps on, so ids depend on its past.
+func findUncounted(s *Script) {
+	for i := range s.Collections {
+		if s.Collections[i].IsUncounted {
+			s.uncounted = append(s.uncounted, i)
+		}
+	}
+	for _, c := range s.Companions {
+		if s.Rules.Room && (c.What == RowIDs || c.What == DeletedRows) {
+			s.uncounted = append(s.uncounted, c.At)
+		}
+	}
+}
+
+// Exemptions is the growth of the state within the calls of state.exempt of one command. The size
+// limit does not refuse it.
+type Exemptions struct {
+	Size func() int64 // returns the size of the state; nil: the command has no limit
+
+	calls []exemption
+}
+
+// exemption is a call that has grown the state.
+type exemption struct {
+	mark  int   // Script.Mark after it
+	total int64 // its growth, and that of the calls before it
+}
+
+// Add records the growth of a call that has ended at a mark.
+func (x *Exemptions) Add(mark int, bytes int64) {
+	if bytes > 0 {
+		x.calls = append(x.calls, exemption{mark, x.total() + bytes})
+	}
+}
+
+// Take returns the growth, and ends the command.
+func (x *Exemptions) Take() int64 {
+	bytes := x.total()
+	x.Size, x.calls = nil, nil
+	return bytes
+}
+
+func (x *Exemptions) total() int64 {
+	if len(x.calls) == 0 {
+		return 0
+	}
+	return x.calls[len(x.calls)-1].total
+}
+
+// rollback forgets the calls after a mark.
+func (x *Exemptions) rollback(mark int) {
+	for len(x.calls) > 0 && x.calls[len(x.calls)-1].mark > mark {
+		x.calls = x.calls[:len(x.calls)-1]
+	}
+}

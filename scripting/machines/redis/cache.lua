@@ -1,0 +1,64 @@
+-- The texts of scripts. Those of SCRIPT LOAD stay until SCRIPT FLUSH. Those of EVAL are not part of
+-- the size of the machine, so the oldest are dropped, as in Redis 7.4.
+
+local exempt, uncounted = require("room").exempt, require("room").uncounted
+
+local loaded = state.map("scripts")                       -- SHA-1 -> text
+local cached = uncounted(state.map("cached"))             -- SHA-1 -> text
+local queue = uncounted(state.map("cached_queue"))        -- ascending numbers -> SHA-1
+local bytes = uncounted(state.value("cached_bytes"))      -- of the texts in `cached`; nil: 0
+
+local MAX_CACHED, MAX_BYTES = 500, 4 * 1024 * 1024
+
+-- Clients load a script before they run it, also one that deletes. So SCRIPT LOAD passes at the
+-- size limit while there are fewer scripts than this.
+local MAX_EXEMPT = 100
+
+local cache = {}
+
+function cache.get(name) return loaded:get(name) or cached:get(name) end
+
+-- keep is called by EVAL.
+function cache.keep(text)
+  local name = sha1(text)
+  if cached:has(name) or loaded:has(name) then return end
+  local total = (bytes:get() or 0) + #text
+  while cached:len() >= MAX_CACHED or total > MAX_BYTES and cached:len() > 0 do
+    local number, oldest = queue:first()
+    total = total - #cached:get(oldest)
+    cached:delete(oldest)
+    queue:delete(number)
+  end
+  cached:set(name, text)
+  queue:set((queue:last() or 0) + 1, name)
+  bytes:set(total)
+end
+
+local function store(name, text) loaded:set(name, text) end
+
+-- load returns the name of a script.
+function cache.load(text)
+  local name = sha1(text)
+  if loaded:has(name) then return name end
+  if loaded:len() < MAX_EXEMPT then exempt(store, name, text) else store(name, text) end
+  return name
+end
+
+local function forget_cached()
+  cached:remove {}
+  queue:remove {}
+  bytes:set(nil)
+end
+
+function cache.flush()
+  loaded:remove {}
+  forget_cached()
+end
+
+-- hand_back gives the scripts of EVAL to version 3, which has only one map.
+function cache.hand_back()
+  for name, text in cached:pairs() do store(name, text) end
+  forget_cached()
+end
+
+return cache
