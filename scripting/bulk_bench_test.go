@@ -164,7 +164,8 @@ func (f *filler) try(name, op string) {
 	runtime.ReadMemStats(&before)
 	began := time.Now()
 	var result core.Result
-	if f.spent = (script.Usage{}); op == expireAll {
+	f.spent = (script.Usage{})
+	if op == expireAll {
 		result = apply(f.b, f.Machine, []core.Entry{timedEntry(2, bulkExpiry, Fire())})[0]
 	} else {
 		f.inTransaction = true

@@ -97,7 +97,8 @@ func TestListsEqualASlice(t *testing.T) {
 			}
 		case what == 1:
 			got, popped := l.redis("%cpop l %d", "lr"[side], count), want[:min(count, n)]
-			if want = want[len(popped):]; got != shownList(popped) {
+			want = want[len(popped):]
+			if got != shownList(popped) {
 				t.Fatalf("%d of %d items: other ones were popped", count, n)
 			}
 		case what == 2:

@@ -117,7 +117,8 @@ func (w *cutTwins) step() {
 		w.equal("writes", writtenRows(a), writtenRows(b))
 		a.Commit()
 		b.Commit()
-		if w.marks = nil; n == 10 && len(w.views) < 2 {
+		w.marks = nil
+		if n == 10 && len(w.views) < 2 {
 			w.views = append(w.views, [2]*View{a.View(), b.View()})
 		}
 	}

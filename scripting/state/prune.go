@@ -84,7 +84,8 @@ func (t *tree) pruneIn(dst []*node, n *node, lo, hi int) []*node {
 	t.hintAll(n)
 	for i := 0; i+1 < len(n.kids); i++ {
 		had := len(n.kids)
-		if t.join(n, i); len(n.kids) < had {
+		t.join(n, i)
+		if len(n.kids) < had {
 			i = max(i-2, -1) // the joined node may fit either neighbour
 		}
 	}

@@ -62,7 +62,8 @@ func (s remover) chargeEachRemoval(f *lua.Frame, c choice) {
 				s.chargeChange(f, w.owner, w.key)
 			}
 		}
-		if at += len(s.page); c.back {
+		at += len(s.page)
+		if c.back {
 			at -= 2 * len(s.page)
 		}
 	}

@@ -54,7 +54,7 @@ return {
     block(t, "h", 1, "blmpop", "0", "1", "l", "left", "count", "9999999")
     local fill = "local x = {} for i = 1, 5000 do x[i] = 'x' end "
       .. "for i = 1, 40 do redis.call('rpush', 'big', unpack(x)) end"
-    for _ = 1, 5 do t.call("eval", fill, "0") end
+    for _ = 1, 7 do t.call("eval", fill, "0") end
     t.call("rename", "big", "l")
     t.advance(1)
     t.equal(t.events("@timer")[1][2].code, "limit")
