@@ -152,7 +152,7 @@ func (m *Machine) batch(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	owned, room := m.sweeper.ownedRows(), m.room()
 	m.beginTransaction()
-	m.inTransaction = true
+	m.inTransaction, m.exempted = true, 0
 	result := m.runBatch(e)
 	if f := m.judgeTransaction(room); f != nil && result.Failure == nil {
 		result = core.Result{Failure: f}

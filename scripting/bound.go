@@ -82,6 +82,9 @@ func (a *active) beginCommand(o *opened, isWatched bool) {
 		a.limit.bytes != 0 && b.isEnabled && (isDelivery || b.deferredSize != 0) {
 		b.command.take(a, isDelivery)
 	}
+	if b.command.isTaken || a.limit.bytes != 0 || a.timerRoom != 0 {
+		a.writer.Exemptions.Size = a.sizeOf
+	}
 }
 
 // beginTransaction is beginCommand for a transaction.
@@ -91,15 +94,34 @@ func (a *active) beginTransaction() {
 	}
 }
 
+// judge returns the result of a command whose growth matters, or the failure that undoes it, and
+// the growth if that was measured. What the command has exempted does not count.
+func (a *active) judge(result core.Result, room int64) (_ core.Result, growth int64) {
+	exempted := a.writer.Exemptions.Take()
+	if result.Failure != nil {
+		return result, 0
+	}
+	if a.inTransaction {
+		a.exempted += exempted
+	} else if room != 0 {
+		room += exempted
+	}
+	growth, f := a.judgeCommand(room, exempted)
+	if f != nil {
+		result, a.writer.Wait = core.Result{Failure: f}, nil
+	}
+	return result, growth
+}
+
 // judgeCommand returns the growth of a command that has succeeded, if that was measured, and a
 // failure if it has to be undone. room is a result of the method room.
-func (a *active) judgeCommand(room int64) (growth int64, f *core.Failure) {
+func (a *active) judgeCommand(room, exempted int64) (growth int64, f *core.Failure) {
 	b := &a.bounds
 	if !b.command.isTaken {
 		return 0, a.exceeds(room)
 	}
 	b.command.events = a.effects.Growth()
-	c := b.command.change(a)
+	c := b.command.change(a, exempted)
 	if a.inTransaction { // which is judged as a whole
 		b.transaction.events += b.command.events
 		return c.growth, nil
@@ -119,10 +141,13 @@ func (a *active) judgeCommand(room int64) (growth int64, f *core.Failure) {
 
 // judgeTransaction returns a failure if a transaction has to be undone.
 func (a *active) judgeTransaction(room int64) *core.Failure {
+	if room != 0 {
+		room += a.exempted
+	}
 	if f := a.exceeds(room); f != nil || a.bounds.refusal == nil {
 		return f
 	}
-	return a.exceedsBound(&a.bounds.transaction, a.bounds.transaction.change(a))
+	return a.exceedsBound(&a.bounds.transaction, a.bounds.transaction.change(a, a.exempted))
 }
 
 // exceedsBound returns the refusal of the entry's bound if a change violates that.
@@ -147,11 +172,11 @@ func (b *baseline) take(a *active, isDelivery bool) {
 }
 
 // change compares the current state with the baseline.
-func (b *baseline) change(a *active) (c sizeChange) {
+func (b *baseline) change(a *active, exempted int64) (c sizeChange) {
 	if b.isDelivery {
 		c.id = a.space.SizeOf(script.DeliveriesAt(a.writer)) - b.ids
 	}
-	c.state = a.size() - b.size - c.id
+	c.state = a.size() - b.size - c.id - exempted
 	var removed int64
 	for number, rows := range b.rows {
 		removed += int64(max(rows-a.live.Len(number), 0))

@@ -106,7 +106,11 @@ type active struct {
 	bounds    bounds
 	waiting   waiting
 
-	inTransaction bool // commands are not committed, because a later one may undo them
+	unfreed atomic.Int64 // see Unfreed; other goroutines read it
+
+	inTransaction bool         // commands are not committed, because a later one may undo them
+	exempted      int64        // growth in the transaction that the limit does not refuse
+	sizeOf        func() int64 // the method size, bound once
 }
 
 var (
@@ -164,7 +168,7 @@ func withoutScript(local Source, c Config) *Machine {
 	}
 	c.Language = cmp.Or(c.Language, OldestLanguage)
 	m := &Machine{config: c, local: local}
-	m.effects = effects.New()
+	m.effects, m.sizeOf = effects.New(), m.size
 	m.footprint = footprint{of: &m.active, sizes: &m.sizes}
 	m.observers = observers{active: &m.active}
 	m.sweeper = sweeper{active: &m.active, observers: &m.observers, executing: &m.executing}
@@ -381,11 +385,11 @@ func (m *Machine) execute(e *core.Entry, o *opened, salt uint64) core.Result {
 	} else if !done {
 		result = s.Answer(script.Command, &o.Call, o.err)
 	}
-	if (room != 0 || m.bounds.command.isTaken) && result.Failure == nil {
-		var f *core.Failure
-		if grown, f = m.judgeCommand(room); f != nil {
-			result, s.Wait = core.Result{Failure: f}, nil
-		}
+	if s.Exemptions.Size != nil {
+		result, grown = m.judge(result, room)
+	}
+	if result.Failure != nil {
+		script.Remover{Script: s}.ChargeUndo(mark)
 	}
 	m.spent = s.Used()
 	if s.Counter != nil {

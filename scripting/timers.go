@@ -91,7 +91,8 @@ func (m *Machine) notify() {
 	}
 	next, _ := m.NextTimer()
 	m.timers.publishNext(next)
-	if m.waiting.publish(&m.outside) {
+	waits, isUnfreed := m.waiting.publish(&m.outside), m.sweeper.publishUnfreed()
+	if waits || isUnfreed {
 		m.timers.changed()
 	}
 }
@@ -115,6 +116,7 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 	if !m.builder.stepConversion(e) {
 		m.builder.stepBuild()
 	}
+	m.space.Cuts.Free(freedPerFire)
 	m.spent = spent
 	return core.Result{Value: value.AppendNumber(nil, float64(fired))}, nil
 }

@@ -228,7 +228,7 @@ func (p *parts) openSeeds() (err error) {
 		},
 		ServicesOf: replicas.ServicesOf, LibrariesOf: replicas.LibrariesOf,
 		WebhooksOf: replicas.WebhooksOf, FreeBytes: p.disk.Spare,
-		Directory: func() *directory.Directory { return p.cluster.Directory() },
+		Directory:   func() *directory.Directory { return p.cluster.Directory() },
 		CheckMemory: p.keeper.CheckMemory,
 	})
 	return err

@@ -18,9 +18,6 @@ type knownFailure struct {
 }
 
 var knownFailures = []knownFailure{{
-	name: "deleted keys of Redis", parts: "fill-redis", rule: "shrunk", text: "has the size",
-	cause: "the machine redis keeps a row for each deletion, for WATCH",
-}, {
 	name:  "tables filled through routes",
 	parts: "greedy-user:route|greedy-user:webhook", rule: "modest", text: fullTable,
 	cause: "the command of a route has no user, so its outside calls and timers count in no share",

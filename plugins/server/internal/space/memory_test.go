@@ -272,7 +272,7 @@ const goldenMemory = "0500000000000000" + "0600000000000000" + "0700000000000000
 	"0800000000000000"
 
 func TestReportOfMemoryExtendsThatOfTheDisk(t *testing.T) {
-	disk, want := room{7, 1, 2, 3, 4, true, true}, memoryRoom{5, 6, 7, 8}
+	disk, want := room{7, 1, 2, 3, 4, true, true, false}, memoryRoom{5, 6, 7, 8}
 	m := want.addTo(disk.report(8))
 	got, _ := decodeReport(&m)
 	if hex.EncodeToString(m.Data) != "02"+goldenReport[2:]+goldenMemory || got != disk ||
