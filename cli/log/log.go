@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -33,6 +34,8 @@ type Options struct {
 
 	save  string // for replay: the backup file to write; empty: none
 	toEnd bool   // for replay: include the entries that are not known to be committed
+
+	salvage bool // for replay: end before the first entry that is damaged
 }
 
 // New returns the group.
@@ -75,12 +78,7 @@ func New(env connect.Env) *cli.Command {
 					"result of a query. " + where +
 					"  tidelock log replay data/node1\n" +
 					"  tidelock log replay data/node1 --to 120 --query get x",
-				Flags: append(machine, connect.MachineFlag(), to, program.OutputFlag(), &cli.StringFlag{
-					Name:  "query",
-					Usage: "run this `QUERY` of the machine; its arguments follow DIR",
-				}, &cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
-					&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
-						Usage: "replay all entries, even those not known to be committed"}),
+				Flags:  slices.Concat(machine, []cli.Flag{connect.MachineFlag(), to}, replayFlags()),
 				Action: action(env, 1, connect.Any, replay),
 			},
 			{
@@ -96,6 +94,18 @@ func New(env connect.Env) *cli.Command {
 			},
 			newAudit(env),
 		},
+	}
+}
+
+func replayFlags() []cli.Flag {
+	return []cli.Flag{
+		program.OutputFlag(),
+		&cli.StringFlag{Name: "query", Usage: "run this `QUERY` of the machine; its arguments follow DIR"},
+		&cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
+		&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
+			Usage: "replay all entries, even those not known to be committed"},
+		&cli.BoolFlag{Name: "salvage", DisableDefaultText: true,
+			Usage: "replay all entries up to the first damaged one, and print what is missing"},
 	}
 }
 
@@ -126,6 +136,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 			Options: common, From: core.Index(c.Uint64("from")), To: core.Index(c.Uint64("to")),
 			Last: c.Uint64("last"), Query: c.String("query"), Collection: c.String("collection"),
 			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
+			salvage: c.Bool("salvage"),
 		}
 		o.Machine.Name = c.String("machine")
 		if local {
@@ -151,7 +162,7 @@ func action(env connect.Env, least, most int, run func(Options, history) error) 
 
 // readStopped runs a command on a data directory.
 func readStopped(o Options, run func(Options, history) error) (err error) {
-	data, err := datadir.Open(o.Dir)
+	data, err := openStopped(o)
 	if err != nil {
 		return err
 	}
@@ -160,11 +171,7 @@ func readStopped(o Options, run func(Options, history) error) (err error) {
 			err = fmt.Errorf("close the copy: %w", closing)
 		}
 	}()
-	g, err := datadir.GroupOf(o.Dir, o.OnMachine)
-	if err != nil {
-		return err
-	}
-	return run(o, stopped{data, g})
+	return o.withSalvage(run(o, data))
 }
 
 // readRunning runs a command on a running node.

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/persist/wal"
@@ -338,5 +339,32 @@ func TestDamageIsFound(t *testing.T) {
 	}
 	if code, out := run(dir, "log show DIR"); code != exit.Corrupt {
 		t.Errorf("got code %d, %s", code, out)
+	}
+}
+
+func TestSalvageSavesWhatIsIntact(t *testing.T) {
+	dir, file := dataDir(t, 0), filepath.Join(t.TempDir(), "intact.snap")
+	path := must(filepath.Glob(filepath.Join(dir, "wal", "*.wal")))[0]
+	content := must(os.ReadFile(path))
+	content[bytes.Index(content, entries()[5].Data)+2] ^= 1
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		line string
+		code exit.Code
+		want string
+	}{
+		{"replay DIR", exit.Corrupt, "--salvage --save FILE"},
+		{"replay DIR --salvage --query get x", exit.OK, "1\n"},
+		{"replay DIR --salvage --save " + file, exit.OK, "the state lacks the entries 6 to 8: "},
+	} {
+		if code, got := run(dir, "log "+c.line); code != c.code || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got code %d, %s\nwant code %d, %s", c.line, code, got, c.code, c.want)
+		}
+	}
+	saved := must(backup.NewReader(bytes.NewReader(must(os.ReadFile(file))), file))
+	if got := saved.Meta().Snapshot.Index; got != 5 {
+		t.Errorf("the backup is at entry %d, want 5", got)
 	}
 }

@@ -29,6 +29,7 @@ type player struct {
 
 	committed core.Index        // the commit index known to the node
 	at        core.SnapshotMeta // after play: the position, time and membership of the state
+	missing   string            // with --salvage, what the damage has cost; empty: nothing
 }
 
 // newPlayer returns a player whose machine has the state of the snapshot, if that is not after
@@ -55,6 +56,9 @@ func newPlayer(o Options, h history, onlyCommitted bool) (*player, error) {
 			p.state.Start.Index+1, p.from.Index)
 	case p.to < p.from.Index:
 		p.from = core.SnapshotMeta{} // the log has all entries from the first on
+	}
+	if o.salvage {
+		p.keepIntact(h.(stopped)) // replay reads no running node
 	}
 	if p.plugin, err = machineOf(o, h); err != nil {
 		return nil, err
@@ -144,13 +148,14 @@ type played struct {
 	Sessions    int                    `json:"sessions"`
 	Collections []scripting.Collection `json:"collections,omitempty"`
 	LostKeys    []scripting.LostKeys   `json:"lost_keys,omitempty"`
+	Missing     string                 `json:"missing,omitempty"` // with --salvage
 }
 
 func replay(o Options, h history) error {
 	if err := checkSave(o); err != nil {
 		return err
 	}
-	p, err := newPlayer(o, h, !o.toEnd)
+	p, err := newPlayer(o, h, !o.toEnd && !o.salvage)
 	if err != nil {
 		return err
 	}
@@ -167,12 +172,15 @@ func replay(o Options, h history) error {
 			return fmt.Errorf("save the state: %w", err)
 		}
 	}
+	if p.missing != "" {
+		quote.Fprintf(o.Err, "warning: the state lacks %s\n", p.missing)
+	}
 	if o.Query != "" {
 		return p.ask(o)
 	}
 	r := played{
 		Index: p.to, Committed: p.to <= p.committed, Digest: p.machine.Digest(),
-		Sessions: p.machine.Len(), LostKeys: lost,
+		Sessions: p.machine.Len(), LostKeys: lost, Missing: p.missing,
 	}
 	if named, ok := p.machine.Inner().(fmt.Stringer); ok {
 		r.Machine = named.String()

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
 	"github.com/tidelock-raft/tidelock/core"
@@ -22,7 +24,7 @@ func checkSave(o Options) error {
 	if o.save == "" {
 		return nil
 	}
-	if o.OnMachine == "" {
+	if o.OnMachine == "" && !o.salvage {
 		return exit.Usagef("--save needs --on-machine with a named machine; tidelock recover continues " +
 			"the default one from its log")
 	}
@@ -62,22 +64,34 @@ func (p *player) save(o Options) error {
 // describe returns the description of a backup of the state.
 func (p *player) describe(o Options) (backup.Meta, error) {
 	dir := p.history.(stopped) // replay reads no running node
-	listed, err := nodedir.ReadReplicas(vfs.OS(), o.Dir)
+	history, err := historyOf(o.Dir, dir.group)
 	if err != nil {
 		return backup.Meta{}, err
 	}
-	isIt := func(r nodedir.Replica) bool { return r.Group == dir.group }
-	i := slices.IndexFunc(listed.Replicas, isIt)
-	if i < 0 || p.at.Index == 0 {
-		return backup.Meta{}, fmt.Errorf("%s has no entry of machine %s", o.Dir, o.OnMachine)
+	if p.at.Index == 0 {
+		return backup.Meta{}, fmt.Errorf("%s has no entry of machine %s", o.Dir, o.machineName())
 	}
 	m := backup.Meta{
 		Cluster: core.ClusterIDOf(dir.Cluster), Node: dir.Node, Group: dir.group, Name: o.OnMachine,
-		Taken: time.Now().UnixNano(), History: listed.Replicas[i].History, Snapshot: p.at,
+		Taken: time.Now().UnixNano(), History: history, Snapshot: p.at,
 	}
 	if named, ok := p.machine.Inner().(fmt.Stringer); ok {
 		m.Machine = named.String()
 		m.Machine = m.Machine[:min(len(m.Machine), backup.MaxNameBytes)]
 	}
 	return m, nil
+}
+
+// historyOf returns the history of a group in a data directory.
+func historyOf(dir string, g core.GroupID) (core.History, error) {
+	if g == core.DefaultGroup {
+		_, history, err := datadir.OriginOf(dir)
+		return history, err
+	}
+	listed, err := nodedir.ReadReplicas(vfs.OS(), dir)
+	i := slices.IndexFunc(listed.Replicas, func(r nodedir.Replica) bool { return r.Group == g })
+	if i < 0 {
+		return core.History{}, cmp.Or(err, fmt.Errorf("%s does not list group %d", dir, g))
+	}
+	return listed.Replicas[i].History, nil
 }

@@ -63,6 +63,8 @@ type outcome struct {
 
 	Kept    []string `json:"machines_kept,omitempty"`    // other machines that keep their logs
 	Emptied []string `json:"machines_emptied,omitempty"` // other machines that begin empty
+
+	Shortened []string `json:"machines_shortened,omitempty"` // those whose logs end at the damage
 }
 
 func run(o Options) error {
@@ -73,6 +75,7 @@ func run(o Options) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, outcome{
 			exit.Node(r.Node), o.Dir, r.Disk, r.Last.Index, r.Last.Term, r.Aside, r.Kept, r.Emptied,
+			r.Shortened,
 		})
 	}
 	kept := fmt.Sprintf("its log is kept up to %v", r.Last)
@@ -94,6 +97,10 @@ func printMachines(w io.Writer, r datadir.Rejoined) error {
 	var b strings.Builder
 	if len(r.Kept) > 0 {
 		quote.Fprintf(&b, "its replicas of %s keep their logs\n", datadir.Some(r.Kept))
+	}
+	if len(r.Shortened) > 0 {
+		quote.Fprintf(&b, "its replicas of %s keep their logs up to the damage, and may lack later "+
+			"writes\n", datadir.Some(r.Shortened))
 	}
 	if len(r.Emptied) > 0 {
 		quote.Fprintf(&b, "its replicas of %s cannot be read, and begin empty\n", datadir.Some(r.Emptied))

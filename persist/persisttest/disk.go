@@ -186,10 +186,36 @@ func (b *bench) rot(h *history, n int, isOpen bool) (where string, err error) {
 	if err != nil {
 		return where, orCorrupt(err)
 	}
-	if all := h.states[len(h.states)-1]; got != all {
+	if all := h.states[len(h.states)-1]; got != all && (isOpen || !b.lacksOnlyCovered(h, fresh.store)) {
 		err = fmt.Errorf("without an error the store holds\n%s\nwant\n%s", got, all)
 	}
 	return where, err
+}
+
+// lacksOnlyCovered reports whether a store has the end of a history, except for entries that the
+// snapshots cover. It compacts the store.
+func (b *bench) lacksOnlyCovered(h *history, s core.Store) bool {
+	intact := &bench{Subject: b.Subject, disk: vfs.NewMemory(1), dir: b.dir}
+	if intact.open() != nil {
+		return false
+	}
+	defer intact.store.Close()
+	_, err := h.play(intact.store)
+	got, gotErr := describeCompacted(s)
+	want, wantErr := describeCompacted(intact.store)
+	return errors.Join(err, gotErr, wantErr) == nil && got == want
+}
+
+func describeCompacted(s core.Store) (string, error) {
+	groups, err := s.Groups()
+	for _, g := range groups {
+		st, stateErr := s.State(g)
+		err = errors.Join(err, stateErr, s.Write([]core.Update{{Group: g, Compact: st.Snapshot.Index}}))
+	}
+	if err != nil {
+		return "", err
+	}
+	return describe(s)
 }
 
 func orCorrupt(err error) error {

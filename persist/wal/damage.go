@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -8,36 +9,46 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// How Open ties damage to one group.
+// How Open reads past a frame that was durable and no longer verifies. It tries three ways:
 //
-// A frame that was durable, and in which some records fail their sums, is accepted if each of these
-// is certainly an entry of a group other than core.DefaultGroup:
+//  1. It rebuilds fields that other bytes determine, and that a checksum then confirms (rebuild.go).
+//     Nothing is lost.
+//  2. It ties each damaged record to its group. That needs a valid header, lengths that lead to its
+//     tail, and a known group and a valid kind in the record. Other groups lose nothing.
+//  3. It skips to the next valid header. The gap may have held any record of any group, so Open
+//     fails unless a checkpoint follows.
 //
-//  1. The header of the frame verifies, and the lengths of the records lead to its tail. So no
-//     record is hidden.
-//  2. The record has the kind of an entry, names a known group, and has an index and a term that
-//     continue the log of that group. So it is no vote, and removes no entry.
-//  3. Its sum fits no other known group.
-//
-// If the group still holds that entry, all reads of the group return the damage until it is removed
-// or installed anew. No file is changed, and the segment is kept for as long as the entry.
+// A group that may have lost records then learns its state from later ones (loss.go). If it still
+// lacks something that it needs, all its reads return the damage until it is removed or installed
+// anew, and the segment is kept for as long. If that is core.DefaultGroup, Open fails.
 
-// flaw is a damaged entry that Open has accepted.
-type flaw struct {
-	index core.Index
-	slot  slot
-	err   error
+// tolerate moves behind the damaged frame at c.at, or returns damage. isLast reports that the
+// segment has no further frames.
+func (r *recovery) tolerate(c *scanner, after []*segment, damage error) (isLast bool, err error) {
+	f, isValid, err := c.peek(c.at)
+	if err != nil {
+		return false, err
+	}
+	if isValid && !r.end.isFollowedBy(f) { // the frame before it may be the wrong one
+		return false, damage
+	}
+	r.found = append(r.found, damage)
+	c.s.needsPrevious = c.s.needsPrevious || c.at == firstFrame
+	if r.rebuild(c, after) {
+		return false, nil
+	}
+	if isTied, err := r.tie(c); isTied || err != nil {
+		return false, err
+	}
+	return r.skip(c, after, damage)
 }
 
 // flawed returns the frame at c.at, which next has refused, and the offsets in it of the records
-// that fail their sums. ok reports whether it is a batch that meets condition 1.
+// that fail their sums. ok reports whether it is a batch whose lengths lead to its tail, so that no
+// record is hidden.
 func (c *scanner) flawed(e end) (f frame, body []byte, bad []int, ok bool) {
-	f, ok, err := c.peek(c.at)
-	if err != nil || !ok || f.kind != frameBatch || c.at == firstFrame || f.sequence != e.sequence ||
-		f.previous != e.chain || c.at+frameHeader+int64(f.length) > c.limit {
-		return f, nil, nil, false
-	}
-	if body, err = c.bytes(c.at+frameHeader, int64(f.length)); err != nil {
+	f, body, ok = c.unverified()
+	if !ok || f.kind != frameBatch || c.at == firstFrame || !e.isFollowedBy(f) {
 		return f, nil, nil, false
 	}
 	sum, count := f.previous, uint32(0)
@@ -54,82 +65,94 @@ func (c *scanner) flawed(e end) (f frame, body []byte, bad []int, ok bool) {
 	return f, body, bad, count == f.records && sum == f.tail
 }
 
-// tolerate applies the damaged frame at c.at, which was durable, and moves behind it. If it returns
-// false, the damage cannot be tied to groups, and the index is undefined.
-func (r *recovery) tolerate(c *scanner) bool {
-	f, body, bad, ok := c.flawed(r.end)
-	if !ok {
-		return false
+// unverified returns the frame at c.at if its header is valid. It does not check the records.
+func (c *scanner) unverified() (f frame, body []byte, ok bool) {
+	f, ok, err := c.peek(c.at)
+	if err != nil || !ok || c.at+frameHeader+int64(f.length) > c.limit {
+		return f, nil, false
 	}
-	for at, sum := 0, f.previous; at < len(body); {
+	body, err = c.bytes(c.at+frameHeader, int64(f.length))
+	return f, body, err == nil
+}
+
+// tie applies the intact records of the frame at c.at and moves behind it, if each damaged one
+// names its group and kind. Otherwise it changes nothing.
+func (r *recovery) tie(c *scanner) (ok bool, err error) {
+	f, body, bad, ok := c.flawed(r.end)
+	if !ok || slices.ContainsFunc(bad, func(at int) bool {
 		rec, _, _ := parseRecord(body[at:]) // flawed has parsed it
-		off, isBad := c.at+frameHeader+int64(at), slices.Contains(bad, at)
-		if isBad && !r.isEntryOfItsGroup(&rec, body[at:], sum) || r.apply(c.s, off, &rec) != nil {
-			return false
+		return rec.check() != nil || r.groups[rec.group] == nil || rec.kind == recordGroup
+	}) {
+		return false, nil
+	}
+	r.found = r.found[:len(r.found)-1] // for the errors of the records
+	for at := 0; at < len(body); {
+		rec, _, _ := parseRecord(body[at:])
+		off := c.at + frameHeader + int64(at)
+		if g := r.groups[rec.group]; slices.Contains(bad, at) && g != nil {
+			damage := c.s.corrupt(off, fmt.Errorf("%s: %w", rec.label(), errSum))
+			r.found = append(r.found, damage)
+			g.lose(c.s, damage, lacksAfter[rec.kind])
+		} else if slices.Contains(bad, at) {
+			return false, c.s.corrupt(off, errSum)
+		} else if err := r.apply(c.s, off, &rec); err != nil {
+			return false, c.s.corrupt(off, err)
 		}
-		if g := r.groups[rec.group]; isBad {
-			i := rec.entry().Index
-			found := c.s.corrupt(off, fmt.Errorf("entry %d of group %d: %w", i, rec.group, errSum))
-			g.flaws, r.found = append(g.flaws, flaw{i, rec.slot, found}), append(r.found, found)
-		}
-		sum, at = rec.slot.sum, at+int(rec.slot.length)
+		at += int(rec.slot.length)
 	}
 	c.at += frameRoom(int64(f.length))
 	r.end = end{sequence: f.sequence + 1, chain: f.head, kind: f.kind, at: c.at}
-	return true
+	return true, nil
 }
 
-// isEntryOfItsGroup checks conditions 2 and 3 for the record at the start of src, which follows
-// sum. The index checks a moved entry itself.
-func (x *index) isEntryOfItsGroup(r *record, src []byte, sum uint32) bool {
-	g := x.groups[r.group]
-	if g == nil || r.group == core.DefaultGroup || r.check() != nil ||
-		r.kind != recordEntry && r.kind != recordMoved {
-		return false
+// label names a record that has passed check.
+func (r *record) label() string {
+	if r.kind == recordEntry || r.kind == recordMoved {
+		return fmt.Sprintf("entry %d of group %d", r.word(0), r.group)
 	}
-	if e := r.entry(); r.kind == recordEntry &&
-		(e.Index != g.Last.Index+1 || e.Term < g.Last.Term || e.Term > g.Hard.Term) {
-		return false
-	}
-	renamed := slices.Clone(src[:r.slot.length-sumBytes])
-	for id := range x.groups {
-		little.PutUint64(renamed[recordHeader-8:], uint64(id))
-		if crc32.Update(sum, castagnoli, renamed) == r.slot.sum {
-			return false
-		}
-	}
-	return true
+	return fmt.Sprintf("%v record of group %d", r.kind, r.group)
 }
 
-// settleFlaws forgets the flaws of entries that were compacted. It returns that of an entry which
-// was replaced, because its true index may have been lower.
-func (x *index) settleFlaws() error {
-	for _, id := range x.ids() {
-		g := x.groups[id]
-		g.flaws = slices.DeleteFunc(g.flaws, func(f flaw) bool { return f.index <= g.Start.Index })
-		for _, f := range g.flaws {
-			if g.table.at(f.index) != f.slot {
-				return f.err
-			}
-		}
+// skip moves to the next valid header, which may be the first of the next segment.
+func (r *recovery) skip(c *scanner, after []*segment, damage error) (isLast bool, err error) {
+	off, found, err := c.later(r.sequence)
+	if err != nil {
+		return false, err
 	}
-	return nil
+	var f frame
+	if isLast = !found || off == c.s.proofAt(); !isLast {
+		f, _, err = c.peek(off)
+	} else if len(after) > 0 {
+		f, err = firstOf(after[0])
+	}
+	if err != nil {
+		return false, err
+	}
+	if f.kind == 0 {
+		return false, damage
+	}
+	// A checkpoint only repeats what the frames before it have said.
+	if isCheckpoint := c.at == firstFrame && f.sequence == r.sequence+1; !isCheckpoint {
+		r.loseAll(c.s, damage)
+	}
+	c.at, r.end = off, end{sequence: f.sequence, chain: f.previous, kind: frameBatch, at: off}
+	if isLast {
+		r.kind = frameSeal
+	}
+	return isLast, nil
 }
 
-// damage returns the error for all reads of a group that has a flaw, else nil.
-func (x *index) damage(id core.GroupID) error {
-	if g := x.groups[id]; g != nil && len(g.flaws) > 0 {
-		return g.flaws[0].err
-	}
-	return nil
+// isFollowedBy reports whether a frame continues the log.
+func (e end) isFollowedBy(f frame) bool {
+	return e.sequence == 0 || f.sequence == e.sequence && f.previous == e.chain
 }
 
 // nextToClean is scanner.next for the cleaner, which also passes damaged records that are dead.
 func (l *Log) nextToClean() (frame, []byte, error) {
 	scan := l.cleaner.scan
 	f, body, cause := scan.next(l.cleaner.end)
-	if cause == nil {
-		return f, body, nil
+	if !errors.Is(cause, errBroken) {
+		return f, body, cause
 	}
 	f, body, bad, ok := scan.flawed(l.cleaner.end)
 	if !ok || slices.ContainsFunc(bad, func(at int) bool {
@@ -140,4 +163,17 @@ func (l *Log) nextToClean() (frame, []byte, error) {
 	}
 	scan.at += frameRoom(int64(f.length))
 	return f, body, nil
+}
+
+// sumOf returns the sum that a record has after the sum before it.
+func sumOf(record []byte, before uint32) uint32 {
+	return crc32.Update(before, castagnoli, record[:len(record)-sumBytes])
+}
+
+// damage returns the error for all reads of a group that lacks something, else nil.
+func (x *index) damage(id core.GroupID) error {
+	if g := x.groups[id]; g != nil && g.loss != nil {
+		return g.loss.err
+	}
+	return nil
 }

@@ -158,7 +158,7 @@ func TestEveryFlippedBit(t *testing.T) {
 				_, _, got, err := opened(t, rotten)
 				switch {
 				case errors.Is(err, core.ErrCorrupt):
-				case err == nil && got == states[len(states)-1]:
+				case err == nil && uncovered(got) == uncovered(states[len(states)-1]):
 				case err == nil && !closed && off >= last && got == states[len(states)-2]:
 					missing++
 				default:

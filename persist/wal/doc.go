@@ -8,7 +8,8 @@
 // each read.
 //
 //   - format.go draws the files byte by byte.
-//   - recover.go distinguishes an unfinished write from damage; damage.go ties damage to a group.
+//   - recover.go distinguishes an unfinished write from damage; damage.go reads past damage,
+//     with rebuild.go and loss.go; salvage.go reads what is intact of a log that cannot be opened.
 //   - write.go writes, read.go reads.
 //   - maintain.go makes new segments and removes old ones; clean.go moves live entries out of an
 //     old segment so that it can be removed.

@@ -26,7 +26,7 @@ type Report struct {
 }
 
 // Verify reads a log and checks every record. It changes nothing. Errors are those of Open, and
-// damage that Open ties to a group: only with such an error does the report have Groups. The log
+// damage that Open reads past: only with such an error does the report have Groups. The log
 // must not be open for writing.
 func Verify(fsys vfs.FS, dir string) (Report, error) {
 	return inspect(fsys, dir, nil)

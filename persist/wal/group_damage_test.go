@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -40,39 +41,38 @@ func withFlip(all map[string]string, name string, bit int) map[string]string {
 	return all
 }
 
-// TestFlippedBitCostsItsGroupOrAll flips each bit of the last batch. No group may lose anything
-// without an error, and a bit in the time or the data of an entry costs only its group.
-func TestFlippedBitCostsItsGroupOrAll(t *testing.T) {
+// TestFlippedBitCostsAtMostItsGroup flips each bit of the last batch. No group may lose anything
+// without an error, and only a bit in the records of a group may cost that group.
+func TestFlippedBitCostsAtMostItsGroup(t *testing.T) {
 	all, name, slots := threeGroups(t, small())
-	lo, hi := int(slots[1].offset-entryFixed), int(slots[3].offset+slots[3].length)
+	const hardBytes = recordFixed + 3*8
+	lo, hi := int(slots[1].offset-hardBytes-frameHeader), int(slots[3].offset+slots[3].length)
 	for bit := 8 * lo; bit < 8*hi; bit++ {
 		var owner core.GroupID
 		for g, s := range slots {
-			if at := uint32(bit / 8); g != 1 && s.offset+32 <= at && at < s.offset+s.length-sumBytes {
+			if at := uint32(bit / 8); s.offset-hardBytes <= at && at < s.offset+s.length {
 				owner = g
 			}
 		}
 		l, err := Open(disk(t, withFlip(all, name, bit)), testDir, small())
 		if err != nil {
-			if owner != 0 || !errors.Is(err, core.ErrCorrupt) {
+			if owner != core.DefaultGroup || !errors.Is(err, core.ErrCorrupt) {
 				t.Fatalf("bit %d of group %d: %v", bit, owner, err)
 			}
 			continue
 		}
-		damaged := 0
 		for g := range slots {
 			st, err := l.State(g)
 			got, readErr := l.Entries(nil, g, 1, 3, 1<<20)
-			if g != 1 && errors.Is(err, core.ErrCorrupt) && errors.Is(readErr, core.ErrCorrupt) {
-				damaged++
-			} else if g == owner || err != nil || st.Hard.Vote != 2 || len(got) != 2 {
-				t.Fatalf("bit %d, group %d: got %+v, %v, %d entries, %v", bit, g, st, err, len(got), readErr)
+			if g == owner && errors.Is(err, core.ErrCorrupt) && errors.Is(readErr, core.ErrCorrupt) {
+				continue
+			}
+			want := fmt.Sprint(entries(1, 1, 2, 8)[0], entries(1, 2, 3, 8)[0])
+			if err != nil || st.Hard.Vote != 2 || len(got) != 2 || fmt.Sprint(got[0], got[1]) != want {
+				t.Fatalf("bit %d, group %d: got %+v, %v, %v, %v", bit, g, st, err, got, readErr)
 			}
 		}
 		must(t, l.Close())
-		if damaged != 1 {
-			t.Fatalf("bit %d costs %d groups", bit, damaged)
-		}
 	}
 }
 

@@ -15,13 +15,17 @@ import (
 type index struct {
 	groups   map[core.GroupID]*group
 	segments []*segment // numbers ascend by one; the last is being written
+
+	// For recovery.
+	gap         *loss // damage since the last checkpoint that may have held any record
+	keepsUnsure bool  // for Salvage: see endAt
 }
 
 // group holds the entries Start.Index+1 … Last.Index.
 type group struct {
 	core.State
 	table table
-	flaws []flaw
+	loss  *loss
 }
 
 func (x *index) segment(number uint32) *segment {
@@ -54,6 +58,9 @@ func (x *index) apply(s *segment, off int64, r *record) error {
 		return err
 	}
 	g := x.groups[r.group]
+	if g == nil || g.loss != nil {
+		g = x.bridge(g, r)
+	}
 	if g == nil && r.kind != recordInstall {
 		return fmt.Errorf("%w: %v of unknown group %d", errRecord, r.kind, r.group)
 	}
@@ -73,6 +80,7 @@ func (x *index) apply(s *segment, off int64, r *record) error {
 		return x.applyCompact(g, r)
 	case recordRemove:
 		g.table.forget(0, g.Last.Index+1, x.released)
+		g.forgetLoss()
 		delete(x.groups, r.group)
 	case recordGroup:
 		return fmt.Errorf("%w: %v outside of a checkpoint", errRecord, r.kind)
@@ -121,7 +129,8 @@ func (x *index) applyInstall(g *group, r *record) error {
 		x.groups[r.group] = g
 	}
 	g.table.forget(0, g.Last.Index+1, x.released)
-	g.table, g.flaws = table{}, nil
+	g.table = table{}
+	g.forgetLoss()
 	g.Start, g.Last, g.Snapshot = meta.Position, meta.Position, meta
 	return nil
 }
@@ -147,11 +156,11 @@ func (x *index) applyCompact(g *group, r *record) error {
 // checkpoint adopts the groups of the first checkpoint, and compares those of later ones with the
 // index.
 func (x *index) checkpoint(body []byte, groups uint32, first bool) error {
-	do := x.adopt
+	do, listed := x.adopt, map[core.GroupID]bool{}
 	if !first {
 		do = x.compare
-		if int(groups) != len(x.groups) {
-			return fmt.Errorf("%w: checkpoint of %d groups, have %d", errRecord, groups, len(x.groups))
+		if x.gap == nil && int(groups) > len(x.groups) {
+			return x.miscounted(groups)
 		}
 	}
 	for len(body) > 0 {
@@ -172,9 +181,17 @@ func (x *index) checkpoint(body []byte, groups uint32, first bool) error {
 		if err != nil {
 			return err
 		}
-		body = rest
+		body, listed[r.group] = rest, true
+	}
+	x.dropUnlisted(listed)
+	if x.gap = nil; !first && int(groups) != len(x.groups) {
+		return x.miscounted(groups)
 	}
 	return nil
+}
+
+func (x *index) miscounted(groups uint32) error {
+	return fmt.Errorf("%w: checkpoint of %d groups, have %d", errRecord, groups, len(x.groups))
 }
 
 func (x *index) adopt(id core.GroupID, st core.State) error {
@@ -193,22 +210,12 @@ func (x *index) adopt(id core.GroupID, st core.State) error {
 
 func (x *index) compare(id core.GroupID, st core.State) error {
 	g := x.groups[id]
+	if g == nil && x.gap != nil || g != nil && g.loss != nil && !g.loss.isPinned {
+		return x.adoptAfterLoss(id, st)
+	}
 	if g == nil || g.Hard != st.Hard || g.Start != st.Start || g.Last != st.Last ||
 		!g.Snapshot.Equal(st.Snapshot) {
 		return fmt.Errorf("%w: checkpoint of group %d does not match the log", errRecord, id)
-	}
-	return nil
-}
-
-// complete returns an error unless the index has the position of every entry.
-func (x *index) complete() error {
-	for _, id := range x.ids() {
-		g := x.groups[id]
-		for i := g.Start.Index + 1; i <= g.Last.Index; i++ {
-			if g.table.at(i).length == 0 {
-				return fmt.Errorf("%w: it held entry %d of group %d", ErrMissing, i, id)
-			}
-		}
 	}
 	return nil
 }

@@ -103,9 +103,15 @@ func (l *Log) open() error {
 	if err = r.run(l.fs.OpenReadWrite, l.dir, list); err == nil {
 		l.index, l.end, l.next, l.proved = r.index, r.end, r.next, r.proved
 		for _, damage := range r.found {
-			l.config.Logger.Error("the log has a damaged entry; other groups are intact", "cause", damage)
+			l.config.Logger.Error("the log is damaged; it is read past the damage", "cause", damage)
 		}
 		err = l.begin()
+	}
+	if err == nil && len(r.compactions) > 0 {
+		var length int64
+		if length, err = l.check(r.compactions); err == nil {
+			err = l.write(r.compactions, length)
+		}
 	}
 	if err != nil {
 		closeFiles(append(append(l.index.segments, r.segments...), r.next))

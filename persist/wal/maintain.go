@@ -177,10 +177,13 @@ func (l *Log) ensureNext(size int64) error {
 func (l *Log) retire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.index.segments) > 1 && l.index.segments[0].live == 0 {
-		l.retired = append(l.retired, l.index.segments[0])
-		l.index.segments = l.index.segments[1:]
+	all, first := l.index.segments, 0
+	for i := 1; i < len(all) && all[i-1].live == 0; i++ {
+		if !all[i].needsPrevious {
+			first = i
+		}
 	}
+	l.retired, l.index.segments = append(l.retired, all[:first]...), all[first:]
 }
 
 // recycle removes the oldest segment, or keeps its file as a spare. It syncs the directory each

@@ -95,8 +95,8 @@ func (r run) read(dst []core.Entry, g core.GroupID) ([]core.Entry, error) {
 	last := r.slots[len(r.slots)-1]
 	base := r.slots[0].offset - sumBytes
 	buf := make([]byte, last.offset+last.length-base)
-	if err := readFull(r.s.file, buf, int64(base)); err != nil {
-		return nil, r.s.fault(int64(base), err)
+	if err := r.s.read(buf, int64(base)); err != nil {
+		return nil, err
 	}
 	for i, at := range r.slots {
 		from := at.offset - base

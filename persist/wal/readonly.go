@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -22,8 +23,21 @@ func OpenReadOnly(fsys vfs.FS, dir string) (*Log, error) {
 		closeFiles(append(r.segments, r.next))
 		return nil, fmt.Errorf("open log: %w", err)
 	}
+	r.compact(r.compactions)
+	return r.readOnly(fsys, dir), nil
+}
+
+// compact applies compactions up to snapshots to the index alone.
+func (r *recovery) compact(compactions []core.Update) {
+	for _, u := range compactions {
+		g := r.groups[u.Group]
+		g.Start = g.Snapshot.Position
+	}
+}
+
+func (r *recovery) readOnly(fsys vfs.FS, dir string) *Log {
 	return &Log{
 		fs: fsys, dir: dir, lock: io.NopCloser(nil), failed: errReadOnly,
 		index: r.index, end: r.end, next: r.next,
-	}, nil
+	}
 }

@@ -16,7 +16,7 @@ import (
 // A frame is written only after the previous one is durable. So a crash can damage one frame only:
 // the last one, which was not acknowledged. The log ends at the first frame that does not verify,
 // if both conditions hold. Otherwise the log is damaged: Open returns a *core.CorruptError and
-// changes no file, unless the damage is tied to a group (damage.go).
+// changes no file, unless it can read past the damage (damage.go).
 //
 //  1. No later frame was written: the rest of the segment has no header of a later frame, and the
 //     next segment does not begin with a frame. If there is a header at the end itself, it belongs
@@ -71,8 +71,10 @@ type recovery struct {
 	proved uint64   // the next sequence if there is a proof of the last batch, else 0
 	visit  func(s *segment, off int64, f frame, body []byte) error
 
-	tolerates bool    // damage that is tied to a group: see damage.go
-	found     []error // such damage
+	tolerates   bool          // it reads past damage: see damage.go
+	found       []error       // that damage
+	rebuilt     []*segment    // those with a damaged header
+	compactions []core.Update // remove the entries that are missing, and not needed
 }
 
 // numbers returns the numbers of the segments in a directory, ascending.
@@ -109,15 +111,14 @@ func (r *recovery) run(open func(string) (vfs.File, error), dir string, list []u
 		if i > 0 && number != list[i-1]+1 {
 			return missing(dir, list[i-1]+1, ErrMissing)
 		}
-		s, err := openSegment(open, dir, number)
+		s, err := r.openSegment(open, dir, number)
 		if err != nil {
 			return err
 		}
 		r.segments = append(r.segments, s)
-		if s.log != r.segments[0].log {
-			return s.corrupt(0, fmt.Errorf("%w: got log %x, want %x",
-				ErrForeign, s.log, r.segments[0].log))
-		}
+	}
+	if err := r.compareLogs(); err != nil || len(list) == 0 {
+		return err
 	}
 	all := r.segments
 	for i, s := range all {
@@ -139,10 +140,41 @@ func (r *recovery) run(open func(string) (vfs.File, error), dir string, list []u
 	if used < len(all) {
 		r.next = all[used]
 	}
-	if err := r.complete(); err != nil {
-		return missing(dir, all[0].number-1, err)
+	if r.gap != nil {
+		return r.gap.err
 	}
-	return r.settleFlaws()
+	r.compactions = r.settle(r.absent(dir))
+	for _, id := range r.ids() {
+		if err := r.damage(id); err != nil && (id == core.DefaultGroup || !r.tolerates) {
+			return err
+		}
+	}
+	r.pinLosses()
+	return nil
+}
+
+// compareLogs checks that the segments are of one log. Those with a damaged header get its id; their
+// frames must still continue the others.
+func (r *recovery) compareLogs() error {
+	at := slices.IndexFunc(r.segments, func(s *segment) bool { return !slices.Contains(r.rebuilt, s) })
+	for _, s := range r.segments {
+		want := r.segments[max(at, 0)].log
+		if slices.Contains(r.rebuilt, s) {
+			s.log = want
+		} else if s.log != want {
+			return s.corrupt(0, fmt.Errorf("%w: got log %x, want %x", ErrForeign, s.log, want))
+		}
+	}
+	return nil
+}
+
+// absent returns the function that reports an error for the segment before the first one, and adds
+// it to found.
+func (r *recovery) absent(dir string) func(error) error {
+	return func(err error) error {
+		r.found = append(r.found, missing(dir, r.segments[0].number-1, err))
+		return r.found[len(r.found)-1]
+	}
 }
 
 // closeFiles closes the files of segments, which may be listed twice.
@@ -168,10 +200,13 @@ func (r *recovery) segment(s *segment, after []*segment) (done bool, err error) 
 		f, body, err := c.next(r.end)
 		if errors.Is(err, errBroken) {
 			err = r.stop(c, f, err, after)
-			if r.tolerates && errors.Is(err, core.ErrCorrupt) && r.tolerate(c) {
-				continue
+			if !r.tolerates || !errors.Is(err, core.ErrCorrupt) {
+				return true, err
 			}
-			return true, err
+			if isLast, err := r.tolerate(c, after, err); isLast || err != nil {
+				return err != nil, err
+			}
+			continue
 		}
 		if err == nil {
 			err = r.frame(s, off, f, body)
@@ -187,13 +222,17 @@ func (r *recovery) segment(s *segment, after []*segment) (done bool, err error) 
 	return false, nil
 }
 
-func inUse(s *segment) (bool, error) {
+// firstOf returns the header of the first frame of a segment, or zero if it has none.
+func firstOf(s *segment) (frame, error) {
+	if s.file == nil {
+		return frame{}, nil
+	}
 	c, err := newScanner(s)
 	if err != nil {
-		return false, err
+		return frame{}, err
 	}
-	_, used, err := c.peek(firstFrame)
-	return used, err
+	f, _, err := c.peek(firstFrame)
+	return f, err
 }
 
 // frame applies one frame.
@@ -241,15 +280,15 @@ func (r *recovery) stop(c *scanner, f frame, cause error, after []*segment) erro
 		return damaged("and there is no earlier segment")
 	}
 	for i, s := range after {
-		used, err := inUse(s)
+		first, err := firstOf(s)
 		if err != nil {
 			return err
 		}
-		if used || i > 0 || c.at == firstFrame {
+		if first.kind != 0 || i > 0 || c.at == firstFrame {
 			return damaged("but %s follows", s.path)
 		}
 	}
-	if f.kind != 0 && r.sequence != 0 && (f.sequence != r.sequence || f.previous != r.chain) {
+	if f.kind != 0 && !r.isFollowedBy(f) {
 		return damaged("and the data there is not an interrupted write")
 	}
 	off, found, err := c.later(r.sequence)

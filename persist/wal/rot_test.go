@@ -41,11 +41,11 @@ func inUseOf(t testing.TB, all map[string]string) []string {
 	return names
 }
 
-// TestMidLogCorruptionIsFatal damages each frame that has a proof or a successor, in each way. Open
-// and Verify must report the file and the offset, and change nothing.
-func TestMidLogCorruptionIsFatal(t *testing.T) {
+// TestMidLogCorruptionIsReported damages each frame that has a proof or a successor, in each way.
+// Verify must report the file and the offset. So must Open, unless it loses nothing.
+func TestMidLogCorruptionIsReported(t *testing.T) {
 	for _, closed := range []bool{false, true} {
-		all, _ := rotated(t, closed)
+		all, want := rotated(t, closed)
 		names := inUseOf(t, all)
 		for n, name := range names {
 			offsets := frames(t, all[name])
@@ -56,7 +56,7 @@ func TestMidLogCorruptionIsFatal(t *testing.T) {
 				for what, damage := range damages {
 					content := []byte(all[name])
 					damage(content, off, offsets[i+1])
-					if err := reported(t, all, name, string(content)); err != nil {
+					if err := reported(t, all, name, string(content), want); err != nil {
 						t.Errorf("%s in frame %d of %s, closed %v: %v", what, i, name, closed, err)
 					}
 				}
@@ -66,7 +66,7 @@ func TestMidLogCorruptionIsFatal(t *testing.T) {
 }
 
 // reported checks that damage to a file is reported for the first frame that it changes.
-func reported(t testing.TB, all map[string]string, name, content string) error {
+func reported(t testing.TB, all map[string]string, name, content, want string) error {
 	t.Helper()
 	first := int64(0)
 	for content[first] == all[name][first] {
@@ -76,14 +76,16 @@ func reported(t testing.TB, all map[string]string, name, content string) error {
 	n, _ := slices.BinarySearch(offsets, first+1)
 	rotten := maps.Clone(all)
 	rotten[name] = content
-	_, _, _, err := opened(t, rotten)
-	corrupt, ok := errors.AsType[*core.CorruptError](err)
-	if !ok || filepath.Base(corrupt.Path) != name || corrupt.Offset != offsets[n-1] {
-		return fmt.Errorf("got %v, want damage at %d", err, offsets[n-1])
+	isThere := func(err error) bool {
+		corrupt, ok := errors.AsType[*core.CorruptError](err)
+		return ok && filepath.Base(corrupt.Path) == name && corrupt.Offset >= offsets[n-1] &&
+			corrupt.Offset < offsets[n]+512 // the damage may reach to the end of a sector
 	}
-	_, again := Verify(disk(t, rotten), testDir)
-	if again == nil || !strings.Contains(err.Error(), again.Error()) {
-		return fmt.Errorf("verify: got %v, open says %v", again, err)
+	if got, err := reopened(t, rotten); !isThere(err) && (err != nil || uncovered(got) != uncovered(want)) {
+		return fmt.Errorf("got %s, %v, want damage at %d", got, err, offsets[n-1])
+	}
+	if _, err := Verify(disk(t, rotten), testDir); !isThere(err) {
+		return fmt.Errorf("verify: got %v, want damage at %d", err, offsets[n-1])
 	}
 	return nil
 }
@@ -96,13 +98,14 @@ func TestCorruptionNotTruncated(t *testing.T) {
 		offsets := frames(t, all[name])
 		path := filepath.Join(testDir, name)
 		m := disk(t, all)
-		must(t, m.Flip(path, offsets[0]+frameHeader+8, 0x10))
+		at := offsets[len(offsets)/2+1] - 2*frameAlign // in the data of an entry
+		must(t, m.Flip(path, at, 0x10))
 		for range 3 {
 			_, err := Open(m, testDir, small())
 			wantErr(t, name, err, core.ErrCorrupt)
 			m = m.CrashWith(vfs.Cut{Keep: 1, Names: 1})
 		}
-		must(t, m.Flip(path, offsets[0]+frameHeader+8, 0x10))
+		must(t, m.Flip(path, at, 0x10))
 		if got := text(t, open(t, m, small())); got != want {
 			t.Errorf("%s, repaired: got %s, want %s", name, got, want)
 		}
@@ -170,15 +173,14 @@ func TestLostAndMisdirectedWrites(t *testing.T) {
 			if proof && acked > 0 {
 				acked-- // the proof has overwritten the last batch
 			}
-			l, n, err := s.holds(t, m, acked)
-			if err == nil && n >= acked {
-				return l.Close()
+			_, _, got, err := opened(t, kept)
+			if err == nil && slices.ContainsFunc(s.states[acked:], func(want string) bool {
+				return uncovered(got) == uncovered(want)
+			}) {
+				return nil
 			}
 			if corrupt, ok := errors.AsType[*core.CorruptError](err); !ok || corrupt.Path == "" {
-				return fmt.Errorf("got %d batches, %v, want damage with its place", n, err)
-			}
-			if !maps.Equal(files(t, m), kept) {
-				return errors.New("files have changed though Open fails")
+				return fmt.Errorf("got %s, %v, want damage with its place", got, err)
 			}
 			reported++
 			return nil
@@ -222,7 +224,7 @@ func TestStaleSectors(t *testing.T) {
 			tried++
 			if errors.Is(err, core.ErrCorrupt) {
 				found++
-			} else if err != nil || got != s.states[len(s.states)-1] {
+			} else if err != nil || uncovered(got) != uncovered(s.states[len(s.states)-1]) {
 				t.Fatalf("%s at %d as it was: got %s, %v", name, off, got, err)
 			}
 		}

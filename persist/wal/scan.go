@@ -33,9 +33,9 @@ func (c *scanner) bytes(off, n int64) ([]byte, error) {
 			c.buf = make([]byte, size)
 		}
 		c.buf, c.base = c.buf[:size], off
-		if err := readFull(c.s.file, c.buf, off); err != nil {
+		if err := c.s.read(c.buf, off); err != nil {
 			c.buf = c.buf[:0]
-			return nil, c.s.fault(off, err)
+			return nil, err
 		}
 	}
 	return c.buf[off-c.base:][:n], nil
@@ -57,7 +57,7 @@ func (c *scanner) next(e end) (frame, []byte, error) {
 		return f, nil, err
 	case !ok:
 		return f, nil, broken("header checksum mismatch")
-	case e.sequence != 0 && (f.sequence != e.sequence || f.previous != e.chain):
+	case !e.isFollowedBy(f):
 		return f, nil, broken("got number %d after %08x, want %d after %08x",
 			f.sequence, f.previous, e.sequence, e.chain)
 	case c.at+frameHeader+int64(f.length) > c.limit:

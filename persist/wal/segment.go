@@ -20,10 +20,14 @@ type segment struct {
 	file vfs.File
 	live int64        // bytes of entry records that the index points to
 	refs atomic.Int32 // by the index and by each read in progress; the last release closes the file
+
+	// Set by recovery.
+	patches       []patch // see rebuild.go
+	needsPrevious bool    // its checkpoint is damaged, so the log must not begin with it
 }
 
 func (s *segment) release() error {
-	if s.refs.Add(-1) == 0 {
+	if s.refs.Add(-1) == 0 && s.file != nil {
 		return s.named(s.file.Close())
 	}
 	return nil
@@ -49,7 +53,9 @@ func (s *segment) corrupt(off int64, err error) error {
 }
 
 // openSegment opens a segment by open, which is Open or OpenReadWrite of a file system.
-func openSegment(open func(string) (vfs.File, error), dir string, number uint64) (*segment, error) {
+func (r *recovery) openSegment(
+	open func(string) (vfs.File, error), dir string, number uint64,
+) (*segment, error) {
 	s := &segment{path: filepath.Join(dir, segmentName(number))}
 	s.refs.Store(1)
 	var err error
@@ -62,6 +68,9 @@ func openSegment(open func(string) (vfs.File, error), dir string, number uint64)
 	}
 	if s.header, s.sum, err = decodeHeader(buf); err == nil && s.number != number {
 		err = fmt.Errorf("%w: it is number %d", ErrForeign, s.number)
+	} else if err != nil && !errors.Is(err, ErrVersion) && r.tolerates && s.rebuildHeader(buf, number) {
+		r.found, r.rebuilt = append(r.found, s.corrupt(0, err)), append(r.rebuilt, s)
+		err = nil
 	}
 	switch {
 	case errors.Is(err, ErrVersion):

@@ -34,10 +34,14 @@ func (t *table) at(i core.Index) slot {
 	return slot{}
 }
 
-// put sets the slot of i, which must not be below low unless the table is empty.
+// put sets the slot of i.
 func (t *table) put(i core.Index, s slot) {
 	if len(t.chunks) == 0 {
 		t.low = i - i%chunkSlots
+	}
+	if i < t.low { // after damage
+		low := i - i%chunkSlots
+		t.chunks, t.low = append(make([]*chunk, (t.low-low)/chunkSlots), t.chunks...), low
 	}
 	n := int((i - t.low) / chunkSlots)
 	for n >= len(t.chunks) {

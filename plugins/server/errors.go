@@ -85,7 +85,8 @@ func advise(err error, dir string) error {
 			"but with --join, or it may begin a cluster of its own. Keep the directory: it may have the "+
 			"only replica of a machine", dir)
 	} else if runs, lost := nodedir.ReadRuns(vfs.OS(), dir); lost == nil && len(runs.Heard) == 0 {
-		next = "start over from a backup: tidelock restore"
+		next = "start over from a backup: tidelock restore. To save what is intact as one: tidelock " +
+			"log replay " + quote.Path(dir) + " --salvage --save FILE"
 	}
 	return fmt.Errorf("%w. Restore the missing files, or, %s", err, next)
 }

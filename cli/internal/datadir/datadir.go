@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/persist/wal"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -28,6 +29,7 @@ type Data struct {
 	Machine   string // empty: not recorded, as by an earlier version
 	Store     core.Store
 	Snapshots core.Snapshots
+	Losses    map[core.GroupID]wal.Loss // see Salvage; nil: the store has opened as it is
 
 	scratch string // directory of the copy
 	lock    io.Closer

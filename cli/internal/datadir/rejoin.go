@@ -24,6 +24,7 @@ type Rejoined struct {
 
 	// The other machines whose replicas keep their logs, and those whose data were set aside.
 	Kept, Emptied []string
+	Shortened     []string // those that keep their logs up to the damage
 }
 
 // rejoinSuffix and the number of the last incarnation are appended to the names of what is set
@@ -35,7 +36,7 @@ const rejoinSuffix = ".before-rejoin-"
 // votes and acknowledgements no longer count, and the other nodes send what is missing. The log
 // stays if the votes of the group belong to disks. Otherwise it is set aside, because only a node
 // without a log does not vote before it has caught up. The replicas of other machines get new disk
-// ids too, and keep their logs unless these cannot be read. Nothing is deleted. After an error,
+// ids too, and keep their logs as far as these can be read. Nothing is deleted. After an error,
 // Rejoin can be repeated. Errors: exit.ErrUsage.
 func Rejoin(dir string) (done Rejoined, err error) {
 	fsys := vfs.OS()
@@ -82,6 +83,11 @@ func Rejoin(dir string) (done Rejoined, err error) {
 func (d *Data) setUnusableAside(
 	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
 ) error {
+	if d.needsSalvage(owner) {
+		if ok, err := keepIntact(done, owner, dir, suffix, keepsDefault); ok || err != nil {
+			return err
+		}
+	}
 	replicas, err := d.allReplicas(dir)
 	if err != nil {
 		return err

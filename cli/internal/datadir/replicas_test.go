@@ -139,7 +139,7 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	}
 }
 
-func TestRejoinSetsAsideAMachineWithADamagedEntry(t *testing.T) {
+func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
 	var last wal.Item
 	_, err := wal.Walk(vfs.OS(), filepath.Join(dir, "wal"), func(i wal.Item) error {
@@ -160,10 +160,12 @@ func TestRejoinSetsAsideAMachineWithADamagedEntry(t *testing.T) {
 	}
 	done, err := Rejoin(dir)
 	noError(t, err)
-	if !slices.Equal(done.Emptied, []string{"locks"}) {
+	if !slices.Equal(done.Shortened, []string{"locks"}) || len(done.Kept) != 1 {
 		t.Errorf("got %+v", done)
 	}
-	wantGroups(t, dir, 7)
+	wantGroups(t, dir, 7, 8)
+	_, err = Examine(dir)
+	noError(t, err)
 }
 
 func TestMigrationKeepsOtherMachines(t *testing.T) {

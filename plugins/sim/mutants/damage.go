@@ -19,10 +19,10 @@ var damage = []Mutant{
 		New: "\tvar first *core.SnapshotMeta\n" +
 			"if at, ok := r.recordAt(g.ID); ok { record.Disk = r.records[at].Disk }\n",
 	}, {
-		Name: "damage: the cleaner gives a damaged entry a valid sum",
-		File: "persist/wal/damage.go", Package: "persist/wal",
-		Test: "TestDamagedEntryIsKeptUntilItsGroupIsRemoved",
-		Old:  "return r.check() != nil || l.alive(",
-		New:  "return r.check() != nil && l.alive(",
+		Name: "damage: a checkpoint hides that a vote is lost",
+		File: "persist/wal/loss.go", Package: "persist/wal",
+		Test: "TestLostVoteOutlastsCheckpoints",
+		Old:  "g.Last.Index++",
+		New:  "_ = g",
 	},
 }

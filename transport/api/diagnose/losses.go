@@ -87,9 +87,26 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 			"dropped and restored from a backup only after an empty start or the removal of %s", name,
 			nodeNames(stopped)))
 	default:
+		a.adviseToSalvage(m, away)
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
 			append(a.makeRoom(), dropMachine(name), a.restoreFromBackup(m))...)
 	}
+}
+
+// adviseToSalvage adds the remedy that continues a machine from what is intact of a damaged replica.
+func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
+	at := slices.IndexFunc(away, func(r *Replica) bool {
+		return m.closed[r.ID].Damaged && m.closed[r.ID].Error != directory.NoLog
+	})
+	if at < 0 {
+		return
+	}
+	id, name := away[at].ID, m.group.Name
+	steps := append(a.makeRoom(), do(actStop, "stop node %d", id).at(id),
+		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).at(id).
+			saying("save what is intact of machine %s, and bring the file here", name), start(id))
+	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
+		Loss{[]string{name}, ids(away)}, append(steps, a.replaceBySaved(m, id)...)...)
 }
 
 // makeRoom returns the steps that keep a restore from failing for lack of space. That would leave
