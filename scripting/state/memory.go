@@ -17,13 +17,13 @@ func (m Memory) HasPast() bool { return m.s.stale.n > 0 }
 // no commits, and does nothing while there are uncommitted writes.
 func (m Memory) Sweep(items int) {
 	s := m.s
-	if len(s.journal) > 0 || s.settled() {
+	if s.journal.len() > 0 || s.settled() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sweep(items)
-	s.commit()
+	s.commit(0)
 }
 
 // Discard frees the memory of the Space once its last View is released, even if pointers to either
