@@ -100,7 +100,8 @@ func New(env connect.Env) *cli.Command {
 func replayFlags() []cli.Flag {
 	return []cli.Flag{
 		program.OutputFlag(),
-		&cli.StringFlag{Name: "query", Usage: "run this `QUERY` of the machine; its arguments follow DIR"},
+		&cli.StringFlag{Name: "query",
+			Usage: "run this `QUERY` of the machine; its arguments follow DIR"},
 		&cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
 		&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
 			Usage: "replay all entries, even those not known to be committed"},

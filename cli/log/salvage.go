@@ -58,8 +58,8 @@ func (o Options) withSalvage(err error) error {
 	if o.OnMachine != "" {
 		on = " --on-machine " + quote.Shell(o.OnMachine)
 	}
-	return fmt.Errorf("%w. To save what is intact: tidelock log replay %s%s --salvage --save FILE", err,
-		quote.Path(o.Dir), on)
+	return fmt.Errorf("%w. To save what is intact: tidelock log replay %s%s --salvage --save FILE",
+		err, quote.Path(o.Dir), on)
 }
 
 // keepIntact makes the player end before the first entry that cannot be read, and begin without
@@ -76,7 +76,8 @@ func (p *player) keepIntact(s stopped) {
 			p.to, loss.Err, loss.IsExact, hasLoss = next-1, err, loss.IsExact || !hasLoss, true
 			break
 		}
-		if next += core.Index(len(entries)); err != nil || hi <= end {
+		next += core.Index(len(entries))
+		if err != nil || hi <= end {
 			hi = next + 1 // one by one, up to the damage
 		}
 	}
@@ -85,7 +86,8 @@ func (p *player) keepIntact(s stopped) {
 	case last > p.to && loss.IsExact:
 		p.missing = fmt.Sprintf("the entries %d to %d: %v", p.to+1, last, loss.Err)
 	case last > p.to:
-		p.missing = fmt.Sprintf("the entries %d to %d, and perhaps later ones: %v", p.to+1, last, loss.Err)
+		p.missing = fmt.Sprintf("the entries %d to %d, and perhaps later ones: %v", p.to+1, last,
+			loss.Err)
 	case !loss.IsExact:
 		p.missing = fmt.Sprintf("any entries after %d: %v", p.to, loss.Err)
 	}

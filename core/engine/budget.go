@@ -37,7 +37,7 @@ type budget struct {
 	tailBytes int64       // likewise; Config.TailBytes is each group's share
 	logBytes  int64       // the limit of usage.log
 	used      usage
-	replay    int64 // the sum of group.replayTime, also for a group that is alone
+	replay    int64 // the sum of due.replayTime, also for a group that is alone
 }
 
 // usage is what groups hold.

@@ -35,9 +35,7 @@ type machine struct {
 	drained     func()     // see closeGroup; nil: the group is open
 	relieving   unanswered // see relieve
 
-	// Set before the group is opened.
-	digestKind engine.DigestKind // zero: no digests are kept
-	earlier    engine.Digest     // that the replay is compared with; zero: none
+	comparison comparison // read-only once the group is open
 
 	failed       bool             // an error occurred within a task: the state is undefined
 	sm           *session.Machine // wraps the user's machine
@@ -63,7 +61,7 @@ func newMachine(h *Handler, g core.GroupID, sm core.StateMachine) *machine {
 	m.reader, _ = sm.(core.Reader)
 	m.usage.stateBytes = stateBytesOf(sm)
 	if keeper := h.config.Digests; keeper != nil {
-		m.digestKind = keeper.KindOf(sm)
+		m.comparison.kind = keeper.KindOf(sm)
 	}
 	m.refreshName()
 	return m
@@ -303,7 +301,7 @@ func (m *machine) recordDigest() {
 		m.parts = m.sm.Digests(m.parts[:0])
 		n.Parts = engine.AppendParts(nil, m.parts)
 	}
-	n.Lasting = m.lastingDigest(n.Digest)
+	n.Lasting = m.comparison.lastingDigest(m, n.Digest)
 	m.noted = append(m.noted, n)
 }
 

@@ -96,7 +96,7 @@ func (h *Handler) load(g core.GroupID) (*machine, core.State, error) {
 			return nil, state, err
 		}
 	}
-	if err := m.expect(&state); err != nil {
+	if err := m.comparison.expect(h, g, &state); err != nil {
 		m.close()
 		return nil, state, err
 	}
@@ -122,8 +122,8 @@ func (h *Handler) attach(m *machine, state core.State, replica *engine.Replica) 
 		m.close()
 		return err
 	}
-	if m.earlier.Sum != 0 {
-		engine.Expect(h.engine, m.earlier, m.awaitsComparison())
+	if c := &m.comparison; c.earlier.Sum != 0 {
+		engine.Expect(h.engine, c.earlier, c.holds())
 	}
 	at, _ := h.machineAt(m.group)
 	h.machines = slices.Insert(h.machines, at, m)

@@ -20,9 +20,15 @@ type DigestKeeper interface {
 	Kept(core.GroupID) engine.Digest
 }
 
+// comparison is what a machine needs to compare its replay with an earlier run. It is set before
+// the group is opened.
+type comparison struct {
+	kind    engine.DigestKind // zero: no digests are kept
+	earlier engine.Digest     // that the replay is compared with; zero: none
+}
+
 // earlierDigest returns the kept digest if the replay passes its entry, or else zero.
-func (m *machine) earlierDigest(state *core.State) (none engine.Digest, _ error) {
-	h, g := m.handler, m.group
+func earlierDigest(h *Handler, g core.GroupID, state *core.State) (none engine.Digest, _ error) {
 	if h.config.Digests == nil {
 		return none, nil
 	}
@@ -49,25 +55,25 @@ func (m *machine) earlierDigest(state *core.State) (none engine.Digest, _ error)
 // expect sets the digest that the replay of a loaded machine is compared with. A replica that waits
 // for the comparison cannot lead, and the stored commit index may be behind. So expect advances it
 // to the entry of the digest, which was applied, and thus committed.
-func (m *machine) expect(state *core.State) (err error) {
-	m.earlier, err = m.earlierDigest(state)
-	if m.awaitsComparison() {
-		state.Hard.Commit = max(state.Hard.Commit, m.earlier.At.Index)
+func (c *comparison) expect(h *Handler, g core.GroupID, state *core.State) (err error) {
+	c.earlier, err = earlierDigest(h, g, state)
+	if c.holds() {
+		state.Hard.Commit = max(state.Hard.Commit, c.earlier.At.Index)
 	}
 	return err
 }
 
-// awaitsComparison reports whether the machine is served only after its replay has matched.
-func (m *machine) awaitsComparison() bool {
-	return m.earlier.Sum != 0 && m.earlier.Kind == m.digestKind && m.digestKind != engine.DigestOwn
+// holds reports whether the machine is served only after its replay has matched.
+func (c *comparison) holds() bool {
+	return c.earlier.Sum != 0 && c.earlier.Kind == c.kind && c.kind != engine.DigestOwn
 }
 
 // lastingDigest returns the digest that is kept of the current state. whole is that of m.sm.
-func (m *machine) lastingDigest(whole uint64) engine.Digest {
-	d := engine.Digest{Group: m.group, At: m.at, Time: m.time, Kind: m.digestKind}
-	if m.digestKind == engine.DigestWhole {
+func (c *comparison) lastingDigest(m *machine, whole uint64) engine.Digest {
+	d := engine.Digest{Group: m.group, At: m.at, Time: m.time, Kind: c.kind}
+	if c.kind == engine.DigestWhole {
 		d.Sum = whole
-	} else if inner, ok := m.sm.Inner().(core.Digester); ok && m.digestKind != 0 {
+	} else if inner, ok := m.sm.Inner().(core.Digester); ok && c.kind != 0 {
 		d.Sum = inner.Digest()
 	}
 	return d

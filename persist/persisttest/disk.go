@@ -186,7 +186,8 @@ func (b *bench) rot(h *history, n int, isOpen bool) (where string, err error) {
 	if err != nil {
 		return where, orCorrupt(err)
 	}
-	if all := h.states[len(h.states)-1]; got != all && (isOpen || !b.lacksOnlyCovered(h, fresh.store)) {
+	all := h.states[len(h.states)-1]
+	if got != all && (isOpen || !b.lacksOnlyCovered(h, fresh.store)) {
 		err = fmt.Errorf("without an error the store holds\n%s\nwant\n%s", got, all)
 	}
 	return where, err

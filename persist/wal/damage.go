@@ -11,8 +11,8 @@ import (
 
 // How Open reads past a frame that was durable and no longer verifies. It tries three ways:
 //
-//  1. It rebuilds fields that other bytes determine, and that a checksum then confirms (rebuild.go).
-//     Nothing is lost.
+//  1. It rebuilds fields that other bytes determine, and that a checksum then confirms
+//     (rebuild.go). Nothing is lost.
 //  2. It ties each damaged record to its group. That needs a valid header, lengths that lead to its
 //     tail, and a known group and a valid kind in the record. Other groups lose nothing.
 //  3. It skips to the next valid header. The gap may have held any record of any group, so Open

@@ -184,7 +184,8 @@ func (x *index) checkpoint(body []byte, groups uint32, first bool) error {
 		body, listed[r.group] = rest, true
 	}
 	x.dropUnlisted(listed)
-	if x.gap = nil; !first && int(groups) != len(x.groups) {
+	x.gap = nil
+	if !first && int(groups) != len(x.groups) {
 		return x.miscounted(groups)
 	}
 	return nil

@@ -186,7 +186,8 @@ func (x *index) settle(absent func(error) error) (compactions []core.Update) {
 		if missing == g.Snapshot.Index && missing > 0 { // the compaction needs its term
 			g.table.put(missing, slot{term: g.Snapshot.Term})
 		}
-		if g.loss = nil; missing > 0 {
+		g.loss = nil
+		if missing > 0 {
 			compactions = append(compactions, core.Update{Group: id, Compact: g.Snapshot.Index})
 		}
 	}

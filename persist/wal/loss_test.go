@@ -98,8 +98,8 @@ func withDamage(t *testing.T, all map[string]string, rng *rand.Rand) map[string]
 	return all
 }
 
-// TestDamageChangesNoGroupUnnoticed compares each group that Open or Salvage returns with the intact
-// log, also after more writes and a restart.
+// TestDamageChangesNoGroupUnnoticed compares each group that Open or Salvage returns with the
+// intact log, also after more writes and a restart.
 func TestDamageChangesNoGroupUnnoticed(t *testing.T) {
 	whole, partly := 0, 0
 	for seed := range uint64(40) {

@@ -153,8 +153,8 @@ func (r *recovery) run(open func(string) (vfs.File, error), dir string, list []u
 	return nil
 }
 
-// compareLogs checks that the segments are of one log. Those with a damaged header get its id; their
-// frames must still continue the others.
+// compareLogs checks that the segments are of one log. Those with a damaged header get its id;
+// their frames must still continue the others.
 func (r *recovery) compareLogs() error {
 	at := slices.IndexFunc(r.segments, func(s *segment) bool { return !slices.Contains(r.rebuilt, s) })
 	for _, s := range r.segments {

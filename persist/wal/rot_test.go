@@ -81,7 +81,8 @@ func reported(t testing.TB, all map[string]string, name, content, want string) e
 		return ok && filepath.Base(corrupt.Path) == name && corrupt.Offset >= offsets[n-1] &&
 			corrupt.Offset < offsets[n]+512 // the damage may reach to the end of a sector
 	}
-	if got, err := reopened(t, rotten); !isThere(err) && (err != nil || uncovered(got) != uncovered(want)) {
+	got, err := reopened(t, rotten)
+	if !isThere(err) && (err != nil || uncovered(got) != uncovered(want)) {
 		return fmt.Errorf("got %s, %v, want damage at %d", got, err, offsets[n-1])
 	}
 	if _, err := Verify(disk(t, rotten), testDir); !isThere(err) {

@@ -104,10 +104,12 @@ func (g *group) truncate() Loss {
 	for g.Last.Index < lost.Last && g.table.at(g.Last.Index+1).length > 0 {
 		g.Last = core.Position{Index: g.Last.Index + 1, Term: g.table.at(g.Last.Index + 1).term}
 	}
-	if g.Hard.Commit = min(g.Hard.Commit, g.Last.Index); g.Hard.Term < g.Last.Term {
+	g.Hard.Commit = min(g.Hard.Commit, g.Last.Index)
+	if g.Hard.Term < g.Last.Term {
 		g.Hard.Term, g.Hard.Vote = g.Last.Term, 0
 	}
-	if lost.Sure = g.Last.Index; g.loss.unsure > 0 {
+	lost.Sure = g.Last.Index
+	if g.loss.unsure > 0 {
 		lost.Sure = max(min(lost.Sure, g.loss.unsure-1), g.Snapshot.Index)
 	}
 	g.loss = nil

@@ -70,7 +70,8 @@ func (r *recovery) openSegment(
 	}
 	if s.header, s.sum, err = decodeHeader(buf); err == nil && s.number != number {
 		err = fmt.Errorf("%w: it is number %d", ErrForeign, s.number)
-	} else if err != nil && !errors.Is(err, ErrVersion) && r.tolerates && s.rebuildHeader(buf, number) {
+	} else if err != nil && !errors.Is(err, ErrVersion) && r.tolerates &&
+		s.rebuildHeader(buf, number) {
 		r.found, r.rebuilt = append(r.found, s.corrupt(0, err)), append(r.rebuilt, s)
 		err = nil
 	}

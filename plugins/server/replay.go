@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -49,23 +50,25 @@ func (digestKeeper) KindOf(m core.StateMachine) engine.DigestKind {
 	return engine.DigestOwn
 }
 
-// saveDigests writes the digests until ctx ends.
-func (p *parts) saveDigests(ctx context.Context) {
-	if err := p.digests.Run(ctx); err != nil {
-		p.end(err)
-	}
+// saveDigests writes the digests in the background. It passes a fatal error to end.
+func saveDigests(digests *records.Digests, end func(error)) (stop func()) {
+	return background.Go(func(ctx context.Context) {
+		if err := digests.Run(ctx); err != nil {
+			end(err)
+		}
+	})
 }
 
 // awaitDigests waits until the replicas have agreed on digests that cover the entries applied so
 // far, so that the next start compares the last writes too. It gives up after agreementTicks.
-func (p *parts) awaitDigests() {
+func awaitDigests(digests *records.Digests, groups []core.GroupStatus, tick time.Duration) {
 	isCovered := func(g core.GroupStatus) bool {
-		kept := p.digests.Kept(g.Group)
+		kept := digests.Kept(g.Group)
 		return g.Leader == 0 || g.Quarantined != nil || kept.Sum == 0 || kept.Index >= g.AppliedIndex
 	}
-	ticker := time.NewTicker(p.config.Tick)
+	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
-	waiting := slices.DeleteFunc(p.node.Status().Groups, isCovered)
+	waiting := slices.DeleteFunc(groups, isCovered)
 	for n := 0; n < agreementTicks && len(waiting) > 0; n++ {
 		<-ticker.C
 		waiting = slices.DeleteFunc(waiting, isCovered)

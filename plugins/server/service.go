@@ -50,8 +50,9 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds, Router: func() core.Service { return below },
 		Webhooks: c.webhookMachines(), UnsignedRoutes: c.Development.UnsignedRoutes,
-		Libraries: p.libraries, RoomBytes: p.roomBytes, ReplicaBytes: p.replicaBytes,
-		Memory: p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
+		Libraries: p.libraries, RoomBytes: p.roomBytes,
+		ReplicaBytes: func(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes },
+		Memory:       p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = route.NewRouter(route.Config{

@@ -63,15 +63,11 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	defer background.Go(p.witness.Run)()
 	defer background.Go(p.keeper.Run)()
 	defer background.Go(func(ctx context.Context) { p.keeper.WatchStalls(ctx, n) })()
-	stopDigests := background.Go(p.saveDigests)
+	stopDigests := saveDigests(p.digests, p.end)
 	defer p.replicas.WatchCommands()()
 	defer p.replicas.LogOutputs()()
 	defer p.watchCertificates()()
-	if !c.Insecure && !service.Status().Access {
-		api.WarnIfExposed()
-	}
-	c.Log.Info("node is running", "cluster", c.Cluster, "peers", c.peersAt(), "clients", api.Addr(),
-		"data", c.Dir, "seed", c.Seed, "version", c.Version)
+	logRunning(c, service, api)
 	stopBackups := p.scheduleBackups()
 	stopChecks := background.Go(func(ctx context.Context) { p.scrubber.Run(ctx, n) })
 	follower := machines.Follow(machines.FollowerConfig{
@@ -83,7 +79,7 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 	select {
 	case <-ctx.Done():
 		c.Log.Info("node is stopping")
-		p.awaitDigests()
+		awaitDigests(p.digests, n.Status().Groups, c.Tick)
 		follower.Stop()
 		handOverAll(*c, service, n, p.replicas.Others())
 	case <-n.Done():
@@ -98,6 +94,15 @@ func (p *parts) run(ctx context.Context, w *waiting, started func(core.Service, 
 		return err
 	}
 	return cmp.Or(p.recordEnd(), p.digests.Flush())
+}
+
+// logRunning logs that the node is running, after a warning if its port is open to anyone.
+func logRunning(c *Config, service core.Service, api *clients.Server) {
+	if !c.Insecure && !service.Status().Access {
+		api.WarnIfExposed()
+	}
+	c.Log.Info("node is running", "cluster", c.Cluster, "peers", c.peersAt(), "clients", api.Addr(),
+		"data", c.Dir, "seed", c.Seed, "version", c.Version)
 }
 
 // recordEnd records the end of the log. On a full disk the node still stops in order: its data is
@@ -144,7 +149,7 @@ func (p *parts) prepare() error {
 		err = p.records.Begin(p.store, p.clock)
 	}
 	if err == nil {
-		p.digests = p.records.OpenDigests(p.store, p.config.Log)
+		p.digests = records.OpenDigests(p.records, p.store, p.config.Log)
 		err = p.openSeeds()
 	}
 	if err == nil {

@@ -74,6 +74,3 @@ func (p *parts) roomBytes() int64 {
 	}
 	return math.MaxInt64
 }
-
-// replicaBytes returns the space that a replica takes.
-func (p *parts) replicaBytes(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes }

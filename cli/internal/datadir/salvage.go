@@ -35,7 +35,7 @@ func Salvage(dir string) (*Data, error) {
 	return d, nil
 }
 
-// salvageLog reads in place what is intact of a log of the default store, whose name ends in suffix.
+// salvageLog reads in place what is intact of the default store's log whose name ends in suffix.
 func (d *Data) salvageLog(dir, suffix string) error {
 	fsys := readOnly{vfs.OS()}
 	log, losses, err := wal.Salvage(fsys, Place{defaults.Store, dir}.path()+suffix)
@@ -60,8 +60,8 @@ func (d *Data) needsSalvage(owner nodedir.Identity) bool {
 }
 
 // keepIntact sets a damaged log aside, and replaces it by one with what is intact of its groups.
-// It changes nothing, and returns false, if no named machine has anything left. Otherwise it records
-// the result in done. After an error, it can be repeated.
+// It changes nothing, and returns false, if no named machine has anything left. Otherwise it
+// records the result in done. After an error, it can be repeated.
 func keepIntact(
 	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
 ) (ok bool, err error) {
@@ -142,7 +142,9 @@ func (s intactStore) State(g core.GroupID) (core.State, error) {
 
 // replace copies the store to the place of the log, which gets the suffix. So do the snapshots of
 // those of some groups that the store lacks.
-func (s intactStore) replace(owner nodedir.Identity, dir, suffix string, some []core.GroupID) error {
+func (s intactStore) replace(
+	owner nodedir.Identity, dir, suffix string, some []core.GroupID,
+) error {
 	fsys, path := vfs.OS(), Place{owner.Store, dir}.path()
 	building := path + newSuffix
 	if err := os.RemoveAll(building); err != nil {

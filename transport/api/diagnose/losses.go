@@ -93,7 +93,7 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 	}
 }
 
-// adviseToSalvage adds the remedy that continues a machine from what is intact of a damaged replica.
+// adviseToSalvage adds the remedy that continues a machine from the intact part of a replica.
 func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	at := slices.IndexFunc(away, func(r *Replica) bool {
 		return m.closed[r.ID].Damaged && m.closed[r.ID].Error != directory.NoLog
@@ -103,8 +103,8 @@ func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	}
 	id, name := away[at].ID, m.group.Name
 	steps := append(a.makeRoom(), do(actStop, "stop node %d", id).at(id),
-		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).at(id).
-			saying("save what is intact of machine %s, and bring the file here", name), start(id))
+		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).
+			at(id).saying("save what is intact of machine %s, and bring the file here", name), start(id))
 	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
 		Loss{[]string{name}, ids(away)}, append(steps, a.replaceBySaved(m, id)...)...)
 }

@@ -34,7 +34,7 @@ type Digests struct {
 
 // OpenDigests reads the digests of the earlier run, after Begin and ReadReplicas. A file that is
 // missing or cannot be read costs only the comparison, and is logged if there is a log to replay.
-func (r *Records) OpenDigests(store core.Store, log *slog.Logger) *Digests {
+func OpenDigests(r *Records, store core.Store, log *slog.Logger) *Digests {
 	d := &Digests{
 		records: r, log: log, disk: r.Identity().Disk, changed: make(chan struct{}, 1),
 		byGroup: map[core.GroupID]nodedir.Digest{},
@@ -43,7 +43,7 @@ func (r *Records) OpenDigests(store core.Store, log *slog.Logger) *Digests {
 	for _, kept := range list {
 		d.byGroup[kept.Group] = kept
 	}
-	if state, _ := store.State(core.DefaultGroup); err != nil && state.Last.Index > 0 && r.hasRun() {
+	if state, _ := store.State(core.DefaultGroup); err != nil && state.Last.Index > 0 && d.hasRun() {
 		log.Warn("this replay is not compared with the run before it", "err", err)
 	}
 	d.signal()
@@ -51,7 +51,8 @@ func (r *Records) OpenDigests(store core.Store, log *slog.Logger) *Digests {
 }
 
 // hasRun reports whether the node has had an earlier incarnation on this directory.
-func (r *Records) hasRun() bool {
+func (d *Digests) hasRun() bool {
+	r := d.records
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.runs.Before != 0
@@ -150,7 +151,7 @@ func (d *Digests) write() error {
 	list := slices.Collect(maps.Values(d.byGroup))
 	d.mu.Unlock()
 	slices.SortFunc(list, func(a, b nodedir.Digest) int { return cmp.Compare(a.Group, b.Group) })
-	err := d.records.checkHeld() // another directory may have taken the place of this one
+	err := d.checkHeld() // another directory may have taken the place of this one
 	if err == nil {
 		err = nodedir.WriteDigests(d.records.fs, d.records.dir, list)
 	}
@@ -166,8 +167,9 @@ func (d *Digests) write() error {
 	return nil
 }
 
-// checkHeld is Present without the files of the store.
-func (r *Records) checkHeld() error {
+// checkHeld is Records.Present without the files of the store.
+func (d *Digests) checkHeld() error {
+	r := d.records
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.held.check()
