@@ -36,7 +36,8 @@ func (m *machine) reclaim() {
 		}
 	}
 	r, ok := m.sm.Inner().(reclaimer)
-	if !ok || m.freezing > 0 {
+	// A job that follows a batch would write the state while done reads its digest.
+	if !ok || m.busy || m.freezing > 0 {
 		return
 	}
 	m.freezing++
