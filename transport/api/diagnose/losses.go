@@ -96,7 +96,8 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 // adviseToSalvage adds the remedy that continues a machine from the intact part of a replica.
 func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	at := slices.IndexFunc(away, func(r *Replica) bool {
-		return m.closed[r.ID].Damaged && m.closed[r.ID].Error != directory.NoLog
+		closed, isClosed := m.closed[r.ID]
+		return isClosed && closed.Damaged && closed.Error != directory.NoLog
 	})
 	if at < 0 {
 		return

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/cluster"
 	"github.com/tidelock-raft/tidelock/cli/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/acceptreplay"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
@@ -104,7 +105,9 @@ func rootOf(name string, env connect.Env) *cli.Command {
 	root := &cli.Command{Name: name}
 	switch name {
 	case "tidelock":
-		root.Subcommands = []*cli.Command{recover.New(env), rejoin.New(env.Streams), log.New(env)}
+		root.Subcommands = []*cli.Command{
+			recover.New(env), rejoin.New(env.Streams), log.New(env), acceptreplay.New(env.Streams),
+		}
 	case "raft-client":
 		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
 			outside.New(env), machine.New(env), log.New(env), timers.New(env))

@@ -12,12 +12,12 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// TestLeaderReplacesItsDamagedReplicaWhileItRuns lets a follower need an entry that the leader has
+// TestLeaderRepairsItsDamagedReplicaWhileItRuns lets a follower need an entry that the leader has
 // only on its disk.
-func TestLeaderReplacesItsDamagedReplicaWhileItRuns(t *testing.T) {
+func TestLeaderRepairsItsDamagedReplicaWhileItRuns(t *testing.T) {
 	const note = "a note that only this entry has"
 	plan := whole.Plan{Seed: 1, Parts: []whole.Part{{
-		Name: "few entries", Causes: []string{"replica_replaced"},
+		Name: "few entries", Causes: []string{"files_repaired"},
 		Prepare:   func(w *whole.World) { w.Options.Nodes, w.Options.ApplyDelay = 3, 0 },
 		Configure: func(_ *whole.World, c *server.Config) { c.SnapshotEntries = 8 },
 	}}}
@@ -42,15 +42,16 @@ func TestLeaderReplacesItsDamagedReplicaWhileItRuns(t *testing.T) {
 		(&rot{World: w, store: "wal"}).damageEntry(leader, note)
 		Restart(w, follower)
 		w.Await("repair", func() error {
-			if after, _ := disksAtRest(w); after[replica{"m", leader}] == before[replica{"m", leader}] {
-				return errors.New("it has no new disk")
+			if w.Host(leader).Status().Files.Repaired == 0 {
+				return errors.New("it has repaired nothing")
 			}
 			return nil
 		})
-		census, err := w.Unrest()
-		w.Check(err)
-		if !strings.Contains(census.Nodes[leader-1].Replicas[0].Replaced, ".wal") {
-			t.Errorf("the status does not name the damaged file: %+v", census.Nodes[leader-1])
+		if after, _ := disksAtRest(w); after[replica{"m", leader}] != before[replica{"m", leader}] {
+			t.Error("the replica was fetched again")
+		}
+		if s := fmt.Sprint(w.Host(leader).Status().Files); !strings.Contains(s, ".wal") {
+			t.Errorf("the status does not name the damaged file: %s", s)
 		}
 		head, err := w.QueryOn(leader, "m", "head")
 		if err != nil || !strings.HasPrefix(fmt.Sprint(head), "30|") {
