@@ -65,6 +65,40 @@ func TestFloodUsesUpOnlyItsOwnTrials(t *testing.T) {
 	}
 }
 
+// stored is a resident that enforces bounds.
+type stored struct{ resident }
+
+func (*stored) RoomFor([]byte) (int64, bool, bool) { return 0, true, false }
+
+func TestBurstIsBoundedByTheMemory(t *testing.T) {
+	m := &stored{resident{size: 10 * mib, effect: grows}}
+	n := newMemoryNode(t, m, 20*mib)
+	expect := func(calls int, want int64) {
+		t.Helper()
+		for range calls {
+			b, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1})
+			if f != nil || (b == nil) != (want == 0) || b != nil && b.Bytes != want {
+				t.Fatalf("got %v, %v, want a bound of %d bytes", b, f, want)
+			}
+		}
+		n.pass(1)
+	}
+	expect(2*steadyCalls, 400*mib)
+	m.size = 250 * mib
+	expect(steadyCalls, 0) // the load is steady
+	expect(1, 400*mib)     // memory is short
+}
+
+func TestNewMachineWaitsOnlyIfMemoryIsShort(t *testing.T) {
+	n := newMemoryNode(t, &resident{}, 0)
+	for used, isBusy := range map[int64]bool{10 * mib: false, 300 * mib: true} {
+		n.hears(2, memoryRoom{memoryLimit, used, used, 1})
+		if f := n.Admit(Command{Group: 9, Data: []byte{1}, Bytes: 1}); (f != nil) != isBusy {
+			t.Errorf("%d bytes in use: got %v", used, f)
+		}
+	}
+}
+
 func TestTimersGetTheRoomThatIsLeft(t *testing.T) {
 	n, m := newFakeNode(t), &guessed{growth: -1, isDeferred: true}
 	n.bytes = 20 * mib

@@ -58,7 +58,11 @@ func (k *Keeper) hear(m *core.Message) bool {
 		k.memory.hear(m.From, m.Data)
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.reports[m.From] = heard{r, reportRounds}
+		if r.isShort || r.free <= 2*r.reserve+2*r.used+plentyBytes {
+			k.reports[m.From] = heard{r, reportRounds}
+		} else { // it was sent for the memory
+			delete(k.reports, m.From)
+		}
 	}
 	return true
 }

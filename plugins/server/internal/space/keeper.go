@@ -120,7 +120,8 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // step is one round.
 func (k *Keeper) step() {
-	k.lastRound.Store(int64(k.round))
+	// After the views, or deferredBound would add the room of the last round to the new size.
+	defer k.lastRound.Store(int64(k.round))
 	own := k.config.Disk.measure()
 	own.node = k.config.Node
 	k.logTrouble(k.config.Disk.tend(own))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // A machine that does not report its memory is written in Go. It is taken to hold all that no other
@@ -69,18 +70,21 @@ type memoryView struct {
 // tenant is a replica in a memoryView.
 type tenant struct {
 	*tenancy
-	members   []core.Member
-	machine   core.StateMachine
-	measured  measured // nil: it is written in Go, or not open
-	size      int64    // the memory of its state, with the copies of a machine in Go
-	past      int64
-	isWatched bool
+	members  []core.Member
+	machine  core.StateMachine
+	measured measured // nil: it is written in Go, or not open
+	size     int64    // the memory of its state, with the copies of a machine in Go
+	past     int64
+	isShort  bool // a member is short of memory, so the machine observes its functions
+
+	bound *session.Bound // only for burstBound; nil: there is none yet
 }
 
 // tenancy is the part of a tenant that outlasts a round.
 type tenancy struct {
 	refusal atomic.Pointer[memoryRefusal] // the last one; nil: none
 	tried   meter                         // commands that had no room for growth; only for Admit
+	calls   meter                         // the number of commands; only for burstBound
 
 	// Only for Run.
 	applied   core.Index
@@ -117,7 +121,7 @@ func (m *memoryGuard) isCounting() bool {
 }
 
 // watches reports whether the machine of a group has to observe its functions.
-func (m *memoryGuard) watches(g core.GroupID) bool { return m.view.Load().groups[g].isWatched }
+func (m *memoryGuard) watches(g core.GroupID) bool { return m.view.Load().groups[g].isShort }
 
 // stepMemory is the part of a round that concerns the memory. It returns the room of this node.
 func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
@@ -131,7 +135,7 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 	for _, u := range uses {
 		t := &tenant{tenancy: new(tenancy), members: u.Members, machine: c.Machine(u.Group)}
 		if was := before.groups[u.Group]; was != nil {
-			t.tenancy, t.isWatched = was.tenancy, was.isWatched
+			t.tenancy, t.isShort = was.tenancy, was.isShort
 		}
 		t.measured, _ = t.machine.(measured)
 		v.groups[u.Group] = t
@@ -221,12 +225,22 @@ func (v *memoryView) isShort(t *tenant) bool {
 	return false
 }
 
+// isAnyShort reports whether any node is short of memory.
+func (v *memoryView) isAnyShort() bool {
+	for _, r := range v.rooms {
+		if r.isShort() {
+			return true
+		}
+	}
+	return false
+}
+
 // watch starts or ends the observation of the machine's functions.
 func (t *tenant) watch(on bool) {
-	if w, ok := t.machine.(watcher); ok && (on || t.isWatched) {
+	if w, ok := t.machine.(watcher); ok && (on || t.isShort) {
 		w.WatchGrowth(on)
 	}
-	t.isWatched = on
+	t.isShort = on
 }
 
 // logTrouble logs that the memory runs low, and snapshots that found no room.

@@ -39,7 +39,10 @@ func (k *Keeper) Admit(c Command) *core.Failure {
 func (v *memoryView) admit(c *Command, pending int64) (growth int64, _ *core.Failure) {
 	t := v.groups[c.Group]
 	if t == nil { // it was opened in this round
-		return 0, busy()
+		if v.isAnyShort() {
+			return 0, busy()
+		}
+		return inMemory(int64(c.Bytes)), nil
 	}
 	least, growth := t.growthBy(c.Bytes)
 	needs := least // so that an estimate that is too high cannot stop the machine
@@ -80,6 +83,11 @@ func (v *memoryView) lacks(c *Command, n int64) *core.Failure {
 	if !isLasting {
 		return nil
 	}
+	return briefRefusal(c, full)
+}
+
+// briefRefusal is the refusal of a bound, which takes room in the log.
+func briefRefusal(c *Command, full core.NodeID) *core.Failure {
 	return &core.Failure{Code: core.CodeMemoryFull, Message: fmt.Sprintf(
 		"machine %s cannot grow: node %d lacks memory; see raft-client cluster why",
 		cmp.Or(c.Name, core.DefaultMachine), full)}
