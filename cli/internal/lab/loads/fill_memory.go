@@ -18,8 +18,7 @@ const (
 	memoryValueBytes = 8 << 10
 )
 
-// memoryStrike returns the strike of fillMemory. Other loads would use up so little memory, and
-// the size of what a deferred command stores is not known before it runs.
+// memoryStrike returns the strike of fillMemory. Other loads would use up so little memory.
 func (l *fillLoad) memoryStrike(part string) whole.Strike {
 	s := l.strike("a machine fills the memory", 100, true, l.fillMemory)
 	begin := s.Begin
@@ -72,6 +71,8 @@ func (l *fillLoad) fillMemory(w *whole.World) {
 		w.Pass(rules.SettleTime)
 	}
 	l.space.Verify()
+	l.space.AwaitDeferred()
+	l.dropDeferred(w)
 	l.space.DeleteAll()
 	l.space.AwaitRoom(memoryValueBytes)
 	w.AfterHeal(func() { l.empty(w) })
