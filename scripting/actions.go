@@ -18,6 +18,9 @@ import (
 // IsPublic reports whether a command needs no user: nodes fire timers, propose seeds and pass on
 // the requests of routes by themselves.
 func (m *Machine) IsPublic(command []byte) bool {
+	if string(command) == names.Resume { // below the level, older replicas demand a user
+		return m.bounds.isEnabled.Load()
+	}
 	c := commandOf(calls.Name(command))
 	return c != nil && c.isPublic(command)
 }
@@ -141,8 +144,5 @@ func noteTarget(name string, a *arguments) string {
 
 // The tests for commands that need no user; see also isSeed.
 
-func never([]byte) bool { return false }
-
-func isFire(command []byte) bool {
-	return bytes.Equal(command, Fire()) || string(command) == names.Resume
-}
+func never([]byte) bool          { return false }
+func isFire(command []byte) bool { return bytes.Equal(command, Fire()) }

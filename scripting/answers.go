@@ -50,7 +50,7 @@ func (o *outside) answer(e *core.Entry, a *arguments) core.Result {
 func (o *outside) deliver(
 	e *core.Entry, c OutsideCall, status int, body *string, salt uint64,
 ) *core.Failure {
-	if o.bounds.isEnabled { // the command may use the room of its call
+	if o.bounds.isEnabled.Load() { // the command may use the room of its call
 		o.timerRoom, o.bounds.deferredSize = o.room(), o.size()
 		defer func() { o.timerRoom, o.bounds.deferredSize = 0, 0 }()
 	}
@@ -68,7 +68,7 @@ func (o *outside) deliver(
 	}
 	if failure != nil {
 		c.Held = failure.Error()
-		if o.bounds.isEnabled && names.IsNoRoom(failure.Code) {
+		if o.bounds.isEnabled.Load() && names.IsNoRoom(failure.Code) {
 			c.Held = script.WaitingForRoom + c.Held
 		}
 		o.box().Add(&c)

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"sync/atomic"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -18,7 +20,7 @@ const markerBytes = 256
 
 // bounds has what the limits of room need besides the size limit.
 type bounds struct {
-	isEnabled bool          // the feature level is at least core.LevelBounds
+	isEnabled atomic.Bool   // the feature level is at least core.LevelBounds; see IsPublic
 	refusal   *core.Failure // of the current entry; nil: it has no bound
 	bytes     int64         // of the state and the events, under that bound
 
@@ -79,7 +81,7 @@ func (a *active) beginCommand(o *opened, isWatched bool) {
 	b, isDelivery := &a.bounds, o.route.Delivery != ""
 	b.command.isTaken = false
 	if isWatched || b.refusal != nil ||
-		a.limit.bytes != 0 && b.isEnabled && (isDelivery || b.deferredSize != 0) {
+		a.limit.bytes != 0 && b.isEnabled.Load() && (isDelivery || b.deferredSize != 0) {
 		b.command.take(a, isDelivery)
 	}
 	if b.command.isTaken || a.limit.bytes != 0 || a.timerRoom != 0 {
@@ -103,10 +105,8 @@ func (a *active) judge(result core.Result, room int64) (_ core.Result, growth in
 	}
 	if a.inTransaction {
 		a.exempted += exempted
-	} else if room != 0 {
-		room += exempted
 	}
-	growth, f := a.judgeCommand(room, exempted)
+	growth, f := a.judgeCommand(a.limit.extend(room, exempted), exempted)
 	if f != nil {
 		result, a.writer.Wait = core.Result{Failure: f}, nil
 	}
@@ -126,8 +126,8 @@ func (a *active) judgeCommand(room, exempted int64) (growth int64, f *core.Failu
 		b.transaction.events += b.command.events
 		return c.growth, nil
 	}
-	if room != 0 && b.isEnabled && c.state < 0 { // the id of a delivery must not prevent a deletion
-		room += max(c.id, 0)
+	if room != 0 && b.isEnabled.Load() && c.state < 0 {
+		room = max(room, room+c.id) // the id of a delivery must not prevent a deletion
 	}
 	needed := c.state
 	if f = a.exceeds(room); f == nil {
@@ -141,10 +141,7 @@ func (a *active) judgeCommand(room, exempted int64) (growth int64, f *core.Failu
 
 // judgeTransaction returns a failure if a transaction has to be undone.
 func (a *active) judgeTransaction(room int64) *core.Failure {
-	if room != 0 {
-		room += a.exempted
-	}
-	if f := a.exceeds(room); f != nil || a.bounds.refusal == nil {
+	if f := a.exceeds(a.limit.extend(room, a.exempted)); f != nil || a.bounds.refusal == nil {
 		return f
 	}
 	return a.exceedsBound(&a.bounds.transaction, a.bounds.transaction.change(a, a.exempted))

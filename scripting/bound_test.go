@@ -161,4 +161,10 @@ func TestResumeNeedsItsLevel(t *testing.T) {
 	l := installedIn(t, Default(), NewestLanguage)
 	l.SetLevel(core.LevelBounds - 1)
 	l.wantNoTrace([]byte(names.Resume), BadArguments)
+	for _, level := range []core.FeatureLevel{core.LevelBounds - 1, core.LevelBounds} {
+		l.SetLevel(level)
+		if got := l.IsPublic([]byte(names.Resume)); got != (level == core.LevelBounds) {
+			t.Errorf("level %d: needs no user: got %t", level, got)
+		}
+	}
 }

@@ -116,3 +116,22 @@ func TestOnlyExemptGrowthThatStaysPassesTheLimit(t *testing.T) {
 		l.wantNoTrace(grows, isFull)
 	}
 }
+
+func TestUncountedAndExemptGrowthEnd(t *testing.T) {
+	const row = 1 << 19
+	for _, command := range []string{"note", "lease"} {
+		l := installedIn(t, Source{Name: "e.lua", Text: []byte(`
+			local m, notes = state.map("m"), state.uncounted(state.map("notes"))
+			return { name = "e", version = 1, commands = {
+				note = function(k, v) notes:set(k, v) end,
+				lease = function(k, v) state.exempt(function() m:set(k, v) end) end,
+			} }`)}, NewestLanguage)
+		l.limitTo(1)
+		val := strings.Repeat("x", row-200)
+		for k := range exemptRoom / row {
+			l.want(encode(t, command, k, val), "null")
+		}
+		l.want(encode(t, command, -1, val), isFull)
+		l.want(encode(t, command, 0, "shorter"), "null")
+	}
+}

@@ -86,12 +86,26 @@ func (a *active) exceeds(room int64) *core.Failure {
 	return a.limit.check(a.size(), room)
 }
 
-// exceedsUnder is exceeds for a space that is arranged for another script. A rollback always fits.
+// exceedsUnder is exceeds for a space that is arranged for another script. A rollback always fits,
+// also that of an upgrade of the language, after which more rows may count.
 func (a *active) exceedsUnder(s *script.Script, room int64) *core.Failure {
-	if room == 0 || isRollback(s, a.writer) || a.writer.Rules.Room && !s.Rules.Room {
+	undoesUpgrade := s.Version == a.writer.Version && a.writer.Rules.Room && !s.Rules.Room
+	if room == 0 || isRollback(s, a.writer) || undoesUpgrade {
 		return nil
 	}
 	return a.limit.check(a.sizeWith(s, s.Orders()), room)
+}
+
+// exemptRoom is how far exempt growth may take the size beyond twice its limit. It decides which
+// commands fail, so it must never change.
+const exemptRoom = 64 << 20
+
+// extend adds exempt growth to a result of room. If a sum overflows, room is unchanged.
+func (l sizeLimit) extend(room, exempted int64) int64 {
+	if room == 0 {
+		return 0
+	}
+	return max(room, min(room+exempted, 2*l.bytes+exemptRoom))
 }
 
 // check returns a failure if a size is more than room. Sessions record its text, so that must not

@@ -100,7 +100,7 @@ func (m *Machine) notify() {
 // fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
 // else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
-	if m.bounds.isEnabled && string(a.request) == names.Resume {
+	if m.bounds.isEnabled.Load() && string(a.request) == names.Resume {
 		return resume(m, e)
 	}
 	if failure := a.end(); failure != nil {
@@ -188,7 +188,7 @@ func (ts *timers) run(
 	if f == nil {
 		return nil
 	}
-	if ts.bounds.isEnabled && names.IsNoRoom(f.Code) {
+	if f == ts.bounds.refusal || ts.bounds.isEnabled.Load() && names.IsNoRoom(f.Code) {
 		ts.effects.BeginHolding() // in any version of the language
 	}
 	if f == ts.bounds.refusal { // an event and a line for each timer would take more room

@@ -29,7 +29,7 @@ func (m *Machine) ApplyWithClaims(
 // snapshot; nodes call it.
 func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.effects.UseShares(level >= core.LevelShares)
-	m.bounds.isEnabled = level >= core.LevelBounds
+	m.bounds.isEnabled.Store(level >= core.LevelBounds)
 	if m.waiting.publish(&m.outside) {
 		m.timers.changed()
 	}

@@ -44,7 +44,7 @@ func (w *waiting) publish(o *outside) bool {
 	if !waits && w.needed.Load() != 0 {
 		w.needed.Store(0)
 	}
-	mayFit := waits && o.bounds.isEnabled &&
+	mayFit := waits && o.bounds.isEnabled.Load() &&
 		(o.limit.bytes == 0 || o.size()+w.least() <= o.limit.bytes)
 	return mayFit != w.mayFit.Load() && w.mayFit.CompareAndSwap(!mayFit, mayFit)
 }

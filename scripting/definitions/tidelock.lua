@@ -79,14 +79,15 @@ function state.value(name, initial) end
 ---@return fun(scope?:integer):integer
 function state.scopes(n) end
 
---- Leaves a map or a value out of the size of the machine, and returns it. It is for records that
---- the script bounds by itself, such as a cache. Load time only.
+--- Leaves a map or a value out of the size of the machine, up to 64 MiB for all of them, and
+--- returns it. It is for records that the script bounds by itself, such as a cache. Load time only.
 ---@param collection any
 ---@return any
 function state.uncounted(collection) end
 
---- Calls `f` and returns its results. The size limit does not refuse what `f` adds to the state.
---- It is for the records of a command that consumes, such as the lease on a job.
+--- Calls `f` and returns its results. What `f` adds to the state passes at the size limit, up to
+--- twice the limit plus 64 MiB. It is for the records of a command that consumes, such as the lease
+--- on a job.
 ---@param f function
 ---@param ... any
 ---@return any ...

@@ -46,4 +46,5 @@ func (m Memory) freeDiscarded() {
 		*c = collection{name: c.name}
 	}
 	s.slab, s.stale, s.dropped, s.latest = slab{}, queue{}, nil, itemRef{}
+	s.cuts, s.detached = nil, 0
 }

@@ -2,13 +2,21 @@ package script
 
 import "github.com/tidelock-raft/tidelock/scripting/state"
 
+// maxUncounted is how much of the collections of state.uncounted the size leaves out, in bytes. It
+// decides which commands fail, so it must never change.
+const maxUncounted = 64 << 20
+
 // SizeIn returns the size of the rows of a space that is arranged for s, whose Orders are given.
 func SizeIn(s *Script, space *state.Space, orders [][]string) int64 {
-	bytes := space.Size(orders)
+	var declared, ids int64
 	for _, number := range s.uncounted {
-		bytes -= state.SizeWith(space, number, orders[number])
+		if bytes := state.SizeWith(space, number, orders[number]); number < len(s.Collections) {
+			declared += bytes
+		} else {
+			ids += bytes
+		}
 	}
-	return bytes
+	return space.Size(orders) - ids - min(declared, maxUncounted)
 }
 
 // findUncounted lists the collections that are not part of the size. An owner has an id from the
