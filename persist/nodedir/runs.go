@@ -31,6 +31,9 @@ type Runs struct {
 	// Written holds the last entries of the most recently written other groups, newest first.
 	Written []Written `json:"written,omitempty"`
 
+	// HasDigests says that the newest incarnation writes DigestsName. Earlier versions drop it.
+	HasDigests bool `json:"has_digests,omitzero"`
+
 	// Older is the evidence that this directory is an older copy. The node does not start with it.
 	Older core.OlderCopy `json:"older,omitzero"`
 }

@@ -33,7 +33,8 @@ type Digests struct {
 }
 
 // OpenDigests reads the digests of the earlier run, after Begin and ReadReplicas. A file that is
-// missing or cannot be read costs only the comparison, and is logged if there is a log to replay.
+// missing or cannot be read costs only the comparison. That is logged if there is a log to replay,
+// unless the earlier run was that of a version without digests.
 func (r *Records) OpenDigests(store core.Store, log *slog.Logger) *Digests {
 	d := &Digests{
 		records: r, log: log, disk: r.Identity().Disk, changed: make(chan struct{}, 1),
@@ -43,18 +44,12 @@ func (r *Records) OpenDigests(store core.Store, log *slog.Logger) *Digests {
 	for _, kept := range list {
 		d.byGroup[kept.Group] = kept
 	}
-	if state, _ := store.State(core.DefaultGroup); err != nil && state.Last.Index > 0 && r.hasRun() {
+	isLost := err != nil && r.hadDigests
+	if state, _ := store.State(core.DefaultGroup); isLost && state.Last.Index > 0 {
 		log.Warn("this replay is not compared with the run before it", "err", err)
 	}
 	d.signal()
 	return d
-}
-
-// hasRun reports whether the node has had an earlier incarnation on this directory.
-func (r *Records) hasRun() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.runs.Before != 0
 }
 
 // Keep replaces the digest of a group, and sets its owner. One without a Sum discards it.
@@ -150,10 +145,7 @@ func (d *Digests) write() error {
 	list := slices.Collect(maps.Values(d.byGroup))
 	d.mu.Unlock()
 	slices.SortFunc(list, func(a, b nodedir.Digest) int { return cmp.Compare(a.Group, b.Group) })
-	err := d.records.checkHeld() // another directory may have taken the place of this one
-	if err == nil {
-		err = nodedir.WriteDigests(d.records.fs, d.records.dir, list)
-	}
+	err := d.records.saveDigests(list)
 	if err == nil || IsFatal(err) {
 		d.failing = false
 		return err
@@ -166,9 +158,12 @@ func (d *Digests) write() error {
 	return nil
 }
 
-// checkHeld is Present without the files of the store.
-func (r *Records) checkHeld() error {
+// saveDigests writes the digests, unless another directory has taken the place of this one.
+func (r *Records) saveDigests(list []nodedir.Digest) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.held.check()
+	if err := r.held.check(); err != nil {
+		return err
+	}
+	return nodedir.WriteDigests(r.fs, r.dir, list)
 }

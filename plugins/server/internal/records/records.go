@@ -56,6 +56,8 @@ type Records struct {
 	isUnsaved bool   // runs.Heard is newer than the file
 	run       uint32 // runs.Last at the start
 
+	hadDigests bool // runs.HasDigests of the previous incarnation; constant after Open
+
 	known    atomic.Pointer[core.History]      // owner.History, without mu
 	replicas atomic.Pointer[[]nodedir.Replica] // as last saved, without mu
 	written  written
@@ -80,7 +82,7 @@ func Open(c Config) (*Records, error) {
 	known := r.owner.History
 	r.known.Store(&known)
 	r.runs, err = nodedir.ReadRuns(c.FS, c.Dir)
-	r.run = r.runs.Last
+	r.run, r.hadDigests = r.runs.Last, r.runs.HasDigests
 	r.heard.Store(new(r.runs.Heard))
 	if err == nil && r.runs.Older.Node != 0 {
 		err = nodedir.SetBack(c.Dir, r.runs.Older)
@@ -128,6 +130,9 @@ func (r *Records) begin(store core.Store, now time.Time) error {
 	if err := r.withRoom(func() error { return nodedir.AddChecksums(r.fs, r.dir) }); err != nil {
 		return err
 	}
+	if _, err := nodedir.ReadAudit(r.fs, r.dir); errors.Is(err, core.ErrCorrupt) {
+		r.copies.forget(nodedir.AuditName) // so that no repair undoes that of the operator
+	}
 	return r.save(next)
 }
 
@@ -139,7 +144,7 @@ const maxFirstOffset = 1 << 24
 // its old numbers.
 func (r *Records) next(now time.Time) nodedir.Runs {
 	next := r.runs
-	next.Before, next.Disk = next.Last, r.owner.Disk
+	next.Before, next.Disk, next.HasDigests = next.Last, r.owner.Disk, true
 	byClock := node.Incarnation(now)
 	if next.Last == 0 && byClock == node.Incarnation(now.Add(time.Second)) {
 		byClock += rand.Uint32N(maxFirstOffset) // the clock is out of range: all disks get its bound

@@ -18,6 +18,7 @@ const maxSmallBytes = 16 << 20
 // smallNames are the small files that a start reads.
 var smallNames = []string{
 	nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, nodedir.AuditName,
+	nodedir.DigestsName,
 }
 
 // copies is a file system that keeps the content of the small files: as it was at the start, or as
@@ -27,7 +28,7 @@ type copies struct {
 
 	mu       sync.Mutex
 	contents map[string][]byte // by name; never modified
-	created  *copiedFile       // the last one; Records writes one file at a time
+	created  *copiedFile       // the last one; each write holds Records.mu
 }
 
 // newCopies reads the small files of a directory. The start reports those that cannot be read.
@@ -66,6 +67,13 @@ func (c *copies) Rename(from, to string) error {
 		c.contents[name] = f.content
 	}
 	return nil
+}
+
+// forget excludes a file from checks and repairs.
+func (c *copies) forget(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.contents, name)
 }
 
 func (c *copies) content(name string) []byte {
