@@ -67,7 +67,7 @@ func upgrade(ctx context.Context, o UpgradeOptions) error {
 		if language == scripting.OldestLanguage {
 			return &refusal{s.upgradeFirst(ctx)}
 		}
-		if language < scripting.NewestLanguage {
+		if language < scripting.NewestLanguage && !o.JSON { // the JSON names the language
 			fmt.Fprintf(o.Err, "warning: version %d of the language needs raft-client cluster upgrade\n",
 				scripting.NewestLanguage)
 		}
