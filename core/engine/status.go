@@ -51,7 +51,10 @@ func (g *group) status(at moment) core.GroupStatus {
 			Disk:     p.Member.Disk, Place: diskProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk, m.FeatureLevel = p.Disk, p.Level
+			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, core.FeatureLevel4))
+			if p.Level > m.FeatureLevel {
+				m.NewestLevel = p.Level
+			}
 		} else if m.Place == core.PlaceTaken {
 			m.Place = "" // only the leader knows the disks of others
 		}

@@ -138,7 +138,7 @@ func belowSupportedLevel(v *View) []Finding {
 		if r.Group == nil {
 			return nil
 		}
-		supported = min(supported, r.Member.FeatureLevel)
+		supported = min(supported, max(r.Member.FeatureLevel, r.Member.NewestLevel))
 	}
 	if g.FeatureLevel == 0 || supported <= g.FeatureLevel {
 		return nil
