@@ -79,22 +79,17 @@ func (c *scanner) unverified() (f frame, body []byte, ok bool) {
 // names its group and kind. Otherwise it changes nothing.
 func (r *recovery) tie(c *scanner) (ok bool, err error) {
 	f, body, bad, ok := c.flawed(r.end)
-	if !ok || slices.ContainsFunc(bad, func(at int) bool {
-		rec, _, _ := parseRecord(body[at:]) // flawed has parsed it
-		return rec.check() != nil || r.groups[rec.group] == nil || rec.kind == recordGroup
-	}) {
+	if !ok || !r.canTie(body, bad) {
 		return false, nil
 	}
 	r.found = r.found[:len(r.found)-1] // for the errors of the records
 	for at := 0; at < len(body); {
 		rec, _, _ := parseRecord(body[at:])
 		off := c.at + frameHeader + int64(at)
-		if g := r.groups[rec.group]; slices.Contains(bad, at) && g != nil {
+		if slices.Contains(bad, at) {
 			damage := c.s.corrupt(off, fmt.Errorf("%s: %w", rec.label(), errSum))
 			r.found = append(r.found, damage)
-			g.lose(c.s, damage, lacksAfter[rec.kind])
-		} else if slices.Contains(bad, at) {
-			return false, c.s.corrupt(off, errSum)
+			r.groups[rec.group].lose(c.s, damage, lacksAfter[rec.kind])
 		} else if err := r.apply(c.s, off, &rec); err != nil {
 			return false, c.s.corrupt(off, err)
 		}
@@ -103,6 +98,25 @@ func (r *recovery) tie(c *scanner) (ok bool, err error) {
 	c.at += frameRoom(int64(f.length))
 	r.end = end{sequence: f.sequence + 1, chain: f.head, kind: f.kind, at: c.at}
 	return true, nil
+}
+
+// canTie reports whether each damaged record of a batch has a valid kind, and a group that exists
+// after the records before it. The arguments are results of flawed.
+func (r *recovery) canTie(body []byte, bad []int) bool {
+	exists := map[core.GroupID]bool{}
+	for id := range r.groups {
+		exists[id] = true
+	}
+	for at := 0; at < len(body); {
+		rec, _, _ := parseRecord(body[at:]) // flawed has parsed it
+		if !slices.Contains(bad, at) {
+			exists[rec.group] = rec.kind != recordRemove
+		} else if rec.check() != nil || rec.kind == recordGroup || !exists[rec.group] {
+			return false
+		}
+		at += int(rec.slot.length)
+	}
+	return true
 }
 
 // label names a record that has passed check.

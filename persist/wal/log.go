@@ -152,9 +152,7 @@ func (l *Log) begin() error {
 	if l.end.kind != frameSeal {
 		return l.prove()
 	}
-	s := l.next
-	l.next = nil
-	return l.activate(s)
+	return l.activate(l.next)
 }
 
 // report logs the end of the log if it was not closed.

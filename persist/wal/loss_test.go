@@ -113,6 +113,7 @@ func TestDamageChangesNoGroupUnnoticed(t *testing.T) {
 			l, err := Open(m, testDir, small())
 			if err != nil {
 				wantErr(t, name, err, core.ErrCorrupt)
+				wantSameSegments(t, name, files(t, m), damaged)
 				continue
 			}
 			lost := compareGroups(t, name, l, intact)
@@ -122,15 +123,41 @@ func TestDamageChangesNoGroupUnnoticed(t *testing.T) {
 					Compact: i})
 			}
 			must(t, l.Close())
-			if again := compareGroups(t, name, open(t, m, small()), intact); again != lost {
+			l = open(t, m, small())
+			if again := compareGroups(t, name, l, intact); again != lost {
 				t.Fatalf("%s: %d groups are damaged after a restart, and %d before", name, again, lost)
 			}
+			checkRepair(t, name, l, m)
 			whole, partly = whole+1-min(lost, 1), partly+min(lost, 1)
 		}
 	}
 	if whole < 500 || partly < 30 {
 		t.Errorf("of 1000 logs, %d open whole and %d partly", whole, partly)
 	}
+}
+
+func wantSameSegments(t *testing.T, name string, got, want map[string]string) {
+	t.Helper()
+	for _, file := range append(segments(got), segments(want)...) {
+		if got[file] != want[file] {
+			t.Fatalf("%s: a failed Open has changed %s", name, file)
+		}
+	}
+}
+
+// checkRepair removes the groups that cannot be read. Check and Repair must then leave no damage.
+func checkRepair(t *testing.T, name string, l *Log, m vfs.FS) {
+	t.Helper()
+	for _, g := range l.index.ids() {
+		if l.index.damage(g) != nil {
+			write(t, l, core.Update{Group: g, Remove: true})
+		}
+	}
+	mend(t, l)
+	if _, err := Verify(m, testDir); err != nil {
+		t.Fatalf("%s, after the repair: %v", name, err)
+	}
+	wantSameAfterOpen(t, l, m, small())
 }
 
 // compareGroups returns the number of groups that cannot be read. The others must be intact.
@@ -184,6 +211,12 @@ func TestLostVoteOutlastsCheckpoints(t *testing.T) {
 			write(t, l, core.Update{Group: 3, Entries: entries(1, i, i+1, 500)})
 		}
 		must(t, l.Close())
+	}
+	l, losses, err := Salvage(m, testDir)
+	must(t, err)
+	defer l.Close()
+	if losses[2].IsExact {
+		t.Errorf("got %+v, but the end of the log is not known", losses[2])
 	}
 }
 

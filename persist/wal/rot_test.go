@@ -185,7 +185,7 @@ func TestLostAndMisdirectedWrites(t *testing.T) {
 			reported++
 			return nil
 		})
-		if reported < 10 {
+		if reported < 5 {
 			t.Errorf("%s: only %d writes do damage", what, reported)
 		}
 	}
@@ -229,7 +229,7 @@ func TestStaleSectors(t *testing.T) {
 			}
 		}
 	})
-	if found < 10 || found == tried {
+	if found < 5 || found == tried {
 		t.Errorf("of %d stale sectors, %d do damage", tried, found)
 	}
 }

@@ -13,8 +13,8 @@ import (
 type Loss struct {
 	Err error // the damage; a *core.CorruptError unless the disk has failed
 
-	// Last is the last entry that the log is known to have had. It may have had more, or a later
-	// vote, unless IsExact.
+	// Last is the last entry of the log. Unless IsExact, the log may have had another end, or a later
+	// vote.
 	Last    core.Index
 	IsExact bool
 
@@ -96,6 +96,9 @@ func (r *recovery) openAny(fsys vfs.FS, dir string, list []uint64) (map[*segment
 // truncate makes a group with a loss readable, if its snapshot is known.
 func (g *group) truncate() Loss {
 	lost := Loss{Err: g.loss.err, Last: g.Last.Index, IsExact: g.loss.lacks&(lacksEnd|lacksHard) == 0}
+	if g.Last.Index > g.Snapshot.Index && g.table.at(g.Last.Index).length == 0 {
+		lost.IsExact = false // it may be the entry that pinLosses has added
+	}
 	if g.loss.lacks&lacksSnapshot != 0 && g.Snapshot.Membership.Members == nil ||
 		g.Start.Index > g.Snapshot.Index {
 		return lost

@@ -121,6 +121,11 @@ func (t *tidier) sparse(room, worth int64) (last *segment, fresh int64) {
 	l := t.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
+	for _, g := range l.index.groups {
+		if g.loss != nil { // it keeps its segments and all later ones, so a move would free nothing
+			return nil, 0
+		}
+	}
 	var size, live int64
 	for _, s := range l.index.segments {
 		size, live = size+s.size, live+s.live
@@ -158,7 +163,9 @@ func (t *tidier) shorten(s *segment, size int64) error {
 		l.untidy.Store(true)
 		return errWriting
 	}
-	if isUnwritable := t.isUnwritable(); isUnwritable || l.active() != s {
+	// A segment without a checkpoint must be the last: Open takes a later one as a sign of damage.
+	isUnwritable := t.isUnwritable()
+	if isUnwritable || l.active() != s || l.end.kind == frameSeal {
 		l.writing.Unlock()
 		l.untidy.Store(!isUnwritable)
 		return nil
@@ -250,7 +257,7 @@ func (t *tidier) findMovable() (list []movable, next cursor, isLast bool) {
 	}
 	for _, id := range l.index.ids() {
 		g := l.index.groups[id]
-		if id < from.group || l.index.damage(id) != nil {
+		if id < from.group {
 			continue
 		}
 		at := cursor{id, g.Start.Index + 1}

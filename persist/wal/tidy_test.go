@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,4 +109,47 @@ func TestEntryThatIsReplacedMeanwhileIsNotMoved(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	must(t, l.Close())
+}
+
+func TestNothingIsMovedWhileAGroupKeepsItsSegments(t *testing.T) {
+	all, name, slots := threeGroups(t, small())
+	c := small()
+	c.SegmentBytes = 64 << 10
+	l := open(t, smallDisk{disk(t, withFlip(all, name, 8*int(slots[2].offset+entryFixed)))}, c)
+	defer l.Close()
+	for i := core.Index(3); i < 13; i++ {
+		write(t, l, core.Update{Group: 3, Entries: entries(1, i, i+1, 20<<10), Snapshot: meta(1, i),
+			Compact: i})
+	}
+	isTidied := func() bool {
+		sequence := l.end.sequence
+		for l.tidier.tidy() > 0 {
+			l.maintain()
+		}
+		return l.end.sequence != sequence
+	}
+	if isTidied() {
+		t.Error("entries were moved, although no segment can be removed")
+	}
+	write(t, l, core.Update{Group: 2, Remove: true})
+	if !isTidied() {
+		t.Error("no entries were moved after the removal of the damaged group")
+	}
+}
+
+func TestSegmentWithoutACheckpointGetsNoSuccessor(t *testing.T) {
+	m, isFull := vfs.NewMemory(1), false
+	l := open(t, vfs.NewFaulty(m, func(op vfs.Op) error {
+		if isFull && op.Kind == vfs.OpWrite && op.Offset == firstFrame {
+			return syscall.ENOSPC
+		}
+		return nil
+	}), small())
+	defer l.Close()
+	write(t, l, install(1))
+	isFull = true
+	wantErr(t, "the checkpoint", l.rotate(0), core.ErrFull)
+	isFull = false
+	must(t, l.tidier.shorten(l.active(), minSegmentBytes))
+	must(t, open(t, m.Crash(), small()).Close())
 }

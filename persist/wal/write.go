@@ -214,10 +214,9 @@ func (l *Log) rotate(frame int64) error {
 	if err := l.append(frameSeal); err != nil {
 		return err
 	}
-	l.mu.Lock()
+	l.mu.RLock()
 	s := l.next
-	l.next, l.wanted = nil, false
-	l.mu.Unlock()
+	l.mu.RUnlock()
 	return l.activate(s)
 }
 
@@ -232,6 +231,9 @@ func (l *Log) checkpointBytes() (length int64) {
 func (l *Log) activate(s *segment) error {
 	l.mu.Lock()
 	l.index.segments = append(l.index.segments, s)
+	if s == l.next { // in the same step, so that Check and maintain always find the segment
+		l.next, l.wanted = nil, false
+	}
 	l.end.at = firstFrame // Check reads it under mu
 	l.mu.Unlock()
 	return l.checkpoint()

@@ -81,7 +81,11 @@ func run(o *operator, step diagnose.Step) error {
 		return errors.New("the operator has no backup of the cluster")
 	}
 	line := paste(o, step)
-	if _, err := runPasted(o, line); err != nil || line[1] != "cluster" {
+	_, err := runPasted(o, line)
+	if err != nil && slices.Contains(line, "--salvage") { // nothing is intact; the remedy ends here
+		o.launch(o.about(step)[0])
+	}
+	if err != nil || line[1] != "cluster" {
 		return err
 	}
 	switch id := parseID(line[3]); line[2] {

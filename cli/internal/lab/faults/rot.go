@@ -37,6 +37,7 @@ func damagedFiles() whole.Part {
 			{Name: "damage any file", Weight: 2, AtRest: true, Begin: r.damageAnyFile},
 			{Name: "flip a bit in a small file", Weight: 3, AtRest: true, Begin: r.flipSmallFile},
 			{Name: "damage a running node", Weight: 4, AtRest: true, Begin: r.damageRunning},
+			{Name: "flip a bit in a frame header", Weight: 2, AtRest: true, Begin: r.flipFrameHeader},
 		},
 	}
 }
