@@ -145,7 +145,7 @@ func (d *Digests) write() error {
 	list := slices.Collect(maps.Values(d.byGroup))
 	d.mu.Unlock()
 	slices.SortFunc(list, func(a, b nodedir.Digest) int { return cmp.Compare(a.Group, b.Group) })
-	err := d.write(list)
+	err := d.replace(list)
 	if err == nil || IsFatal(err) {
 		d.failing = false
 		return err
@@ -158,8 +158,8 @@ func (d *Digests) write() error {
 	return nil
 }
 
-// write writes the digests, unless another directory has taken the place of this one.
-func (d *Digests) write(list []nodedir.Digest) error {
+// replace writes the digests, unless another directory has taken the place of this one.
+func (d *Digests) replace(list []nodedir.Digest) error {
 	r := d.records
 	r.mu.Lock()
 	defer r.mu.Unlock()
