@@ -44,6 +44,8 @@ const (
 
 	LevelLanguage8 = FeatureLevel4 // scripts may run in version 8 of the language
 
+	LevelWanted = FeatureLevel5 // the directory records the replicas that a machine should have
+
 	LevelBackup6   = FeatureLevel5 // a backup has version 6: readers of version 5 refuse the level
 	LevelLanguage9 = FeatureLevel5 // scripts may run in version 9 of the language
 

@@ -153,7 +153,11 @@ type NodeStatus struct {
 	Clients *ClientsStatus `json:"clients,omitempty"` // set only in a status sent to a client
 
 	History *History `json:"history,omitempty"` // of the cluster; absent until it is known
-	DiskID  DiskID   `json:"disk_id,omitzero"`  // of the data directory; zero: it has none
+
+	// GivenUp are the nodes that were declared destroyed in the recovery which began History. Only
+	// the survivors report them.
+	GivenUp []NodeID `json:"given_up,omitempty"`
+	DiskID  DiskID   `json:"disk_id,omitzero"` // of the data directory; zero: it has none
 
 	API          string              `json:"api,omitempty"`  // the node's client address
 	Zone         string              `json:"zone,omitempty"` // see directory.Node
@@ -238,6 +242,8 @@ type GroupStatus struct {
 	// Unready says why reads or writes at this replica would fail now, beyond what Leader and
 	// Quarantined show. Empty: no reason is known.
 	Unready string `json:"unready,omitempty"`
+	// UnreadyCause is the code of Unready, such as UnreadyBehind. Versions before 0.5 report none.
+	UnreadyCause string `json:"unready_cause,omitempty"`
 	// KnownIndex is the newest entry that an Unready replica has or knows to be committed; else 0.
 	KnownIndex Index `json:"known_index,omitempty"`
 	// LogTime is the Entry.Time that the leader would give an entry now; 0 on other replicas.

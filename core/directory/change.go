@@ -26,6 +26,7 @@ const (
 	OpCancel Op = "cancel" // Node, if that gets replicas again
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
 	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs core.LevelResize
+	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas; needs core.LevelWanted
 
 	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs core.LevelStalledMoves
 	OpRelease Op = "release" // Group, Epoch, Node: its replica is not a member; likewise
@@ -52,7 +53,7 @@ type Change struct {
 	Floor    core.Index    `json:"floor,omitempty"`
 	Reason   string        `json:"reason,omitempty"`
 
-	// New has ID, Name, History, Replicas, Leader, Seed, Replaces and LostKeys of the group.
+	// New has ID, Name, History, Replicas, Leader, Seed, Replaces, LostKeys, Wanted and WantedLater.
 	New   *Group `json:"new,omitempty"`
 	Moves []Move `json:"moves,omitempty"`
 	// Skip only removes the group's first move from the plan, because that move has become
@@ -82,7 +83,7 @@ var edits = map[Op]func(d *Directory, c *Change, e *core.Entry) *core.Failure{
 	OpPlan: (*Directory).plan, OpCancel: (*Directory).cancel, OpPlace: (*Directory).place,
 	OpReport: (*Directory).report, OpAdopt: (*Directory).adopt, OpDeleted: (*Directory).deleted,
 	OpResize: (*Directory).resize, OpStall: (*Directory).stall,
-	OpRelease: (*Directory).releaseLeftover,
+	OpRelease: (*Directory).releaseLeftover, OpAccept: accept,
 }
 
 // Apply returns the directory after an entry whose data is a Change. On failure it returns d.

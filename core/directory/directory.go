@@ -78,6 +78,12 @@ type Group struct {
 	Replicas []core.NodeID `json:"replicas"` // the desired replicas
 	Leader   core.NodeID   `json:"leader"`   // the desired leader
 
+	// Wanted is the number of replicas that the machine should have, if it was given fewer; else
+	// zero. With WantedLater, the machine was created in a small cluster, and Wanted applies once
+	// that has enough nodes. Both need core.LevelWanted.
+	Wanted      int  `json:"wanted_replicas,omitempty"`
+	WantedLater bool `json:"wanted_later,omitempty"`
+
 	// From holds the replicas from before an unsettled move. If the move is Cancelled, the leader
 	// reverts to them unless all of Replicas are already voters.
 	From      []core.NodeID `json:"from,omitempty"`

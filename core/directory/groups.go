@@ -29,6 +29,7 @@ func (d *Directory) create(c *Change, e *core.Entry) *core.Failure {
 		ID: n.ID, Name: n.Name, State: Creating, History: n.History, Epoch: 1, Changed: e.Time,
 		Replicas: n.Replicas, Leader: n.Leader, Holders: union(n.Replicas, n.Seed.Node),
 		Seed: n.Seed, Replaces: n.Replaces, First: first, LostKeys: n.LostKeys,
+		Wanted: n.Wanted, WantedLater: n.WantedLater,
 	}
 	if f := d.checkNew(&g); f != nil {
 		return f
@@ -161,6 +162,9 @@ func (d *Directory) report(c *Change, e *core.Entry) *core.Failure {
 	d.release(&g, c.Replicas)
 	g.State, g.Settled, g.Replicas = Ready, g.Epoch, c.Replicas
 	g.Seed, g.Replaces, g.From, g.Cancelled, g.Stalled = nil, 0, nil, false, false
+	if len(g.Replicas) >= g.Wanted {
+		g.Wanted, g.WantedLater = 0, false
+	}
 	if !slices.Contains(g.Replicas, g.Leader) {
 		g.Leader = g.Replicas[0]
 	}

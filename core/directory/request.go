@@ -31,7 +31,7 @@ const (
 	Drop Verb = "drop"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
-	// Restore (Name, Replicas, Stream) is Create with the backup that was uploaded to this node.
+	// Restore (Name, Replicas, Wanted, Stream) is Create with a backup uploaded to this node.
 	Restore Verb = "restore"
 	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
 	// majority by one with the state and the log of its most recent surviving replica, and returns a
@@ -54,6 +54,9 @@ type Request struct {
 	Plan     bool        `json:"plan,omitempty"`  // only report what would happen
 	Stale    bool        `json:"stale,omitempty"` // answer from this node's copy
 
+	// Wanted is Group.Wanted for Restore. It needs core.LevelWanted.
+	Wanted int `json:"wanted_replicas,omitempty"`
+
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
 	Script []byte `json:"script,omitempty"`
@@ -70,6 +73,9 @@ type Request struct {
 // DecodeRequest decodes the JSON of a Request, and checks the verb and the name.
 func DecodeRequest(src []byte) (r Request, err error) {
 	if err := decode(src, &r); err != nil {
+		return Request{}, err
+	}
+	if err := r.checkWanted(); err != nil {
 		return Request{}, err
 	}
 	if r.MaxSize != nil {

@@ -57,6 +57,39 @@ func (d *Directory) resize(c *Change, e *core.Entry) *core.Failure {
 	if f := d.checkDrains(c, &g, c.Replicas); f != nil {
 		return f
 	}
+	g.Wanted = min(g.Wanted, len(c.Replicas)) // it stays until the move has ended
 	d.begin(g, c, e)
+	return nil
+}
+
+// accept makes the number of replicas of a group the one that it should have.
+func accept(d *Directory, c *Change, _ *core.Entry) *core.Failure {
+	g, f := d.edited(c.Group, Ready)
+	if f != nil {
+		return f
+	}
+	if c.Epoch != g.Epoch {
+		return refusal(CodeOutdated, "machine %s was placed again meanwhile", g.Name)
+	}
+	g.Wanted, g.WantedLater = 0, false
+	d.set(g)
+	return nil
+}
+
+// WantedReplicas returns the number of replicas that the machine should have. It is odd, although
+// a recovery during a move can leave the machine with an even number.
+func (g *Group) WantedReplicas() int {
+	return max(g.Wanted, min(max(len(g.Replicas)-1, 0)|1, MaxReplicas))
+}
+
+// checkWanted checks Request.Wanted.
+func (r *Request) checkWanted() error {
+	switch {
+	case r.Wanted == 0:
+	case r.Verb != Restore:
+		return fmt.Errorf("the verb %.64q takes no wanted_replicas", r.Verb)
+	case r.Wanted%2 != 1 || r.Wanted > MaxReplicas:
+		return fmt.Errorf("wanted_replicas must be odd and from 1 to %d, got %d", MaxReplicas, r.Wanted)
+	}
 	return nil
 }

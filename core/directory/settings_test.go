@@ -57,3 +57,26 @@ func TestSetIsChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestWantedReplicasStayUntilTheyAreReachedOrAccepted(t *testing.T) {
+	d := new(*fixture(t))
+	d.Groups = slices.Clone(d.Groups)
+	g := *d.Group(10)
+	g.Wanted = 5
+	d.set(g)
+	grow := resizing(1, 1, 2, 3, 4, 5)
+	for name, c := range map[string]struct {
+		changes []Change
+		want    int
+	}{
+		"growing":   {[]Change{grow}, 5},
+		"grown":     {[]Change{grow, reportOf(10, 2, 1, 2, 3, 4, 5)}, 0},
+		"cancelled": {[]Change{grow, {Op: OpCancel}, reportOf(10, 3, 1, 2, 3)}, 5},
+		"shrunk":    {[]Change{resizing(1, 2), reportOf(10, 2, 2)}, 0},
+		"accepted":  {[]Change{{Op: OpAccept, Group: 10, Epoch: 1}}, 0},
+	} {
+		if got := after(t, d, c.changes...).Group(10).Wanted; got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}

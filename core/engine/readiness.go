@@ -76,8 +76,8 @@ func (r *readiness) readEnded(token uint64, index core.Index) {
 	}
 }
 
-// unready returns core.GroupStatus.Unready.
-func (g *group) unready() string {
+// unready returns UnreadyCause and Unready of core.GroupStatus.
+func (g *group) unready() (cause, text string) {
 	r, leader, newest := &g.readiness, g.raft.Leader(), g.newestKnown()
 	_, isMember := g.members().Find(g.node)
 	behind := int64(max(r.took, r.ticks-r.goalSet)) * g.config.Tick
@@ -85,24 +85,39 @@ func (g *group) unready() string {
 	switch {
 	case !g.config.Readiness:
 	case g.raft.Removed():
-		return "the node was removed"
+		return core.UnreadyRemoved, "the node was removed"
 	case g.awaitsPeers:
-		return "the node has just started, and waits for the others to accept its data directory"
+		return core.UnreadyAwaitsPeers,
+			"the node has just started, and waits for the others to accept its data directory"
 	case leader == 0 && g.replay.isPending():
-		return g.replay.progress(g)
+		return core.UnreadyReplaying, g.replay.progress(g)
 	case leader == 0 || g.quarantine != nil:
 	case g.raft.Differs():
-		return fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
+		return core.UnreadyOtherEntries,
+			fmt.Sprintf("the node holds committed entries that the leader, node %d, lacks", leader)
 	case r.applied < newest && behind > maxBehind:
-		return fmt.Sprintf("entry %d of %d is applied, %d s behind", r.applied, newest, behind/1e9)
+		return core.UnreadyBehind,
+			fmt.Sprintf("entry %d of %d is applied, %d s behind", r.applied, newest, behind/1e9)
 	case !g.leads() && !isMember:
-		return "the node is not a member according to its log"
+		return core.UnreadyNotMember, "the node is not a member according to its log"
 	case !g.leads() && (leader == g.unreachable || isSilent):
-		return fmt.Sprintf("the leader, node %d, does not answer in time", leader)
+		return core.UnreadyLeaderSilent,
+			fmt.Sprintf("the leader, node %d, does not answer in time", leader)
 	case r.first == 0 || r.applied < min(r.first, newest):
-		return fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
+		return core.UnreadyCatchingUp,
+			fmt.Sprintf("the node is catching up: entry %d of %d is applied", r.applied, newest)
 	case g.replay.isPending():
-		return g.replay.progress(g)
+		return core.UnreadyReplaying, g.replay.progress(g)
 	}
-	return ""
+	return "", ""
+}
+
+// withReason adds to a refusal that names no leader why the replica does not serve.
+func withReason(g *group, err error) error {
+	if e, ok := err.(*core.NotLeaderError); ok && e.Leader == 0 {
+		if _, text := g.unready(); text != "" {
+			return &core.NotLeaderError{Reason: text}
+		}
+	}
+	return err
 }

@@ -31,12 +31,13 @@ func (g *group) status(at moment) core.GroupStatus {
 		Group: g.id, Role: s.Role.String(), Term: s.Term, Leader: s.Leader,
 		CommitIndex: s.Commit, AppliedIndex: s.Applied,
 		FirstIndex: s.First, LastIndex: s.Last, SnapshotIndex: s.Snapshot,
-		Unready: g.unready(), LogTime: g.peekLogTime(at),
+		LogTime:     g.peekLogTime(at),
 		Quarantined: g.quarantine, Placed: s.Membership.Placed,
 		FeatureLevel: s.Membership.FeatureLevel(), DiskBytes: g.snapshotSize + g.logBytes(),
 	}
 	status.Replay = g.replay.status
 	status.Upgrading = g.raft.MembershipAt(s.Commit).FeatureLevel() < status.FeatureLevel
+	status.UnreadyCause, status.Unready = g.unready()
 	if status.Unready != "" {
 		status.KnownIndex = g.newestKnown()
 	}

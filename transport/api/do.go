@@ -44,6 +44,9 @@ func (e noLeaderError) Unwrap() []error { return []error{ErrNoLeader, e.refusal}
 
 func (e noLeaderError) Error() string {
 	if hint, ok := e.refusal.(*core.NotLeaderError); ok && hint.Leader == 0 {
+		if hint.Reason != "" {
+			return "no leader is known: " + hint.Reason
+		}
 		return "no leader is known"
 	}
 	return "no leader: " + e.refusal.Error()

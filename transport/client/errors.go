@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -42,6 +43,7 @@ type NotLeader struct {
 	Leader   core.NodeID // zero: unknown
 	API      string      // the leader's endpoint; empty: unknown
 	Endpoint string      // the endpoint that returned the error
+	Reason   string      // without Leader: why the node does not serve, if it has said more
 }
 
 // Error names the endpoint and the leader.
@@ -54,7 +56,14 @@ func (e *NotLeader) Error() string {
 }
 
 // Unwrap returns a *core.NotLeaderError.
-func (e *NotLeader) Unwrap() error { return &core.NotLeaderError{Leader: e.Leader} }
+func (e *NotLeader) Unwrap() error {
+	return &core.NotLeaderError{Leader: e.Leader, Reason: e.Reason}
+}
+
+// reasonIn returns NotLeader.Reason for the message of a refusal that names no leader.
+func reasonIn(message string) string {
+	return strings.Trim(strings.Replace(message, new(core.NotLeaderError).Error(), "", 1), ": ")
+}
 
 // UnknownOutcome is the error of a command that was sent and not answered: it may have been carried
 // out, or still be. It is a core.ErrUnknownOutcome.

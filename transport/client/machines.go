@@ -98,11 +98,26 @@ func (c *Client) CreateMachine(ctx context.Context, m NewMachine) (*directory.Gr
 func (c *Client) RestoreMachine(
 	ctx context.Context, name string, replicas int, backup io.Reader,
 ) (*directory.Group, error) {
+	return RestoreMachineShort(ctx, c, name, replicas, 0, backup)
+}
+
+// RestoreMachineShort is [Client.RestoreMachine] for a machine that should have more replicas than
+// it gets: see directory.Group.Wanted. A cluster below core.LevelWanted does not record wanted.
+func RestoreMachineShort(
+	ctx context.Context, c *Client, name string, replicas, wanted int, backup io.Reader,
+) (*directory.Group, error) {
 	if err := directory.CheckName(name); err != nil {
 		return nil, &core.Failure{Code: directory.CodeInvalid, Message: err.Error()}
 	}
 	c, release := c.cluster()
 	defer release()
+	if wanted <= replicas {
+		wanted = 0
+	} else if level, err := c.level(ctx); err != nil {
+		return nil, err
+	} else if level < core.LevelWanted {
+		wanted = 0
+	}
 	before := new(directory.Directory)
 	reply, err := c.ask(ctx, "", directory.Request{Verb: directory.List}, before)
 	if err != nil {
@@ -118,7 +133,7 @@ func (c *Client) RestoreMachine(
 		return nil, err
 	}
 	return c.create(ctx, reply.Endpoint, before, directory.Request{
-		Verb: directory.Restore, Name: name, Replicas: replicas, Stream: stream,
+		Verb: directory.Restore, Name: name, Replicas: replicas, Wanted: wanted, Stream: stream,
 	})
 }
 

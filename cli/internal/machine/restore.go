@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -40,6 +41,9 @@ func newRestore(env connect.Env) *cli.Command {
 			"  raft-client machine restore --all s3://bucket/prefix",
 		Flags: append(connect.DirectoryFlags(0), replicasFlag(), &cli.BoolFlag{
 			Name: "all", Usage: "restore all machines of a backup of a cluster", DisableDefaultText: true,
+		}, &cli.IntFlag{
+			Name: "wanted-replicas", DefaultText: "--replicas",
+			Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
 		}),
 		Action: func(c *cli.Context) error {
 			if c.Bool("all") {
@@ -53,6 +57,9 @@ func newRestore(env connect.Env) *cli.Command {
 func restoreAll(c *cli.Context, o connect.Options) error {
 	if c.NArg() != 1 {
 		return exit.Usagef("restore --all: wrong number of arguments: got %d, want FILE", c.NArg())
+	}
+	if c.IsSet("wanted-replicas") {
+		return exit.Usagef("restore --all takes --wanted-replicas from the backup")
 	}
 	if err := checkReplicas(c); err != nil {
 		return err
@@ -68,6 +75,11 @@ func restoreOne(c *cli.Context, o connect.Options) error {
 	if err != nil {
 		return err
 	}
+	wanted := c.Int("wanted-replicas")
+	if c.IsSet("wanted-replicas") && (wanted%2 != 1 || wanted > directory.MaxReplicas) {
+		return exit.Usagef("--wanted-replicas must be odd and from 1 to %d, got %d",
+			directory.MaxReplicas, wanted)
+	}
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		meter := progress.New(o.Err)
 		defer meter.Clear()
@@ -82,7 +94,8 @@ func restoreOne(c *cli.Context, o connect.Options) error {
 			quote.Fprintf(o.Err, "the backup is of machine %s\n", cmp.Or(meta.Name, core.DefaultMachine))
 		}
 		meter.Step("uploading", files.Size(file), progress.Bytes)
-		g, err := to.RestoreMachine(ctx, m.Name, m.Replicas, io.TeeReader(whole, meter))
+		g, err := client.RestoreMachineShort(ctx, to, m.Name, m.Replicas, wanted,
+			io.TeeReader(whole, meter))
 		meter.Clear()
 		if err != nil {
 			return nil, err

@@ -158,7 +158,8 @@ func (r *restorer) restore(ctx context.Context, m machineBackup) (*directory.Gro
 	meter := progress.New(r.Err)
 	meter.Step("uploading "+m.Name, m.Bytes, progress.Bytes)
 	replicas := min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas))
-	g, err := r.to.RestoreMachine(ctx, m.Name, replicas, io.TeeReader(whole, meter))
+	g, err := client.RestoreMachineShort(ctx, r.to, m.Name, replicas, m.Replicas,
+		io.TeeReader(whole, meter))
 	meter.Clear()
 	if err != nil {
 		return nil, err

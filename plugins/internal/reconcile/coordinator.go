@@ -96,7 +96,7 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 		return
 	}
 	next.Seed.Install, next.Seed.MaxSize = g.Seed.Install, g.Seed.MaxSize
-	next.Seed.Services = g.Seed.Services
+	next.Seed.Services, next.Wanted, next.WantedLater = g.Seed.Services, g.Wanted, g.WantedLater
 	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
 }
 

@@ -54,6 +54,7 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 		case !v.isMember(r.ID) && (v.Runs(r.ID) || v.foreign(r.ID) != nil),
 			isClosed && !closed.Damaged:
 			isSure = false
+		case isGivenUp(v, r.ID):
 		case !v.isMember(r.ID):
 			a.adviseToStartOutsider(m, r.ID)
 		case isClosed && closed.Error != directory.NoLog: // an old log does not fit after a rejoin
@@ -96,7 +97,8 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 // adviseToSalvage adds the remedy that continues a machine from what is intact of a damaged replica.
 func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	at := slices.IndexFunc(away, func(r *Replica) bool {
-		return m.closed[r.ID].Damaged && m.closed[r.ID].Error != directory.NoLog
+		closed := m.closed[r.ID]
+		return closed != nil && closed.Damaged && closed.Error != directory.NoLog
 	})
 	if at < 0 {
 		return
@@ -136,7 +138,7 @@ func (a adviser) restoreFromBackup(m *machine) Step {
 }
 
 // adviseToStartOutsider adds the remedies that start a former member for its replica of a machine.
-// No status tells whether it was removed, or left out by a recovery or a restore. Nodes that were
+// It may have been removed, or left out by a restore or an earlier recovery. Nodes that were
 // left out may elect a leader of the old history, so one runs at a time, hidden from clients.
 // With --join, they would exit when they meet the new history.
 func (a adviser) adviseToStartOutsider(m *machine, id core.NodeID) {
@@ -156,6 +158,13 @@ func (a adviser) adviseToStartOutsider(m *machine, id core.NodeID) {
 			start(id).saying("start only this one, to save its machines, without --join, and at an "+
 				"address that no client uses").with("--api-listen HOST:PORT").without("--join"), askAtAll())
 	}
+}
+
+// isGivenUp reports whether the last recovery of the cluster has declared a node destroyed.
+func isGivenUp(v *View, id core.NodeID) bool {
+	return !v.isMember(id) && slices.ContainsFunc(v.answered(), func(r *Replica) bool {
+		return slices.Contains(r.Node.Status.GivenUp, id)
+	})
 }
 
 // wasContinued reports whether the cluster was ever recovered or restored.
@@ -182,9 +191,17 @@ func (a adviser) replicasFor(m *machine) int {
 	return (min(len(m.group.Replicas), a.view.room()) - 1) | 1
 }
 
-// restoreMachine gives a command that restores a machine its number of replicas.
+// restoreMachine gives a command that restores a machine its number of replicas. If that is lower
+// than the machine should have, the command says so, because the drop forgets it.
 func (a adviser) restoreMachine(m *machine, s Step) Step {
-	s.Command = append(s.Command, "--replicas", fmt.Sprint(a.replicasFor(m)))
+	v, n, wanted := a.view, a.replicasFor(m), m.group.WantedReplicas()
+	if m.group.WantedLater && v.source != nil && len(v.source.Group.Members) < wanted {
+		return s // the default, as at its creation
+	}
+	s.Command = append(s.Command, "--replicas", fmt.Sprint(n))
+	if n < wanted && v.source != nil && v.source.Group.FeatureLevel >= core.LevelWanted {
+		s.Command = append(s.Command, "--wanted-replicas", fmt.Sprint(wanted))
+	}
 	return s
 }
 

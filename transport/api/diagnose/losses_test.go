@@ -94,3 +94,12 @@ func TestReplacementAddsOneNode(t *testing.T) {
 		}
 	}
 }
+
+func TestNoRemedyStartsANodeThatARecoveryGaveUp(t *testing.T) {
+	h := recovered()
+	h.nodes[1].Status.GivenUp = []core.NodeID{4}
+	_, text := adviceOn(h.view(), "machine_no_quorum")
+	if strings.Contains(text, "start") || !strings.Contains(text, "machine restore s") {
+		t.Errorf("got %s, want only the restore", text)
+	}
+}

@@ -36,7 +36,8 @@ func (v *View) withMachines(own []Finding) []Finding {
 		return own
 	}
 	more := v.apply(surveyRules(own)) // it changes own
-	return slices.Concat(own, more)
+	all := slices.Concat(own, more)
+	return append(all, replicasNotReady(v, all)...)
 }
 
 // spareOfAll is Tolerance of the weakest machine, including the default one.
@@ -154,6 +155,8 @@ func machinesWithoutQuorum(v *View) []Finding {
 		}
 		for _, r := range away {
 			switch {
+			case isGivenUp(v, r.ID):
+				text += fmt.Sprintf("; node %d was given up in the recovery of the cluster", r.ID)
 			case !v.isMember(r.ID):
 				text += fmt.Sprintf("; node %d was removed from the cluster", r.ID)
 			case m.closed[r.ID] != nil:
@@ -197,7 +200,7 @@ func machinesWithoutLeader(v *View) []Finding {
 			if r.isVoter() && m.diskProblem(r) != "" {
 				state += " on a new disk, so its vote does not count"
 			}
-			states = append(states, state)
+			states = append(states, state+reasonOf(r))
 		}
 		to := empty
 		if slices.ContainsFunc(m.answered(), func(r *Replica) bool { return r.Group.LastIndex > 0 }) {

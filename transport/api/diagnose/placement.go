@@ -136,9 +136,13 @@ func stuckDrops(v *View) []Finding {
 	for _, g := range v.groups(directory.Dropped) {
 		var left []core.NodeID
 		for _, r := range g.Removed {
-			left = append(left, r.Node)
+			if !isGivenUp(v, r.Node) { // the directory is about to forget it
+				left = append(left, r.Node)
+			}
 		}
-		v.addIfStuck(f, g, fmt.Sprintf("dropped, and not deleted on the nodes %v", left), left)
+		if left != nil {
+			v.addIfStuck(f, g, fmt.Sprintf("dropped, and not deleted on the nodes %v", left), left)
+		}
 	}
 	return f.end("old replicas of %s are not deleted", func(string) {
 		f.advise(start(f.Nodes...))

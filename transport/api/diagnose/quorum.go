@@ -235,8 +235,8 @@ func noLeader(v *View) []Finding {
 		"election is under way, or none succeeds")
 	for _, r := range voters {
 		if r.Group != nil {
-			f.saw("node %d: %s in term %d, last entry %d", r.ID, r.Group.Role, r.Group.Term,
-				r.Group.LastIndex)
+			f.saw("node %d: %s in term %d, last entry %d%s", r.ID, r.Group.Role, r.Group.Term,
+				r.Group.LastIndex, reasonOf(r))
 		}
 	}
 	f.adviseToAskAgain("in a second")

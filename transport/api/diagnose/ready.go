@@ -1,32 +1,130 @@
 package diagnose
 
-import "slices"
+import (
+	"cmp"
+	"slices"
 
-var causeNotReady = declareCause(cause{name: "not_ready"})
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// unreadyRemedies has the remedies for each reason for which a replica does not serve, by
+// core.GroupStatus.UnreadyCause. They apply if no other finding explains the reason.
+var unreadyRemedies = map[string]func(f *Finding, id core.NodeID){
+	core.UnreadyRemoved:      askMembers,
+	core.UnreadyNotMember:    askMembers,
+	core.UnreadyOtherEntries: askMembers,
+	core.UnreadyAwaitsPeers:  awaitStart,
+	core.UnreadyNoScript:     awaitScript,
+	core.UnreadyReplaying:    awaitEntries,
+	core.UnreadyCatchingUp:   awaitEntries,
+	core.UnreadyBehind:       checkHost,
+	core.UnreadyLeaderSilent: checkHost,
+	core.UnreadyNoReplica:    checkHost,
+}
+
+// askMembers advises on a reason that has a finding of its own once the leader has answered too.
+func askMembers(f *Finding, _ core.NodeID) {
+	f.advise(askAgain("in a few seconds"))
+	f.adviseIf(persists(), askAtAll())
+}
+
+func awaitStart(f *Finding, _ core.NodeID) { f.adviseToAskAgain("in a few seconds") }
+
+func awaitScript(f *Finding, id core.NodeID) {
+	f.advise(askAgain("in a few seconds"))
+	f.adviseIf(persists(), do(actFixHost, "look into the log of node %d, and of the leader, for why "+
+		"the script is not installed", id).at(id))
+}
+
+func awaitEntries(f *Finding, id core.NodeID) {
+	f.advise(askAgain("in a few seconds"))
+	f.adviseIf(persists(), do(actFixHost, "if the applied entry does not advance, check the load of "+
+		"its host and its network path to the leader").at(id))
+}
+
+func checkHost(f *Finding, id core.NodeID) {
+	f.advise(askAgain("in a few seconds"))
+	f.adviseIf(persists(), do(actFixHost, "check the load of its host and its network path to the "+
+		"leader").at(id))
+}
+
+// adviseOnUnready adds the remedies for a replica that does not serve.
+func adviseOnUnready(f *Finding, r *Replica) {
+	if advise := unreadyRemedies[r.Group.UnreadyCause]; advise != nil {
+		advise(f, r.ID)
+	} else { // another version, or it knows no leader
+		checkHost(f, r.ID)
+	}
+}
+
+// unready returns why requests at a replica would fail while its group has a leader, or nothing.
+func unready(r *Replica) string {
+	if r.Group.Leader == 0 {
+		return cmp.Or(r.Group.Unready, "it knows no leader")
+	}
+	return r.Group.Unready
+}
+
+// explainsUnready reports whether one of some findings says why a node does not serve a machine.
+// The name of the default machine is empty.
+func explainsUnready(findings []Finding, id core.NodeID, machine string) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool {
+		isOfMachine := machine == "" || f.cause().scope == ofNodes ||
+			slices.Contains(f.Machines, machine)
+		return isOfMachine && slices.Contains(f.Nodes, id) &&
+			(f.Severity == Error || f.cause().explainsUnready)
+	})
+}
+
+var causeNotReady = declareCause(cause{name: "not_ready", explainsUnready: true})
 
 // notReady detects nodes that say that requests would fail there, where no other finding gives
 // the cause. So a report is never empty while a node is not ready.
 func notReady(v *View, others []Finding) (list []Finding) {
-	if v.Leader == nil && v.RemoteLeader == nil {
+	if !v.isLed() {
 		return nil // the other findings say why there is none
 	}
 	for _, r := range v.answered() {
-		reason := r.Group.Unready
-		if reason == "" && r.Group.Leader == 0 {
-			reason = "it knows no leader"
-		}
-		isExplained := slices.ContainsFunc(others, func(f Finding) bool {
-			return slices.Contains(f.Nodes, r.ID) && (f.Severity == Error || f.cause().explainsUnready)
-		})
-		if reason == "" || isExplained {
+		if unready(r) == "" || explainsUnready(others, r.ID, "") {
 			continue
 		}
 		f := r.finding(Warning, causeNotReady, "requests at node %d would fail now", r.ID)
-		f.saw("%s", reason)
-		f.advise(askAgain("in a few seconds"))
-		f.adviseIf(persists(), do(actFixHost, "check the load of its host and its network path to the "+
-			"leader").at(r.ID))
+		f.saw("%s", unready(r))
+		adviseOnUnready(&f, r)
 		list = append(list, f)
 	}
 	return list
+}
+
+var causeReplicaNotReady = declareCause(cause{
+	name: "replica_not_ready", scope: ofMachine, isTransient: true,
+})
+
+// replicasNotReady is notReady for the voters of the other machines. During a move, a node passes
+// requests on while its own replica catches up.
+func replicasNotReady(v *View, others []Finding) []Finding {
+	f := newMerged(Warning, causeReplicaNotReady)
+	var first *Replica
+	for _, m := range v.machines {
+		if m.Leader == nil || m.group.IsMoving() {
+			continue
+		}
+		for _, r := range m.answered() {
+			if r.isVoter() && r.Group.Unready != "" && !explainsUnready(others, r.ID, m.group.Name) {
+				f.add(m.group.Name, []core.NodeID{r.ID}, "node %d: %s", r.ID, r.Group.Unready)
+				first = cmp.Or(first, r)
+			}
+		}
+	}
+	return f.end("requests to %s would fail at some nodes now", func(string) {
+		adviseOnUnready(&f.Finding, first)
+	})
+}
+
+// reasonOf returns what the evidence for a missing leader adds about a replica.
+func reasonOf(r *Replica) string {
+	if r.Group.Unready == "" {
+		return ""
+	}
+	return ": " + r.Group.Unready
 }

@@ -18,6 +18,7 @@ type rescue struct {
 	looks        []Step        // print the entries that are given up
 	stop         []core.NodeID // the former members with a replica
 	lost         []core.NodeID // the nodes whose replicas cannot be read
+	absent       []core.NodeID // former members that do not answer, and that a plan will list as lost
 	loses        Loss
 	isApplying   bool // a copy has yet to apply entries that it knows to be committed
 }
@@ -68,7 +69,13 @@ func (a adviser) adviseToRescue(wait Step) {
 		stop = stop.saying("stop %s, and keep their data directories", nodeNames(p.stop))
 	}
 	steps := slices.Concat(a.makeRoom(), p.saves, []Step{stop}, p.replays, p.later, p.looks)
-	if p.loses.Machines == nil {
+	switch {
+	case p.loses.Machines != nil:
+		p.lost = union(p.lost, p.absent...)
+	case p.absent != nil:
+		f.adviseIf(disksLost(p.absent...), steps...)
+		return
+	default:
 		f.advise(steps...)
 		return
 	}
@@ -173,6 +180,7 @@ func (a adviser) planRescue(p *rescue, m *machine, copies []outsideCopy) {
 	}
 	if m.Leader != nil { // elected with their votes, so it has all that they have acknowledged
 		isOutside := func(id core.NodeID) bool { return !a.view.isMember(id) }
+		a.adviseOnAbsent(p, m, lost)
 		lost, outside = union(slices.DeleteFunc(lost, isOutside)), nil
 		p.later = append(p.later, do(actWait, "wait a few seconds, until node %d no longer leads "+
 			"machine %s", m.Leader.ID, name))
@@ -188,6 +196,19 @@ func (a adviser) planRescue(p *rescue, m *machine, copies []outsideCopy) {
 	if lost != nil || behind != nil {
 		p.lost, p.loses.Machines = union(p.lost, lost...), append(p.loses.Machines, name)
 		p.loses.Nodes = union(p.loses.Nodes, slices.Concat(lost, behind)...)
+	}
+}
+
+// adviseOnAbsent advises to start the former members among some nodes that do not answer. The plan
+// of a recovery lists them as lost, so it could not be confirmed after the others were stopped.
+func (a adviser) adviseOnAbsent(p *rescue, m *machine, unread []core.NodeID) {
+	v := a.view
+	for _, id := range unread {
+		if _, isSeen := v.outside[id]; !isSeen && !v.isMember(id) && !isGivenUp(v, id) &&
+			!slices.Contains(p.absent, id) {
+			p.absent = union(p.absent, id)
+			a.adviseToStartOutsider(m, id)
+		}
 	}
 }
 

@@ -105,3 +105,15 @@ func TestRescueWaitsForRemovedNodesThatTheMembersHear(t *testing.T) {
 		t.Errorf("got %s, want that no node is stopped before node 5 was asked", text)
 	}
 }
+
+func TestRescueStopsNoNodeBeforeItsPlanCanBeConfirmed(t *testing.T) {
+	list, text := adviceOn(stranded("leader", [3][2]core.Index{{9, 9}, {9, 9}}), "removed")
+	if len(list) != 1 || !strings.HasPrefix(list[0].Next[0], "start node 5") {
+		t.Fatalf("got %s, want that node 5 is started first", text)
+	}
+	for _, r := range list[0].Remedies[1:] {
+		if r.If == nil || r.If.Name != ifDisksLost || r.Loses != nil {
+			t.Errorf("got %+v, want no loss, and the condition that the disk of node 5 is lost", r)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func surveyRules(own []Finding) []rule {
 		notSurveyed,
 		func(v *View) []Finding { return mergeBackups(own, byMachine(v)) },
 		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
-		fullMachines, machinesNotUpgraded, sharedZones, missingBackups,
+		fullMachines, machinesNotUpgraded, sharedZones, missingBackups, fewReplicas,
 	}
 }
 

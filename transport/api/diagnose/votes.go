@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -81,7 +82,9 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 			f.saw("node %d was absent when the first leader was elected: it is unknown whether disk %v is "+
 				"its first or replaces a lost one", r.ID, disk)
 		} else {
-			f.saw("node %d has disk %v, but its vote belongs to disk %v", r.ID, disk, r.Member.Disk)
+			f.saw("node %d has disk %v, but its vote belongs to %s: tidelock rejoin and an empty start "+
+				"give a node a new disk, which counts only once a leader has sent it the log", r.ID, disk,
+				votingDisk(v, r))
 		}
 	}
 	for _, r := range h {
@@ -100,6 +103,19 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 		f.adviseIf(when(ifFirstDisk, []core.NodeID{r.ID}, "node %d has never had another disk than this "+
 			"one", r.ID), run("raft-client cluster admit %d", r.ID))
 	}
+}
+
+// votingDisk names the disk that the vote of a node with another disk belongs to. The node's own
+// status has its present disk in that place.
+func votingDisk(v *View, r *Replica) string {
+	for _, o := range slices.Concat([]*Replica{v.source}, v.answered()) {
+		for _, m := range o.Group.Members {
+			if m.ID == r.ID && m.Disk != 0 && m.Disk != r.Node.Status.DiskID {
+				return fmt.Sprint("disk ", m.Disk)
+			}
+		}
+	}
+	return "an earlier disk"
 }
 
 var causeNotUpgraded = declareCause(cause{name: "not_upgraded"})

@@ -144,3 +144,16 @@ func TestLevelBelowThatOfAllMembersIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestVotingDiskIsNotTakenFromTheNodeItself(t *testing.T) {
+	w := healthyNodes()
+	placed(w)
+	withoutLeader(w)
+	g := groupOf(&w[2])
+	w[2].Status.DiskID, g.LastIndex = 9, 51
+	g.Members[2].Disk, g.Members[2].Place = 9, core.PlaceTaken
+	want := fmt.Sprint("belongs to disk ", core.DiskID(3), ": tidelock rejoin")
+	if _, text := adviceOn(NewView(w), "not_counted"); !strings.Contains(text, want) {
+		t.Errorf("got %s, want %q", text, want)
+	}
+}

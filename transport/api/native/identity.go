@@ -128,7 +128,7 @@ func publicPart(s *core.NodeStatus) core.NodeStatus {
 		part := core.GroupStatus{
 			Group: g.Group, Role: g.Role, Term: g.Term, Leader: g.Leader,
 			CommitIndex: g.CommitIndex, AppliedIndex: g.AppliedIndex, FeatureLevel: g.FeatureLevel,
-			Unready: g.Unready, Name: g.Name, Replica: g.Replica,
+			Unready: g.Unready, UnreadyCause: g.UnreadyCause, Name: g.Name, Replica: g.Replica,
 		}
 		if g.Quarantined != nil {
 			part.Quarantined = new(core.Quarantine)

@@ -58,6 +58,7 @@ var clusterClaims = map[string]func(o *operator, y asking, f diagnose.Finding) b
 	"gateway": func(_ *operator, y asking, _ diagnose.Finding) bool {
 		return y.isAtGateway() && !y.isHTTP
 	},
+	fewReplicas:  ofCluster((*operator).mayLose),
 	"clock_skew": ofCluster(hasWrongClock),
 	"log_ahead":  ofCluster(hasWrongClock),
 
@@ -79,7 +80,7 @@ var transient = []string{
 	"no_leader", "machine_no_leader", "starting", "lagging", "not_ready", "not_promoted",
 	"change_pending", "replica_fails", "replica_replaced", "survey_failed", "move_stuck",
 	"drop_stuck", "unknown_replica", "calls_paused", "calls_fail", "machine_no_quorum", "not_asked",
-	"issuer_keys_stale", "call_fails",
+	"issuer_keys_stale", "call_fails", "replica_not_ready",
 }
 
 func ofHost(is func(*host) bool) claim {

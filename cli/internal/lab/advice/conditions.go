@@ -94,6 +94,8 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 	switch {
 	case f.Cause == o.due:
 		return false
+	case f.Cause == fewReplicas: // see restoreReplicas
+		return true
 	case f.Cause == "not_upgraded": // other loads may count on their feature level
 		return o.hasOtherLoads("writes", "apis")
 	case f.Cause == "disk_low" &&

@@ -41,7 +41,7 @@ var notAdvised = map[string]string{
 	"the cure is to wait ten times the error of the clocks": "log_ahead",
 	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +
 		"not_ready change_pending not_promoted create_stuck move_stuck drop_stuck no_leader lagging " +
-		"unknown_replica issuer_keys_stale",
+		"unknown_replica issuer_keys_stale replica_not_ready",
 }
 
 // documentedCauses returns the causes in the tables of findings in the manual.

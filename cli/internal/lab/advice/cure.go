@@ -108,6 +108,7 @@ func (o *operator) cure() {
 		o.deleteSetAside()
 		o.restoreMembers()
 		o.restoreAddresses()
+		o.restoreReplicas()
 		o.checkQuiet()
 	})
 }

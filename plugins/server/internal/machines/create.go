@@ -186,7 +186,23 @@ func (cr *creator) newGroup(
 	case seed != 0:
 		g.Seed.Node, g.Seed.Disk = n.ID, n.Disk
 	}
-	return g, nil
+	return g, cr.setWanted(g, a, known)
+}
+
+// setWanted records in a new group how many replicas it should have, if it gets fewer.
+func (cr *creator) setWanted(g *directory.Group, a *asked, d *directory.Directory) error {
+	wanted, isLater := a.Wanted, false
+	if old := d.Find(a.Name, directory.Ready); old != nil && a.Verb == directory.Recover {
+		wanted, isLater = old.WantedReplicas(), old.WantedLater
+	} else if a.Replicas == 0 && wanted == 0 {
+		wanted, isLater = placement.DefaultReplicas(directory.MaxReplicas), true
+	}
+	if wanted <= len(g.Replicas) ||
+		a.Wanted == 0 && cr.cluster.Group(core.DefaultGroup).FeatureLevel < core.LevelWanted {
+		return nil
+	}
+	g.Wanted, g.WantedLater = wanted, isLater
+	return cr.editor.needLevel(core.LevelWanted, "a wanted number of replicas")
 }
 
 // dropMachine implements directory.Drop.

@@ -53,7 +53,10 @@ func (mv *mover) setMachine(ctx context.Context, a *asked) (any, error) {
 func (mv *mover) planResize(
 	ctx context.Context, g *directory.Group, replicas int,
 ) (*directory.Change, error) {
-	if replicas == 0 || replicas == len(g.Replicas) && !g.Cancelled {
+	switch isReached := replicas == len(g.Replicas) && !g.Cancelled; {
+	case isReached && g.Wanted > replicas:
+		return &directory.Change{Op: directory.OpAccept, Group: g.ID, Epoch: g.Epoch}, nil
+	case isReached || replicas == 0:
 		return nil, nil
 	}
 	if err := mv.editor.needLevel(core.LevelResize, "a change of the number of replicas"); err != nil {

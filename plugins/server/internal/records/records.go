@@ -37,6 +37,9 @@ func (c Config) storeDir() string { return filepath.Join(c.Dir, c.Store) }
 // Records are the identity and the incarnations in the data directory of a running node. The
 // methods may be called from several goroutines; the files change one at a time.
 type Records struct {
+	// Recovery is the last recovery that the node has survived, or zero. It does not change.
+	Recovery nodedir.Audit
+
 	fs    vfs.FS
 	dir   string
 	store string      // directory of the store's files, if it has any
@@ -76,6 +79,9 @@ func Open(c Config) (*Records, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if audit, err := nodedir.ReadAudit(c.FS, c.Dir); err == nil { // the start reports an error
+		r.Recovery, _ = nodedir.DecodeAudit(audit)
 	}
 	known := r.owner.History
 	r.known.Store(&known)

@@ -100,7 +100,11 @@ func (d *dispatcher) refuse(requests []core.Request) {
 		if g.Leader != status.Node {
 			leader = g.Leader
 		}
-		reply := core.Reply{Err: &core.NotLeaderError{Leader: leader}, Leader: leader}
+		refusal := &core.NotLeaderError{Leader: leader, Reason: g.Unready}
+		if g.Leader != 0 && g.Unready == "" {
+			refusal.Reason = awaitsScript
+		}
+		reply := core.Reply{Err: refusal, Leader: leader}
 		if r.Local && (r.Kind != core.RequestCommand || leader == 0) {
 			reply.Err = core.ErrBusy
 		}

@@ -127,7 +127,10 @@ func (r *Replica) AddStatus(s *core.NodeStatus) {
 		g.Installed = installedIn(r.made)
 		g.Name = r.name
 		if !r.IsReady() && g.Leader != 0 && g.Unready == "" {
-			g.Unready = "no script is installed yet"
+			g.UnreadyCause, g.Unready = core.UnreadyNoScript, awaitsScript
 		}
 	}
 }
+
+// awaitsScript is the text of core.UnreadyNoScript.
+const awaitsScript = "no script is installed yet"

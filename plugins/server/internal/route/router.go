@@ -121,7 +121,7 @@ func submitAsRemoved(r *replicas.Replica, requests []core.Request) {
 		if one := requests[i : i+1 : i+1]; r != nil && one[0].Kind == core.RequestBackup {
 			r.Service().Submit(one)
 		} else {
-			answer.All(one, &core.NotLeaderError{})
+			answer.All(one, &core.NotLeaderError{Reason: "the node was removed"})
 		}
 	}
 }

@@ -106,7 +106,9 @@ func (v *view) replicaStatus(ctx context.Context) core.NodeStatus {
 		}
 		why = fmt.Sprintf("no replica of the machine answers node %d", c.Node)
 	}
-	return core.NodeStatus{Groups: []core.GroupStatus{{Role: "relay", Unready: why}}}
+	return core.NodeStatus{Groups: []core.GroupStatus{
+		{Role: "relay", Unready: why, UnreadyCause: core.UnreadyNoReplica},
+	}}
 }
 
 // Authorize implements core.Guard.

@@ -1,0 +1,57 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+var causeFewReplicas = declareCause(cause{name: "few_replicas", scope: ofMachine})
+
+// fewReplicas detects machines that were given fewer replicas than they should have. It leaves a
+// machine to the other rules while its number of replicas cannot be changed.
+func fewReplicas(v *View) []Finding {
+	f, d := newMerged(Warning, causeFewReplicas), v.census.Directory
+	var grow, accept []Step
+	least := core.MaxMembers // the lowest wanted number
+	for _, m := range v.machines {
+		g := m.group
+		if len(g.Replicas) >= g.Wanted || g.WantedLater && undrained(v) < g.Wanted ||
+			!v.isLed() || m.Leader == nil || g.IsMoving() || d.HasLost(g.Replicas) {
+			continue
+		}
+		f.add(g.Name, nil, "it has %s, on %s, and should have %d", count(len(g.Replicas), "replica"),
+			nodeNames(g.Replicas), g.Wanted)
+		least = min(least, g.Wanted)
+		if g.Wanted <= v.room() && len(grow) < maxAdvised {
+			grow = append(grow, setReplicas(g.Name, g.Wanted))
+		}
+		if len(accept) < maxAdvised {
+			accept = append(accept, setReplicas(g.Name, (len(g.Replicas)-1)|1))
+		}
+	}
+	return f.end("too few replicas of %s", func(string) {
+		switch {
+		case grow != nil:
+			f.advise(grow...)
+		case undrained(v) < least:
+			f.advise(addNode(), askAgain("when the new node runs"))
+		default: // a node is down, or has not announced itself yet
+			f.adviseToAskAgain("when all nodes run")
+		}
+		f.adviseIf(when(ifChosen, nil, "fewer replicas are enough"), accept...)
+	})
+}
+
+// setReplicas returns the command that chooses the number of replicas of a machine.
+func setReplicas(name string, n int) Step {
+	return run("raft-client machine set %s --replicas %d", name, n)
+}
+
+// undrained returns the number of members that are not drained.
+func undrained(v *View) int {
+	return len(slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+		n, _ := v.census.Directory.Node(r.ID)
+		return r.Member == nil || n.Draining
+	}))
+}

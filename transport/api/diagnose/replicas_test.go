@@ -1,0 +1,43 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestMachineWithFewerReplicasThanWantedIsReported(t *testing.T) {
+	for _, c := range []struct {
+		wanted  int
+		isLater bool
+		remedy  string // the first one; empty: no finding
+	}{
+		{0, false, ""},
+		{3, false, "machine set m0 --replicas 3"},
+		{3, true, "machine set m0 --replicas 3"},
+		{5, false, "cluster add"},
+		{5, true, ""},
+	} {
+		h := newHosting()
+		h.only(0, 1)
+		h.Directory.Groups[0].Wanted, h.Directory.Groups[0].WantedLater = c.wanted, c.isLater
+		list, text := adviceOn(h.view(), "few_replicas")
+		if (list == nil) != (c.remedy == "") || list != nil &&
+			(!strings.Contains(list[0].Next[0], c.remedy) || !strings.Contains(text, "--replicas 1")) {
+			t.Errorf("%+v: got %s", c, text)
+		}
+	}
+}
+
+func TestRestoreWithFewerReplicasKeepsTheWantedNumber(t *testing.T) {
+	h := recovered()
+	h.Directory.Groups[7].Replicas = []core.NodeID{4, 5, 6, 7, 8}
+	for level, want := range map[core.FeatureLevel]bool{4: false, core.LevelWanted: true} {
+		groupOf(&h.nodes[0]).FeatureLevel = level
+		_, text := adviceOn(h.view(), "machine_no_quorum")
+		if strings.Contains(text, "--replicas 3 --wanted-replicas 5") != want {
+			t.Errorf("at level %d: got %s", level, text)
+		}
+	}
+}
