@@ -10,9 +10,9 @@ import (
 // unreadyRemedies has the remedies for each reason for which a replica does not serve, by
 // core.GroupStatus.UnreadyCause. They apply if no other finding explains the reason.
 var unreadyRemedies = map[string]func(f *Finding, id core.NodeID){
-	core.UnreadyRemoved:      askMembers,
-	core.UnreadyNotMember:    askMembers,
-	core.UnreadyOtherEntries: askMembers,
+	core.UnreadyRemoved:      restartNode,
+	core.UnreadyNotMember:    restartNode,
+	core.UnreadyOtherEntries: restartNode,
 	core.UnreadyAwaitsPeers:  awaitStart,
 	core.UnreadyNoScript:     awaitScript,
 	core.UnreadyReplaying:    awaitEntries,
@@ -22,10 +22,11 @@ var unreadyRemedies = map[string]func(f *Finding, id core.NodeID){
 	core.UnreadyNoReplica:    checkHost,
 }
 
-// askMembers advises on a reason that has a finding of its own once the leader has answered too.
-func askMembers(f *Finding, _ core.NodeID) {
+// restartNode advises on a reason that has a finding of its own whenever the leader confirms it.
+func restartNode(f *Finding, id core.NodeID) {
 	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), askAtAll())
+	f.adviseIf(persists(), do(actFixHost, "restart node %d, so that it compares its log with that "+
+		"of the leader again", id).at(id))
 }
 
 func awaitStart(f *Finding, _ core.NodeID) { f.adviseToAskAgain("in a few seconds") }
