@@ -94,19 +94,19 @@ func (a adviser) adviseOnMachine(m *machine, away []*Replica) {
 	}
 }
 
-// adviseToSalvage adds the remedy that continues a machine from what is intact of a damaged replica.
+// adviseToSalvage adds the remedy that continues a machine from the intact part of a replica.
 func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	at := slices.IndexFunc(away, func(r *Replica) bool {
-		closed := m.closed[r.ID]
-		return closed != nil && closed.Damaged && closed.Error != directory.NoLog
+		closed, isClosed := m.closed[r.ID]
+		return isClosed && closed.Damaged && closed.Error != directory.NoLog
 	})
 	if at < 0 {
 		return
 	}
 	id, name := away[at].ID, m.group.Name
 	steps := append(a.makeRoom(), do(actStop, "stop node %d", id).at(id),
-		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).at(id).
-			saying("save what is intact of machine %s, and bring the file here", name), start(id))
+		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).
+			at(id).saying("save what is intact of machine %s, and bring the file here", name), start(id))
 	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
 		Loss{[]string{name}, ids(away)}, append(steps, a.replaceBySaved(m, id)...)...)
 }
