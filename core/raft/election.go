@@ -82,6 +82,7 @@ func (r *Raft) becomeCandidate(force bool) {
 	r.failAllReads()
 	r.role, r.leader = Candidate, 0
 	r.term, r.votedFor, r.answeredRound, r.amnesia = r.term+1, r.config.ID, 0, false
+	r.differs = false
 	r.staged.hardChanged = true
 	r.resetVotes()
 	r.requestVotes(core.Message{Kind: core.MsgVote, Force: force})

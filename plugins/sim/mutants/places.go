@@ -87,14 +87,14 @@ var records = []Mutant{
 	}, {
 		Name: "a node with an old copy of its data can connect",
 		File: "plugins/server/internal/peers/verify.go",
-		Old:  "case is.Disk == known.Disk && is.Before < known.Run:",
-		New:  "case is.Disk == known.Disk && is.Before < known.Run && peer == 0:",
+		Old:  "case is.Run == known.Run || is.Before >= known.Newest():",
+		New:  "case is.Run == known.Run || peer != 0:",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "a node continues with an old copy of its data",
 		File: "plugins/server/internal/peers/verify.go",
-		Old:  "is.HeardRun == own.Run || is.HeardRun <= own.Before {",
-		New:  "is.HeardRun == own.Run || is.HeardRun > 0 {",
+		Old:  "v.Records.Knows(is.HeardRun) {",
+		New:  "is.HeardRun > 0 {",
 		Test: "TestPeersAreVerified", Package: "plugins/server/internal/peers",
 	}, {
 		Name: "a second copy of a node can connect",

@@ -45,9 +45,9 @@ var scenarios = []Mutant{
 		New:  "case m.Offset == r.expect && len",
 		Test: "TestLateNodeCatchesUpBySnapshot", Package: "core/node",
 	}, {
-		Name: "a damaged snapshot is not replaced", File: "core/engine/engine.go",
-		Old:  "g.replaceSnapshot(d.Index, in.Wall)",
-		New:  "g.replaceSnapshot(0, in.Wall)",
+		Name: "a damaged snapshot is not replaced", File: "core/engine/repair.go",
+		Old:  "g.replaceSnapshot(d.Index, wall)",
+		New:  "g.replaceSnapshot(0, wall)",
 		Test: "TestDamagedSnapshotIsReplaced",
 	},
 }

@@ -20,8 +20,8 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: shares apply below their level", File: "core/session/shares.go",
 		Test: "TestKeysBelowTheLevelKeepTheirRule", Package: "core/session",
-		Old: "m.hasShares = level >= core.LevelShares",
-		New: "m.hasShares = true",
+		Old: "m.hasBounds = level >= core.LevelShares,",
+		New: "m.hasBounds = true,",
 	}, {
 		Name: "tables: one user takes all keys", File: "core/session/usage.go",
 		Test: "TestUserWhoIsAloneLeavesOnlyAReserve", Package: "core/session",

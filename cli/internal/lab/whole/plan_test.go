@@ -12,7 +12,7 @@ import (
 )
 
 // draws is the number of seeds within which everything has to meet.
-const draws = 1000
+const draws = 3000
 
 // strangers returns the pairs of parts, and of a load and an entrance, that neither meet in the
 // first draws nor declare a conflict.
