@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -163,8 +164,8 @@ func (d *Digests) replace(list []nodedir.Digest) error {
 	r := d.records
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.held.check(); err != nil {
-		return err
+	if r.held.check() != nil { // the caller of Present repairs that, or ends the node
+		return errors.New("files of the data directory were removed or replaced")
 	}
 	return nodedir.WriteDigests(r.fs, r.dir, list)
 }
