@@ -52,7 +52,7 @@ func (g *group) status(at moment) core.GroupStatus {
 			Disk:     p.Member.Disk, Place: diskProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, core.FeatureLevel4))
+			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, alwaysShownLevel))
 			if p.Level > m.FeatureLevel {
 				m.NewestLevel = p.Level
 			}
@@ -127,3 +127,7 @@ func (g *group) abandon(err error, out *Effects) {
 	g.refuseReads(err, out)
 	g.endResync(core.Reply{Err: err}, out)
 }
+
+// alwaysShownLevel is the newest level of release 0.4. A member's level beyond it, and beyond that
+// of its group, is reported in MemberStatus.NewestLevel.
+const alwaysShownLevel = core.LevelShares
