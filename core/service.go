@@ -226,6 +226,9 @@ type GroupStatus struct {
 	MaxSize int64 `json:"max_size,omitempty"`
 	// EventBytes is the size of the events that the machine keeps beside Size.
 	EventBytes int64 `json:"event_bytes,omitempty"`
+	// KeptBytes is the size of the results that the machine keeps for idempotency keys and sessions.
+	// It is reported only with FullNode.
+	KeptBytes int64 `json:"kept_bytes,omitempty"`
 
 	// Installed is the entry that has installed the running script; zero: unknown, or no script.
 	Installed Index `json:"installed_index,omitempty"`

@@ -25,6 +25,9 @@ type DiskUse struct {
 	Members       []core.Member // read-only
 	Applied, Last core.Index    // the newest entries in the state, and in the log
 	HasFailed     bool          // its last snapshot could not be written
+
+	// The results that its state keeps for idempotency keys and for sessions. The node sets them.
+	KeyBytes, ReplyBytes int64
 }
 
 // Relief says what a replica is to do for a disk that fills up. IsShort and Bar hold until the next
@@ -52,7 +55,7 @@ func (e *Engine) DiskUses() []DiskUse {
 		s := g.raft.Status()
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
-			g.relief.hasFailed,
+			g.relief.hasFailed, 0, 0,
 		}
 	}
 	return uses

@@ -86,3 +86,16 @@ func TestKeysWithinTheirShareCountAgainstTheLimitOfANode(t *testing.T) {
 		t.Errorf("got %d bytes, want the limit of %d", keys, nodeBytes)
 	}
 }
+
+func TestDisksLimitNewKeys(t *testing.T) {
+	n := newNode(t)
+	n.LimitToDisks(nodeBytes/8, nodeBytes)
+	f := n.take("app:bob", 100, 1000)
+	if f == nil || f.Code != CodeKeysFull || n.keyBytes > nodeBytes/8 {
+		t.Fatalf("got %v with %d bytes of keys, want at most %d", f, n.keyBytes, nodeBytes/8)
+	}
+	n.LimitToDisks(1<<40, 1<<40)
+	if f := n.take("app:bob", 10, 1000); f != nil || n.maxBytes != nodeBytes {
+		t.Errorf("with large disks: got %v and a limit of %d, want %d", f, n.maxBytes, nodeBytes)
+	}
+}

@@ -17,7 +17,9 @@ const relievePause = 1e9
 //
 // One goroutine uses a Keeper. That may be another than the one that applies entries.
 type Keeper struct {
-	maxBytes   int // of the keys of all machines, and separately of their replies
+	configured int // the argument of NewKeeper
+	maxBytes   int // of the keys of all machines
+	maxReplies int // of the replies of all machines, in bytes
 	loads      map[*Machine]load
 	keyBytes   int // the sum of loads
 	replyBytes int // likewise
@@ -43,7 +45,22 @@ type claimant struct {
 
 // NewKeeper returns a Keeper that allows the keys of all machines maxBytes, and their sessions too.
 func NewKeeper(maxBytes int) *Keeper {
-	return &Keeper{maxBytes: maxBytes, loads: map[*Machine]load{}, waits: map[claimant]int{}}
+	return &Keeper{
+		configured: maxBytes, maxBytes: maxBytes, maxReplies: maxBytes,
+		loads: map[*Machine]load{}, waits: map[claimant]int{},
+	}
+}
+
+// LimitToDisks sets the bytes of keys and of replies for which the disks have room. The limit of
+// NewKeeper still holds. Keys beyond a new limit stay until they expire.
+func (k *Keeper) LimitToDisks(keys, replies int64) {
+	most := int64(k.configured)
+	k.maxBytes, k.maxReplies = int(min(keys, most)), int(min(replies, most))
+}
+
+// BytesOf is Bytes for one machine.
+func (k *Keeper) BytesOf(m *Machine) (keys, replies int) {
+	return k.loads[m].keyBytes, k.loads[m].replyBytes
 }
 
 // Note records what a machine holds. No other method of the machine may run.
@@ -108,8 +125,12 @@ func (k *Keeper) Admit(
 	}
 	switch wait := m.secondsUntilRoom(user, now); {
 	case nodeWait > wait:
-		return comeBack(fmt.Sprintf("the keys of all machines on the leader's node have %d bytes, at "+
-			"most %d, and the share of this user or machine is used", k.keyBytes, k.maxBytes), nodeWait)
+		reason := fmt.Sprintf("the keys of all machines on the leader's node have %d bytes, at "+
+			"most %d, and the share of this user or machine is used", k.keyBytes, k.maxBytes)
+		if k.maxBytes < k.configured {
+			reason += "; their kept results are limited by the disk with the least room"
+		}
+		return comeBack(reason, nodeWait)
 	case wait > 0 && (inMachine || nodeWait > 0):
 		return m.keysFull(user, wait)
 	}
@@ -178,7 +199,7 @@ func (k *Keeper) secondsUntilRoom(in *Machine, user string, now int64) int {
 
 // IsShort reports whether Relieve may return requests for some machine.
 func (k *Keeper) IsShort() bool {
-	return k.crowded > 0 || k.replyBytes > k.maxBytes || isShort(k.keyBytes, k.maxBytes)
+	return k.crowded > 0 || k.replyBytes > k.maxReplies || isShort(k.keyBytes, k.maxBytes)
 }
 
 // Relieve returns the requests by which the leader of a machine frees memory. They have only Kind
@@ -196,9 +217,9 @@ func (k *Keeper) Relieve(m *Machine, now int64) (requests []core.Request) {
 	case l.isCrowded:
 		closed = t.heaviest((*session).bytes,
 			t.bytes-most.replyBytes+most.replyBytes/reserveShare+most.replyBytes/freedBytes)
-	case k.replyBytes > k.maxBytes && k.hasMostReplies(l):
+	case k.replyBytes > k.maxReplies && k.hasMostReplies(l):
 		closed = t.heaviest((*session).bytes,
-			min(k.replyBytes-k.maxBytes+k.maxBytes/freedBytes, t.bytes/2))
+			min(k.replyBytes-k.maxReplies+k.maxReplies/freedBytes, t.bytes/2))
 	}
 	for _, s := range closed {
 		if r, ok := m.closing(s.id, s.user); ok {

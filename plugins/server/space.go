@@ -43,6 +43,11 @@ func (p *parts) keepSpace(guarded *space.Snapshots) {
 			}
 			return m
 		},
+		LimitKept: func(keys, replies int64) {
+			if p.config.Development.ShrinkTables <= 1 { // see memoryLimit.keptBytes
+				p.node.LimitKept(keys, replies)
+			}
+		},
 	})
 }
 

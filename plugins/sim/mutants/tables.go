@@ -75,7 +75,7 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: sessions have no limit on a node", File: "core/session/keeper.go",
 		Test: "TestLeaderClosesTheSessionsOfWhoeverHoldsMost", Package: "core/session",
-		Old: "case k.replyBytes > k.maxBytes && k.hasMostReplies(l):",
+		Old: "case k.replyBytes > k.maxReplies && k.hasMostReplies(l):",
 		New: "case false:",
 	}, {
 		Name: "tables: one user takes the whole outbox", File: "scripting/internal/language/services.go",

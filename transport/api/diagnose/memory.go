@@ -52,7 +52,8 @@ func lacksMemory(v *View, g *core.GroupStatus) Finding {
 		sawMemory(&f, nodes.answered()[at].Node.Status.Memory)
 	}
 	f.advise(addMemory(full.ID))
-	if !adviseOnEvents(&f, g) || g.Size > g.EventBytes/8 {
+	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
+	if !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
 		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
 			do(actFixScript, "delete them; writes resume at once"))
 	}

@@ -64,8 +64,8 @@ func cannotGrow(v *View) []Finding {
 	}
 	f.explainDisk(full.ID, d)
 	f.advise(makeRoom(full.ID, d)...)
-	hasEvents := adviseOnEvents(&f, g)
-	if canDelete && (!hasEvents || g.Size > g.EventBytes/8) {
+	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
+	if canDelete && !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
 		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
 			do(actFixScript, "delete them; writes resume after the next snapshot"))
 	} else if !canDelete {
@@ -103,4 +103,25 @@ func adviseOnEvents(f *Finding, g *core.GroupStatus) bool {
 		run("raft-client machine set %s --max-size %dMiB", cmp.Or(g.Name, core.DefaultMachine), limit).
 			saying("limit the size, of which events keep a quarter"))
 	return true
+}
+
+// minNamedKept is the size from which a finding may name kept results, in bytes.
+const minNamedKept = 256 << 10
+
+// adviseOnKept names the kept results of a machine if they are a good part of it, and reports
+// whether its rows are known to be small beside them.
+func adviseOnKept(f *Finding, g *core.GroupStatus) bool {
+	if g.KeptBytes < max(minNamedKept, (g.Size+g.EventBytes)/3) {
+		return false
+	}
+	f.saw("results kept for idempotency keys and sessions take %d KiB; no deletion frees them",
+		g.KeptBytes>>10)
+	f.adviseIf(when(ifChosen, nil, "the writes can wait"),
+		do(actWait, "wait: kept results expire after an hour"))
+	return g.Installed != 0 && g.Size <= g.KeptBytes/8
+}
+
+// fitsNoSnapshot reports whether a disk is known to be too full for any snapshot. d may be nil.
+func fitsNoSnapshot(d *core.DiskStatus) bool {
+	return d != nil && d.SizeBytes > 0 && d.FreeBytes < min(d.ReserveBytes/8, maxSnapshotFloor)
 }

@@ -115,6 +115,12 @@ func lagging(v *View, r *Replica) *Finding {
 	if d := r.Node.Status.Disk; d != nil {
 		f.saw("its recent writes take %d ms each", d.MeanMS)
 	}
+	if d := r.Node.Status.Disk; fitsNoSnapshot(d) { // a resync would need room too
+		f.saw("its disk %s, so it cannot store what it lacks", orNoInodes(d, "is full"))
+		f.explainDisk(r.ID, d)
+		f.advise(append(makeRoom(r.ID, d), do(actWait, "it catches up automatically"))...)
+		return &f
+	}
 	if !v.isLed() { // no node sends it entries or a state
 		f.advise(seeOthers())
 		return &f

@@ -37,3 +37,27 @@ func TestNoResyncIsAdvisedWithoutALeader(t *testing.T) {
 		t.Errorf("got %s", text)
 	}
 }
+
+func TestNoResyncIsAdvisedOnAFullDisk(t *testing.T) {
+	w := healthyNodes()
+	groupOf(&w[0]).CommitIndex = 5000
+	for i := range w {
+		w[i].Status.Disk = &core.DiskStatus{SizeBytes: 48 << 20, ReserveBytes: 6 << 20}
+	}
+	_, text := adviceOn(NewView(w), "lagging")
+	if strings.Contains(text, "resync") || !strings.Contains(text, "free some space") {
+		t.Errorf("got %s", text)
+	}
+}
+
+func TestKeptResultsAreNamed(t *testing.T) {
+	for cause, lacksMemory := range map[string]bool{"no_room": false, "no_memory": true} {
+		w := healthyNodes()
+		g := groupOf(&w[0])
+		g.FullNode, g.LacksMemory, g.Installed, g.KeptBytes = 2, lacksMemory, 1, 20<<20
+		_, text := adviceOn(NewView(w), cause)
+		if strings.Contains(text, "delete them") || !strings.Contains(text, "kept results") {
+			t.Errorf("%s: got %s", cause, text)
+		}
+	}
+}

@@ -146,6 +146,7 @@ func refusal(machine string, g *group, r *room, d demand) *core.Failure {
 	if d.effect <= shrinks || r.free < r.snapshotFloor(0) { // only a snapshot frees space
 		remedy = fmt.Sprintf("Free space on node %d", r.node)
 	}
+	remedy = nameKept(g.kept, g.size) + remedy
 	switch {
 	case machine == core.DefaultMachine || g.size < r.used/4:
 		remedy += ", or drop or move another machine: raft-client cluster why"

@@ -52,6 +52,8 @@ type Config struct {
 	Address func(core.NodeID) (core.Addr, bool)
 	// Machine returns the machine of a group, or nil if it is not open or not a Machine.
 	Machine func(core.GroupID) Machine
+	// LimitKept is node.Node.LimitKept.
+	LimitKept func(keys, replies int64)
 }
 
 // Keeper measures disk and memory, makes the replicas compact their logs in time, and exchanges
@@ -142,6 +144,7 @@ func (k *Keeper) step() {
 	if len(rooms) == 0 && before == nil {
 		return
 	}
+	k.config.LimitKept(v.keptLimits())
 	k.node.Relieve(k.reliefs(v, &own, uses))
 	if before != nil {
 		v.before = before.received.Load()
@@ -274,6 +277,6 @@ func (k *Keeper) AddStatus(s *core.GroupStatus) {
 	g := v.groups[s.Group]
 	size, n := g.sizeAt(v.round)
 	if r := v.lacking(g, demand{grows, size + n, n}); r != nil {
-		s.FullNode = r.node
+		s.FullNode, s.KeptBytes = r.node, g.kept
 	}
 }

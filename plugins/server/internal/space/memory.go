@@ -74,6 +74,7 @@ type tenant struct {
 	machine  core.StateMachine
 	measured measured // nil: it is written in Go, or not open
 	size     int64    // the memory of its state, with the copies of a machine in Go
+	kept     int64    // the results for keys and sessions, beside size; the gauge counts them
 	past     int64
 	isShort  bool // a member is short of memory, so the machine observes its functions
 
@@ -138,6 +139,7 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 			t.tenancy, t.isShort = was.tenancy, was.isShort
 		}
 		t.measured, _ = t.machine.(measured)
+		t.kept = u.KeyBytes + u.ReplyBytes
 		v.groups[u.Group] = t
 	}
 	v.measure(c.Gauge, uses)

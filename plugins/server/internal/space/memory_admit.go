@@ -71,7 +71,7 @@ func (v *memoryView) admit(c *Command, pending int64) (growth int64, _ *core.Fai
 		return 0, busy()
 	}
 	t.refusal.Store(&memoryRefusal{v.round, least, t.size})
-	return 0, refuseMemory(cmp.Or(c.Name, core.DefaultMachine), t.size, full, v.rooms[full])
+	return 0, refuseMemory(cmp.Or(c.Name, core.DefaultMachine), t, full, v.rooms[full])
 }
 
 // lacks is the part of Keeper.lacks that concerns the memory. v may be nil.
@@ -131,7 +131,7 @@ func (v *memoryView) lacking(
 		if r == nil {
 			continue
 		}
-		ceiling := r.ceiling(e, t.size)
+		ceiling := r.ceiling(e, t.size+t.kept)
 		if wasRefused && e == grows { // or growth would resume whenever a buffer is freed
 			ceiling -= r.limit / 32
 		}
@@ -155,8 +155,10 @@ func (v *memoryView) refusalOf(t *tenant) *memoryRefusal {
 }
 
 // refuseMemory explains that a node has no memory for the growth of a machine.
-func refuseMemory(machine string, size int64, node core.NodeID, r *memoryRoom) *core.Failure {
-	remedy := fmt.Sprintf("Delete keys, or restart node %d with more memory", node)
+func refuseMemory(machine string, t *tenant, node core.NodeID, r *memoryRoom) *core.Failure {
+	size := t.size + t.kept
+	remedy := nameKept(t.kept, size) +
+		fmt.Sprintf("Delete keys, or restart node %d with more memory", node)
 	if machine == core.DefaultMachine || size < r.used/4 {
 		remedy += ", or drop or move another machine: raft-client cluster why"
 	} else {
@@ -181,7 +183,7 @@ func (m *memoryGuard) addStatus(s *core.GroupStatus) {
 		least = r.bytes
 	}
 	if full, isLasting := v.lacking(t, grows, least, 0, 0); isLasting {
-		s.FullNode, s.LacksMemory = full, true
+		s.FullNode, s.LacksMemory, s.KeptBytes = full, true, t.kept
 	}
 }
 

@@ -33,6 +33,8 @@ type fakeNode struct {
 	disk     *fakeDisk
 	bytes    int64 // of the snapshot
 	log      int64 // bytes after it
+	keys     int64 // bytes of kept results
+	maxKeys  int64 // their limit
 	silent   core.NodeID
 	joining  core.NodeID // is no voter yet
 	relief   engine.Relief
@@ -45,8 +47,9 @@ func newFakeNode(t *testing.T) *fakeNode {
 	d := OpenDisk(n.disk, n.disk.dir, 0, log)
 	n.Keeper = New(Config{
 		Node: 1, Log: log, Disk: d, Snapshots: d.Guard(memory.New()),
-		Address: func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
-		Machine: func(core.GroupID) Machine { return nil },
+		Address:   func(id core.NodeID) (core.Addr, bool) { return "a", id <= 3 },
+		Machine:   func(core.GroupID) Machine { return nil },
+		LimitKept: func(keys, _ int64) { n.maxKeys = keys },
 		Memory: Memory{
 			Gauge:   FixedGauge(func() (limit, used int64) { return 0, 0 }),
 			Machine: func(core.GroupID) core.StateMachine { return nil },
@@ -64,7 +67,8 @@ func (n *fakeNode) DiskUses() []engine.DiskUse {
 		members[n.joining-1].Role = core.Learner | core.Joining
 	}
 	return []engine.DiskUse{
-		{Group: 2, SnapshotBytes: n.bytes, LogBytes: n.log, Leader: 1, Members: members},
+		{Group: 2, SnapshotBytes: n.bytes, LogBytes: n.log, Leader: 1, Members: members,
+			KeyBytes: n.keys},
 	}
 }
 

@@ -30,6 +30,8 @@ type group struct {
 	size    int64   // the estimate of its next snapshot
 	least   int64   // the same, if the log has not grown a machine that does not know its size
 	state   int64   // Machine.Size, which counts more for each row than a snapshot needs, and events
+	kept    int64   // the results for keys and sessions; part of state
+	keys    int64   // the first of these
 	events  int64   // Machine.EventBytes
 	unsaved int64   // the growth of state since its snapshot that size may lack
 }
@@ -44,6 +46,8 @@ type account struct {
 	snapshotAt    int   // the round in which it was last asked for a snapshot
 	snapshotBytes int64 // of its newest snapshot
 	stateThen     int64 // group.state when that was first seen
+	keptIn        int64 // snapshotBytes, also while there is no Machine
+	keptThen      int64 // group.kept when that was first seen
 	stateLast     int64 // group.state in the last round
 	statePeak     int64 // the highest since the round before that snapshot was seen
 	stale         int64 // what it may hold beyond stateThen, until another one is asked for
@@ -58,18 +62,24 @@ type account struct {
 	heldLog   int64 // group.log when the last of them came
 }
 
-// newGroup estimates the next snapshot of a replica. It has at most the old one and the log, unless
-// an attempt has shown more; and at most the state, and what the old one had beyond the state.
+// newGroup estimates the next snapshot of a replica. It has at most the old one, the log and the
+// results kept since, unless an attempt has shown more; and at most the state, and what the old one
+// had beyond the state.
 func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group {
 	g := &group{account: a, members: u.Members, machine: m, used: u.SnapshotBytes + u.LogBytes}
 	g.log = u.LogBytes
-	g.size, g.least = max(g.used, attempted), max(u.SnapshotBytes, attempted)
+	g.kept, g.keys = u.KeyBytes+u.ReplyBytes, u.KeyBytes
+	if a.keptIn != u.SnapshotBytes || u.LogBytes == 0 {
+		a.keptIn, a.keptThen = u.SnapshotBytes, min(g.kept, u.SnapshotBytes)
+	}
+	g.size = max(g.used+g.newlyKept(), attempted)
+	g.least = max(u.SnapshotBytes+g.newlyKept(), attempted)
 	if m == nil {
 		return g
 	}
 	size, _ := m.Size()
 	g.events = m.EventBytes()
-	g.state = size + g.events
+	g.state = size + g.events + g.kept
 	if a.snapshotBytes != u.SnapshotBytes || u.LogBytes == 0 {
 		// Deletions may have followed the snapshot before it was seen.
 		a.stale = min(a.statePeak, u.SnapshotBytes) - g.state
