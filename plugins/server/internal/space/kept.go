@@ -16,6 +16,8 @@ const (
 	// minKeysShare: keys may take this fraction even of a full disk, because deletions have keys too.
 	// In two snapshots, that is half of the default reserve.
 	minKeysShare = 4 * reserveShare
+	// minKeptLimit is the least of both limits, in bytes. It holds some thousand short results.
+	minKeptLimit = 1 << 20
 	// minNamedKept is the size from which a refusal may name kept results, in bytes.
 	minNamedKept = 256 << 10
 )
@@ -31,7 +33,7 @@ func (v *view) keptLimits() (keys, replies int64) {
 			keys, replies = min(keys, v.keysLimit(r)), min(replies, r.size/maxKeptShare)
 		}
 	}
-	return keys, replies
+	return max(keys, minKeptLimit), max(replies, minKeptLimit)
 }
 
 // keysLimit returns the bytes of keys that leave a disk the room for its largest snapshot. A result
