@@ -34,6 +34,8 @@ type machine struct {
 	slow        slowUsers
 	drained     func()     // see closeGroup; nil: the group is open
 	relieving   unanswered // see relieve
+	unsent      logLimit   // of snapshots that cannot be read for a peer
+	unsaved     logLimit   // of failures to replace the recorded snapshot
 
 	comparison comparison // read-only once the group is open
 

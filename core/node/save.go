@@ -57,8 +57,10 @@ func (h *Handler) save(m *machine, t frozenState) {
 			m.recordSnapshotFailure(err)
 			if err != nil {
 				h.stopOnSyncError(err)
-				h.config.Log.Error("no snapshot was taken; the log is not compacted", "group", g,
-					"at", meta.Position, "attempts", m.failure.Attempts, "err", err)
+				if m.unsaved.admit(m.recorded.Index, h.now) || m.failure.Attempts == 1 {
+					h.config.Log.Error("no snapshot was taken; the log is not compacted", "group", g,
+						"at", meta.Position, "attempts", m.failure.Attempts, "err", err)
+				}
 				return
 			}
 			took := int64(h.config.Clock.Now() - since)

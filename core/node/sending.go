@@ -52,8 +52,10 @@ func (h *Handler) beginSending(m *core.Message) {
 		return func() { s.opened(r, err) }
 	})
 	h.stats.SnapshotsSent++
-	h.config.Log.Info("sending snapshot", "group", s.group, "to", s.to,
-		"at", s.meta.Position, "bytes", s.meta.Size)
+	if i, ok := h.machineAt(s.group); !ok || !h.machines[i].unsent.suppresses(s.meta.Index, h.now) {
+		h.config.Log.Info("sending snapshot", "group", s.group, "to", s.to,
+			"at", s.meta.Position, "bytes", s.meta.Size)
+	}
 }
 
 func (s *sending) worker() Worker {
@@ -74,7 +76,9 @@ func (s *sending) opened(r core.SnapshotReader, err error) {
 // readFailed ends the transfer. If the snapshot is missing or damaged, it requests a new one.
 func (s *sending) readFailed(err error) {
 	h := s.handler
-	h.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)
+	if i, ok := h.machineAt(s.group); !ok || h.machines[i].unsent.admit(s.meta.Index, h.now) {
+		h.config.Log.Error("sending snapshot", "group", s.group, "to", s.to, "err", err)
+	}
 	if errors.Is(err, core.ErrCorrupt) || errors.Is(err, core.ErrNoSnapshot) {
 		h.replaceSnapshot(s.group, s.meta.Index)
 	}
