@@ -23,6 +23,12 @@ var smallFiles = []struct {
 	{AuditName, maxAudit},
 }
 
+// Corrected returns a file system on which the functions of this package read a small file with a
+// flipped bit as Repair would leave it, without ErrFlippedBit. Pass the result to them unwrapped.
+func Corrected(fsys vfs.FS) vfs.FS { return corrected{fsys} }
+
+type corrected struct{ vfs.FS }
+
 // readObject returns the JSON object in a small file, without its checksum. With ErrFlippedBit it
 // returns the corrected object. Errors: fs.ErrNotExist, core.ErrCorrupt.
 func readObject(fsys vfs.FS, path string, maxBytes int64) ([]byte, error) {
@@ -33,6 +39,9 @@ func readObject(fsys vfs.FS, path string, maxBytes int64) ([]byte, error) {
 	var cause error
 	if intact, ok := jsonsum.Correct(content); ok {
 		content, cause = intact, &core.CorruptError{Path: path, Offset: -1, Err: ErrFlippedBit}
+	}
+	if _, ok := fsys.(corrected); ok {
+		cause = nil
 	}
 	object, err := jsonsum.Strip(content)
 	if err != nil {

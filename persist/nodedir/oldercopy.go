@@ -11,10 +11,18 @@ import (
 // core.ErrCorrupt.
 func SetBack(dir string, c core.OlderCopy) error {
 	if c.LostEntries {
-		return Corrupt(fmt.Errorf("%s was set back to an older copy: %v. If there is a newer copy, "+
-			"put it back. Then, in either case: tidelock rejoin %s", dir, c, quote.Path(dir)))
+		return Corrupt(fmt.Errorf("%s was set back to an older copy: %v. %s. If there is a newer copy, "+
+			"put it back. Then, in either case: tidelock rejoin %s", dir, c, LossOfPutBack(dir),
+			quote.Path(dir)))
 	}
-	return Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in use: %v. "+
+	return Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in use: %v. %s. "+
 		"Bring the newest copy back; if it is lost and other nodes have the data: tidelock rejoin %s",
-		dir, c, quote.Path(dir)))
+		dir, c, LossOfPutBack(dir), quote.Path(dir)))
+}
+
+// LossOfPutBack says what is given up when a newer copy replaces dir, and how to save it.
+func LossOfPutBack(dir string) string {
+	return fmt.Sprintf("Putting a newer copy back gives up the writes that machines with their only "+
+		"replica here have acknowledged on this copy (save each first: tidelock log replay %s "+
+		"--on-machine NAME --to-end --save FILE)", quote.Path(dir))
 }

@@ -105,8 +105,8 @@ func harmless(f *diagnose.Finding, id core.NodeID, err error) {
 
 // repair adds the remedies for a damaged directory.
 func repair(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
-	if runs, err := nodedir.ReadRuns(vfs.OS(), dir); err == nil && runs.Last != 0 &&
-		len(runs.Heard) == 0 {
+	runs, err := nodedir.ReadRuns(nodedir.Corrected(vfs.OS()), dir)
+	if err == nil && runs.Last != 0 && len(runs.Heard) == 0 {
 		advise(f, diagnose.Step{Act: "put_back", Nodes: f.Nodes,
 			Text: "it has never heard from another node: put its files back"})
 		f.Advise(diagnose.Remedy{

@@ -1,6 +1,8 @@
 package why
 
 import (
+	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,4 +57,52 @@ func TestNoRemovalIsAdvisedWithoutALeader(t *testing.T) {
 	if strings.Contains(strings.Join(got, "\n"), "cluster remove") {
 		t.Errorf("got %q", got)
 	}
+}
+
+func TestNewestCopyGivesUpTheWritesOnTheOlderOne(t *testing.T) {
+	e := elsewhere{isKnown: true, hasDefault: true, lacks: []string{"shop"}}
+	got := badDirectory(1, "d", errOlderCopy, e).Next
+	if !strings.Contains(got[0], "gives up the writes to machine shop") ||
+		!strings.HasSuffix(got[1], "tidelock log replay d --on-machine NAME --to-end --save FILE") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestFlippedBitDoesNotHideALostLog(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "d")
+	n, err := server.Start(t.Context(), server.Config{
+		ID: 1, Dir: dir, Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, "identity.json")
+	closed := n.Close()
+	content, err := os.ReadFile(path)
+	if err := errors.Join(closed, err); err != nil {
+		t.Fatal(err)
+	}
+	content[30] ^= 1
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	check := func(want string) {
+		t.Helper()
+		id, err := examine(dir)
+		if err == nil {
+			t.Fatal("got no damage")
+		}
+		if f := badDirectory(id, dir, err, elsewhere{}); !strings.Contains(f.Text, want) {
+			t.Errorf("got %q, %v, want %q", f.Text, err, want)
+		}
+	}
+	check("no data are lost")
+	logs, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
+	for _, log := range logs {
+		err = errors.Join(err, os.WriteFile(log, bytes.Repeat([]byte("x"), 8192), 0o600))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	check("it refuses to start")
 }

@@ -25,7 +25,7 @@ func elsewhereOf(
 ) (e elsewhere) {
 	e.hasDefault = v.Leader != nil && !runs(v, id, dir)
 	e.isKnown = e.hasDefault
-	listed, unlisted := nodedir.ReadReplicas(vfs.OS(), dir)
+	listed, unlisted := nodedir.ReadReplicas(nodedir.Corrected(vfs.OS()), dir)
 	var stopped []string
 	for _, f := range findings {
 		switch f.Cause {

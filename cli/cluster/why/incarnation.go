@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -20,12 +22,22 @@ var (
 	errLostEntries = errors.New("it is an older copy, and was in use")
 )
 
+// saveFirst introduces the command of replayToEnd.
+const saveFirst = "the newest copy lacks the writes that the node has acknowledged on this older " +
+	"one, so save each such machine first"
+
+// replayToEnd returns the command that saves a machine with all entries of its log.
+func replayToEnd(dir string) []string {
+	return []string{"tidelock", "log", "replay", operand(dir), "--on-machine", "NAME", "--to-end",
+		"--save", "FILE"}
+}
+
 // checkIncarnation runs the check that the peers of a node run once it has started: none may know a
 // later incarnation of its disk than the directory. Errors: core.ErrCorrupt, with errOlderCopy,
 // errLostEntries or errLostRuns.
 func checkIncarnation(v *diagnose.View, id core.NodeID, dir string) error {
-	owner, unknown := nodedir.ReadIdentity(vfs.OS(), dir)
-	own, err := nodedir.ReadRuns(vfs.OS(), dir)
+	owner, unknown := nodedir.ReadIdentity(nodedir.Corrected(vfs.OS()), dir)
+	own, err := nodedir.ReadRuns(nodedir.Corrected(vfs.OS()), dir)
 	if err := cmp.Or(unknown, err); err != nil {
 		return nodedir.Damaged(err, dir)
 	}
@@ -78,6 +90,9 @@ func lostEntries(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 	f.Text = fmt.Sprintf("the directory of node %d is an older copy: it exits after its start", id)
 	f.Evidence = append(f.Evidence, "if there is a newer copy, put that back first; it needs the "+
 		"same remedy")
+	if e.lacks != nil {
+		f.Evidence = append(f.Evidence, saveFirst+": "+strings.Join(replayToEnd(quote.Path(dir)), " "))
+	}
 	rejoin(f, id, dir, e, nil)
 }
 
@@ -85,10 +100,16 @@ func lostEntries(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 func setBack(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 	f.Cause = "set_back"
 	f.Text = fmt.Sprintf("the directory of node %d is an older copy: it exits after its start", id)
-	f.Advise(diagnose.Remedy{
-		If: chosen(f, "a copy from its last run exists"),
-		Steps: []diagnose.Step{{Act: "put_back", Nodes: f.Nodes,
-			Text: "put that back, and start the node as before"}},
-	})
+	r := diagnose.Remedy{If: chosen(f, "a copy from its last run exists")}
+	if e.lacks != nil { // they may have served before a peer refused the node
+		r.Loses = &diagnose.Loss{Machines: e.lacks, Nodes: f.Nodes}
+		r.Steps = []diagnose.Step{{
+			Act: "copy_data", Nodes: f.Nodes, Text: "keep a copy of the directory; " + saveFirst,
+			Command: replayToEnd(dir), Fill: []string{"NAME", "FILE"},
+		}}
+	}
+	r.Steps = append(r.Steps, diagnose.Step{Act: "put_back", Nodes: f.Nodes,
+		Text: "put the newest copy back, and start the node as before"})
+	f.Advise(r)
 	rejoin(f, id, dir, e, chosen(f, "no copy from its last run exists"))
 }

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -40,25 +39,43 @@ func ofReplica(err error, dir string) error {
 // node, it reads only the small files, and then returns vfs.ErrLocked. Other errors:
 // core.ErrCorrupt, which may be a ReplicaError, and fs.ErrNotExist.
 func Examine(dir string) (core.NodeID, error) {
-	id, err := examine(dir)
+	fsys := nodedir.Corrected(vfs.OS())
+	id, err := examine(fsys, dir)
 	if err == nil {
-		_, err = nodedir.ReadAudit(vfs.OS(), dir)
+		_, err = nodedir.ReadAudit(fsys, dir)
 		err = ofReplica(err, dir)
-	} else if errors.Is(err, nodedir.ErrFlippedBit) {
-		err = ReplicaError{err}
+	}
+	switch flipped := findFlippedBit(dir); {
+	case flipped == nil:
+	case err == nil, errors.Is(err, vfs.ErrLocked):
+		err = ReplicaError{flipped}
+	default: // the other damage decides the remedy
+		err = fmt.Errorf("%w; also %s", err, flipped.Error())
 	}
 	return id, err
 }
 
+// findFlippedBit returns the nodedir.ErrFlippedBit of the first small file that has one, or nil.
+func findFlippedBit(dir string) error {
+	_, identity := nodedir.ReadIdentity(vfs.OS(), dir)
+	_, replicas := nodedir.ReadReplicas(vfs.OS(), dir)
+	_, runs := nodedir.ReadRuns(vfs.OS(), dir)
+	_, audit := nodedir.ReadAudit(vfs.OS(), dir)
+	for _, err := range []error{identity, replicas, runs, audit} {
+		if errors.Is(err, nodedir.ErrFlippedBit) {
+			return err
+		}
+	}
+	return nil
+}
+
 // examine is Examine without the record of a recovery.
-func examine(dir string) (core.NodeID, error) {
-	fsys := vfs.OS()
+func examine(fsys vfs.FS, dir string) (core.NodeID, error) {
 	owner, err := nodedir.ReadIdentity(fsys, dir)
-	if err != nil && !errors.Is(err, nodedir.ErrFlippedBit) {
+	if err != nil {
 		return 0, nodedir.Damaged(err, dir)
 	}
-	_, unlisted := readReplicas(dir)
-	if err := cmp.Or(unlisted, err); err != nil {
+	if _, err := nodedir.ReadReplicas(fsys, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return owner.Node, nodedir.Damaged(err, dir)
 	}
 	data, err := openInPlace(fsys, dir, owner)
@@ -75,7 +92,7 @@ func examine(dir string) (core.NodeID, error) {
 // copy.
 func openInPlace(fsys vfs.FS, dir string, owner nodedir.Identity) (d *Data, err error) {
 	if owner.Store != defaults.Store {
-		return Open(dir)
+		return openOn(fsys, lockToRead, dir, "")
 	}
 	d = &Data{Node: owner.Node}
 	if d.lock, err = Lock(dir); err != nil {
@@ -187,7 +204,7 @@ func (d *Data) checkPresent(dir string, owner nodedir.Identity) error {
 	}
 	list, err := d.Snapshots.List(core.DefaultGroup)
 	if err == nil {
-		err = checkLost(vfs.OS(), dir, owner)
+		err = checkLost(nodedir.Corrected(vfs.OS()), dir, owner)
 	}
 	if err == nil && len(list) > 0 {
 		err = &core.CorruptError{Path: filepath.Join(dir, owner.Store), Offset: -1,

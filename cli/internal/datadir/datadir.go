@@ -41,7 +41,13 @@ func Open(dir string) (*Data, error) { return open(lockToRead, dir, "") }
 
 // open is Open with some way to lock. The name of the store may end in suffix.
 func open(acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string) (*Data, error) {
-	fsys := vfs.OS()
+	return openOn(vfs.OS(), acquire, dir, suffix)
+}
+
+// openOn is open with the file system from which the small files are read.
+func openOn(
+	fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string,
+) (*Data, error) {
 	owner, err := readOwner(fsys, dir)
 	if err != nil {
 		return nil, err

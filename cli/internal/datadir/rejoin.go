@@ -40,7 +40,7 @@ const rejoinSuffix = ".before-rejoin-"
 // Rejoin can be repeated. Errors: exit.ErrUsage.
 func Rejoin(dir string) (done Rejoined, err error) {
 	fsys := vfs.OS()
-	owner, err := readOwner(fsys, dir)
+	owner, err := readOwner(nodedir.Corrected(fsys), dir)
 	if err != nil {
 		return done, err
 	}
@@ -49,6 +49,9 @@ func Rejoin(dir string) (done Rejoined, err error) {
 		return done, err
 	}
 	defer func() { err = closeAll(err, data) }()
+	if _, err := nodedir.Repair(fsys, dir); err != nil { // as a start does
+		return done, err
+	}
 	runs, err := nodedir.ReadRuns(fsys, dir)
 	if err != nil && !errors.Is(err, core.ErrCorrupt) {
 		return done, err

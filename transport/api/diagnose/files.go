@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -37,12 +38,27 @@ func damagedFiles(v *View, r *Replica) *Finding {
 	if slices.ContainsFunc(files.Damaged, func(d core.FileDamage) bool { return d.IsPermanent }) {
 		c = nil
 	} else {
+		if steps := roomForRepair(v, r); steps != nil {
+			f.advise(append(steps, do(actWait, "keep it running: the repair needs that room"))...)
+		}
 		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
 		f.adviseIf(c, do(actSeeOthers, "cure the other findings: the repair needs a leader and room on "+
 			"the disk"))
 	}
 	adviseNewFiles(v, &f, r, c)
 	return &f
+}
+
+// roomForRepair returns the steps that make room on the disk of a node, if it lacks that. Without a
+// new snapshot, the node can neither replace a damaged one nor fill a new replica.
+func roomForRepair(v *View, r *Replica) []Step {
+	d := r.Node.Status.Disk
+	isFull := func(d core.FileDamage) bool { return strings.Contains(d.Obstacle, "no space left") }
+	if diskLow(v, r) != nil || d != nil && d.State == core.DiskFull ||
+		slices.ContainsFunc(r.Node.Status.Files.Damaged, isFull) {
+		return makeRoom(r.ID, d)
+	}
+	return nil
 }
 
 // adviseNewFiles adds the remedy for files that a running node cannot repair. Its state in memory
@@ -60,7 +76,7 @@ func adviseNewFiles(v *View, f *Finding, r *Replica, c *Condition) {
 		f.adviseIf(c, save, do(actSeeOthers, "cure the other findings before you stop node %d", r.ID))
 		return
 	}
-	steps := []Step{save}
+	steps := append(roomForRepair(v, r), save)
 	for _, m := range v.machines {
 		if g := m.group; len(g.Replicas) < safeReplicas && slices.Contains(g.Replicas, r.ID) {
 			steps = append(steps, run("raft-client machine set %s --replicas %d", g.Name, safeReplicas))

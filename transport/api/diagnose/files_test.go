@@ -34,3 +34,16 @@ func TestDamagedNodeIsEmptiedOnlyBesideAMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedNodeWithAFullDiskGetsRoomFirst(t *testing.T) {
+	w := healthyNodes()
+	w[1].Status.Files = &core.FilesStatus{Damaged: []core.FileDamage{{}}}
+	w[1].Status.Disk = &core.DiskStatus{SizeBytes: 64 << 20}
+	v := NewView(w)
+	all := damagedFiles(v, v.find(2)).Remedies
+	for _, r := range []Remedy{all[0], all[len(all)-1]} {
+		if len(r.Steps) < 2 || r.Steps[1].Act != actFreeSpace {
+			t.Errorf("got %+v, want free_space after df", r.Steps)
+		}
+	}
+}

@@ -38,10 +38,26 @@ func (a adviser) adviseToRecover() {
 		f.adviseLoss(disksLost(lost...), Loss{}, restoreCluster())
 		return
 	}
-	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids(survivors)), "[]"), " ", ",")
+	stop := do(actStop, "stop %s", names(v.answered())).at(ids(v.answered())...)
 	f.adviseLoss(disksLost(lost...), Loss{[]string{core.DefaultMachine}, lost},
-		do(actStop, "stop %s", names(v.answered())).at(ids(v.answered())...),
-		run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(ids(survivors)...))
+		append([]Step{stop}, planRecovery(ids(survivors))...)...)
+}
+
+// planRecovery returns the steps that plan a recovery, which needs the log of each survivor.
+func planRecovery(survivors []core.NodeID) []Step {
+	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(survivors), "[]"), " ", ",")
+	plan := run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...)
+	if len(survivors) == 1 {
+		return []Step{plan}
+	}
+	return []Step{
+		look("tidelock recover DIR --survivors ID --plan").at(survivors...).
+			saying("if these hosts differ, print the value for --held on each, with its node's id as ID, " +
+				"and do not confirm that plan"),
+		plan.saying("but only on one, that of a node whose vote does not count if there is one; give " +
+			"the directories of all survivors on that host as DIR, and add the newest entries of the " +
+			"others as --held ID=TERM.INDEX,ID=TERM.INDEX"),
+	}
 }
 
 // adviseOnMachine adds the remedies for a machine that cannot elect a leader without some replicas.
@@ -106,7 +122,9 @@ func (a adviser) adviseToSalvage(m *machine, away []*Replica) {
 	id, name := away[at].ID, m.group.Name
 	steps := append(a.makeRoom(), do(actStop, "stop node %d", id).at(id),
 		run("tidelock log replay DIR --on-machine %s --salvage --save %s", name, savedAs(name, id)).
-			at(id).saying("save what is intact of machine %s, and bring the file here", name), start(id))
+			at(id).saying("save what is intact of machine %s, and bring the file here (if this fails, as "+
+			"with a damaged snapshot and a compacted log, drop nothing yet: start node %d again, and use "+
+			"the next remedy)", name, id), start(id))
 	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
 		Loss{[]string{name}, ids(away)}, append(steps, a.replaceBySaved(m, id)...)...)
 }

@@ -48,18 +48,51 @@ func olderCopy(v *View, r *Replica) *Finding {
 	halt := do(actStop, "stop node %d if it runs", r.ID)
 	var rejoin Remedy
 	if c.LostEntries {
+		if lossOfPutBack(v, r.ID) != nil {
+			rejoin.Steps = []Step{saveOlderCopy(r.ID)}
+		}
 		halt.Text += "; if there is a newer copy of its data directory, put that back"
 	} else {
-		f.adviseIf(when(ifChosen, f.Nodes, "a copy from the end of its last run exists"), putBack(r.ID))
+		newAdviser(v, &f).adviseToPutBack(r.ID,
+			when(ifChosen, f.Nodes, "a copy from the end of its last run exists"))
 		rejoin.If = when(ifChosen, f.Nodes, "no such copy exists")
 	}
 	if atRisk != nil {
 		rejoin.Loses = &Loss{atRisk, f.Nodes}
 	}
-	rejoin.Steps = []Step{halt.at(r.ID), run("tidelock rejoin DIR").at(r.ID), start(r.ID)}
+	rejoin.Steps = append(rejoin.Steps, halt.at(r.ID), run("tidelock rejoin DIR").at(r.ID),
+		start(r.ID))
 	f.Advise(rejoin)
 	f.adviseIf(when(ifDirGone, f.Nodes, "the data directory of node %d is gone", r.ID),
 		v.startEmpty(r.ID))
 	newAdviser(v, &f).adviseToRemove(r.ID)
 	return &f
+}
+
+// adviseToPutBack adds the remedy that replaces an older copy by the newest one.
+func (a adviser) adviseToPutBack(id core.NodeID, c *Condition) {
+	if loss := lossOfPutBack(a.view, id); loss != nil {
+		a.finding.adviseLoss(c, *loss, saveOlderCopy(id), putBack(id))
+		return
+	}
+	a.finding.adviseIf(c, putBack(id))
+}
+
+// lossOfPutBack returns the writes that a node may have acknowledged on an older copy before a peer
+// refused it, or nil. A machine that needs no other node serves while the peers are silent.
+func lossOfPutBack(v *View, id core.NodeID) *Loss {
+	if v.surveyErr != nil || !v.worksWithout(id) { // its machines may be unknown
+		return &Loss{Nodes: []core.NodeID{id}}
+	}
+	if _, dependent := v.placedOn(id); dependent != nil {
+		return &Loss{dependent, []core.NodeID{id}}
+	}
+	return nil
+}
+
+// saveOlderCopy returns the act of keeping the writes that only an older copy has.
+func saveOlderCopy(id core.NodeID) Step {
+	return run("tidelock log replay DIR --on-machine NAME --to-end --save FILE").as(actCopyData).
+		at(id).saying("stop the node and keep a copy of DIR; the newest copy lacks the writes that it " +
+		"has acknowledged on this older one, so save each such machine first")
 }

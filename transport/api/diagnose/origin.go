@@ -167,7 +167,7 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 	case trouble.OtherHistory:
 		a.adviseOnHistory(id)
 	case trouble.SetBack:
-		f.advise(putBack(id))
+		a.adviseToPutBack(id, nil)
 		f.adviseIf(disksLost(id), do(actStop, "stop node %d", id).at(id),
 			run("tidelock rejoin DIR").at(id), start(id))
 	case trouble.RunsTwice:

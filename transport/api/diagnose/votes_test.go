@@ -63,7 +63,13 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 					"and start it; keep the directory that this replaces",
 				"only if no newer or intact copy of the data of node 1, node 3 is left; this gives up the " +
 					"writes to machine default that only node 1, node 3 have:", "  stop node 2, node 3",
-				"  then on the host of node 2, node 3: tidelock recover DIR --survivors 2,3 --plan"},
+				"  then on the host of node 2, node 3, if these hosts differ, print the value for --held on " +
+					"each, with its node's id as ID, and do not confirm that plan: tidelock recover DIR " +
+					"--survivors ID --plan",
+				"  then on the host of node 2, node 3, but only on one, that of a node whose vote does not " +
+					"count if there is one; give the directories of all survivors on that host as DIR, and add " +
+					"the newest entries of the others as --held ID=TERM.INDEX,ID=TERM.INDEX: tidelock recover " +
+					"DIR --survivors 2,3 --plan"},
 		},
 		"one is being filled": {
 			func(w []Node) { m := &groupOf(&w[0]).Members[2]; m.Disk, m.Place = 9, core.PlaceTaken },

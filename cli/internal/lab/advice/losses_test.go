@@ -172,7 +172,8 @@ func TestDirectoryIsComparedWithWhatItsPeersHaveSeen(t *testing.T) {
 		want := func(cause, act string) {
 			t.Helper()
 			for _, when := range []string{"before", "after"} {
-				if f := aboutDirectory(o, h); f.Cause != cause || f.Remedies[0].Steps[0].Act != act {
+				f, hasAct := aboutDirectory(o, h), func(s diagnose.Step) bool { return s.Act == act }
+				if f.Cause != cause || !slices.ContainsFunc(f.Remedies[0].Steps, hasAct) {
 					t.Errorf("%s a start: got %+v, want %s and %s", when, f, cause, act)
 				}
 				if cause != "down" {

@@ -117,9 +117,9 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 		here = "none is known here"
 	}
 	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
-		"use: node %d has seen its incarnation %d, and %s. Bring the newest copy back; if it is lost "+
-		"and other nodes have the data: tidelock rejoin %s",
-		v.Dir, peer, is.HeardRun, here, quote.Path(v.Dir)))
+		"use: node %d has seen its incarnation %d, and %s. %s. Bring the newest copy back; if it is "+
+		"lost and other nodes have the data: tidelock rejoin %s",
+		v.Dir, peer, is.HeardRun, here, nodedir.LossOfPutBack(v.Dir), quote.Path(v.Dir)))
 	evidence := core.OlderCopy{Node: v.Records.Identity().Node, Disk: own.Disk, Witness: peer}
 	if is.HeardRun == records.LostRun {
 		evidence.LostEntries = true
