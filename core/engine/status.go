@@ -52,7 +52,7 @@ func (g *group) status(at moment) core.GroupStatus {
 			Disk:     p.Member.Disk, Place: diskProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, core.FeatureLevel4))
+			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, newestOldLevel))
 			if p.Level > m.FeatureLevel {
 				m.NewestLevel = p.Level
 			}
@@ -127,3 +127,7 @@ func (g *group) abandon(err error, out *Effects) {
 	g.refuseReads(err, out)
 	g.endResync(core.Reply{Err: err}, out)
 }
+
+// newestOldLevel is the newest feature level of release 0.4. A member's status has a later one in
+// NewestLevel until the cluster has reached it.
+const newestOldLevel = core.LevelLanguage8
