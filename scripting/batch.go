@@ -3,8 +3,11 @@ package scripting
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/msgpack"
+	"github.com/tidelock-raft/tidelock/internal/headroom"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -82,7 +85,7 @@ func (b *batchRun) run(
 		if !s.Rules.LargeValues {
 			b.add(o)
 		} else {
-			b.outcomes = o.Append(b.outcomes)
+			b.addLarge(o)
 			if b.IsTransaction {
 				if f := b.exceeded(o, n+1); f != nil {
 					return core.Result{Failure: f}
@@ -94,7 +97,28 @@ func (b *batchRun) run(
 			break
 		}
 	}
-	return s.Result(append(value.AppendArray(s.Buf[:0], n), b.outcomes...))
+	head := value.AppendArray(s.Buf[:0], n)
+	if len(b.outcomes) > script.MaxKeptBuffer { // release gives the buffer up
+		return s.Result(slices.Insert(b.outcomes, 0, head...))
+	}
+	return s.Result(append(head, b.outcomes...))
+}
+
+// addLarge appends an outcome of any length. A value beyond script.MaxKeptBuffer has a buffer of
+// its own, which becomes that of the outcomes if it has room for them.
+func (b *batchRun) addLarge(o batch.Outcome) {
+	const heads = 16 // of the value, and of the array of outcomes
+	size := len(b.outcomes) + len(o.Value) + heads
+	switch {
+	case size <= max(cap(b.outcomes), script.MaxKeptBuffer), o.Wait != nil, o.Failure != nil:
+	case len(o.Value) > script.MaxKeptBuffer && size <= cap(o.Value):
+		b.outcomes = slices.Insert(o.Value, 0, msgpack.AppendStringHead(b.outcomes, len(o.Value))...)
+		return
+	default:
+		size = max(size, min(2*len(b.outcomes), maxLargeResults))
+		b.outcomes = headroom.Grow(b.outcomes, size, false)
+	}
+	b.outcomes = o.Append(b.outcomes)
 }
 
 func (b *batchRun) release() {

@@ -17,6 +17,7 @@ func (m *Machine) View() (core.View, error) {
 	return &view{
 		installed: m.installed.Load(), last: m.last, v: m.space.View(), effects: m.effects.View(),
 		recent: &m.observers.recent, subscribers: &m.observers.subscribers, wall: m.wall,
+		isFrozen: true,
 	}, nil
 }
 
@@ -40,6 +41,7 @@ type view struct {
 	subscribers *subscribers
 	wall        func() int64 // may be nil
 	batches     batchRun
+	isFrozen    bool // it is not the view of an entry, so no replicated result depends on it
 
 	s       *script.Script // nil: none was needed yet
 	sought  [state.MaxWarm]state.Sought
@@ -109,7 +111,9 @@ func (v *view) seek(requests []core.Request) {
 // acquire gives the view an interpreter for its exclusive use.
 func (v *view) acquire() (err error) {
 	if v.s == nil {
-		v.s, err = v.installed.Acquire()
+		if v.s, err = v.installed.Acquire(); err == nil {
+			v.s.MayRefuse = v.isFrozen
+		}
 	}
 	return err
 }
@@ -161,6 +165,7 @@ func (v *view) run(on *state.View, request []byte) core.Result {
 // Release ends the view.
 func (v *view) Release() {
 	if v.s != nil {
+		v.s.MayRefuse = false
 		v.installed.Release(v.s)
 	}
 	v.v.Release()

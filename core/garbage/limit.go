@@ -24,17 +24,30 @@ type Limit struct {
 
 // FindLimit returns the least of these limits: those of the process's control groups up to the
 // root, RLIMIT_AS, RLIMIT_DATA, GOMEMLIMIT, and the memory of the host. Limits that are not found
-// under /proc are left out.
+// under /proc are left out. A small RLIMIT_AS or RLIMIT_DATA is lowered by room for a large result.
 func FindLimit() Limit {
 	least := Limit{Bytes: none}
 	if os.Getenv("GOMEMLIMIT") != "" { // otherwise the limit may be one that Tend has set
 		least = Limit{debug.SetMemoryLimit(-1), "GOMEMLIMIT"}
 	}
-	return thisSystem().least(least)
+	return thisSystem().least(least).lessResult()
 }
 
 // FindHardLimit is FindLimit without GOMEMLIMIT: a process that exceeds this limit ends.
-func FindHardLimit() Limit { return thisSystem().least(Limit{Bytes: none}) }
+func FindHardLimit() Limit { return thisSystem().least(Limit{Bytes: none}).lessResult() }
+
+// resultBytes is the address space for the largest result of a call and its reply.
+const resultBytes = 76 << 20
+
+// lessResult lowers a small limit of ulimit, by at most a quarter, so that resultBytes remain above
+// the memory limit of the runtime. The runtime never unmaps its heap, and the gaps that garbage
+// leaves there are too short for a large result.
+func (l Limit) lessResult() Limit {
+	if strings.HasPrefix(l.By, "RLIMIT_") {
+		l.Bytes = min(l.Bytes, max((l.Bytes-resultBytes)/limitPercent*100, l.Bytes-l.Bytes/4))
+	}
+	return l
+}
 
 func thisSystem() system {
 	mapped := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}

@@ -105,3 +105,14 @@ func TestLimitOfThisProcess(t *testing.T) {
 		t.Errorf("got a limit of %d, want what the user has said", got)
 	}
 }
+
+func TestSmallUlimitKeepsRoomForAResult(t *testing.T) {
+	for l, want := range map[Limit]int64{
+		{100 << 20, "RLIMIT_AS"}: 75 << 20, {236 << 20, "RLIMIT_DATA"}: 200 << 20,
+		{448 << 20, "RLIMIT_DATA"}: 448 << 20, {236 << 20, "/sys/fs/cgroup/memory.max"}: 236 << 20,
+	} {
+		if got := l.lessResult().Bytes; got != want {
+			t.Errorf("%v: got %d, want %d", l, got, want)
+		}
+	}
+}

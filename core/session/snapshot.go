@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/internal/headroom"
 )
 
 // The beginnings of snapshots. Without keys and users, a snapshot is one of version 0.1.
@@ -125,14 +126,28 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		buf = buf[:0]
 		return err
 	}
+	addResult := func(r *core.Result) error {
+		if r.Failure != nil || len(r.Value) < headroom.Large {
+			buf = appendResult(buf, r)
+			return flush(flushBytes)
+		}
+		buf = binary.AppendUvarint(append(buf, 0), uint64(len(r.Value)))
+		err := flush(0)
+		for rest := r.Value; len(rest) > 0 && err == nil; rest = rest[min(len(rest), flushBytes):] {
+			buf = append(buf, rest[:min(len(rest), flushBytes)]...)
+			err = flush(0)
+		}
+		return err
+	}
 	for i := range s.sessions {
 		if hasUsers {
 			buf = appendBytes(buf, s.sessions[i].user)
 		}
 		buf = s.sessions[i].append(buf)
 		for k := range s.sessions[i].replies {
-			buf = s.sessions[i].replies[k].append(buf)
-			if err := flush(flushBytes); err != nil {
+			r := &s.sessions[i].replies[k]
+			buf = binary.AppendUvarint(buf, r.sequence)
+			if err := addResult(&r.result); err != nil {
 				return written, err
 			}
 		}
@@ -142,7 +157,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	}
 	for _, k := range s.keys {
 		buf = k.append(buf)
-		if err := flush(flushBytes); err != nil {
+		if err := addResult(&k.result); err != nil {
 			return written, err
 		}
 	}
@@ -170,14 +185,11 @@ func (s *session) append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(len(s.replies)))
 }
 
-func (r *reply) append(dst []byte) []byte {
-	return appendResult(binary.AppendUvarint(dst, r.sequence), &r.result)
-}
-
+// append appends the encoding of a key without its result.
 func (k *key) append(dst []byte) []byte {
 	dst = appendBytes(appendBytes(dst, k.name.User), k.name.Key)
 	dst = binary.AppendVarint(binary.AppendUvarint(dst, uint64(k.index)), k.time)
-	return appendResult(append(dst, k.command[:]...), &k.result)
+	return append(dst, k.command[:]...)
 }
 
 func appendResult(dst []byte, r *core.Result) []byte {
@@ -361,6 +373,9 @@ func (d *decoder) bytes(n int) []byte {
 	var data []byte
 	for len(data) < n && d.err == nil {
 		at := len(data)
+		if at >= 16*step && min(at+step, n) > cap(data) { // append would leave five times n as garbage
+			data = headroom.Grow(data, min(n, 64*at), false)
+		}
 		data = append(data, make([]byte, min(step, n-at))...)
 		_, err := io.ReadFull(d.in, data[at:])
 		d.setErr(err)

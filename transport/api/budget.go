@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/internal/headroom"
 )
 
 // ErrSlow is the core.ErrBusy for a request that has arrived too slowly: see SlowTime.
@@ -34,10 +35,20 @@ func withOwnHold(ctx, from context.Context) (context.Context, *core.Hold) {
 	return WithHold(ctx, own), own
 }
 
+var errNoMemory = fmt.Errorf("%w: this node has no memory for the reply now", core.ErrBusy)
+
 // TakeReply counts n bytes for a reply of the given size, before they are allocated. Without room,
 // the reply to a request that changes nothing is refused with core.ErrBusy. Another request has
 // been carried out and must not be repeated, so its reply is refused last, with ErrReplyTooLarge.
 func TakeReply(h *core.Hold, kind core.RequestKind, n, size int) error {
+	if n > core.SmallBytes && !headroom.Prepare(max(n, size)) && kind.IsHarmless() {
+		return errNoMemory
+	}
+	return countReply(h, kind, n, size)
+}
+
+// countReply is TakeReply for bytes that are allocated already.
+func countReply(h *core.Hold, kind core.RequestKind, n, size int) error {
 	if kind.IsHarmless() {
 		return h.Take(n, size)
 	}
@@ -87,7 +98,7 @@ type countedAnswer struct {
 // Replied implements core.Caller.
 func (a *countedAnswer) Replied(_ uint64, r core.Reply) {
 	n := len(r.Result.Value)
-	if err := TakeReply(&a.reply, a.kind, n, n); err != nil {
+	if err := countReply(&a.reply, a.kind, n, n); err != nil {
 		r.Result, r.Err = core.Result{}, err
 	}
 	if !a.put(r) {

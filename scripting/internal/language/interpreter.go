@@ -32,6 +32,7 @@ type interpreter struct {
 	function   string             // the invoked function, while it runs
 	objects    bool               // encode keeps lua.ObjectTag
 	largeSize  int                // replaces value.MaxLargeSize in encode, unless it is zero
+	unsized    lua.Value          // the result that is being encoded, until presize has run
 	converters []lua.Value        // the functions of convert, by collection
 	converting bool               // a converter is running
 	strict     map[lua.Value]bool // the functions that were passed to strict
@@ -172,13 +173,15 @@ func (s *interpreter) result(name string, v lua.Value) core.Result {
 		return s.constant.result
 	}
 	before := s.vm.Used()
-	s.objects, s.largeSize = true, value.MaxResultSize
+	s.objects, s.largeSize, s.unsized = true, value.MaxResultSize, v
 	encoded, err := s.encode(s.Buf[:0], v, 0)
-	s.objects, s.largeSize = false, 0
+	s.objects, s.largeSize, s.unsized = false, 0, lua.Value{}
 	if err != nil {
 		code := script.Error
 		if _, isSize := err.(script.SizeError); isSize && s.Rules.LargeValues {
 			code = script.Limit
+		} else if errors.Is(err, errNoMemory) {
+			code = core.CodeMemoryFull
 		}
 		return script.FailedBy(code, fmt.Errorf("the result of %s: %w", name, err))
 	}

@@ -134,6 +134,11 @@ func decodeKey(r *value.Reader) (lua.Value, error) {
 
 // encode appends the canonical encoding of a value of Lua, or returns why it has none.
 func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err error) {
+	if !s.unsized.IsNil() && len(dst)+pageBytes(v) > presizeFrom {
+		if dst, err = s.presize(dst); err != nil {
+			return nil, err
+		}
+	}
 	switch v.Kind() {
 	case lua.KindNil:
 		dst = value.AppendNil(dst)
@@ -150,7 +155,15 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 				return nil, err
 			}
 		}
-		dst, s.copied = value.AppendString(dst, v.Text()), s.copied+len(v.Text())
+		s.copied += len(v.Text())
+		if n := len(dst) + len(v.Text()); n > value.MaxSize && n > s.maxSize() {
+			return nil, script.SizeError(s.maxSize())
+		} else if n > presizeFrom && !s.unsized.IsNil() {
+			if dst, err = s.presize(dst); err != nil {
+				return nil, err
+			}
+		}
+		dst = value.AppendString(dst, v.Text())
 	case lua.KindTable:
 		if encoded, ok := s.encodeUntouched(dst, v, depth); ok {
 			return encoded, nil

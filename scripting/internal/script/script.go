@@ -88,6 +88,9 @@ type Script struct {
 	draws   draws
 	ahead   prefetcher
 	Fetcher Fetcher
+
+	// MayRefuse lets a query fail for lack of memory. It is never set while an entry is applied.
+	MayRefuse bool
 }
 
 // Interpreter runs a script of one version of the language.

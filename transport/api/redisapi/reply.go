@@ -40,9 +40,34 @@ func (c *conn) reply(f *function, result core.Result) {
 	case f.Name == "get" && string(result.Value) != encodedNil: // clients expect a string
 		c.bulkOf(result.Value)
 	default:
+		if len(result.Value) > presizeFrom && !c.w.fits(replyBytes(result.Value)) {
+			return
+		}
 		v := converter{c, value.NewReader(result.Value), f.isRedis}
 		v.convert()
 	}
+}
+
+// presizeFrom is the length of a result from which the buffer for its reply is allocated at once.
+const presizeFrom = 1 << 20
+
+// replyBytes estimates the length of the reply for a value. It is exact for strings.
+func replyBytes(encoded []byte) (n int) {
+	var digits [20]byte
+	for r := value.NewReader(encoded); r.More(); {
+		t, err := r.Next()
+		if err != nil { // convert reports it
+			break
+		}
+		n += len("$\r\n") + len(strconv.AppendInt(digits[:0], int64(len(t.Bytes)), 10))
+		switch t.Kind {
+		case value.String:
+			n += len(t.Bytes) + len("\r\n")
+		case value.Array, value.Map:
+			n += len(strconv.AppendInt(digits[:0], int64(t.Len), 10))
+		}
+	}
+	return n
 }
 
 // bulkOf writes textOf a value.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/internal/headroom"
 )
 
 // The types of message.
@@ -235,7 +236,7 @@ func (c *channel) join(lane byte, chunk []byte, left int) ([]byte, error) {
 	case begun == nil && left == 0:
 		return chunk, nil
 	case begun == nil:
-		begun = make([]byte, 0, len(chunk)+left)
+		begun = headroom.Grow(nil, len(chunk)+left, false)
 	case len(begun)+len(chunk)+left != cap(begun):
 		return nil, errChunk
 	}

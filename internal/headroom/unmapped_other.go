@@ -1,0 +1,5 @@
+//go:build !linux
+
+package headroom
+
+func unmapped() int64 { return unlimited }
