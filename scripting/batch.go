@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
-	"github.com/tidelock-raft/tidelock/internal/headroom"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -116,7 +116,7 @@ func (b *batchRun) addLarge(o batch.Outcome) {
 		return
 	default:
 		size = max(size, min(2*len(b.outcomes), maxLargeResults))
-		b.outcomes = headroom.Grow(b.outcomes, size, false)
+		b.outcomes = garbage.Grow(b.outcomes, size, false)
 	}
 	b.outcomes = o.Append(b.outcomes)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/internal/headroom"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
 // The beginnings of snapshots. Without keys and users, a snapshot is one of version 0.1.
@@ -127,7 +127,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		return err
 	}
 	addResult := func(r *core.Result) error {
-		if r.Failure != nil || len(r.Value) < headroom.Large {
+		if r.Failure != nil || len(r.Value) <= flushBytes {
 			buf = appendResult(buf, r)
 			return flush(flushBytes)
 		}
@@ -374,7 +374,7 @@ func (d *decoder) bytes(n int) []byte {
 	for len(data) < n && d.err == nil {
 		at := len(data)
 		if at >= 16*step && min(at+step, n) > cap(data) { // append would leave five times n as garbage
-			data = headroom.Grow(data, min(n, 64*at), false)
+			data = garbage.Grow(data, min(n, 64*at), false)
 		}
 		data = append(data, make([]byte, min(step, n-at))...)
 		_, err := io.ReadFull(d.in, data[at:])

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/internal/headroom"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
 // ErrSlow is the core.ErrBusy for a request that has arrived too slowly: see SlowTime.
@@ -41,7 +41,7 @@ var errNoMemory = fmt.Errorf("%w: this node has no memory for the reply now", co
 // the reply to a request that changes nothing is refused with core.ErrBusy. Another request has
 // been carried out and must not be repeated, so its reply is refused last, with ErrReplyTooLarge.
 func TakeReply(h *core.Hold, kind core.RequestKind, n, size int) error {
-	if n > core.SmallBytes && !headroom.Prepare(max(n, size)) && kind.IsHarmless() {
+	if n > core.SmallBytes && !garbage.Prepare(max(n, size)) && kind.IsHarmless() {
 		return errNoMemory
 	}
 	return countReply(h, kind, n, size)

@@ -3,7 +3,7 @@ package language
 import (
 	"errors"
 
-	"github.com/tidelock-raft/tidelock/internal/headroom"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
@@ -21,7 +21,7 @@ var errNoMemory = errors.New("this node has no memory for it now; ask for less, 
 
 // presize moves the beginning of a result to a buffer that has room for all of it. Growing by
 // append would allocate five times its length. It charges nothing.
-func (s *interpreter) presize(dst []byte) ([]byte, error) {
+func presize(s *interpreter, dst []byte) ([]byte, error) {
 	m := measurer{slots: maxMeasured}
 	m.add(s.unsized, 0)
 	s.unsized = lua.Value{}
@@ -29,7 +29,7 @@ func (s *interpreter) presize(dst []byte) ([]byte, error) {
 	if size <= cap(dst) {
 		return dst, nil
 	}
-	if dst = headroom.Grow(dst, size, s.IsQuery && s.MayRefuse); dst == nil {
+	if dst = garbage.Grow(dst, size, s.IsQuery && s.MayRefuse); dst == nil {
 		return nil, errNoMemory
 	}
 	return dst, nil

@@ -135,7 +135,7 @@ func decodeKey(r *value.Reader) (lua.Value, error) {
 // encode appends the canonical encoding of a value of Lua, or returns why it has none.
 func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err error) {
 	if !s.unsized.IsNil() && len(dst)+pageBytes(v) > presizeFrom {
-		if dst, err = s.presize(dst); err != nil {
+		if dst, err = presize(s, dst); err != nil {
 			return nil, err
 		}
 	}
@@ -159,7 +159,7 @@ func (s *interpreter) encode(dst []byte, v lua.Value, depth int) (_ []byte, err 
 		if n := len(dst) + len(v.Text()); n > value.MaxSize && n > s.maxSize() {
 			return nil, script.SizeError(s.maxSize())
 		} else if n > presizeFrom && !s.unsized.IsNil() {
-			if dst, err = s.presize(dst); err != nil {
+			if dst, err = presize(s, dst); err != nil {
 				return nil, err
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/internal/headroom"
+	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
 // The types of message.
@@ -236,7 +236,7 @@ func (c *channel) join(lane byte, chunk []byte, left int) ([]byte, error) {
 	case begun == nil && left == 0:
 		return chunk, nil
 	case begun == nil:
-		begun = headroom.Grow(nil, len(chunk)+left, false)
+		begun = garbage.Grow(nil, len(chunk)+left, false)
 	case len(begun)+len(chunk)+left != cap(begun):
 		return nil, errChunk
 	}

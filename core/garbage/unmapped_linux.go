@@ -1,4 +1,4 @@
-package headroom
+package garbage
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ func unmapped() int64 {
 		return unlimited
 	}
 	text, err := os.ReadFile("/proc/self/statm")
-	if err != nil { // package garbage finds no limit either
+	if err != nil { // FindLimit finds no limit either
 		return unlimited
 	}
 	var size, other, private int64 // pages

@@ -1,4 +1,4 @@
-package headroom
+package garbage
 
 import "testing"
 

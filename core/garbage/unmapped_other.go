@@ -1,5 +1,5 @@
 //go:build !linux
 
-package headroom
+package garbage
 
 func unmapped() int64 { return unlimited }

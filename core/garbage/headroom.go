@@ -1,21 +1,13 @@
-// Package headroom checks that the process has memory for a large buffer before it is allocated.
-//
-// The runtime collects garbage after an allocation, not before, and ends the process if the kernel
-// refuses memory. It also never unmaps its heap, so under ulimit -d or -v a buffer needs either
-// unused address space or one free range of the heap.
-package headroom
+package garbage
 
 import (
-	"math"
 	"runtime"
 	"runtime/metrics"
-
-	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
 const (
-	// Large is the size from which a buffer is checked.
-	Large = 2 << 20
+	// largeBytes is the size from which a buffer is checked.
+	largeBytes = 2 << 20
 	// entryBytes is what an optional buffer must leave for the result of a committed entry.
 	entryBytes = 34 << 20
 	// stepBytes is what the runtime may map beyond a buffer: it rounds up, and adds metadata.
@@ -28,9 +20,13 @@ const (
 var turn = make(chan struct{}, 1)
 
 // Prepare collects garbage if n more bytes would bring the process near its limit, and reports
-// whether there is room for them.
+// whether there is room for them. It checks nothing below 2 MiB.
+//
+// The runtime collects garbage after an allocation, not before, and ends the process if the kernel
+// refuses memory. It also never unmaps its heap, so under ulimit -d or -v a buffer needs either
+// unused address space or one free range of the heap.
 func Prepare(n int) bool {
-	if n < Large {
+	if n < largeBytes {
 		return true
 	}
 	turn <- struct{}{}
@@ -41,7 +37,7 @@ func Prepare(n int) bool {
 // Grow returns a copy of buf with a capacity of size, after Prepare. If the copy is optional and
 // there is no room, it returns nil.
 func Grow(buf []byte, size int, isOptional bool) []byte {
-	if size >= Large {
+	if size >= largeBytes {
 		turn <- struct{}{}
 		defer func() { <-turn }()
 		if !prepare(int64(size)) && isOptional {
@@ -52,13 +48,13 @@ func Grow(buf []byte, size int, isOptional bool) []byte {
 }
 
 func prepare(n int64) bool {
-	if !read().isNear(n) {
+	if !readMemory().isNear(n) {
 		return true
 	}
 	runtime.GC()
-	m := read()
-	m.limit = math.MaxInt64
-	if l := garbage.FindHardLimit(); l.By != "RLIMIT_DATA" && l.By != "RLIMIT_AS" {
+	m := readMemory()
+	m.limit = none
+	if l := FindHardLimit(); l.By != "RLIMIT_DATA" && l.By != "RLIMIT_AS" {
 		m.limit = l.Available()
 	}
 	return m.fits(n)
@@ -73,7 +69,7 @@ type memory struct {
 	limit    int64 // of the control group or the host; only for fits
 }
 
-func read() memory {
+func readMemory() memory {
 	s := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/gomemlimit:bytes"},
