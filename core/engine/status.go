@@ -52,7 +52,7 @@ func (g *group) status(at moment) core.GroupStatus {
 			Disk:     p.Member.Disk, Place: diskProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, core.FeatureLevel4))
+			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, levelOfRelease04))
 			if p.Level > m.FeatureLevel {
 				m.NewestLevel = p.Level
 			}
@@ -127,3 +127,6 @@ func (g *group) abandon(err error, out *Effects) {
 	g.refuseReads(err, out)
 	g.endResync(core.Reply{Err: err}, out)
 }
+
+// levelOfRelease04 is the newest feature level that release 0.4 knows.
+const levelOfRelease04 = core.LevelLanguage8
