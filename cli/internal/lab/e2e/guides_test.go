@@ -34,8 +34,8 @@ var (
 	}
 	clusterGuides = []string{
 		"access.md", "backups.md", "configuration.md", "deploy.md", "diagnose.md", "machines.md",
-		"membership.md", "monitoring.md", "plugins.md", "recover.md", "space.md", "tls.md", "ui.md",
-		"upgrade.md",
+		"membership.md", "memory.md", "monitoring.md", "plugins.md", "recover.md", "space.md", "tls.md",
+		"ui.md", "upgrade.md",
 	}
 )
 
