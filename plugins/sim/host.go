@@ -95,7 +95,11 @@ func (h *Host) Start() error {
 	h.busy = map[node.Worker]core.Instant{}
 	h.events, h.done, h.woken, h.paused = engine.Events{}, nil, false, 0
 	h.status = nil
+	disk := h.Disk
 	h.Err = h.open()
+	if h.Err == nil && h.Disk != disk { // during an operation whose error a start only logs
+		h.Err = errCut
+	}
 	if h.Err != nil {
 		h.handler, h.Machine = nil, nil
 		return fmt.Errorf("start host %d: %w", h.ID, h.Err)
