@@ -133,7 +133,7 @@ func (h *host) abandon() {
 
 func (h *host) loseReplicas() {
 	for g, disk := range h.replicas {
-		if l := h.w.ledger(g); l.disks[disk] != deleted {
+		if l := h.w.ledger(g); l.disks[disk] == kept { // one that is only recorded is lost once created
 			l.disks[disk] = lost
 		}
 	}
