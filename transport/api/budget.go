@@ -37,18 +37,19 @@ func withOwnHold(ctx, from context.Context) (context.Context, *core.Hold) {
 
 var errNoMemory = fmt.Errorf("%w: this node has no memory for the reply now", core.ErrBusy)
 
+// AllocateReply is TakeReply for a new buffer of bufferBytes. Near the memory limit it first waits
+// for a garbage collection, so core.Caller.Replied must not call it.
+func AllocateReply(h *core.Hold, kind core.RequestKind, n, size, bufferBytes int) error {
+	if !garbage.Prepare(bufferBytes) && kind.IsHarmless() {
+		return errNoMemory
+	}
+	return TakeReply(h, kind, n, size)
+}
+
 // TakeReply counts n bytes for a reply of the given size, before they are allocated. Without room,
 // the reply to a request that changes nothing is refused with core.ErrBusy. Another request has
 // been carried out and must not be repeated, so its reply is refused last, with ErrReplyTooLarge.
 func TakeReply(h *core.Hold, kind core.RequestKind, n, size int) error {
-	if n > core.SmallBytes && !garbage.Prepare(max(n, size)) && kind.IsHarmless() {
-		return errNoMemory
-	}
-	return countReply(h, kind, n, size)
-}
-
-// countReply is TakeReply for bytes that are allocated already.
-func countReply(h *core.Hold, kind core.RequestKind, n, size int) error {
 	if kind.IsHarmless() {
 		return h.Take(n, size)
 	}
@@ -98,7 +99,7 @@ type countedAnswer struct {
 // Replied implements core.Caller.
 func (a *countedAnswer) Replied(_ uint64, r core.Reply) {
 	n := len(r.Result.Value)
-	if err := countReply(&a.reply, a.kind, n, n); err != nil {
+	if err := TakeReply(&a.reply, a.kind, n, n); err != nil {
 		r.Result, r.Err = core.Result{}, err
 	}
 	if !a.put(r) {

@@ -94,5 +94,5 @@ func lossOfPutBack(v *View, id core.NodeID) *Loss {
 func saveOlderCopy(id core.NodeID) Step {
 	return run("tidelock log replay DIR --on-machine NAME --to-end --save FILE").as(actCopyData).
 		at(id).saying("stop the node and keep a copy of DIR; the newest copy lacks the writes that it " +
-		"has acknowledged on this older one, so save each such machine first")
+		"has acknowledged on this older one, so save each such named machine first, if there is any")
 }

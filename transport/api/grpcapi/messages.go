@@ -218,7 +218,7 @@ func (x *exchange) send(n, size int, build func(dst []byte) ([]byte, error)) err
 	}
 	before := x.hold.Bytes()
 	if n > freeBytes {
-		if err := api.TakeReply(&x.hold, x.kind, n, size); err != nil {
+		if err := api.AllocateReply(&x.hold, x.kind, n, size, n); err != nil {
 			return err
 		}
 	}

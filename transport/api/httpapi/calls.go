@@ -93,7 +93,7 @@ func (x *exchange) bufferFor(kind core.RequestKind, value []byte) ([]byte, error
 	const frameBytes = len(`{"value":,"index":18446744073709551615}` + "\n")
 	size := frameBytes + jsonvalue.Size(value)
 	if size > freeBytes {
-		if err := api.TakeReply(&x.hold, kind, size, len(value)); err != nil {
+		if err := api.AllocateReply(&x.hold, kind, size, len(value), size); err != nil {
 			return nil, err
 		}
 	}

@@ -53,7 +53,8 @@ func (w *writer) fits(n int) bool {
 func (w *writer) grow(n int) bool {
 	room, size := max(len(w.buf)+n, cap(w.buf)/2*3, freeBytes), len(w.buf)-w.start+n
 	if size > freeBytes {
-		if w.refusal = api.TakeReply(&w.hold, w.kind, room-cap(w.buf), size); w.refusal != nil {
+		w.refusal = api.AllocateReply(&w.hold, w.kind, room-cap(w.buf), size, room)
+		if w.refusal != nil {
 			return false
 		}
 	}
