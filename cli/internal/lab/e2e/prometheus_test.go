@@ -95,6 +95,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 }
 
 func TestPrometheus(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "4GiB") // for the metric of the soft limit
 	files := loopbackCertificate(t)
 	c := programs.Cluster(t, 3, "--api.tls.cert", files.Cert, "--api.tls.key", files.Key,
 		"--api.tls.mode", "optional", "--backup", "file://"+t.TempDir()+"?every=2s&keep=2")
