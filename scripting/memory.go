@@ -66,13 +66,9 @@ func (f *footprint) publishMemory(index core.Index) {
 	held, inUse := rows.Bytes()
 	timersHeld, timersInUse := timers.Bytes()
 	held, inUse = held+timersHeld, inUse+timersInUse
-	past := int64(0)
-	if rows.HasPast() || timers.HasPast() {
-		past = max(inUse-f.sizes.bytes.Load(), 0)
-	}
 	f.held.Store(held + f.sizes.events.Load())
 	f.idle.Store(held - inUse)
-	f.past.Store(past)
+	f.past.Store(rows.Past() + timers.Past())
 	if f.index != 0 && index > f.index { // the earlier figure weighs as much as one entry
 		f.perEntry.Store((f.perEntry.Load() + max(inUse-f.inUse, 0)) / int64(index-f.index+1))
 	}

@@ -159,7 +159,7 @@ func TestLimitBoundsTheMemory(t *testing.T) {
 		for lo := 0; !strings.HasPrefix(got, isFull) && lo < limit/50; lo += 500 {
 			got = l.call("fill", lo, lo+499)
 		}
-		if used := heap() - before; used > limit*3/2 || used < limit/2 {
+		if used := heap() - before; used > limit || used < limit/4 {
 			t.Errorf("indexes %q: %d bytes in use under a limit of %d", options, used, limit)
 		}
 		runtime.KeepAlive(l)

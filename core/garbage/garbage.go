@@ -18,7 +18,7 @@ import (
 // the memory with pointers.
 const (
 	nodeGarbage = 32 << 20
-	liveShare   = 4
+	liveShare   = 8
 	// leastLive is the heap that the runtime applies the percentage to if less is live.
 	leastLive = 4 << 20
 )

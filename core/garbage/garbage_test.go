@@ -20,7 +20,7 @@ func TestPercent(t *testing.T) {
 		nodes, live, scanned uint64
 		want                 int
 	}{
-		{1, 0, 0, 800}, {1, 32 * mib, mib, 100}, {3, 32 * mib, mib, 300}, {1, 1024 * mib, mib, 25},
+		{1, 0, 0, 800}, {1, 32 * mib, mib, 100}, {3, 32 * mib, mib, 300}, {1, 1024 * mib, mib, 12},
 		{1, 1024 * mib, 1024 * mib, 100},
 	} {
 		if got := (&tuner{nodes: c.nodes}).percent(c.live, c.scanned); got != c.want {

@@ -122,29 +122,31 @@ func (s *Space) setColumn(c *collection, q *Sought, val []byte) {
 		panic("state: a value of " + c.name + " is not an integer")
 	}
 	at := s.locate(c.host, q)
-	if st == 0 && (at == 0 || s.item(at).stamps[c.slot] == 0) {
+	if st == 0 && (at == 0 || s.rareOf(s.item(at)).stamps[c.slot] == 0) {
 		return
 	}
 	if at == 0 {
 		at = s.insert(c.host, q.hash, q.Key)
 	}
 	p, it := itemRef{c.host, at}, s.item(at)
+	old := s.rareOf(it).stamps[c.slot]
 	for _, o := range c.orders {
 		if s.key(at) < o.sorted {
 			var room [maxStamp]byte
-			s.move(o, at, text(it.stamps[c.slot].appendTo(room[:0])), text(val))
+			s.move(o, at, text(old.appendTo(room[:0])), text(val))
 		}
 	}
-	was := change{itemRef: itemRef{c, at}, was: uint64(it.stamps[c.slot]), epoch: it.epoch}
+	was := change{itemRef: itemRef{c, at}, was: uint64(old), epoch: it.epoch()}
 	s.keepPast(s.journal.push(was), it)
-	it.epoch = s.epoch
+	it.setEpoch(s.epoch)
 	s.restamp(c, at, st)
 	s.settle(p, it)
 }
 
 // restamp changes the stamp of an item in a column, and updates counts and digests.
 func (s *Space) restamp(c *collection, at cell, st stamp) {
-	slot := &s.item(at).stamps[c.slot]
+	r := s.rareOf(s.item(at))
+	slot := &r.stamps[c.slot]
 	change := st.hash(c.seed, s.key(at)) - slot.hash(c.seed, s.key(at))
 	c.sum += change
 	s.digest += change
@@ -155,6 +157,7 @@ func (s *Space) restamp(c *collection, at cell, st stamp) {
 		c.live++
 	}
 	*slot = st
+	s.setRare(s.item(at), r)
 }
 
 // Stamping says what a write does to the columns of its row.
@@ -187,14 +190,15 @@ func (s *Space) setStamps(q *Sought, to Stamping, index int64) {
 // nothing is rolled back. It reports whether a time may have been deleted.
 func (s *Space) stampAt(q *Sought, at cell, to Stamping, index int64) (deleted bool) {
 	host, it := s.collections[q.Number], s.item(at)
-	if c := s.collections[to.Expires]; c.host == host && it.stamps[expiresSlot] == 0 {
+	r := s.rareOf(it)
+	if c := s.collections[to.Expires]; c.host == host && r.stamps[expiresSlot] == 0 {
 		to.Expires = 0
 	}
-	c, was, now := s.collections[to.Changed], it.stamps[changedSlot], stampOf(index)
+	c, was, now := s.collections[to.Changed], r.stamps[changedSlot], stampOf(index)
 	switch key := text(q.Key); {
 	case to.Expires != 0 || c.host != host || len(c.orders) > 0:
 		s.setStamps(q, to, index)
-	case was.isUsual() && now.isUsual(): // restamp, with one pass over the key
+	case was.isUsual() && now.isUsual() && it.rareCell() == 0: // restamp, with one pass over the key
 		h := begin(c.seed, len(key), usualBytes)
 		if n := len(key); n >= 8 && n <= 16 { // absorb, without its two calls
 			h = fold(word(key)^mixC, word(key[n-8:])>>(8*(16-n))^h)
@@ -202,7 +206,8 @@ func (s *Space) stampAt(q *Sought, at cell, to Stamping, index int64) (deleted b
 			h = absorb(h, key)
 		}
 		change := now.finish(h) - was.finish(h)
-		c.sum, s.digest, it.stamps[changedSlot] = c.sum+change, s.digest+change, now
+		c.sum, s.digest = c.sum+change, s.digest+change
+		it.packRare(onlyChanged | uint64(index))
 	default:
 		s.restamp(c, at, now)
 	}
@@ -224,6 +229,6 @@ func (v *View) Integer(number int, key []byte) (n int64, ok bool) {
 	if at == 0 {
 		return 0, false
 	}
-	_, stamps := v.s.versionAt(at, v.epoch)
-	return stamps[c.slot].integer(), stamps[c.slot] != 0
+	st := v.s.stampsAt(at, v.epoch)[c.slot]
+	return st.integer(), st != 0
 }

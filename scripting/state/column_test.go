@@ -145,8 +145,8 @@ func TestColumnsAreCollections(t *testing.T) {
 	}
 }
 
-// TestColumnsTakeNoCells: a row with both columns is an item and a value.
-func TestColumnsTakeNoCells(t *testing.T) {
+// TestOneStampTakesNoCell: a row with either column is an item and a value. Both share a third.
+func TestOneStampTakesNoCell(t *testing.T) {
 	s := New([]string{"a"})
 	if _, err := s.Arrange([]string{"a", "a" + ExpiresColumn, "a" + ChangedColumn}); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,13 @@ func TestColumnsTakeNoCells(t *testing.T) {
 		s.Set(i, StringKey(nil, "k"), value.AppendNumber(nil, 7))
 	}
 	s.Commit()
-	checkMemory(t, s, 2)
+	checkMemory(t, s, 3)
+	for _, column := range []int{1, 2} {
+		s.Set(column, StringKey(nil, "k"), nil)
+		s.Set(3-column, StringKey(nil, "k"), value.AppendNumber(nil, rareMask))
+		s.Commit()
+		checkMemory(t, s, 2)
+	}
 }
 
 func TestReadRefusesColumnOfText(t *testing.T) {

@@ -1,5 +1,7 @@
 package state
 
+import "strings"
+
 // cursor is a position in a tree, at an item or at none. The tree must not change meanwhile.
 type cursor struct {
 	t     *tree
@@ -18,9 +20,17 @@ const (
 	backwards = -1
 )
 
-func (c *cursor) item() cell { s := &c.path[c.depth-1]; return s.n.items[s.i] }
+func (c *cursor) item() cell { s := &c.path[c.depth-1]; return s.n.slots[s.i].cell() }
 
-func (c *cursor) key() string { return c.t.keyIn(c.item()) }
+// key returns the key of the item, in a tree by key.
+func (c *cursor) key() string { return c.t.space.key(c.item()) }
+
+// begins reports whether the key by which the tree sorts the item begins with a prefix.
+func (c *cursor) begins(prefix string) bool {
+	var room [rankRoom]byte
+	s := &c.path[c.depth-1]
+	return s.n.mayBegin(s.i, prefix) && strings.HasPrefix(c.t.key(&room, c.item()), prefix)
+}
 
 func (c *cursor) push(n *node, i int) {
 	c.path[c.depth] = step{n, i}
@@ -35,7 +45,7 @@ func (c *cursor) seek(key string, way int) bool {
 	if n == nil {
 		return false
 	}
-	for ; n.kids != nil; n = n.kids[c.path[c.depth-1].i] {
+	for ; n.isBranch(); n = n.branch().kids[c.path[c.depth-1].i] {
 		c.push(n, c.t.kidFor(n, key))
 	}
 	i, found := c.t.find(n, key)
@@ -43,7 +53,7 @@ func (c *cursor) seek(key string, way int) bool {
 		i--
 	}
 	c.push(n, i)
-	if i < 0 || i == len(n.items) {
+	if i < 0 || i == n.len() {
 		return c.move(way)
 	}
 	return true
@@ -53,7 +63,7 @@ func (c *cursor) seek(key string, way int) bool {
 func (c *cursor) move(way int) bool {
 	for ; c.depth > 0; c.depth-- {
 		s := &c.path[c.depth-1]
-		if s.i += way; 0 <= s.i && s.i < len(s.n.items) {
+		if s.i += way; 0 <= s.i && s.i < s.n.len() {
 			c.descend(way)
 			return true
 		}
@@ -63,10 +73,10 @@ func (c *cursor) move(way int) bool {
 
 // descend moves down to the first item in this direction.
 func (c *cursor) descend(way int) {
-	for s := &c.path[c.depth-1]; s.n.kids != nil; s = &c.path[c.depth-1] {
-		n, i := s.n.kids[s.i], 0
+	for s := &c.path[c.depth-1]; s.n.isBranch(); s = &c.path[c.depth-1] {
+		n, i := s.n.branch().kids[s.i], 0
 		if way == backwards {
-			i = len(n.items) - 1
+			i = n.len() - 1
 		}
 		c.push(n, i)
 	}

@@ -30,14 +30,14 @@ type share struct {
 	live  int
 	sum   uint64
 	bytes int64
-	cells [][]cell // its items or entries that are not freed yet; none for a column
+	cells [][]slot // its items or entries that are not freed yet; none for a column
 }
 
 func (h *share) all() iter.Seq[cell] {
 	return func(yield func(cell) bool) {
 		for _, cells := range h.cells {
-			for _, at := range cells {
-				if !yield(at) {
+			for _, s := range cells {
+				if !yield(s.cell()) {
 					return
 				}
 			}
@@ -48,9 +48,23 @@ func (h *share) all() iter.Seq[cell] {
 // add records an item or an entry that has left its tree.
 func (h *share) add(at cell) {
 	if n := len(h.cells); n == 0 || len(h.cells[n-1]) == cap(h.cells[n-1]) {
-		h.cells = append(h.cells, make([]cell, 0, min(fan*(n+1), chunkSize)))
+		h.cells = append(h.cells, make([]slot, 0, min(fan*(n+1), chunkSize)))
 	}
-	h.cells[len(h.cells)-1] = append(h.cells[len(h.cells)-1], at)
+	h.cells[len(h.cells)-1] = append(h.cells[len(h.cells)-1], slotOf(at, 0))
+}
+
+// countKeys adds the keys that the share of an order has there to its bytes.
+func (h *share) countKeys() {
+	var room [rankRoom]byte
+	t := &h.of.order
+	for _, slots := range h.cells {
+		for part := range slices.Chunk(slots, fan) {
+			t.warm(part)
+			for _, s := range part {
+				h.bytes += entryBytes + int64(len(t.key(&room, s.cell())))
+			}
+		}
+	}
 }
 
 // Range is the rows with ranks from Lo to before Hi in an order.
@@ -101,13 +115,13 @@ func (s Cutter) cut(r Range, isHidden bool) {
 // cutPlain takes rows out of a collection without orders and columns.
 func (s Cutter) cutPlain(c *collection, r Range) share {
 	leaves := c.order.prune(r.Lo, r.Hi)
-	h := share{of: c, live: r.Hi - r.Lo, cells: make([][]cell, len(leaves))}
+	h := share{of: c, live: r.Hi - r.Lo, cells: make([][]slot, len(leaves))}
 	for i, leaf := range leaves {
 		t := leaf.tally
 		if t.age != c.order.age {
-			t = s.sumUp(leaf.items)
+			t = s.sumUp(c, leaf.slots, 0)
 		}
-		h.sum, h.bytes, h.cells[i] = h.sum+t.sum, h.bytes+t.bytes, leaf.items
+		h.sum, h.bytes, h.cells[i] = h.sum+t.sum, h.bytes+t.bytes, leaf.slots
 	}
 	return h
 }
@@ -128,8 +142,8 @@ func (s Cutter) cutOrdered(c *collection, r Range) []share {
 	}
 	source := &shares[slices.IndexFunc(shares, func(h share) bool { return h.of.by == r.By })]
 	for _, leaf := range source.of.order.prune(r.Lo, r.Hi) {
-		source.cells = append(source.cells, slices.Clip(leaf.items))
-		s.sever(shares[:columns], &source.of.order, leaf.items)
+		source.cells = append(source.cells, leaf.slots)
+		s.sever(shares[:columns], leaf.slots)
 	}
 	rows := share{of: source.of, cells: slices.Clone(source.cells)}
 	for i := range shares {
@@ -138,9 +152,7 @@ func (s Cutter) cutOrdered(c *collection, r Range) []share {
 			s.removeSevered(h, sortedBy(shares[:columns], h.of), &rows, r)
 		}
 		if h.of.order.entries {
-			for at := range h.all() {
-				h.bytes += entryBytes + int64(s.entry(at).length)
-			}
+			h.countKeys()
 		}
 	}
 	return shares
@@ -156,29 +168,16 @@ func sortedBy(shares []share, o *collection) *collection {
 	return nil
 }
 
-// rowAt returns the item that a cell of the tree stands for.
-func (t *tree) rowAt(at cell) cell {
-	if t.entries {
-		return t.space.entry(at).row
-	}
-	return at
-}
-
 // sever flags the rows of a leaf, and adds them to the shares of their collection and its columns.
-func (s Cutter) sever(shares []share, t *tree, leaf []cell) {
-	var room [fan]cell
-	rows := room[:len(leaf)]
-	for i, at := range leaf {
-		rows[i] = t.rowAt(at)
-	}
-	sums := s.sumUp(rows)
+func (s Cutter) sever(shares []share, leaf []slot) {
+	sums := s.sumUp(shares[0].of, leaf, severed)
 	shares[0].sum, shares[0].bytes = shares[0].sum+sums.sum, shares[0].bytes+sums.bytes
-	for _, at := range rows {
-		it := s.item(at)
-		it.flags |= severed
-		for i := 1; i < len(shares); i++ {
-			if h := &shares[i]; it.stamps[h.of.slot] != 0 {
-				h.live, h.sum = h.live+1, h.sum+it.stamps[h.of.slot].hash(h.of.seed, s.key(at))
+	for i := 1; i < len(shares); i++ {
+		h := &shares[i]
+		for _, slot := range leaf {
+			at := s.rowOf(slot.cell())
+			if st := s.rareOf(s.item(at)).stamps[h.of.slot]; st != 0 {
+				h.live, h.sum = h.live+1, h.sum+st.hash(h.of.seed, s.key(at))
 			}
 		}
 	}
@@ -192,24 +191,24 @@ func (s Cutter) removeSevered(h *share, values *collection, rows *share, r Range
 	hi, _ := t.rank(r.Row + beyond)
 	if hi-lo > 2*(r.Hi-r.Lo) {
 		for at := range rows.all() {
-			s.removeRow(h, values, rows.of.order.rowAt(at))
+			s.removeRow(h, values, s.rowOf(at))
 		}
 		return
 	}
 	leaves := t.prune(lo, hi)
 	for i, leaf := range leaves {
 		var isSevered [fan]flags
-		for j, at := range leaf.items { // apart, so that the cache misses overlap
-			isSevered[j] = s.item(t.rowAt(at)).flags & severed
+		for j, slot := range leaf.slots { // apart, so that the cache misses overlap
+			isSevered[j] = s.item(s.rowOf(slot.cell())).flags & severed
 		}
-		for j, at := range leaf.items {
+		for j, slot := range leaf.slots {
 			if isSevered[j] != 0 {
-				h.add(at)
+				h.add(slot.cell())
 			} else {
-				t.include(at, true)
+				t.set(slot.cell())
 			}
 		}
-		leaves[i] = nil
+		leaves[i] = piece{}
 	}
 }
 
@@ -218,19 +217,19 @@ func (s Cutter) removeRow(h *share, values *collection, at cell) {
 	o, key := h.of, s.key(at)
 	switch {
 	case values == nil:
-		h.add(o.order.delete(key))
+		h.add(o.order.delete(key, at))
 	case key >= o.sorted:
 	case o.isEach:
 		entries, _ := entriesOf(o.by, key, s.shown(values, at, liveEpoch))
 		for _, entry := range entries {
 			if _, found := o.order.rank(text(entry)); found { // else it was in the range itself
-				h.add(o.order.delete(text(entry)))
+				h.add(o.order.delete(text(entry), 0))
 			}
 		}
 	default:
 		var room [rankRoom]byte
 		if rank, ok := RankOf(room[:0], o.by, key, s.shown(values, at, liveEpoch)); ok {
-			h.add(o.order.delete(text(rank)))
+			h.add(o.order.delete(text(rank), at))
 		}
 	}
 }
@@ -285,7 +284,7 @@ func (s Cutter) undoCut() {
 		h.of.live, h.of.sum, h.of.bytes = h.of.live+h.live, h.of.sum+h.sum, h.of.bytes+h.bytes
 		s.digest += h.sum
 		for at := range h.all() {
-			h.of.order.include(at, true)
+			h.of.order.set(at)
 		}
 	}
 	c.detached, c.lastCut = c.detached-rows.live, k.previous
@@ -315,11 +314,11 @@ func (t *tree) lookUp(key string) cell {
 	if n == nil {
 		return 0
 	}
-	for n.kids != nil {
-		n = n.kids[t.kidFor(n, key)]
+	for n.isBranch() {
+		n = n.branch().kids[t.kidFor(n, key)]
 	}
 	if i, found := t.find(n, key); found {
-		return n.items[i]
+		return n.slots[i].cell()
 	}
 	return 0
 }
@@ -371,10 +370,10 @@ func (s Cutter) freeCuts(n int) {
 			*h, k.shares = share{}, k.shares[:len(k.shares)-1]
 			continue
 		}
-		for _, at := range h.cells[0] {
-			if h.of.order.entries {
+		for _, slot := range h.cells[0] {
+			if at := slot.cell(); isEntry(at) {
 				s.slab.free(at)
-			} else {
+			} else if !h.of.order.entries {
 				s.freeDetached(itemRef{h.of, at})
 			}
 		}
@@ -386,11 +385,12 @@ func (s Cutter) freeCuts(n int) {
 // freeDetached makes a detached item blank, and removes it unless sweep will.
 func (s Cutter) freeDetached(p itemRef) {
 	it := s.item(p.at)
-	if it.past != 0 {
+	if s.pastOf(it) != 0 {
 		s.prune(p, it)
 	}
 	s.slab.free(it.val)
-	it.version = version{epoch: it.epoch}
+	it.val = 0
+	s.setRare(it, rare{})
 	it.flags &^= ordered | severed | tallied
 	p.in.detached--
 	s.detached--

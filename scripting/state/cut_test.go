@@ -13,7 +13,7 @@ import (
 
 // cutOrders are the orders of a queue, of a map with columns, and of a map within rows.
 var cutOrders = [][]string{
-	nil, {ByHash}, {ByValue}, nil,
+	nil, {ByHash, ByFields([]string{"n"}, false)}, {ByValue}, nil,
 	{ByHash, "n", ByFields([]string{"n"}, true), ByEach([]string{"l"}, 0, false)},
 }
 
@@ -50,7 +50,8 @@ func (w *cutTwins) key(number, n int) []byte {
 func (w *cutTwins) write(number, rows int) {
 	for n := w.rng.IntN(w.keys); rows > 0; n, rows = n+1, rows-1 {
 		key, x := w.key(number, n), w.rng.IntN(4*w.keys)
-		val, err := value.FromAny(nil, map[string]any{"n": x, "l": []any{x % 3, x % 5}})
+		val, err := value.FromAny(nil, map[string]any{"n": x, "l": []any{x % 3, x % 5},
+			"pad": make([]byte, x%4/3*maxShort)})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -214,7 +215,9 @@ func TestPruneKeepsTheInvariantsOfDeepTrees(t *testing.T) {
 		hi := lo + 1 + rng.IntN(len(want)-lo)>>rng.IntN(8)
 		var got []cell
 		for _, leaf := range x.prune(lo, hi) {
-			got = append(got, leaf.items...)
+			for _, s := range leaf.slots {
+				got = append(got, s.cell())
+			}
 		}
 		isRight := slices.Equal(got, want[lo:hi])
 		if want = slices.Delete(want, lo, hi); !isRight || !slices.Equal(slices.Collect(x.all()), want) {

@@ -107,14 +107,12 @@ func (s *Space) moveEach(o *collection, at cell, old, val string) {
 	now, f := entriesOf(o.by, key, val)
 	for _, entry := range was {
 		if _, stays := slices.BinarySearchFunc(now, entry, bytes.Compare); !stays {
-			s.leave(o, entry)
-			s.noteDuplicates(o, entry, key)
+			s.leave(o, entry, at)
 		}
 	}
 	for _, entry := range now {
 		if _, had := slices.BinarySearchFunc(was, entry, bytes.Compare); !had {
 			s.enter(o, entry, at)
-			s.noteDuplicates(o, entry, key)
 		}
 	}
 	s.noteFault(o, unfitFault, key, f == breaks)

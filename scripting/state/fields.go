@@ -59,6 +59,10 @@ func rankFields(dst []byte, by, val string) (_ []byte, f fit) {
 	for rest := by[len(byIndex):]; rest != ""; {
 		var name string
 		name, rest, _ = strings.Cut(rest, "\x00")
+		if more, ok := rankPlain(dst, scanField(val, name)); ok {
+			dst = more
+			continue
+		}
 		t, ok := fieldOf(val, name), false
 		if t.Kind == value.Nil {
 			f = lacks
@@ -88,13 +92,13 @@ func isUnfit(by, val string) bool {
 	return f == breaks
 }
 
-// noteDuplicates records whether several items have the ranks of an item, given its key in the
-// order and its own.
-func (s *Space) noteDuplicates(o *collection, entry []byte, key string) {
+// noteDuplicates records whether several items have the ranks of a row, given its key in the
+// order.
+func (s *Space) noteDuplicates(o *collection, entry []byte, row cell) {
 	if !strings.HasPrefix(o.by, byUnique) {
 		return
 	}
-	_, key = splitRow(key)
+	_, key := splitRow(s.key(row))
 	ranks := text(entry[:len(entry)-len(key)])
 	s.noteFault(o, duplicateFault, ranks, o.hasDuplicates(ranks))
 }
@@ -102,7 +106,7 @@ func (s *Space) noteDuplicates(o *collection, entry []byte, key string) {
 // hasDuplicates reports whether several keys of an order begin with these ranks.
 func (c *collection) hasDuplicates(ranks string) bool {
 	at := cursor{t: &c.order}
-	return at.seek(ranks, forwards) && at.move(forwards) && strings.HasPrefix(at.key(), ranks)
+	return at.seek(ranks, forwards) && at.move(forwards) && at.begins(ranks)
 }
 
 func (s *Space) noteFault(o *collection, kind, what string, is bool) {
@@ -132,7 +136,7 @@ func (s *Space) Fault(of Order) (keys []string) {
 	}
 	entry := cursor{t: &o.order}
 	for entry.seek(at.key()[len(duplicateFault):], forwards); len(keys) < 2; entry.move(forwards) {
-		keys = append(keys, s.key(s.entry(entry.item()).row))
+		keys = append(keys, s.key(s.rowOf(entry.item())))
 	}
 	return keys
 }

@@ -5,79 +5,157 @@ import (
 	"strings"
 )
 
-// hints has parts of the keys of a node. A search compares them instead of the keys, each of which
-// would be a cache miss.
+// slot is an item or an entry in a node. A search compares the hints of slots instead of their
+// keys, each of which would be a cache miss.
 //
-// Invariants: 1. all keys of the node begin with prefix[:shared]; 2. next[i] has the four bytes of
-// key i that follow, padded with zeros. So next ascends, but not strictly.
-type hints struct {
-	shared uint8
-	prefix [maxPrefix]byte
-	next   [fan]uint32
-}
+//	63    40 39          1 0
+//	 hint    address       1 for an entry
+type slot uint64
 
-// maxPrefix makes a node fill its size class of 416 bytes.
-const maxPrefix = 71
+const (
+	hintBytes = 3
+	hintShift = 64 - 8*hintBytes
+	slotShift = lengthBits - 1 // see entryMark
+)
 
-// of returns the hint of a key; ok is false if the key does not have the prefix.
-func (h *hints) of(key string) (hint uint32, ok bool) {
-	rest, ok := strings.CutPrefix(key, text(h.prefix[:h.shared]))
-	return firstFour(rest), ok
-}
+func slotOf(at cell, hint uint32) slot { return slot(hint)<<hintShift | slot(at>>slotShift) }
 
-func firstFour(s string) (n uint32) {
-	if len(s) >= 4 {
-		return binary.BigEndian.Uint32(raw(s))
+func (s slot) cell() cell { return cell(s&(1<<hintShift-1)) << slotShift }
+
+func (s slot) hint() uint32 { return uint32(s >> hintShift) }
+
+// hintOf returns the first hintBytes of a string, padded with zeros.
+func hintOf(s string) (hint uint32) {
+	if len(s) >= hintBytes {
+		return uint32(s[0])<<16 | uint32(s[1])<<8 | uint32(s[2])
 	}
 	for i := range len(s) {
-		n |= uint32(s[i]) << (24 - 8*i)
+		hint |= uint32(s[i]) << (16 - 8*i)
+	}
+	return hint
+}
+
+// common returns the prefix that all keys of the node have.
+func (n *node) common() string { return text(n.prefix[:n.shared]) }
+
+func commonLength(a, b string) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
 	}
 	return n
+}
+
+// admit shortens the prefix of a node, so that a key begins with it.
+func (n *node) admit(key string) {
+	switch {
+	case n.n == 0:
+		n.shared = uint8(copy(n.prefix[:], key))
+	case !strings.HasPrefix(key, n.common()):
+		shared := uint8(commonLength(key, n.common()))
+		n.copySlots(0, n, 0, n.len(), shared)
+		n.shared = shared
+	}
+}
+
+// copySlots sets the slots from position i on to those of a node from lo to before hi, with the
+// hints for a prefix of that node that has the length shared.
+func (n *node) copySlots(i int, from *node, lo, hi int, shared uint8) {
+	freed := from.common()[shared:]
+	head, shift := hintOf(freed), 8*len(freed)
+	for j, s := range from.slots[lo:hi] {
+		if !n.isBranch() {
+			n.slots[i+j] = slotOf(s.cell(), head|s.hint()>>shift)
+			continue
+		}
+		var room [maxPrefix + 16]byte
+		rest := binary.BigEndian.AppendUint64(append(room[:0], freed...), uint64(s))
+		rest = binary.BigEndian.AppendUint64(rest[:len(freed)+hintBytes], from.branch().more[lo+j])
+		n.setSlot(i+j, s.cell(), text(rest))
+	}
+}
+
+// setSlot sets item i, given the part of its key that follows the prefix.
+func (n *node) setSlot(i int, at cell, rest string) {
+	n.slots[i] = slotOf(at, hintOf(rest))
+	if n.isBranch() {
+		n.branch().more[i] = moreOf(rest)
+	}
+}
+
+// moreOf returns the eight bytes of a string that follow its hint, padded with zeros.
+func moreOf(s string) uint64 {
+	var padded [hintBytes + 8]byte
+	copy(padded[:], s)
+	return binary.BigEndian.Uint64(padded[hintBytes:])
 }
 
 // narrow returns the range of the items of a node that have the hint of a key. Those before it are
 // less than the key, and those after it greater.
 func (n *node) narrow(key string) (lo, hi int) {
-	hint, ok := n.of(key)
+	rest, ok := strings.CutPrefix(key, n.common())
 	switch {
-	case !ok && key < text(n.prefix[:n.shared]):
+	case !ok && key < n.common():
 		return 0, 0
 	case !ok:
-		return len(n.items), len(n.items)
+		return n.len(), n.len()
 	}
 	const stride = 8 // a linear search has fewer mispredictions than a binary one
-	next := n.next[:len(n.items)]
-	for lo+stride < len(next) && next[lo+stride] < hint {
+	items, hint := n.items(), hintOf(rest)
+	least := slotOf(0, hint)
+	for lo+stride < len(items) && items[lo+stride] < least {
 		lo += stride
 	}
-	for lo < len(next) && next[lo] < hint {
+	for lo < len(items) && items[lo] < least {
 		lo++
 	}
-	for hi = lo; hi < len(next) && next[hi] == hint; {
+	for hi = lo; hi < len(items) && items[hi].hint() == hint; {
 		hi++
+	}
+	if lo < hi && n.isBranch() {
+		more, all := moreOf(rest), &n.branch().more
+		for lo < hi && all[lo] < more {
+			lo++
+		}
+		for lo < hi && all[hi-1] > more {
+			hi--
+		}
 	}
 	return lo, hi
 }
 
-// hint sets the hint of item i, which is new.
-func (t *tree) hint(n *node, i int) {
-	var ok bool
-	var room [rankRoom]byte
-	if n.next[i], ok = n.of(t.key(&room, n.items[i])); !ok || len(n.items) == 1 {
-		t.hintAll(n)
+// mayBegin reports whether the key of item i may begin with a prefix, as far as its hint tells.
+func (n *node) mayBegin(i int, prefix string) bool {
+	rest, ok := strings.CutPrefix(prefix, n.common())
+	if !ok {
+		return strings.HasPrefix(n.common(), prefix)
 	}
+	return len(rest) < hintBytes || hintOf(rest) == n.slots[i].hint()
 }
 
-// hintAll finds the longest prefix of a node, and sets all hints.
-func (t *tree) hintAll(n *node) {
+// hasTies reports whether two items have the same hint.
+func (n *node) hasTies() bool {
+	for i := 1; i < n.len(); i++ {
+		if n.slots[i].hint() == n.slots[i-1].hint() {
+			return true
+		}
+	}
+	return false
+}
+
+// sharpen gives a node the longest prefix, if its hints have ties. That reads all keys.
+func (t *tree) sharpen(n *node) {
+	if !n.hasTies() {
+		return
+	}
 	var room, other [rankRoom]byte
-	first, last := t.key(&room, n.items[0]), t.key(&other, n.items[len(n.items)-1])
-	shared := 0
-	for shared < min(len(first), len(last), maxPrefix) && first[shared] == last[shared] {
-		shared++
+	first, last := t.key(&room, n.slots[0].cell()), t.key(&other, n.slots[n.n-1].cell())
+	shared := min(commonLength(first, last), maxPrefix)
+	if shared == int(n.shared) {
+		return
 	}
 	n.shared = uint8(copy(n.prefix[:], first[:shared]))
-	for i, at := range n.items {
-		n.next[i] = firstFour(t.key(&room, at)[shared:])
+	t.warm(n.items())
+	for i, s := range n.items() {
+		n.setSlot(i, s.cell(), t.key(&room, s.cell())[shared:])
 	}
 }

@@ -30,7 +30,7 @@ func (l *loader) add(c *collection, key, val []byte) string {
 	at := s.lay(key)
 	p, it := itemRef{c, at}, s.item(at)
 	it.flags = ordered
-	s.assign(p, it, s.slab.put(val))
+	s.assign(p, it, val)
 	c.order.load(at)
 	if l.batch = append(l.batch, laid{p, s.keyHash(key)}); len(l.batch) == loadBatch {
 		l.enter()

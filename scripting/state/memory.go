@@ -10,8 +10,9 @@ func MemoryOf(s *Space) Memory { return Memory{s} }
 // The others are reused only for cells of the same size. Trees and indexes are not included.
 func (m Memory) Bytes() (held, inUse int64) { return m.s.slab.held, m.s.slab.inUse }
 
-// HasPast reports whether the Space keeps versions for Views, or for Views that have ended.
-func (m Memory) HasPast() bool { return m.s.stale.n > 0 }
+// Past returns about the bytes of the versions that are kept for Views, or for Views that have
+// ended.
+func (m Memory) Past() int64 { return m.s.aged }
 
 // Sweep drops versions that no View needs, of at most so many items. It is for a Space that gets
 // no commits, and does nothing while there are uncommitted writes.
@@ -46,5 +47,5 @@ func (m Memory) freeDiscarded() {
 		*c = collection{name: c.name}
 	}
 	s.slab, s.stale, s.dropped, s.latest = slab{}, queue{}, nil, itemRef{}
-	s.cuts, s.detached = nil, 0
+	s.cuts, s.detached, s.aged = nil, 0, 0
 }

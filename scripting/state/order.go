@@ -53,13 +53,7 @@ const (
 func Rank(dst []byte, t value.Token) ([]byte, bool) {
 	switch {
 	case t.Kind == value.Number:
-		bits := math.Float64bits(t.Number + 0) // -0 is 0
-		if bits>>63 == 0 {
-			bits |= 1 << 63
-		} else {
-			bits = ^bits
-		}
-		return binary.BigEndian.AppendUint64(append(dst, numberRank), bits), true
+		return rankNumber(dst, t.Number), true
 	case t.Kind == value.String && len(t.Bytes) <= MaxRanked:
 		dst = append(dst, stringRank)
 		for rest := t.Bytes; ; {
@@ -72,6 +66,16 @@ func Rank(dst []byte, t value.Token) ([]byte, bool) {
 		}
 	}
 	return dst, false
+}
+
+func rankNumber(dst []byte, x float64) []byte {
+	bits := math.Float64bits(x + 0) // -0 is 0
+	if bits>>63 == 0 {
+		bits |= 1 << 63
+	} else {
+		bits = ^bits
+	}
+	return binary.BigEndian.AppendUint64(append(dst, numberRank), bits)
 }
 
 // numberOf decodes the number whose rank begins a key.
@@ -132,41 +136,4 @@ func readField(r *value.Reader, name string) value.Token {
 		return value.Token{}
 	}
 	return t
-}
-
-// move moves an item from the rank of its old value in an order to that of the new one. Either may
-// be empty.
-func (s *Space) move(o *collection, at cell, old, val string) {
-	if o.order.hashed {
-		s.moveHashed(o, at, old != "", val != "")
-		return
-	}
-	if o.isEach {
-		s.moveEach(o, at, old, val)
-		return
-	}
-	var room, next [rankRoom]byte
-	was, had := RankOf(room[:0], o.by, s.key(at), old)
-	now, has := RankOf(next[:0], o.by, s.key(at), val)
-	if had && has && bytes.Equal(was, now) {
-		return
-	}
-	if had {
-		s.leave(o, was)
-	}
-	if has {
-		s.enter(o, now, at)
-	}
-	if o.faults == nil {
-		return
-	}
-	if !had || !has {
-		s.noteFault(o, unfitFault, s.key(at), !has && isUnfit(o.by, val))
-	}
-	if had {
-		s.noteDuplicates(o, was, s.key(at))
-	}
-	if has {
-		s.noteDuplicates(o, now, s.key(at))
-	}
 }

@@ -22,7 +22,6 @@ func (s *Space) all() (all []*collection) {
 			}
 		}
 	}
-	all = append(all, s.dropped...)
 	return all
 }
 
@@ -31,6 +30,9 @@ func ranked(all []Pair, by string) []Pair {
 	token := func(p Pair) value.Token {
 		if by == ByHash {
 			return value.Token{Kind: value.Number, Number: HashOf(p.Key)}
+		}
+		if isIndex(by) { // of one field
+			return fieldOf(p.Val, strings.TrimSuffix(by[len(byIndex):], "\x00"))
 		}
 		r := value.NewReader(raw(p.Val))
 		t, _ := r.Next()
@@ -43,7 +45,7 @@ func ranked(all []Pair, by string) []Pair {
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(p Pair) bool {
 		kind := token(p).Kind
-		return kind != value.Number && kind != value.String
+		return kind != value.Number && kind != value.String && (kind != value.Bool || !isIndex(by))
 	})
 	slices.SortFunc(all, func(a, b Pair) int {
 		x, y := token(a), token(b)

@@ -19,28 +19,52 @@ const (
 // freePerCommit is the number of detached items that each commit frees.
 const freePerCommit = 256
 
+// past is a version of an item that a view may show.
+type past struct {
+	val    cell
+	epoch  uint64
+	older  cell
+	stamps stamps
+}
+
+func (s *slab) past(at cell) *past { return (*past)(s.at(at)) }
+
+// bytes returns about the memory that a past version keeps.
+func (p *past) bytes() int64 { return int64(unsafe.Sizeof(*p)) + int64(p.val.len()) }
+
 // keepPast is called before an item is written. It keeps the present version if a view needs it.
 func (s *Space) keepPast(ch *change, it *item) {
-	if it.epoch == s.epoch || !s.needed(it.epoch, s.epoch) {
+	if it.epoch() == s.epoch || !s.needed(it.epoch(), s.epoch) {
 		return
 	}
-	at := s.slab.alloc(int(unsafe.Sizeof(past{})))
-	*s.past(at) = past{val: it.val, epoch: it.epoch, older: it.past, stamps: it.stamps}
-	it.past, ch.kept = at, true
+	at, r := s.slab.alloc(int(unsafe.Sizeof(past{}))), s.rareOf(it)
+	*s.past(at) = past{val: it.val, epoch: it.epoch(), older: r.past, stamps: r.stamps}
+	s.setRare(it, rare{at, r.stamps})
+	s.aged, ch.kept = s.aged+s.past(at).bytes(), true
 	if it.flags&queued == 0 {
 		it.flags |= queued
 		s.stale.push(stale{ch.row(), s.epoch})
 	}
 }
 
+// forgetPast reverts keepPast.
+func (s *Space) forgetPast(it *item) {
+	r := s.rareOf(it)
+	s.dead, s.aged = append(s.dead, r.past), s.aged-s.past(r.past).bytes()
+	s.setRare(it, rare{s.past(r.past).older, r.stamps})
+}
+
 // sharesValue reports whether the newest past version of an item has the cell of its value. Only
 // versions that follow each other share one.
-func (s *Space) sharesValue(it *item) bool { return it.past != 0 && s.past(it.past).val == it.val }
+func (s *slab) sharesValue(it *item) bool {
+	at := s.pastOf(it)
+	return at != 0 && s.past(at).val == it.val
+}
 
 // prune drops the past versions of an item that no view needs.
 func (s *Space) prune(p itemRef, it *item) {
-	hi, newer := it.epoch, it.val
-	for link := &it.past; *link != 0; {
+	hi, newer, r := it.epoch(), it.val, s.rareOf(it)
+	for link := &r.past; *link != 0; {
 		older := s.past(*link)
 		needed := s.needed(older.epoch, hi)
 		hi = older.epoch
@@ -49,13 +73,14 @@ func (s *Space) prune(p itemRef, it *item) {
 			continue
 		}
 		at := *link
-		*link = older.older
+		*link, s.aged = older.older, s.aged-older.bytes()
 		isShared := older.val == newer || *link != 0 && older.val == s.past(*link).val
 		if older.val != 0 && !isShared {
 			s.slab.free(older.val)
 		}
 		s.slab.free(at)
 	}
+	s.setRare(it, r)
 	s.settle(p, it)
 }
 
@@ -73,7 +98,7 @@ func (s *Space) sweep(steps int) {
 		}
 		it := s.item(st.at)
 		s.prune(st.itemRef, it)
-		if it.past != 0 {
+		if s.pastOf(it) != 0 {
 			s.stale.push(stale{st.itemRef, s.epoch})
 			continue
 		}

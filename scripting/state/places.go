@@ -18,7 +18,7 @@ type root struct {
 // were rolled back later; such a View must not be asked for ranks.
 func (v *View) tree(o Order) tree {
 	v.record(o.Number)
-	t := tree{space: v.s, hashed: o.By == ByHash, entries: hasEntries(o.By)}
+	t := v.s.newTree(o.By, v.epoch)
 	switch c := v.all[o.Number]; {
 	case o.By == "" && v.roots != nil:
 		t.root = v.roots[o.Number]
@@ -66,7 +66,7 @@ func (v *View) Slice(dst []Pair, o Order, rank, n int, back bool) []Pair {
 			rows = append(rows, c.item())
 		}
 		for i := 0; t.entries && i < len(rows); i++ {
-			rows[i] = v.s.entry(rows[i]).row
+			rows[i] = v.s.rowOf(rows[i])
 		}
 		v.s.warmRows(rows)
 		for _, at := range rows {
@@ -85,7 +85,7 @@ func (v *View) Least(number int) (n float64, ok bool) {
 	if t.root == nil {
 		return 0, false
 	}
-	return numberOf(t.keyIn(t.root.items[0])), true
+	return numberOf(v.s.entryKey(t.root.slots[0].cell())), true
 }
 
 // rank returns the number of items with smaller keys, and whether an item has this key.
@@ -94,10 +94,10 @@ func (t *tree) rank(key string) (rank int, found bool) {
 	if n == nil {
 		return 0, false
 	}
-	for n.kids != nil {
-		i := t.kidFor(n, key)
-		rank += sizes(n.kids[:i])
-		n = n.kids[i]
+	for n.isBranch() {
+		b, i := n.branch(), t.kidFor(n, key)
+		rank += sum(b.sizes[:i])
+		n = b.kids[i]
 	}
 	i, found := t.find(n, key)
 	return rank + i, found
@@ -110,13 +110,13 @@ func (c *cursor) goTo(rank int) bool {
 	if rank < 0 || rank >= c.t.count() {
 		return false
 	}
-	for n.kids != nil {
-		i := 0
-		for ; rank >= n.kids[i].size; i++ {
-			rank -= n.kids[i].size
+	for n.isBranch() {
+		b, i := n.branch(), 0
+		for ; rank >= b.sizes[i]; i++ {
+			rank -= b.sizes[i]
 		}
 		c.push(n, i)
-		n = n.kids[i]
+		n = b.kids[i]
 	}
 	c.push(n, rank)
 	return true

@@ -10,82 +10,86 @@ type tally struct {
 	age   uint64 // it is valid while this equals tree.age; zero: the leaf has changed
 }
 
-// sumUp reads the sums of some items.
-func (s Cutter) sumUp(items []cell) (t tally) {
-	for _, at := range items {
+// sumUp reads the sums of the rows of c that some slots stand for, and sets flags in their items.
+func (s Cutter) sumUp(c *collection, slots []slot, set flags) (t tally) {
+	var room [fan]cell
+	rows := room[:len(slots)]
+	for i, slot := range slots {
+		rows[i] = s.rowOf(slot.cell())
+	}
+	s.warmRows(rows)
+	for _, at := range rows {
 		it := s.item(at)
-		t.sum += it.hash
+		it.flags |= set
+		t.sum += s.hashOf(itemRef{c, at}, it.val)
 		t.bytes += rowBytes + int64(it.length) + int64(it.val.len())
 	}
 	return t
 }
 
-// tallyLeaf makes the tally of a leaf.
+// tallyLeaf makes the tally of a leaf, if the tree has tallies.
 func (t *tree) tallyLeaf(n *node) {
-	n.tally = t.space.Cuts.sumUp(n.items)
-	n.tally.age = t.age
-	for _, at := range n.items {
-		t.space.item(at).flags |= tallied
+	if t.age != 0 {
+		n.tally = t.space.Cuts.sumUp(t.of, n.items(), tallied)
+		n.tally.age = t.age
 	}
 }
 
-// prune removes the items with ranks from lo to before hi, and returns them as leaves that no tree
-// changes any more. It takes time for each leaf, not for each item.
-func (t *tree) prune(lo, hi int) (leaves []*node) {
+// piece is a leaf, or a part of one, that has left its tree and does not change any more.
+type piece struct {
+	slots []slot
+	tally tally
+}
+
+// prune removes the items with ranks from lo to before hi. It takes time for each leaf, not for
+// each item.
+func (t *tree) prune(lo, hi int) (pieces []piece) {
 	switch {
 	case lo == hi:
 	case hi-lo == t.count():
-		leaves, t.root = t.root.appendLeaves(nil), nil
+		pieces, t.root = t.root.appendLeaves(nil), nil
 	default:
 		t.root = t.own(t.root)
-		leaves = t.pruneIn(nil, t.root, lo, hi)
-		for len(t.root.kids) == 1 {
-			t.root = t.root.kids[0]
-		}
+		pieces = t.pruneIn(nil, t.root, lo, hi)
+		t.lower()
 	}
-	return leaves
+	return pieces
 }
 
-func (n *node) appendLeaves(dst []*node) []*node {
-	if n.kids == nil {
-		return append(dst, n)
+func (n *node) appendLeaves(dst []piece) []piece {
+	if !n.isBranch() {
+		return append(dst, piece{slices.Clip(n.items()), n.tally})
 	}
-	for _, kid := range n.kids {
+	for _, kid := range n.branch().kids[:n.n] {
 		dst = kid.appendLeaves(dst)
 	}
 	return dst
 }
 
 // pruneIn is prune for a writable node that keeps some of its items.
-func (t *tree) pruneIn(dst []*node, n *node, lo, hi int) []*node {
-	n.size -= hi - lo
-	if n.kids == nil {
-		dst = append(dst, &node{items: slices.Clone(n.items[lo:hi])})
-		n.items, n.tally.age = slices.Delete(n.items, lo, hi), 0
-		t.hintAll(n)
+func (t *tree) pruneIn(dst []piece, n *node, lo, hi int) []piece {
+	if !n.isBranch() {
+		dst = append(dst, piece{slots: slices.Clip(slices.Clone(n.slots[lo:hi]))})
+		n.drop(lo, hi)
 		return dst
 	}
-	kept, first := 0, 0
-	for i, kid := range n.kids {
-		from, to := max(lo-first, 0), min(hi-first, kid.size)
-		first += kid.size
-		if to-from == kid.size {
-			dst = kid.appendLeaves(dst)
-			continue
+	b := n.branch()
+	first, end, whole := 0, 0, 0 // the whole kids are those before end
+	for i, size := range b.sizes[:b.n] {
+		from, to := max(lo-first, 0), min(hi-first, size)
+		first += size
+		if to-from == size {
+			dst, end, whole = b.kids[i].appendLeaves(dst), i+1, whole+1
+		} else if from < to {
+			dst = t.pruneIn(dst, t.kid(b, i), from, to)
+			t.refresh(b, i)
 		}
-		if from < to {
-			kid = t.kid(n, i)
-			dst = t.pruneIn(dst, kid, from, to)
-		}
-		n.kids[kept], n.items[kept] = kid, kid.items[0]
-		kept++
 	}
-	n.kids, n.items = slices.Delete(n.kids, kept, len(n.kids)), n.items[:kept]
-	t.hintAll(n)
-	for i := 0; i+1 < len(n.kids); i++ {
-		had := len(n.kids)
-		t.join(n, i)
-		if len(n.kids) < had {
+	b.drop(end-whole, end)
+	for i := 0; i+1 < b.len(); i++ {
+		had := b.n
+		t.join(b, i)
+		if b.n < had {
 			i = max(i-2, -1) // the joined node may fit either neighbour
 		}
 	}

@@ -79,8 +79,8 @@ func (v *View) hashOf(c *collection, key []byte) uint64 {
 	if at == 0 {
 		return 0
 	}
-	if it := v.s.item(at); c.host == nil && c.by == "" && it.epoch <= v.epoch {
-		return it.hash
+	if c.host == nil {
+		return v.s.hashOf(itemRef{c, at}, v.s.valueAt(at, v.epoch))
 	}
 	if val := v.s.shown(c, at, v.epoch); val != "" {
 		return hash(c.seed, text(key), val)

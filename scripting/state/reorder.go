@@ -95,12 +95,14 @@ func (s *Space) orderBy(c *collection, by string) *collection {
 		return o
 	}
 	o := s.newCollection("")
-	o.by, o.order.hashed, o.order.entries = by, by == ByHash, hasEntries(by)
+	o.by, o.order = by, s.newTree(by, liveEpoch)
+	o.order.kept = true
 	if isIndex(by) {
 		o.faults = s.newCollection("")
 		o.faults.by, o.isEach = by, isEach(by)
+		o.hasItems = !o.isEach && c.host == nil
 	}
-	c.orders, c.order.age, o.order.age = append(c.orders, o), 0, 0
+	c.orders, c.order.age = append(c.orders, o), 0
 	return o
 }
 
@@ -114,18 +116,25 @@ func (c *collection) find(by string) *collection {
 	return nil
 }
 
-// freeDropped removes up to n items of dropped orders.
+// freeDropped frees about n entries and faults of dropped orders. It reads no key of an index,
+// because the rows may have changed since the index was dropped.
 func (s *Space) freeDropped(n int) {
-	for ; n > 0 && len(s.dropped) > 0; n-- {
-		o := s.dropped[0]
-		if o.order.root == nil || o.order.hashed { // which has no items to free
+	for n > 0 && len(s.dropped) > 0 {
+		switch o := s.dropped[0]; {
+		case len(o.remains) > 0:
+			for _, slot := range o.remains[0].slots {
+				s.retire(itemRef{o, slot.cell()})
+			}
+			n -= len(o.remains[0].slots)
+			o.remains[0], o.remains = piece{}, o.remains[1:]
+		case o.order.root == nil || o.order.hashed: // which has no items to free
 			s.dropped = slices.Delete(s.dropped, 0, 1)
-			continue
-		}
-		if key := raw(o.order.keyIn(o.order.root.items[0])); o.order.entries {
-			s.leave(o, key)
-		} else {
+		case o.order.entries:
+			o.remains = o.order.prune(0, o.order.count())
+		default:
+			key := raw(s.key(o.order.root.slots[0].cell()))
 			s.setIn(o, &Sought{Key: key, hash: s.keyHash(key)}, nil)
+			n--
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 type cell uint64
 
 const (
-	lengthBits  = 23 // value.MaxLargeSize
+	lengthBits  = 23 // value.MaxLargeSize, and its hash
 	granuleBits = 13
 	granule     = 8 // bytes; cells begin at multiples of it
 
@@ -20,9 +20,10 @@ const (
 	classes    = 97                     // sizes that classOf makes, from 1
 )
 
-func (c cell) len() int        { return int(c & (1<<lengthBits - 1)) }
-func (c cell) granule() uint32 { return uint32(c>>lengthBits) & (1<<granuleBits - 1) }
-func (c cell) block() int      { return int(c >> (lengthBits + granuleBits)) }
+func (c cell) len() int           { return int(c & (1<<lengthBits - 1)) }
+func (c cell) withLen(n int) cell { return c&^(1<<lengthBits-1) | cell(n) }
+func (c cell) granule() uint32    { return uint32(c>>lengthBits) & (1<<granuleBits - 1) }
+func (c cell) block() int         { return int(c >> (lengthBits + granuleBits)) }
 
 // slab allocates memory in blocks without pointers, which the garbage collector does not scan.
 // Cells are freed explicitly, once they are unused. The collector reclaims empty blocks.
@@ -77,26 +78,7 @@ func (s *slab) text(c cell) string {
 	return unsafe.String((*byte)(s.at(c)), c.len())
 }
 
-// put copies bytes into a new cell.
-func (s *slab) put(b []byte) cell {
-	if len(b) == 0 {
-		return 0
-	}
-	c := s.alloc(len(b))
-	copy(unsafe.Slice((*byte)(s.at(c)), len(b)), b)
-	return c
-}
-
-// replace overwrites a cell, if a new one for these bytes would have the same size.
-func (s *slab) replace(c cell, b []byte) (cell, bool) {
-	if c == 0 || len(b) > maxShared || granules(len(b)) != granules(c.len()) {
-		return c, false
-	}
-	copy(unsafe.Slice((*byte)(s.at(c)), len(b)), b)
-	return c&^(1<<lengthBits-1) | cell(len(b)), true
-}
-
-// alloc returns a new cell of n bytes, from 1 to value.MaxLargeSize. Its content is arbitrary.
+// alloc returns a new cell of n bytes, at least 1. Its content is arbitrary.
 func (s *slab) alloc(n int) cell {
 	if n > maxShared {
 		s.inUse += int64(granules(n)) * granule

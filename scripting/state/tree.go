@@ -5,96 +5,76 @@ import (
 	"slices"
 )
 
-// tree is a B+-tree of items, sorted by key. It has the cells of items, not copies of their keys,
-// so that the garbage collector finds only the pointers to nodes. Adding keys in ascending
-// order gives full nodes.
+// tree is a B+-tree of items, sorted by key. It has the cells of items, not copies of their keys.
+// Adding keys in ascending order gives full nodes.
 //
 // With kept, Views keep the root. A node that a View can reach is copied before it changes.
 //
 // Invariants: 1. all leaves are at one depth; 2. a node has at least one item and at most fan;
-// 3. two neighbours in one branch have more than fan/2 together; 4. a branch has the least item of
-// each of its kids, and all items of a node are greater than those of the one before it; 5. size is
-// the number of items in the leaves below a node.
+// 3. two neighbours in one branch have more than fan/2 together; 4. a branch has the least item and
+// the size of each of its kids, and all items of a node are greater than those of the one before.
 type tree struct {
 	space   *Space
 	root    *node // nil: it is empty
 	kept    bool
-	hashed  bool // it sorts by the ranks of ByHash; see tree.key
-	entries bool // it has entries instead of items
+	hashed  bool   // it sorts by the ranks of ByHash; see tree.key
+	entries bool   // it may have entries instead of items
+	by      string // the order; empty: by key
+	epoch   uint64 // of the view whose values sort the items of an index
 
 	// age rises when an item of a tally is overwritten. Zero: the leaves have no tallies, because
 	// the items are in other trees or have stamps.
 	age uint64
+	of  *collection // whose hashes the tallies sum
 }
 
-// node is a leaf or, with kids, a branch.
-type node struct {
-	items []cell
-	kids  []*node
-	size  int
-	epoch uint64 // the epoch in which it was created
-	tally tally  // only in a leaf
-	hints
-}
-
-// keyIn returns the key that is stored in the cell of an item or entry.
-func (t *tree) keyIn(at cell) string {
-	if t.entries {
-		return t.space.entryKey(at)
-	}
-	return t.space.key(at)
-}
+// maxDepth bounds the levels: by invariant 3 each has 20 times the nodes of the one above.
+const maxDepth = 16
 
 // count returns the number of items.
 func (t *tree) count() int {
 	if t.root == nil {
 		return 0
 	}
-	return t.root.size
+	return t.root.size()
 }
 
 // own returns n for writing, or a copy if a View can reach n.
 func (t *tree) own(n *node) *node {
-	if !t.kept || !t.space.viewed(n.epoch) {
-		return n
+	if t.kept && t.space.viewed(n.epoch) {
+		n = n.clone()
+		n.epoch = t.space.epoch
 	}
-	c := &node{items: append(make([]cell, 0, fan), n.items...), size: n.size, epoch: t.space.epoch}
-	c.hints = n.hints
-	if n.kids != nil {
-		c.kids = append(make([]*node, 0, fan), n.kids...)
-	}
-	return c
+	return n
 }
 
-// kid is own for a kid of a writable node.
-func (t *tree) kid(n *node, i int) *node {
-	n.kids[i] = t.own(n.kids[i])
-	return n.kids[i]
+// kid is own for a kid of a writable branch.
+func (t *tree) kid(b *branch, i int) *node {
+	b.kids[i] = t.own(b.kids[i])
+	return b.kids[i]
 }
 
 // grow returns the root, for an item to be added.
 func (t *tree) grow() *node {
 	if t.root == nil {
-		t.root = &node{epoch: t.space.epoch}
+		t.root = newNode(0, t.space.epoch)
 	}
 	t.root = t.own(t.root)
 	return t.root
 }
 
-const (
-	fan      = 64
-	maxDepth = 16 // by invariant 3 a level has 16 times the one above
-)
-
 // find returns the number of items of a node that are less than a key, and whether the next one has
 // it.
 func (t *tree) find(n *node, key string) (at int, found bool) {
 	lo, hi := n.narrow(key)
-	for lo < hi {
+	for step := 0; lo < hi; step++ {
 		var room [rankRoom]byte
 		middle := int(uint(lo+hi) / 2)
+		if t.entries && step < 2 && hi-lo > 3 { // new rows and the bounds of a prefix are at an end
+			middle = [...]int{hi - 1, lo}[step]
+		}
 		// With strings.Compare, room would be on the heap.
-		switch c := bytes.Compare(raw(t.key(&room, n.items[middle])), raw(key)); {
+		switch c := bytes.Compare(raw(t.key(&room, n.slots[middle].cell())), raw(key)); {
 		case c < 0:
 			lo = middle + 1
 		case c > 0:
@@ -115,191 +95,202 @@ func (t *tree) kidFor(n *node, key string) int {
 	return at
 }
 
-// set adds an item, whose key must be new.
+// set adds an item or an entry, whose key must be new.
 func (t *tree) set(at cell) {
-	t.raise(t.insert(t.grow(), t.keyIn(at), at, true))
+	var room [rankRoom]byte
+	t.setAs(at, t.key(&room, at))
 }
 
-// load is set for an item greater than all others.
-func (t *tree) load(at cell) {
-	t.raise(t.extend(t.grow(), at))
-}
+// setAs is set for a known key.
+func (t *tree) setAs(at cell, key string) { t.raise(t.insert(t.grow(), at, key, true)) }
+
+// load is set for an item whose own key is greater than all others.
+func (t *tree) load(at cell) { t.raise(t.extend(t.grow(), at)) }
 
 // raise puts a root above two nodes.
 func (t *tree) raise(right *node) {
 	if left := t.root; right != nil {
-		t.root = &node{
-			items: []cell{left.items[0], right.items[0]}, kids: []*node{left, right},
-			size: left.size + right.size, epoch: t.space.epoch,
-		}
-		t.hintAll(t.root)
+		t.root = newNode(left.height+1, t.space.epoch)
+		t.adopt(t.root.branch(), 0, left, true)
+		t.adopt(t.root.branch(), 1, right, true)
 	}
 }
 
 // insert returns the second half of a node that was split; last means that no node follows it.
-func (t *tree) insert(n *node, key string, at cell, last bool) (right *node) {
-	n.size++
-	if n.kids == nil {
+func (t *tree) insert(n *node, at cell, key string, last bool) (right *node) {
+	if !n.isBranch() {
 		i, _ := t.find(n, key)
-		return t.add(n, i, at, nil, last)
+		return t.add(n, i, at, key, last)
 	}
-	i := t.kidFor(n, key)
-	kid := t.kid(n, i)
-	added := t.insert(kid, key, at, last && i == len(n.kids)-1)
-	t.refresh(n, i)
-	if added == nil {
-		return nil
+	b, i := n.branch(), t.kidFor(n, key)
+	if b.height == 1 && b.sizes[i] == fan && t.spill(b, i) {
+		i = t.kidFor(n, key)
 	}
-	return t.add(n, i+1, added.items[0], added, last)
+	added := t.insert(t.kid(b, i), at, key, last && i == b.len()-1)
+	t.refresh(b, i)
+	return t.adopt(b, i+1, added, last)
 }
 
 // extend is insert at the end.
 func (t *tree) extend(n *node, at cell) (right *node) {
-	n.size++
-	if n.kids == nil {
-		return t.add(n, len(n.items), at, nil, true)
+	if !n.isBranch() {
+		return t.add(n, n.len(), at, t.space.key(at), true)
 	}
-	added := t.extend(t.kid(n, len(n.kids)-1), at)
-	if added == nil {
-		return nil
-	}
-	return t.add(n, len(n.kids), added.items[0], added, true)
+	b, i := n.branch(), n.len()-1
+	added := t.extend(t.kid(b, i), at)
+	t.refresh(b, i)
+	return t.adopt(b, i+1, added, true)
 }
 
 // refresh updates item i of a branch, after a change of its kid.
-func (t *tree) refresh(n *node, i int) {
-	if least := n.kids[i].items[0]; n.items[i] != least {
-		n.items[i] = least
-		t.hint(n, i)
+func (t *tree) refresh(b *branch, i int) {
+	kid := b.kids[i]
+	size := kid.size()
+	b.total, b.sizes[i] = b.total+size-b.sizes[i], size
+	if least := kid.slots[0].cell(); b.slots[i].cell() != least {
+		var room [rankRoom]byte
+		key := t.key(&room, least)
+		b.admit(key)
+		b.setSlot(i, least, key[b.shared:])
 	}
 }
 
-// add inserts an item, and in a branch its kid, at an index. It splits a full node into halves,
-// or adds an empty node if the index is at the end of the tree. Sizes include the new item already.
-func (t *tree) add(n *node, i int, at cell, kid *node, last bool) (right *node) {
-	into := n
-	n.tally.age = 0
-	if len(n.items) == fan {
-		half := fan / 2
-		if last && i == fan {
-			half = fan
-		}
-		right = n.split(half)
-		if i >= half {
-			into, i = right, i-half
-		}
-	}
-	into.items = slices.Insert(into.items, i, at)
-	if kid != nil {
-		into.kids = slices.Insert(into.kids, i, kid)
-	}
+// add inserts an item into a leaf, and returns its second half if it was split.
+func (t *tree) add(n *node, i int, at cell, key string, last bool) (right *node) {
+	into, i, right := n.splitFor(i, last)
+	into.put(i, at, key)
 	if right == nil {
-		copy(n.next[i+1:len(n.items)], n.next[i:])
-		t.hint(n, i)
 		return nil
 	}
-	right.size = right.measure()
-	n.size -= right.size
-	t.hintAll(n)
-	t.hintAll(right)
-	switch { // the leaf with the new item is likely to change again
-	case t.age == 0 || kid != nil:
-	case into == n:
+	t.sharpen(n)
+	t.sharpen(right)
+	if into == n { // which is likely to change again
 		t.tallyLeaf(right)
-	default:
+	} else {
 		t.tallyLeaf(n)
 	}
 	return right
 }
 
-// measure computes the size of a node from those of its kids.
-func (n *node) measure() int {
-	if n.kids == nil {
-		return len(n.items)
+// adopt is add for a kid of a branch. It does nothing for nil.
+func (t *tree) adopt(b *branch, i int, kid *node, last bool) (right *node) {
+	if kid == nil {
+		return nil
 	}
-	return sizes(n.kids)
-}
-
-func sizes(kids []*node) (sum int) {
-	for _, kid := range kids {
-		sum += kid.size
-	}
-	return sum
-}
-
-func (n *node) split(half int) *node {
-	right := &node{items: append(make([]cell, 0, fan), n.items[half:]...), epoch: n.epoch}
-	n.items = n.items[:half]
-	if n.kids != nil {
-		right.kids = append(make([]*node, 0, fan), n.kids[half:]...)
-		n.kids = slices.Delete(n.kids, half, len(n.kids))
+	var room [rankRoom]byte
+	least := kid.slots[0].cell()
+	into, i, right := b.splitFor(i, last)
+	into.put(i, least, t.key(&room, least))
+	into.branch().kids[i] = kid
+	t.refresh(into.branch(), i)
+	if right != nil {
+		t.sharpen(&b.node)
+		t.sharpen(right)
 	}
 	return right
 }
 
-// delete removes and returns the item of a key, which must exist.
-func (t *tree) delete(key string) cell {
-	t.root = t.own(t.root)
-	at := t.remove(t.root, key)
-	for t.root != nil && len(t.root.items) < 2 {
-		switch {
-		case len(t.root.items) == 0:
-			t.root = nil
-		case t.root.kids == nil:
-			return at
-		default:
-			t.root = t.root.kids[0]
-		}
+// splitFor returns the node and the position for a new item at position i. It splits a full node
+// into halves, or adds an empty node if the position is at the end of the tree.
+func (n *node) splitFor(i int, last bool) (into *node, at int, right *node) {
+	if n.n < fan {
+		return n, i, nil
 	}
+	right = newNode(n.height, n.epoch)
+	if last && i == fan {
+		return right, 0, right
+	}
+	right.take(0, n, fan/2, fan)
+	n.drop(fan/2, fan)
+	if i >= fan/2 {
+		return right, i - fan/2, right
+	}
+	return n, i, right
+}
+
+// minSpill is the least room in a leaf that is worth moving items to.
+const minSpill = 8
+
+// spill moves items of a full leaf to a neighbour, and reports whether one has room. Without it,
+// keys that ascend at many places, as those of most indexes do, would leave all leaves half empty.
+func (t *tree) spill(b *branch, i int) bool {
+	for _, j := range [...]int{i - 1, i + 1} {
+		if j < 0 || j == b.len() || fan-b.sizes[j] < minSpill {
+			continue
+		}
+		from, to := t.kid(b, i), t.kid(b, j)
+		k := min(fan-to.len(), fan/2) * 3 / 4
+		lo, at := fan-k, 0
+		if j < i {
+			lo, at = 0, to.len()
+		}
+		to.take(at, from, lo, lo+k)
+		from.drop(lo, lo+k)
+		for _, changed := range [...]int{i, j} {
+			t.sharpen(b.kids[changed])
+			t.refresh(b, changed)
+		}
+		t.tallyLeaf(to)
+		return true
+	}
+	return false
+}
+
+// delete removes and returns the item or entry of a key, which must exist. If the caller knows it,
+// it passes it as likely; that saves comparisons.
+func (t *tree) delete(key string, likely cell) cell {
+	t.root = t.own(t.root)
+	at := t.remove(t.root, key, likely)
+	t.lower()
 	return at
 }
 
-func (t *tree) remove(n *node, key string) (at cell) {
-	n.size--
-	if n.kids == nil {
-		i, _ := t.find(n, key)
-		at = n.items[i]
-		n.drop(i)
+// lower removes roots that are empty or have one kid.
+func (t *tree) lower() {
+	for t.root.isBranch() && t.root.n == 1 {
+		t.root = t.root.branch().kids[0]
+	}
+	if t.root.n == 0 {
+		t.root = nil
+	}
+}
+
+func (t *tree) remove(n *node, key string, likely cell) (at cell) {
+	if !n.isBranch() {
+		lo, hi := n.narrow(key)
+		i := lo + slices.IndexFunc(n.slots[lo:hi], func(s slot) bool { return s.cell() == likely })
+		if i < lo {
+			i, _ = t.find(n, key)
+		}
+		at = n.slots[i].cell()
+		n.drop(i, i+1)
 		return at
 	}
-	i := t.kidFor(n, key)
-	kid := t.kid(n, i)
-	at = t.remove(kid, key)
-	if len(kid.items) == 0 {
-		n.drop(i)
+	b, i := n.branch(), t.kidFor(n, key)
+	kid := t.kid(b, i)
+	at = t.remove(kid, key, likely)
+	if kid.n == 0 {
+		b.drop(i, i+1)
 	} else {
-		t.refresh(n, i)
+		t.refresh(b, i)
 	}
-	t.join(n, i)
-	t.join(n, i-1)
+	t.join(b, i)
+	t.join(b, i-1)
 	return at
-}
-
-// drop removes an item, and in a branch its kid.
-func (n *node) drop(i int) {
-	n.tally.age = 0
-	copy(n.next[i:], n.next[i+1:len(n.items)])
-	n.items = slices.Delete(n.items, i, i+1)
-	if n.kids != nil {
-		n.kids = slices.Delete(n.kids, i, i+1)
-	}
 }
 
 // join merges two neighbours that have at most fan/2 together.
-func (t *tree) join(n *node, i int) {
-	if i < 0 || i+1 >= len(n.kids) {
+func (t *tree) join(b *branch, i int) {
+	if i < 0 || i+1 >= b.len() || b.lenOf(i)+b.lenOf(i+1) > fan/2 {
 		return
 	}
-	left, right := n.kids[i], n.kids[i+1]
-	border := len(left.items)
-	if border+len(right.items) > fan/2 {
-		return
+	left, right := t.kid(b, i), b.kids[i+1]
+	border := left.len()
+	left.take(border, right, 0, right.len())
+	t.sharpen(left)
+	b.drop(i+1, i+2)
+	t.refresh(b, i)
+	if left.isBranch() {
+		t.join(left.branch(), border-1)
 	}
-	left = t.kid(n, i)
-	left.items = append(left.items, right.items...)
-	left.kids = append(left.kids, right.kids...)
-	left.size, left.tally.age = left.size+right.size, 0
-	t.hintAll(left)
-	n.drop(i + 1)
-	t.join(left, border-1)
 }

@@ -4,16 +4,18 @@ import (
 	"encoding/binary"
 	"iter"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"unsafe"
 )
 
 // all are the items, by key.
 func (t *tree) all() iter.Seq[cell] {
 	return func(yield func(cell) bool) {
 		c := cursor{t: t}
-		for in := c.seek("", forwards); in && yield(c.item()); in = c.move(forwards) {
+		for in := c.goTo(0); in && yield(c.item()); in = c.move(forwards) {
 		}
 	}
 }
@@ -26,39 +28,45 @@ func (t *tree) valid(tb testing.TB) {
 	key := func(at cell) string { return t.key(new([rankRoom]byte), at) }
 	var check func(n *node, above int)
 	check = func(n *node, above int) {
-		if len(n.items) == 0 || len(n.items) > fan || n.kids != nil && len(n.kids) != len(n.items) {
-			tb.Fatalf("a node has %d items and %d kids", len(n.items), len(n.kids))
+		if n.n == 0 || n.n > fan || above+int(n.height) != depth {
+			tb.Fatalf("a node of height %d at depth %d has %d items", n.height, above, n.n)
 		}
-		if n.kids == nil {
-			if leaves = append(leaves, n); len(leaves) > 1 && above != depth {
-				tb.Fatalf("leaves at depths %d and %d", depth, above)
-			}
-			depth = above
-		}
-		for i, at := range n.items {
-			if hint, ok := n.of(key(at)); !ok || hint != n.next[i] {
-				tb.Fatalf("%q has the prefix %q and hint %x", key(at), n.prefix[:n.shared], n.next[i])
+		for _, s := range n.items() {
+			if rest, ok := strings.CutPrefix(key(s.cell()), n.common()); !ok || hintOf(rest) != s.hint() {
+				tb.Fatalf("%q has the prefix %q and hint %x", key(s.cell()), n.common(), s.hint())
 			}
 		}
-		if n.size != n.measure() {
-			tb.Fatalf("a node has %d items below it and says %d", n.measure(), n.size)
+		if !n.isBranch() {
+			leaves = append(leaves, n)
+			return
 		}
-		for i, kid := range n.kids {
+		b := n.branch()
+		isKid := func(kid *node) bool { return kid != nil }
+		if b.total != sum(b.sizes[:b.n]) || slices.ContainsFunc(b.kids[b.n:], isKid) {
+			tb.Fatalf("a branch with %d kids has the sizes %d and says %d", b.n, b.sizes, b.total)
+		}
+		for i, kid := range b.kids[:b.n] {
 			check(kid, above+1)
-			if n.items[i] != kid.items[0] {
-				tb.Fatalf("kid %d begins with %x, its branch says %x", i, kid.items[0], n.items[i])
+			if b.slots[i].cell() != kid.slots[0].cell() || b.sizes[i] != kid.size() {
+				tb.Fatalf("kid %d has %d items from %x on, its branch says %d and %x",
+					i, kid.size(), kid.slots[0], b.sizes[i], b.slots[i])
 			}
-			if i > 0 && len(n.kids[i-1].items)+len(kid.items) <= fan/2 {
-				tb.Fatalf("kids of %d and %d items", len(n.kids[i-1].items), len(kid.items))
+			if rest := key(b.slots[i].cell())[b.shared:]; b.more[i] != moreOf(rest) {
+				tb.Fatalf("the branch has %x for %q", b.more[i], rest)
+			}
+			if i > 0 && b.kids[i-1].len()+kid.len() <= fan/2 {
+				tb.Fatalf("kids of %d and %d items", b.kids[i-1].n, kid.n)
 			}
 		}
 	}
 	if t.root != nil {
+		depth = 1 + int(t.root.height)
 		check(t.root, 1)
 	}
 	count, last := 0, ""
 	for _, leaf := range leaves {
-		for _, at := range leaf.items {
+		for _, s := range leaf.items() {
+			at := s.cell()
 			if key := key(at); count > 0 && key <= last {
 				tb.Fatalf("%q after %q", key, last)
 			}
@@ -91,7 +99,7 @@ func (t *treed) toggle(key string) {
 		t.set(t.item(key))
 		return
 	}
-	t.delete(key)
+	t.delete(key, at*cell(len(t.twin)%2))
 	t.space.slab.free(at)
 	delete(t.twin, key)
 }
@@ -194,13 +202,54 @@ func TestTreeThatIsLoaded(t *testing.T) {
 	}
 }
 
+// TestLeavesAreMostlyFull however the keys arrive.
+func TestLeavesAreMostlyFull(t *testing.T) {
+	const items = 40_000
+	for name, keyOf := range map[string]func(n int) int{
+		"at random":                 func(n int) int { return int(even(uint64(n)) >> 12) },
+		"descending":                func(n int) int { return -n },
+		"ascending at many places":  func(n int) int { return n%100*items + n },
+		"descending at many places": func(n int) int { return n%100*items - n },
+	} {
+		x := newTreed()
+		for n := range items {
+			x.toggle(orderedKey(keyOf(n)))
+		}
+		x.check(t)
+		if percent := 100 * items / fan / x.leaves(); percent < 80 {
+			t.Errorf("%s: leaves are %d %% full, want at least 80", name, percent)
+		}
+	}
+}
+
+func TestLeafFillsItsSizeClassWithoutPointers(t *testing.T) {
+	if got := unsafe.Sizeof(node{}); got != 768 {
+		t.Errorf("got %d bytes, want 768", got)
+	}
+	var check func(reflect.Type)
+	check = func(of reflect.Type) {
+		switch kind := of.Kind(); {
+		case kind == reflect.Struct:
+			for field := range of.Fields() {
+				check(field.Type)
+			}
+		case kind == reflect.Array:
+			check(of.Elem())
+		case kind > reflect.Uint64:
+			t.Errorf("a leaf has a field of type %v", of)
+		}
+	}
+	check(reflect.TypeFor[node]())
+}
+
 func (t *tree) leaves() (n int) {
 	var count func(at *node)
 	count = func(at *node) {
-		if at.kids == nil {
+		if !at.isBranch() {
 			n++
+			return
 		}
-		for _, kid := range at.kids {
+		for _, kid := range at.branch().kids[:at.n] {
 			count(kid)
 		}
 	}

@@ -87,7 +87,7 @@ func randomValue(rng *rand.Rand) string {
 	case 1:
 		return string(value.AppendBool(nil, true))
 	}
-	return string(value.AppendString(nil, make([]byte, rng.IntN(50))))
+	return string(value.AppendString(nil, make([]byte, rng.IntN(50)+rng.IntN(4)/3*(maxShort-25))))
 }
 
 // TestSpaceEqualsItsTwin drives a Space and a twin through the same random history: writes,
@@ -100,7 +100,7 @@ func TestSpaceEqualsItsTwin(t *testing.T) {
 			s.spread = 7 << 61 // keys whose hashes are equal
 		}
 		if seed%2 == 0 {
-			s.Reorder([][]string{{ByValue}, {ByHash, ByValue}})
+			s.Reorder([][]string{{ByValue, ByFields([]string{ByValue}, true)}, {ByHash, ByValue}})
 		}
 		committed := now.clone()
 		type watch struct {
@@ -188,8 +188,8 @@ func checkForgotten(t *testing.T, s *Space) {
 	for range 1000 {
 		s.Commit() // which sweeps
 	}
-	if s.stale.n != 0 || s.count.Load() != 0 || len(s.views) != 0 {
-		t.Fatalf("%d items to forget, %d views", s.stale.n, len(s.views))
+	if s.stale.n != 0 || s.aged != 0 || s.count.Load() != 0 || len(s.views) != 0 {
+		t.Fatalf("%d items and %d bytes to forget, %d views", s.stale.n, s.aged, len(s.views))
 	}
 	cells := 0
 	checkTrees(t, s)
@@ -198,13 +198,18 @@ func checkForgotten(t *testing.T, s *Space) {
 			t.Fatalf("%d items, %d live, %d gone", c.items.n, c.live, c.gone.count())
 		}
 		for at := range c.items.all() {
-			if s.item(at).past != 0 {
+			if s.item(at).rareCell() != 0 {
+				cells++
+			}
+			if s.pastOf(s.item(at)) != 0 {
 				t.Fatalf("%q still has a past", s.key(at))
 			}
 		}
-		cells += 2 * c.live
-		if c.order.entries { // an item has a value
-			cells += c.order.count()
+		cells += 2 * c.live // an item has a value
+		for at := range c.order.all() {
+			if isEntry(at) {
+				cells++
+			}
 		}
 	}
 	checkMemory(t, s, cells)
@@ -216,7 +221,7 @@ func checkTrees(t *testing.T, s *Space) {
 	for _, c := range s.all() {
 		gone := 0
 		for at := range c.gone.all() {
-			if it := s.item(at); it.val == 0 && it.past != 0 {
+			if it := s.item(at); it.val == 0 && s.pastOf(it) != 0 {
 				gone++
 			}
 		}

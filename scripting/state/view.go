@@ -145,27 +145,38 @@ func (v *View) GetAll(sought []Sought) {
 
 // shown returns the value of an item of c in a view of this epoch, or an empty string.
 func (s *Space) shown(c *collection, at cell, epoch uint64) string {
-	val, stamps := s.versionAt(at, epoch)
 	if c.host != nil {
-		return stamps[c.slot].String()
+		return s.stampsAt(at, epoch)[c.slot].String()
 	}
-	return s.slab.text(val)
+	return s.slab.text(s.valueAt(at, epoch))
 }
 
-// versionAt returns the value and the stamps of an item in a view of this epoch.
-func (s *Space) versionAt(at cell, epoch uint64) (cell, *stamps) {
+// valueAt returns the value of an item in a view of this epoch.
+func (s *slab) valueAt(at cell, epoch uint64) cell {
 	it := s.item(at)
-	if it.epoch <= epoch {
-		return it.val, &it.stamps
+	if it.epoch() <= epoch {
+		return it.val
 	}
-	for older := it.past; older != 0; {
-		p := s.past(older)
-		if p.epoch <= epoch {
-			return p.val, &p.stamps
+	return s.pastAt(it, epoch).val
+}
+
+// stampsAt is valueAt for the stamps.
+func (s *slab) stampsAt(at cell, epoch uint64) stamps {
+	it := s.item(at)
+	if it.epoch() <= epoch {
+		return s.rareOf(it).stamps
+	}
+	return s.pastAt(it, epoch).stamps
+}
+
+// pastAt returns the version that a view shows of an item that was written after it.
+func (s *slab) pastAt(it *item, epoch uint64) past {
+	for older := s.pastOf(it); older != 0; older = s.past(older).older {
+		if p := s.past(older); p.epoch <= epoch {
+			return *p
 		}
-		older = p.older
 	}
-	return 0, &s.unstamped
+	return past{}
 }
 
 // Len returns the number of items of a collection.

@@ -69,8 +69,8 @@ func TestLongViewCostsOneCopyPerKey(t *testing.T) {
 		v.Release()
 		s.Commit()
 	}
-	depth, key := 0, StringKey(nil, "k")
-	for p := s.item(s.collections[0].items.likely(s.keyHash(key))).past; p != 0; p = s.past(p).older {
+	depth, it := 0, s.item(s.collections[0].items.likely(s.keyHash(StringKey(nil, "k"))))
+	for p := s.pastOf(it); p != 0; p = s.past(p).older {
 		depth++
 	}
 	if depth > 2 {

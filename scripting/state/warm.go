@@ -84,13 +84,13 @@ func (s *Space) warm(all []*collection, sought []Sought) (warmth byte) {
 // warmRows is warm for items that are known.
 //
 //go:noinline
-func (s *Space) warmRows(rows []cell) (warmth byte) {
+func (s *slab) warmRows(rows []cell) (warmth byte) {
 	for _, at := range rows {
 		it := s.item(at)
 		warmth += byte(it.val) + byte(it.flags)
 	}
 	for _, at := range rows {
-		if val := s.slab.text(s.item(at).val); val != "" {
+		if val := s.text(s.item(at).val); val != "" {
 			warmth += val[0] + val[len(val)-1]
 		}
 	}
@@ -156,14 +156,15 @@ func (s *Space) PutStamped(q *Sought, val []byte, to Stamping, index int64) (del
 // overwrite writes a value in place, if it fits and no view needs the present one.
 func (s *Space) overwrite(p itemRef, val []byte) bool {
 	it := s.item(p.at)
-	if len(p.in.orders) > 0 || s.sharesValue(it) ||
-		it.epoch != s.epoch && s.needed(it.epoch, s.epoch) {
+	size := cellBytes(len(val))
+	if len(p.in.orders) > 0 || it.val == 0 || size > maxShared ||
+		granules(size) != granules(cellBytes(it.val.len())) || s.sharesValue(it) ||
+		it.epoch() != s.epoch && s.needed(it.epoch(), s.epoch) {
 		return false
 	}
-	to, ok := s.slab.replace(it.val, val)
-	if ok {
-		it.epoch = s.epoch
-		s.assign(p, it, to)
-	}
-	return ok
+	was := s.hashOf(p, it.val)
+	to, h := s.store(p, it.val, val)
+	it.setEpoch(s.epoch)
+	s.become(p.in, it, to, h-was)
+	return true
 }

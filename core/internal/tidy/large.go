@@ -30,7 +30,7 @@ var largeTypes = []struct {
 	{"scripting/lua", "Frame", 89},
 	{"scripting/lua", "compiler", 57},
 	{"scripting/sandbox", "VM", 55},
-	{"scripting/state", "Space", 79},
+	{"scripting/state", "Space", 75},
 	{"transport/api/diagnose", "View", 107},
 	{"transport/api/httpapi", "exchange", 61},
 	{"transport/api/native", "conn", 48},

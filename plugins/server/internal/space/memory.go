@@ -173,7 +173,9 @@ type tally struct {
 func (sum *tally) add(t *tenant, u *engine.DiskUse, round int) {
 	held, idle, past, perEntry := t.measured.MemoryUse()
 	size, _ := t.measured.Size()
-	t.size, t.past = size+t.measured.EventBytes(), past
+	// The size overstates the memory of short rows and of indexes. Trees and hash tables add up to
+	// about half of what the rows take.
+	t.size, t.past = min(size+t.measured.EventBytes(), max(held-idle-past, 0)*3/2), past
 	sum.held, sum.idle, sum.past = sum.held+held, sum.idle+idle, sum.past+past
 	if u.Applied != t.applied {
 		t.applied, t.appliedAt = u.Applied, round

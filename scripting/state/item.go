@@ -1,0 +1,163 @@
+package state
+
+import (
+	"encoding/binary"
+	"unsafe"
+)
+
+// item is the head of a cell, of 23 bytes; the key follows upon flags.
+type item struct {
+	val      cell // zero: deleted, and kept for a view
+	epochLow uint32
+	epochTop uint16
+	length   uint16 // the length of the key
+	rareLow  uint32 // see item.rare
+	rareTop  uint16
+	flags    flags
+}
+
+const keyOffset = int(unsafe.Offsetof(item{}.flags)) + 1
+
+// maxEpoch is the greatest epoch that fits into an item.
+const maxEpoch = 1<<48 - 1
+
+type flags uint8
+
+const (
+	ordered flags = 1 << iota // in collection.order: it has a value
+	faded                     // in collection.gone: it has no value, but a past or a stamp
+	dying                     // in Space.dying
+	queued                    // in Space.stale
+	tallied                   // a tally may include its value
+	severed                   // Cut removes it from all trees
+	evicted                   // not in the index: another item has its key
+)
+
+func (s *slab) item(at cell) *item { return (*item)(s.at(at)) }
+
+// key returns the key of an item. It is valid until the item is removed.
+func (s *slab) key(at cell) string {
+	head := s.at(at)
+	return unsafe.String((*byte)(unsafe.Add(head, keyOffset)), (*item)(head).length)
+}
+
+// epoch returns the epoch of the last write.
+func (it *item) epoch() uint64 { return uint64(it.epochLow) | uint64(it.epochTop)<<32 }
+
+func (it *item) setEpoch(e uint64) { it.epochLow, it.epochTop = uint32(e), uint16(e>>32) }
+
+// blank reports whether the item has no value and no stamp, for views neither.
+func (it *item) blank() bool { return it.val == 0 && it.rare() == 0 }
+
+// rare has the fields that most items lack.
+type rare struct {
+	past   cell // the newest past version
+	stamps stamps
+}
+
+// The 48 bits of item.rare are a kind and a number. Zero means no past and no stamp.
+const (
+	onlyExpires = (1 + expiresSlot) << rareBits // the number is the integer of the only stamp
+	onlyChanged = (1 + changedSlot) << rareBits // likewise
+	outside     = 3 << rareBits                 // the number is the address of a cell with a rare
+
+	rareBits = 46
+	rareMask = 1<<rareBits - 1
+)
+
+func (it *item) rare() uint64 { return uint64(it.rareLow) | uint64(it.rareTop)<<32 }
+
+func (it *item) packRare(r uint64) { it.rareLow, it.rareTop = uint32(r), uint16(r>>32) }
+
+// rareCell returns the cell with the rare fields of an item, or zero.
+func (it *item) rareCell() cell {
+	if r := it.rare(); r >= outside {
+		return cell(r&rareMask) << lengthBits
+	}
+	return 0
+}
+
+func (s *slab) rareOf(it *item) (r rare) {
+	switch packed := it.rare(); packed &^ rareMask {
+	case onlyExpires:
+		r.stamps[expiresSlot] = stampOf(int64(packed & rareMask))
+	case onlyChanged:
+		r.stamps[changedSlot] = stampOf(int64(packed & rareMask))
+	case outside:
+		return *(*rare)(s.at(it.rareCell()))
+	}
+	return r
+}
+
+func (s *slab) pastOf(it *item) cell {
+	if at := it.rareCell(); at != 0 {
+		return (*rare)(s.at(at)).past
+	}
+	return 0
+}
+
+// setRare sets the rare fields of an item. They have a cell only while they need one.
+func (s *slab) setRare(it *item, r rare) {
+	at, packed := it.rareCell(), r.pack()
+	if packed == outside {
+		if at == 0 {
+			at = s.alloc(int(unsafe.Sizeof(r)))
+		}
+		*(*rare)(s.at(at)) = r
+		packed |= uint64(at >> lengthBits)
+	} else if at != 0 {
+		s.free(at)
+	}
+	it.packRare(packed)
+}
+
+// pack returns item.rare for these fields, without the address if they are outside.
+func (r rare) pack() uint64 {
+	expires, changed := r.stamps[expiresSlot], r.stamps[changedSlot]
+	switch {
+	case r.past != 0:
+	case expires == 0 && changed == 0:
+		return 0
+	case expires == 0 && uint64(changed.integer()) <= rareMask:
+		return onlyChanged | uint64(changed.integer())
+	case changed == 0 && uint64(expires.integer()) <= rareMask:
+		return onlyExpires | uint64(expires.integer())
+	}
+	return outside
+}
+
+// maxShort is the length up to which the hash of a value and its keys in indexes are computed
+// whenever they are needed. The cell of a longer value has the hash behind it, so that deleting a
+// row takes a bounded time.
+const maxShort = 256
+
+// cellBytes returns the size of the cell for a value of n bytes.
+func cellBytes(n int) int {
+	if n > maxShort {
+		return n + 8
+	}
+	return n
+}
+
+// store copies a value of an item into a cell of cellBytes, and returns that with the value's hash.
+func (s *slab) store(p itemRef, to cell, val []byte) (cell, uint64) {
+	h, room := uint64(0), raw(s.text(to.withLen(cellBytes(len(val)))))
+	if p.in.by == "" {
+		h = hash(p.in.seed, s.key(p.at), text(val))
+	}
+	if copy(room, val) > maxShort {
+		binary.LittleEndian.PutUint64(room[len(val):], h)
+	}
+	return to.withLen(len(val)), h
+}
+
+// hashOf returns what an item with this value adds to the digest.
+func (s *slab) hashOf(p itemRef, val cell) uint64 {
+	switch n := val.len(); {
+	case val == 0 || p.in.by != "":
+		return 0
+	case n > maxShort:
+		return word(s.text(val.withLen(cellBytes(n)))[n:])
+	}
+	return hash(p.in.seed, s.key(p.at), s.text(val))
+}
