@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // Status returns the status of every group in ascending order. Fields that only the node knows are
 // empty.
@@ -44,6 +48,7 @@ func (g *group) status(at moment) core.GroupStatus {
 	if status.Epoch = s.Membership.Epoch; status.Epoch != 0 {
 		status.Changing = !g.raft.Concluded()
 	}
+	status.Members = slices.Grow(status.Members, len(s.Peers))
 	for _, p := range s.Peers {
 		p.Member = g.located(p.Member)
 		m := core.MemberStatus{

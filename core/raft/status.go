@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -104,6 +105,7 @@ func (r *Raft) Status() Status {
 		Uncommitted: r.uncommitted.bytes,
 		Membership:  r.membership(),
 	}
+	s.Peers = slices.Grow(s.Peers, len(r.peers))
 	for i := range r.peers {
 		p := &r.peers[i]
 		s.Peers = append(s.Peers, Peer{

@@ -23,13 +23,14 @@ type Host struct {
 	Err     error              // why the node stopped or did not start
 
 	w                *World
-	handler          *node.Handler     // nil while down
-	status           *core.GroupStatus // cached by Status; nil: not cached
-	store            core.Store        // of the newest incarnation
-	calls            *callHost         // likewise
-	users            []string          // of the entries during Observer.Applied; nil: they have none
-	claims           []string          // likewise
-	inspecting       bool              // a checker reads the disk; faults do not apply
+	handler          *node.Handler    // nil while down
+	status           core.GroupStatus // cached by Status
+	hasStatus        bool             // status is valid
+	store            core.Store       // of the newest incarnation
+	calls            *callHost        // likewise
+	users            []string         // of the entries during Observer.Applied; nil: they have none
+	claims           []string         // likewise
+	inspecting       bool             // a checker reads the disk; faults do not apply
 	incarnation      uint32
 	events           engine.Events
 	done             []func()
@@ -83,10 +84,10 @@ func (h *Host) Up() bool { return h.handler != nil }
 
 // Status returns the status of the replica. The host must be up.
 func (h *Host) Status() core.GroupStatus {
-	if h.status == nil {
-		h.status = &h.handler.Status().Groups[0]
+	if !h.hasStatus {
+		h.status, h.hasStatus = h.handler.GroupStatus(core.DefaultGroup)
 	}
-	return *h.status
+	return h.status
 }
 
 // Start starts the node with the data on the disk. It also stores its error in Err.
@@ -94,7 +95,7 @@ func (h *Host) Start() error {
 	h.incarnation++
 	h.busy = map[node.Worker]core.Instant{}
 	h.events, h.done, h.woken, h.paused = engine.Events{}, nil, false, 0
-	h.status = nil
+	h.hasStatus = false
 	disk := h.Disk
 	h.Err = h.open()
 	if h.Err == nil && h.Disk != disk { // during an operation whose error a start only logs
@@ -204,7 +205,7 @@ func (h *Host) stop(how StopKind) {
 	h.w.record(traceStop, h.ID, uint64(how))
 	h.w.tell(func(o Observer) { o.Stopped(h, how) })
 	h.incarnation++
-	h.handler, h.Machine, h.status = nil, nil, nil
+	h.handler, h.Machine, h.hasStatus = nil, nil, false
 }
 
 // Now implements core.Clock.
@@ -279,7 +280,7 @@ func (h *Host) step() {
 	h.done = nil
 	h.w.record(traceStep, h.ID, uint64(len(done))<<32|uint64(len(h.events.Messages)))
 	handler := h.handler
-	h.status = nil
+	h.hasStatus = false
 	handler.Handle(done, &h.events)
 	if h.handler != handler {
 		return // a fault ended the node during the step

@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"testing"
 	"time"
@@ -24,6 +25,12 @@ var (
 	onlyRoutes = flag.Bool("sim.routes", false, "the same for routes.lua")
 	onlyTimers = flag.Bool("sim.timers", false, "the same for timers.lua")
 )
+
+// TestMain lets the heap grow further than by default: a world has a small one and allocates a lot.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800)
+	m.Run()
+}
 
 // fixed is the number of seeds, from 101 on, that run in every test of the package.
 const fixed = 6
