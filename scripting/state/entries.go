@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"strings"
 	"unsafe"
 )
 
@@ -9,9 +10,9 @@ import (
 // computes their keys from the values that its view shows. So a write takes its item out of the
 // tree before the value changes, and puts it in afterwards: see depart and arrive.
 //
-// Other items are represented by entries, which store the key: long rows, so that a comparison
-// takes a bounded time, and all items in orders by value and by lists. An entry never changes, and
-// Views keep the roots of trees, so entries need no versions and no index by hash.
+// Other rows are represented by entries, which store the key: see needsEntry. So are all rows in
+// orders by value and by lists. An entry never changes, and Views keep the roots of trees, so
+// entries need no versions and no index by hash.
 
 // entry is the head of a cell; its key in the order follows upon length.
 type entry struct {
@@ -103,8 +104,7 @@ func (s *Space) depart(o *collection, at cell, old, val string) {
 	was, had := RankOf(room[:0], o.by, key, old)
 	now, has := RankOf(o.arrival[:0], o.by, key, val)
 	o.arrival = now[:0]
-	needsEntry := o.hasItems && len(old) <= maxShort && len(val) > maxShort
-	if had && has && bytes.Equal(was, now) && !needsEntry {
+	if had && has && bytes.Equal(was, now) && (!o.needsEntry(now, val) || o.needsEntry(was, old)) {
 		return
 	}
 	if had {
@@ -132,10 +132,25 @@ func (s *Space) move(o *collection, at cell, old, val string) {
 	s.arrive(o, at)
 }
 
+// needsEntry reports whether a row with this key in an order and this value gets an entry. An item
+// stands for itself only if its key is quick to compute, because scripts are not charged for the
+// rows that a search passes.
+func (c *collection) needsEntry(key []byte, val string) bool {
+	if !c.hasItems || len(val) > maxShort || len(key) > rankRoom {
+		return true
+	}
+	for name := range strings.SplitSeq(c.by[len(byIndex):len(c.by)-1], "\x00") {
+		if scanField(val, name) == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // enter adds a row to an order, which must not have the key.
 func (s *Space) enter(o *collection, key []byte, row cell) {
 	at := row
-	if !o.hasItems || s.item(row).val.len() > maxShort {
+	if o.needsEntry(key, s.text(s.item(row).val)) {
 		at = s.slab.alloc(entryKeyOffset + len(key)).withLen(entryMark)
 		*s.entry(at) = entry{row: row, epoch: s.epoch, length: uint16(len(key))}
 		copy(raw(s.entryKey(at)), key)

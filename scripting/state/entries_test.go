@@ -9,16 +9,18 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// TestIndexOfItemsEqualsItsTwin has branches, hints that tie, rows that cross maxShort in both
-// directions, and views that sort by values which the rows no longer have.
+// TestIndexOfItemsEqualsItsTwin has branches, hints that tie, rows that gain and lose
+// their entries, and views that sort by values which the rows no longer have.
 func TestIndexOfItemsEqualsItsTwin(t *testing.T) {
 	rng, o := rand.New(rand.NewPCG(5, 6)), Order{0, ByFields([]string{"f"}, false)}
 	s, now := New([]string{"a", "b"}), newTwin()
 	s.Reorder([][]string{{o.By}})
 	write := func(to twin) {
 		key := IntegerKey(nil, rng.Int64N(9000))
-		field := strings.Repeat("x", rng.IntN(3)*70) + string(rune('a'+rng.IntN(3)))
-		val, _ := value.FromAny(nil, map[string]any{"f": field, "pad": make([]byte, rng.IntN(200))})
+		field := strings.Repeat("x", rng.IntN(3)*rankRoom/2) + string(rune('a'+rng.IntN(3)))
+		val, _ := value.FromAny(nil, map[string]any{
+			"a": []any{1, 1, []any{}}[rng.IntN(3)], "f": field, "pad": make([]byte, rng.IntN(250)),
+		})
 		if rng.IntN(8) == 0 {
 			val = nil
 		}

@@ -126,14 +126,14 @@ func (r rare) pack() uint64 {
 	return outside
 }
 
-// maxShort is the length up to which the hash of a value and its keys in indexes are computed
-// whenever they are needed. The cell of a longer value has the hash behind it, so that deleting a
-// row takes a bounded time.
+// maxShort is the length of a row up to which its hash, and its keys in indexes, are computed
+// whenever they are needed. The value of a longer row has the hash behind it in its cell, so that a
+// deletion takes a bounded time.
 const maxShort = 256
 
 // cellBytes returns the size of the cell for a value of n bytes.
-func cellBytes(n int) int {
-	if n > maxShort {
+func (it *item) cellBytes(n int) int {
+	if int(it.length)+n > maxShort {
 		return n + 8
 	}
 	return n
@@ -141,11 +141,11 @@ func cellBytes(n int) int {
 
 // store copies a value of an item into a cell of cellBytes, and returns that with the value's hash.
 func (s *slab) store(p itemRef, to cell, val []byte) (cell, uint64) {
-	h, room := uint64(0), raw(s.text(to.withLen(cellBytes(len(val)))))
+	h, room := uint64(0), raw(s.text(to.withLen(s.item(p.at).cellBytes(len(val)))))
 	if p.in.by == "" {
 		h = hash(p.in.seed, s.key(p.at), text(val))
 	}
-	if copy(room, val) > maxShort {
+	if copy(room, val) < len(room) {
 		binary.LittleEndian.PutUint64(room[len(val):], h)
 	}
 	return to.withLen(len(val)), h
@@ -153,11 +153,11 @@ func (s *slab) store(p itemRef, to cell, val []byte) (cell, uint64) {
 
 // hashOf returns what an item with this value adds to the digest.
 func (s *slab) hashOf(p itemRef, val cell) uint64 {
-	switch n := val.len(); {
-	case val == 0 || p.in.by != "":
+	if val == 0 || p.in.by != "" {
 		return 0
-	case n > maxShort:
-		return word(s.text(val.withLen(cellBytes(n)))[n:])
+	}
+	if size := s.item(p.at).cellBytes(val.len()); size > val.len() {
+		return word(s.text(val.withLen(size))[val.len():])
 	}
 	return hash(p.in.seed, s.key(p.at), s.text(val))
 }

@@ -156,9 +156,9 @@ func (s *Space) PutStamped(q *Sought, val []byte, to Stamping, index int64) (del
 // overwrite writes a value in place, if it fits and no view needs the present one.
 func (s *Space) overwrite(p itemRef, val []byte) bool {
 	it := s.item(p.at)
-	size := cellBytes(len(val))
+	size := it.cellBytes(len(val))
 	if len(p.in.orders) > 0 || it.val == 0 || size > maxShared ||
-		granules(size) != granules(cellBytes(it.val.len())) || s.sharesValue(it) ||
+		granules(size) != granules(it.cellBytes(it.val.len())) || s.sharesValue(it) ||
 		it.epoch() != s.epoch && s.needed(it.epoch(), s.epoch) {
 		return false
 	}
