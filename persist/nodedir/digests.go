@@ -2,12 +2,11 @@ package nodedir
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"hash/crc32"
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/internal/jsonsum"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -21,15 +20,10 @@ const (
 	maxDigestsFile = 4 << 20
 )
 
-// digestsFile is the content of DigestsName:
-//
-//	{"format":1,"checksum":N,"digests":[…]}
-//
-// The checksum is the CRC-32 (IEEE) of the list as it stands in the file, with its brackets.
+// digestsFile is the content of DigestsName, without its checksum.
 type digestsFile struct {
-	Format   int             `json:"format"`
-	Checksum uint32          `json:"checksum"`
-	Digests  json.RawMessage `json:"digests"`
+	Format  int      `json:"format"`
+	Digests []Digest `json:"digests"`
 }
 
 // Digest is the digest of a replica's state after an entry. An earlier version may have changed the
@@ -51,36 +45,36 @@ type DigestOwner struct {
 	Disk    core.DiskID    `json:"disk"`    // that the replica votes with
 }
 
-// ReadDigests reads the digests of a data directory. Errors: fs.ErrNotExist, core.ErrCorrupt.
-func ReadDigests(fsys vfs.FS, dir string) (list []Digest, err error) {
+// ReadDigests reads the digests of a data directory. Unlike the other small files, this one always
+// has a checksum, and is not corrected. Errors: fs.ErrNotExist, core.ErrCorrupt.
+func ReadDigests(fsys vfs.FS, dir string) ([]Digest, error) {
 	path := filepath.Join(dir, DigestsName)
+	content, err := vfs.ReadFile(fsys, path, maxDigestsFile)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
 	var found digestsFile
-	switch err = readLimited(fsys, path, maxDigestsFile, &found); {
+	object, err := jsonsum.Strip(content)
+	if !jsonsum.Has(content) {
+		err = jsonsum.ErrMismatch
+	} else if err == nil {
+		err = json.Unmarshal(object, &found)
+	}
+	switch {
 	case err != nil:
-		return nil, err
+		return nil, &core.CorruptError{Path: path, Offset: -1, Err: err}
 	case found.Format != digestsFormat:
 		return nil, fmt.Errorf("%s: format %d, want %d: written by another version", path,
 			found.Format, digestsFormat)
-	case crc32.ChecksumIEEE(found.Digests) != found.Checksum:
-		err = errors.New("it does not match its checksum")
-	default:
-		err = json.Unmarshal(found.Digests, &list)
 	}
-	if err != nil {
-		return nil, &core.CorruptError{Path: path, Offset: -1, Err: err}
-	}
-	return list, nil
+	return found.Digests, nil
 }
 
 // WriteDigests replaces the digests of a data directory, atomically and durably.
 func WriteDigests(fsys vfs.FS, dir string, list []Digest) error {
-	digests, err := json.Marshal(append([]Digest{}, list...))
+	content, err := json.Marshal(digestsFile{digestsFormat, append([]Digest{}, list...)})
 	if err != nil {
 		return fmt.Errorf("encode digests: %w", err)
 	}
-	content, err := json.Marshal(digestsFile{digestsFormat, crc32.ChecksumIEEE(digests), digests})
-	if err != nil {
-		return fmt.Errorf("encode digests: %w", err)
-	}
-	return vfs.WriteFile(fsys, filepath.Join(dir, DigestsName), append(content, '\n'))
+	return vfs.WriteFile(fsys, filepath.Join(dir, DigestsName), fileOf(content))
 }

@@ -1,13 +1,15 @@
 package nodedir
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-const goldenDigests = `{"format":1,"checksum":175304383,"digests":[{"group":1,` +
+const goldenDigests = `{"crc64":"9f399263ace14ca3","format":1,"digests":[{"group":1,` +
 	`"cluster":"0000000000000002","history":"0000000000000003","disk":"0000000000000004",` +
 	`"term":5,"index":6,"time_ns":"7","kind":3,"digest":"18446744073709551615"}]}` + "\n"
 
@@ -32,8 +34,8 @@ func TestNoFlippedBitChangesTheDigests(t *testing.T) {
 		if err := vfs.WriteFile(fsys, "d/"+DigestsName, damaged); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ReadDigests(fsys, "d"); err == nil && !slices.Equal(got, want) {
-			t.Fatalf("%s: got %v", damaged, got)
+		if got, err := ReadDigests(fsys, "d"); !errors.Is(err, core.ErrCorrupt) {
+			t.Fatalf("%s: got %v, %v", damaged, got, err)
 		}
 	}
 }

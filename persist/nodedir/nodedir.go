@@ -8,7 +8,7 @@
 //	digests.json      the digests that the replay of its next start is compared with
 //	recovered.json    the audit of the last recovery without a quorum
 //
-// Each JSON file has a checksum: all but digests.json in the format of persist/internal/jsonsum.
+// Each JSON file has a checksum in the format of persist/internal/jsonsum.
 //
 // The running node (plugins/server) and the commands for stopped nodes (cli/internal/datadir) share
 // it. It does not open stores.

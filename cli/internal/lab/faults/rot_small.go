@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
@@ -26,16 +25,10 @@ func (r *rot) flipSmallFile(w *whole.World) bool {
 		names = append(names, filesOf(w, id, name)...)
 	}
 	name := whole.Pick(w, names...)
-	digests, _ := nodedir.ReadDigests(vfs.OS(), w.Host(id).Dir()) // there may be none
 	DamageFiles(w, id, Damages[0], name)
 	j, found := r.judge(), readSmallFiles(w.Host(id).Dir())
 	w.Note("  %v", found)
-	isNoticed := errors.Is(found, core.ErrCorrupt)
-	if name == nodedir.DigestsName { // its checksum covers only the list
-		now, err := nodedir.ReadDigests(vfs.OS(), w.Host(id).Dir())
-		isNoticed = err != nil || slices.Equal(now, digests)
-	}
-	j.Holds("checksums", isNoticed, "a flipped bit in %s passes", name)
+	j.Holds("checksums", errors.Is(found, core.ErrCorrupt), "a flipped bit in %s passes", name)
 	r.start(id)
 	w.Pass(time.Second) // the digests are written again, in the background
 	j.Succeeds("corrected files", readSmallFiles(w.Host(id).Dir()))
