@@ -15,8 +15,8 @@ var space = []Mutant{
 	}, {
 		Name: "space: the leader knows only its own disk",
 		File: spacePath + "inbox.go", Parts: "space",
-		Old: "k.reports[m.From] = heard{r, reportRounds}",
-		New: "k.reports[m.From] = heard{r, 0}",
+		Old: "k.reports[m.From] = heard[room]{r, reportRounds}",
+		New: "k.reports[m.From] = heard[room]{r, 0}",
 	}, {
 		Name: "space: deletions are refused like growth",
 		File: spacePath + "admit.go", Package: "plugins/server/internal/space",

@@ -59,7 +59,7 @@ func (k *Keeper) hear(m *core.Message) bool {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if r.isShort || r.free <= 2*r.reserve+2*r.used+plentyBytes {
-			k.reports[m.From] = heard{r, reportRounds}
+			k.reports[m.From] = heard[room]{r, reportRounds}
 		} else { // it was sent for the memory
 			delete(k.reports, m.From)
 		}

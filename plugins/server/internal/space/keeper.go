@@ -72,7 +72,7 @@ type Keeper struct {
 	bounding  bounding     // only for AdmitBounded
 
 	mu      sync.Mutex
-	reports map[core.NodeID]heard
+	reports map[core.NodeID]heard[room]
 
 	stalls stalls
 
@@ -87,15 +87,28 @@ type Keeper struct {
 }
 
 // heard is a report, and for how many rounds it still holds.
-type heard struct {
-	room   room
+type heard[R any] struct {
+	room   R
 	rounds int
+}
+
+// age begins a round, and returns the rooms of the other nodes that have recently reported. mu
+// guards the reports.
+func age[R any](mu *sync.Mutex, reports map[core.NodeID]heard[R]) map[core.NodeID]*R {
+	mu.Lock()
+	defer mu.Unlock()
+	maps.DeleteFunc(reports, func(_ core.NodeID, h heard[R]) bool { return h.rounds == 0 })
+	rooms := map[core.NodeID]*R{}
+	for id, h := range reports {
+		rooms[id], reports[id] = &h.room, heard[R]{h.room, h.rounds - 1}
+	}
+	return rooms
 }
 
 // New returns a Keeper, which admits everything until Start.
 func New(c Config) *Keeper {
-	k := &Keeper{config: c, reports: map[core.NodeID]heard{}}
-	k.memory.reports = map[core.NodeID]heardMemory{}
+	k := &Keeper{config: c, reports: map[core.NodeID]heard[room]{}}
+	k.memory.reports = map[core.NodeID]heard[memoryRoom]{}
 	return k
 }
 
@@ -133,7 +146,7 @@ func (k *Keeper) step() {
 	// A snapshot cannot use free pages of the store, so they stand in only for the half of the
 	// reserve that is for the log.
 	own.free += k.config.Snapshots.passing() + min(k.config.Reusable(), own.reserve/2)
-	rooms, before := k.ageReports(), k.view.Load()
+	rooms, before := age(&k.mu, k.reports), k.view.Load()
 	if !k.IsCounting() && len(rooms) == 0 && k.hasPlenty(&own) && k.round%calmRounds != 0 {
 		return
 	}
@@ -176,18 +189,6 @@ func (k *Keeper) logTrouble(err error) {
 		k.config.Log.Error("the disk has no room for the leader's entries or snapshot: this replica "+
 			"falls behind", "group", core.GroupID(g))
 	}
-}
-
-// ageReports returns the rooms of the other nodes that have recently reported.
-func (k *Keeper) ageReports() map[core.NodeID]*room {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	maps.DeleteFunc(k.reports, func(_ core.NodeID, h heard) bool { return h.rounds == 0 })
-	rooms := map[core.NodeID]*room{}
-	for id, h := range k.reports {
-		rooms[id], k.reports[id] = &h.room, heard{h.room, h.rounds - 1}
-	}
-	return rooms
 }
 
 // newView returns the view of this round, and completes own.

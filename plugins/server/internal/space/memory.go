@@ -2,7 +2,6 @@ package space
 
 import (
 	"log/slog"
-	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -45,16 +44,10 @@ type memoryGuard struct {
 	admitted meter                      // the expected growth by all commands; only for Admit
 
 	mu      sync.Mutex
-	reports map[core.NodeID]heardMemory
+	reports map[core.NodeID]heard[memoryRoom]
 
 	// Only for Run: the rounds from which the two messages are logged again.
 	warnAt, complainAt int
-}
-
-// heardMemory is a report, and for how many rounds it still holds.
-type heardMemory struct {
-	room   memoryRoom
-	rounds int
 }
 
 // memoryView is what a node knows of memory in one round.
@@ -104,20 +97,8 @@ func (m *memoryGuard) hear(from core.NodeID, data []byte) {
 	if r := decodeMemory(data); r.hasPlenty() {
 		delete(m.reports, from)
 	} else {
-		m.reports[from] = heardMemory{r, reportRounds}
+		m.reports[from] = heard[memoryRoom]{r, reportRounds}
 	}
-}
-
-// ageReports returns the rooms of the other nodes that have recently reported.
-func (m *memoryGuard) ageReports() map[core.NodeID]*memoryRoom {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	maps.DeleteFunc(m.reports, func(_ core.NodeID, h heardMemory) bool { return h.rounds == 0 })
-	rooms := map[core.NodeID]*memoryRoom{}
-	for id, h := range m.reports {
-		rooms[id], m.reports[id] = &h.room, heardMemory{h.room, h.rounds - 1}
-	}
-	return rooms
 }
 
 // isCounting reports whether a node does not have plenty of memory.
@@ -136,7 +117,8 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 		before = new(memoryView)
 	}
 	v := &memoryView{
-		round: k.round, rooms: k.memory.ageReports(), groups: make(map[core.GroupID]*tenant, len(uses)),
+		round: k.round, rooms: age(&k.memory.mu, k.memory.reports),
+		groups: make(map[core.GroupID]*tenant, len(uses)),
 	}
 	for _, u := range uses {
 		t := &tenant{tenancy: new(tenancy), members: u.Members, machine: c.Machine(u.Group)}
