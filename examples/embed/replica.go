@@ -10,7 +10,6 @@ import (
 
 // replica is one node: raft, its storage, and the state machine, which is a map.
 type replica struct {
-	id      core.NodeID
 	storage *storage
 	raft    *raft.Raft
 	state   map[string]string
@@ -24,7 +23,7 @@ func start(id core.NodeID, dir string, members core.Membership) (*replica, error
 	if err != nil {
 		return nil, err
 	}
-	r := &replica{id: id, storage: s}
+	r := &replica{storage: s}
 	// The state machine begins at the newest snapshot. Raft returns the entries after it again.
 	if err := r.restore(&s.state.Snapshot); err != nil {
 		return nil, err

@@ -71,6 +71,7 @@ func (o *Options) Environment(c *cli.Context) ([]string, error) {
 }
 
 // MachineEnvironment returns the variables with which another process acts on the same machine.
+// Nothing here calls it, but the Options of the commands embed it, and 0.4 has exported it so.
 func (o Options) MachineEnvironment() []string {
 	if o.OnMachine == "" && !o.isChosen {
 		return nil

@@ -86,7 +86,7 @@ func (p *Package) add(name string, source []byte) error {
 		return nil // its style is its generator's
 	}
 	test := strings.HasSuffix(name, "_test.go")
-	p.Files = append(p.Files, &File{Name: name, Test: test, Syntax: syntax, Source: source})
+	p.Files = append(p.Files, &File{Test: test, Syntax: syntax, Source: source})
 	return nil
 }
 

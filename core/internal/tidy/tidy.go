@@ -32,8 +32,7 @@ type Package struct {
 
 // File is one Go file of a package.
 type File struct {
-	Name   string // relative to the module root
-	Test   bool   // the name ends in _test.go
+	Test   bool // the name ends in _test.go
 	Syntax *ast.File
 	Source []byte
 }

@@ -69,17 +69,7 @@ func (f *Fleet) Stop() {
 
 // dial returns a client of a machine, as an admin.
 func (f *Fleet) dial(machine string) (*native.Client, error) {
-	c := native.Config{Dial: f.config.Dial, Seed: f.config.Seed + uint64(f.ids.Add(1))}
-	for _, n := range f.period().Nodes {
-		c.Endpoints = append(c.Endpoints, n.API)
-	}
-	if machine != core.DefaultMachine {
-		c.Machine = machine
-	}
-	if f.config.Users.Admin != "" {
-		c.Credentials = &core.Credentials{Token: f.config.Users.Admin}
-	}
-	return native.New(c)
+	return native.New(f.adminConfig(machine, f.period().Nodes...))
 }
 
 // with calls do with a client of a machine, for a limited time.
