@@ -43,14 +43,11 @@ type FilesStatus struct {
 	Found    uint64 `json:"found"`    // cases of damage
 	Repaired uint64 `json:"repaired"` // among Found
 
-	// These lists have at most MaxListedDamage elements each.
+	// These lists have at most 8 elements each.
 	Damaged   []FileDamage `json:"damaged,omitempty"`   // not repaired, oldest first
 	Repairs   []FileDamage `json:"repairs,omitempty"`   // of the last 10 minutes, oldest first
 	Unchecked []string     `json:"unchecked,omitempty"` // what the last check has left out, and why
 }
-
-// MaxListedDamage bounds the lists of a FilesStatus.
-const MaxListedDamage = 8
 
 // FileDamage is damage that a running node has found in its files.
 type FileDamage struct {

@@ -12,13 +12,12 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // IsPublic reports whether a command needs no user: nodes fire timers, propose seeds and pass on
 // the requests of routes by themselves.
 func (m *Machine) IsPublic(command []byte) bool {
-	if string(command) == names.Resume { // below the level, older replicas demand a user
+	if string(command) == calls.Resume { // below the level, older replicas demand a user
 		return m.bounds.isEnabled.Load()
 	}
 	c := commandOf(calls.Name(command))

@@ -6,7 +6,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
@@ -74,7 +73,7 @@ func (b *bounds) mustShrink() bool { return b.refusal != nil && b.bytes < 0 }
 func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred bool) {
 	switch string(calls.Name(command)) {
 	case fireCommand, timersCommand, answerCommand, callsCommand:
-		if string(command) == names.Resume {
+		if string(command) == calls.Resume {
 			least = a.waiting.least()
 		}
 		return least, true, true

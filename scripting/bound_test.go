@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 var noRoom = &core.Failure{Code: core.CodeDiskFull, Message: "no room"}
@@ -129,7 +129,7 @@ func TestTimersWaitForRoomWithoutEntries(t *testing.T) {
 		l.do(Fire())
 		l.wantAnswer(`"."`, "keys")
 		l.wantTimers(0, 2)
-		least, _, _ := l.RoomFor([]byte(names.Resume))
+		least, _, _ := l.RoomFor([]byte(calls.Resume))
 		if _, isDue := l.NextTimer(); isDue || least < 2900 || least > 3100 {
 			t.Errorf("a timer is due: %t; the least growth is %d, want about 3000", isDue, least)
 		}
@@ -139,10 +139,10 @@ func TestTimersWaitForRoomWithoutEntries(t *testing.T) {
 			l.wantAwaiting(true)
 			size, _ := l.Size()
 			l.SetBound(size+least, noRoom)
-			l.do([]byte(names.Resume))
+			l.do([]byte(calls.Resume))
 			l.do(Fire())
 			l.wantAnswer(want, "keys")
-			least, _, _ = l.RoomFor([]byte(names.Resume))
+			least, _, _ = l.RoomFor([]byte(calls.Resume))
 		}
 		l.wantAwaiting(false)
 		l.wantTimers(0, 0)
@@ -158,7 +158,7 @@ func TestTimerWaitsAtTheSizeLimitUntilItFits(t *testing.T) {
 	l.wantAwaiting(false)
 	l.call("put", "old")
 	l.wantAwaiting(true)
-	l.do([]byte(names.Resume))
+	l.do([]byte(calls.Resume))
 	l.do(Fire())
 	l.wantAnswer(`"new."`, "keys")
 }
@@ -175,7 +175,7 @@ func TestAnswersWaitForRoom(t *testing.T) {
 	l.restart()
 	l.SetLevel(core.LevelBounds)
 	l.wantAwaiting(true)
-	l.do([]byte(names.Resume))
+	l.do([]byte(calls.Resume))
 	l.wantAnswer("xxx", "get", 1)
 	l.wantLoad(0, 0)
 	l.wantAwaiting(false)
@@ -184,10 +184,10 @@ func TestAnswersWaitForRoom(t *testing.T) {
 func TestResumeNeedsItsLevel(t *testing.T) {
 	l := installedIn(t, Default(), NewestLanguage)
 	l.SetLevel(core.LevelBounds - 1)
-	l.wantNoTrace([]byte(names.Resume), BadArguments)
+	l.wantNoTrace([]byte(calls.Resume), BadArguments)
 	for _, level := range []core.FeatureLevel{core.LevelBounds - 1, core.LevelBounds} {
 		l.SetLevel(level)
-		if got := l.IsPublic([]byte(names.Resume)); got != (level == core.LevelBounds) {
+		if got := l.IsPublic([]byte(calls.Resume)); got != (level == core.LevelBounds) {
 			t.Errorf("level %d: needs no user: got %t", level, got)
 		}
 	}

@@ -16,8 +16,8 @@ func outOfRange(_, args []byte) ([]byte, error) { return args[:1:1][:len(args)],
 func TestPanicOfALibraryIsLoggedAtABoundedRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		p := PanicLog{Log: slog.New(slog.NewTextHandler(&log, nil))}
-		l := p.Watch("mail", 2, core.Library{Functions: map[string]core.LibraryFunction{
+		watch := LogPanics(slog.New(slog.NewTextHandler(&log, nil)))
+		l := watch("mail", 2, core.Library{Functions: map[string]core.LibraryFunction{
 			"top": {Call: outOfRange}, "cost": {Price: func([]byte) int64 { panic("no price") }},
 		}})
 		call := func() {

@@ -80,5 +80,5 @@ func openRegistered(name string, version int) (core.Library, error) {
 		return core.Library{}, fmt.Errorf("a plugin has registered the library %s v%d, but that name is "+
 			"reserved for a built-in one", name, version)
 	}
-	return panicRegistry.Watch(name, version, l), err
+	return panicRegistry.watch(name, version, l), err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -100,7 +101,7 @@ func (m *Machine) notify() {
 // fire executes the timers that are due. Then it frees rows, and takes one step of a conversion or
 // else of a build.
 func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
-	if m.bounds.isEnabled.Load() && string(a.request) == names.Resume {
+	if m.bounds.isEnabled.Load() && string(a.request) == calls.Resume {
 		return resume(m, e)
 	}
 	if failure := a.end(); failure != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // From core.LevelBounds on, a timer or an answer whose command has no room is held until there is
-// some. The timekeeper then submits reserved.Resume, which the leader keeps out of the log while
+// some. The timekeeper then submits calls.Resume, which the leader keeps out of the log while
 // the smallest of these commands would not fit. So waiting writes no entries.
 
 // waiting tells other goroutines about the timers and answers that wait for room. It is not
@@ -49,7 +49,7 @@ func (w *waiting) publish(o *outside) bool {
 	return mayFit != w.mayFit.Load() && w.mayFit.CompareAndSwap(!mayFit, mayFit)
 }
 
-// resume executes reserved.Resume. It runs waiting answers, as many as an entry may fire timers,
+// resume executes calls.Resume. It runs waiting answers, as many as an entry may fire timers,
 // and leaves the held timers to the next @fire.
 func resume(m *Machine, e *core.Entry) (core.Result, error) {
 	m.waiting.needed.Store(0)

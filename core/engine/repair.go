@@ -19,7 +19,7 @@ type repair struct {
 // report handles an event Damaged.
 func (r *repair) report(g *group, d Damaged, wall int64) {
 	if d.IsEntry {
-		raft.DamageOf(g.raft).Mark(d.Index)
+		raft.MarkDamaged(g.raft, d.Index)
 		return
 	}
 	g.replaceSnapshot(d.Index, wall)
@@ -32,7 +32,7 @@ func (r *repair) report(g *group, d Damaged, wall int64) {
 // else needs a snapshot at a new checkpoint, which a follower requests from its leader. Attempts
 // are repeated, because the request may be lost, and the snapshot may fail or get no verdict.
 func (r *repair) tick(g *group, at moment, out *Effects) {
-	entry := raft.DamageOf(g.raft).Last()
+	entry := raft.LastDamaged(g.raft)
 	if entry == 0 && r.snapshot == 0 {
 		r.attempts, r.pause = 0, 0
 		return

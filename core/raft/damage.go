@@ -6,22 +6,16 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Damage is what a replica knows of damaged entries in its log.
-type Damage struct{ r *Raft }
-
-// DamageOf returns the Damage of a replica.
-func DamageOf(r *Raft) Damage { return Damage{r} }
-
-// Mark reports that the disk cannot return the entry at i. Snapshotted then compacts the log
+// MarkDamaged reports that the disk cannot return the entry at i. Snapshotted then compacts the log
 // up to the first snapshot after that entry, whatever followers still need.
-func (d Damage) Mark(i core.Index) { d.r.damaged = max(d.r.damaged, min(i, d.r.log.last.Index)) }
+func MarkDamaged(r *Raft, i core.Index) { r.damaged = max(r.damaged, min(i, r.log.last.Index)) }
 
-// Last returns the last entry that is known to be damaged and is still in the log, or zero.
-func (d Damage) Last() core.Index {
-	if d.r.damaged <= d.r.log.start.Index {
+// LastDamaged returns the last entry that is known to be damaged and is still in the log, or zero.
+func LastDamaged(r *Raft) core.Index {
+	if r.damaged <= r.log.start.Index {
 		return 0
 	}
-	return d.r.damaged
+	return r.damaged
 }
 
 // failToSend handles an error of reading the log for a peer. With Config.OutlivesDamage, damage to
@@ -34,7 +28,7 @@ func (p *peer) failToSend(r *Raft, doing string, err error) {
 	}
 	p.startProbing(p.next)
 	p.unreadable = p.next
-	DamageOf(r).Mark(p.next)
+	MarkDamaged(r, p.next)
 }
 
 // awaitsRepair reports whether the entries that a peer needs next cannot be read.

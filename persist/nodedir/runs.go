@@ -29,9 +29,9 @@ type Runs struct {
 	Heard  map[core.NodeID]PeerRun `json:"heard,omitempty"` // each peer's newest known incarnation
 	Reach  *Reach                  `json:"reach,omitempty"` // nil: the store has no files here
 
-	// Spans are the numbers of the last incarnations, oldest first. The directory has never had a
-	// number between two of them. The last one ends at Last, whatever its field says.
-	Spans []Span `json:"spans,omitempty"`
+	// Spans are the first and the last number of the last incarnations, oldest first. The directory
+	// has never had a number between two spans. The last span ends at Last, whatever it says.
+	Spans [][2]uint32 `json:"spans,omitempty"`
 
 	// Written holds the last entries of the most recently written other groups, newest first.
 	Written []Written `json:"written,omitempty"`
@@ -43,11 +43,8 @@ type Runs struct {
 	Older core.OlderCopy `json:"older,omitzero"`
 }
 
-// MaxSpans bounds Runs.Spans.
-const MaxSpans = 16
-
-// Span is the first and the last number of an incarnation.
-type Span [2]uint32
+// maxSpans bounds Runs.Spans.
+const maxSpans = 16
 
 // NumberStep is what Runs.Last rises by while the node runs. A start adds 1 if the clock is behind,
 // so a start on an older copy does not repeat the numbers of the lost incarnation.
@@ -55,13 +52,13 @@ const NumberStep = 2
 
 // Begin makes number the newest incarnation.
 func (r *Runs) Begin(number uint32) {
-	spans := slices.Clone(r.Spans[max(len(r.Spans)-MaxSpans+1, 0):])
+	spans := slices.Clone(r.Spans[max(len(r.Spans)-maxSpans+1, 0):])
 	if n := len(spans); n > 0 && spans[n-1][0] <= r.Last {
 		spans[n-1][1] = r.Last
 	} else { // the earlier numbers are not known
-		spans = []Span{{r.Last, r.Last}}
+		spans = [][2]uint32{{r.Last, r.Last}}
 	}
-	r.Before, r.Last, r.Spans = r.Last, number, append(spans, Span{number, number})
+	r.Before, r.Last, r.Spans = r.Last, number, append(spans, [2]uint32{number, number})
 }
 
 // HasHad reports whether the directory may have had an incarnation number. If a peer knows another

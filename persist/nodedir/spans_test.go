@@ -21,10 +21,10 @@ func TestDirectoryKnowsTheNumbersOfItsIncarnations(t *testing.T) {
 	if want := []uint32{0, 1, 2, 3, 10, 12, 14, 15, 20, 22}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	for range MaxSpans {
+	for range maxSpans {
 		r.Begin(r.Last + 10)
 	}
-	if len(r.Spans) != MaxSpans || !r.HasHad(12) || r.HasHad(r.Last-1) {
+	if len(r.Spans) != maxSpans || !r.HasHad(12) || r.HasHad(r.Last-1) {
 		t.Errorf("after more starts: got %v", r.Spans)
 	}
 }

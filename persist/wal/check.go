@@ -21,7 +21,10 @@ var errRetired = errors.New("the segment was retired")
 var _ core.CheckedStore = (*Log)(nil)
 
 // checker has the methods that make its Log a core.CheckedStore.
-type checker struct{ *Log }
+type checker struct{ *checkedLog }
+
+// checkedLog keeps the embedded field of checker unexported. Log would otherwise have a field Log.
+type checkedLog = Log
 
 // Check implements core.CheckedStore. It reads the frames that were durable when it reached their
 // segment. It opens each file anew by its name, so it keeps none from being reused.

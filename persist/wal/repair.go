@@ -116,7 +116,7 @@ func (s *segment) hasDamage() bool { return s.isDamaged.Load() }
 
 // evacuate is step 2 for one segment.
 func (l checker) evacuate(s *segment, pace func(int) error) (err error) {
-	m := mover{log: l.Log, until: s.number}
+	m := mover{log: l.checkedLog, until: s.number}
 	for found := (load{}); !found.isLast && err == nil; {
 		err = l.repairStep(func() (err error) {
 			if found, err = m.read(); err != nil {

@@ -57,6 +57,6 @@ func (p *parts) withLibraries(m core.StateMachine) {
 		if err != nil { // the node has checked the registrations
 			return l, errors.New(machines.LacksLibrary(id, name, version).Message)
 		}
-		return p.panics.Watch(name, version, l), nil
+		return p.logPanics(name, version, l), nil
 	})
 }

@@ -46,7 +46,7 @@ type parts struct {
 	webhooks  webhooks
 	budget    *core.Budget // of the clients and the routes
 	libraries []core.LibraryStatus
-	panics    scripting.PanicLog // of the libraries
+	logPanics func(name string, version int, l core.Library) core.Library
 	scheduler *archive.Scheduler // nil without Config.Backup
 	records   *records.Records
 	cluster   *cluster.State
@@ -103,7 +103,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err := p.ended.Shrink(); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	p.panics.Log = c.Log
+	p.logPanics = scripting.LogPanics(c.Log)
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 )
 
 // resumePause is the time between two attempts to run what waits for room.
@@ -16,7 +16,7 @@ type awaiter interface{ AwaitsRoom() bool }
 
 var _ awaiter = (*scripting.Machine)(nil)
 
-// resumer submits reserved.Resume while timers or answers wait for room. That becomes an entry only
+// resumer submits calls.Resume while timers or answers wait for room. That becomes an entry only
 // on a leader that has the room. Only the Keeper's goroutine uses it.
 type resumer struct {
 	group   core.GroupID
@@ -42,7 +42,7 @@ func (r *resumer) step(node core.Service, timer *time.Timer) {
 	default:
 		r.isAsked = true
 		node.Submit([]core.Request{{
-			Group: r.group, Kind: core.RequestCommand, Local: true, Data: []byte(reserved.Resume),
+			Group: r.group, Kind: core.RequestCommand, Local: true, Data: []byte(calls.Resume),
 			Caller: r,
 		}})
 	}

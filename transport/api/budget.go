@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/garbage"
 )
 
 // ErrSlow is the core.ErrBusy for a request that has arrived too slowly: see SlowTime.
@@ -33,17 +32,6 @@ func withOwnHold(ctx, from context.Context) (context.Context, *core.Hold) {
 		*own = h.Sibling()
 	}
 	return WithHold(ctx, own), own
-}
-
-var errNoMemory = fmt.Errorf("%w: this node has no memory for the reply now", core.ErrBusy)
-
-// AllocateReply is TakeReply for a new buffer of bufferBytes. Near the memory limit it first waits
-// for a garbage collection, so core.Caller.Replied must not call it.
-func AllocateReply(h *core.Hold, kind core.RequestKind, n, size, bufferBytes int) error {
-	if !garbage.Prepare(bufferBytes) && kind.IsHarmless() {
-		return errNoMemory
-	}
-	return TakeReply(h, kind, n, size)
 }
 
 // TakeReply counts n bytes for a reply of the given size, before they are allocated. Without room,

@@ -38,6 +38,10 @@ const (
 	items             // the request is a batch of plain calls
 )
 
+// Resume is the encoded command @fire("waiting"), from core.LevelBounds on. It runs the timers and
+// the answers again that wait for room.
+const Resume = "\x92\xa5@fire\xa7waiting"
+
 // wrapper describes a reserved call that runs functions of the script. Wrappers do not nest, except
 // as layout says: any other reserved name within one is a function that the script lacks.
 type wrapper struct{ asCommand, asQuery layout }

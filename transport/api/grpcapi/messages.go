@@ -19,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/replies"
 )
 
 const (
@@ -218,7 +219,7 @@ func (x *exchange) send(n, size int, build func(dst []byte) ([]byte, error)) err
 	}
 	before := x.hold.Bytes()
 	if n > freeBytes {
-		if err := api.AllocateReply(&x.hold, x.kind, n, size, n); err != nil {
+		if err := replies.Allocate(&x.hold, x.kind, n, size, n); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/replies"
 )
 
 // followMark is the parameter, without a value, that makes a query a stream.
@@ -93,7 +94,7 @@ func (x *exchange) bufferFor(kind core.RequestKind, value []byte) ([]byte, error
 	const frameBytes = len(`{"value":,"index":18446744073709551615}` + "\n")
 	size := frameBytes + jsonvalue.Size(value)
 	if size > freeBytes {
-		if err := api.AllocateReply(&x.hold, kind, size, len(value), size); err != nil {
+		if err := replies.Allocate(&x.hold, kind, size, len(value), size); err != nil {
 			return nil, err
 		}
 	}

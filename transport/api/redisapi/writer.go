@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/replies"
 )
 
 const (
@@ -54,7 +54,7 @@ func (w *writer) fits(n int) bool {
 func (w *writer) grow(n int) bool {
 	room, size := max(len(w.buf)+n, cap(w.buf)/2*3, freeBytes), len(w.buf)-w.start+n
 	if size > freeBytes {
-		w.refusal = api.AllocateReply(&w.hold, w.kind, room-cap(w.buf), size, room)
+		w.refusal = replies.Allocate(&w.hold, w.kind, room-cap(w.buf), size, room)
 		if w.kind == core.RequestCommand && w.isAlone() {
 			w.refusal = nil // or what the command has removed would be lost
 		}

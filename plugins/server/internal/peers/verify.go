@@ -125,12 +125,12 @@ func (v *verifier) forgotten(peer core.NodeID, own, is core.PeerIdentity) error 
 	err := nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
 		"use: node %d has seen its incarnation %d, and %s. %s. Bring the newest copy back; if it is "+
 		"lost and other nodes have the data: tidelock rejoin %s",
-		v.Dir, peer, is.HeardRun, here, nodedir.LossOfPutBack(v.Dir), quote.Path(v.Dir)))
+		v.Dir, peer, is.HeardRun, here, records.LossOfPutBack(v.Dir), quote.Path(v.Dir)))
 	evidence := core.OlderCopy{Node: v.Records.Identity().Node, Disk: own.Disk, Witness: peer}
 	// A copy that was started before may have been accepted, and has then replaced the newest one.
 	if is.HeardRun == records.LostRun || is.HeardRun < own.Before {
 		evidence.LostEntries = true
-		err = nodedir.SetBack(v.Dir, evidence)
+		err = records.SetBack(v.Dir, evidence)
 	} else if hasLostRuns(own) {
 		evidence = core.OlderCopy{}
 	}

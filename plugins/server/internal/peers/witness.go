@@ -141,7 +141,7 @@ func (w *Witness) record(r report) {
 		nodedir.PeerRun{Disk: r.Own.Disk, Run: r.Own.Run, Reached: r.Own.Reached})
 	for _, c := range r.Lost {
 		if w.isAboutSelf(c) {
-			w.config.End(revoke(w.config.Records, c, nodedir.SetBack(w.config.Dir, c)))
+			w.config.End(revoke(w.config.Records, c, records.SetBack(w.config.Dir, c)))
 		} else if c.LostEntries {
 			w.accuse(c)
 		}

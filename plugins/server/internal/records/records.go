@@ -93,7 +93,7 @@ func Open(c Config) (*Records, error) {
 	r.run, r.hadDigests = r.runs.Last, r.runs.HasDigests
 	r.heard.Store(new(r.runs.Heard))
 	if err == nil && r.runs.Older.Node != 0 {
-		err = nodedir.SetBack(c.Dir, r.runs.Older)
+		err = SetBack(c.Dir, r.runs.Older)
 	}
 	if err != nil || r.runs.Reach == nil {
 		return r, err

@@ -28,7 +28,7 @@ func (s *Scrubber) checkAll() time.Duration {
 		switch list, err := read(); {
 		case errors.Is(err, core.ErrCorrupt):
 			s.found(at, err, list)
-		case err != nil && !s.isStopping(err) && len(unchecked) < core.MaxListedDamage:
+		case err != nil && !s.isStopping(err) && len(unchecked) < maxListed:
 			unchecked = append(unchecked, shorten(fmt.Sprintf("%s: %v", what, err)))
 		}
 		s.repairAll(start) // a repair does not wait for the end of a long check

@@ -11,6 +11,8 @@ import (
 const (
 	// listedFor is how long the status lists a repair.
 	listedFor = 10 * time.Minute
+	// maxListed bounds each list of the status, as core.FilesStatus says.
+	maxListed = 8
 	// maxTextBytes bounds each text of the status.
 	maxTextBytes = 1 << 10
 )
@@ -27,7 +29,7 @@ func (s *Scrubber) Status() *core.FilesStatus {
 	defer s.mu.Unlock()
 	status := s.status
 	status.AgoMS, status.Unchecked = millisSince(s.checked), slices.Clone(status.Unchecked)
-	for _, d := range s.damaged[:min(len(s.damaged), core.MaxListedDamage)] {
+	for _, d := range s.damaged[:min(len(s.damaged), maxListed)] {
 		listed := core.FileDamage{Error: shorten(d.err.Error()), AgoMS: millisSince(d.found)}
 		if d.obstacle != nil {
 			listed.Obstacle, listed.IsPermanent = shorten(d.obstacle.Error()), d.obstacle == errPermanent
@@ -63,7 +65,7 @@ func (s *Scrubber) addRepair(err error, d *damage) {
 	defer s.mu.Unlock()
 	s.status.Repaired++
 	s.repairs = append(s.repairs, repaired{err, time.Now()})
-	s.repairs = slices.Delete(s.repairs, 0, max(len(s.repairs)-core.MaxListedDamage, 0))
+	s.repairs = slices.Delete(s.repairs, 0, max(len(s.repairs)-maxListed, 0))
 	if d != nil {
 		i := slices.Index(s.damaged, d)
 		s.damaged = slices.Delete(s.damaged, i, i+1)

@@ -1,23 +1,24 @@
-package nodedir
+package records
 
 import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
 // SetBack returns the error of a node whose data directory is known to be an older copy. It matches
 // core.ErrCorrupt.
 func SetBack(dir string, c core.OlderCopy) error {
 	if c.LostEntries {
-		return Corrupt(fmt.Errorf("%s was set back to an older copy: %v. %s. If there is a newer copy, "+
-			"put it back. Then, in either case: tidelock rejoin %s", dir, c, LossOfPutBack(dir),
-			quote.Path(dir)))
+		return nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy: %v. %s. If there is a "+
+			"newer copy, put it back. Then, in either case: tidelock rejoin %s", dir, c,
+			LossOfPutBack(dir), quote.Path(dir)))
 	}
-	return Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in use: %v. %s. "+
-		"Bring the newest copy back; if it is lost and other nodes have the data: tidelock rejoin %s",
-		dir, c, LossOfPutBack(dir), quote.Path(dir)))
+	return nodedir.Corrupt(fmt.Errorf("%s was set back to an older copy, or a newer copy is in "+
+		"use: %v. %s. Bring the newest copy back; if it is lost and other nodes have the data: "+
+		"tidelock rejoin %s", dir, c, LossOfPutBack(dir), quote.Path(dir)))
 }
 
 // LossOfPutBack says what is given up when a newer copy replaces dir, and how to save it.
