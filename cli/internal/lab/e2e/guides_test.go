@@ -29,8 +29,8 @@ var (
 	plainGuides  = []string{"routes.md", "tutorial.md"}
 	redisGuides  = []string{"job-queues.md", "redis.md"}
 	scriptGuides = []string{
-		"data.md", "dev.md", "grpc.md", "guarantees.md", "http.md", "kv.md", "lua.md", "modelling.md",
-		"script-changes.md", "script-tests.md", "services.md", "statistics.md", "up.md",
+		"clients.md", "data.md", "dev.md", "grpc.md", "guarantees.md", "http.md", "kv.md", "lua.md",
+		"modelling.md", "script-changes.md", "script-tests.md", "services.md", "statistics.md", "up.md",
 	}
 	clusterGuides = []string{
 		"access.md", "backups.md", "configuration.md", "deploy.md", "diagnose.md", "machines.md",

@@ -14,7 +14,7 @@ import (
 
 var (
 	// fileName matches the name of the file that the next example is saved as.
-	fileName = regexp.MustCompile("`(\\w+\\.(?:lua|ini))`:\n\n$")
+	fileName = regexp.MustCompile("`(\\w+\\.(?:lua|ini|py|mjs))`:\n\n$")
 	// prompted matches a line that is typed at the prompt of tidelock dev.
 	prompted = regexp.MustCompile(`(?m)^\w+> (.*)$`)
 	// varying matches what differs from run to run in the output of commands.
@@ -101,6 +101,10 @@ func followIn(t *testing.T, dir, address, page string) {
 				t.Fatalf("no file is named before the example\n%s", text)
 			}
 			script.WriteString(saving(name[1], language, text))
+		case "python", "js": // one without a name is an excerpt
+			if name := fileName.FindStringSubmatch(parts[i-1]); name != nil {
+				script.WriteString(saving(name[1], language, text))
+			}
 		case "console":
 			for _, one := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, output, _ := strings.Cut(one, "\n")

@@ -1,0 +1,80 @@
+//go:build ui
+
+package uitest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestClientInABrowser serves the page of docs/clients.md from another origin. The page goes on
+// after its token has ended, and after its node, which leads, was killed.
+func TestClientInABrowser(t *testing.T) {
+	c := newCluster(t)
+	guide, err := os.ReadFile("../../../../docs/clients.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, page, _ := strings.Cut(string(guide), "```html\n")
+	page, _, _ = strings.Cut(page, "```")
+	for id, port := range c.ports {
+		page = strings.Replace(page, local(8100+id), local(port), 1)
+	}
+	var token atomic.Value
+	mux := http.NewServeMux()
+	mux.Handle("/tidelock.mjs", http.FileServer(http.Dir("../../../../examples/clients")))
+	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, page)
+	})
+	mux.HandleFunc("/token", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, token.Load())
+	})
+	site := httptest.NewServer(mux)
+	defer site.Close()
+
+	c.run("new", "shop")
+	for id := range c.ports {
+		c.start(id, "--script", "shop/shop.lua", "--api.http.origins", site.URL)
+	}
+	c.run("client", "call", "restock", "tea", "5", "--timeout", "1m")
+	tokens := map[string]string{}
+	for user, role := range map[string]string{"root": "admin", "ann": "write", "bo": "write"} {
+		c.run("client", "user", "add", user, "--role", role, "--no-password")
+		tokens[user] = c.run("client", "token", "create", user)
+	}
+	if err := os.WriteFile(filepath.Join(c.dir, "root"), []byte(tokens["root"]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	admin := func(line string) string {
+		return c.run(strings.Fields("client " + line + " --token-file root")...)
+	}
+	admin("access enable")
+	token.Store(tokens["ann"])
+
+	b := newBrowser(t)
+	b.do(chromedp.Navigate(site.URL))
+	b.see("#left", "^5$")
+	b.press("#buy", "\r")
+	b.see("#left", "^4$")
+
+	admin("cluster transfer 1")
+	c.kill[1]()
+	b.press("#buy", "\r")
+	b.see("#left", "^3$")
+
+	token.Store(tokens["bo"])
+	admin("user remove ann")
+	for range 4 {
+		b.press("#buy", "\r")
+	}
+	b.see("#left, #problem", "^0 sold_out$")
+}
