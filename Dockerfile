@@ -1,4 +1,4 @@
-# The image of Tidelock: one static program, and root certificates. It needs no registry.
+# The image of Tidelock: one static program under its three names, and root certificates. It needs no registry.
 # docs/deploy.md describes it. Keep it compatible with the classic builder.
 #
 #   make build && docker build -t tidelock .    on Linux
@@ -18,5 +18,8 @@ HEALTHCHECK --interval=5s --timeout=10s --start-period=1m CMD ["tidelock", "read
 ENTRYPOINT ["tidelock"]
 CMD ["node"]
 COPY tidelock /usr/bin/
+# The symbolic links raft-node and raft-client. They are in an archive, because the image has no ln,
+# and a clone on Windows has no links.
+ADD cli/packaging/links.tar /usr/bin/
 # This fails for a program of another system, and for one that only its owner may run.
 RUN ["tidelock", "version"]

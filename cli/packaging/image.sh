@@ -7,7 +7,7 @@ context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 cp "$(dirname "$0")/../../Dockerfile" "$context"
 mkdir -p "$context/cli/packaging"
-cp "$(dirname "$0")/roots.pem" "$context/cli/packaging"
+cp "$(dirname "$0")"/{links.tar,roots.pem} "$context/cli/packaging"
 arch=$(docker version --format '{{.Server.Arch}}')
 CGO_ENABLED=0 GOOS=linux GOARCH=$arch \
 	go build -C "$2" -trimpath -ldflags "${3:--s -w}" -o "$context" ./cli/tidelock

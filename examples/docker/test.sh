@@ -128,6 +128,9 @@ test_start() {
 	done
 	quietly docker cp "$(container node1):/etc/ssl/certs/ca-certificates.crt" "$work/roots.pem"
 	quietly cmp cli/packaging/roots.pem "$work/roots.pem"
+	for name in raft-node raft-client; do
+		prints "^$name " docker exec "$(container node1)" $name --version
+	done
 	pass "six containers are healthy; $gateway answers $(call '/get?key=hello')"
 }
 
