@@ -65,6 +65,10 @@ test-docker: ## run docker-compose.yml through failures, a partition and a rolli
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
 	cli/internal/up/test.sh
 
+.PHONY: test-install
+test-install: ## run the README's go install on the last commit, by a local git URL; then write and read
+	cli/packaging/install.sh
+
 # b96e3fc is 0.3, whose package has three separate programs.
 test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
 	cli/packaging/test.sh b96e3fc
