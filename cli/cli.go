@@ -52,7 +52,8 @@ func Main() {
 }
 
 func command(s program.Streams) *cli.Command {
-	start, stop := up.New(s)
+	advising := s.Advising()
+	start, stop := up.New(advising)
 	env := connect.Env{Streams: s, Connect: connect.Dial}
 	return &cli.Command{
 		Name: "tidelock", Usage: "run a replicated Lua script on a cluster",
@@ -61,10 +62,10 @@ func command(s program.Streams) *cli.Command {
 				gateway.New(s), start, stop, certs.New(s)),
 			program.Commands("write scripts", create.New(s), dev.New(env), check.New(s), test.New(s),
 				run.New(s), profile.New(s), sim.New(s)),
-			program.Commands("inspect", ready.New(s), log.New(env), wal.New(s), diag.New(env),
+			program.Commands("inspect", ready.New(advising), log.New(env), wal.New(s), diag.New(env),
 				bench.New(env)),
-			program.Commands("repair", restore.New(s), rejoin.New(s), recover.New(env),
-				acceptreplay.New(s), migratestore.New(s)),
+			program.Commands("repair", restore.New(advising), rejoin.New(advising),
+				recover.New(env.Advising()), acceptreplay.New(advising), migratestore.New(advising)),
 			program.Commands("other", plugins.New(s), version.New(s), completion.New(s, programs),
 				man.New(s, programs)),
 		),

@@ -35,6 +35,7 @@ import (
 // New returns the group. Its name is client, or raft-client if it is a program of its own.
 func New(name string, s program.Streams) *cli.Command {
 	env := connect.Env{Streams: s, Connect: connect.Dial}
+	advising := env.Advising()
 	return &cli.Command{
 		Name: name, Usage: "send commands and queries to a cluster",
 		Description: "Sends requests to the nodes of a cluster. Flags may come before or after\n" +
@@ -51,10 +52,10 @@ func New(name string, s program.Streams) *cli.Command {
 			program.Commands("calls", call.New(env), call.NewQuery(env), describe.New(env),
 				batch.New(env), watch.New(env), export.New(env), importer.New(env)),
 			program.Commands("scripts", script.New(env), timers.New(env), outside.New(env),
-				timezones.New(env)),
-			program.Commands("cluster", status.New(env), cluster.New(env), machine.New(env),
+				timezones.New(advising)),
+			program.Commands("cluster", status.New(advising), cluster.New(env), machine.New(advising),
 				log.New(env), contexts.New(env)),
-			program.Commands("access", users.New(env)...),
+			program.Commands("access", users.New(advising)...),
 		),
 	}
 }

@@ -25,6 +25,8 @@ import (
 
 // New returns the group.
 func New(env connect.Env) *cli.Command {
+	snapshots := snapshot.New(env) // may write a backup to standard output
+	env = env.Advising()
 	return &cli.Command{
 		Name: "cluster", Usage: "administer a cluster",
 		Description: "Administers a cluster.\n\n" +
@@ -40,7 +42,7 @@ func New(env connect.Env) *cli.Command {
 			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
 			program.Commands("change the members", change.New(env)...),
 			program.Commands("move leaders and replicas", append(moves.New(env), transfer.New(env))...),
-			program.Commands("back up and upgrade", snapshot.New(env), upgrade.New(env)),
+			program.Commands("back up and upgrade", snapshots, upgrade.New(env)),
 			program.Commands("repair", resync.New(env), recover.New(env), admit.New(env)),
 		),
 	}

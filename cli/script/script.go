@@ -20,6 +20,7 @@ import (
 
 // New returns the group.
 func New(env connect.Env) *cli.Command {
+	advising := env.Advising()
 	return &cli.Command{
 		Name: "script", Usage: "show and change the script that the cluster runs",
 		Description: "A new script is an entry of the log: all nodes switch to it at the same\n" +
@@ -29,9 +30,9 @@ func New(env connect.Env) *cli.Command {
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script rollback\n" +
 			"  raft-client script upgrade",
-		Subcommands: []*cli.Command{showCommand(env), checkCommand(env), pushCommand(env),
-			rollbackCommand(env), cancelCommand(env), upgradeCommand(env), suspectsCommand(env),
-			statsCommand(env), logsCommand(env)},
+		Subcommands: []*cli.Command{showCommand(env), checkCommand(advising), pushCommand(advising),
+			rollbackCommand(advising), cancelCommand(advising), upgradeCommand(advising),
+			suspectsCommand(env), statsCommand(env), logsCommand(env)},
 	}
 }
 

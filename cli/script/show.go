@@ -58,7 +58,7 @@ func show(ctx context.Context, o ShowOptions) error {
 		case o.JSON:
 			return connect.PrintJSON(o.Out, running)
 		}
-		return printScript(o.Out, running)
+		return printScript(o.Advice(o.Out), running)
 	})
 }
 

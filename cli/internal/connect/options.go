@@ -35,6 +35,12 @@ type Env struct {
 	DialPeer func(ctx context.Context, address string) (net.Conn, error)
 }
 
+// Advising returns e with program.Streams.Advising.
+func (e Env) Advising() Env {
+	e.Streams = e.Streams.Advising()
+	return e
+}
+
 // Dial is Env.Connect of the programs.
 func Dial(c client.Config) (Client, error) { return client.New(c) }
 

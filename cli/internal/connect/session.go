@@ -205,7 +205,7 @@ func (s *Session) Ask(
 func (o Options) Report(err error, line int) error {
 	body := exit.BodyOf(o.withRights(err))
 	body.Line = line
-	if printErr := PrintJSON(o.Out, body); printErr != nil {
+	if printErr := PrintJSON(o.Advice(o.Out), body); printErr != nil {
 		return printErr
 	}
 	return exit.Reported(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/keyvalue"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -171,7 +172,7 @@ func newOwner(pid int) string {
 // command returns the command to run.
 func (l *lease) command(environment []string) *exec.Cmd {
 	c := exec.Command(l.Command[0], l.Command[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = l.In, l.Out, l.Err
+	c.Stdin, c.Stdout, c.Stderr = l.In, l.Out, program.Plain(l.Err)
 	c.Env = append(slices.Clip(environment), nameVariable+"="+l.Name, "RAFT_LOCK_TOKEN="+l.token)
 	return c
 }

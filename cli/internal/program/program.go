@@ -34,6 +34,7 @@ type Streams struct {
 	IgnoresInterrupt bool
 
 	interrupt context.Context // ends with the first signal; nil: there is none
+	missing   *substitutes    // for Advice; nil: all programs are installed
 }
 
 // Files are the paths of files that commands read by default. Only Main sets them, so a
@@ -115,6 +116,10 @@ func Main(commands func(Streams) *cli.Command) {
 	context.AfterFunc(ctx, stop)
 	s.interrupt = ctx
 	root := commands(s)
+	if s.missing = findSubstitutes(root, os.Args[0]); s.missing != nil {
+		s.Err = s.Advice(s.Err)
+		root = commands(s)
+	}
 	warn(s.Err, root, os.Environ())
 	os.Exit(int(Run(ctx, s, root, os.Args)))
 }
@@ -126,7 +131,7 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 		Name: root.Name, Usage: root.Usage, UsageText: root.UsageText, ArgsUsage: root.ArgsUsage,
 		Description: root.Description, Flags: root.Flags, Commands: root.Subcommands,
 		Action: root.Action, Version: build.Version(),
-		Reader: s.In, Writer: s.Out, ErrWriter: s.Err,
+		Reader: s.In, Writer: s.Advice(s.Out), ErrWriter: s.Err,
 		HideHelpCommand: true, OnUsageError: usage,
 		ExitErrHandler: func(*cli.Context, error) {},
 	}
@@ -224,7 +229,7 @@ func Report(w io.Writer, c *cli.Context, err error) {
 }
 
 func report(w io.Writer, words []string, err error) {
-	name := strings.TrimSuffix(filepath.Base(words[0]), ".exe")
+	name := nameOf(words[0])
 	fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
 	if exit.Of(err) == exit.Usage {
 		quote.Fprintf(w, "Try: %s --help\n", name)

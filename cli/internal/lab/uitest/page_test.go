@@ -152,7 +152,7 @@ func failures(c *cluster, b *browser) {
 	b.view("overview")
 	c.kill[3]()
 	b.t.Log("one node down:", b.see("#health", "^Degraded.*2 answer.*May fail 0 of 3"))
-	b.see("#findings", "(?i)node 3 is down.*start node 3")
+	b.see("#findings", "(?i)node 3 is down.*start node 3.*tidelock client cluster ")
 	b.see("[data-role=unreachable] h3", "^Node 3$")
 	b.do(chromedp.Evaluate[chromedp.Void]("document.activeElement.blur()"))
 	b.look("down")

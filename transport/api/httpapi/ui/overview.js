@@ -3,7 +3,7 @@
 
 import { session } from "./api.js";
 import { byId, h, update } from "./dom.js";
-import { badge, bytes, count, duration, facts, failure, integer } from "./format.js";
+import { advice, badge, bytes, count, duration, facts, failure, integer } from "./format.js";
 import { chartsOf, readStats } from "./functions.js";
 
 let shownAt; // the time of the last answer
@@ -45,8 +45,8 @@ export function showError(error) {
   document.body.classList.add("outdated");
   const title = { 401: "Not signed in", 403: "Status not permitted", 404: "No such machine" }[error.status];
   const age = shownAt ? `; this is the state at ${shownAt.toLocaleTimeString()}` : "";
-  if (title) showVerdict("", title, error.message + age);
-  else showVerdict("bad", error.status ? "No status" : "No connection", error.message + age);
+  if (title) showVerdict("", title, advice(error.message) + age);
+  else showVerdict("bad", error.status ? "No status" : "No connection", advice(error.message) + age);
 }
 
 function verdictOf({ healthy, spare, findings, unchecked }) {
@@ -64,10 +64,10 @@ function showVerdict(tone, title, text) {
 }
 
 function finding({ severity, cause, text, evidence, next }) {
-  const list = (lines) => h("ul", {}, lines.map((line) => h("li", {}, line)));
+  const list = (lines) => h("ul", {}, lines.map((line) => h("li", {}, advice(line))));
   return h("article", { class: "card finding" },
     h("div", { class: "row" },
-      h("h3", { class: "grow" }, text),
+      h("h3", { class: "grow" }, advice(text)),
       badge(severity === "error" ? "bad" : "warn", `${severity}: ${cause}`)),
     h("dl", {}, facts({ Seen: list(evidence), Next: list(next) })));
 }
@@ -76,7 +76,7 @@ function finding({ severity, cause, text, evidence, next }) {
 function notChecked({ unchecked }) {
   if (!unchecked) return [];
   return [h("article", { class: "card finding" },
-    h("h3", {}, "Not checked"), h("ul", {}, unchecked.map((what) => h("li", {}, what))))];
+    h("h3", {}, "Not checked"), h("ul", {}, unchecked.map((what) => h("li", {}, advice(what)))))];
 }
 
 // answers reports whether a row of /v1/cluster/nodes is from the status of the node.

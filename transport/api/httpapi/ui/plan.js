@@ -91,7 +91,7 @@ function howToStart({ node, addr }, { members }) {
   const others = members.filter((m) => m.id !== node).map((m) => `${m.id}=${m.addr}`);
   return [
     h("p", {}, "Start the node with the flags that the other nodes share, and these:"),
-    h("pre", {}, `raft-node --id ${node} --listen ${addr} --join ${others.join(",")}`),
+    h("pre", {}, `tidelock node --id ${node} --listen ${addr} --join ${others.join(",")}`),
   ];
 }
 

@@ -26,7 +26,7 @@ async function showTimers() {
     const { value } = await askOwn("/v1/timers");
     const more = value.count > value.timers.length && `; the next ${value.timers.length} are shown`;
     update(byId("timer-state"), count(value.count, "timer", "timers"), more,
-      value.held_count > 0 && `; ${value.held_count} held (see raft-client timers list)`);
+      value.held_count > 0 && `; ${value.held_count} held (see tidelock client timers list)`);
     update(byId("timer-rows"), (value.skipped ?? []).map(skippedRow), (value.held ?? []).map(heldRow),
       value.timers.map(timerRow));
   } catch (error) {

@@ -12,7 +12,7 @@ export async function refresh() {
     update(byId("user-state"), status.access
       ? [badge("good", "on"), " Access control checks every request."]
       : [badge("warn", "off"), " Everybody who reaches a node may do everything, until ",
-        h("code", {}, "raft-client access enable"), "."]);
+        h("code", {}, "tidelock client access enable"), "."]);
     update(byId("user-rows"), users.map(row));
   } catch (error) {
     update(byId("user-state"), failure(error));

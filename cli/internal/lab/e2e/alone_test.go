@@ -1,0 +1,70 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+)
+
+// TestAdviceNamesProgramsThatAreInstalled runs a tidelock that has no other program beside it.
+func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
+	c := programs.Cluster(t, 3)
+	leader, large := c.Leader(t), strings.Repeat("x", 5000)
+	c.says(t, "machine set default --max-size 4KiB", exit.OK, "OK")
+	c.Node(leader%3 + 1).Kill(t)
+	alone := t.TempDir()
+	err := os.Link(filepath.Join(programs.dir, "tidelock"), filepath.Join(alone, "tidelock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(dir, path string, words ...string) string {
+		command := patient(exec.Command(filepath.Join(dir, "tidelock"), words...))
+		command.Env = append(command.Env, "PATH="+path, "RAFT_ENDPOINTS="+c.Endpoints())
+		command.Dir = alone
+		output, _ := command.CombinedOutput() // most of them fail
+		return string(output)
+	}
+	other := regexp.MustCompile(`raft-(client|node) \S`)
+	for line, advice := range map[string]string{
+		"client cluster status":           "client cluster why",
+		"client cluster why":              "client cluster why --data",
+		"client cluster --help":           "client cluster add",
+		"client put x " + large:           "client machine set", // from a node, in JSON
+		"client get x --context gone":     "client context add", // on standard error
+		"client cluster add 4 a:1 --plan": "node --id 4",
+		"rejoin --help":                   "node --id 3",
+	} {
+		words := strings.Fields(line)
+		if got := run(alone, alone, words...); !strings.Contains(got, "tidelock "+advice) ||
+			other.MatchString(got) {
+			t.Errorf("%.40s: got %s, want tidelock %s", line, got, advice)
+		}
+		for dir, path := range map[string]string{alone: programs.dir, programs.dir: alone} {
+			if got := run(dir, path, words...); !strings.Contains(got, "raft-"+advice) {
+				t.Errorf("%.40s, in %s, PATH=%s: got %s, want raft-%s", line, dir, path, got, advice)
+			}
+		}
+	}
+
+	const data = "raft-client cluster why"
+	run(alone, alone, "client", "put", "x", data)
+	shell, err := exec.LookPath("sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, words := range [][]string{
+		{"get", "x"}, {"export", "kv"}, {"cluster", "snapshot", "save", "-"},
+		{"lock", "l", "--", shell, "-c", fmt.Sprintf("echo %s >&2", data)},
+	} {
+		got := run(alone, alone, append([]string{"client"}, words...)...)
+		if !strings.Contains(got, data) {
+			t.Errorf("%s has changed the data: %.200q", words, got)
+		}
+	}
+}

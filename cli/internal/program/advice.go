@@ -1,0 +1,115 @@
+package program
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Advice returns a writer for text that may tell the user to run raft-client or raft-node. If that
+// program is not installed, it writes "tidelock client" or "tidelock node" instead; a command must
+// be within one Write. Main applies it to s.Err, and Run to help. It is not for stored data.
+func (s Streams) Advice(w io.Writer) io.Writer {
+	if s.missing == nil {
+		return w
+	}
+	return adviceWriter{w, s.missing}
+}
+
+// Advising returns the streams for a command that prints no stored data, with Advice on Out.
+func (s Streams) Advising() Streams {
+	s.Out = s.Advice(s.Out)
+	return s
+}
+
+// Plain returns the writer that Advice was applied to, and any other as it is.
+func Plain(w io.Writer) io.Writer {
+	if a, ok := w.(adviceWriter); ok {
+		return Plain(a.w)
+	}
+	return w
+}
+
+// substitutes are the commands of this program that stand in for programs that are not installed.
+type substitutes struct {
+	self     string                  // the name of this program
+	commands map[string]*cli.Command // by the name of the missing program
+	mention  *regexp.Regexp          // what makes it a path or a value, the program, the next word
+}
+
+// findSubstitutes returns nil if root has no substitutes, or none is needed. A program is installed
+// if it is in PATH or beside this one.
+func findSubstitutes(root *cli.Command, self string) *substitutes {
+	commands := map[string]*cli.Command{}
+	for _, name := range []string{"client", "node"} {
+		if c := root.Command(name); c != nil && !isInstalled("raft-"+name) {
+			commands["raft-"+name] = c
+		}
+	}
+	if len(commands) == 0 {
+		return nil
+	}
+	if self = nameOf(self); quote.Shell(self) != self { // it may be written into JSON
+		self = root.Name
+	}
+	return &substitutes{self, commands,
+		regexp.MustCompile(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)}
+}
+
+func isInstalled(name string) bool {
+	if self, err := os.Executable(); err == nil {
+		if _, err := exec.LookPath(filepath.Join(filepath.Dir(self), name)); err == nil {
+			return true
+		}
+	}
+	_, err := exec.LookPath(name)
+	return err == nil
+}
+
+// nameOf returns the name of a program for messages.
+func nameOf(path string) string { return strings.TrimSuffix(filepath.Base(path), ".exe") }
+
+// replace rewrites a match of s.mention if it begins a command. A machine, host or directory may
+// have the name of a program too, so a subcommand or flag of that program must follow.
+func (s *substitutes) replace(match []byte) []byte {
+	parts := s.mention.FindStringSubmatch(string(match))
+	c, word := s.commands[parts[2]], strings.TrimSpace(parts[3])
+	if c == nil || parts[1] != "" {
+		return match
+	}
+	flag, isFlag := strings.CutPrefix(word, "--")
+	isNamed := func(f cli.Flag) bool { return slices.Contains(f.Names(), flag) }
+	if c.Command(word) == nil && !(isFlag && slices.ContainsFunc(c.Flags, isNamed)) {
+		return match
+	}
+	return []byte(s.self + " " + c.Name + parts[3])
+}
+
+// adviceWriter is the result of Streams.Advice.
+type adviceWriter struct {
+	w       io.Writer
+	missing *substitutes
+}
+
+// Write implements io.Writer.
+func (a adviceWriter) Write(text []byte) (int, error) {
+	if !bytes.Contains(text, []byte("raft-")) {
+		return a.w.Write(text)
+	}
+	if _, err := a.w.Write(a.missing.mention.ReplaceAllFunc(text, a.missing.replace)); err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+// IsTerminal reports whether the text goes to a terminal.
+func (a adviceWriter) IsTerminal() bool { return IsTerminal(a.w) }
