@@ -9,22 +9,22 @@ import (
 
 // A machine reads a call, which is an array of a name and arguments, and encodes its result.
 func Example() {
-	call, err := value.FromAny(nil, []any{"add", 2, 3})
+	call, err := value.FromAny(nil, []any{"add", 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, -100})
 	if err != nil {
 		log.Fatal(err)
 	}
 	r := value.NewReader(call)
-	n, _ := r.Array()
-	name, _ := r.Text()
+	head, _ := r.Next()
+	name, _ := r.Next()
 	sum := 0.0
-	for range n - 1 {
-		x, ok := r.Number()
-		if !ok {
+	for range head.Len - 1 {
+		x, err := r.Next()
+		if err != nil || x.Kind != value.Number {
 			log.Fatal("an argument is not a number")
 		}
-		sum += x
+		sum += x.Number
 	}
 	result, err := value.ToAny(value.AppendNumber(nil, sum))
-	fmt.Println(string(name), result, err)
+	fmt.Println(string(name.Bytes), result, err)
 	// Output: add 5 <nil>
 }

@@ -146,8 +146,9 @@ func (r *Reader) Number() (x float64, ok bool) {
 	return x, ok
 }
 
-// Array reads the next token if it is the head of an array of less than 16 values; otherwise it
-// reads nothing.
+// Array is a fast path for arrays that are known to be short. It reads the next token if it is the
+// head of an array of at most 15 values. For a longer array, as for any other token, it reads
+// nothing and ok is false. To read arguments or other arrays of any length, use Next and Token.Len.
 func (r *Reader) Array() (n int, ok bool) {
 	rest := r.src[r.pos:]
 	if len(rest) == 0 || rest[0]&0xf0 != msgpack.CodeFixArray || int(rest[0]&0x0f) >= len(rest) {
