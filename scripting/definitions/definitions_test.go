@@ -80,7 +80,9 @@ func section(text string) string {
 func TestReferenceIsGenerated(t *testing.T) {
 	want := head
 	for _, text := range strings.Split(Lua(), "\n-- # ")[1:] {
-		want += section(text)
+		if !strings.HasPrefix(text, "Library ") { // libraries.md describes those
+			want += section(text)
+		}
 	}
 	if *rewrite {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

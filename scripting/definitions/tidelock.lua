@@ -298,8 +298,8 @@ function m:scan(cursor, limit) end
 
 -- # Libraries
 --
--- [Libraries](libraries.md) describes the five that are built in. Their functions are listed below,
--- from [crypto](#library-crypto) on.
+-- [Libraries](libraries.md) lists the functions of `crypto`, `encoding`, `time`, `utf8` and
+-- `decimal`, which are built in.
 --
 -- ```lua
 -- local encoding = library("encoding", 2)
