@@ -26,6 +26,8 @@ type Log struct {
 	config Config
 	lock   interface{ Close() error }
 
+	dropped error // see Dropped; set by Open
+
 	// writing is held by Write and Close, and guards the fields below it.
 	writing sync.Mutex
 	plan    change.Plan
@@ -110,7 +112,7 @@ func (l *Log) open() error {
 	}
 	r := recovery{tolerates: true}
 	if err = r.run(l.fs.OpenReadWrite, l.dir, list); err == nil {
-		l.index, l.end, l.next, l.proved = r.index, r.end, r.next, r.proved
+		l.index, l.end, l.next, l.proved, l.dropped = r.index, r.end, r.next, r.proved, r.dropped
 		for _, damage := range r.found {
 			l.config.Logger.Error("the log is damaged; it is read past the damage", "cause", damage)
 		}

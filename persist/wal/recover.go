@@ -31,8 +31,8 @@ import (
 // without writes. Its sync delays no Write.
 //
 // One case remains. If a log crashes before that proof, and its last batch is damaged, too, the
-// batch looks like an unfinished write: Open drops it and logs a warning with its position. This
-// takes a crash and a second fault in the same bytes. There are two alternatives:
+// batch may look like an unfinished write: Open drops it and logs a warning with its position.
+// Dropped reports it if it seems complete (dropped.go). There are two alternatives:
 //
 //   - A second sync before each acknowledgement would double the time of every write.
 //   - The replica could be barred from voting until a leader confirms its log, because it may have
@@ -70,6 +70,8 @@ type recovery struct {
 	next   *segment // created, but not yet active
 	proved uint64   // the next sequence if there is a proof of the last batch, else 0
 	visit  func(s *segment, off int64, f frame, body []byte) error
+
+	dropped error // see checker.Dropped
 
 	tolerates   bool          // it reads past damage: see damage.go
 	found       []error       // that damage
@@ -320,6 +322,7 @@ func (r *recovery) stop(c *scanner, f frame, cause error, after []*segment) erro
 	if r.at, r.torn = c.at, f.kind != 0; r.torn || !clean {
 		r.cause = cause
 	}
+	r.dropped = c.droppedAt(r.end, f, cause)
 	return nil
 }
 

@@ -1,0 +1,96 @@
+package wal
+
+import (
+	"bytes"
+	"fmt"
+	"math/bits"
+)
+
+// How Open tells a damaged last batch from an unfinished one. It drops both (recover.go), so a
+// wrong guess only adds or omits a warning.
+//
+// An unfinished write lacks sectors, which hold zeros or the old content of a reused file. A batch
+// counts as damaged if it shows no such gap:
+//
+//   - Its header is invalid and not zero, but its first record continues the log.
+//   - Or its header is valid, its end was written, and its first invalid record has no zero sector.
+
+const sectorBytes = 512
+
+// Dropped returns the damage of a last batch that Open has dropped although it seems to have been
+// written completely, and so may have been acknowledged. It returns nil after an unfinished write.
+func (l checker) Dropped() error { return l.dropped }
+
+// droppedAt returns the result of Dropped for a log that ends at c.at because of cause. f is the
+// header there, if it is valid.
+func (c *scanner) droppedAt(e end, f frame, cause error) error {
+	isComplete := f.kind == 0 && c.hasLostHeader(e) || f.kind == frameBatch && c.hasAllSectors(f)
+	if !isComplete || c.at == firstFrame { // a checkpoint acknowledges nothing
+		return nil
+	}
+	return fmt.Errorf("%s at %d: %w", c.s.path, c.at, cause)
+}
+
+// hasLostHeader reports whether records of the next batch follow the invalid header at c.at.
+func (c *scanner) hasLostHeader(e end) bool {
+	at := c.at + frameHeader
+	buf := c.available(c.at, frameHeader+recordFixed)
+	if len(buf) < frameHeader+recordFixed || isZero(buf[:frameHeader]) {
+		return false
+	}
+	length := int64(little.Uint32(buf[frameHeader:]))
+	if at+length > c.limit {
+		return false
+	}
+	_, _, err := checkedRecord(c.available(at, length), e.chain)
+	return err == nil
+}
+
+// hasAllSectors reports whether the batch at c.at, which has the header f, seems complete.
+func (c *scanner) hasAllSectors(f frame) bool {
+	at, length := c.at+frameHeader, int64(f.length)
+	isReused := !isZero(c.available(c.at+frameRoom(length), sectorBytes))
+	body := c.available(at, length)
+	if int64(len(body)) < max(length, recordFixed) {
+		return false
+	}
+	if last := little.Uint32(body[length-sumBytes:]); last != f.tail {
+		isCut := last == f.tail&(1<<(bits.TrailingZeros32(last^f.tail)&^7)-1) // a prefix, then zeros
+		if isCut || isReused && bits.OnesCount32(last^f.tail) > 1 {
+			return false
+		}
+	}
+	for sum := f.previous; len(body) > 0; {
+		r, rest, err := checkedRecord(body, sum)
+		if err != nil {
+			break
+		}
+		at, sum, body = at+int64(r.slot.length), r.slot.sum, rest
+	}
+	// A missing sector may have held the length of the record.
+	if r, _, err := parseRecord(body); err == nil {
+		return !c.hasZeroSector(at, at+int64(r.slot.length))
+	}
+	return !c.hasZeroSector(at, at+recordHeader)
+}
+
+// hasZeroSector reports whether a sector that overlaps the bytes lo … hi-1 has only zeros.
+func (c *scanner) hasZeroSector(lo, hi int64) bool {
+	for off := lo &^ (sectorBytes - 1); off < hi; off += sectorBytes {
+		if isZero(c.available(off, sectorBytes)) {
+			return true
+		}
+	}
+	return false
+}
+
+// available is bytes for a range that may exceed the file. It returns nil after an error.
+func (c *scanner) available(off, n int64) []byte {
+	if off >= c.limit {
+		return nil
+	}
+	buf, _ := c.bytes(off, min(n, c.limit-off))
+	return buf
+}
+
+func isZero(buf []byte) bool { return len(bytes.TrimLeft(buf, "\x00")) == 0 }

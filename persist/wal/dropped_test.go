@@ -1,0 +1,44 @@
+package wal
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// TestOnlyADamagedLastBatchIsReported changes a last batch of several sectors after a crash.
+func TestOnlyADamagedLastBatchIsReported(t *testing.T) {
+	m, c := vfs.NewMemory(1), Config{SegmentBytes: 64 << 10, Inline: true}
+	l := open(t, m, c)
+	write(t, l, install(1))
+	write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 3, 700)})
+	all := files(t, m.CrashWith(vfs.Cut{}))
+	name := segments(all)[0]
+	content := all[name]
+	offsets := frames(t, content)
+	lo := int(offsets[len(offsets)-2])
+	hi := lo + frameHeader + int(little.Uint32([]byte(content[lo+4:])))
+	check := func(what string, at int, changed string, want bool) {
+		t.Helper()
+		damaged := maps.Clone(all)
+		damaged[name] = changed
+		if got := open(t, disk(t, damaged), c).Dropped(); (got != nil) != want {
+			t.Errorf("%s at %d of %d … %d: got %v", what, at, lo, hi, got)
+		}
+	}
+	check("no change", 0, content, false)
+	for at := lo; at < hi; at++ {
+		for _, mask := range []byte{1 << (at % 8), 0xff} {
+			check("a flip", at, content[:at]+string([]byte{content[at] ^ mask})+content[at+1:], true)
+		}
+		check("a cut", at, content[:at]+strings.Repeat("\x00", len(content)-at), false)
+	}
+	for at := lo &^ (sectorBytes - 1); at < hi; at += sectorBytes {
+		from, to := max(at, lo), at+sectorBytes
+		check("a gap", at, content[:from]+strings.Repeat("\x00", to-from)+content[to:], false)
+		check("old content", at, content[:from]+strings.Repeat("\xa7", len(content)-from), false)
+	}
+}
