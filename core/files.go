@@ -47,6 +47,10 @@ type FilesStatus struct {
 	Damaged   []FileDamage `json:"damaged,omitempty"`   // not repaired, oldest first
 	Repairs   []FileDamage `json:"repairs,omitempty"`   // of the last 10 minutes, oldest first
 	Unchecked []string     `json:"unchecked,omitempty"` // what the last check has left out, and why
+
+	// Dropped describes a damaged last write before a crash, which a start has dropped although it
+	// may have been acknowledged. It stays until the node is stopped in order.
+	Dropped string `json:"dropped,omitempty"`
 }
 
 // MaxListedDamage bounds the lists of a FilesStatus.

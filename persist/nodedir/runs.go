@@ -39,6 +39,9 @@ type Runs struct {
 	// HasDigests says that the newest incarnation writes DigestsName. Earlier versions drop it.
 	HasDigests bool `json:"has_digests,omitzero"`
 
+	// Dropped describes a damaged last write that a start has dropped, until an orderly stop.
+	Dropped string `json:"dropped,omitempty"`
+
 	// Older is the evidence that this directory is an older copy. The node does not start with it.
 	Older core.OlderCopy `json:"older,omitzero"`
 }

@@ -67,6 +67,10 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Servic
 		Repaired: func(path string) {
 			c.Log.Warn("a bit of a file had flipped, and was corrected: check the disk", "file", path)
 		},
+		Skipped: func(damage error) {
+			c.Log.Warn("what the node has learnt of its peers on a full disk is lost, so it may not "+
+				"detect an older copy of their directories", "err", damage)
+		},
 	})
 	if err != nil {
 		return advise(asConfigError(err), c.Dir)

@@ -61,9 +61,15 @@ func readSnapshot(
 	return err
 }
 
-// checkPresent is Records.Present, after an attempt to replace the files that were removed.
+// checkPresent is Records.Present, after an attempt to replace the files that were removed. If
+// that lacks room, the node keeps running, because its memory and its open files may have the only
+// copy. It acknowledges no write until a later call succeeds.
 func (p *parts) checkPresent(ctx context.Context) error {
 	err := p.records.Present()
+	if err == nil {
+		p.scrubber.EndRescue()
+		p.ended.Resume()
+	}
 	if !errors.Is(err, core.ErrCorrupt) {
 		return err
 	}
@@ -74,7 +80,11 @@ func (p *parts) checkPresent(ctx context.Context) error {
 	}
 	removal := p.records.SmallFiles().Removal(err)
 	isCured := func() bool { return p.records.Present() == nil }
-	if removal != nil && p.scrubber.Rescue(removal, isCured) || isCured() {
+	lacksRoom := removal != nil && p.scrubber.Rescue(removal, isCured)
+	if lacksRoom && p.disk.Release() {
+		lacksRoom = p.scrubber.Rescue(removal, isCured)
+	}
+	if isCured() || lacksRoom && p.ended.Suspend() {
 		return nil
 	}
 	return err

@@ -148,6 +148,10 @@ func (p *parts) prepare() error {
 	if err == nil {
 		err = p.records.Begin(p.store, p.clock)
 	}
+	if dropped := p.ended.Dropped(); dropped != "" {
+		p.config.Log.Error("the last write before a crash was damaged, and is dropped; it may have "+
+			"been acknowledged", "cause", dropped)
+	}
 	if err == nil {
 		p.digests = records.OpenDigests(p.records, p.store, p.config.Log)
 		err = p.openSeeds()

@@ -41,7 +41,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		s.GivenUp = slices.Clone(a.Lost) // only the host of the newest log knows the new history
 	}
 	s.ClaimedBy = p.claims.Recent()
-	s.Files, s.Unconfirmed = p.scrubber.Status(), unconfirmed(p)
+	s.Files, s.Unconfirmed = filesStatus(p), unconfirmed(p)
 	s.Backup = p.backupStatus(r.ID())
 	p.addRoutes(&s)
 	for i := range s.Peers {
@@ -49,6 +49,16 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		heard := p.records.Heard()[peer.Node]
 		peer.API, peer.Disk, peer.Incarnation = p.cluster.APIAddr(peer.Node), heard.Disk, heard.Newest()
 		peer.OlderCopy = heard.Older
+	}
+	return s
+}
+
+// filesStatus returns core.NodeStatus.Files.
+func filesStatus(p *parts) *core.FilesStatus {
+	s := p.scrubber.Status()
+	s.Dropped = p.ended.Dropped()
+	if err := p.ended.Unrecorded(); err != nil && len(s.Unchecked) < core.MaxListedDamage {
+		s.Unchecked = append(s.Unchecked, "the progress of the nodes: "+err.Error())
 	}
 	return s
 }

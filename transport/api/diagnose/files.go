@@ -18,6 +18,7 @@ const safeReplicas = 3
 var (
 	causeFilesDamaged  = declareCause(cause{name: "files_damaged", sparesReplicas: true})
 	causeFilesRepaired = declareCause(cause{name: "files_repaired"})
+	causeWriteDropped  = declareCause(cause{name: "write_dropped"})
 )
 
 // damagedFiles detects damage that a running node has found, and not repaired.
@@ -168,6 +169,34 @@ func repairedFiles(_ *View, r *Replica) *Finding {
 	}
 	f.advise(do(actFixHost, "no write is lost; check the disk of node %d, because damage may recur",
 		r.ID).at(r.ID), do(actWait, "this warning ends 10 minutes after the repair"))
+	return &f
+}
+
+// droppedWrite detects a damaged last write that a node has dropped at its start.
+func droppedWrite(v *View, r *Replica) *Finding {
+	files := r.Node.Status.Files
+	if files == nil || files.Dropped == "" {
+		return nil
+	}
+	f := r.finding(Warning, causeWriteDropped, "node %d has dropped its last write before a crash, "+
+		"which was damaged and may have been acknowledged", r.ID)
+	f.saw("%s", files.Dropped)
+	var alone []string
+	var steps []Step
+	if len(v.Voters) == 1 {
+		alone = append(alone, core.DefaultMachine)
+	}
+	for _, m := range v.machines {
+		if slices.Equal(m.group.Replicas, []core.NodeID{r.ID}) {
+			alone = append(alone, m.group.Name)
+		}
+	}
+	if alone != nil {
+		steps = append(steps, do(actFixClients, "check the last writes to %s before that crash, and "+
+			"repeat those that are missing: no other node had them", machineNames(alone)))
+	}
+	f.advise(append(steps, do(actFixHost, "check the disk of node %d, because damage may recur; "+
+		"this warning ends when the node is stopped in order", r.ID).at(r.ID))...)
 	return &f
 }
 

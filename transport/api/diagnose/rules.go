@@ -16,6 +16,7 @@ var nodeRules = []rule{
 	claimedNodes, endingTokens,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	each((*View).answered, damagedFiles), each((*View).answered, repairedFiles),
+	each((*View).answered, droppedWrite),
 	longCommands, replayDiffers, replaying, digestChanged,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,

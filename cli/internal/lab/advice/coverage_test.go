@@ -43,6 +43,7 @@ var notAdvised = map[string]string{
 	"it ends with the finding about the other nodes":        "unconfirmed",
 	"it depends on the zone rules of the host":              "timezones_old",
 	"a running node repairs its files by itself":            "files_damaged files_repaired",
+	"no command brings a damaged last write back":           "write_dropped",
 	"the tests may read every file that exists":             "unreadable",
 	"the cure is to wait ten times the error of the clocks": "log_ahead",
 	"it needs a fault during a step that takes an instant here; some seeds meet it": "starting " +

@@ -95,7 +95,7 @@ func (r *rot) drawDamage(
 	text := fmt.Sprintf("%016x", w.Rand.Uint64())
 	_, err := w.CallOn(on, g.Name, "no_such_command", text)
 	w.Note("flip a bit of an entry, whose result is: %.80v", err)
-	w.Pass(3 * time.Second) // damage to the last write before a crash cannot be detected
+	w.Pass(3 * time.Second) // a start drops a damaged last write before a crash
 	return func(id core.NodeID) func() { return r.damageEntry(id, text) }, true
 }
 

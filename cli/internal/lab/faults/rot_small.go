@@ -18,20 +18,19 @@ func (r *rot) flipSmallFile(w *whole.World) bool {
 	id := w.Shuffled()[0]
 	r.begin(fmt.Sprint("flip a bit in a small file of node ", id), core.DefaultMachine)
 	r.end(id)
-	var names []string
-	for _, name := range []string{
-		nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, nodedir.AuditName,
-		nodedir.DigestsName,
-	} {
-		names = append(names, filesOf(w, id, name)...)
-	}
-	name := whole.Pick(w, names...)
+	name := whole.Pick(w, slices.Concat(filesOf(w, id, "*.json"), filesOf(w, id, "reserve*"))...)
 	digests, _ := nodedir.ReadDigests(vfs.OS(), w.Host(id).Dir()) // there may be none
 	DamageFiles(w, id, Damages[0], name)
 	j, found := r.judge(), readSmallFiles(w.Host(id).Dir())
 	w.Note("  %v", found)
 	isNoticed := errors.Is(found, core.ErrCorrupt)
-	if name == nodedir.DigestsName { // its checksum covers only the list
+	switch name {
+	case nodedir.HeardName: // its reader corrects it
+		_, err := nodedir.ReadHeard(vfs.OS(), w.Host(id).Dir())
+		isNoticed = err == nil
+	case "reserve", "reserve.start": // nothing reads them
+		isNoticed = true
+	case nodedir.DigestsName: // its checksum covers only the list
 		now, err := nodedir.ReadDigests(vfs.OS(), w.Host(id).Dir())
 		isNoticed = err != nil || slices.Equal(now, digests)
 	}

@@ -13,8 +13,8 @@ import (
 // and uploads. Every other kind of file must have met its end by then.
 var lastingFiles = []string{
 	"lock", "identity.json", "incarnation.json", "replicas.json", "recovered.json", "digests.json",
-	"reserve", "reserve.start", "wal/lock", "wal/*.wal", "wal/*.wal.tmp", "bbolt/lock",
-	"bbolt/log.bbolt", "pebble/*",
+	"heard.json", "reserve", "reserve.start", "wal/lock", "wal/*.wal", "wal/*.wal.tmp",
+	"bbolt/lock", "bbolt/log.bbolt", "pebble/*",
 }
 
 func isLasting(file string) bool { return matchesAny(lastingFiles, file) }

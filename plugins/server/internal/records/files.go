@@ -23,7 +23,7 @@ const maxAsideNames = 64
 
 // The patterns of names in a data directory; docs/files.md lists them.
 const (
-	recordPattern = `(identity|incarnation|replicas|recovered|digests)\.json|recovery-token`
+	recordPattern = `(identity|incarnation|heard|replicas|recovered|digests)\.json|recovery-token`
 	asidePattern  = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
 )
 

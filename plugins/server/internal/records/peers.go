@@ -116,9 +116,29 @@ func (r *Records) saveHeard(peer core.NodeID, run nodedir.PeerRun) error {
 	if vfs.IsFull(err) {
 		// Refusing the peer would do more harm. The next write of the file includes its record.
 		r.runs, r.isUnsaved, err = next, true, nil
+		keepHeard(r) // extend tries again, and reports a failure
 	}
 	r.heard.Store(new(r.runs.Heard))
 	return err
+}
+
+// allocateHeard takes the space for keepHeard, once there are peers. It returns only errors for
+// which IsFatal holds, because the next call tries again. The caller holds mu.
+func allocateHeard(r *Records) error {
+	if len(r.runs.Heard) == 0 {
+		return nil
+	}
+	if err := nodedir.AllocateHeard(r.fs, r.dir); IsFatal(err) {
+		return err
+	}
+	return nil
+}
+
+// keepHeard reports whether the records of the peers are durable after a failed save. It writes
+// them where that needs no free space. The caller holds mu.
+func keepHeard(r *Records) bool {
+	return !r.isUnsaved ||
+		r.held.check() == nil && nodedir.WriteHeard(r.fs, r.dir, r.runs.Heard) == nil
 }
 
 // Heard returns the newest incarnation of each peer, which the caller must not change. It does not

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,6 +31,8 @@ type Config struct {
 	MakeRoom func() bool
 	// Repaired is called for each file in which Open has corrected a flipped bit.
 	Repaired func(path string)
+	// Skipped is called if Open continues without nodedir.HeardName, which is damaged.
+	Skipped func(damage error)
 }
 
 func (c Config) storeDir() string { return filepath.Join(c.Dir, c.Store) }
@@ -61,6 +64,9 @@ type Records struct {
 
 	former map[core.NodeID]uint32 // see Hear
 
+	dropped    atomic.Pointer[string] // runs.Dropped after Begin
+	unrecorded atomic.Pointer[error]  // why progress is not on the disk; nil: it is
+
 	hadDigests bool // runs.HasDigests of the previous incarnation; constant after Open
 
 	known    atomic.Pointer[core.History]      // owner.History, without mu
@@ -91,6 +97,12 @@ func Open(c Config) (*Records, error) {
 	r.known.Store(&known)
 	r.runs, err = nodedir.ReadRuns(c.FS, c.Dir)
 	r.run, r.hadDigests = r.runs.Last, r.runs.HasDigests
+	if newer, damage := nodedir.ReadHeard(c.FS, c.Dir); newer != nil {
+		r.runs.Heard = newer
+	} else if errors.Is(damage, core.ErrCorrupt) && c.Skipped != nil {
+		c.Skipped(damage)
+		_ = c.FS.Remove(filepath.Join(c.Dir, nodedir.HeardName)) // or the next start warns again
+	}
 	r.heard.Store(new(r.runs.Heard))
 	if err == nil && r.runs.Older.Node != 0 {
 		err = nodedir.SetBack(c.Dir, r.runs.Older)
@@ -121,6 +133,8 @@ func (r *Records) begin(store core.Store, now time.Time) error {
 		return err
 	}
 	next := r.next(now)
+	next.Dropped = cmp.Or(droppedBy(store), next.Dropped)
+	r.dropped.Store(new(next.Dropped))
 	// A leader may replace entries that are not committed, so only the committed ones are kept.
 	if next.Reach, err = r.committed(store); err != nil {
 		return err
@@ -170,6 +184,7 @@ func (r *Records) save(next nodedir.Runs) error {
 	err := r.withRoom(func() error { return written.Write(r.fs, r.dir) })
 	if err == nil {
 		r.runs, r.isUnsaved = next, false
+		err = allocateHeard(r)
 	}
 	return r.explained(err)
 }
@@ -315,12 +330,23 @@ func (r *Records) extend(to nodedir.Reach) error {
 	}
 	hasGrown := next.Reach != r.runs.Reach || !slices.Equal(next.Written, r.runs.Written)
 	if !hasGrown && !r.isUnsaved {
+		r.unrecorded.Store(nil)
 		return nil
+	}
+	if to.Closed {
+		next.Dropped = ""
 	}
 	if hasGrown && !to.Closed && next.Last < LostRun-2*nodedir.NumberStep {
 		next.Last += nodedir.NumberStep
 	}
-	return r.save(next)
+	err := r.save(next)
+	if err != nil && !IsFatal(err) && len(next.Heard) > 0 && (!keepHeard(r) || hasGrown) {
+		err = fmt.Errorf("an older copy of a data directory may not be detected: %w", err)
+		r.unrecorded.Store(&err)
+	} else {
+		r.unrecorded.Store(nil)
+	}
+	return err
 }
 
 // committed returns the last entry that is known to be committed; nil for a store without files in

@@ -1,6 +1,10 @@
 package records
 
 import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -13,6 +17,8 @@ type Store struct {
 	last *core.Position // nil until Close succeeds
 
 	records *Records // of the last entries of other groups
+
+	isSuspended atomic.Bool
 }
 
 // Wrap returns the store of the data directory as a Store.
@@ -22,6 +28,9 @@ func (r *Records) Wrap(store core.Store) *Store {
 
 // Write implements core.Store.
 func (s *Store) Write(batch []core.Update) error {
+	if s.isSuspended.Load() {
+		return fmt.Errorf("%w: no room to replace a file that was removed", core.ErrFull)
+	}
 	err := s.records.beforeWrite(batch)
 	if err == nil {
 		err = s.writeWithRoom(batch)
@@ -31,6 +40,16 @@ func (s *Store) Write(batch []core.Update) error {
 	}
 	return err
 }
+
+// Suspend makes Write return core.ErrFull until Resume. It reports whether the store can wait.
+func (s *Store) Suspend() bool {
+	_, waits := s.Store.(core.RoomStore)
+	s.isSuspended.Store(waits)
+	return waits
+}
+
+// Resume ends Suspend.
+func (s *Store) Resume() { s.isSuspended.Store(false) }
 
 // Close implements core.Store.
 func (s *Store) Close() error {
@@ -49,7 +68,7 @@ type roomStore struct {
 }
 
 // Short implements core.RoomStore.
-func (s roomStore) Short() bool { return s.room.Short() }
+func (s roomStore) Short() bool { return s.room.Short() || s.isSuspended.Load() }
 
 // ForNode returns s, as a core.RoomStore if the store that it wraps is one.
 func (s *Store) ForNode() core.Store {
@@ -69,4 +88,34 @@ func (s *Store) RecordEnd() error {
 		return err
 	}
 	return s.records.extend(nodedir.Reach{Term: s.last.Term, Index: s.last.Index, Closed: true})
+}
+
+// maxDroppedBytes bounds nodedir.Runs.Dropped.
+const maxDroppedBytes = 256
+
+// droppedBy describes the damaged last write that a store has dropped when it was opened, if any.
+func droppedBy(store core.Store) string {
+	own, ok := store.(interface{ Dropped() error })
+	if !ok || own.Dropped() == nil {
+		return ""
+	}
+	text := own.Dropped().Error()
+	return strings.ToValidUTF8(text[max(len(text)-maxDroppedBytes, 0):], "")
+}
+
+// Dropped returns nodedir.Runs.Dropped, after Records.Begin. It does not block.
+func (s *Store) Dropped() string {
+	if text := s.records.dropped.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+// Unrecorded returns why the progress of the node or of its peers is not on the disk, or nil. It
+// does not block.
+func (s *Store) Unrecorded() error {
+	if err := s.records.unrecorded.Load(); err != nil {
+		return *err
+	}
+	return nil
 }

@@ -175,9 +175,9 @@ func (s *Scrubber) dropEntries(list []core.Damage) (obstacle error) {
 
 // Rescue repairs at once what another process has removed: a small file, or a file of the store
 // that is still open. It does not wait for a check in progress, because writes to a removed file
-// would be lost in a crash. isCured reports afterwards whether the files are back; Rescue returns
-// its result.
-func (s *Scrubber) Rescue(removal error, isCured func() bool) bool {
+// would be lost in a crash. isCured reports afterwards whether the files are back. If they
+// lack room, the status lists the removal until a later call repairs it, or until EndRescue.
+func (s *Scrubber) Rescue(removal error, isCured func() bool) (lacksRoom bool) {
 	var err error
 	for _, name := range s.config.Files.Names() {
 		if err == nil && errors.Is(s.config.Files.Check(name), core.ErrCorrupt) {
@@ -187,15 +187,33 @@ func (s *Scrubber) Rescue(removal error, isCured func() bool) bool {
 	if store, ok := s.config.Store.(core.CheckedStore); ok && err == nil {
 		err = store.Repair(func(int) error { return nil })
 	}
-	if err != nil {
-		s.config.Log.Error("a damaged file is not repaired", "err", removal, "cause", err)
-	}
-	if isFatal(err) || !isCured() {
+	if !isFatal(err) && isCured() {
+		s.EndRescue()
+		s.mu.Lock()
+		s.status.Found++
+		s.mu.Unlock()
+		s.addRepair(removal, nil)
 		return false
 	}
+	lacksRoom = !isFatal(err) && (errors.Is(err, core.ErrFull) || vfs.IsFull(err))
 	s.mu.Lock()
-	s.status.Found++
+	isNew := s.removed == nil
+	if lacksRoom && isNew {
+		s.removed = &damage{err: removal, found: time.Now(), obstacle: err}
+	}
 	s.mu.Unlock()
-	s.addRepair(removal, nil)
-	return true
+	if lacksRoom && isNew {
+		s.config.Log.Error("a file was removed, and there is no room to replace it: the node stores "+
+			"nothing until there is; do not stop it", "err", removal, "cause", err)
+	} else if err != nil && !lacksRoom {
+		s.config.Log.Error("a damaged file is not repaired", "err", removal, "cause", err)
+	}
+	return lacksRoom
+}
+
+// EndRescue notes that no file is missing.
+func (s *Scrubber) EndRescue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.removed = nil
 }

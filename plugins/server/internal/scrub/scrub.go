@@ -76,6 +76,7 @@ type Scrubber struct {
 	status    core.FilesStatus // without the fields that follow from those below
 	checked   time.Time        // when the last check ended, or New was called
 	damaged   []*damage        // changed only by Run
+	removed   *damage          // that Rescue lacks the room for; nil: none
 	repairs   []repaired
 	requested chan struct{} // closed after the next check that begins; nil: none is requested
 }

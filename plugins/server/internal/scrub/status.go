@@ -27,7 +27,11 @@ func (s *Scrubber) Status() *core.FilesStatus {
 	defer s.mu.Unlock()
 	status := s.status
 	status.AgoMS, status.Unchecked = millisSince(s.checked), slices.Clone(status.Unchecked)
-	for _, d := range s.damaged[:min(len(s.damaged), core.MaxListedDamage)] {
+	damaged := s.damaged
+	if len(damaged) == 0 && s.removed != nil { // until a check finds it too
+		damaged = []*damage{s.removed}
+	}
+	for _, d := range damaged[:min(len(damaged), core.MaxListedDamage)] {
 		listed := core.FileDamage{Error: shorten(d.err.Error()), AgoMS: millisSince(d.found)}
 		if d.obstacle != nil {
 			listed.Obstacle, listed.IsPermanent = shorten(d.obstacle.Error()), d.obstacle == errPermanent
