@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
@@ -17,18 +18,19 @@ func (r *rot) flipSmallFile(w *whole.World) bool {
 	id := w.Shuffled()[0]
 	r.begin(fmt.Sprint("flip a bit in a small file of node ", id), core.DefaultMachine)
 	r.end(id)
-	var names []string
-	for _, name := range []string{
-		nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, nodedir.AuditName,
-		nodedir.DigestsName,
-	} {
-		names = append(names, filesOf(w, id, name)...)
-	}
-	name := whole.Pick(w, names...)
+	name := whole.Pick(w, slices.Concat(filesOf(w, id, "*.json"), filesOf(w, id, "reserve*"))...)
 	DamageFiles(w, id, Damages[0], name)
 	j, found := r.judge(), readSmallFiles(w.Host(id).Dir())
 	w.Note("  %v", found)
-	j.Holds("checksums", errors.Is(found, core.ErrCorrupt), "a flipped bit in %s passes", name)
+	isNoticed := errors.Is(found, core.ErrCorrupt)
+	switch name {
+	case nodedir.HeardName: // its reader corrects it
+		_, err := nodedir.ReadHeard(vfs.OS(), w.Host(id).Dir())
+		isNoticed = err == nil
+	case "reserve", "reserve.start": // nothing reads them
+		isNoticed = true
+	}
+	j.Holds("checksums", isNoticed, "a flipped bit in %s passes", name)
 	r.start(id)
 	w.Pass(time.Second) // the digests are written again, in the background
 	j.Succeeds("corrected files", readSmallFiles(w.Host(id).Dir()))
