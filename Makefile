@@ -23,7 +23,7 @@ export GOFLAGS += -trimpath
 .PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: crowd-users crowd-visitors test-slow test-all race-compile
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
-.PHONY: compare-release compare-tarantool
+.PHONY: compare-release compare-rows compare-tarantool
 
 build: ## build raft-node, raft-client and tidelock (the default)
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o . $(PROGRAMS:%=./cli/%)
@@ -189,27 +189,33 @@ compare: compare-table compare-tarantool compare-apis ## measure other systems b
 	cd examples/compare && go run . run -docs ../../docs/performance.md \
 		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
 
-compare-table: build ## its first table: logic, sessions, HTTP, Redis; five minutes; needs h2load, Redis
+compare-table: build ## its first table: logic, sessions, HTTP, Redis; seven minutes; needs h2load, Redis: FLAGS=
 	cd examples/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp)
+		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
-compare-tarantool: build ## its part on Tarantool; two minutes; needs h2load, tarantool
+compare-tarantool: build ## its part on Tarantool; two minutes; needs h2load, tarantool: FLAGS=
 	cd examples/compare && go run . tarantool -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
-		-dir $(or $(DIR),/var/tmp)
+		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
-compare-release: RELEASE = $(lastword $(RELEASED))
-compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7
+compare-release compare-rows: RELEASE = $(lastword $(RELEASED))
+BEFORE = $(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))
+
+compare-rows: build ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
+	cd examples/compare && go run . rows -after '$(CURDIR)' -before '$(BEFORE)' -docs ../../docs/performance.md \
+		-dir $(or $(DIR),/var/tmp) $(FLAGS)
+
+compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7 FLAGS=
 	cd examples/compare && go run . release -rows '$(ROWS)' -pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) \
-		-before '$(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))'
+		-before '$(BEFORE)' $(FLAGS)
 
 compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
 	cd examples/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp)
 
 .PHONY: route-speed
-route-speed: build ## fail if a route has less than 0.9 of the rate of a command, into docs/performance.md: PAIRS=7; needs h2load
+route-speed: build ## fail if a route has less than 0.9 of the rate of a command, into docs/performance.md: PAIRS=7 FLAGS=; needs h2load
 	cd examples/compare && go run . routes -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
-		-pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp)
+		-pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-recovery: ## the same for deaths, snapshots and restarts, ten minutes: SYSTEMS=with,commas
 	cd examples/compare && go run . recover -docs ../../docs/performance.md \

@@ -76,14 +76,27 @@ func (a *apis) run() (err error) {
 		a.addBench("writes, "+name, "writes, plain", d, "")
 		a.addBench("reads, "+name, "reads, plain", d, "--reads 100")
 	}
-	for range max(a.Runs, 1) {
-		for _, row := range a.rows {
+	if err := a.measure(); err != nil {
+		return err
+	}
+	return a.write()
+}
+
+// measure runs rounds of all rows, every other one backwards. The first only warms the servers.
+func (a *apis) measure() error {
+	rows := slices.Clone(a.rows)
+	for n := range 1 + max(a.Runs, 1) {
+		for _, row := range rows {
 			if err := row.measure(a.Seconds); err != nil {
 				return fmt.Errorf("%s: %w", row.name, err)
 			}
+			if n == 0 {
+				row.rates, row.cpus = nil, nil
+			}
 		}
+		slices.Reverse(rows)
 	}
-	return a.write()
+	return nil
 }
 
 func (a *apis) addPuts(name string, put putAPI, address string, pids []int) {
@@ -117,7 +130,7 @@ func (r *apiRow) measure(seconds int) error {
 }
 
 func (a *apis) write() error {
-	text := fmt.Sprintf("\nMeasured %s. %s. Medians of %d laps of %d s, in turn.\n\n"+
+	text := fmt.Sprintf("\nMeasured %s. %s. Medians of %d laps of %d s, after one as a warm-up.\n\n"+
 		"| %d clients | relative rate | relative to | server µs per request |\n"+
 		"|---|---|---|---|\n", time.Now().UTC().Format(time.DateOnly), machine(a.Dir), a.Runs,
 		a.Seconds, apiClients)

@@ -2,9 +2,10 @@
 // writes the results to docs/performance.md.
 //
 //	compare run        rates and latencies of all systems: about twenty minutes
-//	compare table      logic, sessions, HTTP and Redis beside their baselines: five minutes
-//	compare release    two versions of Tidelock in pairs of laps: three minutes
+//	compare table      logic, sessions, HTTP and Redis beside their baselines: seven minutes
+//	compare release    two versions of Tidelock in pairs of laps: five minutes
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
+//	compare rows       memory, longest write and restart of a node with ten million rows
 //	compare recover    failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis       HTTP, gRPC and the gateway beside etcd; TLS and access control
 //	compare routes     routes beside the same functions in the HTTP API: one minute
@@ -43,7 +44,7 @@ const (
 )
 
 var errUsage = errors.New(
-	"compare run|table|release|tarantool|recover|apis|routes|budget|shards|lap|node [flags]; " +
+	"compare run|table|release|tarantool|rows|recover|apis|routes|budget|shards|lap|node [flags]; " +
 		"-h lists the flags of each")
 
 func command(words []string) error {
@@ -64,6 +65,8 @@ func command(words []string) error {
 		return compareRelease(flags, words[1:])
 	case "tarantool":
 		return compareTarantool(flags, words[1:])
+	case "rows":
+		return compareRows(flags, words[1:])
 	case "recover":
 		r := recoveryFlags(flags)
 		if err := flags.Parse(words[1:]); err != nil {
@@ -126,7 +129,8 @@ type lap struct {
 	Only     string // names of workloads, separated by commas; empty: all
 	Dir      string
 	Duration time.Duration
-	WarmUp   time.Duration
+	LeadIn   time.Duration // of each workload
+	Prime    time.Duration // of the cluster
 	Keys     int
 	Bytes    int
 
@@ -141,7 +145,8 @@ func lapFlags(f *flag.FlagSet) *lap {
 	f.StringVar(&l.Only, "only", "", "workloads, with commas; all")
 	f.StringVar(&l.Dir, "dir", "", "where data go and are removed; a temporary directory")
 	f.DurationVar(&l.Duration, "duration", time.Second, "of each workload")
-	f.DurationVar(&l.WarmUp, "warm-up", 300*time.Millisecond, "before each workload")
+	f.DurationVar(&l.LeadIn, "warm-up", 300*time.Millisecond, "before each workload")
+	f.DurationVar(&l.Prime, "prime", 0, "of puts on the new cluster, before the first workload")
 	f.IntVar(&l.Keys, "keys", 100_000, "different keys")
 	f.IntVar(&l.Bytes, "bytes", 128, "of each value")
 	return l
@@ -163,7 +168,7 @@ func (l *lap) run() (results []load.Result, err error) {
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	setting := load.Setting{
-		WarmUp: l.WarmUp, Duration: l.Duration, Keys: l.Keys, ValueBytes: l.Bytes, CPU: c.cpu,
+		WarmUp: l.LeadIn, Duration: l.Duration, Keys: l.Keys, ValueBytes: l.Bytes, CPU: c.cpu,
 	}
 	if l.watch != nil {
 		setting.CPU = func() time.Duration { l.watch(c); return c.cpu() }
@@ -175,6 +180,11 @@ func (l *lap) run() (results []load.Result, err error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("fill: %w", err)
+	}
+	if l.Prime > 0 {
+		priming := setting
+		priming.WarmUp, priming.Duration, priming.CPU = 0, l.Prime, c.cpu
+		load.Run(c, load.Workload{Clients: 256, Window: 1}, priming)
 	}
 	for _, text := range strings.Split(l.Procs, ",") {
 		procs, err := strconv.Atoi(text)

@@ -35,6 +35,8 @@ func planFlags(f *flag.FlagSet) *plan {
 	f.StringVar(&p.Systems, "systems", "", "which, with commas; all")
 	f.StringVar(&p.Layouts, "layouts", apart, "with commas: "+oneProcess+" (process), "+apart)
 	f.StringVar(&p.Docs, "docs", "", "file whose part between markers is written; none: to print it")
+	p.Prime = defaultWarmUp
+	f.Lookup("prime").DefValue = p.Prime.String()
 	f.Lookup("system").Usage, f.Lookup("layout").Usage = "not used", "not used"
 	return p
 }
@@ -129,7 +131,10 @@ func (p *plan) measure(c *contestant, procs, only string, d time.Duration) (
 	}
 	command := exec.Command(cmp.Or(c.Program, program), "lap", "-system", c.Name, "-layout", c.Layout,
 		"-only", only, "-procs", procs, "-dir", p.Dir, "-duration", d.String(),
-		"-warm-up", p.WarmUp.String(), "-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes))
+		"-warm-up", p.LeadIn.String(), "-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes))
+	if p.Prime > 0 { // the programs of releases before 0.5 lack the flag
+		command.Args = append(command.Args, "-prime", p.Prime.String())
+	}
 	var said bytes.Buffer
 	command.Stderr = &said
 	out, err := command.Output()

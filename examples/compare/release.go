@@ -28,13 +28,18 @@ var errLost = errors.New("lost more than 5 %")
 type releaseRow struct {
 	ratioRow // ours is the newer version
 	key      string
-	workload string                                     // of `compare lap`
-	onNodes  func(program, dir string) (outcome, error) // runs on new nodes of tidelock
+	workload string // of `compare lap`
+	onNodes  starter
 }
 
-// release measures two versions of Tidelock in pairs of laps, each on a new cluster.
+// starter starts nodes of a program in a new directory, and returns the runner of a load on them.
+// The caller calls stop even after an error.
+type starter func(program, dir string) (run runner, stop func(), err error)
+
+// release measures two versions of Tidelock in pairs of laps.
 type release struct {
 	plan
+	laps          schedule
 	before, after string
 	rows          []*releaseRow
 }
@@ -48,25 +53,28 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	keys := f.String("rows", "", "which, with commas, of "+r.keys()+"; "+defaultRows)
 	f.StringVar(&r.Dir, "dir", "", "where programs and data go and are removed; a temporary directory")
 	f.StringVar(&r.Procs, "procs", "1", "GOMAXPROCS of the library")
-	f.IntVar(&r.Runs, "pairs", 7, "pairs of laps")
 	f.IntVar(&r.Keys, "keys", 100_000, "different keys")
-	f.DurationVar(&r.Duration, "duration", time.Second, "of each lap")
+	r.laps = schedule{pairs: 7, warmUp: defaultWarmUp, duration: time.Second}
+	r.laps.addFlags(f)
 	if err := f.Parse(words); err != nil {
 		return err
 	}
-	if r.before == "" || r.Runs < 1 || r.Duration < 4*time.Millisecond {
-		return errors.New("-before is needed, -pairs must be positive, and -duration at least 4ms")
+	if r.before == "" {
+		return errors.New("-before is needed")
+	}
+	if err := r.laps.check(); err != nil {
+		return err
 	}
 	if err := r.choose(cmp.Or(*keys, defaultRows)); err != nil {
 		return err
 	}
-	r.WarmUp = r.Duration / 4
+	r.LeadIn = r.laps.duration / 4
 	return inTemporary(r.Dir, r.run)
 }
 
 // allRows returns the rows that can be chosen.
 func (r *release) allRows() (all []*releaseRow) {
-	add := func(key, name, workload string, onNodes func(program, dir string) (outcome, error)) {
+	add := func(key, name, workload string, onNodes starter) {
 		all = append(all, &releaseRow{ratioRow{name: name}, key, workload, onNodes})
 	}
 	add("logic", withLogic, withLogic, nil)
@@ -79,13 +87,12 @@ func (r *release) allRows() (all []*releaseRow) {
 	add("user-reads", "reads with access control", "", r.bench(100, true))
 	add("user-writes", "writes with access control", "", r.bench(0, true))
 	for _, l := range shopLoads {
-		add(l.key, "shop: "+l.key, "", func(program, dir string) (outcome, error) {
+		add(l.key, "shop: "+l.key, "", func(program, dir string) (runner, func(), error) {
 			s, err := openTidelockShop(program, dir)
-			defer s.Close()
-			if err != nil {
-				return outcome{}, err
+			if err == nil {
+				err = s.stock()
 			}
-			return s.measure(l, r.Duration)
+			return s.runner(l), s.Close, err
 		})
 	}
 	return all
@@ -115,7 +122,7 @@ func (r *release) choose(keys string) error {
 
 func (r *release) run(dir string) error {
 	var versions [2]*version
-	for i, name := range []string{r.before, r.after} {
+	for i, name := range []string{r.after, r.before} {
 		v, err := findVersion(name, filepath.Join(dir, fmt.Sprint("version", i)))
 		for _, row := range r.rows {
 			if err == nil {
@@ -127,17 +134,19 @@ func (r *release) run(dir string) error {
 			return err
 		}
 	}
-	// The two laps of a pair follow each other, and the versions take turns at being first.
-	for n := range r.Runs {
-		for _, rows := range r.laps() {
-			for _, i := range []int{n % 2, 1 - n%2} {
-				if err := r.lapOf(versions[i], i == 1, rows); err != nil {
-					return fmt.Errorf("%s: %w", versions[i].name, err)
-				}
-			}
+	if err := r.measureLibrary(versions); err != nil {
+		return err
+	}
+	for _, row := range r.rows {
+		if row.onNodes == nil {
+			continue
+		}
+		err := inTemporary(r.Dir, func(dir string) error { return r.measureNodes(versions, row, dir) })
+		if err != nil {
+			return err
 		}
 	}
-	return r.report(os.Stdout, versions[0].name, versions[1].name)
+	return r.report(os.Stdout, versions[1].name, versions[0].name)
 }
 
 // program returns the program that runs a row.
@@ -148,51 +157,57 @@ func (row *releaseRow) program() string {
 	return "tidelock"
 }
 
-// laps groups the rows by cluster: all workloads share one.
-func (r *release) laps() (all [][]*releaseRow) {
-	for i, row := range r.rows { // the workloads come first
-		if i > 0 && row.workload != "" {
-			all[0] = append(all[0], row)
-		} else {
-			all = append(all, []*releaseRow{row})
+// measureNodes runs a row on one cluster of each version.
+func (r *release) measureNodes(versions [2]*version, row *releaseRow, dir string) error {
+	var runners [2]runner
+	for i, v := range versions {
+		run, stop, err := row.onNodes(v.path("tidelock"), filepath.Join(dir, sideNames[i]))
+		defer stop()
+		if err != nil {
+			return fmt.Errorf("%s: %w", v.name, err)
 		}
+		runners[i] = run
 	}
-	return all
+	return r.laps.measure(&row.ratioRow, runners[0], runners[1])
 }
 
-// lapOf runs rows on a new cluster of a version.
-func (r *release) lapOf(v *version, isAfter bool, rows []*releaseRow) error {
-	outcomes, err := r.outcomes(v, rows)
-	for i, o := range outcomes {
-		if isAfter {
-			rows[i].ours.add(o)
-		} else {
-			rows[i].theirs.add(o)
-		}
-	}
-	return err
+// libraryRows returns the chosen rows that have a workload. They share their clusters.
+func (r *release) libraryRows() []*releaseRow {
+	return slices.DeleteFunc(slices.Clone(r.rows), func(row *releaseRow) bool {
+		return row.workload == ""
+	})
 }
 
-// outcomes returns an outcome for each row.
+// measureLibrary runs pairs of laps of all workloads, each lap on a new cluster.
+func (r *release) measureLibrary(versions [2]*version) error {
+	rows := r.libraryRows()
+	for n := 0; n < r.laps.pairs && len(rows) > 0; n++ {
+		for _, side := range inTurn(n) {
+			outcomes, err := r.outcomes(versions[side], rows)
+			if err != nil {
+				return fmt.Errorf("%s: %w", versions[side].name, err)
+			}
+			for i, row := range rows {
+				[2]*figure{&row.ours, &row.theirs}[side].add(outcomes[i])
+			}
+		}
+	}
+	return nil
+}
+
+// outcomes returns an outcome for each row. The cluster runs all workloads twice, and the first
+// round is its warm-up: that needs no flag which the program of an earlier release lacks.
 func (r *release) outcomes(v *version, rows []*releaseRow) (all []outcome, err error) {
-	if row := rows[0]; row.onNodes != nil {
-		err = inTemporary(r.Dir, func(dir string) error {
-			o, err := row.onNodes(v.path("tidelock"), filepath.Join(dir, "nodes"))
-			all = append(all, o)
-			fmt.Fprintf(os.Stderr, "%-20s %-40s %v\n", v.name, row.name, o)
-			return err
-		})
-		return all, err
-	}
 	var workloads []string
 	for _, row := range rows {
 		workloads = append(workloads, row.workload)
 	}
 	c := &contestant{System: system.Tidelock, Layout: apart, Program: v.path("compare")}
-	results, err := r.measure(c, r.Procs, strings.Join(workloads, ","), r.Duration)
+	results, err := r.measure(c, r.Procs+","+r.Procs, strings.Join(workloads, ","), r.laps.duration)
 	if err != nil {
 		return nil, err
 	}
+	results = results[len(results)/2:]
 	for _, w := range workloads {
 		i := slices.IndexFunc(results, func(r load.Result) bool { return r.Workload == w })
 		if i < 0 {
@@ -205,50 +220,36 @@ func (r *release) outcomes(v *version, rows []*releaseRow) (all []outcome, err e
 	return all, nil
 }
 
-func (r *release) redisSet(program, dir string) (outcome, error) {
+func (r *release) redisSet(program, dir string) (runner, func(), error) {
 	d, err := deploy(program, dir, false, false, "--script", "redis")
-	defer d.Close()
-	if err == nil {
-		_, err = redisLoads[0].run(d.leader, r.Keys, r.WarmUp)
-	}
-	if err != nil {
-		return outcome{}, err
-	}
-	return metered(d.pids(), func() (float64, error) {
-		return redisLoads[0].run(d.leader, r.Keys, r.Duration)
-	})
+	return meter(d.pids(), func(lap time.Duration) (float64, error) {
+		return redisLoads[0].run(d.leader, r.Keys, lap)
+	}), d.Close, err
 }
 
 // bench returns a load that goes through all that a node has around the library.
-func (r *release) bench(percentReads int, withAccess bool) func(_, _ string) (outcome, error) {
+func (r *release) bench(percentReads int, withAccess bool) starter {
 	const flags = "--keys 10000 --clients 256 --warm-up %v --duration %v --reads %d"
-	return func(program, dir string) (outcome, error) {
+	return func(program, dir string) (runner, func(), error) {
 		d, err := deploy(program, dir, false, withAccess)
-		defer d.Close()
 		if err == nil {
-			_, err = d.benchWith(fmt.Sprintf(flags, 0, 2*r.WarmUp, 0)) // so that the keys exist
+			_, err = d.benchWith(fmt.Sprintf(flags, 0, 2*r.LeadIn, 0)) // so that the keys exist
 		}
-		if err != nil {
-			return outcome{}, err
-		}
-		return metered(d.pids(), func() (float64, error) {
-			n, err := d.benchWith(fmt.Sprintf(flags, r.WarmUp, r.Duration, percentReads))
-			return float64(n) / r.Duration.Seconds(), err
-		})
+		return meter(d.pids(), func(lap time.Duration) (float64, error) {
+			n, err := d.benchWith(fmt.Sprintf(flags, r.LeadIn, lap, percentReads))
+			return float64(n) / lap.Seconds(), err
+		}), d.Close, err
 	}
 }
 
 // report prints the table. It returns errLost with the rows whose median ratio is too low.
 func (r *release) report(w io.Writer, before, after string) error {
 	var lost []string
-	fmt.Fprintf(w, "\nThousands of requests a second; medians of %d pairs of %v:\n\n"+
+	fmt.Fprintf(w, "\nThousands of requests a second. %v:\n\n"+
 		"| load | %s | %s | ratio | range | busy processors |\n|---|---|---|---|---|---|\n",
-		r.Runs, r.Duration, after, before)
+		r.laps, after, before)
 	for _, row := range r.rows {
-		var ratios []float64
-		for i, rate := range row.ours.rates {
-			ratios = append(ratios, rate/row.theirs.rates[i])
-		}
+		ratios := row.ratios()
 		ratio := medianOf(ratios)
 		fmt.Fprintf(w, "| %s | %.1f | %.1f | %.2f | %.2f–%.2f | %s |\n", row.name,
 			row.ours.median()/1000, row.theirs.median()/1000, ratio,

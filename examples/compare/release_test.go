@@ -27,8 +27,8 @@ func TestReleaseNamesTheRowsThatLostInMostPairs(t *testing.T) {
 	if !strings.Contains(w.String(), want) {
 		t.Errorf("no %q in %s", want, w.String())
 	}
-	if laps := r.laps(); len(laps) != 2 || len(laps[0]) != 2 {
-		t.Errorf("got the laps %v, want one of two workloads, and one of nodes", laps)
+	if rows := r.libraryRows(); len(rows) != 2 {
+		t.Errorf("got the rows %v, want two of the library", rows)
 	}
 	r.rows = r.rows[:1]
 	if r.report(&w, "old", "new") != nil {

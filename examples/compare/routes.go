@@ -32,31 +32,28 @@ const leastRouteRatio = 0.9
 
 // routeSpeed measures routes beside the same functions in the HTTP API.
 type routeSpeed struct {
+	schedule
 	program, dir, docs string
-	pairs              int
-	duration           time.Duration
 }
 
 // routeRow is a function that is called in both ways.
 type routeRow struct {
 	ratioRow            // ours is the route
 	route, api []string // arguments of h2load
-	ratios     []float64
 }
 
 // compareRoutes is `compare routes`.
 func compareRoutes(f *flag.FlagSet, words []string) error {
-	s := new(routeSpeed)
+	s := &routeSpeed{schedule: schedule{pairs: 7, warmUp: defaultWarmUp, duration: 2 * time.Second}}
+	s.addFlags(f)
 	f.StringVar(&s.program, "program", "tidelock", "absolute path of the program, or its name")
 	f.StringVar(&s.dir, "dir", "", "where data go and are removed; a temporary directory")
 	f.StringVar(&s.docs, "docs", "", "file whose part between markers is written; none")
-	f.IntVar(&s.pairs, "pairs", 7, "pairs of laps of each row")
-	f.DurationVar(&s.duration, "duration", 2*time.Second, "of each lap")
 	if err := f.Parse(words); err != nil {
 		return err
 	}
-	if s.pairs < 1 || s.duration < time.Millisecond {
-		return errors.New("-pairs must be positive, and -duration at least 1ms")
+	if err := s.check(); err != nil {
+		return err
 	}
 	return inTemporary(s.dir, s.run)
 }
@@ -83,36 +80,18 @@ func (s *routeSpeed) run(dir string) error {
 		{route: []string{route}, api: []string{api + "queries/count?page=home"}},
 	}
 	rows[0].name, rows[1].name = "POST, a command", "GET, a query"
-	for n := range s.pairs {
-		for _, row := range rows {
-			if err := s.pair(d, row, n%2 == 0); err != nil {
-				return fmt.Errorf("%s: %w", row.name, err)
-			}
+	on := func(args []string) runner {
+		return meter(d.pids(), func(lap time.Duration) (float64, error) {
+			n, err := h2load(lap, append([]string{"--h1"}, args...)...)
+			return float64(n) / lap.Seconds(), err
+		})
+	}
+	for _, row := range rows {
+		if err := s.measure(&row.ratioRow, on(row.route), on(row.api)); err != nil {
+			return err
 		}
 	}
 	return s.write(rows, measuredIn(time.Since(began), dir))
-}
-
-// pair runs one lap of each side.
-func (s *routeSpeed) pair(d *deployment, row *routeRow, isRouteFirst bool) error {
-	for _, isRoute := range []bool{isRouteFirst, !isRouteFirst} {
-		f, args := &row.theirs, row.api
-		if isRoute {
-			f, args = &row.ours, row.route
-		}
-		o, err := metered(d.pids(), func() (float64, error) {
-			n, err := h2load(s.duration, append([]string{"--h1"}, args...)...)
-			return float64(n) / s.duration.Seconds(), err
-		})
-		if err != nil {
-			return err
-		}
-		f.add(o)
-		fmt.Fprintf(os.Stderr, "%-60s %v\n", args[0], o)
-	}
-	last := len(row.ratios)
-	row.ratios = append(row.ratios, row.ours.rates[last]/row.theirs.rates[last])
-	return nil
 }
 
 // write prints the table, and returns an error if commands are too slow as routes.
@@ -123,14 +102,14 @@ func (s *routeSpeed) write(rows []*routeRow, measured string) error {
 		"|---|---|---|---|---|---|\n")
 	for _, r := range rows {
 		fmt.Fprintf(&w, "| %s | %v | %v | %.2f | %.2f to %.2f | %s |\n", r.name, r.ours, r.theirs,
-			medianOf(r.ratios), slices.Min(r.ratios), slices.Max(r.ratios), r.busy())
+			medianOf(r.ratios()), slices.Min(r.ratios()), slices.Max(r.ratios()), r.busy())
 	}
-	fmt.Fprintf(&w, "\n%s. Medians of %d pairs of laps of %v.\n", measured, s.pairs, s.duration)
+	fmt.Fprintf(&w, "\n%s. %v.\n", measured, s.schedule)
 	_, err := fmt.Print(w.String())
 	if s.docs != "" {
 		err = errors.Join(err, routesPart.replace(s.docs, w.String()))
 	}
-	if ratio := medianOf(rows[0].ratios); ratio < leastRouteRatio {
+	if ratio := medianOf(rows[0].ratios()); ratio < leastRouteRatio {
 		err = errors.Join(err, fmt.Errorf("a route has %.2f of the rate of a command, want %v", ratio,
 			leastRouteRatio))
 	}

@@ -50,8 +50,10 @@ func compareShards(flags *flag.FlagSet, words []string, out io.Writer) error {
 			return fmt.Errorf("-shards %s, -clients and -laps must be positive numbers", word)
 		}
 		rates, cpus := make([][]float64, len(sharded)), make([][]float64, len(sharded))
-		for range r.laps {
-			for i, s := range sharded {
+		for n := range r.laps {
+			for k := range sharded {
+				i := (k + n) % len(sharded) // each round starts with another system
+				s := sharded[i]
 				rate, cpu, err := r.lap(s)
 				if err != nil {
 					return fmt.Errorf("%s with %d groups: %w", s.Name, r.shards, err)
@@ -60,8 +62,8 @@ func compareShards(flags *flag.FlagSet, words []string, out io.Writer) error {
 			}
 		}
 		for i, s := range sharded {
-			fmt.Fprintf(out, "| %d | %s | %.0f | %.1f | %.2f |\n", r.shards, s.Name, median(rates[i]),
-				median(cpus[i]), median(cpus[i])/median(cpus[0]))
+			fmt.Fprintf(out, "| %d | %s | %.0f | %.1f | %.2f |\n", r.shards, s.Name, medianOf(rates[i]),
+				medianOf(cpus[i]), medianOf(cpus[i])/medianOf(cpus[0]))
 		}
 	}
 	return nil

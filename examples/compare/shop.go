@@ -27,7 +27,6 @@ var (
 // shop is a small application on three servers, and one client of it with its defaults.
 type shop struct {
 	*deployment
-	hasOrders bool // each customer has a full page
 
 	command    func(name string, args ...any) error
 	page       func(customer string) (rows int, err error) // decoded as any

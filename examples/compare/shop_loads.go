@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -25,18 +26,17 @@ type shopLoad struct {
 	key, name string
 	clients   int
 	request   func(*shop) error // nil: the page over HTTP, which only Tidelock has
-	isPage    bool
 }
 
 var shopLoads = []shopLoad{
-	{"transfer-16", "a transfer, 16 clients", 16, (*shop).transfer, false},
-	{"transfer", "a transfer, 256 clients", 256, (*shop).transfer, false},
-	{"order", "an order with two indexes, 256 clients", 256, (*shop).place, false},
+	{"transfer-16", "a transfer, 16 clients", 16, (*shop).transfer},
+	{"transfer", "**a transfer, 256 clients**", 256, (*shop).transfer},
+	{"order", "an order with two indexes, 256 clients", 256, (*shop).place},
 	{"page", "the newest 20 orders of a customer, 256 clients", 256,
-		func(s *shop) error { return wholePage(s.page(account(customers))) }, true},
+		func(s *shop) error { return wholePage(s.page(account(customers))) }},
 	{"page-structs", "the same, decoded into structs", 256,
-		func(s *shop) error { return wholePage(s.structPage(account(customers))) }, true},
-	{"page-http", "the same over HTTP, 256 connections", apiClients, nil, true},
+		func(s *shop) error { return wholePage(s.structPage(account(customers))) }},
+	{"page-http", "the same over HTTP, 256 connections", apiClients, nil},
 }
 
 // account returns one of the first n accounts.
@@ -57,41 +57,41 @@ func wholePage(rows int, err error) error {
 	return err
 }
 
-// measure runs a load for a time, after a quarter of that time as a warm-up.
-func (s *shop) measure(l shopLoad, d time.Duration) (outcome, error) {
-	if l.isPage && !s.hasOrders {
-		if err := s.placeOrders(); err != nil {
-			return outcome{}, err
+// runner returns the runner of a load. Its clients run for a quarter of a lap before they are
+// measured, and the replicas catch up before and after the lap.
+func (s *shop) runner(l shopLoad) runner {
+	load := s.pagesOverHTTP
+	if l.request != nil {
+		load = func(d time.Duration) (float64, error) {
+			return closedLoop(l.clients, d, func() error { return l.request(s) })
 		}
 	}
-	run := func(d time.Duration) (float64, error) {
-		if l.request == nil {
-			return s.pagesOverHTTP(d)
+	return func(d time.Duration) (o outcome, err error) {
+		if _, err = load(d / 4); err == nil {
+			err = s.settle()
 		}
-		return closedLoop(l.clients, d, func() error { return l.request(s) })
+		if err == nil {
+			o, err = meter(s.pids(), load)(d)
+		}
+		return o, errors.Join(err, s.settle())
 	}
-	if _, err := run(d / 4); err != nil {
-		return outcome{}, err
-	}
-	if err := s.settle(); err != nil {
-		return outcome{}, err
-	}
-	return metered(s.pids(), func() (float64, error) { return run(d) })
 }
 
-// placeOrders gives each customer a page of orders.
-func (s *shop) placeOrders() error {
+// stock gives each account a balance, and each customer a page of orders.
+func (s *shop) stock() error {
 	errs := make([]error, customers)
 	var all sync.WaitGroup
 	for i := range errs {
-		all.Go(func() { // ends with its last order
+		all.Go(func() { // ends with its last command
+			for n := 2 * i; n < accounts && errs[i] == nil; n += 2 * customers {
+				errs[i] = s.command("transfer", accountAt(n), accountAt(n+1), 1)
+			}
 			for n := 0; n < pageRows && errs[i] == nil; n++ {
 				errs[i] = s.command("place", accountAt(i), "tea", 1)
 			}
 		})
 	}
 	all.Wait()
-	s.hasOrders = true
 	return cmp.Or(errs...)
 }
 

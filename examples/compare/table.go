@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,12 +17,12 @@ var tablePart = part{
 	"<!-- table: begin; written by `make compare-table` -->", "<!-- table: end -->",
 }
 
-// withLogic is the workload of the headline.
+// withLogic is the workload of transfers.
 const withLogic = "with logic, 256 clients"
 
 // libraryRows are the workloads of the table that the libraries run.
 var libraryRows = []struct{ name, workload string }{
-	{"**" + withLogic + "**", withLogic},
+	{withLogic, withLogic},
 	{"puts, 16 clients", "16 clients"},
 	{"puts, 64 clients", "64 clients"},
 	{"puts, 256 clients", "256 clients"},
@@ -50,10 +49,10 @@ func isInTable(workload string) bool {
 type table struct {
 	plan
 	program string // tidelock
+	servers schedule
 
-	libraries []*contestant // Tidelock is the first
-	pairs     []*pair
-	servers   []int // the processes of the pairs
+	libraries  []*contestant // Tidelock is the first
+	serverRows []ratioRow
 }
 
 // compareTable is `compare table`.
@@ -63,17 +62,18 @@ func compareTable(f *flag.FlagSet, words []string) error {
 	f.StringVar(&t.Dir, "dir", "", "where data go and are removed; a temporary directory")
 	f.StringVar(&t.Docs, "docs", "", "file whose part between markers is written; none")
 	f.StringVar(&t.Procs, "procs", "1,2,4", "values of GOMAXPROCS for each library, with commas")
-	f.IntVar(&t.Runs, "runs", 3, "laps of each row")
 	f.IntVar(&t.Keys, "keys", 100_000, "different keys")
-	f.DurationVar(&t.Duration, "duration", 800*time.Millisecond,
-		"of each load on a library; loads on servers take about twice that")
+	t.servers = schedule{pairs: 3, warmUp: defaultWarmUp, duration: 1600 * time.Millisecond}
+	t.servers.addFlags(f)
+	f.Lookup("duration").Usage += "; a library runs each load for half of that"
 	if err := f.Parse(words); err != nil {
 		return err
 	}
-	if t.Runs < 1 || t.Duration < time.Millisecond {
-		return errors.New("-runs must be positive, and -duration at least 1ms")
+	if err := t.servers.check(); err != nil {
+		return err
 	}
-	t.WarmUp = t.Duration / 4
+	t.Runs, t.Prime, t.Duration = t.servers.pairs, t.servers.warmUp, t.servers.duration/2
+	t.LeadIn = t.Duration / 4
 	began := time.Now()
 	if err := t.measureServers(); err != nil { // first, because they need outside programs
 		return err
@@ -153,10 +153,7 @@ func (t *table) rows() (all []ratioRow) {
 		ours := fastest(t.libraries[0].byThreads(r.workload))
 		all = append(all, ratioRow{r.name, ours, fastest(others)})
 	}
-	for _, p := range t.pairs {
-		all = append(all, p.ratioRow)
-	}
-	return all
+	return append(all, t.serverRows...)
 }
 
 func (t *table) text(took time.Duration) string {
@@ -166,9 +163,9 @@ func (t *table) text(took time.Duration) string {
 	for _, f := range t.libraries[0].byThreads(withLogic) {
 		logic = append(logic, f.String())
 	}
-	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\n%s. Medians of %d laps, "+
-		"in turn, of %v for a library; %d keys, values of %d bytes (`redis-benchmark`: 3).\n",
-		strings.Join(logic, "; "), measuredIn(took, t.Dir), t.Runs, t.Duration, t.Keys, t.Bytes)
+	fmt.Fprintf(&w, "\nTidelock with logic, by threads: %s.\n\n%s. %v; laps of a library have %v. "+
+		"%d keys, values of %d bytes (`redis-benchmark`: 3).\n",
+		strings.Join(logic, "; "), measuredIn(took, t.Dir), t.servers, t.Duration, t.Keys, t.Bytes)
 	for _, c := range t.libraries {
 		if n, cause := c.errors(); n > 0 {
 			fmt.Fprintf(&w, "\n%d requests to %s failed, the first with: %s.\n", n, c.Name, cause)

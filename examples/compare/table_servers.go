@@ -33,8 +33,8 @@ var redisRatePattern = regexp.MustCompile(`(?m)^"[A-Z]+","(\d+)`)
 
 // pair is a row whose loads come from other programs. A load returns its requests a second.
 type pair struct {
-	ratioRow
-	onOurs, onTheirs func() (float64, error)
+	name, beside string
+	ours, theirs func(time.Duration) (float64, error)
 }
 
 // measureServers measures the rows of the program tidelock, with its defaults.
@@ -67,83 +67,71 @@ func (t *table) measureServers() (err error) {
 	server := http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	defer server.Close()
 	go func() { _ = server.Serve(empty) }() // ends with Close
-	t.servers = slices.Concat(kv.pids(), ours.pids(), theirs.pids())
-	t.addSessions(kv)
-	t.addHTTP(dir, kv.leader, empty.Addr().String())
-	t.addRedis(ours.leader, theirs.leader)
-	for range t.Runs {
-		for _, p := range t.pairs {
-			err := p.measure(t.servers)
-			if err != nil {
-				fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", p.name, err)
-				err = p.measure(t.servers)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", p.name, err)
-			}
+	pids := slices.Concat(kv.pids(), ours.pids(), theirs.pids())
+	for _, p := range slices.Concat(t.sessionPairs(kv), httpPairs(dir, kv.leader, empty.Addr()),
+		t.redisPairs(ours.leader, theirs.leader)) {
+		row := ratioRow{name: p.name, theirs: figure{name: p.beside}}
+		err := t.servers.measure(&row, repeated(meter(pids, p.ours)), repeated(meter(pids, p.theirs)))
+		if err != nil {
+			return err
 		}
+		t.serverRows = append(t.serverRows, row)
 	}
 	return nil
 }
 
-// measure runs one lap.
-func (p *pair) measure(servers []int) error {
-	ours, err := metered(servers, p.onOurs)
-	if err != nil {
-		return err
+// repeated returns a runner that repeats a failed lap once.
+func repeated(run runner) runner {
+	return func(d time.Duration) (outcome, error) {
+		o, err := run(d)
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "this lap is repeated: %v\n", err)
+			return run(d)
+		}
+		return o, nil
 	}
-	theirs, err := metered(servers, p.onTheirs)
-	if err != nil {
-		return err
-	}
-	p.ours.add(ours)
-	p.theirs.add(theirs)
-	fmt.Fprintf(os.Stderr, "%-50s %v beside %v\n", p.name, ours, theirs)
-	return nil
 }
 
-func (t *table) add(name, beside string, ours, theirs func() (float64, error)) {
-	r := ratioRow{name: name, theirs: figure{name: beside}}
-	t.pairs = append(t.pairs, &pair{r, ours, theirs})
-}
-
-func (t *table) addSessions(d *deployment) {
+func (t *table) sessionPairs(kv *deployment) (all []pair) {
 	for _, clients := range []int{64, 256} {
-		bench := func(flags string) func() (float64, error) {
-			return func() (float64, error) {
-				n, err := d.benchWith(fmt.Sprintf("--warm-up %v --duration %v --keys %d --clients %d %s",
-					t.WarmUp, 2*t.Duration, t.Keys, clients, flags))
-				return float64(n) / (2 * t.Duration).Seconds(), err
+		bench := func(flags string) func(time.Duration) (float64, error) {
+			return func(d time.Duration) (float64, error) {
+				n, err := kv.benchWith(fmt.Sprintf("--warm-up %v --duration %v --keys %d --clients %d %s",
+					t.LeadIn, d, t.Keys, clients, flags))
+				return float64(n) / d.Seconds(), err
 			}
 		}
-		t.add(fmt.Sprintf("`tidelock bench` with sessions, %d clients", clients), "without sessions",
-			bench(""), bench("--no-session"))
+		name := fmt.Sprintf("`tidelock bench` with sessions, %d clients", clients)
+		all = append(all, pair{name, "without sessions", bench(""), bench("--no-session")})
 	}
+	return all
 }
 
-func (t *table) addHTTP(dir, ours, empty string) {
-	d := 2 * t.Duration
-	t.add(fmt.Sprintf("HTTP writes, %d connections", apiClients), "empty net/http handler, 1 thread",
-		func() (float64, error) {
+func httpPairs(dir, ours string, empty net.Addr) []pair {
+	return []pair{{
+		fmt.Sprintf("HTTP writes, %d connections", apiClients), "empty net/http handler, 1 thread",
+		func(d time.Duration) (float64, error) {
 			n, err := tidelockPut.load(dir, ours, false, d)
 			return float64(n) / d.Seconds(), err
-		}, func() (float64, error) {
-			n, err := tidelockPut.send(dir, empty, false, d)
+		}, func(d time.Duration) (float64, error) {
+			n, err := tidelockPut.send(dir, empty.String(), false, d)
 			return float64(n) / d.Seconds(), err
-		})
+		},
+	}}
 }
 
-func (t *table) addRedis(ours, theirs string) {
+func (t *table) redisPairs(ours, theirs string) (all []pair) {
 	for _, l := range redisLoads {
-		on := func(address string) func() (float64, error) {
-			return func() (float64, error) { return l.run(address, t.Keys, 2*t.Duration) }
+		on := func(address string) func(time.Duration) (float64, error) {
+			return func(d time.Duration) (float64, error) { return l.run(address, t.Keys, d) }
 		}
 		name := fmt.Sprintf("Redis `%s`, %d connections", l.command, l.connections)
 		if l.pipeline > 1 {
 			name += fmt.Sprintf(", `-P %d`", l.pipeline)
 		}
-		t.add(name, "Redis with two replicas", on(ours), on(theirs))
+		all = append(all, pair{name, "Redis with two replicas", on(ours), on(theirs)})
 	}
+	return all
 }
 
 // run takes about d, and returns the requests a second. The program fails if any gets an error.

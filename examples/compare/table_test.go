@@ -29,7 +29,7 @@ func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {
 	}}
 	text := all.text(0)
 	for _, want := range []string{
-		"256 clients** | 29.0 ±100%, 1 thread | " +
+		"with logic, 256 clients | 29.0 ±100%, 1 thread | " +
 			"20.0 ±10%, hashicorp/raft, 2 threads | 1.45 | 0.6 / 0.4 |",
 		"by threads: 29.0 ±100%, 1 thread; 20.0 ±198%, 2 threads.",
 	} {

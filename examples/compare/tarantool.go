@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -17,78 +16,95 @@ var tarantoolPart = part{
 
 // shops measures the loads of a shop on Tidelock and on Tarantool.
 type shops struct {
+	schedule
 	program, dir, docs string
-	runs               int
-	duration           time.Duration
+	storedRows         int // for the figures of memory
 
 	rows []ratioRow // one for each of shopLoads
 }
 
 // compareTarantool is `compare tarantool`.
 func compareTarantool(f *flag.FlagSet, words []string) error {
-	s := &shops{rows: make([]ratioRow, len(shopLoads))}
+	s := &shops{schedule: schedule{pairs: 5, warmUp: defaultWarmUp, duration: time.Second}}
+	s.addFlags(f)
 	f.StringVar(&s.program, "program", "tidelock", "absolute path of the program, or its name")
 	f.StringVar(&s.dir, "dir", "", "where data go and are removed; a temporary directory")
 	f.StringVar(&s.docs, "docs", "", "file whose part between markers is written; none")
-	f.IntVar(&s.runs, "runs", 3, "laps of each row")
-	f.DurationVar(&s.duration, "duration", 2*time.Second, "of each lap")
+	f.IntVar(&s.storedRows, "rows", 1_000_000, "number of rows whose memory is measured")
 	if err := f.Parse(words); err != nil {
 		return err
 	}
-	if s.runs < 1 || s.duration < 4*time.Millisecond {
-		return errors.New("-runs must be positive, and -duration at least 4ms")
+	if s.storedRows < 1 {
+		return errors.New("-rows must be positive")
 	}
+	if err := s.check(); err != nil {
+		return err
+	}
+	return s.run()
+}
+
+func (s *shops) run() error {
 	out, err := exec.Command("tarantool", "--version").Output()
 	if err != nil {
 		return fmt.Errorf("run the program of the package tarantool: %w", err)
 	}
 	version, _, _ := strings.Cut(string(out), "\n")
 	began := time.Now()
-	for n := range s.runs {
-		for _, isOurs := range []bool{n%2 == 0, n%2 != 0} {
-			if err := inTemporary(s.dir, func(dir string) error { return s.lap(dir, isOurs) }); err != nil {
-				return err
-			}
-		}
+	if err := inTemporary(s.dir, s.measureLoads); err != nil {
+		return err
 	}
-	text := "\n" + ratioTable("Tarantool", s.rows) + fmt.Sprintf(
-		"\n%s. %s. Medians of %d laps of %v, in turn, each on new servers.\n",
-		measuredIn(time.Since(began), s.dir), version, s.runs, s.duration)
+	memory, err := s.measureMemory()
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("\n%s\n%s\n%s. %s. %v.\n", ratioTable("Tarantool", s.rows), memory,
+		measuredIn(time.Since(began), s.dir), version, s.schedule)
 	if _, err := fmt.Print(text); err != nil || s.docs == "" {
 		return err
 	}
 	return tarantoolPart.replace(s.docs, text)
 }
 
-// lap runs all loads on a new shop.
-func (s *shops) lap(dir string, isOurs bool) error {
-	name, open := "Tarantool", openTarantoolShop
-	if isOurs {
-		name, open = "Tidelock", func(dir string) (*shop, error) {
-			return openTidelockShop(s.program, dir)
-		}
-	}
-	one, err := open(filepath.Join(dir, "shop"))
-	defer one.Close()
+// measureLoads runs all loads on one shop of each kind.
+func (s *shops) measureLoads(dir string) error {
+	ours, err := openTidelockShop(s.program, filepath.Join(dir, "ours"))
+	defer ours.Close()
 	if err != nil {
-		return fmt.Errorf("start %s: %w", name, err)
+		return fmt.Errorf("start Tidelock: %w", err)
 	}
-	for i, l := range shopLoads {
-		row := &s.rows[i]
-		row.name = l.name
-		f := &row.ours
-		if !isOurs {
-			f = &row.theirs
-			if l.request == nil {
-				continue
-			}
+	theirs, err := openTarantoolShop(filepath.Join(dir, "theirs"))
+	defer theirs.Close()
+	if err != nil {
+		return fmt.Errorf("start Tarantool: %w", err)
+	}
+	if err := errors.Join(ours.stock(), theirs.stock()); err != nil {
+		return err
+	}
+	for _, l := range shopLoads {
+		row, other := ratioRow{name: l.name}, theirs.runner(l)
+		if l.request == nil {
+			other = nil
 		}
-		o, err := one.measure(l, s.duration)
-		if err != nil {
-			return fmt.Errorf("%s, %s: %w", name, l.name, err)
+		if err := s.measure(&row, ours.runner(l), other); err != nil {
+			return err
 		}
-		f.add(o)
-		fmt.Fprintf(os.Stderr, "%-10s %-50s %v\n", name, l.name, o)
+		s.rows = append(s.rows, row)
 	}
 	return nil
+}
+
+// measureMemory returns the table of the memory.
+func (s *shops) measureMemory() (string, error) {
+	var ours filled
+	var theirs float64
+	err := errors.Join(inTemporary(s.dir, func(dir string) (err error) {
+		ours, err = fillNode(s.program, dir, s.storedRows, false)
+		return err
+	}), inTemporary(s.dir, func(dir string) (err error) {
+		theirs, err = fillTarantool(dir, s.storedRows)
+		return err
+	}))
+	return fmt.Sprintf("| memory | Tidelock | Tarantool | ratio |\n|---|---|---|---|\n"+
+		"| resident bytes a row, with %s rows | %.0f | %.0f | %.2f |\n",
+		thousands(float64(s.storedRows)), ours.bytes, theirs, ours.bytes/theirs), err
 }

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"time"
+)
+
+// runner runs a load for about the time given.
+type runner func(time.Duration) (outcome, error)
+
+// schedule says how the two sides of a row are measured.
+type schedule struct {
+	pairs            int
+	warmUp, duration time.Duration
+}
+
+const (
+	defaultWarmUp = 3 * time.Second
+	minLap        = 4 * time.Millisecond // h2load may run for a quarter, and takes whole milliseconds
+)
+
+// addFlags declares the flags of a schedule. Its fields are their defaults.
+func (s *schedule) addFlags(f *flag.FlagSet) {
+	f.IntVar(&s.pairs, "pairs", s.pairs, "pairs of laps of each row")
+	f.DurationVar(&s.warmUp, "warm-up", s.warmUp, "of each side of a row, before its first lap")
+	f.DurationVar(&s.duration, "duration", s.duration, "of each lap")
+}
+
+func (s schedule) check() error {
+	if s.pairs < 1 || min(s.warmUp, s.duration) < minLap {
+		return errors.New("-pairs must be positive, and -warm-up and -duration at least 4ms")
+	}
+	return nil
+}
+
+// String describes the schedule for the line below a table.
+func (s schedule) String() string {
+	return fmt.Sprintf("Medians of %d pairs of laps of %v, after a warm-up of %v", s.pairs,
+		s.duration, s.warmUp)
+}
+
+// measure warms both sides of a row, and then runs pairs of laps. The sides take turns at being
+// first. theirs may be nil.
+func (s schedule) measure(row *ratioRow, ours, theirs runner) error {
+	runners, figures := [2]runner{ours, theirs}, [2]*figure{&row.ours, &row.theirs}
+	for n := range 1 + s.pairs {
+		isWarmUp, d := n == 0, s.duration
+		if isWarmUp {
+			d = s.warmUp
+		}
+		for _, side := range inTurn(n) {
+			if runners[side] == nil {
+				continue
+			}
+			o, err := runners[side](d)
+			if err != nil {
+				return fmt.Errorf("%s, %s: %w", row.name, sideNames[side], err)
+			}
+			if !isWarmUp {
+				figures[side].add(o)
+				fmt.Fprintf(os.Stderr, "%-50s %-6s %v\n", row.name, sideNames[side], o)
+			}
+		}
+	}
+	return nil
+}
+
+var sideNames = [2]string{"ours", "theirs"}
+
+// inTurn returns the order of the two sides in pair n.
+func inTurn(n int) [2]int { return [2]int{n % 2, 1 - n%2} }
+
+// ratios returns the ratio of the rates of each pair.
+func (r ratioRow) ratios() (all []float64) {
+	for i, rate := range r.ours.rates {
+		all = append(all, rate/r.theirs.rates[i])
+	}
+	return all
+}
+
+// meter returns the runner of a load that returns its requests a second; see metered.
+func meter(servers []int, load func(time.Duration) (float64, error)) runner {
+	return func(d time.Duration) (outcome, error) {
+		return metered(servers, func() (float64, error) { return load(d) })
+	}
+}

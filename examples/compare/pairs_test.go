@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestBothSidesAreWarmedAndTakeTurns(t *testing.T) {
+	var laps []string
+	side := func(name string) runner {
+		return func(d time.Duration) (outcome, error) {
+			laps = append(laps, fmt.Sprint(name, d))
+			return outcome{rate: float64(len(laps))}, nil
+		}
+	}
+	var row ratioRow
+	s := schedule{pairs: 3, warmUp: 5 * time.Second, duration: time.Second}
+	if err := s.measure(&row, side("a"), side("b")); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := strings.Join(laps, " "), "a5s b5s b1s a1s a1s b1s b1s a1s"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if got, want := row.ratios(), []float64{4.0 / 3, 5.0 / 6, 8.0 / 7}; !slices.Equal(got, want) {
+		t.Errorf("got the ratios %v, want %v", got, want)
+	}
+}
