@@ -3,7 +3,7 @@
 //
 // A Write becomes one frame, appended with one write and made durable with one fdatasync, whatever
 // the number of groups and entries in it. Frames fill segments, files of a fixed length that are
-// written with zeros and synced before their first use, so that fdatasync has no metadata to write.
+// written with zeros before their first use (zeros.go), so that fdatasync has no metadata to write.
 // An index in memory has the position of each entry. Entries are read from the files and checked at
 // each read.
 //

@@ -51,8 +51,10 @@ type Log struct {
 	spares      []*segment // old files to be reused for new segments
 	syncFailure error      // a failed sync in maintain; the next Write returns it
 
-	// maintaining is held while segments are created and removed.
+	// maintaining is held while segments are created and removed; see lockMaintaining.
 	maintaining   sync.Mutex
+	waiting       atomic.Int32  // goroutines that wait for maintaining
+	hurry         chan struct{} // see endRest; nil: Config.Inline
 	short         atomic.Bool   // the last attempt to create a segment failed with core.ErrFull
 	fitting       atomic.Int64  // the longest segment that the disk has room for; see measure
 	removalFailed bool          // guarded by maintaining; segments are no longer removed
@@ -89,6 +91,7 @@ func Open(fsys vfs.FS, dir string, c Config) (*Log, error) {
 	l.untidy.Store(true)
 	if !l.config.Inline {
 		l.wake, l.ended = make(chan struct{}, 1), make(chan struct{})
+		l.hurry = make(chan struct{}, 1)
 		go l.maintainLoop() // ended by Close
 	}
 	l.retire()
@@ -136,7 +139,7 @@ func (l *Log) begin(needsSummary bool) error {
 	l.measure()
 	if len(l.index.segments) == 0 {
 		size := alignUp(max(min(l.config.SegmentBytes/firstFraction, l.fitting.Load()), minSegmentBytes))
-		s, err := makeSegment(l.fs, l.dir, l.header(1, size), nil, true)
+		s, err := makeSegment(l.fs, l.dir, l.header(1, size), nil, atOnce)
 		if err != nil {
 			return err
 		}
@@ -259,6 +262,7 @@ func (l *Log) Close() error {
 	l.closed = true
 	l.mu.Unlock()
 	if l.wake != nil {
+		endRest(l)
 		close(l.wake)
 		<-l.ended
 	}

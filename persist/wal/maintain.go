@@ -96,7 +96,7 @@ func (l *Log) maintain() {
 // maintainOnce makes or removes one segment, and reports whether it did. A Write that needs the
 // next segment thus waits for one removal at most.
 func maintainOnce(l *Log) bool {
-	l.maintaining.Lock()
+	lockMaintaining(l)
 	defer l.maintaining.Unlock()
 	l.measure()
 	l.mu.RLock()
@@ -114,7 +114,7 @@ func maintainOnce(l *Log) bool {
 		err = l.recycle(retired[0])
 		l.removalFailed = err != nil
 	case wanted:
-		err = l.makeNext(size)
+		err = l.makeNext(size, besideWrites(l))
 	default:
 		return false
 	}
@@ -157,10 +157,12 @@ func fittingBytes(free, size uint64) int64 {
 }
 
 // makeNext makes the next segment. The caller holds maintaining.
-func (l *Log) makeNext(size int64) error {
+func (l *Log) makeNext(size int64, pace zeroPace) error {
 	l.mu.Lock()
 	l.wanted = false
-	zeros := l.meanFrame < largeFrame
+	if l.meanFrame >= largeFrame { // writing everything twice would cost more than it saves
+		pace = nil
+	}
 	h := l.header(l.active().number+1, alignUp(size))
 	var spare *segment
 	if n := len(l.spares); n > 0 && l.spares[n-1].size >= size {
@@ -170,7 +172,7 @@ func (l *Log) makeNext(size int64) error {
 	if h.number > 1<<32-1 || h.size > maxSegmentBytes*2 {
 		return fmt.Errorf("create segment %d of %d bytes: %w", h.number, h.size, core.ErrTooLarge)
 	}
-	s, err := makeSegment(l.fs, l.dir, h, spare, zeros)
+	s, err := makeSegment(l.fs, l.dir, h, spare, pace)
 	l.short.Store(errors.Is(err, core.ErrFull))
 	if err != nil {
 		return err
@@ -189,7 +191,7 @@ func (l *Log) ensureNext(size int64) error {
 	if isReady { // without waiting for a removal
 		return nil
 	}
-	l.maintaining.Lock()
+	lockMaintaining(l)
 	defer l.maintaining.Unlock()
 	l.measure()
 	l.mu.Lock()
@@ -206,7 +208,7 @@ func (l *Log) ensureNext(size int64) error {
 			return err
 		}
 	}
-	return l.makeNext(size)
+	return l.makeNext(size, atOnce)
 }
 
 // retire removes the oldest segments from the index while they have no live entries. The checkpoint

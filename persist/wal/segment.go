@@ -103,40 +103,6 @@ func readFull(r io.ReaderAt, buf []byte, off int64) error {
 	return nil
 }
 
-// zeroPiece bounds the bytes between two syncs while a segment is made, so that the sync of a Write
-// to the active segment does not wait long.
-const zeroPiece = 1 << 20
-
-// reserve extends a new file to its full length and syncs it.
-//
-// The preallocation detects a full disk early. Zeros make later appends faster: on ext4 a write and
-// fdatasync of 4 KiB take 0.18 ms in a file of zeros, 0.28 ms in a preallocated one (each sync
-// commits the used extent to the journal), and 0.31 ms at the end of a growing file. For a log with
-// large frames the zeros are omitted, because writing everything twice would cost more than it
-// saves.
-func reserve(f vfs.File, size int64, zeros bool) error {
-	if err := f.Preallocate(0, size); err != nil {
-		return fullError(err)
-	}
-	if !zeros {
-		return syncError(f.Sync())
-	}
-	return writeZeros(f, size)
-}
-
-func writeZeros(f vfs.File, size int64) error {
-	zeros := make([]byte, min(size, zeroPiece))
-	for off := int64(0); off < size; off += int64(len(zeros)) {
-		if _, err := f.WriteAt(zeros[:min(size-off, int64(len(zeros)))], off); err != nil {
-			return fullError(err)
-		}
-		if err := f.Sync(); err != nil {
-			return syncError(err)
-		}
-	}
-	return nil
-}
-
 // syncError wraps the error of a sync in core.ErrSync: nothing is retried on that disk.
 func syncError(err error) error {
 	if err == nil {
@@ -158,7 +124,7 @@ func fullError(err error) error {
 // makeSegment makes a segment durably, from a spare if there is one. It syncs the header before it
 // renames the file, so that a file with the name of a segment always has a valid header.
 func makeSegment(
-	fsys vfs.FS, dir string, h header, spare *segment, zeros bool,
+	fsys vfs.FS, dir string, h header, spare *segment, pace zeroPace,
 ) (*segment, error) {
 	s := &segment{header: h, path: filepath.Join(dir, segmentName(h.number))}
 	s.refs.Store(1)
@@ -167,7 +133,7 @@ func makeSegment(
 	if spare != nil {
 		from, s.file, s.size = spare.path, spare.file, spare.size
 	} else if s.file, err = fsys.Create(from); err == nil {
-		err = reserve(s.file, h.size, zeros)
+		err = reserve(s.file, h.size, pace)
 	} else {
 		err = fullError(err)
 	}

@@ -125,7 +125,7 @@ func (t *tidier) sparse(room, worth int64) (last *segment, fresh int64) {
 
 func (t *tidier) removeSpares() error {
 	l := t.log
-	l.maintaining.Lock()
+	lockMaintaining(l)
 	l.mu.Lock()
 	spares := l.spares
 	l.spares = nil
@@ -152,7 +152,7 @@ func (t *tidier) shorten(s *segment, size int64) error {
 		l.untidy.Store(!isUnwritable)
 		return nil
 	}
-	l.maintaining.Lock() // before a Write can look for the next segment
+	lockMaintaining(l) // before a Write can look for the next segment
 	l.mu.Lock()
 	long := l.next
 	l.next = nil
@@ -163,7 +163,7 @@ func (t *tidier) shorten(s *segment, size int64) error {
 		err = l.remove(long)
 	}
 	if err == nil {
-		err = l.makeNext(size)
+		err = l.makeNext(size, atOnce)
 	}
 	l.maintaining.Unlock()
 	if err != nil {
