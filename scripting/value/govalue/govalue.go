@@ -38,7 +38,7 @@ func Append(dst []byte, v any) ([]byte, error) { return gocodec.AppendArgument(d
 func Decode[T any](src []byte) (result T, err error) {
 	v, err := gocodec.DecodeResult(src, reflect.TypeFor[T]())
 	if err == nil {
-		reflect.ValueOf(&result).Elem().Set(v)
+		result = *v.Addr().Interface().(*T)
 	}
 	return result, err
 }
