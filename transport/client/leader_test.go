@@ -163,3 +163,35 @@ func askBesideSilent(t *testing.T, known bool, kind core.RequestKind) {
 		t.Errorf("%d requests waited for the leader, want one; it was found: %v", late, led)
 	}
 }
+
+func TestRequestsToAKnownLeaderNeedNoLock(t *testing.T) {
+	n := &node{id: 1}
+	n.set(func(r core.Request) *core.Reply {
+		if r.Kind == core.RequestSession && isOpening(r) {
+			return &core.Reply{Leader: 1, Result: core.Result{Value: []byte{7: 9}}}
+		}
+		return n.echo(r)
+	})
+	n.start(t, native.Config{})
+	c := openWithSessions(t, client.Config{Endpoints: []string{n.addr()}})
+	done := make(chan error, 1)
+	both := func() {
+		_, putErr := c.Do(t.Context(), put("x"))
+		_, getErr := c.Do(t.Context(), get("x"))
+		done <- errors.Join(putErr, getErr)
+	}
+	both()
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	defer client.HoldLock(c)()
+	go both() // ends at the latest when the lock is released
+	select {
+	case err := <-done:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("the requests wait for the lock")
+	}
+}

@@ -1,6 +1,9 @@
 package language
 
-import "github.com/tidelock-raft/tidelock/scripting/internal/script"
+import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+)
 
 // AvoidDirectPaths makes a loaded script take the general paths.
 func AvoidDirectPaths(s *script.Script) {
@@ -13,3 +16,46 @@ func AvoidDirectPaths(s *script.Script) {
 
 // Limit sets the limits of the next calls, which may be lower than a script can declare.
 func Limit(s *script.Script, limits script.Usage) { s.Interpreter.(*interpreter).vm.Limit(limits) }
+
+// Taken counts the direct paths of calls.
+type Taken struct {
+	Gets, Sets int // through accessors
+	Fetched    int // of Gets: the Fetcher had the row
+	Records    int // of Sets: encodeRecord takes the value
+}
+
+// CountDirectPaths makes a loaded script count its direct paths. That raises the price of records.
+func CountDirectPaths(s *script.Script) *Taken {
+	taken := new(Taken)
+	for _, o := range s.Interpreter.(*interpreter).declared {
+		if a, ok := o.Accessors.(*accessors); ok {
+			o.Accessors = counted{a, taken}
+		}
+	}
+	return taken
+}
+
+type counted struct {
+	*accessors
+	taken *Taken
+}
+
+func (c counted) Get(f *lua.Frame, key lua.Value) lua.Value {
+	c.taken.Gets++
+	if ahead := c.s.Fetcher; key.IsString() {
+		if _, ok := ahead.Next(c.number, key.Text()); ok {
+			c.taken.Fetched++
+		}
+	}
+	return c.accessors.Get(f, key)
+}
+
+func (c counted) Set(f *lua.Frame, key, v lua.Value) {
+	c.taken.Sets++
+	if t := v.Table(); t != nil {
+		if _, ok := c.s.encodeRecord(nil, t); ok {
+			c.taken.Records++
+		}
+	}
+	c.accessors.Set(f, key, v)
+}

@@ -182,6 +182,19 @@ func TestUnknownKeysAreFetchedAtMostEvery30Seconds(t *testing.T) {
 	})
 }
 
+func TestTokenIsVerifiedOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		token := w.Token(w.key, nil)
+		w.want(token, "app:ann")
+		first := w.set.verified[token]
+		pass(time.Minute)
+		w.want(token, "app:ann")
+		if first == nil || w.set.verified[token] != first {
+			t.Error("the signature was verified again")
+		}
+	})
+}
+
 func TestRememberedTokenEndsWithItsKeyOrItsTime(t *testing.T) {
 	inWorld(t, func(w *world) {
 		long, short := w.Token(w.key, nil), w.Token(w.key, claims{"exp": time.Now().Unix() + 5})
