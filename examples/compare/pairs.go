@@ -87,3 +87,15 @@ func meter(servers []int, load func(time.Duration) (float64, error)) runner {
 		return metered(servers, func() (float64, error) { return load(d) })
 	}
 }
+
+// repeated returns a runner that repeats a failed lap once. h2load sometimes does not end.
+func repeated(run runner) runner {
+	return func(d time.Duration) (outcome, error) {
+		o, err := run(d)
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "this lap is repeated: %v\n", err)
+			return run(d)
+		}
+		return o, nil
+	}
+}

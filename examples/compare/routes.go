@@ -81,10 +81,10 @@ func (s *routeSpeed) run(dir string) error {
 	}
 	rows[0].name, rows[1].name = "POST, a command", "GET, a query"
 	on := func(args []string) runner {
-		return meter(d.pids(), func(lap time.Duration) (float64, error) {
+		return repeated(meter(d.pids(), func(lap time.Duration) (float64, error) {
 			n, err := h2load(lap, append([]string{"--h1"}, args...)...)
 			return float64(n) / lap.Seconds(), err
-		})
+		}))
 	}
 	for _, row := range rows {
 		if err := s.measure(&row.ratioRow, on(row.route), on(row.api)); err != nil {

@@ -80,18 +80,6 @@ func (t *table) measureServers() (err error) {
 	return nil
 }
 
-// repeated returns a runner that repeats a failed lap once.
-func repeated(run runner) runner {
-	return func(d time.Duration) (outcome, error) {
-		o, err := run(d)
-		if err != nil {
-			fmt.Fprintf(os.Stderr, "this lap is repeated: %v\n", err)
-			return run(d)
-		}
-		return o, nil
-	}
-}
-
 func (t *table) sessionPairs(kv *deployment) (all []pair) {
 	for _, clients := range []int{64, 256} {
 		bench := func(flags string) func(time.Duration) (float64, error) {

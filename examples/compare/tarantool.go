@@ -81,11 +81,11 @@ func (s *shops) measureLoads(dir string) error {
 		return err
 	}
 	for _, l := range shopLoads {
-		row, other := ratioRow{name: l.name}, theirs.runner(l)
+		row, own, other := ratioRow{name: l.name}, ours.runner(l), theirs.runner(l)
 		if l.request == nil {
-			other = nil
+			own, other = repeated(own), nil
 		}
-		if err := s.measure(&row, ours.runner(l), other); err != nil {
+		if err := s.measure(&row, own, other); err != nil {
 			return err
 		}
 		s.rows = append(s.rows, row)
