@@ -79,8 +79,8 @@ func TestExamplesTakeTheDirectPaths(t *testing.T) {
 	bank.want(language.Taken{Gets: 3, Fetched: 3}, script.Query, "total", accounts)
 }
 
-// TestRedisTakesItsShortCuts compares the steps of frequent commands with those of similar ones that
-// take the general path.
+// TestRedisTakesItsShortCuts compares the steps of frequent commands with those of similar ones
+// that take the general path.
 func TestRedisTakesItsShortCuts(t *testing.T) {
 	redis := loadShipped(t, scripting.NewestRedis().Text)
 	redis.want(language.Taken{Gets: 1, Sets: 1}, script.Command, "set", "k", "v")
