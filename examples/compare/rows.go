@@ -32,7 +32,8 @@ var (
 
 const (
 	rowsPerWrite = 1000
-	pagesPerLook = 50 // between two looks at the number of garbage collections
+	pagesPerLook = 50               // between two looks at the number of garbage collections
+	restartTime  = 10 * time.Minute // a node may have to replay all inserts
 )
 
 // filled is what a node has needed for its rows.
@@ -144,7 +145,12 @@ func (n rowsNode) start(rows int) (*deployment, error) {
 	if err != nil {
 		return d, err
 	}
-	return d, d.await(func() error { return n.checkCount(rows) })
+	for end := time.Now().Add(restartTime); ; {
+		err := d.await(func() error { return n.checkCount(rows) })
+		if err == nil || d.ended.Load() != nil || time.Now().After(end) {
+			return d, err
+		}
+	}
 }
 
 func (n rowsNode) checkCount(want int) error {
