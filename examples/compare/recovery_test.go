@@ -85,7 +85,7 @@ func TestRecoveryReportShowsWhatThereIs(t *testing.T) {
 	var goals strings.Builder
 	r.printRatios(&goals, []*recovered{own, other, failed})
 	for _, want := range []string{
-		"acknowledged | 200.0 ms | 400.0 ms (hashicorp/raft) | 0.50 | ≤ 250.0 ms | yes |",
+		"next write | 200.0 ms | 400.0 ms (hashicorp/raft) | 0.50 | ≤ 250.0 ms | yes |",
 		"taken | 20.0 ms | 10.0 ms (hashicorp/raft) | 2.00 | ≤ 10.0 ms | **no** |",
 	} {
 		if !strings.Contains(goals.String(), want) {
