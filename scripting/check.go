@@ -70,6 +70,9 @@ func warningsOf(s *script.Script, src Source) []*ScriptError {
 	d, ignored := installed.Describe(s, src.Text)
 	hash := sha256.Sum256(src.Text)
 	isBuiltIn := slices.ContainsFunc(builtIns(), func(b builtIn) bool {
+		if s.Name != "" && s.Name != b.name { // saves reading the sources
+			return false
+		}
 		return bytes.Equal(b.newest().Text, src.Text) || slices.Contains(b.earlierHashes(), hash)
 	})
 	subject := lint.Subject{Script: s, Text: src.Text, Description: d, IsBuiltIn: isBuiltIn}

@@ -3,6 +3,8 @@ package scripting
 import (
 	"embed"
 	"io/fs"
+	"slices"
+	"sync"
 )
 
 //go:embed machines/redis/*.lua machines/first/redis/*.lua
@@ -17,15 +19,28 @@ const thirdRedis = "fa4359e609732586c1d296db9946929143d17b5b4c0855aaa4a18918183d
 // NewestRedis is the machine that has the commands of Redis. It needs version 7 of the language,
 // and version 9 to delete any number of elements and to serve consumers at a size limit.
 // Replicas take its text from the log, so it may change from version to version.
-func NewestRedis() Source { return redisIn("machines/redis") }
+func NewestRedis() Source { return redisRegistry.newest() }
 
 // Redis is the first version of NewestRedis, which needs version 6 of the language. Its text never
 // changes, because the logs of programs that run it with New do not hold it.
-func Redis() Source { return redisIn("machines/first/redis") }
+func Redis() Source { return redisRegistry.first() }
 
-func redisIn(path string) Source {
-	dir, _ := fs.Sub(redisFiles, path) // embedded files can be read
-	text, _ := fs.ReadFile(dir, "redis.lua")
-	src, _ := withModules("redis.lua", text, dir)
-	return src
+var redisRegistry = struct{ newest, first func() Source }{
+	redisIn("machines/redis"), redisIn("machines/first/redis"),
+}
+
+// redisIn returns a function that returns a copy of the source in a directory. Only its first call
+// looks for the modules, which requires parsing them all.
+func redisIn(path string) func() Source {
+	bundled := sync.OnceValue(func() Source {
+		dir, _ := fs.Sub(redisFiles, path) // embedded files can be read
+		text, _ := fs.ReadFile(dir, "redis.lua")
+		src, _ := withModules("redis.lua", text, dir)
+		return src
+	})
+	return func() Source {
+		src := bundled()
+		src.Text = slices.Clone(src.Text)
+		return src
+	}
 }
