@@ -143,6 +143,9 @@ func (k *keeper) listen(front io.ByteReader) {
 // start starts the command in the process group of the front, and then leaves its session. In
 // another group of the same session, the keeper would keep that group from being orphaned, and
 // Ctrl-Z would stop it even if there is no shell to continue it.
+//
+// Until it has left, the keeper gets the signals of the group too, and passes them on. It cannot
+// tell whether one came before the command existed, so it rather repeats a signal than loses it.
 func (k *keeper) start(command *exec.Cmd, latest time.Time) (job, error) {
 	for _, s := range []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU} {
 		if !isIgnored(s) {

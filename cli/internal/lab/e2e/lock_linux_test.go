@@ -118,6 +118,25 @@ func (r *trial) resume() {
 	})
 }
 
+// keeper waits until the keeper has a session of its own, and returns its pid.
+func (r *trial) keeper() int {
+	r.t.Helper()
+	_, keeper := stat(r.pid())
+	Eventually(r.t, "its session", func() bool { id, _ := unix.Getsid(keeper); return id == keeper })
+	return keeper
+}
+
+// count starts the script count for a signal, and returns the front. Under lock, it waits until the
+// keeper has left the process group, since that passes on what it gets before.
+func (r *trial) count(signal string) (front int) {
+	r.t.Helper()
+	r.begin("$L ./count "+signal, "ready")
+	if r.tool == "lock" {
+		r.keeper()
+	}
+	return r.foreground()
+}
+
 // caught ends the script count, and says how often it got its signal. A copy that lock passes on
 // would arrive before SIGUSR2 does.
 func (r *trial) caught(front int) string {
@@ -169,7 +188,7 @@ var terminalCases = []lockCase{
 			return r.begin("$L timeout 999 ./idle", "ready").then("\x03") + ", " + r.fate()
 		}},
 	{name: "Ctrl-C caught", lock: "7, caught 1", flock: "130, caught 1", do: func(r *trial) string {
-		front := r.begin("$L ./count INT", "ready").foreground()
+		front := r.count("INT")
 		r.press("\x03")
 		return r.caught(front)
 	}},
@@ -233,7 +252,7 @@ var terminalCases = []lockCase{
 		return r.fate()
 	}},
 	{name: "SIGWINCH", lock: "7, caught 1", flock: na, do: func(r *trial) string {
-		front := r.begin("$L ./count WINCH", "ready").foreground()
+		front := r.count("WINCH")
 		r.kill(front, syscall.SIGWINCH)
 		return r.caught(front)
 	}},
@@ -269,9 +288,7 @@ var survivorCases = []lockCase{
 			return r.status() + ", " + r.fate()
 		}},
 	{name: "SIGSTOP to the keeper", lock: "0", flock: na, alone: na, do: func(r *trial) string {
-		_, keeper := stat(r.begin("$L ./ask", "Password:").pid())
-		Eventually(r.t, "its session", func() bool { id, _ := unix.Getsid(keeper); return id == keeper })
-		r.kill(keeper, syscall.SIGSTOP)
+		r.kill(r.begin("$L ./ask", "Password:").keeper(), syscall.SIGSTOP)
 		return r.then("secret\n")
 	}},
 	{name: "daemon, lock lost", lock: "75, ended", flock: na, alone: na, do: func(r *trial) string {
@@ -314,7 +331,7 @@ func signalCases() (cases []lockCase) {
 		}
 		cases = append(cases, lockCase{name: name + " to the group, caught", lock: "7, caught 1",
 			flock: code + ", caught 1", do: func(r *trial) string {
-				front := r.begin("$L ./count "+name[3:], "ready").foreground()
+				front := r.count(name[3:])
 				r.kill(-front, s)
 				if r.tool == "flock" {
 					Eventually(r.t, "the end", func() bool { return !r.runs(front) })
