@@ -16,8 +16,13 @@ TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
 DIST := dist
 
-# Programs and tests share compiled packages only if all have this flag.
-export GOFLAGS += -trimpath
+# Programs and tests share compiled packages only if all have these flags; .ci/run and .ci/test
+# repeat them. The linker would drop DWARF anyway. Flags of the caller come last, and so take effect.
+export GOFLAGS := -trimpath -gcflags=all=-dwarf=false $(GOFLAGS)
+
+# make lint runs vet. That of go test has other options, so it would analyse all dependencies again.
+GOTEST := go test -count=1 -vet=off
+TAGS := redis,monitoring
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
@@ -43,18 +48,18 @@ test-slow: ## run the tests that .ci/slow lists: WITHOUT=directory of a package
 test-all: ## run the tests of both targets
 	.ci/test all ./...
 
-# Packages that run on one goroutine, or whose tests start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(luagen|redislib))|core/(raft|internal/tidy)
-NO_RACE := $(NO_RACE)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
-RACE = $$(go list ./... | grep -vE '/($(NO_RACE))$$' | grep -vxF '$(PACKAGE)/$(WITHOUT)')
+# Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
+NO_RACE := tidelock/plugins/sim|machinesim|scripting/(lua|luatest|internal/(language|libraries|luagen|redislib))
+NO_RACE := $(NO_RACE)|core/(raft|session|internal/tidy)|cli/internal/lab/(e2e|scale)|cli/plugins|examples|tidelock/scripting
+RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE))$$' | grep -vxF '$(PACKAGE)/$(WITHOUT)')
 
-race: ## run the tests under the race detector, but for the simulator, the interpreter and whole programs: WITHOUT=
+race: ## run the tests with concurrency under the race detector, but for those of whole programs: WITHOUT=
 	.ci/test race $(RACE)
 	.ci/test race -run BesideApply ./scripting
 
 # Compiles what make race needs, and runs nothing.
 race-compile:
-	CGO_ENABLED=1 go list -race -export -test -deps $(RACE) ./scripting >/dev/null
+	.ci/test race-compile $(RACE) ./scripting
 
 e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
@@ -74,37 +79,37 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 	cd cli/internal/lab/uitest && go test -tags ui -count=1 -v . -args -shots '$(abspath $(SHOTS))'
 
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
-	go test -count=1 -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
-	go test -count=1 -tags redis -run GuidesToRedis ./cli/internal/lab/e2e
+	$(GOTEST) -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
+	$(GOTEST) -tags redis -run GuidesToRedis ./cli/internal/lab/e2e
 
 matrix: ## a cluster on every transport and store, with writes/s and p99: TIME=of each run
-	MATRIX=$(or $(TIME),5s) go test -count=1 -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
+	MATRIX=$(or $(TIME),5s) $(GOTEST) -timeout 20m -v -run TestMatrix ./cli/internal/lab/e2e
 
 differential: PROGRAMS = 20000
 differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRAMS=number
 	@command -v lua5.1 >/dev/null || { echo 'lua5.1 is not installed'; exit 1; }
-	GOGC=400 go test -count=1 -timeout 60m -run EqualsRealLua ./scripting/lua -args \
+	GOGC=400 $(GOTEST) -timeout 60m -run EqualsRealLua ./scripting/lua -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $(PROGRAMS)
-	go test -count=1 -timeout 60m -run EqualsRealLua ./scripting/sandbox -args \
+	$(GOTEST) -timeout 60m -run EqualsRealLua ./scripting/sandbox -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $$(($(PROGRAMS) / 20))
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
-	CGO_ENABLED=0 GOARCH=arm64 go test -count=1 -timeout 60m -exec qemu-aarch64-static \
+	CGO_ENABLED=0 GOARCH=arm64 $(GOTEST) -timeout 60m -exec qemu-aarch64-static \
 		-run 'NeverChange|EveryArchitectureAgrees' ./scripting/lua ./scripting/internal/language ./scripting \
 		./scripting/internal/libraries
 
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
-	go test -count=1 -timeout 60m -run TestSeeds ./plugins/sim -args \
+	$(GOTEST) -timeout 60m -run TestSeeds ./plugins/sim -args \
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
 
 sim-machines: ## simulate many machines, moves and revocations with faults: SEED=first SEEDS=number LOG=1
-	cd plugins/sim/internal/machinesim && go test -count=1 -timeout 60m -v \
+	cd plugins/sim/internal/machinesim && $(GOTEST) -timeout 60m -v \
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 .PHONY: whole
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1 STRICT=1
-	cd cli/internal/lab/whole && go test -count=1 -timeout 180m -run '^TestSeeds$$' -args \
+	cd cli/internal/lab/whole && $(GOTEST) -timeout 180m -run '^TestSeeds$$' -args \
 		-whole.first $(or $(SEED),1) -whole.seeds $(or $(SEEDS),100) -whole.with '$(WITH)' \
 		-whole.without '$(WITHOUT)' -whole.only '$(ONLY)' $(if $(LOG),-whole.log) $(if $(STRICT),-whole.strict)
 
@@ -169,11 +174,11 @@ monitoring: ## test the alert rules and the dashboard with Debian's prometheus a
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }
 	promtool check config examples/monitoring/prometheus.yml
 	promtool test rules examples/monitoring/alerts_test.yml
-	go test -count=1 -tags monitoring -v -run TestPrometheus ./cli/internal/lab/e2e
+	$(GOTEST) -tags monitoring -v -run TestPrometheus ./cli/internal/lab/e2e
 
 lint: ## gofmt, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
-	go vet ./...
+	go vet -tags $(TAGS) ./...
 	go run $(STATICCHECK) ./...
 
 vuln: ## look for known vulnerabilities in dependencies; needs access to vuln.go.dev

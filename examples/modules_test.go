@@ -41,13 +41,12 @@ func TestModulesOfTheirOwn(t *testing.T) {
 				return string(out)
 			}
 			inside("mod", "edit", "-replace", "github.com/tidelock-raft/tidelock="+root)
-			inside("vet", "./...")
-			if out := inside("test", "-count=1", "-v", "-run", "Conformance", "."); !strings.Contains(
-				out, "--- PASS: TestConformance") {
+			out := inside("test", "-count=1", "-vet=off", "-v", "-run", "Conformance", ".")
+			if !strings.Contains(out, "--- PASS: TestConformance") {
 				t.Errorf("no conformance suite ran:\n%s", out)
 			}
 			_, name, _ := strings.Cut(plugin, " ")
-			out := inside("run", "./cmd/"+folder, "plugins", "describe", name)
+			out = inside("run", "./cmd/"+folder, "plugins", "describe", name)
 			if !strings.HasPrefix(out, plugin+"\n") {
 				t.Errorf("the program does not know %s:\n%s", plugin, out)
 			}

@@ -22,12 +22,13 @@ bootstrap() {
 }
 
 mkdir "$work/released"
-.ci/released "$1" "$work/released"
+flags=$(.ci/released "$1" "$work/released")
 target=linux/$(go env GOHOSTARCH)
 
 quietly bootstrap &
 quietly make release TARGETS="$target" DIST="$work/test"
-quietly make -C "$work/released" release TARGETS="$target" DIST="$work/test/released" COMMIT="$1"
+GOFLAGS=$flags quietly make -C "$work/released" release TARGETS="$target" DIST="$work/test/released" \
+	COMMIT="$1"
 wait $!
 
 cp .ci/checks cli/packaging/testdata/installed.sh "$work/test"

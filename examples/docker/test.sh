@@ -277,8 +277,8 @@ trap clean_up EXIT
 quietly make build # Compose builds the image
 quietly build_balancer
 mkdir "$work/released"
-.ci/released "$released" "$work/released"
-quietly cli/packaging/image.sh $project:old "$work/released" \
+flags=$(.ci/released "$released" "$work/released")
+GOFLAGS=$flags quietly cli/packaging/image.sh $project:old "$work/released" \
 	"-s -w -X $(go list -m)/cli/internal/build.version=released"
 pass "the programs are built"
 

@@ -1,13 +1,15 @@
-package reserved
+package reserved_test
 
 import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 func TestReportInExplainsANodeOfAnEarlierVersion(t *testing.T) {
-	_, err := ReportIn(nil, &core.Failure{Code: "unknown_query", Message: "shop has no '@stats'"})
+	refusal := &core.Failure{Code: "unknown_query", Message: "shop has no '@stats'"}
+	_, err := reserved.ReportIn(nil, refusal)
 	want := "unknown_query: the node that has answered keeps no statistics of functions: that takes " +
 		"a Lua machine, and a version after 0.3 on the node"
 	if err == nil || err.Error() != want {

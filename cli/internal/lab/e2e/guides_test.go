@@ -115,7 +115,8 @@ func TestLibraryOfTheGuideKeepsItsContract(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if output, err := exec.Command("go", "test", files[0], files[1]).CombinedOutput(); err != nil {
+	test := exec.Command("go", "test", "-vet=off", files[0], files[1])
+	if output, err := test.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 }
