@@ -84,7 +84,7 @@ func Start(config Config) (_ *Cluster, err error) {
 	}
 	peers := 1
 	if config.Transport.Name != MemoryTransport {
-		if peers, err = freePorts(defaults.Bind, peerPorts); err != nil {
+		if peers, err = freePorts(args.Loopback(config.Bind), peerPorts); err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +193,7 @@ func (c *Cluster) port(id core.NodeID) string { return strconv.Itoa(c.config.Por
 
 // peerAddress returns the address of a node for its peers.
 func (c *Cluster) peerAddress(id core.NodeID) string {
-	return net.JoinHostPort(defaults.Bind, strconv.Itoa(c.peers+int(id)-1))
+	return net.JoinHostPort(args.Loopback(c.config.Bind), strconv.Itoa(c.peers+int(id)-1))
 }
 
 // Kill cuts a node off and stops it. The others get no notice, as after a crash.
