@@ -103,12 +103,16 @@ func (b *Budget) AddConnections(n int) {
 }
 
 // tryTake counts n more bytes for a Hold that then has own, unless the total would exceed so many
-// eighths of the limit.
-func (b *Budget) tryTake(n, own int, eighths int64) bool {
-	if !b.tryAdd(n, max(b.limit/8*eighths, b.limit/4+b.overhead.Load()+int64(own))) {
+// eighths of the limit, and the limit by more than spare.
+func (b *Budget) tryTake(n, own int, eighths, spare int64) bool {
+	most := max(b.limit/8*eighths, b.limit/4+b.overhead.Load()+int64(own))
+	if spare > 0 {
+		most = max(most, b.limit+spare)
+	}
+	if !b.tryAdd(n, most) {
 		return false
 	}
-	if b.whole != nil && !b.whole.tryTake(n, own, eighths) {
+	if b.whole != nil && !b.whole.tryTake(n, own, eighths, spare) {
 		b.used.Add(-int64(n))
 		return false
 	}

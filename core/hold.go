@@ -16,7 +16,8 @@ const holdStep = 4 << 10
 //	size ≤  SmallBytes      5/4·limit    6/4·limit
 //
 // A Hold may exceed these while all other Holds have at most 1/4·limit. Otherwise a request that
-// needs more than the limit would be refused forever.
+// needs more than the limit would be refused forever. Overdraw may also exceed the limit by one
+// reply with its result, so that large requests and the replies to queries cannot keep it out.
 //
 // Users share 6/8·limit as ExceedsShare says, and 7/8·limit for Overdraw. One user can thus neither
 // keep large requests from beginning, nor make the budget short.
@@ -102,14 +103,18 @@ func (h *Hold) take(n, size int, eighths int64) error {
 		if h.user != nil && !h.takeShare(more, max(n, size), eighths) {
 			return h.Budget.overShare
 		}
-		if !h.takeMachineShare(more, max(n, size), eighths) {
+		var spare int64 // the result, and what it is converted into
+		if eighths > 8 {
+			spare = int64(size + min(own, 2*size))
+		}
+		if !h.takeMachineShare(more, max(n, size), eighths, spare) {
 			h.charge(-more)
 			return h.Budget.overMachineShare
 		}
 		if size <= SmallBytes {
 			eighths += 2
 		}
-		if !h.Budget.tryTake(more, own, eighths) {
+		if !h.Budget.tryTake(more, own, eighths, spare) {
 			h.charge(-more)
 			return h.Budget.Refusal()
 		}
@@ -136,7 +141,7 @@ func (h *Hold) takeShare(n, size int, eighths int64) bool {
 }
 
 // takeMachineShare counts n more bytes for the machine, and reports whether they fit its share.
-func (h *Hold) takeMachineShare(n, size int, eighths int64) bool {
+func (h *Hold) takeMachineShare(n, size int, eighths, spare int64) bool {
 	b := h.Budget
 	own := b.chargeMachine(h.machine, n)
 	if !b.hasMachines.Load() || h.isOnly(own, n, size) {
@@ -146,7 +151,8 @@ func (h *Hold) takeMachineShare(n, size int, eighths int64) bool {
 	if size <= SmallBytes {
 		shared++
 	}
-	if ExceedsShare(own, b.Used()+int64(n), b.limit/8*shared) {
+	if used := b.Used() + int64(n); ExceedsShare(own, used, b.limit/8*shared) &&
+		ExceedsShare(own-spare, used-spare, b.limit/8*7) {
 		b.refusals.Add(1)
 		return false
 	}

@@ -49,6 +49,27 @@ func TestHoldBeyondTheLimitWaitsForTheOthers(t *testing.T) {
 	}
 }
 
+func TestRepliesToQueriesLeaveRoomForThatOfACommand(t *testing.T) {
+	const limit, size = 32 << 20, 12 << 20
+	for _, machine := range []string{"", "jobs"} {
+		b := core.NewBudget(limit)
+		hold := func() *core.Hold {
+			h := &core.Hold{Budget: b}
+			h.ChargeToMachine(machine)
+			return h
+		}
+		for hold().Take(1<<20, 1<<20) == nil { // as many as fit
+		}
+		h := hold()
+		if err := errors.Join(h.Overdraw(size, size), h.Overdraw(size/2*3, size)); err != nil {
+			t.Errorf("machine %q: the result and its reply: %v", machine, err)
+		}
+		if hold().Overdraw(size, size) == nil {
+			t.Errorf("machine %q: a second reply brings the budget to %d bytes", machine, b.Used())
+		}
+	}
+}
+
 func TestConnectionsBeyondTheirQuarterOfTheMemoryCount(t *testing.T) {
 	former := debug.SetMemoryLimit(512 << 20)
 	b := core.NewBudget(0)

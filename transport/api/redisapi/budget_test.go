@@ -125,6 +125,17 @@ func TestLoneClientGetsWhatItHasPoppedBeyondTheBudget(t *testing.T) {
 	})
 }
 
+func TestClientGetsWhatItHasPoppedWhileOthersFillTheBudget(t *testing.T) {
+	withRedis(t, func(n *node) {
+		item := strings.Repeat("x", 200_000)
+		n.dial().sayLong(":3", "RPUSH", "l", item, item, item)
+		n.server.budget = core.NewBudget(2_000_000)
+		n.server.budget.Add(1_990_000)
+		n.dial().say("LPOP l 3", "*3 $200000 … $200000 … $200000 …")
+		n.server.budget.Add(-1_990_000)
+	})
+}
+
 func TestClientThatStallsInALargeCommandIsDisconnected(t *testing.T) {
 	withRedis(t, func(n *node) {
 		p := n.dial()

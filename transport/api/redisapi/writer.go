@@ -54,6 +54,9 @@ func (w *writer) fits(n int) bool {
 func (w *writer) grow(n int) bool {
 	room, size := max(len(w.buf)+n, cap(w.buf)/2*3, freeBytes), len(w.buf)-w.start+n
 	if size > freeBytes {
+		if w.kind == core.RequestCommand && w.results != nil { // the budget leaves room for these
+			size = max(size, w.results.Bytes())
+		}
 		w.refusal = api.AllocateReply(&w.hold, w.kind, room-cap(w.buf), size, room)
 		if w.kind == core.RequestCommand && w.isAlone() {
 			w.refusal = nil // or what the command has removed would be lost
