@@ -17,6 +17,9 @@ const (
 	minResultBytes = 64 << 10
 )
 
+// allocatesTooMuch is a format for lacksMemory.
+const allocatesTooMuch = "the call allocates more than %s"
+
 // memoryBound has the arguments of SetMemoryBound, and the limits that follow from them.
 type memoryBound struct {
 	exempt, peak, result int64
@@ -71,7 +74,7 @@ func (a *active) judgeMemory(r core.Result) core.Result {
 	needed := b.allowed.call
 	switch f := r.Failure; {
 	case f != nil && b.left.call < b.declared.Bytes && a.writer.Used().Bytes > b.left.call:
-		r = core.Result{Failure: lacksMemory("the call allocates more than %s", needed)}
+		r = core.Result{Failure: lacksMemory(allocatesTooMuch, needed)}
 	case f != nil && f.Code == core.CodeMemoryFull, int64(len(r.Value)) > b.left.result:
 		needed = b.allowed.result
 		r = core.Result{Failure: lacksMemory("the result has more than %s", needed)}

@@ -114,3 +114,66 @@ func TestBoundThatMustShrinkLetsOnlyDeletionsPass(t *testing.T) {
 		t.Errorf("got the size %d after all was deleted", size)
 	}
 }
+
+// migrator returns a later version of builderOfTexts with a function migrate or rollback.
+func migrator(function, body string) Source {
+	return Source{Name: "texts.lua", Text: []byte(strings.Replace(builderOfTexts, "version = 1,",
+		"version = 2, "+function+" = function() "+body+" end,", 1))}
+}
+
+func TestMigrationHasTheBoundOfItsEntry(t *testing.T) {
+	const tooMuch = "memory-full: the call allocates more than 16384 KiB"
+	for _, language := range []uint32{OldestLanguage, NewestLanguage} {
+		l := withMemory(t, language, 1<<30, 1, 1)
+		l.call("put", 1)
+		l.SetBound(0, noRoom)
+		ok := func(data []byte, err error) []byte { return must(t, data, err) }
+		running, _ := l.Running()
+		push := func(body string) []byte {
+			return ok(EncodePushIn(migrator("migrate", body), running.Hash, language))
+		}
+		if _, isBoundable, _ := l.RoomFor(push("")); !isBoundable {
+			t.Error("a push gets no bound")
+		}
+		l.wantNoTrace(push("build(40)"), tooMuch)
+		l.wantNoTrace(ok(EncodePlan(migrator("migrate", "build(40)"), NewestLanguage)), tooMuch)
+		l.wantNoTrace(push("rows:set(2, text(2))"), noRoom.Code)
+		l.wantNoTrace(push("timer.at(1e15, 'put', string.rep('x', 9000))"), noRoom.Code)
+		l.SetBound(-1, noRoom)
+		l.wantNoTrace(push(""), noRoom.Code)
+		l.SetBound(0, noRoom)
+		l.want(push("rows:delete(1) rows:set(2, text(2)) rows:set('migrated', true)"), "{")
+		if got := l.writer.Limits().Bytes; got != 64<<20 {
+			t.Errorf("language %d: the limit has become %d", language, got)
+		}
+	}
+}
+
+func TestRollbackIsBoundedOnlyByTheMemory(t *testing.T) {
+	for body, want := range map[string]string{
+		"build(40)":            "memory-full: the call allocates",
+		"rows:set(1, text(1))": "{",
+		"for i = 1, 3 do rows:set(i, text(i)) end": "memory-full: the machine would grow",
+	} {
+		l := withMemory(t, NewestLanguage, 1_200_000, 1, 1)
+		l.SetBound(0, noRoom)
+		ok := func(data []byte, err error) []byte { return must(t, data, err) }
+		first, _ := l.Running()
+		l.want(ok(EncodePushIn(migrator("rollback", body), first.Hash, NewestLanguage)), "{")
+		second, _ := l.Running()
+		l.want(ok(EncodeRollback(second.Hash)), want)
+		if l.Version() == 2 {
+			l.want(ok(EncodeRollbackSkipping(second.Hash)), "{")
+		}
+	}
+}
+
+func TestMachineTellsTheGrowthThatABoundHasRefused(t *testing.T) {
+	l := withMemory(t, NewestLanguage, 0, 0, 0)
+	l.SetBound(100_000, noRoom)
+	l.wantNoTrace(encode(t, "put", 1), noRoom.Code)
+	l.wantNoTrace(transaction(encode(t, "put", 1), encode(t, "put", 2)), noRoom.Code)
+	if got, again := l.TakeRefusedGrowth(), l.TakeRefusedGrowth(); got/100_000 != 10 || again != 0 {
+		t.Errorf("got %d and then %d, want the size of two texts and then 0", got, again)
+	}
+}

@@ -11,8 +11,8 @@ import (
 
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
 // with a bound, which every replica enforces as it does the size limit: it runs the command, and
-// undoes it if it has grown the machine. A bound counts events too. It does not apply to changes of
-// the script, to conversions, or to the building of indexes.
+// undoes it if it has grown the machine. A bound counts events too. It applies to the functions
+// migrate and rollback, but not to conversions, or to the building of indexes.
 
 // markerBytes is what a command may add under a bound for each row by which a collection has
 // shrunk. A deletion may leave a marker, and a consumer may move a row to another collection.
@@ -31,6 +31,8 @@ type bounds struct {
 	deferredSize int64
 
 	command, transaction baseline
+
+	refused atomic.Int64 // see TakeRefusedGrowth; it is not replicated
 }
 
 // baseline is the state before a command or a transaction.
@@ -66,6 +68,16 @@ func (a *active) SetBound(bytes int64, refusal *core.Failure) {
 // mustShrink reports whether the bound of the entry lets only deletions pass.
 func (b *bounds) mustShrink() bool { return b.refusal != nil && b.bytes < 0 }
 
+// refuse returns the refusal for a call that has grown the machine by so many bytes.
+func (b *bounds) refuse(growth int64) *core.Failure {
+	b.refused.Store(max(b.refused.Load(), growth))
+	return b.refusal
+}
+
+// TakeRefusedGrowth returns the largest growth, in bytes, that a bound has refused since the last
+// call, or zero. It may be called from any goroutine.
+func (a *active) TakeRefusedGrowth() int64 { return a.bounds.refused.Swap(0) }
+
 // RoomFor tells a leader how to admit a command. It may be called from any goroutine.
 //
 //   - isBoundable: it runs functions of the script, to which SetBound applies.
@@ -78,6 +90,8 @@ func (a *active) RoomFor(command []byte) (least int64, isBoundable, isDeferred b
 			least = a.waiting.least()
 		}
 		return least, true, true
+	case pushCommand, rollbackCommand, upgradeCommand:
+		return 0, true, false
 	}
 	for range calls.Functions(command, false) {
 		return 0, true, false
@@ -167,9 +181,10 @@ func (a *active) judgeTransaction(result core.Result, room int64) *core.Failure 
 func (a *active) exceedsBound(from *baseline, c sizeChange) *core.Failure {
 	b, size := &a.bounds, a.size()+a.effects.EventBytes()+from.events
 	switch {
-	case b.mustShrink() && (c.growth >= 0 || c.state+int64(b.result) > 2*markerBytes),
-		c.growth > 0 && size > b.bytes:
+	case b.mustShrink() && (c.growth >= 0 || c.state+int64(b.result) > 2*markerBytes):
 		return b.refusal
+	case c.growth > 0 && size > b.bytes:
+		return b.refuse(c.growth)
 	case c.gross > 0 && b.memory.peak != 0 && size > b.memory.exempt:
 		return lacksMemory("the machine would grow beyond %s, even by state.exempt", b.memory.exempt)
 	}

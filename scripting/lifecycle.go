@@ -190,7 +190,9 @@ func (m *Machine) rollback(e *core.Entry, a *arguments) (core.Result, error) {
 	}
 	if m.writer.Has(script.Rollback) && next.Version != running.Version && !skips {
 		m.writer.Group = m.group
-		r := callWithVersion(m.writer, e, m.space, m.effects, script.Rollback, next.Version)
+		bound, restore := m.boundMigration(m.writer)
+		r := bound.call(m.writer, e, m.space, m.effects, script.Rollback, next.Version)
+		restore()
 		if r.Failure != nil {
 			m.space.Rollback(0)
 			m.effects.Rollback(0)

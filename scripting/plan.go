@@ -88,6 +88,7 @@ func (m *Machine) plan(e *core.Entry, p *plan) core.Result {
 	}
 	t, room := trial{running: running, next: next, old: m.writer, s: s}, m.room()
 	t.check = func() *core.Failure { return m.exceedsUnder(s, room) }
+	t.bound, _ = m.boundMigration(s) // s is dropped
 	result := t.run(e, m.space, m.effects)
 	m.space.Commit() // of nothing; it frees the memory of what was rolled back
 	return result
@@ -105,6 +106,7 @@ type trial struct {
 	old, s        *script.Script // their interpreters
 
 	check func() *core.Failure // if set, it may refuse the migrated state
+	bound migrationBound
 }
 
 // run migrates a state to the next script, rolls back, and returns the report that EncodeRehearse
@@ -119,7 +121,7 @@ func (t *trial) run(e *core.Entry, space *state.Space, fx *effects.Store) core.R
 		}
 	}
 	// Any seed gives migrate a key, and one that is not the key of the running script.
-	undo, failure := takeState(t.s, e, t.old, space, fx, make([]byte, len(Seed{})))
+	undo, failure := takeState(t.s, e, t.old, space, fx, make([]byte, len(Seed{})), t.bound)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}

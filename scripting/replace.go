@@ -20,7 +20,9 @@ func (m *Machine) replaceScript(
 ) (core.Result, error) {
 	s.Printer, s.Group = m.writer.Printer, m.group // for migrate
 	room := m.room()
-	undo, failure := takeState(s, e, m.writer, m.space, m.effects, seed)
+	bound, restore := m.boundMigration(s)
+	defer restore()
+	undo, failure := takeState(s, e, m.writer, m.space, m.effects, seed, bound)
 	if failure == nil {
 		if failure = m.exceedsUnder(s, room); failure != nil {
 			undo()
@@ -59,7 +61,7 @@ func (m *Machine) replaceScript(
 // back: after a failure, or after it has called undo.
 func takeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
-	seed []byte,
+	seed []byte, bound migrationBound,
 ) (undo func(), _ *core.Failure) {
 	for _, c := range s.Collections {
 		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
@@ -108,7 +110,7 @@ func takeState(
 	if !s.Has(script.Migrate) || other.Version == 0 || other.Version >= s.Version {
 		return undo, nil
 	}
-	if failure := migrate(s, e, space, fx, other.Version); failure != nil {
+	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
 		undo()
 		return nil, failure
 	}
@@ -119,9 +121,10 @@ func takeState(
 // the limits of a call refuses nothing, since no script could then migrate a large state.
 func migrate(
 	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, from int,
+	bound migrationBound,
 ) *core.Failure {
 	mark := space.Mark()
-	r := callWithVersion(s, e, space, fx, script.Migrate, from)
+	r := bound.call(s, e, space, fx, script.Migrate, from)
 	s.Migration = s.Used()
 	if r.Failure != nil || !s.Rules.ChecksInvariant || space.Mark() == mark {
 		return r.Failure

@@ -23,6 +23,9 @@ func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
 		return core.Result{}, fmt.Errorf("%s at index %d: %w", name, e.Index, err)
 	}
 	m.linked.add(a.links.List())
+	if m.bounds.mustShrink() && changesScript(name) {
+		return core.Result{Failure: m.bounds.refusal}, nil
+	}
 	if p, ok := openPlan(name, *a); ok {
 		return m.plan(e, new(p)), nil
 	}

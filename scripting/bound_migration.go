@@ -1,0 +1,64 @@
+package scripting
+
+import (
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/state"
+)
+
+// migrationSlack is what migrate may add under any bound, such as a mark that it has run. It
+// decides which commands fail, so it must never change.
+const migrationSlack = 4 << 10
+
+// changesScript reports whether a reserved command may run migrate, rollback or invariant.
+func changesScript(name string) bool {
+	return name == pushCommand || name == rollbackCommand || name == upgradeCommand
+}
+
+// migrationBound is the bound of an entry that changes the script. The zero value bounds nothing.
+type migrationBound struct {
+	*bounds
+	allowed int64 // what a call may allocate, if that is below the limit of its script; else zero
+}
+
+// boundMigration applies the bound of the entry to the calls of s, until restore is called.
+func (a *active) boundMigration(s *script.Script) (b migrationBound, restore func()) {
+	if a.bounds.refusal == nil {
+		return b, func() {}
+	}
+	declared := s.Limits()
+	if b.bounds = &a.bounds; b.memory.peak != 0 {
+		if a.allot(); b.memory.allowed.call < declared.Bytes {
+			b.allowed = b.memory.allowed.call
+			s.Limit(script.Usage{Steps: declared.Steps, Bytes: b.allowed})
+		}
+	}
+	return b, func() { s.Limit(declared) }
+}
+
+// call is callWithVersion, which fails if it exceeds the bound. A rollback is the way out of a bad
+// push, so its growth counts as exempt.
+func (b migrationBound) call(
+	s *script.Script, e *core.Entry, space *state.Space, fx *effects.Store, kind script.Kind,
+	version int,
+) core.Result {
+	if b.bounds == nil {
+		return callWithVersion(s, e, space, fx, kind, version)
+	}
+	measure := func() int64 {
+		return script.SizeIn(s, space, s.Orders()) + fx.TimerBytes() + fx.EventBytes() + fx.Growth()
+	}
+	before := measure()
+	r := callWithVersion(s, e, space, fx, kind, version)
+	switch size := measure(); {
+	case r.Failure != nil && b.allowed != 0 && s.Used().Bytes > b.allowed:
+		return core.Result{Failure: lacksMemory(allocatesTooMuch, b.allowed)}
+	case r.Failure != nil || size <= before+migrationSlack:
+	case kind == script.Migrate && size > b.bytes:
+		return core.Result{Failure: b.refuse(size - before)}
+	case b.memory.peak != 0 && size > b.memory.exempt:
+		return core.Result{Failure: lacksMemory("the machine would grow beyond %s", b.memory.exempt)}
+	}
+	return r
+}
