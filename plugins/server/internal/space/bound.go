@@ -127,6 +127,7 @@ func (k *Keeper) diskBound(c *Command) *session.Bound {
 		margin := v.margin(g)
 		room, f := leastRefused(func(n int64) *core.Failure { return k.lacksDisk(c, n-margin, true) })
 		if f != nil {
+			room = min(room, max(v.share(g, room, margin), k.refusedGrowth(c.Group)))
 			g.burst = &session.Bound{Bytes: g.state - g.kept + room, Refusal: *f}
 		}
 	}
@@ -136,6 +137,16 @@ func (k *Keeper) diskBound(c *Command) *session.Bound {
 	b := *g.burst
 	b.Bytes += 2 * g.admitted.recent(v.round) // the state counts more for a row than its entry has
 	return &b
+}
+
+// share returns the part of its room that a machine gets in one round, while others may fill the
+// same disks. Growth takes space twice, in the old snapshot and in the new one, but only one
+// machine needs the second space at a time. So each of n machines gets 2/(n+1) of the room, and
+// what the others have not saved yet takes half its size from it.
+func (v *view) share(g *group, room, margin int64) int64 {
+	sharers := min(len(v.groups), max(v.changing, maxSharers))
+	least := max(margin-g.unsaved, margin/8) // a machine that has grown little goes on
+	return max(room-(v.unsaved-g.unsaved)/2, least) * 2 / int64(sharers+1)
 }
 
 // margin returns the growth by which a call may exceed the size at which Admit refuses, so that

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
 )
 
@@ -177,5 +178,77 @@ func TestTimersGetTheRoomThatIsLeft(t *testing.T) {
 	n.next(40 * mib)
 	if b, f := n.admitTo(m, 10); f != nil || b == nil || b.Bytes < 2*mib {
 		t.Errorf("got %v, %v, although the timer fits now", b, f)
+	}
+}
+
+// refusing is a guessed machine whose bounds have refused some growth.
+type refusing struct {
+	guessed
+	refused int64
+}
+
+func (m *refusing) TakeRefusedGrowth() (n int64) {
+	n, m.refused = m.refused, 0
+	return n
+}
+
+func TestStatusShowsACallThatItsBoundHasRefused(t *testing.T) {
+	n, m := newFakeNode(t), &refusing{refused: 20 * mib}
+	n.config.Machine = func(core.GroupID) Machine { return m }
+	want := func(when string, full core.NodeID) {
+		t.Helper()
+		n.next(64 * mib)
+		s := core.GroupStatus{Group: 2}
+		if n.AddStatus(&s); s.FullNode != full {
+			t.Errorf("%s: got the full node %d, want %d", when, s.FullNode, full)
+		}
+	}
+	want("after a call that fits now", 0)
+	m.refused = 40 * mib
+	want("after one that does not", 1)
+	want("in the next round", 1)
+	n.round += refusalRounds
+	want("a minute later", 0)
+}
+
+// threeMachines is a fakeNode with the groups 2 to 4.
+type threeMachines struct{ *fakeNode }
+
+func (n threeMachines) DiskUses() []engine.DiskUse {
+	uses := slices.Repeat(n.fakeNode.DiskUses(), 3)
+	uses[1].Group, uses[2].Group = 3, 4
+	return uses
+}
+
+func TestMachinesShareTheRoomOfADisk(t *testing.T) {
+	n, all := newFakeNode(t), map[core.GroupID]*refusing{2: {}, 3: {}, 4: {}}
+	n.node, n.config.Machine = threeMachines{n}, func(g core.GroupID) Machine { return all[g] }
+	bound := func(g core.GroupID) int64 {
+		t.Helper()
+		all[g].growth = -1
+		b, f := n.AdmitBounded(Command{Group: g, Machine: all[g], Data: []byte{1}, Bytes: 1})
+		if f != nil || b == nil {
+			t.Fatalf("got %v, %v, want a bound", b, f)
+		}
+		return b.Bytes
+	}
+	for range youngRounds + 1 {
+		n.next(64 * mib)
+	}
+	all[2].refused = 25 * mib
+	if n.next(64 * mib); bound(2) < 25*mib {
+		t.Errorf("got the bound %d after a call of 25 MiB, which fits", bound(2))
+	}
+	n.round, n.log = n.round+refusalRounds, 4096
+	for round := range 3 { // all use up their bounds, and no snapshot is taken
+		n.next(64 * mib)
+		var sum, most int64
+		for g, m := range all {
+			m.bytes = bound(g)
+			sum, most = sum+m.bytes, max(most, m.bytes)
+		}
+		if sum < 36*mib || sum+most > 62*mib {
+			t.Errorf("round %d: the machines have %d MiB, and the largest %d", round, sum/mib, most/mib)
+		}
 	}
 }

@@ -73,6 +73,7 @@ type Keeper struct {
 
 	mu      sync.Mutex
 	reports map[core.NodeID]heard
+	refused map[core.GroupID]refusedCall
 
 	stalls stalls
 
@@ -95,6 +96,7 @@ type heard struct {
 // New returns a Keeper, which admits everything until Start.
 func New(c Config) *Keeper {
 	k := &Keeper{config: c, reports: map[core.NodeID]heard{}}
+	k.refused = map[core.GroupID]refusedCall{}
 	k.memory.reports = map[core.NodeID]heardMemory{}
 	return k
 }
@@ -138,6 +140,7 @@ func (k *Keeper) step() {
 		return
 	}
 	uses := k.node.DiskUses()
+	k.noteRefusedCalls(uses)
 	v := k.newView(&own, rooms, uses)
 	memory := k.stepMemory(uses)
 	if own.size > 0 && (own.isShort || !k.hasPlenty(&own)) {
@@ -197,6 +200,7 @@ func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.D
 		groups: make(map[core.GroupID]*group, len(uses)),
 	}
 	accounts, logs := make(map[core.GroupID]*account, len(uses)), int64(0)
+	var mostUnsaved int64
 	k.largest = 0
 	for _, u := range uses {
 		a := k.accounts[u.Group]
@@ -207,9 +211,14 @@ func (k *Keeper) newView(own *room, rooms map[core.NodeID]*room, uses []engine.D
 		v.groups[u.Group], accounts[u.Group] = g, a
 		own.used, logs = own.used+g.used, logs+u.LogBytes
 		k.largest = max(k.largest, g.size+g.unsaved, g.state/2)
+		v.unsaved, mostUnsaved = v.unsaved+g.unsaved, max(mostUnsaved, g.unsaved)
+		if g.isChanging {
+			v.changing++
+		}
 	}
 	k.accounts = accounts
-	own.isShort = own.size > 0 && (own.free < 2*own.reserve+2*k.largest || logs > own.size/8)
+	free := own.free - (v.unsaved - mostUnsaved) // largest has the rest
+	own.isShort = own.size > 0 && (free < 2*own.reserve+2*k.largest || logs > own.size/8)
 	if own.isShort || len(rooms) > 0 {
 		for _, p := range k.node.StatusOf(core.DefaultGroup).Peers {
 			v.silent[p.Node] = p.HeardMS < 0 || p.HeardMS > reportRounds*period.Milliseconds()
@@ -274,13 +283,17 @@ func (k *Keeper) reliefs(v *view, own *room, uses []engine.DiskUse) []engine.Rel
 
 // AddStatus adds what the Keeper knows to the status of a replica.
 func (k *Keeper) AddStatus(s *core.GroupStatus) {
-	k.memory.addStatus(s)
+	refused := k.refusedGrowth(s.Group)
+	k.memory.addStatus(s, refused)
 	v := k.view.Load()
 	if s.LacksMemory || v == nil || v.groups[s.Group] == nil {
 		return
 	}
 	g := v.groups[s.Group]
 	size, n := g.sizeAt(v.round)
+	if refused > 0 {
+		n = max(n, refused+g.unsaved)
+	}
 	if r := v.lacking(g, demand{grows, size + n, n}); r != nil {
 		s.FullNode, s.KeptBytes = r.node, g.kept
 	}

@@ -198,8 +198,8 @@ func refuseMemory(machine string, t *tenant, node core.NodeID, r *memoryRoom) *c
 		node, inUnits(r.used), inUnits(r.limit), remedy)}
 }
 
-// addStatus adds a lack of memory to the status of a replica.
-func (m *memoryGuard) addStatus(s *core.GroupStatus) {
+// addStatus adds a lack of memory to the status of a replica. refused is Keeper.refusedGrowth.
+func (m *memoryGuard) addStatus(s *core.GroupStatus, refused int64) {
 	v := m.view.Load()
 	if v == nil || len(v.rooms) == 0 || v.groups[s.Group] == nil {
 		return
@@ -209,6 +209,7 @@ func (m *memoryGuard) addStatus(s *core.GroupStatus) {
 	if r := v.refusalOf(t); r != nil {
 		least = r.bytes
 	}
+	least = max(least, refused)
 	if full, isLasting := v.lacking(t, memoryDemand{effect: grows, least: least}); isLasting {
 		s.FullNode, s.LacksMemory, s.KeptBytes = full, true, t.kept
 	}

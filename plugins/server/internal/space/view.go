@@ -18,6 +18,9 @@ type view struct {
 	silent map[core.NodeID]bool
 	groups map[core.GroupID]*group
 
+	unsaved  int64 // the sum of group.unsaved
+	changing int   // the number of groups with isChanging
+
 	received atomic.Int64 // bytes of entries from leaders in this round
 	before   int64        // the same for the round before, which the room may not show yet
 }
@@ -36,6 +39,8 @@ type group struct {
 	keys    int64   // the first of these
 	events  int64   // Machine.EventBytes
 	unsaved int64   // the growth of state since its snapshot that size may lack
+
+	isChanging bool // state differs from that of the last round
 
 	burst    *session.Bound // see diskBound; only for AdmitBounded
 	hasBurst bool           // that was computed
@@ -99,6 +104,7 @@ func newGroup(a *account, u *engine.DiskUse, m Machine, attempted int64) *group 
 		a.stateAsked = 0
 		a.snapshotBytes, a.stateThen, a.statePeak = u.SnapshotBytes, g.state, a.stateLast
 	}
+	g.isChanging = g.state != a.stateLast
 	a.stateLast, a.statePeak = g.state, max(a.statePeak, g.state)
 	g.size = min(g.size, g.state+max(u.SnapshotBytes-a.stateThen, 0))
 	g.least = g.size
