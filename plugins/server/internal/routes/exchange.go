@@ -153,6 +153,8 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 		return none, &refusal{reason: wrongMethod, message: "the route has other methods", allow: allow}
 	case asked != "" && !isRecent: // no machine would notice that the table is outdated
 		return none, outdated()
+	case !isRecent && logsCredentials(m.RouteSpec):
+		return none, outdated()
 	case asked != "":
 		return preflightResponse(r, asked, m.RouteSpec), x.charge(noWork)
 	}
@@ -170,6 +172,14 @@ func (x *exchange) serveBy(t *table, isRecent bool) (none reserved.RouteResponse
 		return none, f
 	}
 	return x.submit(t.service, &m, delivery)
+}
+
+// logsCredentials reports whether the entries of a route may have credentials. A push can hide
+// them, and a leader that has not applied it yet would accept the old table.
+func logsCredentials(route *reserved.RouteSpec) bool {
+	return !route.IsQuery() && slices.ContainsFunc(route.Headers, func(name string) bool {
+		return name == "cookie" || strings.HasSuffix(name, "authorization")
+	})
 }
 
 // admit checks the rate of a request without a webhook, and then reads its body.

@@ -150,6 +150,24 @@ func TestOnlyARefusalNeedsARecentTable(t *testing.T) {
 	})
 }
 
+func TestCommandWithCredentialsNeedsARecentTable(t *testing.T) {
+	s := newStub(t, Config{})
+	s.headers = map[string][]string{"POST /a": {"cookie"}, "GET /a": {"cookie"}}
+	s.want(204, "POST /a", nil, "Cookie", "sid=secret")
+	s.now += core.Instant(confirmTime)
+	s.want(204, "POST /a", nil, "Cookie", "sid=secret")
+	s.now++
+	s.want(204, "GET /a", nil, "Cookie", "sid=secret")
+	if s.tables != 1 {
+		t.Errorf("the table was read %d times", s.tables)
+	}
+	s.headers = nil // by a push that the leader has not applied
+	s.want(204, "POST /a", nil, "Cookie", "sid=secret")
+	if strings.Contains(string(s.last), "secret") {
+		t.Errorf("the call is %q", s.last)
+	}
+}
+
 // addWebhook adds a webhook whose secret is its name, and returns its signature of an empty body.
 func (s *stub) addWebhook(name string) (*webhook.Webhook, string) {
 	c := webhook.Config{Scheme: "body", Header: "x-mac", SecretFile: filepath.Join(s.t.TempDir(), "k")}

@@ -11,7 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// confirmTime is how old a table may be by which the node refuses a request.
+// confirmTime is how old a table may be by which the node refuses a request, or puts its
+// credentials into the log.
 const confirmTime = time.Second
 
 // table is the node's copy of the routes of a machine. A request that it matches needs no newer
