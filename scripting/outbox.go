@@ -49,6 +49,10 @@ type Outbox struct {
 	Loads    []ServiceLoad  // one per service that has calls, by name
 	Made     core.Index     // the entry that first installed a script with a service
 	History  core.HistoryID // calls are sent only in this history; zero: none yet
+
+	// HasMigrated reports that calls of the entry Made, and so of migrate, are pending. It is set only
+	// while History is zero.
+	HasMigrated bool
 }
 
 // Outbox returns the outbox as of the last batch, or false if no script has had a service. The
@@ -314,6 +318,11 @@ func (o *outside) publishOutbox() {
 	}
 	now := Outbox{Services: o.writer.Services, Loads: o.box().Loads()}
 	now.Made, now.History, _ = o.box().Origin()
+	now.HasMigrated = now.History == 0 && slices.ContainsFunc(now.Loads, func(l ServiceLoad) bool {
+		prefix := script.CallsKey(script.PendingCalls, l.Service)
+		first := o.live.Page(nil, o.outboxAt, prefix, prefix+state.BehindRank, 1)
+		return len(first) > 0 && script.DecodeOutsideCall(first[0]).Made.Index == now.Made
+	})
 	o.outboxSum = sum
 	o.outbox.Store(&now)
 	if o.onOutbox != nil && (was == nil || len(now.Loads)+len(was.Loads) > 0) {

@@ -226,4 +226,5 @@ func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 
 // CallsNote says which outside calls a restore pauses; see outbox.IsPaused.
 const CallsNote = "outside calls wait for calls resume only if a script had declared a service " +
-	"before the backup; otherwise a script that is pushed later sends its calls at once"
+	"before the backup; otherwise a script that is pushed later sends its calls at once, unless " +
+	"its migrate makes some"

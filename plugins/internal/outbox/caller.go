@@ -88,8 +88,10 @@ func (r Response) String() string {
 
 // IsPaused reports whether a node of a history sends no calls until an operator resumes them: the
 // outbox comes from a backup or a recovery, so its calls may have been sent by another cluster.
+// So may those of the migration that has made the outbox after a restore or a recovery.
 func IsPaused(o scripting.Outbox, h core.History) bool {
-	return o.History != h.ID && (o.History != 0 || o.Made <= h.From)
+	mayRepeat := o.HasMigrated && h.After != 0
+	return o.History != h.ID && (mayRepeat || (o.History != 0 || o.Made <= h.From))
 }
 
 // Caller sends the pending calls while its node leads. Each attempt follows a linearizable read of

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,8 +51,10 @@ type attempt struct {
 	at  time.Duration
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	src := scripting.Source{Name: "shop.lua", Text: []byte(shop)}
+func newWorld(t *testing.T, seed uint64) *world { return newWorldOf(t, seed, shop) }
+
+func newWorldOf(t *testing.T, seed uint64, text string) *world {
+	src := scripting.Source{Name: "shop.lua", Text: []byte(text)}
 	m, err := scripting.NewEmpty(src, scripting.Config{})
 	if err != nil {
 		t.Fatal(err)
@@ -282,6 +285,31 @@ func TestAnotherHistorySendsNothingUntilItIsResumed(t *testing.T) {
 		w.run(time.Second)
 		if w.answers(0)+w.answers(1) != "11" {
 			t.Errorf("got the requests %v after the resumption", w.sent)
+		}
+	}
+}
+
+func TestMigrationThatMakesTheOutboxOfARestoredMachineIsPaused(t *testing.T) {
+	const migrate = `version = 2, migrate = function() services.b:call(0, "settled", 0) end`
+	for _, c := range []struct {
+		after   core.HistoryID
+		version string
+		want    string
+	}{{1, migrate, "00"}, {0, migrate, "11"}, {1, "version = 2", "01"}} {
+		w := newWorldOf(t, 1, `return { name = "shop", version = 1, commands = { a = function() end } }`)
+		w.history = core.History{ID: 2, After: c.after, From: w.index}
+		running, _ := w.machine.Running()
+		text := strings.Replace(shop, "version = 1", c.version, 1)
+		push, _ := scripting.EncodePush(scripting.Source{Name: "shop.lua", Text: []byte(text)},
+			running.Hash)
+		w.apply(push)
+		w.pay("a", 1)
+		if w.run(time.Minute); w.answers(0)+w.answers(1) != c.want {
+			t.Errorf("%+v: got the requests %v", c, w.sent)
+		}
+		w.apply(scripting.EncodeResumeCalls(2))
+		if w.run(time.Minute); w.answers(1) != "1" {
+			t.Errorf("%+v: got the requests %v after the resumption", c, w.sent)
 		}
 	}
 }
