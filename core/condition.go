@@ -220,6 +220,11 @@ type TimerStatus struct {
 	// have not run for other reasons. Each is nil if there are none.
 	GivenUp *SkippedTimes `json:"given_up,omitempty"`
 	Skipped *SkippedTimes `json:"skipped,omitempty"`
+
+	// Stalled is a schedule that waits beyond its next time, because a restore has set the time of the
+	// log back; empty: none. StalledUntil is the time of its timer, in Unix milliseconds.
+	Stalled      string `json:"stalled,omitempty"`
+	StalledUntil int64  `json:"stalled_until_ms,omitempty"`
 }
 
 // SkippedTimes describes times of schedules that will not run, until an operator drops the reports.

@@ -193,6 +193,8 @@ type NodeStatus struct {
 	RoutePort *RoutePortStatus `json:"route_port,omitempty"`
 	// HasRoutes reports that the running script has routes.
 	HasRoutes bool `json:"has_routes,omitempty"`
+	// HasPublicCommands reports that one of them is a command without a webhook.
+	HasPublicCommands bool `json:"has_public_commands,omitempty"`
 
 	// UnsignedRoutes is set by the nodes of tidelock dev, whose scripts may name any webhook.
 	UnsignedRoutes bool `json:"unsigned_routes,omitempty"`

@@ -25,3 +25,19 @@ func scheduledCall(s *script.Script, t *effects.Timer) []byte {
 	}
 	return value.AppendString(value.AppendArray(nil, 1), t.Command())
 }
+
+// stall is a schedule whose timer lies beyond its next time.
+type stall struct {
+	command string
+	due     int64
+}
+
+// findStall publishes a schedule that is stalled at a time of the log. Only a restore sets that
+// time back, so this is called after one, and after each batch until none is left.
+func (ts *timers) findStall(time int64) {
+	var found *stall
+	if command, due := effects.Stalled(ts.effects, time/1e6, ts.nextTime); command != "" && time != 0 {
+		found = &stall{command, due}
+	}
+	ts.stalled.Store(found)
+}

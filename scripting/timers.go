@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
@@ -37,6 +38,8 @@ type timers struct {
 	reload  func(core.Index) error                                      // see Machine.reloadBroken
 	spent   *script.Usage                                               // by the last call of execute
 
+	stalled atomic.Pointer[stall] // nil: none
+
 	failures timerFailures
 	onChange func() // see Machine.OnTimer; may be nil
 	nextTold int64  // the result of Machine.NextTimer at the last call of onChange
@@ -65,6 +68,7 @@ func (m *Machine) LastTime() int64 { return m.time.Load() }
 // Resume implements core.Timed: timers are due by the time of the log.
 func (m *Machine) Resume(time int64) {
 	m.time.Store(time)
+	m.timers.findStall(time)
 	m.timers.changed()
 }
 
@@ -83,6 +87,9 @@ func (m *Machine) notify() {
 	m.publishMemory(m.last.Index)
 	m.effects.Notify()
 	m.timers.failures.publish(m.effects)
+	if m.timers.stalled.Load() != nil {
+		m.timers.findStall(m.time.Load())
+	}
 	m.outside.publishOutbox()
 	converts := m.builder.watchConversions()
 	frees := m.sweeper.isPaced() && m.IsFreeing()

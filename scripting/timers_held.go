@@ -84,11 +84,14 @@ func (m *Machine) OnFailedTimer(f func(FailedTimer)) { m.timers.failures.report 
 
 // TimerStatus describes the held and the lost timers, and the skipped times, as of the last batch.
 // It may be called from any goroutine.
-func (m *Machine) TimerStatus() core.TimerStatus {
+func (m *Machine) TimerStatus() (status core.TimerStatus) {
 	if s := m.timers.failures.status.Load(); s != nil {
-		return *s
+		status = *s
 	}
-	return core.TimerStatus{}
+	if s := m.timers.stalled.Load(); s != nil {
+		status.Stalled, status.StalledUntil = s.command, s.due
+	}
+	return status
 }
 
 // EncodeRetryTimer makes the command that runs a held timer at once.

@@ -237,7 +237,14 @@ func TestSkipPlansAScheduleAgainAfterTheTimeWasSetBack(t *testing.T) {
 	l.restart()
 	l.passMinutes(2)
 	l.wantBilled(0)
+	l.Resume(commandEntry(l.index, nil).Time)
+	if s := l.TimerStatus(); s.Stalled != "bill" || s.StalledUntil < ahead.Time/1e6 {
+		t.Errorf("got %+v, want the stalled schedule", s)
+	}
 	l.want(skip, "null")
+	if s := l.TimerStatus(); s.Stalled != "" {
+		t.Errorf("got %+v after the cure", s)
+	}
 	l.restart()
 	l.passMinutes(1)
 	l.passMinutes(1)

@@ -15,6 +15,19 @@ func (m *Machine) HasRoutes() bool {
 	return i != nil && i.Routes != nil && len(i.Routes.All()) > 0
 }
 
+// HasPublicCommands reports whether a route of the running script is a command without a webhook.
+// It may be called from any goroutine.
+func (m *Machine) HasPublicCommands() bool {
+	if i := m.installed.Load(); i != nil && i.Routes != nil {
+		for _, r := range i.Routes.All() {
+			if !r.IsQuery() && r.Webhook == "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Webhooks returns the webhooks that the routes of the running script name, in ascending order. It
 // may be called from any goroutine.
 func (m *Machine) Webhooks() []string { return m.installed.Load().Webhooks() }

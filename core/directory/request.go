@@ -147,6 +147,8 @@ type Replica struct {
 	HasRoutes      bool     `json:"has_routes,omitempty"`
 	ScriptWebhooks []string `json:"script_webhooks,omitempty"`
 
+	HasPublicCommands bool `json:"has_public_commands,omitempty"`
+
 	// Replaced is the damage of an earlier replica, if that was deleted in the last 10 minutes.
 	Replaced string `json:"replaced,omitempty"`
 }

@@ -150,18 +150,44 @@ func SkipOverdue(s *Store, command string, now int64, next NextTime) (ok bool, e
 	return true, err
 }
 
-// bringForward sets the timer of a schedule to its next time if it lies beyond that, and commits.
-// It does so after a restore has set the time of the log back. Times that have run early then run
-// again, so only an operator asks for this.
+// bringForward sets the timer of a stalled schedule to its next time, and commits. Times that have
+// run early then run again, so only an operator asks for this.
 func bringForward(s *Store, c *scheduled, now int64, next NextTime) error {
-	due, err := next(c.Schedule, now)
-	if err != nil || due >= c.next.Due {
-		return err
+	if !c.isStalled(now, next) {
+		return nil
 	}
 	s.space.Set(timersAt, c.next.appendKey(nil), nil)
-	err = s.setNext(c, now, next)
+	c.since = 0 // or setNext would wait for the newest run
+	err := s.setNext(c, now, next)
 	s.Commit()
 	return err
+}
+
+// maxZoneMove is more than other zone rules can move a time, in milliseconds. It decides what
+// entries do, so it must never change.
+const maxZoneMove = 27 * 3_600_000
+
+// isStalled reports whether the timer of a schedule lies beyond its next time, as after a restore
+// that has set the time of the log back. It is not if it leaves out only one time, which may have
+// run under other zone rules.
+func (c *scheduled) isStalled(now int64, next NextTime) bool {
+	due, err := next(c.Schedule, now)
+	if err != nil || due >= c.next.Due {
+		return false
+	}
+	second, err := next(c.Schedule, due)
+	return err == nil && second < c.next.Due || c.last.Due > now || due-c.last.Due > maxZoneMove
+}
+
+// Stalled returns the command of the first stalled schedule and the time of its timer. The command
+// is empty if there is none.
+func Stalled(s *Store, now int64, next NextTime) (command string, due int64) {
+	for c := range schedulesIn(s.live) {
+		if c.isStalled(now, next) {
+			return c.Command, c.next.Due
+		}
+	}
+	return "", 0
 }
 
 // beginRun takes the timer of a schedule that has fired, and returns the time after which the next

@@ -91,6 +91,39 @@ func logAhead(v *View) []Finding {
 	return []Finding{f}
 }
 
+// machinesAhead is logAhead for the other machines. Their status is younger than that of the
+// nodes, so it leaves out a lead of less than a minute.
+func machinesAhead(v *View) []Finding {
+	timed, _ := v.clocks()
+	if len(timed) == 0 {
+		return nil
+	}
+	f, clock := newMerged(Error, causeLogAhead), timed[len(timed)/2].Node
+	var most time.Duration
+	for _, m := range v.machines {
+		var stamp int64
+		for _, r := range m.answered() {
+			stamp = max(stamp, r.Group.AppliedTime)
+			if r.ID == clock.ID { // that of another leader may be its own wrong clock
+				stamp = max(stamp, r.Group.LogTime)
+			}
+		}
+		if ahead := time.Duration(stamp - clock.Status.Time); ahead > time.Minute+clock.Doubt {
+			f.add(m.group.Name, nil, "its log is %v ahead of node %d", ahead.Round(time.Second), clock.ID)
+			most = max(most, ahead)
+		}
+	}
+	return f.end("the log of %s is ahead of the clocks: timers fire and entries expire early",
+		func(string) {
+			f.advise(look("timedatectl").saying("on all hosts"),
+				do(actWait, "wait: once the clocks are right, the log will be in %s", catchUpTime(most)))
+			f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
+				do(actFixClients, "stop the clients of the machine"),
+				do(actRestore, "restore its backup to a spare node by tidelock restore with --reset-time, "+
+					"save a backup there, and restore the machine from that one"))
+		})
+}
+
 // catchUpTime formats how long the clocks take to reach a log that is so far ahead.
 func catchUpTime(ahead time.Duration) string {
 	if days := 10 * ahead.Hours() / 24; days >= 2 {

@@ -275,6 +275,24 @@ var machineCases = map[string]struct {
 			h.replica(1, id+1).Size, h.replica(1, id+1).MaxSize = 900, 1000
 		}
 	}, "machine_full", 1, []string{"m1: its state has 900 bytes", "machine set m1 --max-size SIZE"}},
+	"the log of a machine is ahead": {func(h *hosting) {
+		for id := range core.NodeID(3) {
+			h.nodes[id].Status.Time = 1
+		}
+		h.replica(0, 2).AppliedTime, h.replica(1, 2).AppliedTime = 30e9, 3601e9
+		h.replica(2, 1).LogTime = 3601e9 // by the clock of its leader alone
+	}, "log_ahead", 1, []string{"the log of machine m1 is ahead", "--reset-time"}},
+	"a schedule is stalled": {func(h *hosting) {
+		h.replica(3, 1).Timers = core.TimerStatus{Stalled: "bill", StalledUntil: 86_400_000}
+	}, "schedule_stalled", 1, []string{"until 1970-01-02", "timers skip bill --on-machine m3"}},
+	"visitors can fill a machine": {func(h *hosting) {
+		h.serve("", "", "")
+		h.nodes[2].Status.Memory = &core.MemoryStatus{LimitBytes: 800 << 20}
+		for i := range 4 {
+			h.replica(i, 1).Size, h.replica(i, 1).HasPublicCommands = 100<<20, i > 0
+		}
+		h.replica(1, 1).Size, h.replica(2, 1).MaxSize = 99<<20, 200<<20
+	}, "visitors_unlimited", 1, []string{"bounds machine m3", "machine set m3 --max-size SIZE"}},
 	"a machine has not followed the upgrade": {func(h *hosting) {
 		for id := range core.NodeID(3) {
 			h.replica(2, id+1).FeatureLevel = core.FeatureLevel3

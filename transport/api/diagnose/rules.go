@@ -23,7 +23,7 @@ var nodeRules = []rule{
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).answered, removed), backupFails,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
-	failedTimers, skippedTimes,
+	failedTimers, skippedTimes, stalledSchedule,
 	openPeerPorts, optionalTLS, sharedServices,
 	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
 	refusedVisitors,
@@ -35,7 +35,7 @@ var nodeRules = []rule{
 var machineRules = []rule{
 	longCommands, each((*View).answered, quarantined), diverged, each((*View).answered, laggingVoter),
 	each((*View).answered, noSnapshots), backupFails, stoppedConversions, services,
-	failedTimers, skippedTimes,
+	failedTimers, skippedTimes, stalledSchedule,
 	crashingFunctions, failingCalls, cannotGrow, missingWebhooks,
 	replayDiffers, replaying, digestChanged,
 	oldTimeZones,
@@ -51,6 +51,7 @@ func surveyRules(own []Finding) []rule {
 		func(v *View) []Finding { return mergeBackups(own, byMachine(v)) },
 		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
 		fullMachines, machinesNotUpgraded, sharedZones, missingBackups, fewReplicas,
+		machinesAhead, unlimitedVisitors,
 	}
 }
 

@@ -185,7 +185,7 @@ func (v *View) nodeOf(id core.NodeID, r *directory.Replica) Node {
 		Node: id, Time: v.now(), Groups: []core.GroupStatus{g}, LongCommands: r.LongCommands,
 		Services: r.Services, StoppedConversions: r.StoppedConversions, Backup: r.Backup,
 		Crashing: r.Crashing, Timers: r.Timers, ScriptWebhooks: r.ScriptWebhooks, HasRoutes: r.HasRoutes,
-		TimeZones: r.TimeZones,
+		TimeZones: r.TimeZones, HasPublicCommands: r.HasPublicCommands,
 	}
 	for _, m := range g.Members {
 		if m.ID == id {

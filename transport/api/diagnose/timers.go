@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -32,6 +33,24 @@ func skippedTimes(v *View) (list []Finding) {
 			"make up for them if needed; a schedule with catch_up = true runs all missed times"))
 	}
 	return list
+}
+
+var causeScheduleStalled = declareCause(cause{name: "schedule_stalled", scope: ofMachine})
+
+// stalledSchedule detects a schedule that waits for a date which the log had reached earlier.
+func stalledSchedule(v *View) []Finding {
+	if v.Leader == nil || v.Leader.Node.Status == nil || v.Leader.Node.Status.Timers.Stalled == "" {
+		return nil
+	}
+	s := v.Leader.Node.Status.Timers
+	f := finding(Warning, causeScheduleStalled, []*Replica{v.Leader}, "the schedule %s does not run: "+
+		"a restore has set the time of the log back", s.Stalled)
+	f.saw("it waits until %s", time.UnixMilli(s.StalledUntil).UTC().Format(time.RFC3339))
+	f.advise(look("raft-client timers list").saying("see the other schedules"))
+	f.adviseIf(when(ifChosen, nil, "the times that have run early may run again"),
+		run("raft-client timers skip %s", s.Stalled).saying("go on with the next time; in version 8 "+
+			"of the language, run script upgrade first"))
+	return []Finding{f}
 }
 
 // withRanges adds the evidence and the remedy to a finding about skipped times.

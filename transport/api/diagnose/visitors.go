@@ -1,6 +1,9 @@
 package diagnose
 
 import (
+	"math"
+	"slices"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -45,4 +48,54 @@ func refusedVisitors(v *View) []Finding {
 	f.advise(do(actReconfigure, "%s; then restart these nodes one by one", remedy).at(f.Nodes...),
 		askAgain("10 s after the last refusal; block a host that floods the port in a proxy"))
 	return []Finding{f}
+}
+
+var causeVisitorsUnlimited = declareCause(cause{name: "visitors_unlimited", scope: ofMachine})
+
+// visitorShare: a machine that anybody can fill is reported from this fraction of a node's memory
+// or disk on. Its growth is refused at about half of the one, or 40% of the other.
+const visitorShare = 8
+
+// unlimitedVisitors detects large machines that take commands from anybody, and have no size limit.
+func unlimitedVisitors(v *View) []Finding {
+	hasPort := func(r *Replica) bool { return r.Node.Status.Routes != "" }
+	if !slices.ContainsFunc(v.answered(), hasPort) {
+		return nil
+	}
+	f := newMerged(Warning, causeVisitorsUnlimited)
+	check := func(name string, m *View) {
+		if m.Leader == nil || m.Leader.Node.Status == nil || !m.Leader.Node.Status.HasPublicCommands {
+			return
+		}
+		g, room := m.Leader.Group, v.leastRoom(m)
+		if size := g.Size + g.EventBytes; g.MaxSize == 0 && size >= room/visitorShare {
+			f.add(name, nil, "it has %d MiB, and the memory or the disk of one of its nodes has %d MiB",
+				size>>20, room>>20)
+		}
+	}
+	check(core.DefaultMachine, v)
+	for _, m := range v.machines {
+		check(m.group.Name, m.View)
+	}
+	return f.end("visitors can fill the nodes: routes take commands from anybody, and no size limit "+
+		"bounds %s", func(name string) {
+		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("set a limit"))
+	})
+}
+
+// leastRoom returns the smallest memory or disk among the nodes of a machine, as far as known.
+func (v *View) leastRoom(machine *View) int64 {
+	room := int64(math.MaxInt64)
+	for _, r := range v.answered() {
+		if machine.find(r.ID) == nil {
+			continue
+		}
+		if m := r.Node.Status.Memory; m != nil && m.LimitBytes > 0 {
+			room = min(room, int64(m.LimitBytes))
+		}
+		if d := r.Node.Status.Disk; d != nil && d.SizeBytes > 0 {
+			room = min(room, int64(d.SizeBytes))
+		}
+	}
+	return room
 }

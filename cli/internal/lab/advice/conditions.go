@@ -87,7 +87,7 @@ var ofScripts = []string{
 	"function_crashes", "calls_fail", "call_fails", "calls_held", "calls_forbidden", "timers_held",
 	"timers_lost", "conversion_stopped", "script_mismatch", "machine_full", "long_command",
 	"webhook_fails", "webhook_refused", "service_shared", "routes_refused", "runs_given_up",
-	"times_skipped", "timezones_old",
+	"times_skipped", "timezones_old", "visitors_unlimited",
 }
 
 // isOfOthers reports whether another part answers for a finding. The operator leaves it alone.

@@ -32,6 +32,8 @@ var notAdvised = map[string]string{
 	"a replay takes little virtual time":                        "replaying",
 	"it needs two processes on copies of one directory":         "runs_twice",
 	"only the loads that fill a machine use up the memory":      "memory_low no_memory",
+	"only those loads make a machine with routes large":         "visitors_unlimited",
+	"no seed sets the time of a log with schedules back":        "schedule_stalled",
 	"a script takes no virtual time":                            "long_command",
 	"tokens never end, and no issuer here has rights": "token_ends open_topics " +
 		"unlimited_users",

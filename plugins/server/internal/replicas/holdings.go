@@ -69,7 +69,8 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		StoppedConversions: status.StoppedConversions, Backup: s.config.BackupStatus(r.id),
 		Replaced: s.replaced.damage(r.id), Crashing: status.Crashing, LastTerm: s.lastTerm(&g),
 		Timers: status.Timers, ScriptWebhooks: status.ScriptWebhooks, HasRoutes: status.HasRoutes,
-		TimeZones: status.TimeZones,
+		HasPublicCommands: status.HasPublicCommands,
+		TimeZones:         status.TimeZones,
 	}
 }
 

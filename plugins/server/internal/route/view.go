@@ -84,7 +84,7 @@ func (v *view) Status() core.NodeStatus {
 	s.Script, s.LongCommands, s.LostKeys = of.Script, of.LongCommands, of.LostKeys
 	s.Services, s.StoppedConversions, s.Backup = of.Services, of.StoppedConversions, of.Backup
 	s.Crashing, s.Timers, s.ScriptWebhooks = of.Crashing, of.Timers, of.ScriptWebhooks
-	s.HasRoutes, s.TimeZones = of.HasRoutes, of.TimeZones
+	s.HasRoutes, s.HasPublicCommands, s.TimeZones = of.HasRoutes, of.HasPublicCommands, of.TimeZones
 	return s
 }
 
