@@ -28,8 +28,10 @@ func (a *active) boundMigration(s *script.Script) (b migrationBound, restore fun
 		return b, func() {}
 	}
 	declared := s.Limits()
-	if b.bounds = &a.bounds; b.memory.peak != 0 {
-		if a.allot(); b.memory.allowed.call < declared.Bytes {
+	b.bounds = &a.bounds
+	if b.memory.peak != 0 {
+		a.allot()
+		if b.memory.allowed.call < declared.Bytes {
 			b.allowed = b.memory.allowed.call
 			s.Limit(script.Usage{Steps: declared.Steps, Bytes: b.allowed})
 		}

@@ -15,9 +15,9 @@ func (m *Machine) HasRoutes() bool {
 	return i != nil && i.Routes != nil && len(i.Routes.All()) > 0
 }
 
-// HasPublicCommands reports whether a route of the running script is a command without a webhook.
-// It may be called from any goroutine.
-func (m *Machine) HasPublicCommands() bool {
+// HasPublicCommands reports whether a route of the script that m runs is a command without a
+// webhook. It may be called from any goroutine.
+func HasPublicCommands(m *Machine) bool {
 	if i := m.installed.Load(); i != nil && i.Routes != nil {
 		for _, r := range i.Routes.All() {
 			if !r.IsQuery() && r.Webhook == "" {

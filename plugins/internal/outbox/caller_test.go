@@ -304,11 +304,13 @@ func TestMigrationThatMakesTheOutboxOfARestoredMachineIsPaused(t *testing.T) {
 			running.Hash)
 		w.apply(push)
 		w.pay("a", 1)
-		if w.run(time.Minute); w.answers(0)+w.answers(1) != c.want {
+		w.run(time.Minute)
+		if w.answers(0)+w.answers(1) != c.want {
 			t.Errorf("%+v: got the requests %v", c, w.sent)
 		}
 		w.apply(scripting.EncodeResumeCalls(2))
-		if w.run(time.Minute); w.answers(1) != "1" {
+		w.run(time.Minute)
+		if w.answers(1) != "1" {
 			t.Errorf("%+v: got the requests %v after the resumption", c, w.sent)
 		}
 	}

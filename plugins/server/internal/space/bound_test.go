@@ -199,7 +199,8 @@ func TestStatusShowsACallThatItsBoundHasRefused(t *testing.T) {
 		t.Helper()
 		n.next(64 * mib)
 		s := core.GroupStatus{Group: 2}
-		if n.AddStatus(&s); s.FullNode != full {
+		n.AddStatus(&s)
+		if s.FullNode != full {
 			t.Errorf("%s: got the full node %d, want %d", when, s.FullNode, full)
 		}
 	}
@@ -236,7 +237,8 @@ func TestMachinesShareTheRoomOfADisk(t *testing.T) {
 		n.next(64 * mib)
 	}
 	all[2].refused = 25 * mib
-	if n.next(64 * mib); bound(2) < 25*mib {
+	n.next(64 * mib)
+	if bound(2) < 25*mib {
 		t.Errorf("got the bound %d after a call of 25 MiB, which fits", bound(2))
 	}
 	n.round, n.log = n.round+refusalRounds, 4096
