@@ -177,3 +177,16 @@ func TestMachineTellsTheGrowthThatABoundHasRefused(t *testing.T) {
 		t.Errorf("got %d and then %d, want the size of two texts and then 0", got, again)
 	}
 }
+
+func TestOnlyACommandWithoutAWebhookIsPublic(t *testing.T) {
+	for route, want := range map[string]bool{
+		`["POST /a"] = f`: true, `["GET /a"] = f`: false,
+		`["POST /a"] = { webhook = "pay", run = f }`: false,
+	} {
+		text := `local function f() end return { name = "a", version = 1, routes = { ` + route + ` } }`
+		l := installedIn(t, Source{Name: "a.lua", Text: []byte(text)}, NewestLanguage)
+		if got := HasPublicCommands(l.Machine); got != want {
+			t.Errorf("%s: got %t", route, got)
+		}
+	}
+}

@@ -228,19 +228,6 @@ func TestEachDeliveryDeletesFourExpiredOnes(t *testing.T) {
 	}
 }
 
-func TestOnlyACommandWithoutAWebhookIsPublic(t *testing.T) {
-	for route, want := range map[string]bool{
-		`["POST /a"] = f`: true, `["GET /a"] = f`: false,
-		`["POST /a"] = { webhook = "pay", run = f }`: false,
-	} {
-		text := `local function f() end return { name = "a", version = 1, routes = { ` + route + ` } }`
-		l := installedIn(t, Source{Name: "a.lua", Text: []byte(text)}, NewestLanguage)
-		if got := HasPublicCommands(l.Machine); got != want {
-			t.Errorf("%s: got %t", route, got)
-		}
-	}
-}
-
 func TestRouteOfAnotherTableIsRefused(t *testing.T) {
 	for _, change := range [][2]string{
 		{"/hook/{x}", "/other"}, {`"pay"`, `"other"`}, {`webhook = "pay",`, ""},
