@@ -145,8 +145,9 @@ func (k *Keeper) diskBound(c *Command) *session.Bound {
 // what the others have not saved yet takes half its size from it.
 func (v *view) share(g *group, room, margin int64) int64 {
 	sharers := min(len(v.groups), max(v.changing, maxSharers))
-	least := max(margin-g.unsaved, margin/8) // a machine that has grown little goes on
-	return max(room-(v.unsaved-g.unsaved)/2, least) * 2 / int64(sharers+1)
+	others := v.unsaved - g.unsaved
+	least := max(margin-min(g.unsaved, others), margin/8) // the margin, unless both have grown
+	return max((room-others/2)*2/int64(sharers+1), least)
 }
 
 // margin returns the growth by which a call may exceed the size at which Admit refuses, so that
