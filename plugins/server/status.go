@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -57,7 +58,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 func filesStatus(p *parts) *core.FilesStatus {
 	s := p.scrubber.Status()
 	s.Dropped = p.ended.Dropped()
-	if err := p.ended.Unrecorded(); err != nil && len(s.Unchecked) < core.MaxListedDamage {
+	if err := p.ended.Unrecorded(); err != nil && len(s.Unchecked) < scrub.MaxListed {
 		s.Unchecked = append(s.Unchecked, "the progress of the nodes: "+err.Error())
 	}
 	return s

@@ -11,8 +11,8 @@ import (
 const (
 	// listedFor is how long the status lists a repair.
 	listedFor = 10 * time.Minute
-	// maxListed bounds each list of the status, as core.FilesStatus says.
-	maxListed = 8
+	// MaxListed bounds each list of the status, as core.FilesStatus says.
+	MaxListed = 8
 	// maxTextBytes bounds each text of the status.
 	maxTextBytes = 1 << 10
 )
@@ -33,7 +33,7 @@ func (s *Scrubber) Status() *core.FilesStatus {
 	if len(damaged) == 0 && s.removed != nil { // until a check finds it too
 		damaged = []*damage{s.removed}
 	}
-	for _, d := range damaged[:min(len(damaged), maxListed)] {
+	for _, d := range damaged[:min(len(damaged), MaxListed)] {
 		listed := core.FileDamage{Error: shorten(d.err.Error()), AgoMS: millisSince(d.found)}
 		if d.obstacle != nil {
 			listed.Obstacle, listed.IsPermanent = shorten(d.obstacle.Error()), d.obstacle == errPermanent
@@ -69,7 +69,7 @@ func (s *Scrubber) addRepair(err error, d *damage) {
 	defer s.mu.Unlock()
 	s.status.Repaired++
 	s.repairs = append(s.repairs, repaired{err, time.Now()})
-	s.repairs = slices.Delete(s.repairs, 0, max(len(s.repairs)-maxListed, 0))
+	s.repairs = slices.Delete(s.repairs, 0, max(len(s.repairs)-MaxListed, 0))
 	if d != nil {
 		i := slices.Index(s.damaged, d)
 		s.damaged = slices.Delete(s.damaged, i, i+1)
