@@ -17,13 +17,17 @@ import (
 //	0  reads   8 bytes  the collections that the query read, a state.Reads
 //	8  digest  8 bytes  of these collections and of the script
 //
-// The second is there if the query has only looked up some rows of a collection. It is sealed, so
-// it holds only on the replica that made it. Otherwise a client would see keys that the script
-// keeps to itself, and could test guesses for the value of any row.
+// The second is there if the query has read only some rows or ranges of a collection. It is sealed,
+// so it holds only on the replica that made it, until a push or a restore. Otherwise a client would
+// see keys that the script keeps to itself, and could test guesses for the value of any row.
 //
 //	0  whole   8 bytes  state.Record.Whole
 //	8  digest  8 bytes  of these collections and of the rows
-//	16 rows    to the end, state.Record.Rows
+//	16 length  2 bytes  of the rows
+//	18 rows    state.Record.Rows
+//	   ranges  to the end, state.Record.Ranges
+//
+// Only the replica reads a tag. maxTagBytes is what those of all releases accept.
 const (
 	partBytes   = 16
 	maxTagBytes = 2*partBytes + state.MaxRecordedBytes + installed.SealBytes
@@ -75,12 +79,14 @@ func (v *view) outdated(a *arguments) core.Result {
 
 // tag returns the tag of an answer that was computed from what was read.
 func (v *view) tag(r *state.Record) []byte {
+	r.Finish()
 	tag := appendPart(nil, r.All, v.v.DigestOf(r.All)+v.installed.Digest)
 	if r.Whole == r.All {
 		return tag
 	}
 	fine := appendPart(nil, r.Whole, v.v.DigestOf(r.Whole)+v.v.DigestOfRows(r.Rows))
-	return v.installed.Sealer.Seal(tag, append(fine, r.Rows...))
+	fine = append(binary.BigEndian.AppendUint16(fine, uint16(len(r.Rows))), r.Rows...)
+	return v.installed.Sealer.Seal(tag, append(fine, r.Ranges...))
 }
 
 // holds reports whether the answer that has a tag is still the answer.
@@ -97,7 +103,9 @@ func (v *view) holds(tag []byte) bool {
 	}
 	v.unsealed = fine
 	whole, digest := readPart(fine)
-	return digest == v.v.DigestOf(whole)+v.v.DigestOfRows(fine[partBytes:])
+	length, rest := binary.BigEndian.Uint16(fine[partBytes:]), fine[partBytes+2:]
+	return digest == v.v.DigestOf(whole)+v.v.DigestOfRows(rest[:length]) &&
+		v.checker.IsUntouched(v.v, rest[length:])
 }
 
 func appendPart(dst []byte, r state.Reads, digest uint64) []byte {

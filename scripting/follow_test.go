@@ -116,8 +116,8 @@ func (f *followed) outdated(tag string) bool {
 func TestFollowedQueryIgnoresRowsThatItHasNotRead(t *testing.T) {
 	many := `(function() for i = 1, 20 do a:get(i) end return a:get(k) end)()`
 	for expression, isWhole := range map[string]bool{
-		`a:get(k)`: false, `{ a:get(k), maps.b:len() }`: false,
-		`a:len()`: true, `{ a:get(k), a:range() }`: true, many: true,
+		`a:get(k)`: false, `{ a:get(k), maps.b:len() }`: false, many: false,
+		`a:len()`: true, `{ a:get(k), a:range() }`: true, strings.Replace(many, "20", "5000", 1): true,
 	} {
 		t.Run(expression, func(t *testing.T) {
 			f := newFollowed(t, expression)

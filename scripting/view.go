@@ -50,6 +50,7 @@ type view struct {
 	steps   int64         // that the script has taken for it
 
 	unsealed []byte // a buffer for holds
+	checker  state.Checker
 }
 
 // Query answers from the frozen state.

@@ -20,6 +20,8 @@ type View struct {
 	reads    *Reads  // see Recording; nil: reads are not recorded
 	rows     *Record // see RecordingRows; if it is not nil, reads is its field All
 	released atomic.Bool
+
+	isTentative bool // it has uncommitted writes
 }
 
 // span has the number of items of a collection, and the range of their keys.
@@ -28,6 +30,7 @@ type span struct {
 	sum         uint64 // see collection
 	first, last string // the first and last keys of the items
 	tail        *tail
+	writes      writes
 }
 
 // beyond is greater than any key.
@@ -55,7 +58,7 @@ func (s *Space) View() *View {
 	defer s.mu.Unlock()
 	v := &View{
 		s: s, all: s.collections, epoch: s.epoch, spans: make([]span, len(s.collections)),
-		roots: make([]*node, len(s.collections)), digest: s.Digest(),
+		roots: make([]*node, len(s.collections)), digest: s.Digest(), isTentative: s.Mark() > 0,
 	}
 	for i, c := range s.collections {
 		v.spans[i] = span{last: beyond}
@@ -64,6 +67,7 @@ func (s *Space) View() *View {
 		}
 		v.spans[i].live, v.spans[i].sum, v.roots[i] = c.live, c.sum, c.order.root
 		v.spans[i].tail = c.tail.frozen()
+		v.spans[i].writes = c.log.frozen()
 		for _, other := range c.orders {
 			v.others = append(v.others, root{Order{i, other.by}, other.order.root})
 		}
@@ -192,6 +196,9 @@ const maxVisit = 1024
 
 // Page appends to dst the first n pairs with lo <= key, and key < hi unless hi is empty.
 func (v *View) Page(dst []Pair, number int, lo, hi string, n int) []Pair {
+	if v.rows != nil {
+		return v.rows.page(dst, number, lo, hi, n)
+	}
 	v.record(number)
 	if v.all[number].host != nil && v.Len(number) == 0 {
 		return dst // without a look at every item of the host
@@ -261,6 +268,9 @@ func (v *View) treeByKey(c *collection) tree {
 
 // Last returns the pair with the greatest key.
 func (v *View) Last(number int) (p Pair, ok bool) {
+	if v.rows != nil {
+		return v.rows.last(number)
+	}
 	v.record(number)
 	v.lock()
 	defer v.unlock()

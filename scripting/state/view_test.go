@@ -135,7 +135,7 @@ func TestViewBeginsWhereItHasSomething(t *testing.T) {
 	put(s, "1", 1)
 	put(s, "9", 9)
 	s.Commit()
-	want := []span{{2, v.spans[0].sum, "\x022", "\x023", nil}, {first: "\xff"}}
+	want := []span{{2, v.spans[0].sum, "\x022", "\x023", nil, v.spans[0].writes}, {first: "\xff"}}
 	if !slices.Equal(v.spans, want) || v.ends() != "23" || older.ends() != "04" ||
 		s.Live().ends() != "19" {
 		t.Errorf("got %+v; %s, %s, %s", v.spans, v.ends(), older.ends(), s.Live().ends())

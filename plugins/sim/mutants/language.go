@@ -40,6 +40,14 @@ var language = []Mutant{
 		New:      `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,
 		Violates: "adjacent pages of an index over a list add up",
 	}, {
+		Name: "a followed range ends before its last row", File: "scripting/state/visits.go",
+		Old: `min(x.hi, x.stop+"\x00")`, New: "min(x.hi, x.stop)",
+		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
+	}, {
+		Name: "a cut is no write for followers", File: "scripting/state/cut.go",
+		Old: "noteCut(s.Space, r)", New: "",
+		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: "scripting",
+	}, {
 		Name: "a removed element stays in its index", File: "scripting/state/each.go",
 		Old: "bytes.Compare); !stays {", New: "bytes.Compare); !stays && len(now) == 0 {",
 		Violates: "adjacent pages of an index over a list add up",

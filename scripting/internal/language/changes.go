@@ -89,15 +89,17 @@ func (s *interpreter) scan(f *lua.Frame, args []lua.Value) []lua.Value {
 	if n < 1 {
 		f.Raisef("scan: the number of rows must be an integer from 1 on, not %d", n)
 	}
-	order := state.Order{Number: number, By: state.ByHash}
+	rest := choice{order: state.Order{Number: number, By: state.ByHash}, prefix: s.row}
 	all, next, last := f.NewTable(0, 0), 0.0, 0.0
-	from := s.border(f, choice{order: order, prefix: s.row}, lua.Number(float64(cursor)), false)
-	_, end := s.bounds(order)
-	rest := choice{order: order, at: from, n: end - from}
+	_, end := rest.begin(s.View)
+	rest.at = s.border(f, rest, lua.Number(float64(cursor)), false)
+	rest.n = end - rest.at
+	rest.visit.From(s.key)
 	s.each(f, rest, func(p state.Pair) bool {
 		hash := state.HashOf(p.Key)
 		if all.Len() >= n && hash != last {
 			next = hash
+			rest.visit.StopAfter(all.Len()+1, rest.at, end, false)
 			return false
 		}
 		s.appendRow(f, all, number, p, true)

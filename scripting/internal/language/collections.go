@@ -283,9 +283,10 @@ func (s *interpreter) mapMethods() map[string]lua.Native {
 		"last": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			number := s.self(f, args)
 			if s.row != "" {
-				o := state.Order{Number: number}
-				lo, hi := s.bounds(o)
-				s.page = s.View.Slice(s.page[:0], o, hi-1, min(1, hi-lo), false)
+				c := choice{order: state.Order{Number: number}, prefix: s.row}
+				lo, hi := c.begin(s.View)
+				c.visit.StopAfter(1, lo, hi, true)
+				s.page = state.Unrecorded(s.View).Slice(s.page[:0], c.order, hi-1, min(1, hi-lo), false)
 				return s.pair(f, number, s.page)
 			}
 			p, ok := s.View.Last(number)
@@ -431,7 +432,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 	if view == nil {
 		f.Raisef("more than %d loops over collections with writes between them", script.MaxIterations)
 	}
-	loop := s.LastLoop()
+	loop, visit := s.LastLoop(), state.VisitRange(view, state.Order{Number: number}, lo, hi)
 	var page []state.Pair
 	next, more := 0, true
 	f.Charge(0, script.PageSize*32)
@@ -440,7 +441,7 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 			if loop != nil && s.written > 0 {
 				page = s.pageAfterWrites(f, page[:0], loop, number, lo, hi)
 			} else {
-				page = view.Page(page[:0], number, lo, hi, script.PageSize)
+				page = state.Unrecorded(view).Page(page[:0], number, lo, hi, script.PageSize)
 			}
 			s.surcharge(f, len(page)/4, 0)
 			if next, more = 0, len(page) == script.PageSize; more {
@@ -448,8 +449,10 @@ func (s *interpreter) pairs(f *lua.Frame, args []lua.Value) []lua.Value {
 			}
 		}
 		if next == len(page) {
+			visit.StopAt("", false)
 			return f.Give(lua.Value{})
 		}
+		visit.StopAt(page[next].Key, false)
 		next++
 		f.Charge(4, 32)
 		v := s.stored(f, s.converted(f, view, number, page[next-1].Key, page[next-1].Val))

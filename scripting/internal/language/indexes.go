@@ -215,7 +215,7 @@ func (s *interpreter) cursorOf(f *lua.Frame, c choice, row state.Pair) string {
 }
 
 // rankOfCursor returns the rank at which the rows after a cursor begin, or end if c goes back. The
-// cursor is the value of an option.
+// cursor is the value of an option. It leaves the key of that border in s.key.
 func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, option string, cursor lua.Value) int {
 	var b []byte
 	var err error
@@ -232,6 +232,6 @@ func (s *interpreter) rankOfCursor(f *lua.Frame, c choice, option string, cursor
 	if !c.back {
 		s.key = append(s.key, 0)
 	}
-	rank, _ := s.View.Place(c.order, script.Text(s.key))
+	rank, _ := state.Unrecorded(s.View).Place(c.order, script.Text(s.key))
 	return rank
 }

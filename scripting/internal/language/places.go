@@ -20,6 +20,7 @@ type choice struct {
 	order state.Order
 	at, n int
 	back  bool
+	visit *state.Visit // tells a followed query what it depends on; may be nil
 
 	index  *script.Index // nil: the order is not an index
 	prefix string        // the key prefix of its rows in the order: owner and fixed fields
@@ -46,22 +47,28 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 				"range", method)
 		}
 	}
-	lo, hi := s.boundsOf(c.order, c.prefix)
+	lo, hi := c.begin(s.View)
 	if from := t.Field("from"); !from.IsNil() {
 		lo = s.border(f, c, from, openFrom)
+		c.visit.From(s.key)
 	}
 	if to := t.Field("to"); !to.IsNil() {
 		hi = s.border(f, c, to, !openTo)
+		c.visit.To(s.key)
 	}
 	if after := t.Field("after"); !after.IsNil() && c.back {
 		hi = min(hi, s.rankOfCursor(f, c, "after", after))
+		c.visit.To(s.key)
 	} else if !after.IsNil() {
 		lo = max(lo, s.rankOfCursor(f, c, "after", after))
+		c.visit.From(s.key)
 	}
 	if through := t.Field("through"); !through.IsNil() && c.back {
 		lo = max(lo, s.rankOfCursor(f, c, "through", through))
+		c.visit.From(s.key)
 	} else if !through.IsNil() {
 		hi = min(hi, s.rankOfCursor(f, c, "through", through))
+		c.visit.To(s.key)
 	}
 	c.n = max(0, hi-lo)
 	skip := min(c.n, s.amount(f, t, method, "skip", 0))
@@ -71,7 +78,24 @@ func (s *interpreter) choose(f *lua.Frame, args []lua.Value, method string) choi
 	if c.back {
 		c.at = hi - 1 - skip
 	}
+	if method == "page" && c.more { // its cursor says that there is a further row
+		c.visit.StopAfter(skip+c.n+1, lo, hi, c.back)
+	} else if method != "page" && c.n == limit {
+		c.visit.StopAfter(skip+c.n, lo, hi, c.back)
+	}
 	return c
+}
+
+// begin returns the ranks at which the keys with the prefix of c begin and end. All of them count
+// as read until c.visit is narrowed, so the reads that follow need not be recorded.
+func (c *choice) begin(v *state.View) (lo, hi int) {
+	c.visit, v = state.VisitPrefix(v, c.order, c.prefix), state.Unrecorded(v)
+	if c.prefix == "" {
+		return 0, v.Count(c.order)
+	}
+	lo, _ = v.Place(c.order, c.prefix)
+	hi, _ = v.Place(c.order, c.prefix+state.BehindRank)
+	return lo, hi
 }
 
 // orderOf reads {by, reverse, prefix}.
@@ -102,7 +126,7 @@ func (s *interpreter) orderOf(f *lua.Frame, number int, t *lua.Table, method str
 }
 
 // border returns the number of rows before a key or value, including those that have it if behind
-// is set.
+// is set. It leaves the key of that border in s.key.
 func (s *interpreter) border(f *lua.Frame, c choice, v lua.Value, behind bool) int {
 	f.Charge(rankLookupSteps, 0)
 	switch {
@@ -127,7 +151,7 @@ func (s *interpreter) border(f *lua.Frame, c choice, v lua.Value, behind bool) i
 			s.key = append(s.key, state.BehindRank...)
 		}
 	}
-	rank, _ := s.View.Place(c.order, script.Text(s.key))
+	rank, _ := state.Unrecorded(s.View).Place(c.order, script.Text(s.key))
 	return rank
 }
 
@@ -157,9 +181,9 @@ func (s *interpreter) amount(f *lua.Frame, t *lua.Table, method, name string, wi
 
 // each calls do with the rows of a choice, for as long as it returns true.
 func (s *interpreter) each(f *lua.Frame, c choice, do func(p state.Pair) bool) {
-	for c.n > 0 {
+	for v := state.Unrecorded(s.View); c.n > 0; {
 		f.Charge(rankLookupSteps, 0)
-		s.page = s.View.Slice(s.page[:0], c.order, c.at, min(c.n, script.PageSize), c.back)
+		s.page = v.Slice(s.page[:0], c.order, c.at, min(c.n, script.PageSize), c.back)
 		for _, p := range s.page {
 			if !do(p) {
 				return
@@ -219,7 +243,8 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 			shownValue(lua.Arg(args, 1)))
 	}
 	f.Charge(rankLookupSteps, 0)
-	lo, hi := s.boundsOf(c.order, c.prefix)
+	lo, hi := c.begin(s.View)
+	c.visit.StopAfter(int(i), lo, hi, c.back)
 	c.at = lo + int(i) - 1
 	if c.back {
 		c.at = hi - int(i)
@@ -228,7 +253,7 @@ func (s *interpreter) at(f *lua.Frame, args []lua.Value) []lua.Value {
 	if c.at < lo || c.at >= hi {
 		c.n = 0
 	}
-	s.page = s.View.Slice(s.page[:0], c.order, c.at, c.n, false)
+	s.page = state.Unrecorded(s.View).Slice(s.page[:0], c.order, c.at, c.n, false)
 	return s.pair(f, c.order.Number, s.page)
 }
 
@@ -246,8 +271,9 @@ func (s *interpreter) rank(f *lua.Frame, args []lua.Value) []lua.Value {
 			return f.Give(lua.Value{})
 		}
 	}
-	rank, found := s.View.Place(c.order, script.Text(key))
-	lo, hi := s.boundsOf(c.order, c.prefix)
+	rank, found := state.Unrecorded(s.View).Place(c.order, script.Text(key))
+	lo, hi := c.begin(s.View)
+	c.visit.StopAt(script.Text(key), c.back)
 	if !found || rank < lo || rank >= hi {
 		return f.Give(lua.Value{})
 	}

@@ -111,14 +111,7 @@ func (s *interpreter) rename(f *lua.Frame, args []lua.Value) []lua.Value {
 }
 
 // bounds returns the ranks at which the rows of a map begin and end in an order.
-func (s *interpreter) bounds(o state.Order) (lo, hi int) { return s.boundsOf(o, s.row) }
-
-// boundsOf returns the ranks at which the keys with a prefix begin and end in an order.
-func (s *interpreter) boundsOf(o state.Order, prefix string) (lo, hi int) {
-	if prefix == "" {
-		return 0, s.View.Count(o)
-	}
-	lo, _ = s.View.Place(o, prefix)
-	hi, _ = s.View.Place(o, prefix+state.BehindRank)
-	return lo, hi
+func (s *interpreter) bounds(o state.Order) (lo, hi int) {
+	c := choice{order: o, prefix: s.row}
+	return c.begin(s.View)
 }

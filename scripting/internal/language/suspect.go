@@ -75,7 +75,7 @@ func (u *suspicions) checkMiss(s *interpreter, f *lua.Frame, number int, k lua.V
 	} else {
 		return
 	}
-	if _, ok := s.View.Get(number, key); ok {
+	if _, ok := state.Unrecorded(s.View).Get(number, key); ok { // no answer depends on it
 		u.warn(s, "key-type", f.Where(), func() string {
 			return fmt.Sprintf("'%s' has no row for this %s, but has one for the %s with its digits; "+
 				"convert the key with tonumber or tostring", s.Collections[number].Name, k.TypeName(),
