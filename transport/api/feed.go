@@ -57,14 +57,14 @@ type update struct {
 }
 
 // subscribe returns the feed of a query, and a function that leaves it. A new feed begins with the
-// answer first.
+// answer first, which has no tag. It gets one at once, or the next write would run all new feeds.
 func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (*feed, func()) {
 	key := feedKey{r.Group, r.Node, string(r.Data), core.CredentialsOf(ctx).Key()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.feeds[key]
 	if f == nil || f.newest.Load().err != nil {
-		f = &feed{request: r, known: first.Version.Index}
+		f = &feed{request: r, known: first.Version.Index, isDue: first.Failure == nil}
 		f.ctx, f.held = withOwnHold(core.WithCredentials(s.ctx, shared(core.CredentialsOf(ctx))), ctx)
 		f.ctx, f.cancel = context.WithCancel(f.ctx)
 		f.held.Set(len(first.Value))

@@ -129,8 +129,6 @@ func TestWriteRunsOnlyTheQueriesThatHaveReadItsRow(t *testing.T) {
 			n.followKey(context.Background(), fmt.Sprint(i))
 		}
 		n.after(time.Second)
-		n.do("put", "other", 1) // the first answers have no tags
-		n.after(time.Second)
 		requests.Store(0)
 		n.do("put", "7", 1)
 		n.expect("1")

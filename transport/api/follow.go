@@ -77,7 +77,9 @@ func (s *Streams) Follow(
 			}
 			continue
 		}
-		if own := c.last.Version; own.Index > read.Version.Index && own.Hash != read.Version.Hash {
+		if own := c.last.Version; own.Hash == read.Version.Hash {
+			c.last.tag = read.tag // it lasts longer, because the machine is asked for it regularly
+		} else if own.Index > read.Version.Index {
 			s.demand(f, own.Index)
 		}
 		select {
