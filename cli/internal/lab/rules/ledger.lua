@@ -4,6 +4,7 @@
 local version = 1
 local head = state.value("head", { number = 0, id = "", index = 0, record = "" })
 local ledger = state.map("ledger")
+local recent = state.map("recent") -- the last records by number, so that streams follow a range
 
 -- show describes a value with its type.
 local function show(v)
@@ -21,6 +22,8 @@ local function write(id, meaning)
     ctx.time(), meaning)
   head:set({ number = number, id = id, index = ctx.index(), record = record })
   ledger:set("w" .. number, record)
+  recent:set(number, record)
+  recent:delete(number - 4)
   emit("written", record)
   return record
 end
@@ -36,7 +39,7 @@ return {
   },
 
   queries = {
-    head = function() return head:get().record end,
+    head = function() return select(2, recent:last()) or "" end,
     quote = function(id, from, to) return from .. " pays " .. to end,
     -- Version N has the parameters v1 to vN.
     knows = function(v1) return "yes" end,
