@@ -21,7 +21,7 @@ export GOFLAGS += -trimpath
 
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
-.PHONY: crowd-users crowd-visitors test-slow test-all race-compile
+.PHONY: crowd-users crowd-visitors crowd-followers test-slow test-all race-compile
 .PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
 .PHONY: compare-release compare-tarantool
 
@@ -164,6 +164,9 @@ crowd-users: ## end users beside a greedy one, on three nodes of 1 GiB: USERS=
 
 crowd-visitors: ## visitors with two connections each beside a webhook, on three nodes of 1 GiB: VISITORS=
 	go run ./cli/internal/lab/crowd -visitors $(or $(VISITORS),10000) -for 9s
+
+crowd-followers: ## delay of updates to followed lists, on three nodes: FOLLOWERS= WRITES= FROM=DIR of other programs
+	go run ./cli/internal/lab/crowd -followers $(or $(FOLLOWERS),10000) -writes $(or $(WRITES),1000) -for 20s $(if $(FROM),-programs $(FROM))
 
 monitoring: ## test the alert rules and the dashboard with Debian's prometheus and promtool
 	@command -v promtool >/dev/null || { echo 'prometheus is not installed'; exit 1; }

@@ -17,8 +17,12 @@
 // With -visitors, so many visitors keep two connections each to the routes of three such nodes,
 // while a webhook delivers. It fails if a request does. `make crowd-visitors` runs that.
 //
-// Read next: loads.go for what the clients send, clients.go for how; users.go for -users, and
-// visitors.go for -visitors.
+// With -followers, so many clients follow a list of their own at three such nodes, under -writes a
+// second. It prints the delay of an update and the processor time of the nodes, and fails if a
+// write does not arrive. `make crowd-followers` runs that.
+//
+// Read next: loads.go for what the clients send, clients.go for how; users.go for -users,
+// visitors.go for -visitors, and followers.go for -followers.
 package main
 
 import (
@@ -44,6 +48,8 @@ type options struct {
 	clients     int    // clients per API
 	users       int    // end users; zero: measure loads instead
 	visitors    int    // likewise
+	followers   int    // likewise
+	writes      int    // a second, beside the followers
 	visit       string // the number and the address of a node; see party
 	quota       string
 	nodeMiB     int // the memory of each node for end users
@@ -72,10 +78,12 @@ func main() {
 	flag.IntVar(&o.users, "users", 0, "measure so many end users beside a greedy one, whose ways "+
 		"-loads selects")
 	flag.IntVar(&o.visitors, "visitors", 0, "measure so many visitors of routes, beside a webhook")
+	flag.IntVar(&o.followers, "followers", 0, "measure so many followers of their own lists")
+	flag.IntVar(&o.writes, "writes", 1000, "writes a second, with -followers")
 	flag.StringVar(&o.visit, "visit", "", "be the visitors of one node; -visitors sets this itself")
 	flag.StringVar(&o.quota, "quota", "--requests 1000 --bytes 4MiB --connections 16",
 		"`FLAGS` of user quota for each end user; empty: none")
-	flag.IntVar(&o.nodeMiB, "node-memory", 1024, "`MiB` for each node, with -users or -visitors")
+	flag.IntVar(&o.nodeMiB, "node-memory", 1024, "`MiB` for each of three nodes")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -102,6 +110,9 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	if o.visitors > 0 {
 		return runVisitors(ctx, o)
+	}
+	if o.followers > 0 {
+		return runFollowers(ctx, o)
 	}
 	if o.users > 0 {
 		return runUsers(ctx, o)
