@@ -44,7 +44,11 @@ return { name = "mail", version = version,
     fill = function(u, n) for i = 0, n - 1 do put(u, i, i %% 20, "f", { i %% 3 }) end end,
     jot = function(u, n) for i = 0, n - 1 do notes:of(u):set(1000 * u + i, i %% 20) end end,
     remove = function(u, name, o) map(u, name):remove(o) end,
-    fails = function(u, i) put(u, i, i, "x") rows:remove { by = "user", prefix = { u } } fail("no") end,
+    fails = function(u, i)
+      put(u, i, i, "x")
+      rows:remove { by = "user", prefix = { u } }
+      fail("no")
+    end,
   },
   queries = {
     call = function(u, name, method, ...) local m = map(u, name) return { m[method](m, ...) } end,
@@ -58,7 +62,9 @@ return { name = "mail", version = version,
     end,
     stamps = function(u, ...)
       local all = {}
-      for i, k in ipairs(rows:keys(...)) do all[i] = { k, rows:changed(k), rows:expires(k) or 0 } end
+      for i, k in ipairs(rows:keys(...)) do
+        all[i] = { k, rows:changed(k), rows:expires(k) or 0 }
+      end
       return all
     end,
     some = function(u, n, step)
@@ -409,7 +415,8 @@ func TestFollowerOfAPrefixOfKVIgnoresOtherKeys(t *testing.T) {
 		l.call("put", fmt.Sprint("b/", i), i)
 	}
 	f := &follower{call: encode(t, "list", "b/")}
-	for key, want := range map[string]bool{"a": false, "b": false, "b/": true, "b/7": true, "b0": false} {
+	for _, key := range []string{"a", "b", "b/", "b/7", "b0"} {
+		want := strings.HasPrefix(key, "b/")
 		for _, call := range [][]any{{"put", key, 1}, {"put", key, 1}, {"del", key}} {
 			if got := runsAfter(l, f, func() { l.call(call[0].(string), call[1:]...) }); got != want {
 				t.Errorf("runs after %v: got %t, want %t", call, got, want)
