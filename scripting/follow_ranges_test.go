@@ -91,7 +91,8 @@ type follower struct {
 func (f *follower) refresh(t *testing.T, v core.View) {
 	t.Helper()
 	got := v.Query(encode(t, names.Follow, string(f.call), ""))
-	if f.tag = ""; got.Failure != nil {
+	f.tag = ""
+	if got.Failure != nil {
 		f.answer = shown1(t, got)
 		return
 	}
@@ -169,10 +170,12 @@ func (x *mailTrial) choice(u int, name string) (o luaOptions, isOwn bool) {
 			}
 		}
 	}
-	if o["open"] = []any{nil, "from", "to", "both"}[x.IntN(4)]; x.IntN(4) == 0 {
+	o["open"] = []any{nil, "from", "to", "both"}[x.IntN(4)]
+	if x.IntN(4) == 0 {
 		o["skip"] = x.IntN(4)
 	}
-	if o["limit"] = x.IntN(6); x.IntN(4) == 0 {
+	o["limit"] = x.IntN(6)
+	if x.IntN(4) == 0 {
 		delete(o, "limit")
 	}
 	for name, v := range o {
@@ -266,7 +269,8 @@ func (x *mailTrial) write() (touched [1 + mailUsers]bool) {
 		_, _ = s.WriteTo(&saved) // Restore finds what is missing
 		s.Release()
 		x.do(x.command(u))
-		if isForAll = true; x.Restore(&saved) != nil {
+		isForAll = true
+		if x.Restore(&saved) != nil {
 			x.t.Fatal("the snapshot is refused")
 		}
 	case n < 8:
@@ -401,7 +405,8 @@ func TestFollowerDependsOnlyOnWhatItHasVisited(t *testing.T) {
 			if want := c.lo <= i && i <= c.hi; got != want {
 				t.Errorf("%v: runs after a write to row %d: got %t, want %t", c.args, i, got, want)
 			}
-			if l.call("note", 1, i, i); i%2 == 1 || i < 10 || i > 18 {
+			l.call("note", 1, i, i)
+			if i%2 == 1 || i < 10 || i > 18 {
 				l.call("delete", 1, i)
 				l.call("note", 1, i, nil)
 			}
@@ -455,7 +460,8 @@ func TestFollowerOutlivesTheKeptKeysOnlyIfItIsChecked(t *testing.T) {
 			l.call("remove", 1, "rows", luaOptions{})
 		},
 	} {
-		if l.call("fill", 1, 20); !runsAfter(l, checked, write) {
+		l.call("fill", 1, 20)
+		if !runsAfter(l, checked, write) {
 			t.Errorf("a write %s is missed", name)
 		}
 	}
@@ -468,7 +474,8 @@ func TestWriteBetweenAViewAndItsFirstFollowerIsNotMissed(t *testing.T) {
 	defer old.Release()
 	l.call("delete", 1, 10)
 	f.refresh(t, old)
-	if l.call("put", 2, 1, 1); !isOutdated(l, f) {
+	l.call("put", 2, 1, 1)
+	if !isOutdated(l, f) {
 		t.Error("the write is missed")
 	}
 	if runsAfter(l, f, func() { l.call("put", 2, 2, 2) }) || outdatedAmong(t, old, f)[0] == 0 {
@@ -486,7 +493,8 @@ func TestTagShowsNothingOfItsRanges(t *testing.T) {
 		t.Errorf("got the tags %q and %q", near.tag, far.tag)
 	}
 	other := installedIn(t, NewestKV(), NewestLanguage)
-	if other.call("put", "secret-aa", 1); !isOutdated(other, near) {
+	other.call("put", "secret-aa", 1)
+	if !isOutdated(other, near) {
 		t.Error("the tag holds on a replica with other contents")
 	}
 }

@@ -107,7 +107,8 @@ func (k *Checker) isPartUntouched(v *View, part []byte) bool {
 	}
 	l, w := &v.all[number].log, writesOf(v, number)
 	since := binary.BigEndian.Uint64(part[4:]) - originOf(v, number)
-	if l.want(); since >= w.end {
+	l.want()
+	if since >= w.end {
 		return since == w.end
 	}
 	set := maphash.Bytes(v.s.random, part)

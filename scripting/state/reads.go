@@ -123,7 +123,8 @@ func (v *View) recordRow(number int, key []byte) {
 
 // addRow is apart so that recordRow, which every lookup calls, is inlined.
 func (v *View) addRow(number int, key []byte) {
-	if *v.reads |= bitOf(number); v.rows != nil {
+	*v.reads |= bitOf(number)
+	if v.rows != nil {
 		v.rows.addRow(number, key)
 	}
 }

@@ -125,7 +125,8 @@ func keysIn(by, key, val string) [][]byte {
 // add records a read. It returns nil if the whole collection counts as read.
 func (r *Record) add(x Visit) *Visit {
 	bit, c := bitOf(x.order.Number), r.unrecorded.all[x.order.Number]
-	if r.All |= bit; len(r.visits) == maxVisits || c.host != nil && x.order.By != "" {
+	r.All |= bit
+	if len(r.visits) == maxVisits || c.host != nil && x.order.By != "" {
 		r.Whole |= bit
 	}
 	if r.Whole&bit != 0 {
@@ -167,7 +168,8 @@ func (r *Record) page(dst []Pair, number int, lo, hi string, n int) []Pair {
 	if r.unrecorded.span(number).tail != nil { // no log has the keys of Append
 		r.All, r.Whole = r.All|bitOf(number), r.Whole|bitOf(number)
 	}
-	if dst = r.unrecorded.Page(dst, number, lo, hi, n); n <= 0 {
+	dst = r.unrecorded.Page(dst, number, lo, hi, n)
+	if n <= 0 {
 		return dst
 	}
 	if len(dst)-had == n {

@@ -170,7 +170,8 @@ func (l *writeLog) add(by, key string) {
 	if l.kept != nil && l.kept.newer.isFull() {
 		l.turn()
 	}
-	if l.end++; !l.isOn {
+	l.end++
+	if !l.isOn {
 		return
 	}
 	if l.kept == nil {

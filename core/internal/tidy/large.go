@@ -24,7 +24,7 @@ var largeTypes = []struct {
 	{"scripting", "Machine", 104},
 	{"scripting", "view", 47},
 	{"scripting/internal/effects", "Store", 70},
-	{"scripting/internal/language", "interpreter", 197},
+	{"scripting/internal/language", "interpreter", 196},
 	{"scripting/internal/language5", "interpreter", 55},
 	{"scripting/internal/script", "Script", 51},
 	{"scripting/lua", "Frame", 89},

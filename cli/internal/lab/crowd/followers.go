@@ -21,16 +21,15 @@ import (
 )
 
 const (
-	// pageRows is the length of a followed list. Each is full from the beginning.
-	pageRows = 20
 	// filledUsers is the number of lists that one command fills.
 	filledUsers = 100
 	// catchUpTime is how long the followers may take for the last write.
 	catchUpTime = time.Minute
 )
 
-// inboxScript has a list for each user. A row has the time at which its write was due.
-var inboxScript = fmt.Sprintf(`
+// inboxScript has a list for each user, whose page is full from the beginning.
+const inboxScript = `
+local PAGE = 20
 local mail = state.map("mail", { indexes = { user = { "user", "at" } } })
 local ids = state.value("ids", 0)
 local function send(user, text)
@@ -39,12 +38,12 @@ local function send(user, text)
 end
 return { name = "inbox", version = 1,
   commands = { send = send, fill = function(lo, hi)
-    for user = lo, hi - 1 do for _ = 1, %d do send("u" .. user, "welcome") end end
+    for user = lo, hi - 1 do for _ = 1, PAGE do send("u" .. user, "welcome") end end
   end },
   queries = { inbox = function(user)
-    return mail:range { by = "user", prefix = { user }, reverse = true, limit = %[1]d }
+    return mail:range { by = "user", prefix = { user }, reverse = true, limit = PAGE }
   end },
-}`, pageRows)
+}`
 
 // inboxes is a site whose users follow their own lists.
 type inboxes struct {
