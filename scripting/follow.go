@@ -21,13 +21,13 @@ import (
 // so it holds only on the replica that made it, until a push or a restore. Otherwise a client would
 // see keys that the script keeps to itself, and could test guesses for the value of any row.
 //
-//	0  whole   8 bytes  state.Record.Whole
+//	0  whole   8 bytes  state.Trace.Whole
 //	8  digest  8 bytes  of these collections and of the rows
 //	16 length  2 bytes  of the rows
-//	18 rows    state.Record.Rows
-//	   ranges  to the end, state.Record.Ranges
+//	18 rows    state.Trace.Rows
+//	   ranges  to the end, state.Trace.Ranges
 //
-// Only the replica reads a tag. maxTagBytes is what those of all releases accept.
+// A tag may be sent to a replica of an older release, so maxTagBytes must not grow.
 const (
 	partBytes   = 16
 	maxTagBytes = 2*partBytes + state.MaxRecordedBytes + installed.SealBytes
@@ -42,8 +42,8 @@ func (v *view) follow(a *arguments) core.Result {
 	if v.holds(script.Raw(tag)) {
 		return core.Result{Value: value.AppendNil(nil)}
 	}
-	var read state.Record
-	result := v.run(v.v.RecordingRows(&read), call)
+	var read state.Trace
+	result := v.run(state.Tracing(v.v, &read), call)
 	if result.Failure == nil {
 		var tag []byte
 		if v.s == nil || !v.s.Clock.WasRead { // else the answer depends on more than the state
@@ -78,7 +78,7 @@ func (v *view) outdated(a *arguments) core.Result {
 }
 
 // tag returns the tag of an answer that was computed from what was read.
-func (v *view) tag(r *state.Record) []byte {
+func (v *view) tag(r *state.Trace) []byte {
 	r.Finish()
 	tag := appendPart(nil, r.All, v.v.DigestOf(r.All)+v.installed.Digest)
 	if r.Whole == r.All {

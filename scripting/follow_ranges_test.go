@@ -516,3 +516,59 @@ func TestTagsAreCheckedBesideApply(t *testing.T) {
 		})
 	}
 }
+
+// TestFollowersGetEveryChangeInEachLanguage has the reads that all languages share, and writes
+// that need no interpreter.
+func TestFollowersGetEveryChangeInEachLanguage(t *testing.T) {
+	source := Source{Name: "m.lua", Text: []byte(`local m = state.map("m")
+return { name = "m", version = 1,
+  commands = {
+    put = function(k, v) m:set(k, v) end,
+    fails = function(k) m:set(k, 9) fail("no") end,
+  },
+  queries = {
+    call = function(method, ...) return { m[method](m, ...) } end,
+    loop = function(lo, hi, n)
+      local all = {}
+      for k, v in m:pairs(lo, hi) do
+        all[#all + 1] = { k, v, m:get(k .. "0") }
+        if #all == n then break end
+      end
+      return all
+    end,
+  },
+}`)}
+	for language := uint32(OldestLanguage); language <= NewestLanguage; language++ {
+		l, r := installedIn(t, source, language), rand.New(rand.NewPCG(uint64(language), 1))
+		key := func() string { return fmt.Sprint(r.IntN(200)) }
+		all, held := make([]*follower, 40), 0
+		for i := range all {
+			lo, hi, n := key(), key(), 1+r.IntN(100)
+			all[i] = &follower{call: [][]byte{
+				encode(t, "call", "range", lo, hi, n), encode(t, "call", "keys", lo, nil, n),
+				encode(t, "call", "first"), encode(t, "call", "last"), encode(t, "call", "has", lo),
+				encode(t, "loop", lo, hi, n), encode(t, "loop", nil, hi, n),
+			}[i%7]}
+		}
+		for range 300 {
+			l.do(encode(t, "fails", key()))
+			l.call("put", key(), []any{nil, 1, 2, 3}[r.IntN(4)])
+			v, _ := l.View()
+			for i, flag := range outdatedAmong(t, v, all...) {
+				f := all[i]
+				if flag != 0 {
+					f.refresh(t, v)
+					continue
+				}
+				held++
+				if f.answer != string(v.Query(f.call).Value) {
+					t.Fatalf("language %d: %s misses a change", language, show(t, f.call))
+				}
+			}
+			v.Release()
+		}
+		if held < 4000 {
+			t.Errorf("language %d: only %d tags held", language, held)
+		}
+	}
+}

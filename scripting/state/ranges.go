@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Record.Ranges has a part for each collection, and then zeros:
+// Trace.Ranges has a part for each collection, and then zeros:
 //
 //	0   the length of the rest of the part   2 bytes, big endian
 //	2   the number of the collection         2
@@ -88,7 +88,7 @@ type Checker struct {
 }
 
 // IsUntouched reports whether it is certain that no key of some ranges was written between their
-// recording and the View. They must be the Ranges of a Record.
+// recording and the View. They must be the Ranges of a Trace.
 func (k *Checker) IsUntouched(v *View, ranges []byte) bool {
 	for len(ranges) >= partHead && binary.BigEndian.Uint16(ranges) > 0 {
 		end := 2 + binary.BigEndian.Uint16(ranges)

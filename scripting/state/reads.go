@@ -1,42 +1,26 @@
 package state
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
-// The limits of a Record.
+// The limits of the rows in a Record. Further ones count as reads of their whole collections.
 const (
-	// MaxRecordedBytes bounds Rows and Ranges together, with two bytes to tell them apart. Ranges are
-	// widened until they fit.
+	maxRecorded      = 16
 	MaxRecordedBytes = 512
-	recordRoom       = MaxRecordedBytes - 2
-	// maxRecorded is the number of keys in Rows. Further ones are in Ranges.
-	maxRecorded = 16
-	// maxVisits is the number of reads after which each counts as one of its whole collection.
-	maxVisits = 4096
 )
 
 // Reads is a set of collections. Collection n is bit n mod 64, so a set may include more
 // collections than were read, but never fewer.
 type Reads uint64
 
-// Record is what was read through a View. All fields but All are valid after Finish.
+// Record is what was read through a View.
 type Record struct {
 	All   Reads // the collections that were read in any way
-	Whole Reads // those of which more was read than Rows and Ranges name
+	Whole Reads // those of which more was read than Rows names
 	// Rows has the keys that were looked up, whether or not they exist. Each is the number of its
 	// collection as a uvarint, its length as another, and its bytes.
 	Rows []byte
-	// Ranges has the ranges that were read, for a Checker. Its length depends on the number and the
-	// lengths of their bounds, but not on how they lie to each other.
-	Ranges []byte
 
-	unrecorded *View
-	visits     []*Visit
-	paged      *Visit // that of the last Page, or nil
-	singles    []int  // the collections in which the empty string was looked up
-	size       int    // of the bounds, if they had nothing in common
+	rows int
 }
 
 // Recording returns a View of the same state that adds each collection that it reads to r, unless
@@ -50,10 +34,10 @@ func (v *View) Recording(r *Reads) *View {
 	return recording
 }
 
-// RecordingRows is like Recording, but also records which rows and ranges are read.
+// RecordingRows is like Recording, but also records which rows are looked up.
 func (v *View) RecordingRows(r *Record) *View {
 	recording := v.Recording(&r.All)
-	recording.rows, r.unrecorded = r, v.Recording(nil)
+	recording.rows = r
 	return recording
 }
 
@@ -124,87 +108,27 @@ func (v *View) recordRow(number int, key []byte) {
 // addRow is apart so that recordRow, which every lookup calls, is inlined.
 func (v *View) addRow(number int, key []byte) {
 	*v.reads |= bitOf(number)
-	if v.rows != nil {
+	if v.trace != nil {
+		v.trace.addRow(number, key)
+	} else if v.rows != nil {
 		v.rows.addRow(number, key)
 	}
 }
 
-// Finish computes Rows and Ranges, after the last read and while the View is valid. A few keys
-// are put into Rows, because Ranges makes the writes to their collections more costly.
-func (r *Record) Finish() {
-	v := r.unrecorded
-	if v.isTentative || v.spans == nil && v.s.Mark() > 0 { // no log has the keys of a Rollback
-		r.Whole = r.All
-		return
+func (r *Record) addRow(number int, key []byte) {
+	const headBytes = 2 * binary.MaxVarintLen32
+	if r.rows == maxRecorded || len(r.Rows)+headBytes+len(key) > MaxRecordedBytes {
+		r.Whole |= bitOf(number)
 	}
-	byHolder := make([][]*Visit, len(v.all))
-	for _, x := range r.visits {
-		if r.Whole&bitOf(x.order.Number) != 0 && !x.hasRows {
-			continue
-		}
-		at := x.order.Number
-		if host := v.all[at].host; host != nil {
-			at = slices.Index(v.all, host)
-		}
-		if at < 0 { // Arrange has dropped the host
-			r.Whole |= bitOf(x.order.Number)
-		} else {
-			byHolder[at] = append(byHolder[at], x)
-		}
-	}
-	rest := r.takeRows(byHolder, recordRoom)
-	if len(rest) > 0 {
-		r.takeRanges(byHolder, r.takeRows(byHolder, recordRoom/2))
+	if r.Whole&bitOf(number) == 0 {
+		r.Rows, r.rows = appendKeyOf(r.Rows, number, text(key)), r.rows+1
 	}
 }
 
-// takeRows sets Rows to at most room bytes, and returns the collections that it leaves out.
-func (r *Record) takeRows(byHolder [][]*Visit, room int) (rest []int) {
-	r.Rows = nil
-	left := maxRecorded
-	for number, visits := range byHolder {
-		rows, fits := r.Rows, len(visits) <= left
-		for i := 0; fits && i < len(visits); i++ {
-			x := visits[i]
-			rows = binary.AppendUvarint(rows, uint64(x.order.Number))
-			rows = append(binary.AppendUvarint(rows, uint64(len(x.lo))), x.lo...)
-			fits = x.isRow && len(rows) <= room
-		}
-		if fits {
-			r.Rows, left = rows, left-len(visits)
-		} else {
-			rest = append(rest, number)
-		}
-	}
-	return rest
-}
-
-// takeRanges sets Ranges to those of some collections. If they do not fit, it sets Whole.
-func (r *Record) takeRanges(byHolder [][]*Visit, numbers []int) {
-	v, room := r.unrecorded, recordRoom-len(r.Rows)
-	ranges := make([][]keyRange, len(numbers))
-	for i, number := range numbers {
-		ranges[i] = rangesOf(byHolder[number])
-		for _, x := range byHolder[number] {
-			r.size += min(len(x.stop), maxKeptKey)
-		}
-	}
-	for n := maxKeptKey; n >= markBytes; n -= 1 + n/16 {
-		r.Ranges = r.Ranges[:0]
-		for i, number := range numbers {
-			r.Ranges = appendPart(r.Ranges, v, number, ranges[i], n)
-		}
-		if len(r.Ranges) > room {
-			continue
-		}
-		padding := min(room, r.size+partHead*len(numbers)) - len(r.Ranges)
-		r.Ranges = append(r.Ranges, make([]byte, max(padding, 0))...)
-		for _, number := range numbers {
-			v.all[number].log.want()
-		}
-		return
-	}
-	r.Whole, r.Ranges = r.All, nil
+// appendKeyOf appends a key to Record.Rows.
+func appendKeyOf(rows []byte, number int, key string) []byte {
+	rows = binary.AppendUvarint(binary.AppendUvarint(rows, uint64(number)), uint64(len(key)))
+	return append(rows, key...)
 }
 
 func bitOf(number int) Reads { return 1 << (uint(number) % 64) }

@@ -58,6 +58,7 @@ func (s *Space) Append(number int, key, val []byte) {
 		return
 	}
 	h := hash(c.seed, text(key), text(val))
+	c.log.noteUnknown()
 	c.tail.push(h, key, val)
 	c.live, c.sum, s.digest = c.live+1, c.sum+h, s.digest+h
 }
@@ -100,6 +101,7 @@ func (s *Space) Shift(number int, lo string, drops func(Pair) bool) {
 
 // pop removes the first pair of a tail.
 func (s *Space) pop(c *collection) (p Pair) {
+	c.log.noteUnknown()
 	t := c.tail
 	h := binary.LittleEndian.Uint64(t.oldest())
 	c.live, c.sum, s.digest = c.live-1, c.sum-h, s.digest-h

@@ -19,6 +19,7 @@ type View struct {
 	digest   uint64
 	reads    *Reads  // see Recording; nil: reads are not recorded
 	rows     *Record // see RecordingRows; if it is not nil, reads is its field All
+	trace    *Trace  // see Tracing; if it is not nil, rows is its Record
 	released atomic.Bool
 
 	isTentative bool // it has uncommitted writes
@@ -207,8 +208,8 @@ const maxVisit = 1024
 
 // Page appends to dst the first n pairs with lo <= key, and key < hi unless hi is empty.
 func (v *View) Page(dst []Pair, number int, lo, hi string, n int) []Pair {
-	if v.rows != nil {
-		return v.rows.page(dst, number, lo, hi, n)
+	if v.trace != nil {
+		return v.trace.page(dst, number, lo, hi, n)
 	}
 	v.record(number)
 	if v.all[number].host != nil && v.Len(number) == 0 {
@@ -279,8 +280,8 @@ func (v *View) treeByKey(c *collection) tree {
 
 // Last returns the pair with the greatest key.
 func (v *View) Last(number int) (p Pair, ok bool) {
-	if v.rows != nil {
-		return v.rows.last(number)
+	if v.trace != nil {
+		return v.trace.last(number)
 	}
 	v.record(number)
 	v.lock()

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// Visit is a range of an order that a Record has as read. It begins with all that may be read, and
+// Visit is a range of an order that a Trace has as read. It begins with all that may be read, and
 // its methods narrow it. They do nothing for nil, which stands for a read that is not recorded.
 type Visit struct {
-	of      *Record
+	of      *Trace
 	order   Order
 	lo, hi  string
 	isRow   bool // only the key lo was looked up
-	hasRows bool // it also stands for lookups in it, which may be those of a column
+	hasRows bool // it also stands for lookups of its keys, in its collection or a column
 
 	stop   string // the last key that was read; empty: the range was read to its end
 	isBack bool   // it was read from hi downwards
@@ -21,28 +21,28 @@ type Visit struct {
 
 // Unrecorded returns a View of the same state for the reads that a Visit describes.
 func Unrecorded(v *View) *View {
-	if v.rows == nil {
+	if v.trace == nil {
 		return v
 	}
-	return v.rows.unrecorded
+	return v.trace.unrecorded
 }
 
 // VisitRange records that the keys from lo to before hi of an order are read, or all from lo on if
 // hi is empty.
 func VisitRange(v *View, o Order, lo, hi string) *Visit {
-	if v.rows == nil {
+	if v.trace == nil {
 		return nil
 	}
 	x := Visit{order: o, lo: strings.Clone(lo), hi: beyond}
 	if hi != "" {
 		x.hi = strings.Clone(hi)
 	}
-	return v.rows.add(x)
+	return v.trace.add(x)
 }
 
 // VisitPrefix is VisitRange for the keys that begin with an owner's prefix, or with ranks.
 func VisitPrefix(v *View, o Order, prefix string) *Visit {
-	if v.rows == nil {
+	if v.trace == nil {
 		return nil
 	}
 	return VisitRange(v, o, prefix, prefix+beyond)
@@ -52,7 +52,7 @@ func VisitPrefix(v *View, o Order, prefix string) *Visit {
 func (x *Visit) From(key []byte) {
 	if x != nil {
 		x.lo = max(x.lo, string(key))
-		x.of.count(text(key))
+		x.of.keep(text(key))
 	}
 }
 
@@ -60,7 +60,7 @@ func (x *Visit) From(key []byte) {
 func (x *Visit) To(key []byte) {
 	if x != nil {
 		x.hi = min(x.hi, string(key))
-		x.of.count(text(key))
+		x.of.keep(text(key))
 	}
 }
 
@@ -72,8 +72,8 @@ func (x *Visit) StopAt(key string, isBack bool) {
 	}
 }
 
-// StopAfter is StopAt for n rows, of a range that has the ranks from lo to before hi. If it has
-// fewer, the gap behind its last row was read too.
+// StopAfter is StopAt for the nth row of a range that has the ranks from lo to before hi. If the
+// range has fewer rows, all of it counts as read.
 func (x *Visit) StopAfter(n, lo, hi int, isBack bool) {
 	if x == nil || n > hi-lo {
 		return
@@ -88,7 +88,7 @@ func (x *Visit) StopAfter(n, lo, hi int, isBack bool) {
 	}
 	row := x.of.unrecorded.Slice(nil, x.order, rank, 1, false)[0]
 	for _, key := range keysIn(x.order.By, row.Key, row.Val) {
-		if x.lo <= text(key) && text(key) < x.hi { // which fixes the element of a list
+		if x.lo <= text(key) && text(key) < x.hi { // only one entry of a list is in the range
 			x.StopAt(text(key), isBack)
 		}
 	}
@@ -123,28 +123,35 @@ func keysIn(by, key, val string) [][]byte {
 }
 
 // add records a read. It returns nil if the whole collection counts as read.
-func (r *Record) add(x Visit) *Visit {
+func (r *Trace) add(x Visit) *Visit {
 	bit, c := bitOf(x.order.Number), r.unrecorded.all[x.order.Number]
 	r.All |= bit
-	if len(r.visits) == maxVisits || c.host != nil && x.order.By != "" {
+	isFull := len(r.visits) == maxVisits || r.visitBytes >= maxVisitBytes
+	if isFull || c.host != nil && x.order.By != "" { // no log has the keys of a column's orders
 		r.Whole |= bit
 	}
 	if r.Whole&bit != 0 {
 		return nil
 	}
-	r.count(x.lo)
-	r.count(x.hi)
+	r.keep(x.lo)
+	r.keep(x.hi)
 	x.of, r.visits = r, append(r.visits, &x)
 	return &x
 }
 
+// keep is count for a bound that a Visit holds.
+func (r *Trace) keep(key string) {
+	r.visitBytes += len(key)
+	r.count(key)
+}
+
 // count adds a bound to the length that Ranges is padded to.
-func (r *Record) count(key string) { r.size += boundBytes + min(len(key), maxKeptKey) }
+func (r *Trace) count(key string) { r.size += boundBytes + min(len(key), maxKeptKey) }
 
 // addRow records a lookup. Rows of the last page need no Visit, however many there are. Only the
 // empty string, which is the key of a single value, is recorded once: for other keys, the length of
 // a tag would show whether two are equal.
-func (r *Record) addRow(number int, key []byte) {
+func (r *Trace) addRow(number int, key []byte) {
 	if len(key) == 1 && key[0] == stringKey {
 		if slices.Contains(r.singles, number) {
 			return
@@ -163,11 +170,8 @@ func (r *Record) addRow(number int, key []byte) {
 }
 
 // page is View.Page, and records what it has read.
-func (r *Record) page(dst []Pair, number int, lo, hi string, n int) []Pair {
+func (r *Trace) page(dst []Pair, number int, lo, hi string, n int) []Pair {
 	had := len(dst)
-	if r.unrecorded.span(number).tail != nil { // no log has the keys of Append
-		r.All, r.Whole = r.All|bitOf(number), r.Whole|bitOf(number)
-	}
 	dst = r.unrecorded.Page(dst, number, lo, hi, n)
 	if n <= 0 {
 		return dst
@@ -189,7 +193,7 @@ func (r *Record) page(dst []Pair, number int, lo, hi string, n int) []Pair {
 }
 
 // last is View.Last, and records what it has read.
-func (r *Record) last(number int) (p Pair, ok bool) {
+func (r *Trace) last(number int) (p Pair, ok bool) {
 	p, ok = r.unrecorded.Last(number)
 	r.add(Visit{order: Order{Number: number}, lo: strings.Clone(p.Key), hi: beyond})
 	return p, ok

@@ -31,7 +31,7 @@ const (
 type writeLog struct {
 	writes               // used only by the writer
 	isOn     bool        // keys are kept; used only by the writer
-	isWanted atomic.Bool // a range was recorded or checked since the last batch became full
+	isWanted atomic.Bool // a range was recorded or checked since the last turn or noteUnknown
 	checked  checked
 }
 
@@ -93,7 +93,7 @@ func writesOf(v *View, number int) writes {
 	return v.spans[number].writes
 }
 
-// originOf returns what is added to the positions of a log in Record.Ranges. It is random, so that
+// originOf returns what is added to the positions of a log in Trace.Ranges. It is random, so that
 // they are not valid in another log, and do not count its writes.
 func originOf(v *View, number int) uint64 { return maphash.String(v.s.random, v.all[number].name) }
 
@@ -138,11 +138,21 @@ func noteCut(s *Space, r Range) {
 	c := s.collections[r.Number]
 	l := &c.holder().log
 	if l.isOn = l.isOn || l.isWanted.Load(); !l.isOn || r.Hi-r.Lo > maxNotedCut {
-		l.writes = writes{end: l.end + 1}
+		l.noteUnknown()
 		return
 	}
 	for _, row := range s.Live().Slice(nil, r.Order, r.Lo, r.Hi-r.Lo, false) {
 		l.addRow(c, row.Key, row.Val, "")
+	}
+}
+
+// noteUnknown counts as a write to all keys. Like turn, it stops keeping keys if nobody has asked.
+func (l *writeLog) noteUnknown() {
+	l.writes = writes{end: l.end + 1}
+	if l.isOn {
+		l.isOn = l.isWanted.Swap(false)
+		l.checked.turn()
+		l.checked.turn()
 	}
 }
 
