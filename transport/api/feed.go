@@ -57,7 +57,7 @@ type update struct {
 }
 
 // subscribe returns the feed of a query, and a function that leaves it. A new feed begins with the
-// answer first, which has no tag. It gets one at once, or the next write would run all new feeds.
+// answer first, which has no tag. So it is due at once; otherwise any write would make it run.
 func (s *Streams) subscribe(ctx context.Context, r core.Request, first tagged) (*feed, func()) {
 	key := feedKey{r.Group, r.Node, string(r.Data), core.CredentialsOf(ctx).Key()}
 	s.mu.Lock()

@@ -78,7 +78,7 @@ func (s *Streams) Follow(
 			continue
 		}
 		if own := c.last.Version; own.Hash == read.Version.Hash {
-			c.last.tag = read.tag // it lasts longer, because the machine is asked for it regularly
+			c.last.tag = read.tag // a tag with ranges holds only while it is checked, as a feed's is
 		} else if own.Index > read.Version.Index {
 			s.demand(f, own.Index)
 		}
