@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"math/bits"
 )
 
@@ -14,6 +15,9 @@ import (
 //
 //   - Its header is invalid and not zero, but its first record continues the log.
 //   - Or its header is valid, its end was written, and its first invalid record has no zero sector.
+//
+// Old content looks like damage. So a header that has its sector to itself must still show a part
+// of itself, and in a reused file a batch of over two sectors must differ in a single bit.
 
 const sectorBytes = 512
 
@@ -38,6 +42,10 @@ func (c *scanner) hasLostHeader(e end) bool {
 	if len(buf) < frameHeader+recordFixed || isZero(buf[:frameHeader]) {
 		return false
 	}
+	if at%sectorBytes == 0 && little.Uint64(buf[8:]) != e.sequence &&
+		little.Uint32(buf[28:]) != e.chain {
+		return false
+	}
 	length := int64(little.Uint32(buf[frameHeader:]))
 	if at+length > c.limit {
 		return false
@@ -60,18 +68,51 @@ func (c *scanner) hasAllSectors(f frame) bool {
 			return false
 		}
 	}
-	for sum := f.previous; len(body) > 0; {
+	sum, hasMiddle := f.previous, (at+length-1)/sectorBytes > c.at/sectorBytes+1
+	for len(body) > 0 {
 		r, rest, err := checkedRecord(body, sum)
 		if err != nil {
 			break
 		}
 		at, sum, body = at+int64(r.slot.length), r.slot.sum, rest
 	}
+	if isReused && hasMiddle {
+		return hasFlippedBit(body, sum)
+	}
 	// A missing sector may have held the length of the record.
 	if r, _, err := parseRecord(body); err == nil {
 		return !c.hasZeroSector(at, at+int64(r.slot.length))
 	}
 	return !c.hasZeroSector(at, at+recordHeader)
+}
+
+// hasFlippedBit reports whether the first record of body is valid after sum, but for one bit.
+func hasFlippedBit(body []byte, sum uint32) bool {
+	if len(body) < recordFixed {
+		return false
+	}
+	body = bytes.Clone(body)
+	length := little.Uint32(body)
+	for i := range 32 {
+		little.PutUint32(body, length^1<<i)
+		if _, _, err := checkedRecord(body, sum); err == nil {
+			return true
+		}
+	}
+	little.PutUint32(body, length)
+	r, _, err := parseRecord(body)
+	if err != nil {
+		return false
+	}
+	// A CRC is linear: a flip changes it by a value that depends only on the distance from the end.
+	change := crc32.Update(sum, castagnoli, body[:length-sumBytes]) ^ r.slot.sum
+	for n, by := 8*int64(length), uint32(1)<<31; n > 0; n-- {
+		if by == change {
+			return true
+		}
+		by = by>>1 ^ by&1*crc32.Castagnoli
+	}
+	return false
 }
 
 // hasZeroSector reports whether a sector that overlaps the bytes lo … hi-1 has only zeros.

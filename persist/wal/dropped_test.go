@@ -42,3 +42,35 @@ func TestOnlyADamagedLastBatchIsReported(t *testing.T) {
 		check("old content", at, content[:from]+strings.Repeat("\xa7", len(content)-from), false)
 	}
 }
+
+// TestOldSectorsOfAReusedFileAreNoDamage loses each sector of a last batch, as a power cut may.
+func TestOldSectorsOfAReusedFileAreNoDamage(t *testing.T) {
+	for before := 0; before < sectorBytes; before += frameAlign { // each position within a sector
+		m, c := vfs.NewMemory(1), Config{SegmentBytes: 64 << 10, Inline: true}
+		l := open(t, m, c)
+		write(t, l, install(1))
+		write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 2, 8+before)})
+		lo := int(l.end.at)
+		write(t, l, core.Update{Group: 1, Entries: entries(1, 2, 4, 700)})
+		all, hi := files(t, m.CrashWith(vfs.Cut{})), int(l.end.at)
+		name := segments(all)[0]
+		old := strings.Repeat("\xa7", len(all[name]))
+		content := all[name][:hi] + old[hi:]
+		check := func(what string, at int, changed string, want bool) {
+			t.Helper()
+			all[name] = changed
+			if got := open(t, disk(t, all), c).Dropped(); (got != nil) != want {
+				t.Errorf("%s at %d of %d … %d: got %v", what, at, lo, hi, got)
+			}
+		}
+		for at := lo &^ (sectorBytes - 1); at < hi; at += sectorBytes {
+			from, to := max(at, lo), at+sectorBytes
+			check("an old sector", at, content[:from]+old[from:to]+content[to:], false)
+		}
+		end := lo + frameHeader + int(little.Uint32([]byte(content[lo+4:])))
+		for at := lo + before/frameAlign; at < end; at += sectorBytes / frameAlign {
+			flipped := string([]byte{content[at] ^ 1<<(at%8)})
+			check("a flip", at, content[:at]+flipped+content[at+1:], true)
+		}
+	}
+}
