@@ -94,7 +94,7 @@ func JSON(value any) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// PrintJSON writes a value as one line.
+// PrintJSON writes a value as one line, to which program.Streams.Advice does not apply.
 func PrintJSON(w io.Writer, value any) error {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
@@ -102,6 +102,6 @@ func PrintJSON(w io.Writer, value any) error {
 	if err := encoder.Encode(value); err != nil {
 		return err
 	}
-	_, err := io.WriteString(w, quote.Lines(b.String())) // the escapes are those of JSON
+	_, err := io.WriteString(program.Plain(w), quote.Lines(b.String())) // the escapes are JSON's
 	return err
 }

@@ -3,10 +3,13 @@ package connect
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -205,7 +208,17 @@ func (s *Session) Ask(
 func (o Options) Report(err error, line int) error {
 	body := exit.BodyOf(o.withRights(err))
 	body.Line = line
-	if printErr := PrintJSON(o.Advice(o.Out), body); printErr != nil {
+	var text strings.Builder
+	if printErr := PrintJSON(&text, body); printErr != nil {
+		return printErr
+	}
+	w := o.Out
+	if f, ok := errors.AsType[*core.Failure](err); o.JSON {
+		w = program.Plain(w)
+	} else if !ok || strings.Contains(f.Code, "-") { // no script has such a code, so no user's data
+		w = o.Advice(w)
+	}
+	if _, printErr := io.WriteString(w, text.String()); printErr != nil {
 		return printErr
 	}
 	return exit.Reported(err)

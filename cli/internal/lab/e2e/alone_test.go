@@ -59,6 +59,7 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, words := range [][]string{
+		{"cluster", "why", "--output", "json"},
 		{"get", "x"}, {"export", "kv"}, {"cluster", "snapshot", "save", "-"},
 		{"lock", "l", "--", shell, "-c", fmt.Sprintf("echo %s >&2", data)},
 	} {
@@ -66,5 +67,16 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 		if !strings.Contains(got, data) {
 			t.Errorf("%s has changed the data: %.200q", words, got)
 		}
+	}
+
+	const script = `return { name = "echo", version = 1,
+		commands = { refuse = function(text) fail("refused", text) end } }`
+	if err := os.WriteFile(filepath.Join(alone, "echo.lua"), []byte(script), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run(alone, alone, "client", "machine", "create", "echo", "--script", "echo.lua", "--replicas", "1")
+	got := run(alone, alone, "client", "call", "refuse", data, "--on-machine", "echo")
+	if !strings.Contains(got, `"refused"`) || !strings.Contains(got, data) {
+		t.Errorf("got %s, want the message of the script", got)
 	}
 }
