@@ -65,6 +65,32 @@ func TestSkippedTimeDoesNotReturnWithNewZoneRules(t *testing.T) {
 	l.wantSkipped("dropped 106-106 1")
 }
 
+func TestSkipDoesNotRepeatARunThatNewZoneRulesHaveMoved(t *testing.T) {
+	l := installedIn(t, biller(1, inTokyo("0 9 * * *", false)), 9)
+	l.passUntil("2023-11-15 00:10:00")
+	l.want(Fire(), "1")
+	l.do(tokyoAt(t, "2030a", 8)) // it is 8:10, so 9:00 comes again
+	l.Resume(l.now() * 1e6)
+	if s := l.TimerStatus(); s.Stalled != "" {
+		t.Errorf("got %+v, want no stalled schedule", s)
+	}
+	l.wantNoTrace(encode(t, timersCommand, "skip", "bill"), "null")
+	l.wantDue("2023-11-16 01:00:00")
+}
+
+func TestSkipPlansAMovedScheduleAgainAfterTheTimeWasSetBack(t *testing.T) {
+	l := installedIn(t, biller(1, inTokyo("0 9 * * *", false)), 9)
+	for _, data := range [][]byte{Fire(), tokyoAt(t, "2030a", 8)} {
+		l.index++
+		ahead := commandEntry(l.index, data)
+		ahead.Time += 10 * dayMinutes * minuteMS * 1e6
+		apply(t, l.Machine, []core.Entry{ahead})
+	}
+	l.restart()
+	l.want(encode(t, timersCommand, "skip", "bill"), "null")
+	l.wantDue("2023-11-15 01:00:00")
+}
+
 func TestOverdueTimerStaysInAnotherLanguage(t *testing.T) {
 	l := installedIn(t, office(1, "", "America/Vancouver"), 8)
 	l.passUntil("2027-01-11 18:00:00")
