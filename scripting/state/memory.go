@@ -11,7 +11,7 @@ func MemoryOf(s *Space) Memory { return Memory{s} }
 func (m Memory) Bytes() (held, inUse int64) { return m.s.slab.held, m.s.slab.inUse }
 
 // Past returns about the bytes of the versions that are kept for Views, or for Views that have
-// ended.
+// ended. A value counts once, and only if its row no longer has it.
 func (m Memory) Past() int64 { return m.s.aged }
 
 // Sweep drops versions that no View needs, of at most so many items. It is for a Space that gets

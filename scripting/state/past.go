@@ -27,20 +27,19 @@ type past struct {
 	stamps stamps
 }
 
-func (s *slab) past(at cell) *past { return (*past)(s.at(at)) }
+const pastBytes = int64(unsafe.Sizeof(past{}))
 
-// bytes returns about the memory that a past version keeps.
-func (p *past) bytes() int64 { return int64(unsafe.Sizeof(*p)) + int64(p.val.len()) }
+func (s *slab) past(at cell) *past { return (*past)(s.at(at)) }
 
 // keepPast is called before an item is written. It keeps the present version if a view needs it.
 func (s *Space) keepPast(ch *change, it *item) {
 	if it.epoch() == s.epoch || !s.needed(it.epoch(), s.epoch) {
 		return
 	}
-	at, r := s.slab.alloc(int(unsafe.Sizeof(past{}))), s.rareOf(it)
+	at, r := s.slab.alloc(int(pastBytes)), s.rareOf(it)
 	*s.past(at) = past{val: it.val, epoch: it.epoch(), older: r.past, stamps: r.stamps}
 	s.setRare(it, rare{at, r.stamps})
-	s.aged, ch.kept = s.aged+s.past(at).bytes(), true
+	s.aged, ch.kept = s.aged+pastBytes, true
 	if it.flags&queued == 0 {
 		it.flags |= queued
 		s.stale.push(stale{ch.row(), s.epoch})
@@ -50,7 +49,7 @@ func (s *Space) keepPast(ch *change, it *item) {
 // forgetPast reverts keepPast.
 func (s *Space) forgetPast(it *item) {
 	r := s.rareOf(it)
-	s.dead, s.aged = append(s.dead, r.past), s.aged-s.past(r.past).bytes()
+	s.dead, s.aged = append(s.dead, r.past), s.aged-pastBytes
 	s.setRare(it, rare{s.past(r.past).older, r.stamps})
 }
 
@@ -73,9 +72,10 @@ func (s *Space) prune(p itemRef, it *item) {
 			continue
 		}
 		at := *link
-		*link, s.aged = older.older, s.aged-older.bytes()
+		*link, s.aged = older.older, s.aged-pastBytes
 		isShared := older.val == newer || *link != 0 && older.val == s.past(*link).val
 		if older.val != 0 && !isShared {
+			s.aged -= int64(older.val.len())
 			s.slab.free(older.val)
 		}
 		s.slab.free(at)
