@@ -133,14 +133,15 @@ func (s *Space) move(o *collection, at cell, old, val string) {
 }
 
 // needsEntry reports whether a row with this key in an order and this value gets an entry. An item
-// stands for itself only if its key is quick to compute, because scripts are not charged for the
-// rows that a search passes.
+// stands for itself only if its key is short and all its fields take the fast path, because scripts
+// are not charged for the rows that a search passes.
 func (c *collection) needsEntry(key []byte, val string) bool {
 	if !c.hasItems || len(val) > maxShort || len(key) > rankRoom {
 		return true
 	}
+	var room [rankRoom]byte
 	for name := range strings.SplitSeq(c.by[len(byIndex):len(c.by)-1], "\x00") {
-		if scanField(val, name) == "" {
+		if _, ok := rankPlain(room[:0], scanField(val, name)); !ok {
 			return true
 		}
 	}

@@ -69,3 +69,23 @@ func TestIndexOfItemsEqualsItsTwin(t *testing.T) {
 	s.Cuts.Free(1 << 30)
 	checkForgotten(t, s)
 }
+
+func TestRowsWhoseKeysAreSlowToComputeGetEntries(t *testing.T) {
+	for name, row := range map[string]map[string]any{
+		"a long row":       {"f": 1, "pad": make([]byte, maxShort)},
+		"a long field":     {"f": strings.Repeat("x", rankRoom)},
+		"zeros":            {"f": "\x00\x00"},
+		"a table before f": {"a": []any{1}, "f": 1},
+	} {
+		val, err := value.FromAny(nil, row)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := New([]string{"a"})
+		s.Reorder([][]string{{ByFields([]string{"f"}, false)}})
+		s.Set(0, IntegerKey(nil, 1), val)
+		if !isEntry(s.collections[0].orders[0].order.root.slots[0].cell()) {
+			t.Errorf("%s: the index has the item, want an entry", name)
+		}
+	}
+}

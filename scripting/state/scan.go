@@ -52,16 +52,24 @@ func scanField(val, name string) string {
 	return ""
 }
 
-// rankPlain is RankField for a result of scanField that begins with a common number, or with a
-// string of less than 256 bytes that are not zero. Otherwise it returns false.
+// rankPlain is RankField for a result of scanField that begins with a number, a boolean, or a
+// string of less than 256 bytes, none of them zero. Otherwise it returns false.
 func rankPlain(dst []byte, field string) ([]byte, bool) {
+	if field == "" {
+		return dst, false
+	}
 	r := value.NewReader(raw(field))
 	if x, ok := r.Number(); ok {
 		return rankNumber(dst, x), true
 	}
-	s, ok := r.Text()
-	if !ok || bytes.IndexByte(s, 0) >= 0 {
-		return dst, false
+	if s, ok := r.Text(); ok {
+		if bytes.IndexByte(s, 0) >= 0 {
+			return dst, false
+		}
+		return append(append(append(dst, stringRank), s...), 0, 1), true
 	}
-	return append(append(append(dst, stringRank), s...), 0, 1), true
+	if t, err := r.Next(); err == nil && t.Kind != value.String {
+		return RankField(dst, t)
+	}
+	return dst, false
 }

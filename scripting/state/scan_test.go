@@ -45,7 +45,7 @@ func TestOrdinaryRowsAreScanned(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"at", "id", "price", "user"} {
+	for _, name := range []string{"active", "at", "debt", "id", "price", "user"} {
 		if _, ok := rankPlain(nil, scanField(text(val), name)); !ok {
 			t.Errorf("the field %s takes the general path", name)
 		}
