@@ -87,7 +87,10 @@ func SamePlace(by, key, a, b string) bool {
 }
 
 func isUnfit(by, val string) bool {
-	var room [128]byte
+	if val == "" { // to read it would allocate an error for each field
+		return false
+	}
+	var room [rankRoom]byte
 	_, f := rankFields(room[:0], by, val)
 	return f == breaks
 }
