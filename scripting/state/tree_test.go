@@ -243,18 +243,12 @@ func TestLeafFillsItsSizeClassWithoutPointers(t *testing.T) {
 }
 
 func (t *tree) leaves() (n int) {
-	var count func(at *node)
-	count = func(at *node) {
-		if !at.isBranch() {
-			n++
-			return
-		}
-		for _, kid := range at.branch().kids[:at.n] {
-			count(kid)
-		}
-	}
 	if t.root != nil {
-		count(t.root)
+		t.root.visit(func(at *node) {
+			if !at.isBranch() {
+				n++
+			}
+		})
 	}
 	return n
 }
