@@ -53,7 +53,7 @@ func (h *share) add(at cell) {
 	h.cells[len(h.cells)-1] = append(h.cells[len(h.cells)-1], slotOf(at, 0))
 }
 
-// countKeys adds the keys that the share of an order has there to its bytes.
+// countKeys adds to the bytes of the share of an order what its rows count in that order.
 func (h *share) countKeys() {
 	var room [rankRoom]byte
 	t := &h.of.order

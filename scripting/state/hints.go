@@ -57,8 +57,8 @@ func (n *node) admit(key string) {
 	}
 }
 
-// copySlots sets the slots from position i on to those of a node from lo to before hi, with the
-// hints for a prefix of that node that has the length shared.
+// copySlots copies the slots of a node from lo to before hi to position i. It converts their hints
+// to a prefix of only shared bytes, without reading keys.
 func (n *node) copySlots(i int, from *node, lo, hi int, shared uint8) {
 	freed := from.common()[shared:]
 	head, shift := hintOf(freed), 8*len(freed)
@@ -142,7 +142,8 @@ func (n *node) hasTies() bool {
 	return false
 }
 
-// sharpen gives a node the longest prefix, if its hints have ties. That reads all keys.
+// sharpen lengthens the prefix of a node whose hints have ties. If that is possible, it reads all
+// keys.
 func (t *tree) sharpen(n *node) {
 	if !n.hasTies() {
 		return

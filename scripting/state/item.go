@@ -5,7 +5,8 @@ import (
 	"unsafe"
 )
 
-// item is the head of a cell, of 23 bytes; the key follows upon flags.
+// item is the head of a cell, of 23 bytes; the key follows upon flags. The epoch and the rare
+// fields have 48 bits each, in two parts.
 type item struct {
 	val      cell // zero: deleted, and kept for a view
 	epochLow uint32
@@ -46,7 +47,7 @@ func (it *item) epoch() uint64 { return uint64(it.epochLow) | uint64(it.epochTop
 
 func (it *item) setEpoch(e uint64) { it.epochLow, it.epochTop = uint32(e), uint16(e>>32) }
 
-// blank reports whether the item has no value and no stamp, for views neither.
+// blank reports whether the item has no value, no stamp and no past version.
 func (it *item) blank() bool { return it.val == 0 && it.rare() == 0 }
 
 // rare has the fields that most items lack.
@@ -126,9 +127,9 @@ func (r rare) pack() uint64 {
 	return outside
 }
 
-// maxShort is the length of a row up to which its hash, and its keys in indexes, are computed
-// whenever they are needed. The value of a longer row has the hash behind it in its cell, so that a
-// deletion takes a bounded time.
+// maxShort is the length up to which nothing is stored that can be computed. A row whose key and
+// value together are longer has its hash behind the value, so that a deletion takes a bounded time.
+// A row whose value is longer has an entry in each index.
 const maxShort = 256
 
 // cellBytes returns the size of the cell for a value of n bytes.

@@ -6,7 +6,7 @@ import "unsafe"
 const fan = 82
 
 // node is a leaf, or the beginning of a branch. It has no pointers, so the garbage collector does
-// not scan a leaf, and yet frees the copies that Views no longer reach.
+// not scan leaves. They are not in the slab, so the collector frees copies that no View reaches.
 //
 // Invariants: 1. the keys of all items begin with prefix[:shared]; 2. the hint of each slot has the
 // bytes of its key that follow. So the hints ascend, but not strictly.

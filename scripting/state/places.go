@@ -14,8 +14,8 @@ type root struct {
 	node *node
 }
 
-// tree returns the tree of an order for the view. It is wrong in a View of uncommitted writes that
-// were rolled back later; such a View must not be asked for ranks.
+// tree returns the tree of an order for the view. A View of uncommitted writes that were rolled
+// back later must not be asked for ranks: the values by which its indexes were sorted are gone.
 func (v *View) tree(o Order) tree {
 	v.record(o.Number)
 	t := v.s.newTree(o.By, v.epoch)

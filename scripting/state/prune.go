@@ -2,8 +2,8 @@ package state
 
 import "slices"
 
-// tally has the sums of the items of a leaf, so that Cut need not read them. It is made when the
-// leaf is split, and only in a collection without orders and columns, such as a queue.
+// tally has the sums of the items of a leaf, so that Cut need not read them. It is made by a split
+// or a spill, and only in a collection without orders and columns, such as a queue.
 type tally struct {
 	sum   uint64 // see collection
 	bytes int64

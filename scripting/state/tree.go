@@ -18,9 +18,9 @@ type tree struct {
 	root    *node // nil: it is empty
 	kept    bool
 	hashed  bool   // it sorts by the ranks of ByHash; see tree.key
-	entries bool   // it may have entries instead of items
+	entries bool   // it sorts by values, and has entries, items or both; see needsEntry
 	by      string // the order; empty: by key
-	epoch   uint64 // of the view whose values sort the items of an index
+	epoch   uint64 // an index computes keys from the values in a view of this epoch
 
 	// age rises when an item of a tally is overwritten. Zero: the leaves have no tallies, because
 	// the items are in other trees or have stamps.
@@ -70,7 +70,7 @@ func (t *tree) find(n *node, key string) (at int, found bool) {
 	for step := 0; lo < hi; step++ {
 		var room [rankRoom]byte
 		middle := int(uint(lo+hi) / 2)
-		if t.entries && step < 2 && hi-lo > 3 { // new rows and the bounds of a prefix are at an end
+		if t.entries && step < 2 && hi-lo > 3 { // new rows and bounds mostly lie at an end of a tie
 			middle = [...]int{hi - 1, lo}[step]
 		}
 		// With strings.Compare, room would be on the heap.
@@ -104,7 +104,7 @@ func (t *tree) set(at cell) {
 // setAs is set for a known key.
 func (t *tree) setAs(at cell, key string) { t.raise(t.insert(t.grow(), at, key, true)) }
 
-// load is set for an item whose own key is greater than all others.
+// load is set for a tree by key, and an item that is greater than all others.
 func (t *tree) load(at cell) { t.raise(t.extend(t.grow(), at)) }
 
 // raise puts a root above two nodes.
@@ -236,8 +236,8 @@ func (t *tree) spill(b *branch, i int) bool {
 	return false
 }
 
-// delete removes and returns the item or entry of a key, which must exist. If the caller knows it,
-// it passes it as likely; that saves comparisons.
+// delete removes and returns the item or entry of a key, which must exist. A right guess of the
+// result in likely saves comparisons; a wrong one does no harm.
 func (t *tree) delete(key string, likely cell) cell {
 	t.root = t.own(t.root)
 	at := t.remove(t.root, key, likely)
