@@ -31,30 +31,33 @@ export class Client {
    *   attempt?: number, timeout?: number, silence?: number }} [options]
    */
   constructor(urls, { token, machine, attempt = 5, timeout = 30, silence = 15 } = {}) {
-    const path = machine ? `/v1/machines/${machine}` : "/v1";
+    const path = machine === undefined ? "/v1" : `/v1/machines/${segment(machine)}`;
     this.urls = urls.map((url) => url.replace(/\/$/, "") + path);
     Object.assign(this, { token, attempt, timeout, silence });
   }
 
   // call runs a command at most once, and returns its result. args is an object or an array.
-  /** @param {string} name @param {object} [args] @param {{ key?: string }} [options] */
+  /** @param {string} name @param {object} [args] @param {{ key?: string | number }} [options] */
   async call(name, args = {}, { key } = {}) {
-    key ||= newKey();
+    key = String(key ?? newKey());
+    if (!/^[!-~]{1,255}$/.test(key)) {
+      throw new TypeError(`a key is 1 to 255 ASCII characters without spaces, got "${key}"`);
+    }
     const headers = { "Idempotency-Key": key };
-    return this.#send(`/commands/${name}`, { body: JSON.stringify(args), headers, key });
+    return this.#send(`/commands/${segment(name)}`, { body: encode(args), headers, key });
   }
 
   // query returns the result of a query.
   async query(name, args = {}) {
-    return this.#send(`/queries/${name}`, { body: JSON.stringify(args) });
+    return this.#send(`/queries/${segment(name)}`, { body: encode(args) });
   }
 
   // follow yields the result of a query, and then each new one. args is an object. Aborting signal
   // makes it throw signal.reason.
   /** @param {string} name @param {object} [args] @param {{ signal?: AbortSignal }} [options] */
   async *follow(name, args = {}, { signal } = {}) {
-    const pairs = Object.entries(args).map(([k, v]) => [`${k}:`, JSON.stringify(v ?? null)]);
-    const path = `/queries/${name}?${new URLSearchParams([["follow", ""], ...pairs])}`;
+    const pairs = Object.entries(args).map(([k, v]) => [`${k}:`, encode(v ?? null)]);
+    const path = `/queries/${segment(name)}?${new URLSearchParams([["follow", ""], ...pairs])}`;
     const headers = {};
     for (;;) {
       const stream = await this.#send(path, { headers, signal, isStream: true });
@@ -74,6 +77,10 @@ export class Client {
   async #send(path, request) {
     const deadline = performance.now() + 1000 * this.timeout;
     let isUnknown = false; // an attempt may have been applied
+    const repeated = [0, 503, 504];
+    if (typeof this.token === "function" && request.headers?.["Last-Event-ID"]) {
+      repeated.push(401); // the stream has outlived its token, and the next may be late
+    }
     for (let failures = 0, node = this.#node; ; failures++) {
       request.signal?.throwIfAborted();
       let { status, answer, wait } = await this.#attempt(this.urls[node] + path, request);
@@ -86,7 +93,7 @@ export class Client {
       }
       isUnknown ||= status === 500 || answer.outcome === "unknown";
       wait ||= Math.min(2, 0.05 * 2 ** failures) * (0.5 + 0.5 * Math.random());
-      if (![0, 503, 504].includes(status) || performance.now() + 1000 * wait > deadline) {
+      if (!repeated.includes(status) || performance.now() + 1000 * wait > deadline) {
         throw new (request.key && isUnknown ? Unknown : Refused)(answer, request.key);
       }
       this.#node = node = (node + 1) % this.urls.length;
@@ -96,10 +103,17 @@ export class Client {
 
   // #attempt returns the status or 0, the result or an error of the API, and the seconds to wait.
   async #attempt(url, { body, headers, isStream }) {
-    const limit = new AbortController();
-    const timer = setTimeout(() => limit.abort(), 1000 * (this.attempt + 1));
+    const noToken = (status, message) => ({ status, answer: { error: "no_token", message } });
+    let token;
     try {
-      const token = typeof this.token === "function" ? await this.token() : this.token;
+      token = ((typeof this.token === "function" ? await this.token() : this.token) ?? "").trim();
+    } catch (error) {
+      return noToken(0, String(error));
+    }
+    if (!/^[!-~]*$/.test(token)) return noToken(400, "the token has spaces or is not ASCII");
+    const limit = new AbortController();
+    const timer = setTimeout(() => limit.abort(), 1000 * (isStream ? this.silence : this.attempt + 1));
+    try {
       headers = { ...headers, "Raft-Timeout": `${this.attempt}s` };
       if (token) headers.Authorization = `Bearer ${token}`;
       const method = isStream ? "GET" : "POST";
@@ -144,6 +158,18 @@ async function* events(stream, silence, signal) {
     close();
   }
 }
+
+// segment returns the name of a function or a machine as a part of a path.
+function segment(name) {
+  if (["", ".", ".."].includes(name ?? "")) throw new TypeError(`"${name}" is not a name`);
+  return encodeURIComponent(name);
+}
+
+// encode is JSON.stringify, but refuses the numbers that it would turn into null.
+const encode = (value) => JSON.stringify(value, (_, v) => {
+  if (typeof v === "number" && !Number.isFinite(v)) throw new TypeError(`JSON has no ${v}`);
+  return v;
+});
 
 // newKey does without crypto.randomUUID, which a page that came by plain HTTP lacks.
 const newKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-");

@@ -4,6 +4,7 @@ import http.client
 import itertools
 import json
 import random
+import re
 import time
 import urllib.error
 import urllib.parse
@@ -35,24 +36,26 @@ class Client:
     """
 
     def __init__(self, urls, *, token=None, machine=None, attempt=5, timeout=30, silence=15):
-        path = f"/v1/machines/{machine}" if machine else "/v1"
+        path = "/v1" if machine is None else f"/v1/machines/{_segment(machine)}"
         self.urls = [url.rstrip("/") + path for url in urls]
         self.token, self.attempt, self.timeout, self.silence = token, attempt, timeout, silence
         self._node = 0  # the one to try first
 
     def call(self, name, args=(), *, key=None):
         """Runs a command at most once, and returns its result. args is a dict or a list."""
-        key = key or str(uuid.uuid4())
-        return self._send(f"/commands/{name}", args, {"Idempotency-Key": key}, key)
+        key = str(uuid.uuid4() if key is None else key)
+        if not re.fullmatch("[!-~]{1,255}", key):
+            raise ValueError(f"a key is 1 to 255 ASCII characters without spaces, got {key!r}")
+        return self._send(f"/commands/{_segment(name)}", args, {"Idempotency-Key": key}, key)
 
     def query(self, name, args=()):
         """Returns the result of a query."""
-        return self._send(f"/queries/{name}", args, {})
+        return self._send(f"/queries/{_segment(name)}", args, {})
 
     def follow(self, name, args=None):
         """Yields the result of a query, and then each new one. args is a dict."""
         pairs = {f"{k}:": json.dumps(v) for k, v in (args or {}).items()}
-        path = f"/queries/{name}?" + urllib.parse.urlencode({"follow": "", **pairs})
+        path = f"/queries/{_segment(name)}?" + urllib.parse.urlencode({"follow": "", **pairs})
         headers = {}
         while True:
             with self._send(path, None, headers, is_stream=True) as stream:
@@ -73,6 +76,9 @@ class Client:
         body = None if is_stream else json.dumps(args).encode()
         deadline, node = time.monotonic() + self.timeout, self._node
         is_unknown = False  # an attempt may have been applied
+        repeated = [0, 503, 504]
+        if callable(self.token) and "Last-Event-ID" in headers:
+            repeated.append(401)  # the stream has outlived its token, and the next may be late
         for failures in itertools.count():
             status, answer, wait = self._attempt(self.urls[node] + path, body, headers, is_stream)
             if status == 200:
@@ -83,7 +89,7 @@ class Client:
                 raise Refused(code, message, key)
             is_unknown |= status == 500 or answer.get("outcome") == "unknown"
             wait = wait or min(2, 0.05 * 2 ** min(failures, 6)) * random.uniform(0.5, 1)
-            if status not in (0, 503, 504) or time.monotonic() + wait > deadline:
+            if status not in repeated or time.monotonic() + wait > deadline:
                 raise (Unknown if key and is_unknown else Refused)(code, message, key)
             self._node = node = (node + 1) % len(self.urls)
             time.sleep(wait)
@@ -93,8 +99,14 @@ class Client:
         headers = {**headers, "Raft-Timeout": f"{self.attempt}s"}
         request = urllib.request.Request(url, body, headers)
         try:
-            if token := self.token() if callable(self.token) else self.token:
-                request.add_unredirected_header("Authorization", f"Bearer {token}")
+            token = ((self.token() if callable(self.token) else self.token) or "").strip()
+        except Exception as error:
+            return 0, {"error": "no_token", "message": repr(error)}, 0
+        if not re.fullmatch("[!-~]*", token):
+            return 400, {"error": "no_token", "message": "the token has spaces or is not ASCII"}, 0
+        if token:
+            request.add_unredirected_header("Authorization", f"Bearer {token}")
+        try:
             try:
                 limit = self.silence if is_stream else self.attempt + 1
                 response = urllib.request.urlopen(request, timeout=limit)
@@ -113,6 +125,13 @@ class Client:
             if not isinstance(getattr(error, "reason", None), ConnectionRefusedError):
                 answer["outcome"] = "unknown"
             return 0, answer, 0
+
+
+def _segment(name):
+    """Returns the name of a function or a machine as a part of a path."""
+    if name in ("", ".", ".."):
+        raise ValueError(f"{name!r} is not a name")
+    return urllib.parse.quote(name, safe="")
 
 
 def _events(stream):

@@ -44,7 +44,8 @@ type Answer struct {
 // Follow runs a query whenever the state may have changed, at most 20 times a second, and yields
 // each answer that differs from the one before, until ctx ends or yield returns an error. After
 // their first answer, clients with the same query and credentials share its runs. A slow client
-// skips answers and delays no other.
+// skips answers and delays no other. If the first answer is the one that the client has seen,
+// Follow yields one without news, so that the client knows that it is served.
 //
 // Every AliveTime, Follow repeats the query as a linearizable one, and yields an answer without
 // news if there is none. It returns an ErrStalled if that is not possible.
@@ -69,7 +70,7 @@ func (s *Streams) Follow(
 	defer alive.Stop()
 	expired := atExpiry(ctx)
 	var read *update
-	for err = c.deliver(tagged{Answer: first}); err == nil; {
+	for err = c.confirm(tagged{Answer: first}, nil); err == nil; {
 		held.Release()
 		if u := f.newest.Load(); u != read {
 			if read, err = u, u.err; err == nil && u.Version.Index >= c.last.Version.Index {

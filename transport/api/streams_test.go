@@ -243,7 +243,7 @@ func TestFollowYieldsAnswersThatDiffer(t *testing.T) {
 		synctest.Wait()
 		n.streams = api.NewStreams(n)
 		go follow() // as a client that connects again
-		n.expect()
+		n.expect("alive")
 		n.do("put", "k", 2)
 		n.expect("2")
 		if got := n.after(api.AliveTime); !slices.Equal(got, []string{"alive"}) {

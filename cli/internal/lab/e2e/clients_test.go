@@ -29,7 +29,8 @@ var runners = map[string][]string{
 type clientTask struct {
 	URLs          []string
 	Verb          string // call, query, follow, or repeat: call again and again
-	Name, Key     string
+	Name          string
+	Key           any
 	Args, Options map[string]any
 }
 
@@ -125,8 +126,20 @@ func TestClientsTellRefusalsFromUnknownOutcomes(t *testing.T) {
 		again.Key = pay(1, late, full, node).want(t, language, "Unknown keys_full")
 		again.want(t, language, "99997")
 
+		again.Key = map[string]any{"python": 0, "node": false}[language] // neither stands for no key
+		again.want(t, language, "99996")
+		again.want(t, language, "99996")
+		for _, again.Key = range []any{"", "заказ"} {
+			again.want(t, language, "invalid a key is")
+		}
+		pay(1, node).want(t, language, "invalid", "machine", "")
+		pay(1, node).want(t, language, "Refused no_token", "token", "tl.a\nb")
+		stray := pay(1, node)
+		stray.Verb, stray.Name = "query", "../commands/transfer"
+		stray.want(t, language, "Refused")
+
 		start := time.Now()
-		pay(1, busy, node).want(t, language, "99996", "machine", core.DefaultMachine)
+		pay(1, busy, node).want(t, language, "99995", "machine", core.DefaultMachine)
 		if took := time.Since(start); took < time.Second {
 			t.Errorf("%s came back after %v, want 1s", language, took)
 		}
@@ -138,7 +151,7 @@ func TestClientsTellRefusalsFromUnknownOutcomes(t *testing.T) {
 	for language := range runners {
 		balance := clientTask{URLs: []string{node}, Verb: "query", Name: "balance",
 			Args: map[string]any{"name": accountOf(language)}}
-		balance.want(t, language, "99996", "token", token)
+		balance.want(t, language, "99995", "token", token+"\n")
 		balance.Verb = "follow"
 		balance.want(t, language, "Refused unauthenticated")
 	}

@@ -4,12 +4,12 @@ import { setTimeout } from "node:timers/promises";
 import { Client, TidelockError } from "../../../../../../examples/clients/tidelock.mjs";
 
 const { URLs, Options, Verb, Name, Args, Key } = JSON.parse(process.argv[2]);
-const client = new Client(URLs, Options);
 try {
+  const client = new Client(URLs, Options);
   if (Verb === "query") {
     console.log(await client.query(Name, Args));
   } else if (Verb === "call") {
-    console.log(await client.call(Name, Args, { key: Key }));
+    console.log(await client.call(Name, Args, { key: Key ?? undefined }));
   } else if (Verb === "follow") {
     for await (const value of client.follow(Name, Args)) console.log(value);
   } else {
@@ -19,6 +19,7 @@ try {
     }
   }
 } catch (error) {
-  if (!(error instanceof TidelockError)) throw error;
-  console.log(error.name, error.code, error.key);
+  if (error instanceof TypeError) console.log("invalid", error.message);
+  else if (error instanceof TidelockError) console.log(error.name, error.code, error.key);
+  else throw error;
 }

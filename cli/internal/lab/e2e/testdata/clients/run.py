@@ -8,9 +8,9 @@ sys.path.insert(0, "../../../../examples/clients")
 import tidelock
 
 task = json.loads(sys.argv[1])
-client = tidelock.Client(task["URLs"], **task["Options"])
 name, args = task["Name"], task["Args"]
 try:
+    client = tidelock.Client(task["URLs"], **task["Options"])
     if task["Verb"] == "query":
         print(client.query(name, args))
     elif task["Verb"] == "call":
@@ -22,5 +22,7 @@ try:
         for _ in range(10_000):
             print(client.call(name, args))
             time.sleep(0.02)
+except ValueError as error:
+    print("invalid", error)
 except tidelock.Error as error:
     print(type(error).__name__, error.code, error.key)
