@@ -101,7 +101,7 @@ func (d *Data) setUnusableAside(
 	for _, r := range replicas {
 		err := error(core.ErrNoGroup)
 		if d.Store != nil && d.Snapshots != nil {
-			err = d.CheckSnapshot(r.Group)
+			err = d.checkReplica(d.Store, r.Group)
 		}
 		switch {
 		case err == nil:
@@ -124,6 +124,20 @@ func (d *Data) setUnusableAside(
 		err = setGroupsAside(owner, dir, d.Store, suffix, unusable...)
 	}
 	return err
+}
+
+// checkReplica is CheckSnapshot for a replica that gets a new disk id, and whose log is that in
+// store. The first replica of a machine counts as lost if it has no entry: it is the only voter
+// until its first entry places it, so it would elect itself and begin the machine again.
+func (d *Data) checkReplica(store core.Store, g core.GroupID) error {
+	state, err := store.State(g)
+	if err != nil {
+		return err
+	}
+	if state.Last.Index == 0 && len(state.Snapshot.Membership.Members) == 1 {
+		return core.ErrNoGroup
+	}
+	return d.CheckSnapshot(g)
 }
 
 // repairReplicas replaces a list of replicas that is damaged or missing by an empty one. The node

@@ -139,11 +139,11 @@ func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	}
 }
 
-func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
-	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
+func damageLastEntry(t *testing.T, dir string, g core.GroupID) {
+	t.Helper()
 	var last wal.Item
 	_, err := wal.Walk(vfs.OS(), filepath.Join(dir, "wal"), func(i wal.Item) error {
-		if i.Group == 8 && i.Entry != nil {
+		if i.Group == g && i.Entry != nil {
 			last = i
 		}
 		return nil
@@ -155,6 +155,11 @@ func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
 	const timeOffset = 32
 	content[last.Offset+timeOffset] ^= 1
 	write(t, path, string(content))
+}
+
+func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
+	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
+	damageLastEntry(t, dir, 8)
 	if _, err := Examine(dir); !errors.As(err, &ReplicaError{}) {
 		t.Errorf("got %v, want the damage of a replica", err)
 	}
@@ -166,6 +171,34 @@ func TestRejoinKeepsAMachineUpToItsDamagedEntry(t *testing.T) {
 	wantGroups(t, dir, 7, 8)
 	_, err = Examine(dir)
 	noError(t, err)
+}
+
+// TestRejoinEmptiesAFirstReplicaWithoutEntries, which would elect itself. An older copy may be from
+// before its first entry, and damage may cost all of them.
+func TestRejoinEmptiesAFirstReplicaWithoutEntries(t *testing.T) {
+	for _, isDamaged := range []bool{false, true} {
+		dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
+		owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
+		noError(t, err)
+		store, err := openStore(owner, "wal", filepath.Join(dir, "wal"))
+		noError(t, err)
+		alone := core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter}}}
+		noError(t, store.Write([]core.Update{{Group: 9, Install: &core.SnapshotMeta{Membership: alone}}}))
+		if isDamaged {
+			noError(t, store.Write([]core.Update{{Group: 9, Hard: core.HardState{Term: 1, Vote: 1},
+				Entries: []core.Entry{{Position: core.Position{Term: 1, Index: 1}, Kind: core.EntryNoop}}}}))
+		}
+		noError(t, store.Close())
+		if isDamaged {
+			damageLastEntry(t, dir, 9)
+		}
+		done, err := Rejoin(dir)
+		noError(t, err)
+		if !slices.Equal(done.Emptied, []string{"group 9"}) || len(done.Shortened) > 0 {
+			t.Errorf("damaged %t: got %+v", isDamaged, done)
+		}
+		wantGroups(t, dir, 7, 8)
+	}
 }
 
 func TestMigrationKeepsOtherMachines(t *testing.T) {

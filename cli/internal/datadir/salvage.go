@@ -85,7 +85,7 @@ func keepIntact(
 	var kept, shortened, emptied []nodedir.Replica
 	for _, r := range replicas {
 		_, hasLoss := d.Losses[r.Group]
-		switch err := d.CheckSnapshot(r.Group); {
+		switch err := d.checkReplica(intact, r.Group); {
 		case isLost(err):
 			emptied = append(emptied, r)
 			continue
