@@ -67,7 +67,8 @@ type tenant struct {
 	members  []core.Member
 	machine  core.StateMachine
 	measured measured // nil: it is written in Go, or not open
-	size     int64    // the memory of its state, with the copies of a machine in Go
+	size     int64    // of its state and events, as bounds count it; of a machine in Go, memory
+	memory   int64    // of its state, with the copies of a machine in Go
 	kept     int64    // the results for keys and sessions, beside size; the gauge counts them
 	past     int64
 	isShort  bool // a member is short of memory, so the machine observes its functions
@@ -135,7 +136,7 @@ func (k *Keeper) stepMemory(uses []engine.DiskUse) *memoryRoom {
 	}
 	for id, t := range v.groups {
 		t.watch(v.isShort(t))
-		if v.own.isShort() && (t.past > 0 || t.size > v.own.limit/16) {
+		if v.own.isShort() && (t.past > 0 || t.memory > v.own.limit/16) {
 			c.Reclaim(id)
 		}
 	}
@@ -155,9 +156,10 @@ type tally struct {
 func (sum *tally) add(t *tenant, u *engine.DiskUse, round int) {
 	held, idle, past, perEntry := t.measured.MemoryUse()
 	size, _ := t.measured.Size()
+	t.size, t.past = size+t.measured.EventBytes(), past
 	// The size overstates the memory of short rows and of indexes. Trees and hash tables add up to
 	// about half of what the rows take.
-	t.size, t.past = min(size+t.measured.EventBytes(), max(held-idle-past, 0)*3/2), past
+	t.memory = min(t.size, max(held-idle-past, 0)*3/2)
 	sum.held, sum.idle, sum.past = sum.held+held, sum.idle+idle, sum.past+past
 	if u.Applied != t.applied {
 		t.applied, t.appliedAt = u.Applied, round
@@ -190,6 +192,7 @@ func (v *memoryView) measure(gauge Gauge, uses []engine.DiskUse) {
 		if t := v.groups[u.Group]; t.measured == nil && t.machine != nil {
 			bound := maxExpansion * (u.SnapshotBytes + u.LogBytes)
 			t.size = (1 + goCopies) * min(r.lasting, bound)
+			t.memory = t.size
 			used, most = used+goCopies*min(r.lasting, bound), most+goCopies*min(r.most, bound)
 			peak = max(peak, rows+r.current+goCopies*min(r.current, bound))
 		}
@@ -269,7 +272,7 @@ func (k *Keeper) MemoryStatus() *core.MemoryStatus {
 // MemoryOf returns the memory that a replica takes, in bytes.
 func (k *Keeper) MemoryOf(g core.GroupID) int64 {
 	if v := k.memory.view.Load(); v != nil && v.groups[g] != nil {
-		return v.groups[g].size
+		return v.groups[g].memory
 	}
 	return 0
 }

@@ -158,7 +158,7 @@ func (v *memoryView) lacking(t *tenant, d memoryDemand) (full core.NodeID, isLas
 		if r == nil {
 			continue
 		}
-		ceiling := r.ceiling(d.effect, t.size+t.kept) + int64(d.leeway*float64(r.limit))
+		ceiling := r.ceiling(d.effect, t.memory+t.kept) + int64(d.leeway*float64(r.limit))
 		if wasRefused && d.effect == grows { // or growth would resume whenever a buffer is freed
 			ceiling -= r.limit / 32
 		}
@@ -183,7 +183,7 @@ func (v *memoryView) refusalOf(t *tenant) *memoryRefusal {
 
 // refuseMemory explains that a node has no memory for the growth of a machine.
 func refuseMemory(machine string, t *tenant, node core.NodeID, r *memoryRoom) *core.Failure {
-	size := t.size + t.kept
+	size := t.memory + t.kept
 	remedy := nameKept(t.kept, size) +
 		fmt.Sprintf("Delete keys, or restart node %d with more memory", node)
 	if machine == core.DefaultMachine || size < r.used/4 {
@@ -226,7 +226,7 @@ func (m *memoryGuard) holds(msg *core.Message) bool {
 	if v == nil || v.own.limit == 0 || v.groups[msg.Group] == nil {
 		return true
 	}
-	size := v.groups[msg.Group].size
+	size := v.groups[msg.Group].memory
 	if msg.Snapshot.Size <= max(size, v.own.limit*9/10-v.own.used+size) {
 		return true
 	}

@@ -20,9 +20,11 @@ type resident struct {
 	size, idle, past, perEntry int64
 	effect                     effect
 	isWatched                  bool
+
+	overstated int64 // what Size counts beyond the memory
 }
 
-func (m *resident) Size() (bytes, limit int64) { return m.size, 0 }
+func (m *resident) Size() (bytes, limit int64) { return m.size + m.overstated, 0 }
 func (m *resident) EventBytes() int64          { return 0 }
 func (m *resident) WatchGrowth(on bool)        { m.isWatched = on }
 func (m *resident) ExpectedGrowth([]byte) int  { return int(m.effect) }
@@ -302,4 +304,17 @@ func FuzzReportOfMemory(f *testing.F) {
 			t.Errorf("got %+v", r)
 		}
 	})
+}
+
+// TestBoundsCountTheSizeAndCeilingsTheMemory, which is a fraction of it for rows with indexes.
+func TestBoundsCountTheSizeAndCeilingsTheMemory(t *testing.T) {
+	m := &resident{size: memoryLimit / 2, overstated: 2 * memoryLimit, effect: grows}
+	v := newMemoryNode(t, m, 0).memory.view.Load()
+	c := &Command{Group: 2}
+	if f := v.lacks(c, 1000); f != nil {
+		t.Errorf("got %v with half of the memory in use", f)
+	}
+	if size, _ := m.Size(); v.burstBound(c).Bytes <= size {
+		t.Errorf("got the bound %+v, want one above the size %d", v.burstBound(c), size)
+	}
 }
