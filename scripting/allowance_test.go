@@ -190,3 +190,46 @@ func TestOnlyACommandWithoutAWebhookIsPublic(t *testing.T) {
 		}
 	}
 }
+
+func TestNewIndexesHaveTheMemoryBound(t *testing.T) {
+	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 3500)
+	running, _ := l.Running()
+	next := ledger(2, ledgerIndexes, "")
+	data, err := EncodePushIn(next, running.Hash, NewestLanguage)
+	push := must(t, data, err)
+	l.SetBound(math.MaxInt64, noRoom)
+	leave := func(room int64) { l.SetMemoryBound(l.size()+room, 1<<30, 1<<20) }
+
+	leave(50_000) // enough for a step, but not for all
+	l.wantNoTrace(push, "memory-full: the new indexes need more than 48 KiB")
+	l.prepare(next)
+	l.step()
+	leave(1000)
+	if l.step(); len(l.builder.builds) > 0 || l.IsWorking() {
+		t.Errorf("got the builds %+v without room", l.builder.builds)
+	}
+	leave(50_000)
+	l.prepare(next)
+	l.finish()
+	leave(0)
+	l.want(push, "{")
+}
+
+func TestConversionStopsAtTheMemoryBound(t *testing.T) {
+	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 3500)
+	l.do(pushOver(t, l.Machine, ledger(2, "",
+		`convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`)))
+	most := l.size() + 700_000
+	l.SetBound(math.MaxInt64, noRoom)
+	l.SetMemoryBound(most, 1<<30, 1<<20)
+	if l.finish(); l.size() > most || l.StoppedConversions() == nil {
+		t.Errorf("got the size %d, want a stop before %d", l.size(), most)
+	}
+	l.SetBound(0, nil)
+	l.SetMaxSize("shop", 0)
+	if l.finish(); l.size() < most+1_000_000 || l.StoppedConversions() != nil {
+		t.Errorf("got the size %d, stopped %v", l.size(), l.StoppedConversions())
+	}
+}

@@ -11,7 +11,7 @@ import (
 // Only running a command shows whether it deletes. So a leader that is short of room proposes it
 // with a bound, which every replica enforces as it does the size limit: it runs the command, and
 // undoes it if it has grown the machine. A bound counts events too. It applies to the functions
-// migrate and rollback, but not to conversions, or to the building of indexes.
+// migrate and rollback. Only its memory bound applies to conversions and to new indexes.
 
 // markerBytes is what a command may add under a bound for each row by which a collection has
 // shrunk. A deletion may leave a marker, and a consumer may move a row to another collection.

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"math"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -20,6 +22,7 @@ func changesScript(name string) bool {
 type migrationBound struct {
 	*bounds
 	allowed int64 // what a call may allocate, if that is below the limit of its script; else zero
+	room    int64 // see active.memoryRoom
 }
 
 // boundMigration applies the bound of the entry to the calls of s, until restore is called.
@@ -28,7 +31,7 @@ func (a *active) boundMigration(s *script.Script) (b migrationBound, restore fun
 		return b, func() {}
 	}
 	declared := s.Limits()
-	b.bounds = &a.bounds
+	b.bounds, b.room = &a.bounds, a.memoryRoom()
 	if b.memory.peak != 0 {
 		a.allot()
 		if b.memory.allowed.call < declared.Bytes {
@@ -37,6 +40,34 @@ func (a *active) boundMigration(s *script.Script) (b migrationBound, restore fun
 		}
 	}
 	return b, func() { s.Limit(declared) }
+}
+
+// memoryRoom returns by how many bytes the memory bound of the entry lets the state grow.
+func (a *active) memoryRoom() int64 {
+	if a.bounds.refusal == nil || a.bounds.memory.peak == 0 {
+		return math.MaxInt64
+	}
+	return a.bounds.memory.exempt - a.size() - a.effects.EventBytes()
+}
+
+// judgeOrders returns a failure if there is no room to sort what the builds have left of the orders
+// that s adds to those of the script other.
+func (b migrationBound) judgeOrders(s, other *script.Script, v *state.View) *core.Failure {
+	if b.bounds == nil || b.room == math.MaxInt64 {
+		return nil
+	}
+	begun, _ := buildsIn(v) // Restore has checked them
+	var page []state.Pair
+	var needed int64
+	for _, one := range continued(neededBuilds(v, other, s), begun) {
+		for number := one.order(v.Names()).Number; one.next != state.BehindRank; {
+			page, one.next = rowsOfStep(page[:0], v, number, one.next)
+			if needed += one.memoryFor(page); needed > max(b.room, 0) {
+				return lacksMemory("the new indexes need more than %s", b.room)
+			}
+		}
+	}
+	return nil
 }
 
 // call is callWithVersion, which fails if it exceeds the bound. A rollback is the way out of a bad

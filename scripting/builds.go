@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -148,6 +149,40 @@ func neededBuilds(v *state.View, running, next *script.Script) (all []build) {
 	return all
 }
 
+// continued gives builds the cursors of those that have begun, and returns them.
+func continued(builds, begun []build) []build {
+	for i := range builds {
+		for _, old := range begun {
+			if one := &builds[i]; old.collection == one.collection && old.by == one.by {
+				one.next = old.next
+			}
+		}
+	}
+	return builds
+}
+
+// memoryFor estimates the memory that rows take in the order. Under a memory bound it decides which
+// builds and pushes fail, so it must never change.
+func (b *build) memoryFor(rows []state.Pair) (bytes int64) {
+	const slotBytes, entryBytes, shortRow = 16, 48, 256
+	var rank []byte
+	for _, p := range rows {
+		n, keys := state.EachSize(b.by, p.Key, p.Val)
+		if n == 0 {
+			var has bool
+			if rank, has = state.RankOf(rank[:0], b.by, p.Key, p.Val); has {
+				n, keys = 1, len(rank)
+			}
+		}
+		if n == 1 && len(p.Key)+len(p.Val) <= shortRow {
+			bytes += slotBytes
+		} else {
+			bytes += int64(n*entryBytes + keys)
+		}
+	}
+	return bytes
+}
+
 // builder does the work on rows that a new script needs, one step with each @fire: builds before
 // the script is pushed, and conversions after.
 type builder struct {
@@ -178,15 +213,9 @@ func (b *builder) prepare(running *installed.Script, a *arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	builds := neededBuilds(b.live, b.writer, s)
+	builds := continued(neededBuilds(b.live, b.writer, s), b.builds)
 	for i := range builds {
-		one := &builds[i]
-		one.target = hex.EncodeToString(next.Hash[:])
-		for _, old := range b.builds {
-			if old.collection == one.collection && old.by == one.by {
-				one.next = old.next
-			}
-		}
+		builds[i].target = hex.EncodeToString(next.Hash[:])
 	}
 	if err := b.setBuilds(builds); err != nil {
 		return script.Failed(Refused, err.Error())
@@ -244,26 +273,31 @@ func (b *builder) nextBuild() int {
 
 func (b *builder) isBuilding() bool { return b.nextBuild() >= 0 }
 
-// stepBuild sorts the next rows, and commits.
-func (b *builder) stepBuild() {
+// stepBuild sorts the next rows, and commits. If the memory bound has no room for them, it cancels
+// the builds.
+func (b *builder) stepBuild() error {
 	i := b.nextBuild()
 	if i < 0 {
-		return
+		return nil
 	}
 	one, names := &b.builds[i], b.space.Names()
 	o := one.order(names)
 	b.page, one.next = rowsOfStep(b.page[:0], b.live, o.Number, one.next)
 	entries, size := 0, 0
-	for _, p := range b.page { // in an index over a list, a row has many entries
+	for row, p := range b.page { // in an index over a list, a row has many entries
 		if entries >= stepRows || size >= stepBytes {
-			one.next = strings.Clone(p.Key)
+			b.page, one.next = b.page[:row], strings.Clone(p.Key)
 			break
 		}
 		n, bytes := state.EachSize(one.by, p.Key, p.Val)
 		entries, size = entries+n, size+bytes
 	}
+	if room := b.memoryRoom(); room != math.MaxInt64 && one.memoryFor(b.page) > room {
+		return b.setBuilds(nil)
+	}
 	b.space.Set(slices.Index(names, buildsName), state.IntegerKey(nil, int64(i)), one.encode())
 	b.space.Sort(o, one.next)
+	return nil
 }
 
 // rowsOfStep appends to dst the rows of one step from a key on. It returns the key at which the

@@ -20,6 +20,10 @@ import (
 // Each row has the limits of a command, so the last one may exceed it.
 const stepSteps = 250_000
 
+// conversionLacksMemory is stored with a conversion, so it must never change.
+const conversionLacksMemory = "a node has no memory for the converted rows. Delete rows, or give " +
+	"the nodes more memory; machine set --max-size then continues the conversion"
+
 // StoppedConversions returns the maps whose next row cannot be converted. It may be called
 // from any goroutine.
 func (m *Machine) StoppedConversions() []string {
@@ -158,9 +162,13 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 			continue
 		}
 		b.executing.set(e.Index, script.Converting, "")
-		room := b.room()
+		room, had := b.room(), b.memoryRoom()
 		now = b.convertRows(c.Of, now)
-		if f := b.exceeds(room); f != nil {
+		f := b.exceeds(room)
+		if left := b.memoryRoom(); f == nil && left < min(had, 0) {
+			f = &core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
+		}
+		if f != nil {
 			b.space.Rollback(0)
 			first := b.page[0] // only rows have changed
 			now.Next, now.Failure, now.Failed = first.Key, f.Error(), script.RowSum(first.Val)

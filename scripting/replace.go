@@ -80,6 +80,9 @@ func takeState(
 	if _, err := unknownZone(s, zoneRulesIn(space.Live())); err != nil {
 		return nil, script.Failed(Refused, err.Error()).Failure
 	}
+	if failure := bound.judgeOrders(s, other, space.Live()); failure != nil {
+		return nil, failure
+	}
 	had := space.Names()
 	forgetCompanions(s, space)
 	forgetBuilds(space)

@@ -122,7 +122,9 @@ func (m *Machine) fire(e *core.Entry, a *arguments) (core.Result, error) {
 		m.sweeper.freePaced(rowsFired)
 	}
 	if !m.builder.stepConversion(e) {
-		m.builder.stepBuild()
+		if err := m.builder.stepBuild(); err != nil {
+			return core.Result{}, err
+		}
 	}
 	m.space.Cuts.Free(freedPerFire)
 	m.spent = spent

@@ -123,7 +123,8 @@ func (c *change) build(ctx context.Context) error {
 		if len(builds) == 0 || builds[0]["target"] != begun[0]["target"] {
 			c.isPrepared = false // those that exist now belong to another push
 			return &core.Failure{Code: scripting.Outdated,
-				Message: "the build was cancelled, or another push has replaced it"}
+				Message: "the build was cancelled, or another push has replaced it. A node that lacks the " +
+					"memory for the index also cancels it"}
 		}
 		for len(builds) > 0 && builds[0]["complete"] == true {
 			builds = builds[1:]
