@@ -233,3 +233,17 @@ func TestConversionStopsAtTheMemoryBound(t *testing.T) {
 		t.Errorf("got the size %d, stopped %v", l.size(), l.StoppedConversions())
 	}
 }
+
+func TestIdleMachineFreesADroppedIndex(t *testing.T) {
+	l := withBounds(t, ledger(1, `order = "b"`, ""), NewestLanguage)
+	l.call("fill", 1, 2*minUnfreed)
+	before, _, _, _ := l.MemoryUse()
+	l.do(pushOver(t, l.Machine, ledger(2, "", "")))
+	if l.Unfreed() == 0 {
+		t.Fatal("the machine asks for no entries that would free the index")
+	}
+	l.do(Fire())
+	if held, _, _, _ := l.MemoryUse(); l.Unfreed() != 0 || held > before*3/4 {
+		t.Errorf("got %d of %d bytes, and %d to free", held, before, l.Unfreed())
+	}
+}

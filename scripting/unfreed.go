@@ -1,8 +1,8 @@
 package scripting
 
-// The memory of deleted rows and of past versions is freed by later commits, once no view needs it.
-// That differs between replicas and changes no result. An idle machine has no commits, so the
-// timekeeper of a replica proposes @fire while much is left.
+// The memory of deleted rows, past versions and dropped indexes is freed by later commits, once no
+// view needs it. That differs between replicas and changes no result. An idle machine has no
+// commits, so the timekeeper of a replica proposes @fire while much is left.
 const (
 	minUnfreed   = 4096  // rows and versions that may wait for the next commands
 	freedPerFire = 32768 // some milliseconds

@@ -345,9 +345,15 @@ func (v *View) findAmongDetached(c *collection, key []byte) cell {
 	return v.s.Cuts.attached(c.holder(), c.holder().items.find(v.s.keyHash(key), text(key)))
 }
 
-// Unfreed returns the number of deleted rows and past versions whose memory is not freed yet. It
-// depends on Views, so it differs between replicas.
-func (s Cutter) Unfreed() int { return s.detached + s.stale.n }
+// Unfreed returns about the number of deleted rows, past versions and entries of dropped orders
+// whose memory is not freed yet. It depends on Views, so it differs between replicas.
+func (s Cutter) Unfreed() int {
+	n := s.detached + s.stale.n
+	for _, o := range s.dropped {
+		n += o.order.count() + fan*len(o.remains)
+	}
+	return n
+}
 
 // Free is Commit, and frees up to n more of what Unfreed counts.
 func (s Cutter) Free(n int) {
