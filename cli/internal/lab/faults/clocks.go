@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -31,9 +32,20 @@ func stepClock(w *whole.World) bool {
 	}
 	id := w.Shuffled()[0]
 	w.Node(id).Clock = whole.Pick(w, month, month, -month, time.Minute, -time.Minute, 8*time.Second)
+	if w.Node(id).Clock > 0 && mayHaveFewReplicas(w) {
+		w.Allow("log_ahead") // of a machine whose only voter has that clock
+	}
 	w.Tell("step a clock")
 	w.Host(id).SetClock(w.Node(id).Clock)
 	return true
+}
+
+// mayHaveFewReplicas reports whether a named machine may have less than three replicas.
+func mayHaveFewReplicas(w *whole.World) bool {
+	isFew := func(n int) bool { return n < 3 }
+	return slices.ContainsFunc(slices.Collect(maps.Values(w.Replicas)), isFew) ||
+		slices.ContainsFunc([]string{"one-replica", "moves", "machines", "settings", "saving",
+			"restore-all"}, w.Has)
 }
 
 // stepAllClocks leaves the time of the log ahead, by less than the hour for which the keys of
