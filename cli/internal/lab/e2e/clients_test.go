@@ -115,7 +115,16 @@ func TestClientsTellRefusalsFromUnknownOutcomes(t *testing.T) {
 	late := proxy(t, n, 504, "", `{"error":"timeout","outcome":"unknown"}`)
 	busy := proxy(t, nil, 503, "1", `{"error":"busy"}`)
 	full := proxy(t, nil, 503, "3600", `{"error":"keys_full"}`)
+	moved := httptest.NewServer(http.RedirectHandler(node+"/v1/queries/total", 301))
+	defer moved.Close()
+	page := proxy(t, nil, 200, "", "<h1>Welcome</h1>")
 	for language := range runners {
+		total := clientTask{URLs: []string{moved.URL}, Verb: "query", Name: "total",
+			Args: map[string]any{}}
+		total.want(t, language, "Refused no_answer", "timeout", 0)
+		total.URLs, total.Verb = []string{page}, "follow"
+		total.want(t, language, "Refused no_answer", "timeout", 0)
+
 		pay := func(amount int, urls ...string) clientTask { return payment(language, amount, urls...) }
 		pay(1, broken, badGateway, foreign, late, node).want(t, language, "99999")
 		pay(1e6, broken, node).want(t, language, "Refused no_funds")
@@ -154,6 +163,27 @@ func TestClientsTellRefusalsFromUnknownOutcomes(t *testing.T) {
 		balance.want(t, language, "99995", "token", token+"\n")
 		balance.Verb = "follow"
 		balance.want(t, language, "Refused unauthenticated")
+	}
+}
+
+// TestClientsStopFollowingADroppedMachine, although another one takes its name at once.
+func TestClientsStopFollowingADroppedMachine(t *testing.T) {
+	c := programs.Cluster(t, 1)
+	c.Leader(t)
+	c.says(t, "machine create shop --script kv", exit.OK, "OK")
+	c.says(t, "put k 77 --on-machine shop", exit.OK, "OK")
+	get := clientTask{URLs: []string{"http://" + c.Node(1).API}, Verb: "follow", Name: "get",
+		Args: map[string]any{"key": "k"}}
+	var followers []*Process
+	for language := range runners {
+		p := get.start(t, language, "machine", "shop")
+		p.WaitFor(t, "77")
+		followers = append(followers, p)
+	}
+	c.says(t, "machine drop shop --confirm shop", exit.OK, "OK")
+	c.says(t, "machine create shop --script kv", exit.OK, "OK")
+	for _, p := range followers {
+		p.WaitFor(t, "77\nRefused no_machine")
 	}
 }
 
