@@ -62,6 +62,13 @@ func (r *room) needs(e effect, size int64) int64 {
 // snapshotFloor returns the space that a snapshot of this size must leave free.
 func (r *room) snapshotFloor(size int64) int64 { return min(r.reserve/2, 2*r.unit()+size/4) }
 
+// writerFloor is snapshotFloor for a snapshot that is being written. It is less for a short one:
+// the deletions that have emptied a machine may have used the rest, and only its next snapshot
+// frees the old one.
+func (r *room) writerFloor(size int64) int64 {
+	return min(r.snapshotFloor(size), max(r.floor(0), 4*size))
+}
+
 // binds reports whether this disk limits a machine of this size even if a majority has room. It
 // does not limit a small machine, nor any once other programs have taken the reserve: the node is
 // then treated like one that has failed.

@@ -89,7 +89,8 @@ func (s *Snapshots) leastSize(g core.GroupID) int64 {
 	return 0
 }
 
-// writer writes a body, and measures the disk once for each half of a unit.
+// writer writes a body, and measures the disk once for each half of a unit, or more often if it is
+// nearly full.
 type writer struct {
 	core.SnapshotWriter
 	snapshots        *Snapshots
@@ -104,8 +105,8 @@ const minAllowance = 4 << 10
 func (w *writer) makeRoom(n int64) error {
 	d := w.snapshots.disk
 	r := d.measure()
-	w.allowed = w.written + max(n, r.unit()/2, minAllowance)
-	if floor := r.snapshotFloor(w.written + n); r.size > 0 && r.free-n < floor {
+	w.allowed = w.written + max(n, min(r.unit()/2, r.free/8), minAllowance)
+	if floor := r.writerFloor(w.written + n); r.size > 0 && r.free-n < floor {
 		w.snapshots.note(w.group, attempt{bytes: max(w.written+n, 1), didNotFit: true})
 		return fmt.Errorf("no space left on the disk after %d bytes: %d are free, and %d are kept for "+
 			"the log", w.written, r.free, floor)

@@ -420,3 +420,20 @@ func TestFreePagesOfTheStoreAreRoomForEntries(t *testing.T) {
 		t.Errorf("got %t and %t, want room for an entry, but none for a snapshot", overwrite, write)
 	}
 }
+
+// TestSnapshotOfAnEmptiedMachineFitsWhereDeletionsDo, because only it frees their space.
+func TestSnapshotOfAnEmptiedMachineFitsWhereDeletionsDo(t *testing.T) {
+	n := newFakeNode(t)
+	n.config.Disk.Release()
+	n.next(300<<10, 300<<10, 300<<10)
+	for size, fits := range map[int]bool{2 << 10: true, 100 << 10: false} {
+		w, err := n.config.Snapshots.Create(2, core.Position{Term: 1, Index: core.Index(size)})
+		if err == nil {
+			_, err = w.Write(make([]byte, size))
+			w.Abort()
+		}
+		if (err == nil) != fits {
+			t.Errorf("%d bytes: got %v", size, err)
+		}
+	}
+}
