@@ -206,7 +206,8 @@ func TestNewIndexesHaveTheMemoryBound(t *testing.T) {
 	l.prepare(next)
 	l.step()
 	leave(1000)
-	if l.step(); len(l.builder.builds) > 0 || l.IsWorking() {
+	l.step()
+	if len(l.builder.builds) > 0 || l.IsWorking() {
 		t.Errorf("got the builds %+v without room", l.builder.builds)
 	}
 	leave(50_000)
@@ -224,12 +225,14 @@ func TestConversionStopsAtTheMemoryBound(t *testing.T) {
 	most := l.size() + 700_000
 	l.SetBound(math.MaxInt64, noRoom)
 	l.SetMemoryBound(most, 1<<30, 1<<20)
-	if l.finish(); l.size() > most || l.StoppedConversions() == nil {
+	l.finish()
+	if l.size() > most || l.StoppedConversions() == nil {
 		t.Errorf("got the size %d, want a stop before %d", l.size(), most)
 	}
 	l.SetBound(0, nil)
 	l.SetMaxSize("shop", 0)
-	if l.finish(); l.size() < most+1_000_000 || l.StoppedConversions() != nil {
+	l.finish()
+	if l.size() < most+1_000_000 || l.StoppedConversions() != nil {
 		t.Errorf("got the size %d, stopped %v", l.size(), l.StoppedConversions())
 	}
 }
