@@ -24,7 +24,30 @@ const (
 // Warm reads the memory that writes to these keys will read, for up to MaxWarm keys. In a map that
 // is larger than the caches, a write has four or five cache misses one after the other; Warm
 // overlaps those of many keys. It does not change the state.
-func (s *Space) Warm(sought []Sought) { s.warm(s.collections, sought) }
+func (s *Space) Warm(sought []Sought) {
+	s.warm(s.collections, sought)
+	if s.stale.n > 0 {
+		s.warmPast(sought[:min(len(sought), MaxWarm)])
+	}
+}
+
+// warmPast is the rest of Warm while items have past versions, as during a snapshot.
+//
+//go:noinline
+func (s *slab) warmPast(sought []Sought) (warmth byte) {
+	var pasts [MaxWarm]cell
+	for i := range sought {
+		if q := &sought[i]; q.Key != nil && q.at != 0 {
+			pasts[i] = s.pastOf(s.item(q.at))
+		}
+	}
+	for _, at := range pasts[:len(sought)] {
+		if at != 0 {
+			warmth += byte(s.past(at).val)
+		}
+	}
+	return warmth
+}
 
 // Warm is Space.Warm for the reads of a view.
 func (v *View) Warm(sought []Sought) {
