@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/load"
 	"example.org/compare/system"
 )
 
@@ -171,53 +170,45 @@ func (r *release) measureNodes(versions [2]*version, row *releaseRow, dir string
 	return r.laps.measure(&row.ratioRow, runners[0], runners[1])
 }
 
-// libraryRows returns the chosen rows that have a workload. They share their clusters.
+// libraryRows returns the chosen rows that have a workload.
 func (r *release) libraryRows() []*releaseRow {
 	return slices.DeleteFunc(slices.Clone(r.rows), func(row *releaseRow) bool {
 		return row.workload == ""
 	})
 }
 
-// measureLibrary runs pairs of laps of all workloads, each lap on a new cluster.
+// measureLibrary runs pairs of laps of all workloads. Each lap has a new cluster, because a
+// snapshot that one workload has begun would slow down the next.
 func (r *release) measureLibrary(versions [2]*version) error {
-	rows := r.libraryRows()
-	for n := 0; n < r.laps.pairs && len(rows) > 0; n++ {
-		for _, side := range inTurn(n) {
-			outcomes, err := r.outcomes(versions[side], rows)
-			if err != nil {
-				return fmt.Errorf("%s: %w", versions[side].name, err)
-			}
-			for i, row := range rows {
-				[2]*figure{&row.ours, &row.theirs}[side].add(outcomes[i])
+	for _, row := range r.libraryRows() {
+		for n := range r.laps.pairs {
+			for _, side := range inTurn(n) {
+				o, err := r.outcome(versions[side], row.workload)
+				if err != nil {
+					return fmt.Errorf("%s: %w", versions[side].name, err)
+				}
+				[2]*figure{&row.ours, &row.theirs}[side].add(o)
 			}
 		}
 	}
 	return nil
 }
 
-// outcomes returns an outcome for each row. The cluster runs all workloads twice, and the first
-// round is its warm-up: that needs no flag which the program of an earlier release lacks.
-func (r *release) outcomes(v *version, rows []*releaseRow) (all []outcome, err error) {
-	var workloads []string
-	for _, row := range rows {
-		workloads = append(workloads, row.workload)
-	}
+// outcome runs a workload twice on one cluster. The first lap is the warm-up: that needs no flag
+// which the program of an earlier release lacks.
+func (r *release) outcome(v *version, workload string) (outcome, error) {
 	c := &contestant{System: system.Tidelock, Layout: apart, Program: v.path("compare")}
-	results, err := r.measure(c, r.Procs+","+r.Procs, strings.Join(workloads, ","), r.laps.duration)
+	results, err := r.measure(c, r.Procs+","+r.Procs, workload, r.laps.duration)
 	if err != nil {
-		return nil, err
+		return outcome{}, err
 	}
-	results = results[len(results)/2:]
-	for _, w := range workloads {
-		i := slices.IndexFunc(results, func(r load.Result) bool { return r.Workload == w })
-		if i < 0 {
-			return nil, fmt.Errorf("there is no workload %q", w)
-		} else if results[i].Errors > 0 {
-			return nil, fmt.Errorf("%s: %d errors: %s", w, results[i].Errors, results[i].Cause)
-		}
-		all = append(all, outcomeOf(results[i]))
+	if len(results) != 2 {
+		return outcome{}, fmt.Errorf("workload %q: got %d results, want 2", workload, len(results))
 	}
-	return all, nil
+	if last := results[1]; last.Errors > 0 {
+		return outcome{}, fmt.Errorf("%s: %d errors: %s", workload, last.Errors, last.Cause)
+	}
+	return outcomeOf(results[1]), nil
 }
 
 func (r *release) redisSet(program, dir string) (runner, func(), error) {
