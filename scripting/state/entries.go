@@ -30,6 +30,9 @@ const entryBytes = rowBytes + 8
 // entryMark is the length in the cell of an entry. That of an item is zero.
 const entryMark = 1 << slotShift
 
+// maxShort is the length of a value beyond which its row has entries.
+const maxShort = 256
+
 // rankRoom is the length up to which a key in an order is built on the stack.
 const rankRoom = 128
 

@@ -127,14 +127,13 @@ func (r rare) pack() uint64 {
 	return outside
 }
 
-// maxShort is the length up to which nothing is stored that can be computed. A row whose key and
-// value together are longer has its hash behind the value, so that a deletion takes a bounded time.
-// A row whose value is longer has an entry in each index.
-const maxShort = 256
+// maxRehashed is the length of a row up to which its hash is computed again when the row changes.
+// The value of a longer row has the hash behind it in its cell, which costs it little memory.
+const maxRehashed = 96
 
 // cellBytes returns the size of the cell for a value of n bytes.
 func (it *item) cellBytes(n int) int {
-	if int(it.length)+n > maxShort {
+	if int(it.length)+n > maxRehashed {
 		return n + 8
 	}
 	return n
