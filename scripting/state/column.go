@@ -198,7 +198,7 @@ func (s *Space) stampAt(q *Sought, at cell, to Stamping, index int64) (deleted b
 	switch key := text(q.Key); {
 	case to.Expires != 0 || c.host != host || len(c.orders) > 0:
 		s.setStamps(q, to, index)
-	case was.isUsual() && now.isUsual() && it.rareCell() == 0: // restamp, with one pass over the key
+	case was.isUsual() && now.isUsual(): // restamp, with one pass over the key
 		h := begin(c.seed, len(key), usualBytes)
 		if n := len(key); n >= 8 && n <= 16 { // absorb, without its two calls
 			h = fold(word(key)^mixC, word(key[n-8:])>>(8*(16-n))^h)
@@ -207,7 +207,12 @@ func (s *Space) stampAt(q *Sought, at cell, to Stamping, index int64) (deleted b
 		}
 		change := now.finish(h) - was.finish(h)
 		c.sum, s.digest = c.sum+change, s.digest+change
-		it.packRare(onlyChanged | uint64(index))
+		if it.rare() >= outside {
+			r.stamps[changedSlot] = now
+			s.setRare(it, r)
+		} else {
+			it.packRare(onlyChanged | uint64(index))
+		}
 	default:
 		s.restamp(c, at, now)
 	}

@@ -392,7 +392,7 @@ func (s Cutter) freeCuts(n int) {
 // freeDetached makes a detached item blank, and removes it unless sweep will.
 func (s Cutter) freeDetached(p itemRef) {
 	it := s.item(p.at)
-	if s.pastOf(it) != 0 {
+	if it.newestPast() != 0 {
 		s.prune(p, it)
 	}
 	s.slab.free(it.val)

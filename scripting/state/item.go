@@ -60,7 +60,8 @@ type rare struct {
 const (
 	onlyExpires = (1 + expiresSlot) << rareBits // the number is the integer of the only stamp
 	onlyChanged = (1 + changedSlot) << rareBits // likewise
-	outside     = 3 << rareBits                 // the number is the address of a cell with a rare
+	outside     = 3 << rareBits                 // the number is the address of a cell with stamps
+	inPast      = outside | 1<<(rareBits-1)     // it is that of the newest past; see past.present
 
 	rareBits = 46
 	rareMask = 1<<rareBits - 1
@@ -70,44 +71,48 @@ func (it *item) rare() uint64 { return uint64(it.rareLow) | uint64(it.rareTop)<<
 
 func (it *item) packRare(r uint64) { it.rareLow, it.rareTop = uint32(r), uint16(r>>32) }
 
-// rareCell returns the cell with the rare fields of an item, or zero.
-func (it *item) rareCell() cell {
-	if r := it.rare(); r >= outside {
-		return cell(r&rareMask) << lengthBits
+// stampCell returns the cell that has only the stamps of an item, or zero.
+func (it *item) stampCell() cell {
+	if r := it.rare(); r&inPast == outside {
+		return cell(r-outside) << lengthBits
+	}
+	return 0
+}
+
+// newestPast returns the newest past version of an item, or zero.
+func (it *item) newestPast() cell {
+	if r := it.rare(); r >= inPast {
+		return cell(r-inPast) << lengthBits
 	}
 	return 0
 }
 
 func (s *slab) rareOf(it *item) (r rare) {
-	switch packed := it.rare(); packed &^ rareMask {
-	case onlyExpires:
-		r.stamps[expiresSlot] = stampOf(int64(packed & rareMask))
-	case onlyChanged:
-		r.stamps[changedSlot] = stampOf(int64(packed & rareMask))
-	case outside:
-		return *(*rare)(s.at(it.rareCell()))
+	switch packed := it.rare(); {
+	case packed >= inPast:
+		return rare{it.newestPast(), s.past(it.newestPast()).present}
+	case packed >= outside:
+		r.stamps = *(*stamps)(s.at(it.stampCell()))
+	case packed != 0:
+		r.stamps[packed>>rareBits-1] = stampOf(int64(packed & rareMask))
 	}
 	return r
 }
 
-func (s *slab) pastOf(it *item) cell {
-	if at := it.rareCell(); at != 0 {
-		return (*rare)(s.at(at)).past
-	}
-	return 0
-}
-
-// setRare sets the rare fields of an item. They have a cell only while they need one.
+// setRare sets the rare fields of an item. Its stamps have a cell only while they need one.
 func (s *slab) setRare(it *item, r rare) {
-	at, packed := it.rareCell(), r.pack()
+	at, packed := it.stampCell(), r.pack()
 	if packed == outside {
 		if at == 0 {
-			at = s.alloc(int(unsafe.Sizeof(r)))
+			at = s.alloc(int(unsafe.Sizeof(r.stamps)))
 		}
-		*(*rare)(s.at(at)) = r
+		*(*stamps)(s.at(at)) = r.stamps
 		packed |= uint64(at >> lengthBits)
 	} else if at != 0 {
 		s.free(at)
+	}
+	if r.past != 0 {
+		s.past(r.past).present = r.stamps
 	}
 	it.packRare(packed)
 }
@@ -117,6 +122,7 @@ func (r rare) pack() uint64 {
 	expires, changed := r.stamps[expiresSlot], r.stamps[changedSlot]
 	switch {
 	case r.past != 0:
+		return inPast | uint64(r.past>>lengthBits)
 	case expires == 0 && changed == 0:
 		return 0
 	case expires == 0 && uint64(changed.integer()) <= rareMask:

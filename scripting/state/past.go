@@ -25,6 +25,8 @@ type past struct {
 	epoch  uint64
 	older  cell
 	stamps stamps
+
+	present stamps // those of the item, while this is its newest past version
 }
 
 const pastBytes = int64(unsafe.Sizeof(past{}))
@@ -56,7 +58,7 @@ func (s *Space) forgetPast(it *item) {
 // sharesValue reports whether the newest past version of an item has the cell of its value. Only
 // versions that follow each other share one.
 func (s *slab) sharesValue(it *item) bool {
-	at := s.pastOf(it)
+	at := it.newestPast()
 	return at != 0 && s.past(at).val == it.val
 }
 
@@ -98,7 +100,7 @@ func (s *Space) sweep(steps int) {
 		}
 		it := s.item(st.at)
 		s.prune(st.itemRef, it)
-		if s.pastOf(it) != 0 {
+		if it.newestPast() != 0 {
 			s.stale.push(stale{st.itemRef, s.epoch})
 			continue
 		}

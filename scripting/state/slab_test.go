@@ -127,7 +127,7 @@ func TestSpaceIsFullBeforeItsBlocksAreSpent(t *testing.T) {
 		t.Errorf("full with %d large values, and %d blocks left", n, left)
 	}
 	view := s.View()
-	for i := range int64(3) { // past versions and rare fields take a block each
+	for i := range int64(2) {
 		s.Set(0, IntegerKey(nil, i), nil)
 	}
 	s.Commit()

@@ -198,10 +198,10 @@ func checkForgotten(t *testing.T, s *Space) {
 			t.Fatalf("%d items, %d live, %d gone", c.items.n, c.live, c.gone.count())
 		}
 		for at := range c.items.all() {
-			if s.item(at).rareCell() != 0 {
+			if s.item(at).stampCell() != 0 {
 				cells++
 			}
-			if s.pastOf(s.item(at)) != 0 {
+			if s.item(at).newestPast() != 0 {
 				t.Fatalf("%q still has a past", s.key(at))
 			}
 		}
@@ -221,7 +221,7 @@ func checkTrees(t *testing.T, s *Space) {
 	for _, c := range s.all() {
 		gone := 0
 		for at := range c.gone.all() {
-			if it := s.item(at); it.val == 0 && s.pastOf(it) != 0 {
+			if it := s.item(at); it.val == 0 && it.newestPast() != 0 {
 				gone++
 			}
 		}

@@ -176,7 +176,7 @@ func (s *slab) stampsAt(at cell, epoch uint64) stamps {
 
 // pastAt returns the version that a view shows of an item that was written after it.
 func (s *slab) pastAt(it *item, epoch uint64) past {
-	for older := s.pastOf(it); older != 0; older = s.past(older).older {
+	for older := it.newestPast(); older != 0; older = s.past(older).older {
 		if p := s.past(older); p.epoch <= epoch {
 			return *p
 		}

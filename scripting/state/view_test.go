@@ -70,7 +70,7 @@ func TestLongViewCostsOneCopyPerKey(t *testing.T) {
 		s.Commit()
 	}
 	depth, it := 0, s.item(s.collections[0].items.likely(s.keyHash(StringKey(nil, "k"))))
-	for p := s.pastOf(it); p != 0; p = s.past(p).older {
+	for p := it.newestPast(); p != 0; p = s.past(p).older {
 		depth++
 	}
 	if depth > 2 {

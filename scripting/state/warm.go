@@ -35,15 +35,11 @@ func (s *Space) Warm(sought []Sought) {
 //
 //go:noinline
 func (s *slab) warmPast(sought []Sought) (warmth byte) {
-	var pasts [MaxWarm]cell
 	for i := range sought {
 		if q := &sought[i]; q.Key != nil && q.at != 0 {
-			pasts[i] = s.pastOf(s.item(q.at))
-		}
-	}
-	for _, at := range pasts[:len(sought)] {
-		if at != 0 {
-			warmth += byte(s.past(at).val)
+			if at := s.item(q.at).newestPast(); at != 0 {
+				warmth += byte(s.past(at).val) + byte(s.past(at).present[changedSlot])
+			}
 		}
 	}
 	return warmth
