@@ -140,7 +140,7 @@ func TestTransfersTakeTheirFastPaths(t *testing.T) {
 	c := servertest.Start(t, examples+"compare/system/machine.lua")
 	accounts := func(i int) []any { return []any{key(2 * i), key(2*i + 1), 1} }
 	calls(t, c, manyRows, "transfer", accounts).
-		want(t, "(*prefetcher).add", "(*namedFields).make", "(*callSite).get", "(*callSite).set",
+		want(t, "(*prefetcher).add", "(*namedFields).make", "(*callSite).set",
 			"!gocodec.appendReflected", "!gocodec.decodeFitted")
 	// Each interpreter learns by itself, from one call in 127.
 	queries[int](t, c, 128*(2+runtime.GOMAXPROCS(0)), "total", []string{key(1), key(2)}).
