@@ -26,10 +26,14 @@ type appliedEntry struct {
 	result core.Result
 	user   string
 	claims string
+	level  core.FeatureLevel // zero: that of the entry before
 }
 
 // applyTo applies the entry to a machine.
 func (a *appliedEntry) applyTo(m *scripting.Machine) (core.Result, error) {
+	if a.level != 0 {
+		m.SetLevel(a.level)
+	}
 	results, err := m.ApplyWithClaims(nil, []core.Entry{a.entry}, []string{a.user}, []string{a.claims})
 	if err != nil {
 		return core.Result{}, fmt.Errorf("apply entry %d: %w", a.entry.Index, err)
@@ -85,7 +89,7 @@ func (c *appliedChecker) checkEntry(h *Host, e *core.Entry, r *core.Result, user
 	was := &c.entries[e.Index]
 	switch {
 	case was.entry.Index == 0:
-		*was = appliedEntry{*e, *r, user, claims}
+		*was = appliedEntry{*e, *r, user, claims, h.appliedLevel}
 	case was.entry.Position != e.Position, was.entry.Time != e.Time, was.user != user,
 		was.claims != claims, !bytes.Equal(was.entry.Data, e.Data):
 		c.s.w.Fail("state machine safety", "host %d applies %v %x, elsewhere %v %x was applied",

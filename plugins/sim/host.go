@@ -23,14 +23,15 @@ type Host struct {
 	Err     error              // why the node stopped or did not start
 
 	w                *World
-	handler          *node.Handler    // nil while down
-	status           core.GroupStatus // cached by Status
-	hasStatus        bool             // status is valid
-	store            core.Store       // of the newest incarnation
-	calls            *callHost        // likewise
-	users            []string         // of the entries during Observer.Applied; nil: they have none
-	claims           []string         // likewise
-	inspecting       bool             // a checker reads the disk; faults do not apply
+	handler          *node.Handler     // nil while down
+	status           core.GroupStatus  // cached by Status
+	hasStatus        bool              // status is valid
+	store            core.Store        // of the newest incarnation
+	calls            *callHost         // likewise
+	appliedLevel     core.FeatureLevel // of the entries during Observer.Applied
+	users            []string          // of the entries during Observer.Applied; nil: they have none
+	claims           []string          // likewise
+	inspecting       bool              // a checker reads the disk; faults do not apply
 	incarnation      uint32
 	events           engine.Events
 	done             []func()
@@ -149,7 +150,7 @@ func (h *Host) open() error {
 		Store:       &watchedStore{store, h}, Snapshots: snapshots, Clock: nodeClock{h},
 		Log: quiet, ChunkBytes: h.w.Options.ChunkBytes,
 		Machine: func(core.GroupID) (core.StateMachine, error) {
-			return &watchedMachine{lua, h}, nil
+			return &watchedMachine{Machine: lua, h: h}, nil
 		},
 	}, h)
 	if err != nil {

@@ -151,6 +151,9 @@ func (w *World) converge(hosts []*Host) error {
 			return false
 		}
 		want, hosts := first.Status(), w.membersOf(hosts)
+		if want.AppliedIndex != want.LastIndex { // a follower may apply before its leader
+			return false
+		}
 		for _, h := range hosts {
 			s := h.Status()
 			if s.Quarantined != nil || s.CommitIndex != want.LastIndex ||

@@ -53,6 +53,7 @@ var kept = []struct {
 	{500191, "a checker took a leader that committed and stepped down in one step for a follower"},
 	{70099, "a late reply about a replaced disk made a leader step down"},
 	{165, "the simulator let a sole founder begin the group again on an empty disk"},
+	{41000612, "a checker compared a follower with a leader that had applied less"},
 	{1223, "not recorded"}, {1000096, "not recorded"}, {1000430, "not recorded"},
 	{1000456, "not recorded"},
 }

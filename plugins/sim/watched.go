@@ -29,7 +29,14 @@ func (s *watchedStore) Write(batch []core.Update) error {
 // watchedMachine reports the commands of a machine to the observers.
 type watchedMachine struct {
 	*scripting.Machine
-	h *Host
+	h     *Host
+	level core.FeatureLevel
+}
+
+// SetLevel records the feature level, which a replay needs too.
+func (m *watchedMachine) SetLevel(level core.FeatureLevel) {
+	m.level = level
+	m.Machine.SetLevel(level)
 }
 
 // Apply implements core.StateMachine.
@@ -58,7 +65,7 @@ func (m *watchedMachine) ApplyWithClaims(
 			sum := crc32.ChecksumIEEE(results[i].Value)
 			w.record(traceApply, m.h.ID, uint64(entries[i].Index)<<32|uint64(sum))
 		}
-		m.h.users, m.h.claims = users, claims
+		m.h.users, m.h.claims, m.h.appliedLevel = users, claims, m.level
 		w.tell(func(o Observer) { o.Applied(m.h, entries, results) })
 		m.h.users, m.h.claims = nil, nil
 	}
