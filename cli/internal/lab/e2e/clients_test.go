@@ -115,7 +115,8 @@ func TestClientsTellRefusalsFromUnknownOutcomes(t *testing.T) {
 	late := proxy(t, n, 504, "", `{"error":"timeout","outcome":"unknown"}`)
 	busy := proxy(t, nil, 503, "1", `{"error":"busy"}`)
 	full := proxy(t, nil, 503, "3600", `{"error":"keys_full"}`)
-	moved := httptest.NewServer(http.RedirectHandler(node+"/v1/queries/total", 301))
+	moved := httptest.NewServer(
+		http.RedirectHandler(node+"/v1/queries/total", http.StatusMovedPermanently))
 	defer moved.Close()
 	page := proxy(t, nil, 200, "", "<h1>Welcome</h1>")
 	for language := range runners {
