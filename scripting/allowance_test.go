@@ -250,3 +250,23 @@ func TestIdleMachineFreesADroppedIndex(t *testing.T) {
 		t.Errorf("got %d of %d bytes, and %d to free", held, before, l.Unfreed())
 	}
 }
+
+func TestConversionTakesTheRowsThatFitItsShare(t *testing.T) {
+	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 3500)
+	l.do(pushOver(t, l.Machine, ledger(2, "",
+		`convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`)))
+	l.SetBound(math.MaxInt64, noRoom)
+	began := l.size()
+	for i := 0; i < 100 && l.IsWorking(); i++ {
+		most := l.size() + 50_000 // a tenth of a whole step
+		l.SetMemoryBound(most, 1<<30, 1<<20)
+		l.step()
+		if l.size() > most {
+			t.Fatalf("got the size %d, want at most %d", l.size(), most)
+		}
+	}
+	if l.size() < began+3500*500 || l.StoppedConversions() != nil {
+		t.Errorf("got the growth %d, stopped %v", l.size()-began, l.StoppedConversions())
+	}
+}

@@ -162,13 +162,9 @@ func (b *builder) stepConversion(e *core.Entry) bool {
 			continue
 		}
 		b.executing.set(e.Index, script.Converting, "")
-		room, had := b.room(), b.memoryRoom()
+		room := b.room()
 		now = b.convertRows(c.Of, now)
-		f := b.exceeds(room)
-		if left := b.memoryRoom(); f == nil && left < min(had, 0) {
-			f = &core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
-		}
-		if f != nil {
+		if f := b.exceeds(room); f != nil {
 			b.space.Rollback(0)
 			first := b.page[0] // only rows have changed
 			now.Next, now.Failure, now.Failed = first.Key, f.Error(), script.RowSum(first.Val)
@@ -197,13 +193,14 @@ func (b *builder) resumeConversions() {
 	b.space.Commit()
 }
 
-// convertRows rewrites the rows of one step, and returns the state of the conversion after it.
+// convertRows rewrites the rows of one step, and returns the state of the conversion after it. The
+// memory bound is a share of the room, so it stops a conversion only at the first row of a step.
 func (b *builder) convertRows(number int, was script.Conversion) script.Conversion {
 	s, now := b.writer, script.Conversion{Earlier: was.Earlier}
 	s.Entry, s.Space, s.View = nil, nil, b.live
 	b.page, now.Next = rowsOfStep(b.page[:0], b.live, number, was.Next)
 	var steps int64
-	for _, p := range b.page {
+	for i, p := range b.page {
 		if steps >= stepSteps {
 			now.Next = p.Key
 			break
@@ -212,14 +209,29 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 			continue
 		}
 		val, failure := s.Convert(number, p)
+		if failure == nil && val != p.Val && !b.setIfItFits(number, p.Key, val) {
+			if i > 0 {
+				now.Next = p.Key
+				break
+			}
+			failure = &core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
+		}
 		if failure != nil {
 			now.Next, now.Failure, now.Failed = p.Key, failure.Error(), script.RowSum(p.Val)
 			break
 		}
 		steps += s.Used().Steps
-		if val != p.Val {
-			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
-		}
 	}
 	return now
+}
+
+// setIfItFits writes a row, unless that grows the state beyond the memory bound.
+func (b *builder) setIfItFits(number int, key, val string) bool {
+	had, mark := b.memoryRoom(), b.space.Mark()
+	b.space.Set(number, script.Raw(key), script.Raw(val))
+	fits := b.memoryRoom() >= min(had, 0)
+	if !fits {
+		b.space.Rollback(mark)
+	}
+	return fits
 }

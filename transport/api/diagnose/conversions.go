@@ -13,7 +13,8 @@ func stoppedConversions(v *View) (list []Finding) {
 			"the conversion of %s has stopped at a row that fails or does not fit", name)
 		f.advise(look("raft-client script show").saying("print the row and the error"),
 			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+
-				"accepts it; if the error is machine-full, raise the size limit instead", name))
+				"accepts it; if the error is machine-full, raise the size limit instead; if it is "+
+				"memory-full, do as it says", name))
 		list = append(list, f)
 	}
 	return list

@@ -254,3 +254,26 @@ func TestMachinesShareTheRoomOfADisk(t *testing.T) {
 		}
 	}
 }
+
+// converting is a machine whose steps of a conversion are deferred commands.
+type converting struct{ resident }
+
+func (*converting) RoomFor([]byte) (int64, bool, bool) { return 0, true, true }
+func (*converting) IsWorking() bool                    { return true }
+
+func TestConversionWaitsForTheNextRoundAfterHalfOfItsShare(t *testing.T) {
+	m := &converting{resident{size: 10 * mib, effect: keeps}}
+	n := newMemoryNode(t, m, 20*mib) // the share is 420 MiB
+	for _, c := range []struct {
+		size   int64
+		rounds int
+		isBusy bool
+	}{{220 * mib, 0, false}, {221 * mib, 0, true}, {221 * mib, 1, false}} {
+		m.size = c.size
+		n.pass(c.rounds)
+		_, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1})
+		if isBusy := f != nil && f.Code == engine.CodeBusy; isBusy != c.isBusy {
+			t.Errorf("%+v: got %v", c, f)
+		}
+	}
+}

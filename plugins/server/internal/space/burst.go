@@ -47,6 +47,24 @@ func (v *memoryView) burstBound(c *Command) *session.Bound {
 	return t.bound
 }
 
+// worker is a machine that converts or sorts rows in steps; *scripting.Machine is one.
+type worker interface{ IsWorking() bool }
+
+// pausesWork reports whether the next step of a machine has to wait for the next round, because the
+// machine has used half of its share. A step that met the bound would end the work. v may be nil.
+func (v *memoryView) pausesWork(c *Command) bool {
+	if m, ok := c.Machine.(worker); !ok || !m.IsWorking() {
+		return false
+	}
+	b := v.burstBound(c)
+	if b == nil {
+		return false
+	}
+	t := v.groups[c.Group]
+	size, _ := t.measured.Size()
+	return 2*(size+t.measured.EventBytes()-t.size) > b.Memory.Exempt-t.size
+}
+
 // boundIn returns the bound that the room of one member gives to a machine.
 func (v *memoryView) boundIn(r *memoryRoom, t *tenant, refusal *core.Failure) *session.Bound {
 	active := int64(max(v.active, 1))
