@@ -16,6 +16,7 @@ func Parts() []whole.Part {
 		apis(),
 		writes(),
 		fills(),
+		conversions(),
 		named(),
 		deliveries(),
 		tasks(),
