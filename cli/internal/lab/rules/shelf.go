@@ -53,11 +53,9 @@ func (k ShelfKind) commands(via Entrance) (put, del string) {
 }
 
 const (
-	// serviceTime is how long a request is repeated that has to succeed. It allows for elections.
+	// serviceTime is how long a request is repeated that has to succeed. It allows for elections, and
+	// for a leader that is busy until a snapshot has freed the log.
 	serviceTime = 8 * time.Second
-	// busyTime is how long a deletion by a route is repeated. That port answers 503 both for a lack
-	// of room and for a leader that is busy.
-	busyTime = time.Second
 	// partBytes is the length of the part from which a deferred command makes a value.
 	partBytes = 16
 )
@@ -190,8 +188,9 @@ func (s *Shelf) delete(c *caller, key string) error {
 
 // deleteBy sends a request that deletes a key.
 func (s *Shelf) deleteBy(c *caller, via Entrance, key string, r Request) error {
+	end := time.Now().Add(serviceTime)
 	_, mayHaveRun, err := s.do(c, via, r)
-	end := time.Now().Add(busyTime)
+	// The port for routes answers 503 both for a lack of room and for a leader that is busy.
 	for via.UsesRoutes() && isNoRoom(err) && time.Now().Before(end) {
 		time.Sleep(retryPause)
 		var again bool
