@@ -105,5 +105,5 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 	case slices.Contains(ofScripts, f.Cause) && o.hasOtherLoads():
 		return !slices.ContainsFunc(f.Machines, o.tally.has)
 	}
-	return slices.Contains(o.Truth.Causes, f.Cause)
+	return o.Truth.Allows(f)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
-	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // errorLog keeps the lines of a log.
@@ -184,9 +183,7 @@ func (o *operator) checkQuiet() {
 			y := o.drawWay()
 			y.hasToken = true
 			r, err := o.console.why(y)
-			findings := slices.DeleteFunc(r.Findings, func(f diagnose.Finding) bool {
-				return slices.Contains(o.Truth.Causes, f.Cause)
-			})
+			findings := slices.DeleteFunc(r.Findings, o.Truth.Allows)
 			o.demand(ruleQuiet, "reports", err == nil && len(findings) == 0,
 				"%v of a healthy cluster: %+v, %v", y, findings, err)
 		}

@@ -33,7 +33,7 @@ func stepClock(w *whole.World) bool {
 	id := w.Shuffled()[0]
 	w.Node(id).Clock = whole.Pick(w, month, month, -month, time.Minute, -time.Minute, 8*time.Second)
 	if w.Node(id).Clock > 0 && mayHaveFewReplicas(w) {
-		w.Allow("log_ahead") // of a machine whose only voter has that clock
+		w.Truth.MachineLogsMayBeAhead = true
 	}
 	w.Tell("step a clock")
 	w.Host(id).SetClock(w.Node(id).Clock)

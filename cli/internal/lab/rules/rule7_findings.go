@@ -104,7 +104,7 @@ func checkFindings(h *History, v *Verdict) {
 		v.judge("reports", r.Headline != "", r.End, "in %v, cluster why says %s", t, r.Text)
 		for _, f := range r.Findings {
 			isTrue := causes[f.Cause] != nil && causes[f.Cause](s, f.Nodes)
-			v.judge("findings "+f.Cause, isTrue || slices.Contains(t.Causes, f.Cause), r.End,
+			v.judge("findings "+f.Cause, isTrue || t.Allows(f), r.End,
 				"in %v, cluster why says %s: %s %q", t, f.Cause, f.Text, f.Evidence)
 		}
 		s.checkComplete(v)

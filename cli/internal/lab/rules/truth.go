@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // Truth is the state of a cluster according to the code that injects its faults. Without a fault,
@@ -23,6 +24,14 @@ type Truth struct {
 	BackupsFail bool
 	// Causes are the findings that other parts of a seed may cause, beside the faults above.
 	Causes []string
+	// MachineLogsMayBeAhead means that the only voter of a named machine may have had a fast clock.
+	MachineLogsMayBeAhead bool
+}
+
+// Allows reports whether a part of the seed may have caused a finding.
+func (t Truth) Allows(f diagnose.Finding) bool {
+	return slices.Contains(t.Causes, f.Cause) ||
+		t.MachineLogsMayBeAhead && f.Cause == "log_ahead" && len(f.Machines) > 0
 }
 
 // Node is a node or the gateway.

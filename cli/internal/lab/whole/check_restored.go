@@ -96,7 +96,7 @@ func (w *World) checkFindings() {
 	j := w.restoredJudge()
 	j.Holds("reports", err == nil && r.Headline != "", "cluster why says %q", out)
 	for _, f := range r.Findings {
-		j.Holds("findings", slices.Contains(w.Truth.Causes, f.Cause), "cluster why says %s: %s %q",
+		j.Holds("findings", w.Truth.Allows(f), "cluster why says %s: %s %q",
 			f.Cause, f.Text, f.Evidence)
 	}
 }
