@@ -1,5 +1,7 @@
 package state
 
+import "unsafe"
+
 // MaxWarm is the maximum number of keys for Warm: slightly more than the cache misses that a
 // processor can have outstanding.
 const MaxWarm = 16
@@ -24,26 +26,7 @@ const (
 // Warm reads the memory that writes to these keys will read, for up to MaxWarm keys. In a map that
 // is larger than the caches, a write has four or five cache misses one after the other; Warm
 // overlaps those of many keys. It does not change the state.
-func (s *Space) Warm(sought []Sought) {
-	s.warm(s.collections, sought)
-	if s.stale.n > 0 {
-		s.warmPast(sought[:min(len(sought), MaxWarm)])
-	}
-}
-
-// warmPast is the rest of Warm while items have past versions, as during a snapshot.
-//
-//go:noinline
-func (s *slab) warmPast(sought []Sought) (warmth byte) {
-	for i := range sought {
-		if q := &sought[i]; q.Key != nil && q.at != 0 {
-			if at := s.item(q.at).newestPast(); at != 0 {
-				warmth += byte(s.past(at).val) + byte(s.past(at).present[changedSlot])
-			}
-		}
-	}
-	return warmth
-}
+func (s *Space) Warm(sought []Sought) { s.warm(s.collections, sought) }
 
 // Warm is Space.Warm for the reads of a view.
 func (v *View) Warm(sought []Sought) {
@@ -85,9 +68,14 @@ func (s *Space) warm(all []*collection, sought []Sought) (warmth byte) {
 		warmth += byte(items[i].val) + byte(items[i].flags)
 	}
 	var vals [MaxWarm]string
-	for i := range sought {
-		val := s.slab.text(items[i].val)
-		vals[i] = val[:min(len(val), maxFetch)]
+	for i, it := range items[:len(sought)] {
+		if it.val != 0 {
+			vals[i] = s.slab.text(it.val.withLen(min(it.cellBytes(it.val.len()), maxFetch)))
+		}
+		warmth += *(*byte)(unsafe.Add(unsafe.Pointer(it), keyOffset-1+int(it.length))) // ends the key
+		if at := it.newestPast(); at != 0 {
+			warmth += byte(s.past(at).val) + byte(s.past(at).present[changedSlot])
+		}
 	}
 	for _, val := range vals[:len(sought)] {
 		for at := len(val) - 1; at > 0; at -= cacheLine {
