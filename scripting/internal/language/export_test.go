@@ -1,6 +1,8 @@
 package language
 
 import (
+	"reflect"
+
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
@@ -58,4 +60,24 @@ func (c counted) Set(f *lua.Frame, key, v lua.Value) {
 		}
 	}
 	c.accessors.Set(f, key, v)
+}
+
+// CountNatives counts the calls of pairs, ipairs and their iterators by a loaded script. Each
+// function is replaced at its address, so that the interpreter still recognizes it.
+func CountNatives(s *script.Script) map[string]int {
+	vm := reflect.ValueOf(s.Interpreter.(*interpreter).vm).Elem()
+	calls := map[string]int{}
+	count := func(name string, v reflect.Value) {
+		native := (*lua.Native)(v.FieldByName("p").UnsafePointer())
+		original := *native
+		*native = func(f *lua.Frame, args []lua.Value) []lua.Value {
+			calls[name]++
+			return original(f, args)
+		}
+	}
+	for name, iterator := range map[string]string{"pairs": "next", "ipairs": "ipairs"} {
+		count(name, vm.FieldByName("libraries").MapIndex(reflect.ValueOf(name)))
+		count("iterator of "+name, vm.FieldByName(iterator))
+	}
+	return calls
 }

@@ -2,6 +2,7 @@ package language_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -63,6 +64,8 @@ func (s shipped) want(want language.Taken, kind script.Kind, name string, args .
 	}
 }
 
+// TestExamplesTakeTheDirectPaths also covers the methods get and set of lua's callSite, which are
+// the only callers of the accessors.
 func TestExamplesTakeTheDirectPaths(t *testing.T) {
 	shop := loadExample(t, "compare/shop/tidelock.lua")
 	shop.want(language.Taken{Gets: 2, Sets: 2}, script.Command, "transfer", "ann", "bob", 1)
@@ -77,6 +80,25 @@ func TestExamplesTakeTheDirectPaths(t *testing.T) {
 		bank.call(script.Query, "total", accounts)
 	}
 	bank.want(language.Taken{Gets: 3, Fetched: 3}, script.Query, "total", accounts)
+}
+
+func TestLoopsOverTablesCallNoIterator(t *testing.T) {
+	kv := loadShipped(t, scripting.NewestKV().Text)
+	calls := language.CountNatives(kv.Script)
+	kv.call(script.Command, "txn", []any{map[string]any{"key": "a", "revision": 0}},
+		[]any{map[string]any{"op": "put", "key": "a", "value": 1}})
+	if calls["pairs"] == 0 || calls["ipairs"] == 0 || len(calls) > 2 {
+		t.Errorf("got the calls %v, want pairs and ipairs without their iterators", calls)
+	}
+
+	control := loadShipped(t, []byte(`return { name = "control", version = 1, commands = {
+  first = function() next({}) ipairs({})({}, 0) end } }`))
+	calls = language.CountNatives(control.Script)
+	control.call(script.Command, "first")
+	want := map[string]int{"iterator of pairs": 1, "ipairs": 1, "iterator of ipairs": 1}
+	if !maps.Equal(calls, want) {
+		t.Errorf("without a loop: got the calls %v, want %v", calls, want)
+	}
 }
 
 // TestRedisTakesItsShortCuts compares the steps of frequent commands with those of similar ones
