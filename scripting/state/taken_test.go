@@ -3,12 +3,14 @@ package state_test
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"unsafe"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // These tests apply commands to a real machine, and then see in its Space which paths they have
@@ -124,5 +126,73 @@ func TestOrdersAreFoundByHintsAndHaveNoEntries(t *testing.T) {
 			t.Errorf("order %q: got %d entries and %d ties in %d slots, want none and at most a fifth",
 				l.By, l.Entries, l.Ties, l.Slots)
 		}
+	}
+}
+
+// TestStoredStringsAreCheckedByTheirHeads covers the check of each row of a restored snapshot.
+func TestStoredStringsAreCheckedByTheirHeads(t *testing.T) {
+	m := start(t, scripting.Default())
+	sizes := []int{10, 100, 1000} // one for each form of the head
+	m.apply(len(sizes), "put", func(i int) []any {
+		return []any{fmt.Sprint("key", i), strings.Repeat("v", sizes[i])}
+	})
+	m.apply(1, "put", func(int) []any { return []any{"list", []any{"a string"}} })
+	rows := field[*state.Space](m, "space").Live().Page(nil, 0, "", "", 10)
+	if len(rows) != len(sizes)+1 {
+		t.Fatalf("got %d rows, want %d", len(rows), len(sizes)+1)
+	}
+	for i, row := range rows {
+		if got, want := isCheckedByHead([]byte(row.Val)), i < len(sizes); got != want {
+			t.Errorf("%q is checked by its head: got %v, want %v", row.Key, got, want)
+		}
+	}
+}
+
+// isCheckedByHead reports whether Check accepts a value without slicing its last string. The two
+// paths differ in neither results nor allocations, so it passes a slice whose capacity is less than
+// its length, on which the general path panics.
+func isCheckedByHead(val []byte) (ok bool) {
+	defer func() { _ = recover() }()
+	(*[3]int)(unsafe.Pointer(&val))[2] = len(val) - 1
+	return value.Check(val) == nil
+}
+
+func TestTextReadsTheStringsOfRowsAndResults(t *testing.T) {
+	m := startRows(t, "{}", `rows:set(i, { id = "order-" .. i, note = ("n"):rep(85 * i) })`)
+	m.apply(4, "run", number) // the longest note has 255 bytes
+	var rows []byte
+	for _, row := range field[*state.Space](m, "space").Live().Page(nil, 0, "", "", 10) {
+		rows = append(rows, row.Val...)
+	}
+	wantTexts(t, "rows", rows, 4*4)
+
+	kv := start(t, scripting.Default())
+	list := []any{"a", strings.Repeat("b", 100)}
+	kv.apply(1, "put", func(int) []any { return []any{"key", list} })
+	request, err := scripting.EncodeCall("get", "key")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantTexts(t, "request", request, 2)
+	wantTexts(t, "result", kv.Query(request).Value, 2)
+}
+
+// wantTexts checks that Text reads a number of strings from src, and leaves none to Next.
+func wantTexts(t *testing.T, name string, src []byte, want int) {
+	t.Helper()
+	got := 0
+	for r := value.NewReader(src); r.More(); {
+		_, ok := r.Text()
+		if ok {
+			got++
+			continue
+		}
+		token, err := r.Next()
+		if err != nil || token.Kind == value.String {
+			t.Fatalf("%s: Next got %q, %v, want no string", name, token.Bytes, err)
+		}
+	}
+	if got != want {
+		t.Errorf("%s: Text got %d strings, want %d", name, got, want)
 	}
 }
