@@ -93,6 +93,9 @@ func (s *Space) sweep(steps int) {
 		if len(s.views) > 0 && s.views[0] < st.epoch {
 			break
 		}
+		if s.stale.done%MaxWarm == 0 {
+			s.warmStale(s.stale.chunks[0][s.stale.done:])
+		}
 		s.stale.pop()
 		if st.in.order.entries {
 			s.slab.free(st.at)

@@ -104,6 +104,33 @@ func (s *slab) warmRows(rows []cell) (warmth byte) {
 	return warmth
 }
 
+// warmStale is warm for the first items that sweep will prune.
+//
+//go:noinline
+func (s *slab) warmStale(next []stale) (warmth byte) {
+	var room [MaxWarm]cell
+	items := room[:0]
+	for _, st := range next[:min(len(next), MaxWarm)] {
+		if !st.in.order.entries {
+			items = append(items, st.at)
+			warmth += byte(s.item(st.at).val) + byte(s.item(st.at).flags)
+		}
+	}
+	var vals [MaxWarm]cell
+	for i, it := range items {
+		if at := s.item(it).newestPast(); at != 0 {
+			vals[i] = s.past(at).val
+			warmth += byte(s.past(at).present[changedSlot])
+		}
+	}
+	for _, val := range vals {
+		if val != 0 {
+			warmth += *(*byte)(s.at(val))
+		}
+	}
+	return warmth
+}
+
 // locate finds the item of a key. It is faster after Warm, if no item was added or removed since.
 func (s *Space) locate(c *collection, q *Sought) cell {
 	if c.detached > 0 {
