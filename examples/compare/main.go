@@ -3,7 +3,7 @@
 //
 //	compare run        rates and latencies of all systems: about twenty minutes
 //	compare table      logic, sessions, HTTP and Redis beside their baselines: seven minutes
-//	compare release    two versions of Tidelock in pairs of laps: five minutes
+//	compare release    two versions of Tidelock in pairs of laps: eight minutes
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
 //	compare rows       memory, longest write and restart of a node with ten million rows
 //	compare recover    failover, restarts and the cost of snapshots: about ten minutes
@@ -90,35 +90,45 @@ func command(words []string) error {
 	case "shards":
 		return compareShards(flags, words[1:], os.Stdout)
 	case "lap":
-		l := lapFlags(flags)
-		if err := flags.Parse(words[1:]); err != nil {
-			return err
-		}
-		results, err := l.run()
-		if err != nil {
-			return err
-		}
-		return json.NewEncoder(os.Stdout).Encode(results)
+		return printLap(flags, words[1:])
 	case "node":
-		name := flags.String("system", "", "which")
-		id := flags.Int("id", 1, "replica, from 1 to 3")
-		peers := flags.String("peers", "", "addresses of all replicas")
-		dir := flags.String("dir", "", "where data go")
-		election := flags.Duration("election", 0, "least time without a leader; the system's default")
-		snapshots := flags.Int("snapshots", 0, "entries before one, without being told; the default")
-		if err := flags.Parse(words[1:]); err != nil {
-			return err
-		}
-		s, ok := system.Find(*name)
-		if !ok {
-			return fmt.Errorf("no system is named %q", *name)
-		}
-		return serveNode(s, system.Config{
-			ID: *id, Peers: strings.Split(*peers, ","), Dir: *dir, Election: *election,
-			SnapshotEntries: *snapshots,
-		})
+		return runReplica(flags, words[1:])
 	}
 	return errUsage
+}
+
+// printLap is `compare lap`.
+func printLap(f *flag.FlagSet, words []string) error {
+	l := lapFlags(f)
+	if err := f.Parse(words); err != nil {
+		return err
+	}
+	results, err := l.run()
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(results)
+}
+
+// runReplica is `compare node`.
+func runReplica(f *flag.FlagSet, words []string) error {
+	name := f.String("system", "", "which")
+	id := f.Int("id", 1, "replica, from 1 to 3")
+	peers := f.String("peers", "", "addresses of all replicas")
+	dir := f.String("dir", "", "where data go")
+	election := f.Duration("election", 0, "least time without a leader; the system's default")
+	snapshots := f.Int("snapshots", 0, "entries before one, without being told; the default")
+	if err := f.Parse(words); err != nil {
+		return err
+	}
+	s, ok := system.Find(*name)
+	if !ok {
+		return fmt.Errorf("no system is named %q", *name)
+	}
+	return serveNode(s, system.Config{
+		ID: *id, Peers: strings.Split(*peers, ","), Dir: *dir, Election: *election,
+		SnapshotEntries: *snapshots,
+	})
 }
 
 // lap runs the workloads on a new cluster of one system.

@@ -40,6 +40,7 @@ type release struct {
 	plan
 	laps          schedule
 	before, after string
+	stock         int // rows before the first lap of a rowsLoad
 	rows          []*releaseRow
 }
 
@@ -53,6 +54,7 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	f.StringVar(&r.Dir, "dir", "", "where programs and data go and are removed; a temporary directory")
 	f.StringVar(&r.Procs, "procs", "1", "GOMAXPROCS of the library")
 	f.IntVar(&r.Keys, "keys", 100_000, "different keys")
+	f.IntVar(&r.stock, "stock", 1_000_000, "rows of the map in the loads rows-*; at least 100000")
 	r.laps = schedule{pairs: 7, warmUp: defaultWarmUp, duration: time.Second}
 	r.laps.addFlags(f)
 	if err := f.Parse(words); err != nil {
@@ -92,6 +94,11 @@ func (r *release) allRows() (all []*releaseRow) {
 				err = s.stock()
 			}
 			return s.runner(l), s.Close, err
+		})
+	}
+	for _, l := range rowsLoads {
+		add(l.key, l.name, "", func(program, dir string) (runner, func(), error) {
+			return l.start(program, dir, r.stock)
 		})
 	}
 	return all

@@ -18,10 +18,19 @@ return {
         })
       end
     end,
+
+    postpone = function(id, ms)
+      local order = orders:get(id)
+      order.placed = order.placed + ms
+      orders:set(id, order)
+    end,
   },
 
   queries = {
     count = function() return orders:count { by = "ref" } end,
     page = function(first) return orders:range { from = first, limit = 1000 } end,
+    newest = function(customer)
+      return orders:range { by = "customer", prefix = { customer }, reverse = true, limit = 20 }
+    end,
   },
 }
