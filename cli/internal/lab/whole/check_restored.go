@@ -17,8 +17,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// tidyTime is how long a node at rest has to remove the files that it no longer needs.
-const tidyTime = 5 * time.Second
+// tidyTime is how long a node at rest has to remove the files that it no longer needs. A snapshot
+// whose leader has died waits 300 ticks for its verdict, and some parts have ticks of 50 ms.
+const tidyTime = 20 * time.Second
 
 func (w *World) restoredJudge() *rules.Judge {
 	return w.Judge("restored", "After the cure, the cluster is as before: it has the same numbers "+
