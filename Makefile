@@ -201,7 +201,7 @@ compare: compare-table compare-tarantool compare-apis ## measure other systems b
 	cd examples/compare && go run . run -docs ../../docs/performance.md \
 		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
 
-compare-table: build ## its first table: logic, sessions, HTTP, Redis; seven minutes; needs h2load, Redis: FLAGS=
+compare-table: build ## its first table: logic, sessions, HTTP, Redis; ten minutes; needs h2load, Redis: FLAGS=
 	cd examples/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 

@@ -2,7 +2,7 @@
 // writes the results to docs/performance.md.
 //
 //	compare run        rates and latencies of all systems: about twenty minutes
-//	compare table      logic, sessions, HTTP and Redis beside their baselines: seven minutes
+//	compare table      logic, sessions, HTTP and Redis beside their baselines: ten minutes
 //	compare release    two versions of Tidelock in pairs of laps: eight minutes
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
 //	compare rows       memory, longest write and restart of a node with ten million rows

@@ -20,16 +20,20 @@ var tablePart = part{
 // withLogic is the workload of transfers.
 const withLogic = "with logic, 256 clients"
 
-// libraryRows are the workloads of the table that the libraries run.
-var libraryRows = []struct{ name, workload string }{
-	{withLogic, withLogic},
-	{"puts, 16 clients", "16 clients"},
-	{"puts, 64 clients", "64 clients"},
-	{"puts, 256 clients", "256 clients"},
-	{"puts, 1024 clients", "1024 clients"},
-	{"puts, 8 × 512 in flight", "8 × 512 in flight"},
-	{"reads, 256 clients", "reads, 256 clients"},
-	{"queries of 20 keys, 256 clients", "queries of 20 keys, 256 clients"},
+// libraryRows are the workloads of the table that the libraries run. Those with the same number
+// share a cluster. On one cluster, the others would pay for the snapshot that the puts make due.
+var libraryRows = []struct {
+	name, workload string
+	cluster        int
+}{
+	{withLogic, withLogic, 0},
+	{"puts, 16 clients", "16 clients", 1},
+	{"puts, 64 clients", "64 clients", 1},
+	{"puts, 256 clients", "256 clients", 1},
+	{"puts, 1024 clients", "1024 clients", 1},
+	{"puts, 8 × 512 in flight", "8 × 512 in flight", 1},
+	{"reads, 256 clients", "reads, 256 clients", 2},
+	{"queries of 20 keys, 256 clients", "queries of 20 keys, 256 clients", 2},
 }
 
 // baselines are the libraries that the table measures beside Tidelock.
@@ -91,11 +95,10 @@ func compareTable(f *flag.FlagSet, words []string) error {
 // measureLibraries runs every workload with every number of threads, the libraries in turn. A lap
 // that fails is repeated once.
 func (t *table) measureLibraries() error {
-	var workloads []string
+	var clusters [3][]string
 	for _, r := range libraryRows {
-		workloads = append(workloads, r.workload)
+		clusters[r.cluster] = append(clusters[r.cluster], r.workload)
 	}
-	only := strings.Join(workloads, ",")
 	for _, s := range append([]system.System{system.Tidelock}, baselines...) {
 		t.libraries = append(t.libraries, &contestant{System: s, Layout: apart})
 	}
@@ -103,15 +106,18 @@ func (t *table) measureLibraries() error {
 	for n := range t.Runs {
 		for i := range t.libraries {
 			c := t.libraries[(i+n)%len(t.libraries)]
-			results, err := t.measure(c, strings.Join(procs, ","), only, t.Duration)
-			if err != nil {
-				fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", c.Name, err)
-				results, err = t.measure(c, strings.Join(procs, ","), only, t.Duration)
+			for _, workloads := range clusters {
+				only := strings.Join(workloads, ",")
+				results, err := t.measure(c, strings.Join(procs, ","), only, t.Duration)
+				if err != nil {
+					fmt.Fprintf(os.Stderr, "%s: this lap is repeated: %v\n", c.Name, err)
+					results, err = t.measure(c, strings.Join(procs, ","), only, t.Duration)
+				}
+				if err != nil {
+					return fmt.Errorf("%s: %w", c.Name, err)
+				}
+				c.Laps = append(c.Laps, results)
 			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", c.Name, err)
-			}
-			c.Laps = append(c.Laps, results)
 		}
 		procs = append(procs[1:], procs[0]) // each is the first on a new cluster once
 	}
