@@ -270,3 +270,23 @@ func TestConversionTakesTheRowsThatFitItsShare(t *testing.T) {
 		t.Errorf("got the growth %d, stopped %v", l.size()-began, l.StoppedConversions())
 	}
 }
+
+func TestConversionThatShrinksMostRowsNeedsNoRoom(t *testing.T) {
+	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, 3500)
+	l.do(pushOver(t, l.Machine, ledger(2, "",
+		`convert = { rows = function(row, key) row.pad = key % 10 == 1 and "" or ("x"):rep(100)
+		  return row end }`)))
+	l.finish()
+	l.do(pushOver(t, l.Machine, ledger(3, "",
+		`convert = { rows = function(row) row.pad = "x" return row end }`))) // the first row grows
+	began := l.size()
+	l.SetBound(math.MaxInt64, noRoom)
+	for i := 0; i < 100 && l.IsWorking(); i++ {
+		l.SetMemoryBound(l.size(), 1<<30, 1<<20)
+		l.step()
+	}
+	if l.size() > began-3000*99 || l.StoppedConversions() != nil {
+		t.Errorf("got the growth %d, stopped %v", l.size()-began, l.StoppedConversions())
+	}
+}

@@ -194,13 +194,19 @@ func (b *builder) resumeConversions() {
 }
 
 // convertRows rewrites the rows of one step, and returns the state of the conversion after it. The
-// memory bound is a share of the room, so it stops a conversion only at the first row of a step.
+// memory bound is a share of the room, so the step keeps as many rows as fit it together, and stops
+// the conversion only if none do.
 func (b *builder) convertRows(number int, was script.Conversion) script.Conversion {
 	s, now := b.writer, script.Conversion{Earlier: was.Earlier}
 	s.Entry, s.Space, s.View = nil, nil, b.live
 	b.page, now.Next = rowsOfStep(b.page[:0], b.live, number, was.Next)
+	least := min(b.memoryRoom(), 0)
 	var steps int64
+	var fitting, mark int // the number of rows that fit, and the end of their writes
 	for i, p := range b.page {
+		if b.memoryRoom() >= least {
+			fitting, mark = i, b.space.Mark()
+		}
 		if steps >= stepSteps {
 			now.Next = p.Key
 			break
@@ -209,29 +215,24 @@ func (b *builder) convertRows(number int, was script.Conversion) script.Conversi
 			continue
 		}
 		val, failure := s.Convert(number, p)
-		if failure == nil && val != p.Val && !b.setIfItFits(number, p.Key, val) {
-			if i > 0 {
-				now.Next = p.Key
-				break
-			}
-			failure = &core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
-		}
 		if failure != nil {
 			now.Next, now.Failure, now.Failed = p.Key, failure.Error(), script.RowSum(p.Val)
 			break
 		}
 		steps += s.Used().Steps
+		if val != p.Val {
+			b.space.Set(number, script.Raw(p.Key), script.Raw(val))
+		}
+	}
+	if b.memoryRoom() >= least {
+		return now
+	}
+	b.space.Rollback(mark)
+	next := b.page[fitting]
+	now = script.Conversion{Next: next.Key, Earlier: was.Earlier}
+	if fitting == 0 {
+		f := core.Failure{Code: core.CodeMemoryFull, Message: conversionLacksMemory}
+		now.Failure, now.Failed = f.Error(), script.RowSum(next.Val)
 	}
 	return now
-}
-
-// setIfItFits writes a row, unless that grows the state beyond the memory bound.
-func (b *builder) setIfItFits(number int, key, val string) bool {
-	had, mark := b.memoryRoom(), b.space.Mark()
-	b.space.Set(number, script.Raw(key), script.Raw(val))
-	fits := b.memoryRoom() >= min(had, 0)
-	if !fits {
-		b.space.Rollback(mark)
-	}
-	return fits
 }
