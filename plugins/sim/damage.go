@@ -56,6 +56,7 @@ func (w *World) canLose(h *Host) bool {
 // majority of the disks is left, and no other disk is empty, as two hosts with empty disks could
 // bootstrap the group again.
 func (w *World) canLoseDisk(h *Host) bool {
+	w.noteDisplaced()
 	if h.damaged || h.isSoleFounder() {
 		return false
 	}
@@ -63,6 +64,24 @@ func (w *World) canLoseDisk(h *Host) bool {
 		return o != h && w.oracle.disk(o.ID).last() == core.Position{}
 	}) && isQuorum(w.memberships(), func(id core.NodeID) bool {
 		return id != h.ID && !w.Host(id).damaged
+	})
+}
+
+// noteDisplaced marks the hosts as damaged whose vote belongs to another of their disks. A leader may
+// give it to a new disk after the former one has returned.
+func (w *World) noteDisplaced() {
+	for _, h := range w.Hosts {
+		if !h.damaged && h.lostDisk != nil && h.isDisplaced() {
+			h.damaged, h.amnesia = true, &amnesia{placed: true}
+		}
+	}
+}
+
+// isDisplaced reports whether a membership that may decide names another disk for the host.
+func (h *Host) isDisplaced() bool {
+	return slices.ContainsFunc(h.w.memberships(), func(m core.Membership) bool {
+		member, _ := m.Find(h.ID)
+		return member.Disk != 0 && member.Disk != h.diskID
 	})
 }
 
@@ -224,7 +243,7 @@ func (b *amnesia) isOver(h *Host, s *oracle, d *diskState) bool {
 	newest := s.committed(s.commit)
 	if b.placed {
 		member, _ := s.membership.Find(h.ID)
-		return member.Disk == h.diskID && d.last().Index >= s.membershipIndex
+		return member.Disk == h.diskID && d.last().Index >= s.membershipIndex && !h.isDisplaced()
 	}
 	return newest.Term >= b.term && d.last().Index >= newest.Index && d.holds(newest)
 }

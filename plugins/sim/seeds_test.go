@@ -54,6 +54,7 @@ var kept = []struct {
 	{70099, "a late reply about a replaced disk made a leader step down"},
 	{165, "the simulator let a sole founder begin the group again on an empty disk"},
 	{41000612, "a checker compared a follower with a leader that had applied less"},
+	{43003986, "the simulator counted on a disk whose vote had gone to the one that had replaced it"},
 	{1223, "not recorded"}, {1000096, "not recorded"}, {1000430, "not recorded"},
 	{1000456, "not recorded"},
 }
