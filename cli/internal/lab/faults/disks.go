@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 func lostDisks() whole.Part {
@@ -47,6 +48,7 @@ func fillDisks(w *whole.World) bool {
 	w.Unsettle(fmt.Sprint("other programs fill the disks of ", ids, " ", how))
 	for _, id := range ids {
 		switch h := w.Host(id); {
+		case isNew(w, id):
 		case how == "for good":
 			h.Disk.Seize()
 		case how == "with files":
@@ -60,6 +62,12 @@ func fillDisks(w *whole.World) bool {
 		w.OnHeal(w.Host(id).Disk.Release)
 	}
 	return true
+}
+
+// isNew reports whether a node has yet to store its cluster's history, without which it exits.
+func isNew(w *whole.World, id core.NodeID) bool {
+	g, isRunning := w.Replica(id, core.DefaultMachine)
+	return isRunning && g.LastIndex == 0
 }
 
 func brokenBackups() whole.Part {

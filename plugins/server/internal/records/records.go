@@ -287,7 +287,11 @@ func (r *Records) Learn(known core.History) error {
 	defer r.mu.Unlock()
 	owner := r.owner
 	owner.History, owner.Lost = known, false
-	if err := r.setOwner(owner); err != nil {
+	err := r.setOwner(owner)
+	if vfs.IsFull(err) {
+		return fmt.Errorf("%w. Start the node again: it then waits for room", err)
+	}
+	if err != nil {
 		return err
 	}
 	r.known.Store(&known)
