@@ -27,7 +27,7 @@ var claims = map[string]claim{
 	"unconfirmed": func(o *operator, y asking, h *host) bool {
 		return isSilent(o, y, h) || slices.ContainsFunc(except(o.known(), h), func(p *host) bool {
 			return p.isHarmed || isSilent(o, y, p)
-		}) || h.isHarmed || h.isRemoved
+		}) || h.isHarmed || h.isRemoved || o.hasBadLink(h)
 	},
 	"denied": func(_ *operator, y asking, h *host) bool { return !y.hasToken && h.Node != nil },
 
