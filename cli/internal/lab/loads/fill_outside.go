@@ -26,6 +26,8 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 	ids := w.Shuffled()
 	ids = ids[:whole.Pick(w, 1, len(ids)/2+1, len(ids))]
 	w.Pass(w.Between(0, 3*time.Second))
+	g := l.status(w)
+	isOnDisk := g.DiskBytes >= g.Size/2 // a deferred command is far shorter than its value
 	w.Unsettle(fmt.Sprint("other programs fill the disks of ", ids))
 	for _, id := range ids {
 		w.Host(id).Volume.Fill(0)
@@ -54,7 +56,9 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 	l.space.Verify()
 	l.dropDeferred(w)
 	l.space.DeleteAll()
-	l.space.AwaitRoom(l.valueBytes)
+	if isOnDisk {
+		l.space.AwaitRoom(l.valueBytes)
+	}
 	for _, id := range ids {
 		w.Host(id).Disk.Release()
 	}
