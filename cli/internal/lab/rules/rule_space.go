@@ -78,6 +78,15 @@ func (s *Space) Fill(f Filling, during func()) (full core.NodeID) {
 	return full
 }
 
+// fewWriters is the number of writers that all get their turn. Near a small limit a leader admits
+// few commands in each round, in no order, so one of more may time out while the others go on.
+const fewWriters = 8
+
+func isTimeout(err error) bool {
+	r, ok := errors.AsType[refusal](err)
+	return ok && r.Outcome != Refused && !isNoRoom(err)
+}
+
 // burst writes until each writer has had an error, and returns one of these.
 func (s *Space) burst(f Filling, taken *atomic.Int64, during func()) (refusal error) {
 	ended := make(chan error, f.Writers)
@@ -85,8 +94,11 @@ func (s *Space) burst(f Filling, taken *atomic.Int64, during func()) (refusal er
 		go s.Large.use(func(c *caller) { // ends with an error, or at f.Most
 			var err error
 			for err == nil && taken.Load() < f.Most {
+				before := taken.Load()
 				if err = s.Large.add(c, f.ValueBytes); err == nil {
 					taken.Add(int64(f.ValueBytes))
+				} else if f.Writers > fewWriters && isTimeout(err) && taken.Load() > before {
+					err = nil
 				}
 			}
 			ended <- err
@@ -183,15 +195,22 @@ func (s *Space) DeleteAll() { s.Delete(math.MaxInt) }
 func (s *Space) Explain(full core.NodeID) { s.Room.Succeeds("findings", s.explain(full)) }
 
 // ExplainRefusal is Explain after the large machine was refused a value of this length. Compacting
-// may have made room since, so cluster why may be silent if the machine then takes such a value.
+// may have made room since, so cluster why may be silent if the machine then takes such a value,
+// and may name the node of the next refusal instead.
 func (s *Space) ExplainRefusal(full core.NodeID, length int) {
 	err := s.explain(full)
 	s.Large.use(func(c *caller) {
-		if err != nil && s.Large.add(c, length) == nil {
-			s.Room.Succeeds("refusals that had ended", nil)
-		} else {
-			s.Room.Succeeds("findings", err)
+		if err != nil {
+			again := s.Large.add(c, length)
+			if again == nil {
+				s.Room.Succeeds("refusals that had ended", nil)
+				return
+			}
+			if next := s.judgeRefusal(s.Large, again); next != 0 && next != full {
+				err = s.explain(next)
+			}
 		}
+		s.Room.Succeeds("findings", err)
 	})
 }
 
