@@ -69,7 +69,11 @@ func TestSeeds(t *testing.T) {
 	var total Coverage
 	for _, k := range kept {
 		t.Logf("seed %d is kept: %s", k.seed, k.why)
-		runSeed(t, Draw(k.seed, Options{Language: scripting.OldestLanguage}), true, &total)
+		o := Options{Language: scripting.OldestLanguage}
+		if k.seed == 43003986 { // it has failed only in this language
+			o.Language = 7
+		}
+		runSeed(t, Draw(k.seed, o), true, &total)
 	}
 	for seed := range uint64(fixed) {
 		runSeed(t, Draw(101+seed, Options{}), *once, &total)
