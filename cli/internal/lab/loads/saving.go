@@ -177,7 +177,8 @@ func lastingUsers(w *whole.World) string {
 	}))
 }
 
-var restoreCommand = regexp.MustCompile(`raft-client (machine restore --all .*)`)
+// restoreCommand leaves out the endpoint, since World.Restore does not give the nodes' addresses.
+var restoreCommand = regexp.MustCompile(`raft-client (machine restore --all .* --cluster \S+)`)
 
 // loseAll destroys all nodes, and restores them and the machines as tidelock restore says.
 func (l *savingLoad) loseAll(w *whole.World) *rules.ClusterRestore {
