@@ -50,7 +50,7 @@ func fill(name string, odds int, kind rules.ShelfKind, entrances []rules.Entranc
 		Strikes: []whole.Strike{
 			l.strike("a machine grows until it is refused", 50, true, l.grow),
 			l.strike("a machine is overwritten", 10, false, l.churn),
-			l.memoryStrike(name),
+			l.memoryStrike(),
 		},
 	}
 	if kind != rules.RedisShelf { // its script alone makes a snapshot larger than these reserves

@@ -42,6 +42,7 @@ func (l *fillLoad) leave(w *whole.World, full core.NodeID) {
 
 // empty deletes all keys, and checks that the machine is then like a new one.
 func (l *fillLoad) empty(w *whole.World) {
+	w.Pass(time.Second) // for the reports of disks that were freed
 	w.Note("delete the keys")
 	l.space.Verify()
 	l.dropDeferred(w)

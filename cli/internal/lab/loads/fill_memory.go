@@ -19,15 +19,18 @@ const (
 )
 
 // memoryStrike returns the strike of fillMemory. Other loads would use up so little memory.
-func (l *fillLoad) memoryStrike(part string) whole.Strike {
+func (l *fillLoad) memoryStrike() whole.Strike {
 	s := l.strike("a machine fills the memory", 100, true, l.fillMemory)
 	begin := s.Begin
 	s.Begin = func(w *whole.World) bool {
-		isOther := func(p whole.Part) bool { return p.Kind == whole.Work && p.Name != part }
-		return w.Has(whole.SmallMemory) && !slices.ContainsFunc(w.Parts, isOther) &&
-			l.large.MaxSize == 0 && begin(w)
+		return w.Has(whole.SmallMemory) && hasOneLoad(w) && l.large.MaxSize == 0 && begin(w)
 	}
 	return s
+}
+
+func hasOneLoad(w *whole.World) bool {
+	isNoLoad := func(p whole.Part) bool { return p.Kind != whole.Work }
+	return len(slices.DeleteFunc(slices.Clone(w.Parts), isNoLoad)) == 1
 }
 
 // fillMemory lowers the memory limit of one or all nodes, and writes until the machine is refused.

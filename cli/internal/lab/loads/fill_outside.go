@@ -47,12 +47,14 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 		l.restart(w, id, slices.Contains(ids, id))
 	}
 	// Nothing is freed on a node without a replica, so the operator frees space, as refusals advise.
+	// The same holds beside other loads, whose writes use up a reserve as small as these.
 	d, err := w.List()
 	for _, id := range ids {
-		if err != nil || l.large.MaxSize != 0 || !holds(d, l.large.Name, id) {
+		if err != nil || l.large.MaxSize != 0 || !holds(d, l.large.Name, id) || !hasOneLoad(w) {
 			w.Host(id).Disk.Release()
 		}
 	}
+	w.Pass(time.Second)
 	l.space.Verify()
 	l.dropDeferred(w)
 	l.space.DeleteAll()
