@@ -213,9 +213,13 @@ func rejoin(w *whole.World, id core.NodeID) {
 			}
 		}
 	}
-	if h.Disk != nil {
-		remove()
-	} else {
+	if h.Disk == nil {
 		w.OnHeal(remove)
+		return
+	}
+	remove()
+	// Rejoin does not see the size of this disk, and preallocates a new log as for a large one.
+	if used := h.Disk.Mount(h.Dir(), 0).Used(); used > (h.Disk.Size-h.Disk.Base)/4*3 {
+		h.Disk.Size += used
 	}
 }
