@@ -155,9 +155,13 @@ func (d *due) noteRecorded(s *Saved) {
 	}
 }
 
-// noteUnrecorded is called for a snapshot that has failed or has no verdict.
+// noteUnrecorded is called for a snapshot that has failed or has no verdict. Failures for lack of
+// space do not lengthen the pause, or they would delay the snapshots after the shortage.
 func (d *due) noteUnrecorded() {
 	g := d.group
+	if g.relief.hasFailed && g.relief.isShort {
+		d.failures = 0
+	}
 	d.failures++
 	d.pausedUntil = g.ticks + g.config.DigestTicks<<min(d.failures, maxDoublings)
 }

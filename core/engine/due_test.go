@@ -163,6 +163,20 @@ func TestFailedSnapshotIsRepeatedAfterPauses(t *testing.T) {
 	}
 }
 
+func TestFailuresOnAFullDiskDoNotLengthenThePause(t *testing.T) {
+	w := newWorkshop(t, 1, 1)
+	w.cost, w.fails = longReplay, true
+	g := w.desks[0].engine.byID[1]
+	for range 6 {
+		g.relief.isShort, g.saving.wanted = true, true // as by a Relief
+		w.command(1, 200)
+	}
+	attempts, pause := w.machines[replicaID{1, 1}].attempts, g.due.pausedUntil-g.ticks
+	if attempts < 6 || pause > 2*g.config.DigestTicks {
+		t.Errorf("got a pause of %d ticks after %d attempts, want the first pause", pause, attempts)
+	}
+}
+
 func TestSnapshotMovesToTheFirstCheckpointThatWaits(t *testing.T) {
 	for _, isPlanned := range []bool{false, true} {
 		d := newDesk(t, Config{Node: 1, DigestEvery: 4}, 1)
