@@ -55,6 +55,7 @@ var kept = []struct {
 	{165, "the simulator let a sole founder begin the group again on an empty disk"},
 	{41000612, "a checker compared a follower with a leader that had applied less"},
 	{43003986, "the simulator counted on a disk whose vote had gone to the one that had replaced it"},
+	{43010523, "the simulator demoted a voter beside such a disk"},
 	{1223, "not recorded"}, {1000096, "not recorded"}, {1000430, "not recorded"},
 	{1000456, "not recorded"},
 }
@@ -70,7 +71,7 @@ func TestSeeds(t *testing.T) {
 	for _, k := range kept {
 		t.Logf("seed %d is kept: %s", k.seed, k.why)
 		o := Options{Language: scripting.OldestLanguage}
-		if k.seed == 43003986 { // it has failed only in this language
+		if k.seed == 43003986 || k.seed == 43010523 { // these have failed only in this language
 			o.Language = 7
 		}
 		runSeed(t, Draw(k.seed, o), true, &total)
