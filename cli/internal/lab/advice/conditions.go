@@ -99,6 +99,9 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 		return true
 	case f.Cause == "not_upgraded": // other loads may count on their feature level
 		return o.hasOtherLoads("writes", "apis")
+	case f.Cause == "service_missing" && slices.ContainsFunc(o.about(diagnose.Step{Nodes: f.Nodes}),
+		func(h *host) bool { return h.lacksService }):
+		return false
 	case f.Cause == "disk_low" &&
 		slices.ContainsFunc(o.about(diagnose.Step{Nodes: f.Nodes}), (*host).isFilled):
 		return false
