@@ -135,7 +135,7 @@ func (w *World) allowsChange(change func(m core.Membership) core.Membership) boo
 	if w.oracle == nil || w.changesClosed() {
 		return false
 	}
-	w.noteDisplaced()
+	noteDisplaced(w)
 	if !slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.damaged }) {
 		return true
 	}
