@@ -26,8 +26,8 @@ func (e expiring) Err() error {
 	}
 }
 
-// site answers with the address of the client. A request for /silent gets no answer, one for
-// /misdirected 421, and one for /slow its answer once release is closed.
+// site answers with the address of the client. A request for /misdirected gets 421, and those for
+// /silent and /slow get their answers once release is closed.
 type site struct {
 	late             expiring // ends when /silent has arrived
 	arrived, release chan struct{}
@@ -37,7 +37,7 @@ func (s site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/silent":
 		close(s.late.done)
-		<-r.Context().Done()
+		<-s.release // an answer at the end of r's context could overtake the client's timeout
 	case "/misdirected":
 		w.WriteHeader(http.StatusMisdirectedRequest)
 	case "/slow":
