@@ -1,6 +1,8 @@
 package server
 
 import (
+	"bytes"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -8,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/space"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // minDiskReserve is the least Config.DiskReserve, in bytes.
@@ -66,6 +69,7 @@ func (p *parts) admitSpace(
 	}
 	c := space.Command{
 		Group: r.ID(), Name: r.Name(), Machine: r.Machine(), Data: command, Bytes: len(data),
+		IsFire: bytes.Equal(command, scripting.Fire()),
 	}
 	if level < core.LevelBounds {
 		return p.keeper.Admit(c)

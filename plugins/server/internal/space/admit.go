@@ -36,6 +36,7 @@ type Command struct {
 	Machine core.StateMachine
 	Data    []byte // for the machine; empty: it opens or closes a session
 	Bytes   int    // of the whole request
+	IsFire  bool   // Data is scripting.Fire, which also takes a step of a conversion or a build
 }
 
 func (c *Command) effect() effect {

@@ -67,7 +67,7 @@ func (k *Keeper) AdmitBounded(c Command) (*session.Bound, *core.Failure) {
 		return nil, k.Admit(c)
 	}
 	k.bounding.begin(int(k.lastRound.Load()))
-	if isDeferred && k.memory.view.Load().pausesWork(&c) {
+	if k.memory.view.Load().pausesWork(&c) {
 		return nil, busy()
 	}
 	if least > 0 {

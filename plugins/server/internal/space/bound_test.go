@@ -271,9 +271,13 @@ func TestConversionWaitsForTheNextRoundAfterHalfOfItsShare(t *testing.T) {
 	}{{220 * mib, 0, false}, {221 * mib, 0, true}, {221 * mib, 1, false}} {
 		m.size = c.size
 		n.pass(c.rounds)
-		_, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1})
+		_, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1, IsFire: true})
 		if isBusy := f != nil && f.Code == engine.CodeBusy; isBusy != c.isBusy {
 			t.Errorf("%+v: got %v", c, f)
+		}
+		// A refused answer would make the leader send its outside call again.
+		if _, f := n.AdmitBounded(Command{Group: 2, Machine: m, Data: []byte{1}, Bytes: 1}); f != nil {
+			t.Errorf("%+v: got %v for an answer", c, f)
 		}
 	}
 }

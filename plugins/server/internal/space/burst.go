@@ -50,10 +50,10 @@ func (v *memoryView) burstBound(c *Command) *session.Bound {
 // worker is a machine that converts or sorts rows in steps; *scripting.Machine is one.
 type worker interface{ IsWorking() bool }
 
-// pausesWork reports whether the next step of a machine has to wait for the next round, because the
+// pausesWork reports whether a command is a step that has to wait for the next round, because its
 // machine has used half of its share. A step that met the bound would end the work. v may be nil.
 func (v *memoryView) pausesWork(c *Command) bool {
-	if m, ok := c.Machine.(worker); !ok || !m.IsWorking() {
+	if m, ok := c.Machine.(worker); !ok || !c.IsFire || !m.IsWorking() {
 		return false
 	}
 	b := v.burstBound(c)
