@@ -167,6 +167,9 @@ func (r *runner) execute(folder string, limit time.Duration, env []string, progr
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // go then removes its files
 	output, err := c.CombinedOutput()
 	state := c.ProcessState
+	if state == nil && r.left() <= 0 { // the budget has ended before the start
+		return "", false, errBudget
+	}
 	if state == nil {
 		return "", false, err
 	}
