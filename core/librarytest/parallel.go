@@ -58,7 +58,7 @@ func checkParallel(s Subject, calls []call) error {
 
 var (
 	// unsafeAccess matches the messages of the runtime and of the race detector.
-	unsafeAccess = regexp.MustCompile(`fatal error: concurrent map [a-z ]+|DATA RACE`)
+	unsafeAccess = regexp.MustCompile(`concurrent map [a-z ]+|DATA RACE`)
 	// frame matches a function in a stack, and its file and line.
 	frame = regexp.MustCompile(`(?m)^ *(\S+)\(.*\)\n\s+(.+\.go:\d+)`)
 )

@@ -62,13 +62,14 @@ func TestParallelFindsSharedDataWithoutALock(t *testing.T) {
 			check := checks[slices.IndexFunc(checks, func(c librarytest.Check) bool {
 				return c.Name == "Parallel"
 			})]
+			want := regexp.MustCompile(c.want)
+			isFound := func(err error) bool { return err != nil && want.MatchString(err.Error()) }
 			err := s.Verify(check)
-			for n := 0; n < 20 && err == nil && c.want != ""; n++ { // a collision is a matter of chance
-				t.Log("not found")
+			for n := 0; n < 20 && c.want != "" && !isFound(err); n++ {
+				t.Log("got", err) // whether calls collide, and with what effect, is a matter of chance
 				err = s.Verify(check)
 			}
-			if (err == nil) != (c.want == "") ||
-				err != nil && !regexp.MustCompile(c.want).MatchString(err.Error()) {
+			if isFound(err) != (c.want != "") {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
