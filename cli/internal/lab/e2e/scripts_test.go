@@ -177,7 +177,8 @@ func (s *scripted) poll(
 	ts.Check(err)
 	Eventually(s.t, wanted, func() bool {
 		command := patient(exec.Command(filepath.Join(programs.dir, program), args...))
-		command.Env = append(command.Env, "RAFT_ENDPOINTS="+ts.Getenv("RAFT_ENDPOINTS"))
+		command.Env = append(command.Env, "RAFT_ENDPOINTS="+ts.Getenv("RAFT_ENDPOINTS"),
+			"ZONEINFO="+ts.Getenv("ZONEINFO"))
 		output, err = command.Output()
 		codeOf(ts, err)
 		return pattern.Match(output)
