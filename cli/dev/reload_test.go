@@ -42,8 +42,10 @@ return { name = "x", version = 1, commands = { put = function() m:set(1, 1) retu
 	w := struct{ io.Writer }{out} // hides WriteString
 	s := program.Streams{In: strings.NewReader("put\nreload\n"), Out: w, Err: w}
 	code := tidelock(t.Context(), s, "dev", path, "--timeout", "1m", "--bind", ownHost())
-	if got := out.String(); code != exit.OK || strings.Count(got, "[hidden-rows]") != 1 ||
-		strings.Count(got, "[entry-as-key]") != 1 {
+	got := out.String()
+	checks := 1 + strings.Count(got, "were saved") // the shell may see the file before the command
+	if code != exit.OK || strings.Count(got, "[hidden-rows]") != 1 ||
+		strings.Count(got, "[entry-as-key]") != checks {
 		t.Errorf("got %d, %s", code, got)
 	}
 }
