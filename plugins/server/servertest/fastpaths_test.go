@@ -73,14 +73,32 @@ func (r ran) want(t *testing.T, functions ...string) {
 	t.Helper()
 	for _, f := range functions {
 		name, isUnwanted := strings.CutPrefix(f, "!")
-		hasRun := false
-		for whole := range r {
-			hasRun = hasRun || strings.HasSuffix(whole, name)
-		}
-		if hasRun == isUnwanted {
+		if hasRun := r.has(name); hasRun == isUnwanted {
 			t.Errorf("%s has run: got %v, want %v", name, hasRun, !isUnwanted)
 		}
 	}
+}
+
+func (r ran) has(name string) bool {
+	for whole := range r {
+		if strings.HasSuffix(whole, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// wantCached checks that a load soon does without a function. An attempt may meet a cache that is
+// still empty: that of a new leader, or of another interpreter.
+func wantCached(t *testing.T, function string, load func() ran) {
+	t.Helper()
+	const attempts = 3
+	for range attempts {
+		if !load().has(function) {
+			return
+		}
+	}
+	t.Errorf("%s runs each time", function)
 }
 
 // together makes requests from 0 to n, some at a time.
@@ -205,7 +223,7 @@ func TestRedisTakesItsFastPaths(t *testing.T) {
 
 	eval := func(int) []string { return []string{"EVAL_RO", "return 1", "0"} }
 	send(1, ":1\r\n", eval).want(t, "lua.compileChunk")
-	send(1, ":1\r\n", eval).want(t, "!lua.compileChunk")
+	wantCached(t, "lua.compileChunk", func() ran { return send(1, ":1\r\n", eval) })
 }
 
 func TestNodeTakesItsFastPaths(t *testing.T) {
@@ -238,5 +256,5 @@ func TestNodeTakesItsFastPaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer user.Close()
-	queries[any](t, user, 100, "get", "k").want(t, "!pbkdf2.Key[...]")
+	wantCached(t, "pbkdf2.Key[...]", func() ran { return queries[any](t, user, 100, "get", "k") })
 }
