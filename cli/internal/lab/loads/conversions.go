@@ -105,7 +105,7 @@ func (l *conversionLoad) push(w *whole.World, bytes int64) {
 	file := filepath.Join(w.Dir, "padded.lua")
 	text := fmt.Appendf(nil, paddedScript, l.version, paddedRows, bytes/paddedRows)
 	w.Check(os.WriteFile(file, text, 0o600))
-	_, _ = w.Try("script push", file, "--on-machine", l.machine.Name) // it fails if a conversion stops
+	_, _ = w.Try("script push", file, "--on-machine", l.machine.Name) // grow checks the outcome
 }
 
 func (l *conversionLoad) awaitSize(w *whole.World, isRight func(int64) bool) {

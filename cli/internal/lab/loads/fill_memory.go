@@ -23,14 +23,9 @@ func (l *fillLoad) memoryStrike() whole.Strike {
 	s := l.strike("a machine fills the memory", 100, true, l.fillMemory)
 	begin := s.Begin
 	s.Begin = func(w *whole.World) bool {
-		return w.Has(whole.SmallMemory) && hasOneLoad(w) && l.large.MaxSize == 0 && begin(w)
+		return w.Has(whole.SmallMemory) && w.Loads() == 1 && l.large.MaxSize == 0 && begin(w)
 	}
 	return s
-}
-
-func hasOneLoad(w *whole.World) bool {
-	isNoLoad := func(p whole.Part) bool { return p.Kind != whole.Work }
-	return len(slices.DeleteFunc(slices.Clone(w.Parts), isNoLoad)) == 1
 }
 
 // fillMemory lowers the memory limit of one or all nodes, and writes until the machine is refused.

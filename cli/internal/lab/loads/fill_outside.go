@@ -50,7 +50,7 @@ func (l *fillLoad) meetFullDisks(w *whole.World) {
 	// The same holds beside other loads, whose writes use up a reserve as small as these.
 	d, err := w.List()
 	for _, id := range ids {
-		if err != nil || l.large.MaxSize != 0 || !holds(d, l.large.Name, id) || !hasOneLoad(w) {
+		if err != nil || l.large.MaxSize != 0 || !holds(d, l.large.Name, id) || w.Loads() > 1 {
 			w.Host(id).Disk.Release()
 		}
 	}

@@ -59,10 +59,10 @@ func Draw(seed uint64, catalog []Part, s Selection) (Plan, error) {
 	})
 	for _, name := range names {
 		p, _ := d.find(name)
-		isFirstLoad := p.Kind == Work && d.loads() == 0
+		isFirstLoad := p.Kind == Work && d.Loads() == 0
 		if isFirstLoad || stream(seed, "odds", p.Name).IntN(100) < cmp.Or(p.Odds, 50) {
 			before := d.Parts
-			if d.add(name) == nil && d.loads() > max(maxLoads, Plan{Parts: before}.loads()) {
+			if d.add(name) == nil && d.Loads() > max(maxLoads, Plan{Parts: before}.Loads()) {
 				d.Parts = before
 			}
 		}
@@ -163,7 +163,8 @@ func conflict(a, b Part) string {
 	return ""
 }
 
-func (p Plan) loads() (n int) {
+// Loads returns the number of parts of the kind Work.
+func (p Plan) Loads() (n int) {
 	for _, part := range p.Parts {
 		if part.Kind == Work {
 			n++
