@@ -63,6 +63,9 @@ func compareRelease(f *flag.FlagSet, words []string) error {
 	if r.before == "" {
 		return errors.New("-before is needed")
 	}
+	if r.stock < leastStock {
+		return fmt.Errorf("-stock must be at least %d, got %d", leastStock, r.stock)
+	}
 	if err := r.laps.check(); err != nil {
 		return err
 	}

@@ -12,8 +12,10 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// rowsCustomers is the number of customers in rowsScript.
-const rowsCustomers = 5000
+const (
+	rowsCustomers = 5000                     // in rowsScript
+	leastStock    = pageRows * rowsCustomers // so that each customer has a whole page
+)
 
 // rowsClient is a client of three nodes that run rowsScript.
 type rowsClient struct {
