@@ -126,18 +126,18 @@ func TestReportFails(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer error
 		pause  time.Duration
-		kills  bool
+		kind   kind
 		want   bool
 	}{
-		"good":               {nil, time.Second, false, true},
-		"a pause":            {nil, 50 * time.Millisecond, false, false},
-		"the leader's death": {nil, 50 * time.Millisecond, true, true},
-		"a failed write":     {errors.New("no"), time.Second, false, false},
+		"good":               {nil, time.Second, changes, true},
+		"a pause":            {nil, 50 * time.Millisecond, changes, false},
+		"the leader's death": {nil, 50 * time.Millisecond, kills, true},
+		"a failed write":     {errors.New("no"), time.Second, changes, false},
 	} {
 		r := &report{load: &load{writers: []*writer{answered(nil, c.answer, nil)}}}
 		var out strings.Builder
 		r.out, r.pause = &out, c.pause
-		r.rows = []row{{step{"step", nil, c.kills}, 0, 0, 400 * time.Millisecond}}
+		r.rows = []row{{step{"step", nil, c.kind}, 0, 0, 400 * time.Millisecond}}
 		if got := r.print(); got != c.want {
 			t.Errorf("%s: passed %v\n%s", name, got, &out)
 		}

@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // The number of different keys, and the size of a value.
@@ -20,6 +23,9 @@ const (
 
 // readEvery is the number of writes of a client for each of its queries.
 const readEvery = 8
+
+// slowRest is the longest time that a client of a slow load waits between two writes.
+const slowRest = 100 * time.Millisecond
 
 // request has the times and the result of a request.
 type request struct {
@@ -47,6 +53,7 @@ type load struct {
 	start   time.Time
 	end     context.CancelFunc
 	running sync.WaitGroup
+	isSlow  atomic.Bool
 }
 
 // newLoad starts the clients. If released is not empty, every other one runs the released version.
@@ -69,6 +76,14 @@ func newLoad(c *cluster, clients int, released string) (*load, error) {
 		l.running.Go(func() { l.write(ctx, n, w) }) // ended by stop
 	}
 	return l, nil
+}
+
+// setSlow makes the clients wait between their writes, or not. In the second case it returns when
+// all have stopped waiting.
+func (l *load) setSlow(ctx context.Context, isSlow bool) {
+	if l.isSlow.Swap(isSlow) && !isSlow {
+		testcluster.Sleep(ctx, slowRest)
+	}
 }
 
 // now returns the time since the start.
@@ -98,6 +113,9 @@ func (l *load) write(ctx context.Context, number int, w *writer) {
 		}
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			return // the client's process has ended
+		}
+		if l.isSlow.Load() {
+			testcluster.Sleep(ctx, rand.N(slowRest))
 		}
 	}
 }

@@ -32,6 +32,7 @@ type row struct {
 // perform performs the steps, and stops at the first that fails.
 func (r *report) perform(ctx context.Context) {
 	for _, s := range r.steps {
+		r.load.setSlow(ctx, s.kind == calls)
 		begin := r.load.now()
 		err := s.do(ctx, r.cluster)
 		done := r.load.now()
@@ -81,7 +82,7 @@ func (r *report) print() (passed bool) {
 		fmt.Fprintf(table, "%s\t%.2f s\t%d\t%.0f\t%s\t%s\t%s\t%d\t\n", one.name,
 			(one.done - one.begin).Seconds(), f.acked,
 			float64(f.acked)/(one.end-one.begin).Seconds(), ms(f.pause), ms(f.p99), ms(f.worst), count)
-		if f.pause > r.pause && !one.kills {
+		if f.pause > r.pause && one.kind != kills {
 			paused = errors.Join(paused, fmt.Errorf("%s: none was acknowledged for %s", one.name,
 				ms(f.pause)))
 		}

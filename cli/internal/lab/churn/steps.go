@@ -17,27 +17,36 @@ import (
 
 // step is a command of an administrator, or a fault. do returns after it has had its effect.
 type step struct {
-	name  string
-	do    func(ctx context.Context, c *cluster) error
-	kills bool // kills the leader, so that an election delays the clients
+	name string
+	do   func(ctx context.Context, c *cluster) error
+	kind kind
 }
+
+// kind says what a step does to the cluster.
+type kind int
+
+const (
+	changes kind = iota // its nodes, its leader or its features
+	kills               // its leader, so that an election delays the clients
+	calls               // only raft-client; the load is slow meanwhile, to leave it the processors
+)
 
 // steps are performed in this order.
 var steps = []step{
-	{"nothing", func(context.Context, *cluster) error { return nil }, false},
-	{"add a node", add, false},
-	{"add another", add, false},
-	{"transfer leadership", transfer, false},
-	{"kill -9 a follower", onFollower(kill), false},
-	{"remove it", removeDead, false},
-	{"add one in its place", add, false},
-	{"kill -9 the leader", onLeader(kill), true},
-	{"remove it", removeDead, false},
-	{"add one in its place", add, false},
-	{"remove a follower", onFollower(remove), false},
-	{"remove the leader", onLeader(remove), false},
-	{"move a follower", onFollower(move), false},
-	{"move the leader", onLeader(move), false},
+	{"nothing", func(context.Context, *cluster) error { return nil }, changes},
+	{"add a node", add, changes},
+	{"add another", add, changes},
+	{"transfer leadership", transfer, changes},
+	{"kill -9 a follower", onFollower(kill), changes},
+	{"remove it", removeDead, changes},
+	{"add one in its place", add, changes},
+	{"kill -9 the leader", onLeader(kill), kills},
+	{"remove it", removeDead, changes},
+	{"add one in its place", add, changes},
+	{"remove a follower", onFollower(remove), changes},
+	{"remove the leader", onLeader(remove), changes},
+	{"move a follower", onFollower(move), changes},
+	{"move the leader", onLeader(move), changes},
 }
 
 // add adds a node, and starts it with the command that `cluster add` prints.

@@ -36,30 +36,30 @@ func upgrade(released, today string) []step {
 			_, s := c.Leader()
 			before = scripting.LanguageOf(s)
 			return err
-		}, false},
-		{"upgrade a follower", change(today, stop), false},
-		{"it leads", lead(today), false},
-		{"upgrades are refused", refuseUpgrades, false},
-		{"commands of both", commands(released, today), false},
-		{"a released node leads", lead(released), false},
-		{"upgrades are refused", refuseUpgrades, false},
-		{"upgrade the other follower, late", change(today, miss), false},
-		{"upgrade the leader", change(today, stop), false},
-		{"released commands", commands(released), false},
-		{"take a follower back, late", change(released, miss), false},
-		{"it leads", lead(released), false},
-		{"commands of both", commands(released, today), false},
-		{"upgrade it again", change(today, stop), false},
-		{"a machine is refused", refuseMachine, false},
-		{"cluster upgrade", upgradeCluster, false},
-		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
+		}, changes},
+		{"upgrade a follower", change(today, stop), changes},
+		{"it leads", lead(today), changes},
+		{"upgrades are refused", refuseUpgrades, calls},
+		{"commands of both", commands(released, today), calls},
+		{"a released node leads", lead(released), changes},
+		{"upgrades are refused", refuseUpgrades, calls},
+		{"upgrade the other follower, late", change(today, miss), changes},
+		{"upgrade the leader", change(today, stop), changes},
+		{"released commands", commands(released), calls},
+		{"take a follower back, late", change(released, miss), changes},
+		{"it leads", lead(released), changes},
+		{"commands of both", commands(released, today), calls},
+		{"upgrade it again", change(today, stop), changes},
+		{"a machine is refused", refuseMachine, calls},
+		{"cluster upgrade", upgradeCluster, changes},
+		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), changes},
 		{"script rollback", func(ctx context.Context, c *cluster) error {
 			return runs("script rollback", before)(ctx, c)
-		}, false},
-		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), false},
-		{"a second machine", addMachine, false},
-		{"a released node refuses the data", change(today, refuseData(released)), false},
-		{"released commands", commands(released), false},
+		}, changes},
+		{"script upgrade", runs("script upgrade", scripting.NewestLanguage), changes},
+		{"a second machine", addMachine, changes},
+		{"a released node refuses the data", change(today, refuseData(released)), changes},
+		{"released commands", commands(released), calls},
 	}
 }
 
@@ -72,32 +72,32 @@ func upgradeWithMachines(released, today string, level core.FeatureLevel) []step
 		return steps
 	}
 	last := len(steps) - 2 // before the last released node is upgraded
-	return append(slices.Insert(steps, last, step{"cluster upgrade is refused", refuseLevel, false}),
-		step{"cluster upgrade", upgradeCluster, false},
-		step{"commands of both", commands(released, today), false},
-		step{"machines of both", useMachines(released, today), false},
+	return append(slices.Insert(steps, last, step{"cluster upgrade is refused", refuseLevel, calls}),
+		step{"cluster upgrade", upgradeCluster, changes},
+		step{"commands of both", commands(released, today), calls},
+		step{"machines of both", useMachines(released, today), calls},
 	)
 }
 
 // mixMachines returns the steps of upgradeWithMachines that leave the feature level as it is.
 func mixMachines(released, today string) []step {
 	return []step{
-		{"today's commands", commands(today), false},
-		{"a second machine", addMachine, false},
-		{"upgrade a follower", change(today, stop), false},
-		{"it leads", lead(today), false},
-		{"commands of both", commands(released, today), false},
-		{"machines of both", useMachines(released, today), false},
-		{"a released node leads", lead(released), false},
-		{"upgrade the other follower, late", change(today, miss), false},
-		{"upgrade the leader", change(today, stop), false},
-		{"released commands", commands(released), false},
-		{"take a follower back, late", change(released, miss), false},
-		{"it leads", lead(released), false},
-		{"commands of both", commands(released, today), false},
-		{"machines of both", useMachines(released, today), false},
-		{"upgrade it again", change(today, stop), false},
-		{"released commands", commands(released), false},
+		{"today's commands", commands(today), calls},
+		{"a second machine", addMachine, changes},
+		{"upgrade a follower", change(today, stop), changes},
+		{"it leads", lead(today), changes},
+		{"commands of both", commands(released, today), calls},
+		{"machines of both", useMachines(released, today), calls},
+		{"a released node leads", lead(released), changes},
+		{"upgrade the other follower, late", change(today, miss), changes},
+		{"upgrade the leader", change(today, stop), changes},
+		{"released commands", commands(released), calls},
+		{"take a follower back, late", change(released, miss), changes},
+		{"it leads", lead(released), changes},
+		{"commands of both", commands(released, today), calls},
+		{"machines of both", useMachines(released, today), calls},
+		{"upgrade it again", change(today, stop), changes},
+		{"released commands", commands(released), calls},
 	}
 }
 
