@@ -39,7 +39,6 @@ func summary(t *testing.T, words ...string) (report, exit.Code) {
 
 const careless = "testdata/careless.lua"
 
-// TestSameSeedSameTrace runs seeds alone, twice, and concurrently with others.
 func TestSameSeedSameTrace(t *testing.T) {
 	for _, script := range []string{"", "../../examples/reminder/reminder.lua"} {
 		words := []string{"--seeds", "1", "--seed", "3", "--nodes", "3"}
@@ -52,8 +51,16 @@ func TestSameSeedSameTrace(t *testing.T) {
 			t.Errorf("%s: code %d, got %+v, then %+v", script, code, a, b)
 		}
 	}
+}
+
+// TestWorkersChangeNoTrace runs seeds alone, and concurrently with others.
+func TestWorkersChangeNoTrace(t *testing.T) {
+	seeds := 4
+	if testing.Short() { // slow with -race
+		seeds = 2
+	}
 	traces := func(workers int) (all []uint64) {
-		o := Options{Seed: 1, Seeds: 4, Workers: workers}
+		o := Options{Seed: 1, Seeds: seeds, Workers: workers}
 		if err := o.each(t.Context(), func(out outcome) error {
 			if out.Options.Seed != uint64(len(all))+1 {
 				t.Errorf("seed %d after %d others", out.Options.Seed, len(all))
@@ -65,10 +72,10 @@ func TestSameSeedSameTrace(t *testing.T) {
 		}
 		return all
 	}
-	alone, beside := traces(1), traces(4)
+	alone, beside := traces(1), traces(seeds)
 	for i := range alone {
 		if len(beside) != len(alone) || alone[i] != beside[i] {
-			t.Fatalf("on one worker %x, on four %x", alone, beside)
+			t.Fatalf("on one worker %x, on several %x", alone, beside)
 		}
 	}
 }
