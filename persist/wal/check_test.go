@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"log/slog"
 	"path/filepath"
 	"testing"
 
@@ -13,7 +12,7 @@ func unpaced(int) error { return nil }
 
 // logToCheck returns a log of two groups in several segments, and the config to open it again.
 func logToCheck(t *testing.T, fsys vfs.FS) (*Log, Config) {
-	c := Config{SegmentBytes: minSegmentBytes, Inline: true, Logger: slog.New(slog.DiscardHandler)}
+	c := small()
 	l := open(t, fsys, c)
 	write(t, l, install(1), install(2))
 	for i := core.Index(1); i <= 16; i++ {

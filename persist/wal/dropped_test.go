@@ -9,9 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
+// flipConfig has a fixed salt. With some others, a flip clears the last byte of the batch's
+// checksum, and so leaves the same file as an unfinished write.
+func flipConfig() Config { return Config{SegmentBytes: 64 << 10, Inline: true, Salt: 1} }
+
 // TestOnlyADamagedLastBatchIsReported changes a last batch of several sectors after a crash.
 func TestOnlyADamagedLastBatchIsReported(t *testing.T) {
-	m, c := vfs.NewMemory(1), Config{SegmentBytes: 64 << 10, Inline: true}
+	m, c := vfs.NewMemory(1), flipConfig()
 	l := open(t, m, c)
 	write(t, l, install(1))
 	write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 3, 700)})
@@ -46,7 +50,7 @@ func TestOnlyADamagedLastBatchIsReported(t *testing.T) {
 // TestOldSectorsOfAReusedFileAreNoDamage loses each sector of a last batch, as a power cut may.
 func TestOldSectorsOfAReusedFileAreNoDamage(t *testing.T) {
 	for before := 0; before < sectorBytes; before += frameAlign { // each position within a sector
-		m, c := vfs.NewMemory(1), Config{SegmentBytes: 64 << 10, Inline: true}
+		m, c := vfs.NewMemory(1), flipConfig()
 		l := open(t, m, c)
 		write(t, l, install(1))
 		write(t, l, core.Update{Group: 1, Entries: entries(1, 1, 2, 8+before)})
