@@ -65,9 +65,18 @@ func (s *Scrubber) newestSnapshot(g core.GroupID) core.SnapshotMeta {
 	return core.SnapshotMeta{}
 }
 
-// checkSnapshot ignores the errors of a snapshot that the node has replaced meanwhile.
+var errReplaced = errors.New("the snapshot was replaced")
+
+// checkSnapshot ends without an error once the node has replaced the snapshot. An open file keeps
+// its space, which the next snapshot needs before further entries take it.
 func (s *Scrubber) checkSnapshot(g core.GroupID, meta core.SnapshotMeta) error {
-	err := s.config.CheckSnapshot(g, meta, s.pacer.pace)
+	err := s.config.CheckSnapshot(g, meta, func(bytes int) error {
+		err := s.pacer.pace(bytes)
+		if hasPaused := s.pacer.owed == 0; hasPaused && !s.newestSnapshot(g).Equal(meta) {
+			return errReplaced
+		}
+		return err
+	})
 	if err != nil && !s.newestSnapshot(g).Equal(meta) {
 		return nil
 	}

@@ -1,0 +1,41 @@
+package scrub
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// snapshotStore is a store that has only a snapshot.
+type snapshotStore struct {
+	core.Store
+	state core.State
+}
+
+func (s *snapshotStore) State(core.GroupID) (core.State, error) { return s.state, nil }
+
+func TestCheckClosesASnapshotThatWasReplaced(t *testing.T) {
+	const size, replacedAt, chunk = 32 << 20, 4 << 20, 64 << 10
+	for isReplaced, want := range map[bool]int{false: size, true: replacedAt + burstBytes} {
+		synctest.Test(t, func(t *testing.T) {
+			store, read := &snapshotStore{}, 0
+			store.state.Snapshot.Index = 1
+			check := func(_ core.GroupID, _ core.SnapshotMeta, pace func(int) error) (err error) {
+				for ; read < size && err == nil; read += chunk {
+					if isReplaced && read == replacedAt {
+						store.state.Snapshot.Index++
+					}
+					err = pace(chunk)
+				}
+				return err
+			}
+			isOpen := func(core.GroupID) bool { return true }
+			s := New(Config{Store: store, IsOpen: isOpen, CheckSnapshot: check})
+			s.pacer.ctx = t.Context()
+			if err := s.checkSnapshot(1, store.state.Snapshot); err != nil || read != want {
+				t.Errorf("replaced %v: got %v after %d bytes, want nil after %d", isReplaced, err, read, want)
+			}
+		})
+	}
+}
