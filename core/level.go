@@ -14,8 +14,9 @@ const (
 	FeatureLevel3 FeatureLevel = 3 // version 0.3: language 7
 	FeatureLevel4 FeatureLevel = 4 // version 0.4: language 8
 	FeatureLevel5 FeatureLevel = 5 // version 0.5: language 9
+	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
 
-	newestLevel = FeatureLevel5
+	newestLevel = FeatureLevel6
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -54,6 +55,9 @@ const (
 	LevelBounds = FeatureLevel5 // an entry may bound growth; timers and answers wait for room
 
 	LevelAccounts = FeatureLevel5 // routes, timers and answers count in shares of replicated tables
+
+	LevelBackup7    = FeatureLevel6 // a backup has version 7: readers of version 6 refuse the level
+	LevelLanguage10 = FeatureLevel6 // scripts may run in version 10 of the language
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

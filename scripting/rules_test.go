@@ -22,6 +22,7 @@ const (
 	recorded6 = "testdata/language6/"
 	recorded7 = "testdata/language7/"
 	recorded8 = "testdata/language8/"
+	recorded9 = "testdata/language9/"
 )
 
 // ranCall is a line that tidelock run prints.
@@ -96,6 +97,8 @@ func TestVersion7RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded7
 
 func TestVersion8RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded8, 8) }
 
+func TestVersion9RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded9, 9) }
+
 func wantRecorded(t *testing.T, dir string, version uint32) {
 	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
@@ -149,7 +152,7 @@ func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
 			t.Errorf("the newest version lacks %s", field.Name)
 		}
 	}
-	dirs := map[uint32]string{Language: recorded6, 7: recorded7, 8: recorded8}
+	dirs := map[uint32]string{Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))
 		for _, version := range []uint32{old, old + 1} {

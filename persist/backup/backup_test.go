@@ -104,13 +104,15 @@ func TestAFileHasTheEarliestFormatThatFits(t *testing.T) {
 		level  core.FeatureLevel
 		name   string
 		format byte
-	}{{3, "", 3}, {3, "orders", 4}, {4, "", 5}, {4, "orders", 5}, {5, "orders", 6}} {
+	}{
+		{3, "", 3}, {3, "orders", 4}, {4, "", 5}, {4, "orders", 5}, {5, "orders", 6}, {6, "", 7},
+	} {
 		name, format := c.name, c.format
 		m.Name, m.Snapshot.Membership.Level, m.Replicas = name, c.level, 5
 		file := written(t, m, []byte("body"))
 		r, err := NewReader(bytes.NewReader(file), "file")
 		if err != nil || r.Meta().Name != name || file[len(magic)] != format ||
-			r.Meta().Replicas == 5 != (format == 6) {
+			r.Meta().Replicas == 5 != (format >= 6) {
 			t.Errorf("%q: got format %d, %v; want %d and the name", name, file[len(magic)], err, format)
 		}
 	}

@@ -21,7 +21,8 @@ const (
 	withLevel   = 3 // as 2, with a feature level in the membership
 	withName    = 4 // as 3, with the name of a machine of the directory
 	withLevel4  = 5 // as 4, with the level core.LevelBackup5; the name may be empty
-	latest      = 6 // as 5, with a level of at least core.LevelBackup6, and Meta.Replicas
+	withLevel5  = 6 // as 5, with the level core.LevelBackup6, and Meta.Replicas
+	latest      = 7 // as 6, with a level of at least core.LevelBackup7
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -100,8 +101,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup6:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup7:
 		format, texts = latest, append(texts, m.Name)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup6:
+		format, texts = withLevel5, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup5:
 		format, texts = withLevel4, append(texts, m.Name)
 	case m.Name != "":
@@ -110,7 +113,7 @@ func (m Meta) head() ([]byte, error) {
 	for _, s := range texts {
 		fields = append(little.AppendUint16(fields, uint16(len(s))), s...)
 	}
-	if format == latest {
+	if format >= withLevel5 {
 		fields = append(fields, m.Replicas)
 	}
 	fields, _ = m.Snapshot.AppendBinary(fields) // the error is always nil
@@ -165,7 +168,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 	if (format == withName || m.Name != "") && !isName(m.Name) {
 		return m, errFields
 	}
-	if format >= latest && len(src) > 0 {
+	if format >= withLevel5 && len(src) > 0 {
 		m.Replicas, src = src[0], src[1:]
 	}
 	m.Snapshot, src, err = core.DecodeSnapshotMeta(src)

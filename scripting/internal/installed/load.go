@@ -15,7 +15,7 @@ import (
 // The versions of the language that this program runs.
 const (
 	OldestLanguage = sandbox.Version
-	NewestLanguage = 9
+	NewestLanguage = 10
 )
 
 // canonical is the file name of a script whose name is not known yet.
