@@ -10,7 +10,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
-RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1
+RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb
 RELEASED_DATA := cli/internal/lab/e2e/testdata/released
 TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
@@ -154,12 +154,8 @@ upgrade: ## upgrade a cluster from each released version under 16 clients, and o
 
 released: build ## open the data, repeat the requests and run the program of the released versions
 	$(RELEASED_DATA)/check.sh .
-	$(RELEASED_DATA)/2e7144e/check.sh .
-	$(RELEASED_DATA)/2e7144e/check-program.sh .
-	$(RELEASED_DATA)/b96e3fc/check.sh .
-	$(RELEASED_DATA)/b96e3fc/check-program.sh .
-	$(RELEASED_DATA)/49ae6d1/check.sh .
-	$(RELEASED_DATA)/49ae6d1/check-program.sh .
+	for commit in $(wordlist 2,$(words $(RELEASED)),$(RELEASED)); do \
+		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
 
 scale: ## measure with more and more nodes, keys, connections, groups, into docs/scale.md: PARTS=
 	go run ./cli/internal/lab/scale -docs docs/scale.md $(if $(PARTS),-parts $(PARTS))
