@@ -123,7 +123,7 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 	go test -run '^$$' -bench '^BenchmarkBulk$$' -benchtime 1x -timeout 30m ./scripting -args -bulk '$(RUN)'
 
 mutants: ## break production code on purpose, see the tests notice: RUN=regexp IN=package SEEDS=number
-	go run ./plugins/sim/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)
+	go run ./cli/internal/lab/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)
 
 chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, webhooks, machines, small disks: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)

@@ -122,7 +122,7 @@ func (s *series) run(t *testing.T, seed uint64) {
 	}
 	for _, v := range broken {
 		t.Errorf("rule %s: %v", v.Rule, v.Err())
-		if (*until == "" || *until == v.Rule) && !s.isCaught { // plugins/sim/mutants reads the line
+		if (*until == "" || *until == v.Rule) && !s.isCaught { // cli/internal/lab/mutants reads the line
 			s.isCaught = true
 			fmt.Printf("caught by rule %s after %d seeds\n", v.Rule, s.count+1)
 		}

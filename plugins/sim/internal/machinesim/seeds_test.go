@@ -67,7 +67,7 @@ func TestSeedRepeatsItself(t *testing.T) {
 	}
 }
 
-// TestUntilCaught is run by plugins/sim/mutants, with a fault in production code.
+// TestUntilCaught is run by cli/internal/lab/mutants, with a fault in production code.
 func TestUntilCaught(t *testing.T) {
 	for n := 1; n <= *until; n++ {
 		if v := run(uint64(n), nil).violation; v != nil && v.rule == rule(*want) {

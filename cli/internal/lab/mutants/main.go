@@ -1,11 +1,11 @@
 // Command mutants tests the checkers and tests: it introduces one fault at a time into production
 // code, and runs the test or the seeds that must notice it.
 //
-//	go run ./plugins/sim/mutants                      every mutant
-//	go run ./plugins/sim/mutants -run 'commit'        those whose name matches
-//	go run ./plugins/sim/mutants -package 'lab/whole' those whose test is in a matching package
-//	go run ./plugins/sim/mutants -compile             only check that they compile
-//	go run ./plugins/sim/mutants -ci -budget 75s      those of changed files, and ten others
+//	go run ./cli/internal/lab/mutants                      every mutant
+//	go run ./cli/internal/lab/mutants -run 'commit'        those whose name matches
+//	go run ./cli/internal/lab/mutants -package 'lab/whole' those whose test is in a matching package
+//	go run ./cli/internal/lab/mutants -compile             only check that they compile
+//	go run ./cli/internal/lab/mutants -ci -budget 75s      those of changed files, and ten others
 //
 // A mutant replaces an exact piece of source. The compiler gets the changed files as an overlay, so
 // the working tree stays as it is. One test binary per package contains all chosen mutants, and an

@@ -12,7 +12,7 @@ import (
 // TestMutantsFitTheSource checks that each file contains the source of its mutants exactly once. A
 // change of that source has to update the mutant. Its test must exist, too.
 func TestMutantsFitTheSource(t *testing.T) {
-	t.Chdir(filepath.Join("..", "..", ".."))
+	t.Chdir(filepath.Join("..", "..", "..", ".."))
 	seen, tests := map[string]bool{}, map[string]string{}
 	for _, list := range lists {
 		for _, m := range list {
