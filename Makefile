@@ -194,46 +194,46 @@ bench: ## run the benchmarks of the packages
 	go test -run '^$$' -bench . -benchmem ./...
 
 compare: compare-table compare-tarantool compare-apis ## measure other systems beside this one, into docs/performance.md: TIME=of each
-	cd examples/compare && go run . run -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . run -docs ../../../../docs/performance.md \
 		-duration $(or $(TIME),1s) -dir $(or $(DIR),/var/tmp)
 
 compare-table: build ## its first table: logic, sessions, HTTP, Redis; ten minutes; needs h2load, Redis: FLAGS=
-	cd examples/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . table -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-tarantool: build ## its part on Tarantool; two minutes; needs h2load, tarantool: FLAGS=
-	cd examples/compare && go run . tarantool -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . tarantool -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-release compare-rows: RELEASE = $(lastword $(RELEASED))
 BEFORE = $(if $(wildcard $(RELEASE)/.),$(abspath $(RELEASE)),$(RELEASE))
 
 compare-rows: build ## memory, longest write and restart with ten million rows, beside RELEASE=commit or directory: FLAGS=
-	cd examples/compare && go run . rows -after '$(CURDIR)' -before '$(BEFORE)' -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . rows -after '$(CURDIR)' -before '$(BEFORE)' -docs ../../../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-release: ## fail if a load is 5 % slower than in RELEASE=commit or directory: ROWS=with,commas PAIRS=7 FLAGS=
-	cd examples/compare && go run . release -rows '$(ROWS)' -pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) \
+	cd cli/internal/lab/compare && go run . release -rows '$(ROWS)' -pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) \
 		-before '$(BEFORE)' $(FLAGS)
 
 compare-apis: build ## its part on HTTP, gRPC, the gateway, TLS and access control; needs h2load
-	cd examples/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . apis -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
 		-dir $(or $(DIR),/var/tmp)
 
 .PHONY: route-speed
 route-speed: build ## fail if a route has less than 0.9 of the rate of a command, into docs/performance.md: PAIRS=7 FLAGS=; needs h2load
-	cd examples/compare && go run . routes -program '$(CURDIR)/tidelock' -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . routes -program '$(CURDIR)/tidelock' -docs ../../../../docs/performance.md \
 		-pairs $(or $(PAIRS),7) -dir $(or $(DIR),/var/tmp) $(FLAGS)
 
 compare-recovery: ## the same for deaths, snapshots and restarts, ten minutes: SYSTEMS=with,commas
-	cd examples/compare && go run . recover -docs ../../docs/performance.md \
+	cd cli/internal/lab/compare && go run . recover -docs ../../../../docs/performance.md \
 		-systems '$(SYSTEMS)' -dir $(or $(DIR),/var/tmp)
 
 compare-redis: ## redis-benchmark on three nodes and on Redis, within two minutes: REQUESTS=50000
 	@go run ./cli/internal/lab/rediscompare -requests $(or $(REQUESTS),50000) -dir $(or $(DIR),/var/tmp)
 
 budget: ## print where the processor time of a write goes
-	cd examples/compare && go run . budget
+	cd cli/internal/lab/compare && go run . budget
 
 cluster: build ## start nodes and a gateway in the background, with their files in ./cluster: NODES=3
 	./tidelock up $(if $(NODES),--nodes $(NODES),$(if $(wildcard cluster/node1 cluster/up.json),,--nodes 3))

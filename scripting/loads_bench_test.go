@@ -13,7 +13,7 @@ import (
 // loadKeys is the number of keys, and of different requests, of BenchmarkCompared.
 const loadKeys = 100_000
 
-// BenchmarkCompared measures the part of the loads of examples/compare that runs in the machine.
+// BenchmarkCompared measures the part of the loads of lab/compare that runs in the machine.
 // The Redis commands write each key for the first time in the first 100,000 iterations.
 func BenchmarkCompared(b *testing.B) {
 	bank := comparedSource(b)
@@ -51,9 +51,9 @@ func BenchmarkCompared(b *testing.B) {
 	})
 }
 
-// comparedSource returns the script of examples/compare.
+// comparedSource returns the script of cli/internal/lab/compare.
 func comparedSource(tb testing.TB) Source {
-	text, err := os.ReadFile("../examples/compare/system/machine.lua")
+	text, err := os.ReadFile("../cli/internal/lab/compare/system/machine.lua")
 	return Source{Name: "machine.lua", Text: must(tb, text, err)}
 }
 

@@ -22,7 +22,7 @@ func newestOrders(t *testing.T) (page, text []byte) {
 			t.Fatal(err)
 		}
 	}
-	source, err := os.ReadFile("../../../examples/compare/shop/tidelock.lua")
+	source, err := os.ReadFile("../../../cli/internal/lab/compare/shop/tidelock.lua")
 	check(err)
 	m, err := scripting.New(scripting.Source{Name: "shop.lua", Text: source},
 		scripting.Config{Language: scripting.NewestLanguage})

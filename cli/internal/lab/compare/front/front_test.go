@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // node stores keys. Only one goroutine may use it at a time.

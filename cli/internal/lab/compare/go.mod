@@ -1,4 +1,4 @@
-module example.org/compare
+module github.com/tidelock-raft/tidelock/cli/internal/lab/compare
 
 go 1.26.0
 
@@ -120,6 +120,6 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-replace github.com/tidelock-raft/tidelock => ../..
+replace github.com/tidelock-raft/tidelock => ../../../..
 
 replace github.com/cockroachdb/pebble => github.com/cockroachdb/pebble v0.0.0-20221207173255-0f086d933dac

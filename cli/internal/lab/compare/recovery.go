@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // recovery measures snapshots, restarts and failovers of three processes with many keys.

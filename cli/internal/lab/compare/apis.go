@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // apiClients is the number of clients in each row of `compare apis`.

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"example.org/compare/front"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/front"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // process is a replica in a separate process, `compare node`.

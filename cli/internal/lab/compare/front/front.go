@@ -20,7 +20,7 @@ import (
 	"slices"
 	"sync"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"example.org/compare/barewal"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/barewal"
 )
 
 // EtcdRaft is go.etcd.io/raft over a bare log.

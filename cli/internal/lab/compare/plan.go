@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // plan measures all contestants. It first finds the best GOMAXPROCS of each. Then all of them run

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 func TestTableTakesTheBestThreadsOfTheFastestLibrary(t *testing.T) {

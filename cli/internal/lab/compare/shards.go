@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // sharded are the systems that run many groups on a node. The others are compared with the first.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // target answers every request some time after it is waited for, and counts.

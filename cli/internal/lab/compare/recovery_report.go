@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // row is a figure of all systems, 0 if it was not measured. Its goal is an absolute value.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"example.org/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
 )
 
 // outcome is the result of one lap of a load.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // TestMain runs the program itself when a test starts replicas as processes.

@@ -8,7 +8,7 @@ import (
 
 // TestBudgetTellsStagesApart: a sample belongs to what it was for, wherever it was taken.
 func TestBudgetTellsStagesApart(t *testing.T) {
-	const client = " example.org/compare/load.(*run).client"
+	const client = " github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load.(*run).client"
 	const lane = " x/core/node.(*goroutines).run"
 	const apply = " x/core/node.(*machine).apply" + lane
 	for _, c := range []struct{ stack, want string }{

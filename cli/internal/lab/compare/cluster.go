@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"example.org/compare/front"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/front"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // patience is the timeout for the election of a leader, and for a replica to catch up.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // maxLoss is the fraction of its rate that a load may lose.

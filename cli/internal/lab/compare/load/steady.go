@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // Steadied is the result of writes at a fixed rate.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // kill kills all processes of a cluster.

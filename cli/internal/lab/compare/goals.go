@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // goal is a goal of this project: a figure as a multiple of the best one of some other systems in

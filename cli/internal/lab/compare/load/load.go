@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/bench/histogram"
 
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 // Workload describes the requests of clients.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"example.org/compare/load"
-	"example.org/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )
 
 var tablePart = part{

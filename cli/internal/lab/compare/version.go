@@ -9,8 +9,11 @@ import (
 	"strings"
 )
 
-// sources has the directory of each program that a version can have.
-var sources = map[string]string{"compare": "examples/compare", "tidelock": "cli/tidelock"}
+// sources has the directories in which the versions have the source of each program.
+var sources = map[string][]string{
+	"compare":  {"cli/internal/lab/compare", "examples/compare"}, // the second up to 0.5
+	"tidelock": {"cli/tidelock"},
+}
 
 // version is one side of `compare release`. It builds each program when it is first asked for.
 type version struct {
@@ -65,7 +68,12 @@ func (v *version) provide(program string) error {
 	}
 	fmt.Fprintf(os.Stderr, "building %s of %s\n", program, v.name)
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", v.path(program), ".")
-	build.Dir = filepath.Join(v.source, sources[program])
+	for _, dir := range sources[program] {
+		build.Dir = filepath.Join(v.source, dir)
+		if _, err := os.Stat(build.Dir); err == nil {
+			break
+		}
+	}
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	_, err := output(build)
 	v.built[program] = err == nil
