@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // apiClients is the number of clients in each row of `compare apis`.
@@ -18,7 +19,7 @@ const apiClients = 256
 // jsonRow is the row whose absolute rate `compare table` gives.
 const jsonRow = "tidelock, JSON"
 
-var apisPart = part{"<!-- apis: begin; written by `make compare-apis` -->", "<!-- apis: end -->"}
+const apisPart testcluster.Section = "apis"
 
 // apis measures the APIs for clients beside those of etcd, and the cost of TLS and access control.
 type apis struct {
@@ -116,12 +117,7 @@ func (a *apis) addBench(name, base string, d *deployment, flags string) {
 
 // measure runs one lap.
 func (r *apiRow) measure(seconds int) error {
-	spent := func() (sum time.Duration) {
-		for _, pid := range r.pids {
-			sum += spentBy(pid)
-		}
-		return sum
-	}
+	spent := func() time.Duration { return testcluster.ProcessorTime(r.pids...) }
 	before := spent()
 	n, err := r.load()
 	r.rates = append(r.rates, float64(n)/float64(seconds))
@@ -147,5 +143,5 @@ func (a *apis) write() error {
 	if _, err := fmt.Print(text); err != nil || a.Docs == "" {
 		return err
 	}
-	return apisPart.replace(a.Docs, text)
+	return apisPart.Replace(a.Docs, text)
 }

@@ -9,12 +9,12 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/front"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // patience is the timeout for the election of a leader, and for a replica to catch up.
@@ -162,11 +162,8 @@ func (c *cluster) cpu() time.Duration {
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &own); err != nil {
 		return 0
 	}
-	sum := time.Duration(own.Utime.Nano() + own.Stime.Nano())
-	for _, pid := range c.processes() {
-		sum += spentBy(pid)
-	}
-	return sum
+	others := testcluster.ProcessorTime(c.processes()...)
+	return time.Duration(own.Utime.Nano()+own.Stime.Nano()) + others
 }
 
 // processes returns the ids of the other processes.
@@ -178,35 +175,14 @@ func (c *cluster) processes() []int {
 	return pids
 }
 
-// spentBy returns the processor time of another process, in user mode and in the kernel. Linux
-// reports it in units of 10 ms.
-func spentBy(pid int) time.Duration {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-	_, rest, _ := strings.Cut(string(stat), ") ") // the name may have spaces
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0
-	}
-	user, _ := strconv.ParseInt(fields[11], 10, 64)
-	kernel, _ := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+kernel) * 10 * time.Millisecond
-}
-
 // freeAddresses returns free loopback addresses.
 func freeAddresses(n int) ([]string, error) { return freeAddressesOn(loopback(), n) }
 
 func freeAddressesOn(host string, n int) ([]string, error) {
+	ports, err := testcluster.FreePorts(n)
 	var addresses []string
-	for range n {
-		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		if err != nil {
-			return nil, err
-		}
-		defer listener.Close()
-		addresses = append(addresses, listener.Addr().String())
+	for _, port := range ports {
+		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(port)))
 	}
-	return addresses, nil
+	return addresses, err
 }

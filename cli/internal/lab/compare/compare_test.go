@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // TestMain runs the program itself when a test starts replicas as processes.
@@ -69,7 +70,8 @@ func TestReportShowsMediansAndSpread(t *testing.T) {
 	dir := t.TempDir()
 	docs := filepath.Join(dir, "docs.md")
 	before, after := "before\n", "after\n"
-	content := before + ratesPart.begin + "\nold\n" + ratesPart.end + "\n" + after
+	const begin, end = "<!-- compare: begin -->", "<!-- compare: end -->"
+	content := before + begin + "\nold\n" + end + "\n" + after
 	if err := os.WriteFile(docs, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -94,11 +96,11 @@ func TestReportShowsMediansAndSpread(t *testing.T) {
 	if strings.Contains(string(text), "| 64 clients") {
 		t.Errorf("a row without figures in\n%s", text)
 	}
-	if got := string(text); !strings.HasPrefix(got, before+ratesPart.begin) ||
-		!strings.HasSuffix(got, ratesPart.end+"\n"+after) || strings.Contains(got, "old") {
+	if got := string(text); !strings.HasPrefix(got, before+begin) ||
+		!strings.HasSuffix(got, end+"\n"+after) || strings.Contains(got, "old") {
 		t.Errorf("got\n%s", got)
 	}
-	if err := os.WriteFile(docs, []byte(ratesPart.end+ratesPart.begin), 0o600); err != nil {
+	if err := os.WriteFile(docs, []byte(end+begin), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.write(); err == nil {
@@ -159,7 +161,7 @@ func TestMedian(t *testing.T) {
 
 func TestProcessorTimeIsThatOfAllProcesses(t *testing.T) {
 	c := &cluster{pids: []int{os.Getpid()}}
-	for deadline := time.Now().Add(20 * time.Second); spentBy(os.Getpid()) == 0; {
+	for deadline := time.Now().Add(20 * time.Second); testcluster.ProcessorTime(c.pids...) == 0; {
 		if time.Now().After(deadline) {
 			t.Fatal("no time passes")
 		}

@@ -2,11 +2,7 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
@@ -183,21 +179,4 @@ func dialAndWrite(s system.System, addresses []string) error {
 		return err
 	}
 	return errors.Join(target.Put("probe", []byte("x")).Wait(), target.Close())
-}
-
-// memory returns the sum of a field of /proc/PID/status for processes, in KiB.
-func memory(pids []int, field string) (sum int64) {
-	for _, pid := range pids {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		if err != nil {
-			continue
-		}
-		for line := range strings.Lines(string(status)) {
-			if rest, ok := strings.CutPrefix(line, field+":"); ok {
-				n, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-				sum += n
-			}
-		}
-	}
-	return sum
 }

@@ -12,6 +12,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // deployment is three nodes and a gateway, run by the program tidelock.
@@ -21,7 +24,7 @@ type deployment struct {
 	apis         []string // the addresses of the nodes for clients
 	leader       string   // one of apis
 	gateway      string
-	processes    []*exec.Cmd
+	processes    []*testcluster.Process
 	running      sync.WaitGroup
 	ended        atomic.Pointer[error] // why the first of the processes has ended
 }
@@ -85,14 +88,15 @@ func (d *deployment) start(line string, more ...string) error {
 	c := d.command(line)
 	var said bytes.Buffer
 	c.Args, c.Stderr = append(c.Args, more...), &said
-	if err := c.Start(); err != nil {
+	p, err := testcluster.Start(c)
+	if err != nil {
 		return err
 	}
-	d.processes = append(d.processes, c)
+	d.processes = append(d.processes, p)
 	d.running.Go(func() { // ends with the process
-		status := c.Wait()
+		p.Wait()
 		last := said.Bytes()[max(said.Len()-maxSaid, 0):]
-		err := fmt.Errorf("%s %s has ended (%v): %s", d.program, line, status, last)
+		err := fmt.Errorf("%s %s has ended (%v): %s", d.program, line, c.ProcessState, last)
 		d.ended.CompareAndSwap(nil, &err)
 	})
 	return nil
@@ -141,16 +145,16 @@ func (d *deployment) benchWith(flags string) (int, error) {
 }
 
 func (d *deployment) pids() (pids []int) {
-	for _, c := range d.processes {
-		pids = append(pids, c.Process.Pid)
+	for _, p := range d.processes {
+		pids = append(pids, p.PID())
 	}
 	return pids
 }
 
 // Close kills the servers.
 func (d *deployment) Close() {
-	for _, c := range d.processes {
-		_ = c.Process.Kill()
+	for _, p := range d.processes {
+		_ = p.Signal(syscall.SIGKILL)
 	}
 	d.running.Wait()
 }

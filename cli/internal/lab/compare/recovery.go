@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // recovery measures snapshots, restarts and failovers of three processes with many keys.
@@ -131,10 +132,10 @@ func (r *recovery) state(out *recovered) error {
 		tell(s, "filled", "")
 		time.Sleep(r.Around) // lets the system finish its background work
 		out.Quiet, _ = r.steady(c, func() error { time.Sleep(r.Quiet); return nil })
-		out.Resident = memory(c.processes(), "VmRSS")
+		out.Resident = testcluster.Resident(c.processes()...) >> 10
 		tell(s, "writes", out.Quiet)
 		if s.Forgets {
-			out.Most = memory(c.processes(), "VmHWM")
+			out.Most = testcluster.PeakResident(c.processes()...) >> 10
 			return nil
 		}
 		out.Snapshot, err = r.steady(c, func() error {
@@ -146,7 +147,7 @@ func (r *recovery) state(out *recovered) error {
 			return fmt.Errorf("snapshot: %w", err)
 		}
 		tell(s, "with a snapshot", out.Snapshot)
-		out.Most = memory(c.processes(), "VmHWM")
+		out.Most = testcluster.PeakResident(c.processes()...) >> 10
 		tell(s, "MiB, most", fmt.Sprint(out.Resident>>10, " ", out.Most>>10))
 		for n := range restarts {
 			took, err := c.restart(s, "restart"+strconv.Itoa(n), nil)

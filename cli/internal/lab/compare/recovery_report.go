@@ -104,7 +104,7 @@ func (r *recovery) write(all []*recovered, took time.Duration) error {
 		_, err := fmt.Print(text.String())
 		return err
 	}
-	return recoveryPart.replace(r.Docs, text.String())
+	return recoveryPart.Replace(r.Docs, text.String())
 }
 
 func (r *recovery) print(w *strings.Builder, all []*recovered, took time.Duration) {

@@ -54,7 +54,7 @@ func TestRecoveryReportShowsWhatThereIs(t *testing.T) {
 		Snapshot: load.Steadied{Longest: 10 * time.Millisecond, Count: 10, Errors: 3}}
 	failed := &recovered{System: system.EtcdRaft, Err: errors.New("it\nbroke")}
 	docs := filepath.Join(t.TempDir(), "docs.md")
-	content := recoveryPart.begin + "\nold\n" + recoveryPart.end + "\n"
+	content := "<!-- recovery: begin -->\nold\n<!-- recovery: end -->\n"
 	if err := os.WriteFile(docs, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -104,15 +104,5 @@ func TestUntilWrittenWaitsForTheFirstThatSucceeds(t *testing.T) {
 	})
 	if err != nil || took < 50*time.Millisecond {
 		t.Errorf("got %v, %v", took, err)
-	}
-}
-
-func TestMemoryIsThatOfAllProcesses(t *testing.T) {
-	own := memory([]int{os.Getpid()}, "VmHWM")
-	if both := memory([]int{os.Getpid(), os.Getpid()}, "VmHWM"); own == 0 || both < 2*own {
-		t.Errorf("got %d of one and %d of two", own, both)
-	}
-	if none := memory([]int{os.Getpid()}, "VmNothing"); none != 0 {
-		t.Errorf("got %d", none)
 	}
 }

@@ -14,18 +14,11 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-// The markers around the parts of a file that are replaced.
-var (
-	ratesPart    = part{"<!-- compare: begin; written by `make compare` -->", "<!-- compare: end -->"}
-	recoveryPart = part{
-		"<!-- recovery: begin; written by `make compare-recovery` -->", "<!-- recovery: end -->",
-	}
-)
-
-// part is the text between two marker lines.
-type part struct{ begin, end string }
+// The sections of the page that are replaced.
+const ratesPart, recoveryPart testcluster.Section = "compare", "recovery"
 
 // report formats the results.
 type report struct {
@@ -44,22 +37,7 @@ func (r *report) write() error {
 		return err
 	}
 	r.print(&summary, true)
-	return ratesPart.replace(r.Docs, summary.String())
-}
-
-// replace replaces the text between the markers in a file.
-func (p part) replace(path, text string) error {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	before, rest, begins := bytes.Cut(content, []byte(p.begin+"\n"))
-	_, after, ends := bytes.Cut(rest, []byte(p.end+"\n"))
-	if !begins || !ends {
-		return fmt.Errorf("%s has no line %q with a line %q behind it", path, p.begin, p.end)
-	}
-	whole := string(before) + p.begin + "\n" + text + p.end + "\n" + string(after)
-	return os.WriteFile(path, []byte(whole), 0o644)
+	return ratesPart.Replace(r.Docs, summary.String())
 }
 
 // print prints the tables. A summary does not repeat the figures of `compare table`.
@@ -188,13 +166,7 @@ func number(format string, v float64) string {
 }
 
 // thousands formats a rate with commas between thousands.
-func thousands(v float64) string {
-	text := fmt.Sprintf("%.0f", v)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
-}
+func thousands(v float64) string { return testcluster.Number("%.0f", v) }
 
 // machine describes the machine and the time of a synced write.
 func machine(dir string) string {

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-var routesPart = part{
-	"<!-- routes: begin; written by `make route-speed` -->", "<!-- routes: end -->",
-}
+const routesPart testcluster.Section = "routes"
 
 // routesScript has each function as a route, and as a command or query.
 const routesScript = `local hits = state.map("hits")
@@ -107,7 +107,7 @@ func (s *routeSpeed) write(rows []*routeRow, measured string) error {
 	fmt.Fprintf(&w, "\n%s. %v.\n", measured, s.schedule)
 	_, err := fmt.Print(w.String())
 	if s.docs != "" {
-		err = errors.Join(err, routesPart.replace(s.docs, w.String()))
+		err = errors.Join(err, routesPart.Replace(s.docs, w.String()))
 	}
 	if ratio := medianOf(rows[0].ratios()); ratio < leastRouteRatio {
 		err = errors.Join(err, fmt.Errorf("a route has %.2f of the rate of a command, want %v", ratio,

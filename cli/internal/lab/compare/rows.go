@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 var (
@@ -22,7 +24,7 @@ var (
 	//go:embed shop/rows_tarantool.lua
 	tarantoolRowsScript []byte
 
-	rowsPart = part{"<!-- rows: begin; written by `make compare-rows` -->", "<!-- rows: end -->"}
+	rowsPart = testcluster.Section("rows")
 
 	valuePattern       = regexp.MustCompile(`"value": ?(\d+)`)
 	collectionsPattern = regexp.MustCompile(`\ngo_gc_duration_seconds_count (\d+)`)
@@ -77,7 +79,7 @@ func compareRows(f *flag.FlagSet, words []string) error {
 	if _, err := fmt.Print(text); err != nil || *docs == "" {
 		return err
 	}
-	return rowsPart.replace(*docs, text)
+	return rowsPart.Replace(*docs, text)
 }
 
 // rowsLine measures the version of a name, and returns its line of the table.
@@ -114,7 +116,7 @@ func fillNode(program, dir string, rows int, withRestart bool) (r filled, err er
 	if err != nil {
 		return r, err
 	}
-	empty, began := memory(d.pids(), "VmHWM"), time.Now()
+	empty, began := testcluster.PeakResident(d.pids()...), time.Now()
 	if r.longest, err = n.insert(rows); err != nil {
 		return r, err
 	}
@@ -122,7 +124,7 @@ func fillNode(program, dir string, rows int, withRestart bool) (r filled, err er
 	if err := errors.Join(n.makeGarbage(rows), n.checkCount(rows)); err != nil {
 		return r, err
 	}
-	r.bytes = float64(memory(d.pids(), "VmHWM")-empty) * 1024 / float64(rows)
+	r.bytes = float64(testcluster.PeakResident(d.pids()...)-empty) / float64(rows)
 	if !withRestart {
 		return r, nil
 	}

@@ -11,11 +11,10 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/load"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-var tablePart = part{
-	"<!-- table: begin; written by `make compare-table` -->", "<!-- table: end -->",
-}
+const tablePart testcluster.Section = "table"
 
 // withLogic is the workload of transfers.
 const withLogic = "with logic, 256 clients"
@@ -89,7 +88,7 @@ func compareTable(f *flag.FlagSet, words []string) error {
 	if _, err := fmt.Print(text); err != nil || t.Docs == "" {
 		return err
 	}
-	return tablePart.replace(t.Docs, text)
+	return tablePart.Replace(t.Docs, text)
 }
 
 // measureLibraries runs every workload with every number of threads, the libraries in turn. A lap

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
-var tarantoolPart = part{
-	"<!-- tarantool: begin; written by `make compare-tarantool` -->", "<!-- tarantool: end -->",
-}
+const tarantoolPart testcluster.Section = "tarantool"
 
 // shops measures the loads of a shop on Tidelock and on Tarantool.
 type shops struct {
@@ -62,7 +62,7 @@ func (s *shops) run() error {
 	if _, err := fmt.Print(text); err != nil || s.docs == "" {
 		return err
 	}
-	return tarantoolPart.replace(s.docs, text)
+	return tarantoolPart.Replace(s.docs, text)
 }
 
 // measureLoads runs all loads on one shop of each kind.

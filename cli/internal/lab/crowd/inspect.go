@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // endLines is how much of the log of a node that has ended is printed, before and after a crash.
@@ -33,7 +35,7 @@ func endOf(file string) string {
 // processorTime returns the time for which all nodes have run.
 func (s *site) processorTime() (sum time.Duration) {
 	for _, n := range s.Members() {
-		sum += processorTime(n.PID())
+		sum += testcluster.ProcessorTime(n.PID())
 	}
 	return sum
 }

@@ -85,7 +85,7 @@ func measure(ctx context.Context, o options, dir string, groups []group) (row st
 // probe sends a small query. It returns how long that took, and how much processor time the process
 // had meanwhile, which distinguishes a busy process from one that the host does not schedule.
 func probe(address string, pid int) (waited string, err error) {
-	began, before := time.Now(), processorTime(pid)
+	began, before := time.Now(), testcluster.ProcessorTime(pid)
 	refusals, err := insist(began.Add(patience), func(end time.Time) error {
 		return ask(address, query("has", "large"), end)
 	})
@@ -93,7 +93,7 @@ func probe(address string, pid int) (waited string, err error) {
 		err = fmt.Errorf("a small query: %w", err)
 	}
 	return fmt.Sprintf("%.2f s, %.2f s of processor, %d refusals", time.Since(began).Seconds(),
-		max(processorTime(pid)-before, 0).Seconds(), refusals), err
+		max(testcluster.ProcessorTime(pid)-before, 0).Seconds(), refusals), err
 }
 
 // insist repeats a request until end, as long as its refusal is transient.
@@ -122,18 +122,6 @@ func (r refusal) Error() string { return r.name + ": " + r.message }
 func (r refusal) isTransient() bool {
 	return slices.Contains([]string{"busy", "not_leader", "unavailable"}, r.name) &&
 		!strings.Contains(r.message, overBudget)
-}
-
-// processorTime returns the time for which a process has run, or zero if it has ended.
-func processorTime(pid int) time.Duration {
-	const tick = 10 * time.Millisecond
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	_, rest, _ := strings.Cut(string(stat), ") ")
-	var user, system time.Duration
-	if fields := strings.Fields(rest); len(fields) > 12 {
-		_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system) // the kernel writes numbers
-	}
-	return (user + system) * tick
 }
 
 // launch starts a node with the keys large and small, and a gateway if the options ask for one. It
@@ -204,13 +192,11 @@ func ask(address string, c call, end time.Time) error {
 
 // peakMiB returns the most memory that a process has had.
 func peakMiB(pid int) (int, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
-	var kib int
-	if _, failure := fmt.Sscan(line, &kib); failure != nil {
-		return 0, errors.Join(errors.New("the process has ended"), err)
+	peak := testcluster.PeakResident(pid)
+	if peak == 0 {
+		return 0, errors.New("the process has ended")
 	}
-	return kib >> 10, nil
+	return int(peak >> 20), nil
 }
 
 // crowd is the clients of one row.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // lockScripts are the commands of the cases. Each that keeps running writes the file pid.
@@ -113,7 +114,7 @@ func (r *trial) resume() {
 	shell := r.foreground()
 	r.press("fg\n")
 	Eventually(r.t, "the job", func() bool {
-		state, _ := stat(r.pid())
+		state := testcluster.StatOf(r.pid()).State
 		return r.foreground() != shell && state != "T"
 	})
 }
@@ -121,7 +122,7 @@ func (r *trial) resume() {
 // keeper waits until the keeper has a session of its own, and returns its pid.
 func (r *trial) keeper() int {
 	r.t.Helper()
-	_, keeper := stat(r.pid())
+	keeper := testcluster.StatOf(r.pid()).Parent
 	Eventually(r.t, "its session", func() bool { id, _ := unix.Getsid(keeper); return id == keeper })
 	return keeper
 }
@@ -283,7 +284,8 @@ var survivorCases = []lockCase{
 		}},
 	{name: "daemon, SIGKILL to the keeper", lock: "75, ended", flock: na, alone: na,
 		do: func(r *trial) string {
-			_, keeper := stat(r.begin("$L ./daemon", "started").pid()) // it has adopted the daemon
+			daemon := r.begin("$L ./daemon", "started").pid()
+			keeper := testcluster.StatOf(daemon).Parent // it has adopted the daemon
 			r.kill(keeper, syscall.SIGKILL)
 			return r.status() + ", " + r.fate()
 		}},
@@ -361,7 +363,7 @@ func TestLockNamesTheProcessesThatItEnds(t *testing.T) {
 	enter := func(r *trial) { r.press("\n") }
 	killFront := func(r *trial) { r.kill(r.foreground(), syscall.SIGKILL) }
 	killKeeper := func(r *trial) {
-		_, keeper := stat(r.pid())
+		keeper := testcluster.StatOf(r.pid()).Parent
 		r.kill(keeper, syscall.SIGKILL)
 	}
 	for name, c := range map[string]struct {

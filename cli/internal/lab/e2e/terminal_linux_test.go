@@ -13,6 +13,8 @@ import (
 
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // terminal is a program on a pseudo-terminal, in a directory of its own.
@@ -104,14 +106,7 @@ func (m *terminal) pid() (pid int) {
 	return pid
 }
 
-// stat returns the state and the parent of a process.
-func stat(pid int) (state string, parent int) {
-	content, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	_, _ = fmt.Sscan(string(content[strings.LastIndexByte(string(content), ')')+1:]), &state, &parent)
-	return state, parent
-}
-
 func (m *terminal) awaitStopped(pid int) {
 	m.t.Helper()
-	Eventually(m.t, "a stop", func() bool { state, _ := stat(pid); return state == "T" })
+	Eventually(m.t, "a stop", func() bool { return testcluster.StatOf(pid).State == "T" })
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // groupFigures are the figures of groups under load.
@@ -69,7 +71,7 @@ func groupsLap(ctx context.Context, o options, n int) (all []groupFigures, err e
 		}
 		s, after := w.read(), members.work()
 		writes := c.rate * s.wall.Seconds()
-		c.busy, c.own, c.cpu = s.busy, s.own, max(s.all.Seconds(), 1.0/clockTicks)*1e6/writes
+		c.busy, c.own, c.cpu = s.busy, s.own, max(s.all, testcluster.Tick).Seconds()*1e6/writes
 		c.disk = float64(after.WriteNS-before.WriteNS) / float64(s.wall) / float64(len(members))
 		c.messages = float64(members.sent()-sent) / writes
 		c.batch = float64(after.WrittenEntries - before.WrittenEntries)

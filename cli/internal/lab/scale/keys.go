@@ -47,7 +47,7 @@ func measureKeys(ctx context.Context, o options) (string, error) {
 		"restart s", "+limit")
 	note, first := "", 0.0
 	for _, wanted := range o.keys {
-		n := min(wanted, int(available()/3/bytesGuess))
+		n := min(wanted, int(float64(testcluster.AvailableMemory())/3/bytesGuess))
 		if n < wanted {
 			note += fmt.Sprintf("Of %d keys, %d fit into the memory that is free.\n\n", wanted, n)
 		}

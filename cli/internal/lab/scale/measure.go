@@ -7,14 +7,13 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/bench/histogram"
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // figures are the results of a measurement.
@@ -93,46 +92,8 @@ func closedLoop(ctx context.Context, clients int, d time.Duration, one request) 
 
 func ms(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e6 }
 
-// spent returns the processor time that processes have used so far.
-func spent(processes ...int) (d time.Duration) {
-	for _, id := range processes {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", id))
-		if err != nil {
-			continue // the process has ended
-		}
-		_, rest, _ := strings.Cut(string(stat), ") ") // the name before may have spaces
-		if fields := strings.Fields(rest); len(fields) > 12 {
-			user, _ := strconv.ParseInt(fields[11], 10, 64)
-			system, _ := strconv.ParseInt(fields[12], 10, 64)
-			d += time.Duration(user+system) * time.Second / clockTicks
-		}
-	}
-	return d
-}
-
-// clockTicks is the number of units of processor time per second in /proc, on every architecture.
-const clockTicks = 100
-
 // resident returns the resident memory of a process in bytes.
-func resident(process int) float64 {
-	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", process))
-	if fields := strings.Fields(string(statm)); err == nil && len(fields) > 1 {
-		pages, _ := strconv.ParseFloat(fields[1], 64)
-		return pages * float64(os.Getpagesize())
-	}
-	return 0
-}
-
-// available returns the memory that is available for new processes, in bytes.
-func available() float64 {
-	info, _ := os.ReadFile("/proc/meminfo")
-	_, rest, _ := strings.Cut(string(info), "MemAvailable:")
-	if fields := strings.Fields(rest); len(fields) > 0 {
-		kib, _ := strconv.ParseFloat(fields[0], 64)
-		return kib * 1024
-	}
-	return 0
-}
+func resident(pid int) float64 { return float64(testcluster.Resident(pid)) }
 
 // maxFiles returns the limit of open files of this process.
 func maxFiles() int {
@@ -149,12 +110,13 @@ type meter struct {
 	processes  []int
 	servers    time.Duration
 	own        time.Duration
-	idle, time float64
+	idle, time time.Duration
 }
 
 func startMeter(servers ...int) meter {
-	idle, all := machineTime()
-	return meter{time.Now(), servers, spent(servers...), spent(os.Getpid()), idle, all}
+	idle, all := testcluster.HostTime()
+	own := testcluster.ProcessorTime(os.Getpid())
+	return meter{time.Now(), servers, testcluster.ProcessorTime(servers...), own, idle, all}
 }
 
 // usage is the result of a meter.
@@ -164,28 +126,13 @@ type usage struct {
 }
 
 func (m meter) read() usage {
-	idle, all := machineTime()
-	u := usage{wall: time.Since(m.began), servers: spent(m.processes...) - m.servers}
-	u.all = u.servers + spent(os.Getpid()) - m.own
-	u.busy = 1 - (idle-m.idle)/max(all-m.time, 1)
+	idle, all := testcluster.HostTime()
+	u := usage{wall: time.Since(m.began)}
+	u.servers = testcluster.ProcessorTime(m.processes...) - m.servers
+	u.all = u.servers + testcluster.ProcessorTime(os.Getpid()) - m.own
+	u.busy = 1 - float64(idle-m.idle)/float64(max(all-m.time, 1))
 	u.own = u.all.Seconds() / u.wall.Seconds() / float64(runtime.NumCPU())
 	return u
-}
-
-// machineTime returns the idle time and the total time of all processors so far, in ticks.
-func machineTime() (idle, all float64) {
-	stat, _ := os.ReadFile("/proc/stat")
-	line, _, _ := strings.Cut(string(stat), "\n")
-	for i, field := range strings.Fields(line) {
-		ticks, _ := strconv.ParseFloat(field, 64) // the first field is a name
-		if i == 4 || i == 5 {
-			idle += ticks // includes waiting for the disk
-		}
-		if i <= 8 { // the time of guests is part of the user time
-			all += ticks
-		}
-	}
-	return idle, all
 }
 
 // medianAndRange formats the median of the laps and, if there are several, the minimum and the
@@ -193,7 +140,7 @@ func machineTime() (idle, all float64) {
 func medianAndRange[L any](format string, laps []L, of func(L) float64) string {
 	text, all := number(format, median(laps, of)), sorted(laps, of)
 	if n := len(all); n > 1 {
-		text += fmt.Sprintf(" (%s–%s)", number(format, all[0]), number(format, all[n-1]))
+		text += " (" + number(format, all[0]) + "–" + number(format, all[n-1]) + ")"
 	}
 	return text
 }
@@ -209,17 +156,4 @@ func sorted[L any](laps []L, of func(L) float64) (all []float64) {
 	}
 	slices.Sort(all)
 	return all
-}
-
-// number formats a number with commas between thousands.
-func number(format string, v float64) string {
-	text := fmt.Sprintf(format, v)
-	whole, rest, _ := strings.Cut(text, ".")
-	for i := len(whole) - 3; i > 0 && v >= 1000; i -= 3 {
-		whole = whole[:i] + "," + whole[i:]
-	}
-	if rest != "" {
-		whole += "." + rest
-	}
-	return whole
 }

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 // table builds a table in Markdown.
@@ -56,26 +56,13 @@ func surroundings() string {
 		time.Now().UTC().Format(time.DateOnly), runtime.NumCPU(), runtime.Version())
 }
 
-// The markers around the text that record writes.
-const (
-	markerBegin = "<!-- scale: begin; written by `make scale` -->\n"
-	markerEnd   = "<!-- scale: end -->\n"
-)
+// section is the part of a page that record writes.
+const section testcluster.Section = "scale"
 
-// record writes a part, which begins with its heading, between the markers of a file. It replaces
-// the previous text of the same part.
+// record writes a part, which begins with its heading, into a page. It replaces the previous text
+// of the same part.
 func record(path, text string) error {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	before, rest, begins := bytes.Cut(content, []byte(markerBegin))
-	old, after, ends := bytes.Cut(rest, []byte(markerEnd))
-	if !begins || !ends {
-		return fmt.Errorf("%s has no line %q with a line %q after it", path, markerBegin, markerEnd)
-	}
-	part := markerBegin + "\n" + merge(string(old), text) + markerEnd
-	return os.WriteFile(path, []byte(string(before)+part+string(after)), 0o644)
+	return section.Update(path, func(old string) string { return "\n" + merge(old, text) })
 }
 
 // merge inserts a part into the text of the others, in the order of parts.
@@ -91,3 +78,5 @@ func merge(old, text string) string {
 	}
 	return all.String()
 }
+
+func number(format string, v float64) string { return testcluster.Number(format, v) }

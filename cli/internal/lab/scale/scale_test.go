@@ -170,13 +170,14 @@ func TestProcessorTimeAndMemoryAreRead(t *testing.T) {
 	if got := resident(os.Getpid()); got < float64(len(held)) {
 		t.Errorf("got %.0f bytes resident, want at least %d", got, len(held))
 	}
-	if available() < 1<<20 || maxFiles() < 64 {
-		t.Errorf("got %.0f bytes available, %d files", available(), maxFiles())
+	if maxFiles() < 64 {
+		t.Errorf("got %d files", maxFiles())
 	}
 }
 
 // TestRecordReplacesItsPart writes several parts, one of them twice.
 func TestRecordReplacesItsPart(t *testing.T) {
+	const markerBegin, markerEnd = "<!-- scale: begin; a remark -->\n", "<!-- scale: end -->\n"
 	path := filepath.Join(t.TempDir(), "page.md")
 	page := "before\n" + markerBegin + markerEnd + "after\n"
 	if err := os.WriteFile(path, []byte(page), 0o600); err != nil {

@@ -1,6 +1,6 @@
-// Package testcluster runs clusters of raft-node processes for package e2e and for the programs
-// chaos, churn and scale. Ports and Hosts choose addresses, and a Cluster runs a Node at each
-// Place. A View compares the status of the nodes. Verdicts collect the results of checks.
+// Package testcluster starts and measures processes for the tests and programs of the lab. Ports
+// and Hosts choose addresses, and a Cluster runs a Node at each Place. A View compares the status
+// of the nodes. Verdicts collect the results of checks, and a Section takes measured figures.
 package testcluster
 
 import (
