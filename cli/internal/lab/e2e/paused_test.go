@@ -3,6 +3,9 @@ package e2e
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,14 +25,15 @@ const billingScript = `local bank, ticks = service("bank"), state.value("ticks",
 return { name = "billing", version = %d,
   commands = { tell = function(text) bank:call(text) end,
     begin = function() timer.at(0, "bill") end },
+  routes = { ["POST /paid"] = { webhook = "bank", run = function() ticks:set(1) end } },
   queries = { ticks = function() return ticks:get() end },
   internal = { bill = function()
     ticks:set(ticks:get() + 1) bank:call("bill") timer.at(ctx.time() + 200, "bill") end },
   migrate = function(from) if from == 1 then bank:call("planned") end end }`
 
-// The secrets of a service; each is unlikely to occur by chance.
-const headerSecret, urlSecret, signingSecret = "k3y0fB4nk", "p4th0fB4nk",
-	"c2lnbmluZyBzZWNyZXQgb2YgdGhlIGJhbmsh"
+// The secrets of a service and of a webhook; each is unlikely to occur by chance.
+const headerSecret, urlSecret, signingSecret, webhookSecret = "k3y0fB4nk", "p4th0fB4nk",
+	"c2lnbmluZyBzZWNyZXQgb2YgdGhlIGJhbmsh", "h00k0fB4nk"
 
 // biller is a service that records the bodies of its requests by their cluster. Of the first
 // cluster, it accepts only the call "answered".
@@ -65,8 +69,24 @@ func (b *biller) file(t *testing.T, name, text string) string {
 // config returns a configuration whose requests have the name of a cluster.
 func (b *biller) config(t *testing.T, cluster string) string {
 	return b.file(t, "config.ini", fmt.Sprintf(
-		"[service.bank]\nurl = %s/%s?%s\nheaders_file = %s\nsecret_file = %s\n", b.url, urlSecret,
-		cluster, b.file(t, "headers", "X-Key: "+headerSecret), b.file(t, "sign", "whsec_"+signingSecret)))
+		"[service.bank]\nurl = %s/%s?%s\nheaders_file = %s\nsecret_file = %s\n"+
+			"[webhook.bank]\nscheme = body\nheader = x-signature\nsecret_file = %s\n",
+		b.url, urlSecret, cluster, b.file(t, "headers", "X-Key: "+headerSecret),
+		b.file(t, "sign", "whsec_"+signingSecret), b.file(t, "hook", webhookSecret)))
+}
+
+// deliver sends a signed webhook to a port for routes, until it is accepted.
+func deliver(t *testing.T, address string) {
+	const body = "paid"
+	mac := hmac.New(sha256.New, []byte(webhookSecret))
+	mac.Write([]byte(body))
+	Eventually(t, "an accepted webhook", func() bool {
+		r := httptest.NewRequest(http.MethodPost, "http://"+address+"/paid", strings.NewReader(body))
+		r.RequestURI = ""
+		r.Header.Set("X-Signature", hex.EncodeToString(mac.Sum(nil)))
+		answer, err := http.DefaultClient.Do(r)
+		return err == nil && answer.Body.Close() == nil && answer.StatusCode < http.StatusMultipleChoices
+	})
 }
 
 func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
@@ -77,6 +97,10 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 	c := programs.Cluster(t, 2, "--config", b.config(t, "first"), "--script",
 		b.file(t, "billing.lua", fmt.Sprintf(billingScript, 1)))
 	c.Settled(t, 2)
+	routes := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
+	c.Node(1).Stop(t)
+	c.Node(1).Restart(t, "--routes.listen", routes)
+	deliver(t, routes)
 	c.Client(t, "call", "tell", "answered").Want(t, exit.OK, "")
 	Eventually(t, "the answer", func() bool {
 		o := c.Client(t, "calls", "list")
@@ -90,11 +114,18 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 	backup, report := filepath.Join(b.dir, "backup"), filepath.Join(b.dir, "diag.tar.gz")
 	c.Client(t, "cluster", "snapshot", "save", backup).Want(t, exit.OK, "OK")
 	c.tool(t, "diag", report, "--profile", "0", "--endpoints", c.Endpoints()).Want(t, exit.OK, "")
+	var status string
+	for _, line := range []string{"cluster status", "status", "describe", "calls list"} {
+		o := c.Client(t, append(strings.Fields(line), "--output", "json")...)
+		o.Want(t, exit.OK, "")
+		status += o.Out
+	}
 	c.Node(2).Kill(t)
 	c.Node(1).Kill(t)
 	wantNoSecret(t, map[string]string{
 		"logs": c.Node(1).Output() + c.Node(2).Output(), "backup": unpacked(t, backup),
-		"diag": unpacked(t, report),
+		"diag": unpacked(t, report), "status": status,
+		"data directories": contents(t, c.Node(1).Dir) + contents(t, c.Node(2).Dir),
 	})
 
 	recovering := []string{"recover", c.Node(1).Dir, "--survivors", "1", "--destroyed", "2",
@@ -144,7 +175,7 @@ func wantNoSecret(t *testing.T, texts map[string]string) {
 		if !strings.Contains(text, "billing") {
 			t.Errorf("%s: it lacks the name of the script, so a search proves nothing", name)
 		}
-		for _, secret := range []string{headerSecret, urlSecret, signingSecret} {
+		for _, secret := range []string{headerSecret, urlSecret, signingSecret, webhookSecret} {
 			if strings.Contains(text, secret) {
 				t.Errorf("%s: it has the secret %s", name, secret)
 			}

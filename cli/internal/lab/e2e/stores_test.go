@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -85,20 +87,20 @@ func TestMigrateStoreNodeByNode(t *testing.T) {
 	c.Client(t, "get", "x", "--read", "stale", "--target", "1").Want(t, exit.OK, "1\n")
 }
 
-// contents returns the contents of all files in a directory.
+// contents returns the names and contents of all files below a directory.
 func contents(t *testing.T, dir string) string {
 	t.Helper()
-	all := ""
-	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil {
+	var all strings.Builder
+	if err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || !e.Type().IsRegular() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		all.WriteString(path)
+		all.Write(content)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range files {
-		content, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all += path + string(content)
-	}
-	return all
+	return all.String()
 }
