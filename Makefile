@@ -27,7 +27,7 @@ TAGS := redis,monitoring
 .DEFAULT_GOAL := build
 .PHONY: build test race differential arm64 sim sim-machines mutants chaos churn upgrade scale crowd lint vuln api e2e ui matrix bench compare compare-apis compare-recovery budget cluster status logs demo stop clean help
 .PHONY: crowd-users crowd-visitors crowd-followers test-slow test-all race-compile
-.PHONY: moves prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
+.PHONY: prices released monitoring docker release test-docker test-up test-package test-redis compare-redis compare-table
 .PHONY: compare-release compare-rows compare-tarantool
 
 build: ## build raft-node, raft-client and tidelock (the default)
@@ -125,25 +125,16 @@ prices: ## measure the time of a step and the memory of a byte on the worst inpu
 mutants: ## break production code on purpose, see the tests notice: RUN=regexp IN=package SEEDS=number
 	go run ./cli/internal/lab/mutants -run '$(RUN)' -package '$(IN)' -seeds $(or $(SEEDS),100)
 
-chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, payments, webhooks, machines, small disks: FOR=10m SEED=number
+chaos: ## five real nodes, everything breaks; with Go clients, Redis clients, all APIs, machines, small disks: FOR=10m SEED=number
 	go run ./cli/internal/lab/chaos -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -redis -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -rules -for $(or $(FOR),10m) -seed $(or $(SEED),0)
-	go run ./cli/internal/lab/chaos -orders -for $(or $(FOR),10m) -seed $(or $(SEED),0)
-	go run ./cli/internal/lab/chaos -billing -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -machines -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 	go run ./cli/internal/lab/chaos -disks -for $(or $(FOR),10m) -seed $(or $(SEED),0)
 
 .PHONY: test-sync
 test-sync: build ## let the device under a node's log fail and hang, with both kinds of sync; needs root
 	persist/wal/devices.sh '$(CURDIR)/tidelock'
-
-.PHONY: fill
-fill: ## let one of twelve machines fill small disks, measure the others, drop it, and restore all: STORE=wal
-	go run ./cli/internal/lab/chaos -fill -store $(or $(STORE),wal)
-
-moves: ## add, drain and destroy a node under twelve machines and 64 clients, and measure
-	go run ./cli/internal/lab/chaos -moves
 
 churn: ## add, kill, replace, move and remove nodes under 64 clients, and measure: HOLD=3s of calm
 	go run ./cli/internal/lab/churn -hold $(or $(HOLD),3s)

@@ -23,7 +23,7 @@ import (
 var machine string
 
 // maxNodes bounds the nodes of a run, including removed ones. Their ports are chosen at the start,
-// so that clients can have all endpoints. With -rules or -orders, more nodes are replaced.
+// so that clients can have all endpoints. With -rules, more nodes are replaced.
 const maxNodes, maxNodesOfRules = 16, 64
 
 // cluster is a cluster with a network of proxies between its nodes.
@@ -33,7 +33,6 @@ type cluster struct {
 	dir     string
 	name    string // changes with each restore
 	script  string // the value of --script
-	token   string // of the admin; empty: access control is off
 	network *network
 	truth   truth
 	gateway *testcluster.Node // nil without -rules
@@ -79,13 +78,11 @@ func (c *cluster) prepare() error {
 	}
 	if c.options.redis {
 		c.script = "redis"
-	} else if c.options.orders {
-		c.script, most = filepath.Join(c.dir, firstOrders), maxNodesOfRules
 	} else if err := os.WriteFile(c.script, []byte(text), 0o600); err != nil {
 		return err
 	}
 	places, err := testcluster.Ports(c.dir, most)
-	if err == nil && c.options.hasSmallDisks() {
+	if err == nil && c.options.disks {
 		err = c.mountDisks(places)
 	}
 	if err != nil {
@@ -105,18 +102,10 @@ func (c *cluster) prepare() error {
 // program returns the file of a program.
 func (c *cluster) program(name string) string { return filepath.Join(c.options.programs, name) }
 
-// operate runs a command of raft-client as the admin, and returns its output.
+// operate runs a command of raft-client, and returns its output.
 func (c *cluster) operate(words ...string) (string, error) {
-	return c.tidelock(append([]string{"client"}, words...)...)
-}
-
-// tidelock is operate for any command of that program.
-func (c *cluster) tidelock(words ...string) (string, error) {
-	command := exec.Command(c.program("tidelock"), words...)
-	command.Env = []string{
-		"RAFT_ENDPOINTS=" + testcluster.Endpoints(c.Places()), "RAFT_TOKEN=" + c.token,
-		"RAFT_TIMEOUT=30s",
-	}
+	command := exec.Command(c.program("tidelock"), append([]string{"client"}, words...)...)
+	command.Env = []string{"RAFT_ENDPOINTS=" + testcluster.Endpoints(c.Places()), "RAFT_TIMEOUT=30s"}
 	output, err := command.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("%s: %w: %s%s", strings.Join(words, " "), err, output, exit.Stderr)
@@ -137,20 +126,11 @@ func (c *cluster) newcomer() *testcluster.Node {
 func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Place) []string {
 	flags := append(p.Flags(how, others), "--cluster", c.name, "--script", c.script,
 		"--store.wal.segment", "1MiB", "--clock-drift", "1000", "--procs", fmt.Sprint(1+p.ID%3))
-	if c.options.orders || c.options.moves {
-		flags = append(flags, "--config", filepath.Join(c.dir, ordersConfig))
-	}
-	if c.options.billing {
-		flags = append(flags, "--config", filepath.Join(c.dir, billingConfig(p.ID)))
-	}
-	if c.options.machines || c.options.moves {
+	if c.options.machines {
 		flags = append(flags, "--zone", zoneOf(p.ID))
 	}
 	if c.options.store != "" {
 		flags = append(flags, "--store", c.options.store)
-	}
-	if c.options.moves || c.options.fill {
-		return append(flags, "--api.redis.machine", "redis")
 	}
 	if !c.options.rules {
 		return append(flags, "--snapshot-entries", "2000")

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// diskBytes is the size of each disk with -disks and -fill.
+	// diskBytes is the size of each disk with -disks.
 	diskBytes = 64 << 20
 
 	bulkName       = "bulk" // the machine that fills the disks
@@ -37,8 +37,6 @@ var diskFaults = []fault{
 	{"a program fills most disks", fillingFromOutside(majority)},
 }
 
-func (o *options) hasSmallDisks() bool { return o.disks || o.fill }
-
 // mountDisks gives each place a small disk.
 func (c *cluster) mountDisks(places []testcluster.Place) error {
 	for _, p := range places {
@@ -52,7 +50,7 @@ func (c *cluster) mountDisks(places []testcluster.Place) error {
 
 // loseDisk removes the data of a node that is down.
 func (c *cluster) loseDisk(n *testcluster.Node) error {
-	if c.options.hasSmallDisks() {
+	if c.options.disks {
 		return errors.Join(unmountDisk(n.Dir), mountDisk(n.Dir, diskBytes))
 	}
 	return os.RemoveAll(n.Dir)

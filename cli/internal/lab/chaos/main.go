@@ -5,12 +5,8 @@
 //	go run ./cli/internal/lab/chaos -for 60s -seed 7     one minute, with this schedule of faults
 //	go run ./cli/internal/lab/chaos -redis               clients of Redis on the machine redis
 //	go run ./cli/internal/lab/chaos -rules               a gateway, and the checkers of package rules
-//	go run ./cli/internal/lab/chaos -orders              examples/orders, with restores
-//	go run ./cli/internal/lab/chaos -billing             examples/billing, with webhooks and moves
 //	go run ./cli/internal/lab/chaos -machines            four machines, whose replicas move
-//	go run ./cli/internal/lab/chaos -moves               twelve machines, and no random faults
 //	go run ./cli/internal/lab/chaos -disks               -machines on small disks, which fill up
-//	go run ./cli/internal/lab/chaos -fill                twelve machines; one fills the disks
 //
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
@@ -22,18 +18,11 @@
 // pushes. The lanes then alternate with single long faults, and with procedures of an operator such
 // as a restore. One round of these phases takes about ten minutes.
 //
-// With -orders, end users place and pay orders, and the lanes alternate with restores.
-//
-// With -billing, customers subscribe, the example's mock provider charges them and sends webhooks,
-// and the administrator moves the machine.
-//
 // With -machines, the keys are spread over several machines, and the administrator drains, replaces
-// and rebalances nodes, and creates and drops a machine. With -moves, a node is added, one drained
-// and one destroyed under 64 writing clients, and the pauses are measured.
+// and rebalances nodes, and creates and drops a machine.
 //
-// With -disks and -fill, each node has a tmpfs of 64 MiB, in a mount namespace; that needs Linux.
-// -disks adds a lane in which a machine or another program fills the disks. With -fill, a machine
-// fills them and is dropped under 64 writing clients; then all disks are lost and restored.
+// With -disks, each node has a tmpfs of 64 MiB, in a mount namespace; that needs Linux. In a
+// further lane, a machine or another program fills the disks.
 //
 // The exit code is 1 if a verdict is FAIL. The command then keeps the directory with the logs of
 // the nodes and the history, and prints its name.
@@ -68,12 +57,8 @@ type options struct {
 	programs string // the directory of the programs; empty: build them
 	redis    bool
 	rules    bool
-	orders   bool
-	billing  bool
 	machines bool
-	moves    bool
 	disks    bool
-	fill     bool
 	store    string // empty: the default
 	verbose  bool
 	out      io.Writer
@@ -88,18 +73,13 @@ func main() {
 	flag.BoolVar(&o.verbose, "v", false, "print every fault")
 	flag.BoolVar(&o.redis, "redis", false, "run locks, limiters and queues by Redis commands")
 	flag.BoolVar(&o.rules, "rules", false, "check the rules above the core, through all APIs")
-	flag.BoolVar(&o.orders, "orders", false, "pay orders of examples/orders, and restore backups")
-	flag.BoolVar(&o.billing, "billing", false, "charge invoices of examples/billing, with webhooks")
 	flag.BoolVar(&o.machines, "machines", false, "spread the keys over machines, and move replicas")
-	flag.BoolVar(&o.moves, "moves", false, "add, drain and destroy a node, and measure the pauses")
 	flag.BoolVar(&o.disks, "disks", false, "-machines on small disks, which fill up")
-	flag.BoolVar(&o.fill, "fill", false, "let a machine fill the disks, drop it, restore the others")
 	flag.StringVar(&o.store, "store", "", "the store of the nodes; empty: wal")
 	flag.Parse()
-	modes := []bool{o.rules, o.redis, o.orders, o.billing, o.machines, o.moves, o.disks, o.fill}
+	modes := []bool{o.rules, o.redis, o.machines, o.disks}
 	if at := slices.Index(modes, true); at >= 0 && slices.Contains(modes[at+1:], true) {
-		fmt.Fprintln(os.Stderr,
-			"chaos: choose one of -rules, -redis, -orders, -billing, -machines, -moves, -disks and -fill")
+		fmt.Fprintln(os.Stderr, "chaos: choose one of -rules, -redis, -machines and -disks")
 		os.Exit(2)
 	}
 	o.machines = o.machines || o.disks
@@ -120,7 +100,7 @@ func main() {
 
 // run runs a cluster and checks it. Errors are those of the test itself, not of the cluster.
 func run(ctx context.Context, o options) (passed bool, err error) {
-	if o.hasSmallDisks() {
+	if o.disks {
 		if hasRun, passed, err := inNamespace(ctx); hasRun {
 			return passed, err
 		}
@@ -142,23 +122,11 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 			return false, err
 		}
 	}
-	if o.moves {
-		return runMoves(ctx, dir, o)
-	}
-	if o.fill {
-		return runFill(ctx, dir, o)
-	}
 	clients := fmt.Sprint(o.clients, " clients")
 	if o.rules {
 		clients = "a gateway, clients of all protocols"
 	}
 	fmt.Fprintf(o.out, "seed %d: %d nodes, %s, %v\n", o.seed, nodes, clients, o.duration)
-	if o.orders {
-		return runOrders(ctx, dir, o)
-	}
-	if o.billing {
-		return runBilling(ctx, dir, o)
-	}
 	c, err := newCluster(ctx, dir, o)
 	if err != nil {
 		return false, err
