@@ -43,7 +43,7 @@ test: ## run the tests of all packages, except the slow ones that .ci/slow lists
 	.ci/test quick $$(go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)")
 
 test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package
-	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" && $$3 != "quick" { print "./" $$1 }' .ci/slow | sort -u)
+	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" { print "./" $$1 }' .ci/slow | sort -u)
 
 test-all: ## run the tests of both targets
 	.ci/test all ./...

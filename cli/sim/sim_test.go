@@ -55,10 +55,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 
 // TestWorkersChangeNoTrace runs seeds alone, and concurrently with others.
 func TestWorkersChangeNoTrace(t *testing.T) {
-	seeds := 4
-	if testing.Short() { // slow with -race
-		seeds = 2
-	}
+	const seeds = 4
 	traces := func(workers int) (all []uint64) {
 		o := Options{Seed: 1, Seeds: seeds, Workers: workers}
 		if err := o.each(t.Context(), func(out outcome) error {

@@ -14,5 +14,5 @@ func small() Config { return Config{MapBytes: 1} }
 func TestConformance(t *testing.T) {
 	persisttest.Run(t, persisttest.Subject{Open: func(_ vfs.FS, dir string) (core.Store, error) {
 		return Open(dir, small())
-	}, Small: testing.Short()})
+	}})
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/internal/sample"
 	"github.com/tidelock-raft/tidelock/persist/persisttest"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -13,7 +12,6 @@ import (
 func small() Config { return Config{MemtableBytes: 16 << 10, CacheBytes: 1 << 20} }
 
 func TestConformance(t *testing.T) {
-	sample.IfShort(t)
 	open := func(fs vfs.FS, dir string) (core.Store, error) { return Open(fs, dir, small()) }
 	persisttest.Run(t, persisttest.Subject{Open: open, Background: true, Small: true})
 }
@@ -21,5 +19,5 @@ func TestConformance(t *testing.T) {
 func TestConformanceOnDisk(t *testing.T) {
 	persisttest.Run(t, persisttest.Subject{Open: func(_ vfs.FS, dir string) (core.Store, error) {
 		return Open(vfs.OS(), dir, small())
-	}, Small: testing.Short()})
+	}})
 }

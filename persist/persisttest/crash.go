@@ -10,7 +10,6 @@ import (
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/internal/sample"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -177,20 +176,19 @@ func (b *bench) operations(h *history) (int, error) {
 	return min(-counter.left(), maxOps), err
 }
 
-// everyOperation runs check for each operation of some histories that changes the disk, or for a
-// sample of them; see package sample. at is the number of the operation.
+// everyOperation runs check for each operation of some histories that changes the disk. at is the
+// number of the operation.
 func (b *bench) everyOperation(check func(h *history, seed uint64, at int) error) error {
 	if err := b.crashable(); err != nil {
 		return err
 	}
-	stride := sample.Stride()
 	for seed := range uint64(crashSeeds) {
 		h := newHistory(seed)
 		count, err := b.operations(h)
 		if err != nil {
 			return err
 		}
-		for at := 1 + int(seed)%stride; at <= count; at += stride {
+		for at := 1; at <= count; at++ {
 			if err := check(h, seed<<32|uint64(at), at); err != nil {
 				return fmt.Errorf("history %d, operation %d of %d: %w", seed, at, count, err)
 			}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/internal/sample"
 	"github.com/tidelock-raft/tidelock/persist/persisttest"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -17,7 +16,6 @@ func small() Config {
 }
 
 func TestConformance(t *testing.T) {
-	sample.IfShort(t)
 	persisttest.Run(t, persisttest.Subject{Open: func(fs vfs.FS, dir string) (core.Store, error) {
 		return Open(fs, dir, small())
 	}, Small: true})
@@ -28,5 +26,5 @@ func TestConformanceOnDiskInBackground(t *testing.T) {
 		c := small()
 		c.Inline = false
 		return Open(vfs.OS(), dir, c)
-	}, Small: testing.Short()})
+	}})
 }
